@@ -17,7 +17,7 @@ var ErrFull = &httpd.Error{
 }
 
 // resumeKey is the query parameter with which a player that is already watching through this node
-// opens the stream again, as after a change of quality. It is taken on trust: the budgets protect
+// opens the stream again, as after a change of quality. It is not verified: the budgets protect
 // viewers from a crowd, and a client could just as well request media playlists directly.
 const resumeKey = "resume"
 
@@ -25,7 +25,8 @@ const resumeKey = "resume"
 type Capacity struct {
 	// Reserve reports whether there is room for a viewer who needs bitRate bit/s.
 	Reserve func(bitRate int64) bool
-	// Sent counts the bytes of outputs that do not write through httpd.
+	// Sent counts the bytes of outputs that do not write through package httpd, which counts its
+	// own.
 	Sent *atomic.Int64
 	// ReserveCPU admits a session of a costly transport, which calls release when it ends. optional is
 	// set if the client can use a cheaper one.
@@ -52,7 +53,7 @@ func (c Capacity) AdmitCostly(r Request) (release func(), ok bool) {
 	if c.ReserveCPU == nil {
 		return func() {}, true
 	}
-	return c.ReserveCPU(r.Transport == "") // Shoal's player, which counts itself, has other transports
+	return c.ReserveCPU(r.Transport == "") // only Shoal's player, which can fall back, omits Transport
 }
 
 // CountSent records n bytes of outgoing media.

@@ -61,7 +61,7 @@ func AdmittedWindow(gate Gate, s *live.Stream, r media.RenditionID) *live.Window
 	return w.From(first)
 }
 
-// Verdict is the decision of a Gate.
+// Verdict is the decision of a Gate. Open and Token grant access.
 type Verdict uint8
 
 // The verdicts.

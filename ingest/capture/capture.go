@@ -73,6 +73,8 @@ func Wait(ctx context.Context, s Setting) {
 	}
 }
 
+// devices finds the setting's devices among the connected ones. A result is nil if the setting has
+// no device of that kind.
 func (s Setting) devices(all Devices) (audio, video *Device, err error) {
 	if s.Audio != "" {
 		audio, err = all.find(all.Audio, s.Audio)
@@ -83,7 +85,8 @@ func (s Setting) devices(all Devices) (audio, video *Device, err error) {
 	return audio, video, err
 }
 
-// Run publishes the setting's devices until ctx ends, the session ends or a device fails.
+// Run publishes the setting's devices until ctx ends, the session ends or a device fails. If ffmpeg
+// produces no media, Run tries once more with basic settings.
 func (c *Capturer) Run(ctx context.Context, s Setting, target Target) error {
 	audio, video, err := s.devices(List())
 	if err != nil {

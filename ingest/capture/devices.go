@@ -21,9 +21,9 @@ type Device struct {
 	ID   string
 	Name string
 
-	model, port string
+	model, port string   // the name with any serial number, and the bus port
 	files       []string // the device files that ffmpeg opens; the first one carries the media
-	card, pcm   int      // ALSA's numbers
+	card, pcm   int      // ALSA's card and device numbers
 	modes       []cameraMode
 }
 

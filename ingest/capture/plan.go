@@ -19,6 +19,7 @@ type commandPlan struct {
 	basic bool
 }
 
+// files returns the device files that ffmpeg's sandbox must allow.
 func (p commandPlan) files() (files []string) {
 	if p.audio != nil {
 		files = append(files, p.audio.files...)
@@ -51,14 +52,14 @@ func (p commandPlan) inputArgs(origin time.Time) (args []string) {
 	return args
 }
 
-// alsaName returns a PCM that converts from whatever format the card has.
+// alsaName returns the name of an ALSA device that converts from whatever format the card has.
 func (p commandPlan) alsaName() string {
 	card, pcm := p.audio.card, p.audio.pcm
 	if p.basic {
 		return fmt.Sprintf("plughw:%d,%d", card, pcm)
 	}
 	// ffmpeg asks for the shortest period that a card allows, which means thousands of packets per
-	// second. dsnoop is the only plugin that can set another.
+	// second. dsnoop is the only ALSA plugin that can set a longer period.
 	const ipcKey = 0x53480000
 	return fmt.Sprintf("plug:{SLAVE={type dsnoop ipc_key %d slave {pcm {type hw card %d device %d} "+
 		"rate 48000 period_time 20000 buffer_time 2000000}}}", ipcKey+card<<8+pcm, card, pcm)

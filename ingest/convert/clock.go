@@ -29,7 +29,7 @@ type sampleClock struct {
 	anchors []anchor // oldest first; the first one applies to the current output
 }
 
-// anchor says that the input sample at position has the timestamp pts.
+// anchor records that the input sample at position has the timestamp pts.
 type anchor struct{ position, pts int64 }
 
 func newClock(in Input) sampleClock {
@@ -96,6 +96,7 @@ func (c *sampleClock) sampleCount(d time.Duration) int64 {
 	return c.rate * int64(d) / int64(time.Second)
 }
 
+// toOutput converts a number of input samples to samples at OutputRate.
 func (c *sampleClock) toOutput(n int64) int64 {
 	return n/c.rate*OutputRate + n%c.rate*OutputRate/c.rate
 }

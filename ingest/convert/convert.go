@@ -33,8 +33,8 @@ const (
 	OutputRate = 48000
 
 	frameSamples = mpeg4audio.SamplesPerAccessUnit
-	// inputQueue holds 5 s of 20 ms packets while ffmpeg starts. Raw samples can come in much shorter
-	// packets, of which up to rawQueue are held for the same time.
+	// inputQueue holds 5 s of 20 ms packets while ffmpeg starts. Raw samples can come in much
+	// shorter packets, so their queue holds up to rawQueue packets, limited to queueTime of audio.
 	inputQueue, rawQueue = 256, 2048
 	queueTime            = 5 * time.Second
 	// outputQueue holds 11 s of frames, more than a source sends between two writes.
@@ -58,6 +58,7 @@ type Input struct {
 	SampleRate, Channels int
 }
 
+// isRaw reports whether the input is uncompressed samples.
 func (in Input) raw() bool { return silentSamples[in.Format] != nil }
 
 // Converter starts conversions. It is safe for concurrent use.
@@ -89,7 +90,7 @@ type Stream struct {
 	input  chan []byte
 	output chan []byte // closed when ffmpeg has exited
 	err    error       // set before output is closed
-	primed bool
+	primed bool        // the first frame, which only primes the encoder, has been skipped
 }
 
 // Start begins a conversion without waiting for ffmpeg. The caller must close the Stream. emit

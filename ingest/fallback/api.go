@@ -15,6 +15,7 @@ import (
 // SettingName is the name of the per-stream setting.
 const SettingName = "fallback"
 
+// choice is the setting as the API reads and shows it.
 type choice struct {
 	Video          string `json:"video" rule:"line,max=100" doc:"UUID of an upload or replay. Set either this or playlist."`
 	Playlist       string `json:"playlist" rule:"line,max=100" doc:"UUID of a playlist."`
@@ -26,14 +27,17 @@ type Options struct {
 	// Player has the fields that do not depend on the stream: Library, Publish, Fragments, Sandbox
 	// and Log.
 	Player Player
+	// Needed reports whether a stream's broadcast is open and has no source.
 	Needed func(media.LiveID) bool
 	// Init returns the init segment of a stream's broadcast, or nil.
-	Init     func(media.LiveID) []byte
+	Init func(media.LiveID) []byte
+	// SetTitle sets the title of what a stream is playing.
 	SetTitle func(id media.LiveID, title string)
 
 	// The other fields are optional.
 
-	// Scheduled reports whether another job plays a stream's schedule, and its fallback with it.
+	// Scheduled reports whether a stream has a schedule. The schedule's job then plays the fallback
+	// too.
 	Scheduled func(context.Context, media.LiveID) bool
 	// OnProgram is called when a video starts, with the name of its Program.
 	OnProgram func(id media.LiveID, name, title string)
@@ -61,6 +65,7 @@ func Configured(settings *streamconfig.Store) func(media.LiveID) bool {
 	}
 }
 
+// run is the fallback job. It stands by while the stream has a schedule.
 func (o Options) run(ctx context.Context, job *jobs.Job, s Setting) error {
 	scheduled := func() bool { return o.Scheduled != nil && o.Scheduled(ctx, job.Stream) }
 	needed := o.Needed
@@ -95,6 +100,7 @@ func (o Options) Play(ctx context.Context, job *jobs.Job, programs func(context.
 	return jobs.WithReason(p.Run(ctx), map[string]error{"nothing_to_play": ErrNothingToPlay})
 }
 
+// save validates a choice and converts it to the stored Setting.
 func (o Options) save(ctx context.Context, r api.SettingRequest, in choice, _ *Setting) (Setting, error) {
 	field := "video"
 	if in.Playlist != "" {

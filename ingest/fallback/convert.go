@@ -38,7 +38,7 @@ var (
 
 type fragments = iter.Seq2[recording.Fragment, error]
 
-// format is what must stay the same for an audio file to play from start to end.
+// audioFormat holds the parameters that must not change within an audio file, or players stop.
 type format struct {
 	encoder        string // ffmpeg's name and options; empty without audio
 	rate, channels int
@@ -70,9 +70,9 @@ func stationFormat(f mpegaudio.Format) format {
 	return format{mp3Encoder, f.SampleRate, f.Channels}
 }
 
-// convert re-encodes the runs whose audio is not in the wanted format, because a station's replays
-// and podcast episodes would not play across a change. It also applies a gain in dB, except to MP3,
-// which needs no encoder for that.
+// convertAudio re-encodes the runs (stretches with one init segment) whose audio is not in the
+// wanted format, because a station's replays and podcast episodes would not play across a change.
+// It also applies a gain in dB, except to MP3, which needs no encoder for that.
 func convert(ctx context.Context, box *sandbox.Sandbox, in fragments, want format, gain float64) fragments {
 	if want.encoder == mp3Encoder || math.Abs(gain) < minGain {
 		gain = 0

@@ -1,9 +1,9 @@
 // Package fallback loops stored videos into a broadcast while its source is absent.
 //
 // The fallback is an ordinary ingest session, which any encoder replaces at once. It never starts a
-// broadcast. It sends the stored frames as they are, except that an audio-only station keeps its
-// audio format if ffmpeg is installed. A station's schedule is played by the same Player, as a list
-// of programs.
+// broadcast. It sends the stored frames as they are, except that they are converted to the audio
+// format of an audio-only broadcast or radio station if ffmpeg is installed. A station's schedule
+// is played by the same Player, as a list of programs.
 package fallback
 
 import (
@@ -34,10 +34,10 @@ var ErrNothingToPlay = errors.New("none of the fallback's videos can be played")
 // Player plays one stream's fallback.
 type Player struct {
 	Stream  media.LiveID
-	Key     string
+	Key     string // the stream key
 	Setting Setting
 	Library Library
-	Publish ingest.Open
+	Publish ingest.Open // opens the ingest session
 	// Fragments reads a rendition of a recording.
 	Fragments func(ctx context.Context, session string, id media.RenditionID) iter.Seq2[recording.Fragment, error]
 	// Needed reports whether the broadcast is open and nothing feeds it.
@@ -51,19 +51,21 @@ type Player struct {
 
 	// The other fields are optional.
 
-	// Programs replaces Setting. It returns what to play now, followed by what can fill in.
+	// Programs replaces Setting. It returns what to play now, followed by the programs to play if
+	// that one has nothing.
 	Programs func(context.Context) ([]Program, error)
 	// OnProgram is called after OnPlay, with the program's name and any recent problem.
 	OnProgram func(name, title string, problem error)
 	// Station returns a radio station's format, and the gain in dB that evens out a video's loudness.
 	// The format is zero for other streams.
 	Station func(ctx context.Context, video int64) (mpegaudio.Format, float64)
-	// Deficit returns how much audio to send ahead when the fallback starts.
+	// Deficit returns how much audio listeners have missed while sources changed. That much is sent
+	// at once when the fallback starts, to refill their buffers.
 	Deficit func() time.Duration
 	Log     *slog.Logger
 
-	next    map[string]int // index of each program's next item
-	show    string         // the last one that started
+	next    map[string]int // index of each program's next item, by cursorKey
+	show    string         // Program.Show of the last show that started
 	problem problem
 }
 

@@ -37,8 +37,8 @@ type Consent struct {
 	Videos map[string]catalog.Privacy `json:"videos"` // by UUID
 	Stream catalog.Privacy            `json:"stream"`
 	Replay catalog.Privacy            `json:"replay"`
-	// Playlists are those whose videos are covered even if Videos lacks them, because they were added
-	// later. Only a radio station has any.
+	// Playlists lists the playlists whose later additions are covered too, although Videos lacks
+	// them. Only a radio station has any.
 	Playlists []string `json:"playlists,omitempty"`
 }
 
@@ -53,9 +53,9 @@ type Library struct {
 	}
 }
 
-// entry refers to a video to play from start to stop, where 0 is its end.
+// entry refers to a video and the range of it to play. A stop of 0 means the end of the video.
 type entry struct {
-	ref         string
+	ref         string // the video's UUID or numeric ID
 	start, stop time.Duration
 }
 
@@ -146,9 +146,9 @@ func (l Library) resolve(ctx context.Context, stream *catalog.Video, s *Setting)
 	return all, ownPlaylist, err
 }
 
-// items yields what a stream may play now, once around its playlist from an index on. An error ends
-// the sequence, which is never empty. Videos are read one at a time, because reading a long playlist
-// would leave a gap after every track.
+// items yields what a stream may play now, in one pass through its playlist that starts at index
+// from and wraps around. An error ends the sequence, which is never empty. Videos are read one at a
+// time, because reading a long playlist would leave a gap after every track.
 func (l Library) items(ctx context.Context, id media.LiveID, s *Setting, from int) iter.Seq2[*item, error] {
 	return func(yield func(*item, error) bool) {
 		var entries []entry
@@ -180,6 +180,8 @@ func (l Library) items(ctx context.Context, id media.LiveID, s *Setting, from in
 	}
 }
 
+// stillAllowed rereads a stream and a video from the catalog, and reports whether s allows the
+// video.
 func (l Library) stillAllowed(ctx context.Context, id media.LiveID, s *Setting, video string) (bool, error) {
 	stream, err := l.Catalog.Video(ctx, string(id))
 	if err != nil {

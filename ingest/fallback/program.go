@@ -27,28 +27,31 @@ var (
 	ErrUnreadable   = errors.New("cannot be read and was skipped")
 )
 
-// errYield ends a session whose Player has no programs, because another one plays the stream.
+// errYield ends a session whose Player has no programs, because the schedule's Player plays the
+// stream.
 var errYield = errors.New("the stream is played by its schedule")
 
 // Program is a video or playlist to play.
 type Program struct {
 	Setting
-	// Name is that of the schedule's slot, or "" for what only fills in.
+	// Name is the name of the schedule's slot, or "" for a program that only fills gaps.
 	Name string
-	// Show, if set, identifies one airing. It starts and ends on time, and starts with its first video.
+	// Show, if set, identifies one airing of a radio show. Unlike other programs, a show interrupts
+	// the playing video when it starts or ends, and always begins with its first video.
 	Show string
 }
 
 // source identifies the program's videos.
 func (p *Program) source() string { return p.Video + p.Playlist }
 
-// problem is the last thing that went wrong.
+// problem records the latest video or playlist that could not be played.
 type problem struct {
 	err     error
 	subject string // UUID of the video or playlist
 	at      time.Time
 }
 
+// programs returns the current programs in order of preference, or errYield if there are none.
 func (p *Player) programs(ctx context.Context) ([]Program, error) {
 	if p.Programs == nil {
 		return []Program{{Setting: p.Setting}}, nil
@@ -76,7 +79,9 @@ func (p *Player) checkPrograms(ctx context.Context) error {
 	return err
 }
 
-// playNext plays one video of the first program that has one. It reads the playlists again each time.
+// playNext plays one video of the first program that has one. It reads the playlists again each
+// time. The first pass tries only quickAttempts videos of each program, and the second tries them
+// all.
 func (p *Player) playNext(ctx context.Context, out *sender) error {
 	all, err := p.programs(ctx)
 	if err != nil {
@@ -121,7 +126,8 @@ func (p *Player) playNext(ctx context.Context, out *sender) error {
 	return errors.Join(ErrNothingToPlay, cause)
 }
 
-// cursor returns a program's key in p.next. Each airing of a show starts with its first item.
+// cursorKey returns a program's key in p.nextItem. Each airing of a show starts with its first
+// item.
 func (p *Player) cursor(program *Program) string {
 	const show = "show"
 	if program.Show == "" {
@@ -159,6 +165,7 @@ func (p *Player) interrupter(ctx context.Context, first Program, program *Progra
 	}
 }
 
+// reportProblem records that the video or playlist with the UUID subject cannot be played.
 func (p *Player) report(subject string, err error) {
 	if p.problem.subject != subject && p.Log != nil {
 		p.Log.Warn("skipping what cannot be played", "live", p.Stream, "error", err)
@@ -166,7 +173,7 @@ func (p *Player) report(subject string, err error) {
 	p.problem = problem{err, subject, time.Now()}
 }
 
-// started reports a video that has started, and any problem that remains.
+// reportStarted reports a video that has started, and any problem that remains.
 func (p *Player) started(program *Program, item *item) {
 	if s := p.problem.subject; s == item.video.UUID || s == program.source() || time.Since(p.problem.at) > problemLifetime {
 		p.problem = problem{}

@@ -28,7 +28,7 @@ var errNoTracks = errors.New("the video has no usable track")
 // clock.
 type sender struct {
 	open      func() (ingest.Session, error)
-	deficit   func() time.Duration // may be nil
+	deficit   func() time.Duration // see Player.Deficit; may be nil
 	audioOnly bool
 	format    format  // to convert to, if audioOnly
 	gain      float64 // in dB; applied here to MP3, and to other formats when they are converted
@@ -90,7 +90,7 @@ func (s *sender) begin(initSegment []byte) error {
 	return nil
 }
 
-// parseSegment returns an error unless a segment has chunks.
+// parseSegment splits a segment into its chunks. It returns an error if there are none.
 func parseSegment(segment []byte) (parts fmp4.Parts, err error) {
 	if err := parts.Unmarshal(segment); err != nil {
 		return nil, fmt.Errorf("parse segment: %w", err)
@@ -101,7 +101,8 @@ func parseSegment(segment []byte) (parts fmp4.Parts, err error) {
 	return parts, nil
 }
 
-// send sends each chunk of a segment when it is due, unless interrupted returns true.
+// send sends each chunk of a segment when it is due. It returns errStopped as soon as interrupted
+// returns true.
 func (s *sender) send(ctx context.Context, parts fmp4.Parts, interrupted func() bool) error {
 	for _, part := range parts {
 		for _, chunk := range part.Tracks {
@@ -146,6 +147,8 @@ func (s *sender) sendChunk(t track, dts int64, samples []*fmp4.Sample) error {
 	return nil
 }
 
+// wait sleeps until a time on the session's clock is due. If the sender is further behind than its
+// lag limit, wait moves the clock instead of catching up.
 func (s *sender) wait(ctx context.Context, until time.Duration) error {
 	delay := time.Until(s.zero.Add(until))
 	limit := maxLag

@@ -89,6 +89,8 @@ func Play(ctx context.Context, file io.Reader, onProgress func(time.Duration), n
 	return err
 }
 
+// checkFrame returns an error if a video frame is corrupt, or errOpenGOP if it is a keyframe that
+// browsers cannot seek to.
 func checkFrame(codec media.Codec, frame []byte) error {
 	if codec == nil || len(frame) == 0 {
 		return nil

@@ -84,6 +84,7 @@ func (p *Parser) Audio(body []byte, time uint32, arrival time.Time) (ingest.Pack
 	return firstPrimary(p.AppendAudio(buf[:0], body, time, arrival))
 }
 
+// firstPrimary returns the first packet of track 0, and whether there is one.
 func firstPrimary(packets []ingest.Packet, err error) (ingest.Packet, bool, error) {
 	for _, p := range packets {
 		if err == nil && p.Track == 0 {
@@ -169,6 +170,7 @@ func (s *track) appendFrame(packets []ingest.Packet, p ingest.Packet, data []byt
 	return append(packets, p)
 }
 
+// inBandCodec derives a codec's parameters from a frame. It returns nil for H.264 and AAC.
 func inBandCodec(format fourCC, frame []byte) (media.Codec, error) {
 	switch format {
 	case fourCCHEVC:

@@ -1,7 +1,7 @@
 package flv
 
-// tag is one track's share of an audio or video tag. Legacy tags are described in the terms of
-// enhanced ones.
+// tag is one track's share of an audio or video tag. Legacy tags are converted to the packet types
+// and FourCCs of enhanced ones.
 type tag struct {
 	kind   byte // packet type
 	codec  fourCC

@@ -30,12 +30,12 @@ type chunkStream struct {
 	extendedField uint32 // extended timestamp field of the last header
 	extended      bool
 	length        int
-	kind          byte
-	stream        uint32
+	kind          byte   // message type
+	stream        uint32 // message stream ID
 
 	open     bool // a message is being received
-	keep     bool
-	received int // bytes of the message received so far
+	keep     bool // the message is buffered instead of discarded
+	received int  // bytes of the message received so far
 	buf      []byte
 }
 

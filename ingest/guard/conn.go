@@ -54,11 +54,11 @@ type Conn struct {
 	chunks          assembler
 	handshakeLeft   int    // handshake bytes still to be read
 	out             []byte // commands for the library to read
-	outRead         int
+	outRead         int    // bytes of out that the library has read
 	chunkSizeSent   bool   // Set Chunk Size was sent to the library
 	publishedStream uint32 // ID of the published stream, or 0
 	accepted        bool
-	cleanStop       bool
+	cleanStop       bool      // Goodbye was called
 	deleted         bool      // the stream was deleted
 	lastMedia       time.Time // arrival of the last media message
 	deadline        time.Time // as set on the socket
@@ -66,10 +66,10 @@ type Conn struct {
 
 	// Acknowledgements.
 	window uint64 // acknowledgement window in bytes, or 0
-	acked  uint64
+	acked  uint64 // byte count of the last acknowledgement
 
-	discardWrites atomic.Bool // discard the library's writes
-	cause         atomic.Pointer[error]
+	discardWrites atomic.Bool           // discard the library's writes
+	cause         atomic.Pointer[error] // set by Abort or Expel
 	closeOnce     sync.Once
 }
 
@@ -205,6 +205,8 @@ func (c *Conn) closeSocket() (err error) {
 	return err
 }
 
+// linger closes the write side, and discards the client's data until the client closes too or a
+// limit is reached.
 func (c *Conn) linger() {
 	halfCloser, ok := c.conn.(interface{ CloseWrite() error })
 	if !ok || halfCloser.CloseWrite() != nil || c.conn.SetReadDeadline(time.Now().Add(lingerTimeout)) != nil {

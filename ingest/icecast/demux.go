@@ -41,6 +41,7 @@ func unsupported(format string) *rejection {
 	return &rejection{Rejection: vitals.Rejection{Code: vitals.RejectedAudioCodec, Format: format}}
 }
 
+// checkSignature returns a rejection if b starts like an unsupported format.
 func checkSignature(b []byte) error {
 	for signature, format := range signatures {
 		if bytes.HasPrefix(b, []byte(signature)) {
@@ -55,10 +56,10 @@ type demuxer struct {
 	emit          func(ingest.Packet) error
 	setTitle      func(string)
 	converter     *convert.Converter
-	stationFormat mpegaudio.Format // of the station; zero for other streams
+	stationFormat mpegaudio.Format // the radio station's fixed format; zero for other streams
 	sandbox       *sandbox.Sandbox
 
-	transcoder *transcoder      // nil while nothing is converted to want
+	transcoder *transcoder      // nil unless the source is being converted to stationFormat
 	declared   mpegaudio.Format // of the last frame
 	rate       int64            // ticks per second
 	ticks      int64            // time of the next frame
@@ -86,6 +87,8 @@ func (d *demuxer) run(ctx context.Context, r io.Reader) error {
 	return err
 }
 
+// readFrames forwards MP3 or ADTS frames, through the transcoder if they are not in the station's
+// format.
 func (d *demuxer) readFrames(ctx context.Context, frames *mpegaudio.Reader) error {
 	var format mpegaudio.Format
 	for {

@@ -38,11 +38,11 @@ type oggChain struct {
 	started bool
 	serial  uint32 // of the current link
 	packets ogg.Assembler
-	count   int64 // of the current link's packets
-	// vorbis is nil unless the link is Vorbis. It lasts across links, because restarting ffmpeg
-	// would leave a gap.
+	count   int64 // packets read from the current link
+	// vorbis converts Vorbis to AAC, and is nil for other links. It lasts across links, because
+	// restarting ffmpeg would leave a gap.
 	vorbis  *convert.Stream
-	tags    []byte // signature of the current link's comments
+	tags    []byte // signature of the current link's comment header
 	emitErr error  // from the converter's packets
 }
 
@@ -141,6 +141,7 @@ func (c *oggChain) stopConverter() {
 	}
 }
 
+// conversionFailed turns a converter's error into the rejection that the stream's owner sees.
 func conversionFailed(err error) error {
 	switch {
 	case errors.Is(err, context.Canceled):

@@ -61,6 +61,7 @@ func readRequest(in *bufio.Reader) (*http.Request, error) {
 	}
 }
 
+// readLine returns the next line without its ending, and subtracts its size from budget.
 func readLine(in *bufio.Reader, budget *int) (string, error) {
 	var line []byte
 	for {

@@ -19,7 +19,7 @@ type response struct {
 	status   int
 	body     bytes.Buffer
 	omitBody bool
-	sent     bool // by accept
+	sent     bool // accept has written the response
 	hijacked bool
 }
 

@@ -26,6 +26,7 @@ var unsupportedTypes = map[string]string{
 	"audio/flac": "FLAC", "audio/x-flac": "FLAC", "audio/wav": "WAV", "audio/x-wav": "WAV", "video/mp2t": "MPEG-TS",
 }
 
+// serveSource authenticates a source client and publishes its audio until it disconnects.
 func (s *Server) serveSource(w *response, r *http.Request, in *bufio.Reader, peer *limit.Peer) {
 	ctx, key := r.Context(), streamKey(r)
 	if key == "" { // libshout always tries without a password first

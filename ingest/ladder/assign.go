@@ -63,6 +63,7 @@ func (l *Ladder) assignWorker(ctx context.Context, r request) (offer, error) {
 	return chosen, nil
 }
 
+// requestOffer connects to a node's worker, or the local one if node is "", and reads its load.
 func (l *Ladder) requestOffer(ctx context.Context, node string) offer {
 	ctx, cancel := context.WithTimeout(ctx, l.limits.offerTimeout)
 	defer cancel()
@@ -81,6 +82,7 @@ func (l *Ladder) requestOffer(ctx context.Context, node string) offer {
 	return o
 }
 
+// submit sends a request to a worker and waits until the worker accepts it.
 func (l *Ladder) submit(c net.Conn, r request) error {
 	_ = c.SetDeadline(time.Now().Add(l.limits.offerTimeout))
 	if err := writeJSON(c, msgRequest, r); err != nil {

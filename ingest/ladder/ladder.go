@@ -30,19 +30,19 @@ type Options struct {
 	Worker *Worker // this node's
 	// Peers returns the other nodes that may transcode.
 	Peers func() []string
-	Open  func(ctx context.Context, node, service string) (net.Conn, error)
+	Open  func(ctx context.Context, node, service string) (net.Conn, error) // connects to another node
 }
 
 // Ladder runs the rungs of the streams that a node ingests. It is safe for concurrent use.
 type Ladder struct {
 	opts      Options
 	limits    rungLimits
-	placeLock chan struct{}
+	placeLock chan struct{} // serializes assignWorker; a channel, so that waiting can be cancelled
 
 	mu      sync.Mutex
 	taps    map[media.LiveID]*Tap
-	changed chan struct{}        // closed and replaced when a run begins or ends
-	failed  map[string]time.Time // by node
+	changed chan struct{}        // closed and replaced when a videoRun begins or ends
+	failed  map[string]time.Time // when a rung last failed, by node
 }
 
 // New returns a Ladder.
@@ -53,7 +53,8 @@ func New(o Options) *Ladder {
 	}
 }
 
-// Tap registers a new session of a stream. The caller must close the Tap.
+// Tap registers a new ingest session of a stream, and returns the Tap that takes its video. The
+// caller must close the Tap.
 func (l *Ladder) Tap(stream media.LiveID) *Tap {
 	t := &Tap{ladder: l, stream: stream, output: make(chan ingest.Packet, queueFrames)}
 	l.mu.Lock()
@@ -77,7 +78,7 @@ func (l *Ladder) notify() {
 	l.changed = make(chan struct{})
 }
 
-// currentRun returns a stream's run, or nil, and a channel that is closed when that may have
+// currentRun returns a stream's videoRun, or nil, and a channel that is closed when that may have
 // changed.
 func (l *Ladder) currentRun(stream media.LiveID) (*videoRun, <-chan struct{}) {
 	l.mu.Lock()

@@ -36,7 +36,7 @@ type rung struct {
 	request request
 	track   int // for ingest.Packet
 
-	frames atomic.Int64 // received
+	frames atomic.Int64 // frames received from the worker
 	newest atomic.Int64 // PTS of the last one, on the run's clock
 }
 
@@ -58,7 +58,8 @@ func newRequest(source *videoRun, size int) request {
 	return r
 }
 
-// transcode runs a rung until the source's run is over, which returns errRestart, or it fails.
+// transcode runs a rung until it fails or the source's videoRun ends. In the latter case it returns
+// errRestart.
 func (l *Ladder) transcode(ctx context.Context, source *videoRun, size int, status Status) error {
 	request := newRequest(source, size)
 	g := &rung{source: source, queue: source.subscribe(), request: request, track: 1000 + size}

@@ -42,8 +42,8 @@ type videoRun struct {
 	// Guarded by tap.mu.
 	initialUnits []media.Unit
 	queues       []*frameQueue
-	bytes        int64
-	span         time.Duration
+	bytes        int64         // payload of the frames so far
+	span         time.Duration // duration of the frames so far
 }
 
 // frameQueue is the queue of one rung. It starts at a keyframe and is closed if it overflows.
@@ -55,7 +55,7 @@ type frameQueue struct {
 	newest  int64 // DTS of the last one
 }
 
-// Begin starts a run.
+// Begin ends the current videoRun, and starts a new one if b has video.
 func (t *Tap) Begin(b media.Begin) {
 	var next *videoRun
 	if i := slices.IndexFunc(b.Tracks, func(t media.Track) bool { return t.Codec.Kind() == media.Video }); i >= 0 {
@@ -104,7 +104,7 @@ func (f *frameQueue) enqueue(u media.Unit) bool {
 	}
 }
 
-// Drain passes the rungs' finished packets to the session.
+// Drain passes the packets that the rungs have produced to the session.
 func (t *Tap) Drain(deliver func(ingest.Packet) error) {
 	for range len(t.output) {
 		_ = deliver(<-t.output) // a rung must not fail the session
@@ -140,6 +140,7 @@ func (t *Tap) Close(deliver func(ingest.Packet) error) {
 	t.Drain(deliver)
 }
 
+// subscribe returns a queue of the run's frames, including the initial ones if they are still kept.
 func (r *videoRun) subscribe() *frameQueue {
 	f := &frameQueue{units: make(chan media.Unit, queueFrames), done: make(chan struct{})}
 	r.tap.mu.Lock()
@@ -158,7 +159,7 @@ func (r *videoRun) unsubscribe(f *frameQueue) {
 	r.queues = slices.DeleteFunc(r.queues, func(other *frameQueue) bool { return other == f })
 }
 
-// progress returns the number of frames that a feed has queued, and the DTS of the last one.
+// progress returns the number of frames that f has queued, and the DTS of the last one.
 func (r *videoRun) progress(f *frameQueue) (frames int, newest int64) {
 	r.tap.mu.Lock()
 	defer r.tap.mu.Unlock()

@@ -20,7 +20,7 @@ const (
 	msgAccepted = 'A' // no body
 	msgInput    = 'I' // the source's video as fragmented MP4, or no body at its end
 	msgFrame    = 'F' // a 32-bit time in milliseconds and the body of an FLV video tag
-	msgError    = 'E' // a text, which is the last message
+	msgError    = 'E' // an error text; no message follows
 
 	headerSize     = 5
 	maxMessageSize = 16 << 20

@@ -44,7 +44,7 @@ type Worker struct {
 
 	ctx     context.Context // ends at Close
 	cancel  context.CancelFunc
-	mu      sync.Mutex // orders additions to serving and Close
+	mu      sync.Mutex // prevents serving.Add from racing with Close
 	serving sync.WaitGroup
 }
 

@@ -44,11 +44,11 @@ type Limiter struct {
 	log            *slog.Logger
 	logRate        *rate.Limiter
 	suppressedLogs atomic.Int64
-	guesses        *keyed.Limiter[netip.Prefix] // wrong secrets
+	guesses        *keyed.Limiter[netip.Prefix] // rate of wrong keys and passphrases, by network
 
 	mu      sync.Mutex
-	total   int
-	pending []*Peer // oldest first
+	total   int     // all admitted connections
+	pending []*Peer // unauthenticated connections, oldest first
 }
 
 // New returns a Limiter that opens sessions with open. It registers the protocol's metrics on reg,
@@ -111,7 +111,8 @@ func (l *Limiter) AdmitUntimed(remote netip.AddrPort, disconnect func()) (*Peer,
 	return p, nil
 }
 
-// add returns the peer that p replaces, if any, or the reason why there is no room for p.
+// add registers p as pending, and returns any peer that it evicts. If there is no room for p, it
+// returns the reason.
 func (l *Limiter) add(p *Peer) (evicted *Peer, reason string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -137,7 +138,7 @@ func (l *Limiter) add(p *Peer) (evicted *Peer, reason string) {
 	return evicted, ""
 }
 
-// removePending reports whether p was still unauthenticated.
+// removePending removes p from the unauthenticated connections, and reports whether it was one.
 func (l *Limiter) removePending(p *Peer) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -17,9 +17,9 @@ import (
 	"shoal/internal/media"
 )
 
-// Authorize checks the stream key and returns the bare session, for a listener that enforces the
-// limits on publishing and counts refusals itself. It fills in the request's Protocol, Remote and
-// MaxBitRate. Errors are those of ingest.Open; see [Reason].
+// Authorize checks the stream key and returns the session without limits or metrics, for a listener
+// that enforces the limits on publishing and counts refusals itself. It fills in the request's
+// Protocol, Remote and MaxBitRate. Errors are those of ingest.Open; see [Reason].
 func (p *Peer) Authorize(ctx context.Context, r broadcast.Request) (s ingest.Session, err error) {
 	l := p.limiter
 	r.Key, r.Protocol, r.Remote, r.MaxBitRate = ingest.TrimKey(r.Key), l.protocol, p.remote, int64(l.cfg.MaxBitRate)
@@ -75,12 +75,13 @@ func Reason(err error) (label, text string) {
 type Session struct {
 	ingest.Session
 
-	limiter            *Limiter
-	log                *slog.Logger
+	limiter *Limiter
+	log     *slog.Logger
+	// meter limits the bit rate of packets, and byteLimiter that of all bytes; see Received.
 	meter, byteLimiter *rate.Limiter
 	idle               *time.Timer
 	video, audio       prometheus.Counter
-	rejection          string
+	rejection          string // code of the first Reject, or ""
 	closed             bool
 }
 
@@ -93,8 +94,8 @@ func (s *Session) Received(bytes int) error {
 	return nil
 }
 
-// Packet forwards a packet. After an error, the caller must disconnect the peer and call Close. The
-// studio then already shows the cause.
+// Packet forwards a packet. After an error, the caller must disconnect the peer and call Close.
+// Packet has already reported the cause to the stream's owner.
 func (s *Session) Packet(p ingest.Packet) error {
 	s.idle.Reset(s.limiter.cfg.IdleTimeout)
 	s.limiter.Metrics.Bytes.Add(float64(len(p.Data)))

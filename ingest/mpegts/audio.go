@@ -85,8 +85,8 @@ type audioTrack struct {
 	stream    *pesStream // nil without audio
 
 	partial    []byte // the start of a frame that continues in the next payload
-	next       int64  // the time of that frame
-	unreadable int
+	next       int64  // PTS of the next frame
+	unreadable int    // consecutive payloads without a usable frame
 	latm       *mpeg4audio.StreamMuxConfig
 
 	codec       media.Codec // last declared to the sink; nil during a conversion
@@ -221,6 +221,7 @@ func (a *audioTrack) send(c media.Codec, data []byte, duration int64) {
 	a.codec, a.next, a.unreadable = c, a.next+duration, 0
 }
 
+// convert passes a frame to ffmpeg. It starts a new conversion if the format has changed.
 func (a *audioTrack) convert(f audioFrameInfo, data []byte) (err error) {
 	if in := (convert.Input{Format: ffmpegFormats[f.name], SampleRate: f.rate, Channels: 2}); a.conversion == nil || in != a.input {
 		if a.conversions == nil {

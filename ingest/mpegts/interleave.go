@@ -26,13 +26,13 @@ type interleaver struct {
 	err          error // the first error from the sink
 	expectAudio  bool
 	maxLag       int64 // ms; 0 for maxAudioLag
-	declared     bool  // the last audio packet was a codec
+	declared     bool  // the last audio packet declared a codec
 	videoStarted bool  // video has been sent
 
 	held      []ingest.Packet
 	heldBytes int
-	started   bool
-	audioTime int64 // ms
+	started   bool  // audioTime is set
+	audioTime int64 // decode time that audio has reached, in ms
 }
 
 // setExpectAudio sets whether the program has audio.
@@ -81,6 +81,7 @@ func (v *interleaver) release() {
 	v.held = slices.Delete(v.held, 0, n)
 }
 
+// flush sends all held video without waiting for audio.
 func (v *interleaver) flush() {
 	for _, p := range v.held {
 		v.send(p)

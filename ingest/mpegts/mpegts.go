@@ -26,7 +26,7 @@ type Sink interface {
 	Packet(ingest.Packet) error
 }
 
-// Error reports a stream that cannot be ingested, with the finding for its owner.
+// Error reports a stream that cannot be ingested, with the reason to show to its owner.
 type Error struct {
 	Rejection vitals.Rejection
 	Err       error
@@ -73,7 +73,7 @@ func demultiplex(ctx context.Context, r io.Reader, sink Sink, converter *convert
 type demuxer struct {
 	tables         *programTables
 	program        *program // a copy of the selected program; nil at first
-	tablesComplete bool     // the tables are complete
+	tablesComplete bool     // a program could be chosen from the tables
 	waiting        []byte   // packets that arrived while the tables were incomplete
 
 	streams    map[uint16]*pesStream // the program's tracks that are or may be used
@@ -84,6 +84,8 @@ type demuxer struct {
 	video      videoTrack
 }
 
+// route passes a transport packet to the table parser or to its stream, or holds it until the
+// tables are complete.
 func (d *demuxer) route(p packet) error {
 	switch pid := p.pid(); {
 	case d.tables.carries(pid):
@@ -123,6 +125,8 @@ func (d *demuxer) followTables() (err error) {
 	return err
 }
 
+// selectTracks chooses a program's video and audio track, and ends the streams that are no longer
+// used.
 func (d *demuxer) selectTracks(p *program) error {
 	video, audio := p.find(h264Track, h265Track), p.find(framedTrack, opusTrack)
 	switch {
@@ -151,8 +155,9 @@ func (d *demuxer) selectTracks(p *program) error {
 	return nil
 }
 
-// endStreams ends the streams that are not in keep. A last frame has no successor to end it.
-// Without padding, it was probably cut off.
+// endStreams ends the streams that are not in keep. No further packet marks the end of a stream's
+// last frame, so that frame is used only if it ends with stuffing. Otherwise it was probably cut
+// off.
 func (d *demuxer) endStreams(keep map[uint16]*pesStream) (err error) {
 	for pid, s := range d.streams {
 		if keep[pid] != s {
@@ -167,8 +172,8 @@ func (d *demuxer) announce() {
 	d.out.sink.Announce(ingest.Announcement{Video: d.video.stream != nil, Audio: d.audio.stream != nil})
 }
 
-// write handles the payload of a PES packet. The frames of an unknown track are inspected, and media
-// that cannot be used is rejected rather than silently left out.
+// handlePayload handles the payload of a PES packet. The frames of an unknown track are inspected,
+// and media that cannot be used is rejected rather than silently left out.
 func (d *demuxer) write(s *pesStream, pts, dts int64, data []byte) error {
 	if s.kind == unknownTrack && s != d.audio.stream {
 		_, framed := parseFrame(data)

@@ -27,7 +27,7 @@ const (
 type packetReader struct {
 	r           *bufio.Reader
 	skipped     int // bytes since five or more packets in a row were in sync
-	consecutive int // consecutive packets
+	consecutive int // packets in a row that were in sync
 }
 
 // next returns the next packet that has a payload. It is valid until the next call.
@@ -83,10 +83,10 @@ func hasStuffing(field []byte) bool {
 // pesStream assembles the PES packets of one track.
 type pesStream struct {
 	track
-	counter byte   // of the last packet
+	counter byte   // continuity counter of the last packet
 	started bool   // a packet has arrived
 	pes     []byte // empty between PES packets
-	lost    bool   // a packet is missing; the track resets it
+	lost    bool   // a packet is missing; the video or audio track clears this
 	padded  bool   // the last packet has stuffing, as nearly all that end a frame do
 }
 
@@ -157,7 +157,7 @@ func splitPES(pes []byte) (pts, dts int64, payload []byte, ok bool) {
 // timeline extends 33-bit timestamps to 64 bits. It starts at 0.
 type timeline struct {
 	started   bool
-	last, now int64
+	last, now int64 // the previous timestamp, as received and as extended
 }
 
 func (t *timeline) extend(stamp int64) int64 {

@@ -44,8 +44,8 @@ type track struct {
 }
 
 type program struct {
-	number, pid uint16 // pid carries its table
-	described   bool
+	number, pid uint16 // pid is the PID of the program map table
+	described   bool   // its program map table has arrived
 	tracks      []track
 }
 
@@ -61,14 +61,15 @@ func (p *program) find(kinds ...trackType) track {
 // It ignores version numbers, which a restarted source reuses.
 type programTables struct {
 	programs []program
-	repeats  int
-	partial  map[uint16][]byte // by PID; has an entry for each one that carries a table
+	repeats  int               // how often the unchanged list of programs has arrived
+	partial  map[uint16][]byte // the incomplete section of each PID that carries a table
 }
 
 func newProgramTables() *programTables {
 	return &programTables{partial: map[uint16][]byte{patPID: nil}}
 }
 
+// isTablePID reports whether a PID carries one of the tables.
 func (t *programTables) carries(pid uint16) bool {
 	_, ok := t.partial[pid]
 	return ok
@@ -89,7 +90,7 @@ func (t *programTables) write(pid uint16, start bool, payload []byte) {
 	}
 }
 
-// extend appends to the PID's partial section, and parses each section that is now complete.
+// appendSection appends to the PID's partial section, and parses each section that is now complete.
 func (t *programTables) extend(pid uint16, payload []byte) {
 	data := append(t.partial[pid], payload...)
 	for len(data) >= 3 && len(data) >= 3+sectionLength(data[1:]) {
@@ -104,7 +105,7 @@ func (t *programTables) extend(pid uint16, payload []byte) {
 }
 
 func (t *programTables) parseSection(pid uint16, section []byte) {
-	// Only the first section of a table that applies now.
+	// Use only the intact first section of a table that is marked as current.
 	if len(section) < sectionHeader+crcSize || section[5]&1 == 0 || section[6] != 0 || crc(section) != 0 {
 		return
 	}

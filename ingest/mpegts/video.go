@@ -16,12 +16,13 @@ import (
 // keyframeTimeout ends the wait for a keyframe after a loss. Some streams have none.
 const keyframeTimeout = 10 * clockRate
 
+// videoTrack is the state of the selected video stream.
 type videoTrack struct {
 	stream           *pesStream // nil without video
 	h265             bool
-	declared         bool // the session has been told that the codec is H.265
-	awaitingKeyframe bool // frames are dropped until a keyframe
-	lossDTS          int64
+	declared         bool  // the session has been told that the codec is H.265
+	awaitingKeyframe bool  // frames are dropped until a keyframe
+	lossDTS          int64 // when the wait for a keyframe began
 }
 
 func (v *videoTrack) setStream(s *pesStream) {
@@ -31,7 +32,8 @@ func (v *videoTrack) setStream(s *pesStream) {
 	v.stream = s
 }
 
-// detectCodec trusts a frame's first NAL unit, if it is a delimiter or a parameter set, over the table.
+// detectCodec overrides the codec that the program table names if a frame's first NAL unit is a
+// delimiter or a parameter set, which identifies the real one.
 func (v *videoTrack) detectCodec(data []byte) {
 	switch _, unit, _ := bytes.Cut(data, []byte{0, 0, 1}); {
 	case len(unit) < 2:

@@ -65,7 +65,8 @@ func (n *Normalizer) handleAlternate(p ingest.Packet) {
 	})
 }
 
-// alternateSlot returns the position of a track in n.alternates, a free one, or -1.
+// alternateSlot returns the position of a track in n.alternates. For a new track it returns a free
+// position, or -1 if there is none.
 func (n *Normalizer) alternateSlot(index int) int {
 	free := -1
 	for i := range n.alternates {
@@ -91,7 +92,8 @@ func (a *alternateTrack) declare(id uint32, c media.Codec) {
 	}
 }
 
-// access converts a frame to the MP4 sample format. It returns false if there is no usable frame.
+// parseFrame converts a frame to the MP4 sample format. It returns false if there is no usable
+// frame.
 func (a *alternateTrack) access(id uint32, data []byte) (media.Access, bool) {
 	if a.track == nil {
 		if c := a.framer.Parameters(a.framer.Reframe(data)); c != nil {

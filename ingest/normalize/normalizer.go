@@ -17,8 +17,8 @@ const (
 
 const (
 	// trackWait is how long after the first packet the normalizer waits for a track that was
-	// announced or has parameters. It fits the 400 ms start-up budget, because the media buffered
-	// meanwhile already fills an HLS part.
+	// announced or has parameters. The wait does not put the first HLS part beyond its target of
+	// 400 ms, because the media buffered meanwhile already fills that part.
 	trackWait = 300 * time.Millisecond
 	// keyframeWait is how long the normalizer waits for a random access point. Streams with intra
 	// refresh may have none, and viewers should not wait longer.
@@ -33,7 +33,7 @@ type Sink interface {
 	Unit(media.Unit) error
 }
 
-// Config has the options and collaborators of a Normalizer, all optional.
+// Config configures a Normalizer. All fields are optional.
 type Config struct {
 	Metrics *Metrics // shared by the normalizers of a node
 	// FillGaps repeats the last frame while video pauses, and pads the tracks where two runs meet.
@@ -49,7 +49,7 @@ type Normalizer struct {
 	sink Sink
 	cfg  Config
 
-	announced  ingest.Announcement
+	announced  ingest.Announcement // the encoder's metadata
 	video      videoTrack
 	audio      audioTrack
 	run        run
@@ -80,6 +80,7 @@ type sample struct {
 	delay    time.Duration // see ingest.Packet.Delay
 }
 
+// independent reports whether decoding can start at s.
 func (s *sample) independent() bool { return s.key || s.recovery }
 
 // New returns a normalizer that writes to sink.

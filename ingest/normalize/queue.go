@@ -22,7 +22,7 @@ const (
 )
 
 // queue holds samples in arrival order. It evicts the oldest ones when it exceeds queueBytes or
-// queueSamples, or when their arrival times span more than limit.
+// queueSamples, or when their arrival times span more than maxSpan.
 type queue struct {
 	limit   time.Duration
 	samples []sample

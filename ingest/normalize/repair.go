@@ -28,7 +28,7 @@ func (n *Normalizer) reframe(p ingest.Packet, t int64) error {
 		if c := n.framer.Parameters(p.Data); c != nil {
 			n.declare(c)
 		} else if n.video.awaitingKeySince.IsZero() {
-			n.video.awaitingKeySince = p.Arrival // delay the start: the next keyframe should bring them
+			n.video.awaitingKeySince = p.Arrival // delay the start until a keyframe brings parameters
 		}
 	}
 	return n.handleAccessUnit(p, t)

@@ -22,7 +22,7 @@ const (
 	burstBackoff = time.Minute
 
 	// If the frame before a pause is a keyframe (a still), it is resent every stillInterval so that
-	// viewers can join. The two limits bound the bit rate that this adds to 4 Mbit/s.
+	// viewers can join. With maxStillSize, that adds at most 4 Mbit/s.
 	stillInterval = 2 * time.Second
 	maxStillSize  = 1 << 20
 )
@@ -37,13 +37,13 @@ type videoFill struct {
 	// In milliseconds on the encoder's clock.
 	realTime int64 // decode time of the last real frame
 	lag      int64 // how far audio was ahead when that frame arrived
-	overdue  int64 // video was found missing up to here; valid while pausing
+	overdue  int64 // video is missing up to this time; valid while pausing
 
-	pausing  bool // video is overdue
-	repeated bool // frames were inserted since the last real one
-	sparse   bool // frames were inserted before the last real one
-	late     bool // real frames have arrived for the overdue time
-	backoff  time.Time
+	pausing  bool      // video is overdue while audio continues
+	repeated bool      // frames were inserted since the last real one
+	sparse   bool      // the last real frame ended a filled pause, so another pause is likely
+	late     bool      // real frames have since arrived for the overdue time
+	backoff  time.Time // no frames are repeated before this; see burstBackoff
 
 	// In ticks on the run's clock.
 	delay    int64 // smallest composition offset of a keyframe
@@ -103,7 +103,7 @@ func (n *Normalizer) observeVideo(s *sample, dts, pts int64) int64 {
 		g.pausing, g.late = false, false
 	}
 	g.realTime, g.lag = s.time, 0
-	if n.audio.started && (contiguous || dts == 0) { // muxers hold back stills for any time
+	if n.audio.started && (contiguous || dts == 0) { // muxers may hold back a still indefinitely
 		g.lag = max(0, n.audio.lastTime-s.time)
 	}
 	g.sparse, g.repeated = g.repeated && !contiguous, false

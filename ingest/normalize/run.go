@@ -15,7 +15,7 @@ type run struct {
 	origin int64       // time 0, on the encoder's clock, in milliseconds
 	video  media.Codec // nil if the run has no such track
 	audio  media.Codec
-	rate   uint32 // timescale of audio
+	rate   uint32 // the audio track's timescale
 }
 
 // Optional interfaces of video and audio codecs.

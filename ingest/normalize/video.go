@@ -34,8 +34,8 @@ type videoTrack struct {
 	intact           bool      // no frame was dropped since the last unit, so decoding can continue
 	awaitingKeySince time.Time // arrival of the first frame dropped while waiting for a keyframe
 	arrival          time.Time // of the last unit
-	keyTime          int64     // of the last independent picture
-	hasKey           bool
+	keyTime          int64     // of the last random access point, on the encoder's clock
+	hasKey           bool      // keyTime is set
 }
 
 func (v *videoTrack) beginRun() {

@@ -50,16 +50,16 @@ type camera struct {
 	*gortsplib.Client
 	description *description.Session
 	conn        *cameraConn
-	diversions  []func()
-	stopWatch   func() bool
+	diversions  []func()           // pending calls of rtsp.Reader.Divert; see startDiverting
+	stopWatch   func() bool        // stops the context from disconnecting the camera
 	abort       context.CancelFunc // closes conn
 
 	// Set by the client's goroutine during a request.
 	scheme        string
 	request       *base.Request    // the last one sent
-	cseq          base.HeaderValue // the library's number for it
-	sent          int              // requests, including repeats
-	redirect      string
+	cseq          base.HeaderValue // the library's CSeq for that request
+	sent          int              // number of requests, including repeats; the CSeq on the wire
+	redirect      string           // Location of a redirect response
 	sdpError      error
 	authenticator authenticator
 }
@@ -237,7 +237,7 @@ func repairTransport(request, response base.HeaderValue) base.HeaderValue {
 	return request
 }
 
-// checkControls finds the control URLs on which the library would crash during SETUP.
+// checkControls returns an error for a control URL on which the library would crash during SETUP.
 func checkControls(d *description.Session) error {
 	for _, m := range d.Medias {
 		if u, err := m.URL(d.BaseURL); u == nil || err != nil {

@@ -22,12 +22,13 @@ var offersQOP = regexp.MustCompile(`(?i)\bqop="?(?:[^"]*,\s*)?auth\s*(?:[",]|$)`
 type authenticator struct {
 	user      *url.Userinfo
 	challenge *headers.Authenticate // nil unless the camera asked for qop
-	count     int
-	fallback  *auth.Sender // for any other challenge
-	accepted  bool         // the camera has accepted a request since its last challenge
+	count     int                   // nonce count
+	fallback  *auth.Sender          // for any other challenge
+	accepted  bool                  // the camera has accepted a request since its last challenge
 }
 
-// observe reports whether r refuses credentials that have worked, as it does when a nonce expires.
+// observe records the challenge in a response. It reports whether the response refuses credentials
+// that worked before, as happens when a nonce expires.
 func (d *authenticator) observe(r *base.Response) (expired bool) {
 	if r.StatusCode != base.StatusUnauthorized || d.user == nil {
 		d.accepted = d.fallback != nil
@@ -50,6 +51,7 @@ func (d *authenticator) observe(r *base.Response) (expired bool) {
 	return expired
 }
 
+// authorize adds an Authorization header for the latest challenge, if there is one.
 func (d *authenticator) authorize(r *base.Request) {
 	c := d.challenge
 	if c == nil {

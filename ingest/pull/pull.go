@@ -81,6 +81,7 @@ type attempt struct {
 	feed   *rtsp.Feed
 }
 
+// run plays the camera's stream until the camera, the session or the context ends.
 func (a *attempt) run(mute bool) (err error) {
 	kinds := []media.Kind{media.Video, media.Audio}
 	if mute {
@@ -111,6 +112,7 @@ func (a *attempt) run(mute bool) (err error) {
 	return mediaError(err)
 }
 
+// play sets up the tracks and sends PLAY. The first RTP packet opens the ingest session.
 func (a *attempt) play() error {
 	c := a.camera
 	offered := a.tracks
@@ -166,6 +168,7 @@ func (a *attempt) setStartTimes() {
 	}
 }
 
+// openSession opens the ingest session, and passes it the sender reports that arrived earlier.
 func (a *attempt) open(reports []rtcp.Packet) (err error) {
 	if a.peer, err = a.Limiter.Admit(limit.AddrPort(a.camera.conn.RemoteAddr()), func() { a.stop(userError(errNoMedia)) }); err != nil {
 		return jobs.Fail("refused", err)

@@ -145,8 +145,8 @@ func parseURL(text string) (s Setting, err error) {
 	return s, nil
 }
 
-// userInfoEnd returns the index of the @ before the host, or -1. Of several that a host could follow,
-// it prefers the first before an IP address, and otherwise the last.
+// userInfoEnd returns the index of the @ before the host, or -1. If several are followed by a valid
+// host, it returns the first one whose host is an IP address, or else the last one.
 func userInfoEnd(text string) int {
 	end := -1
 	for i, r := range text {

@@ -57,8 +57,8 @@ func (g goRTMP) start(rw io.ReadWriteCloser, h handler) {
 	_ = server.Serve(&singleListener{server: server})
 }
 
-// singleListener is a listener that yields one connection. It is nil, because OnConnect replaces
-// it.
+// singleListener is a listener that yields one connection. That connection is nil, because
+// OnConnect replaces it.
 type singleListener struct {
 	server   *gortmp.Server
 	accepted bool
@@ -111,7 +111,7 @@ type handlerAdapter struct {
 	conn *gortmp.Conn
 
 	connecting atomic.Bool // connect was accepted, and its reply is next
-	replaced   bool        // the writer is within that reply
+	replaced   bool        // the library is still writing chunks of that reply
 }
 
 // awaitStop waits for the library's writer goroutine. It cannot block for long: the library has

@@ -30,7 +30,7 @@ type connection struct {
 	server     *Server
 	guard      *guard.Conn
 	peer       *limit.Peer
-	detach     func() bool // from the server's shutdown
+	detach     func() bool // stops the server's shutdown from aborting the connection
 	acceptedAt time.Time
 
 	app, encoder string
@@ -38,11 +38,11 @@ type connection struct {
 	packets      []ingest.Packet // reused for each message
 	g711         g711Conversion
 	meter        *rate.Limiter
-	malformed    int // consecutive malformed tags
-	refusalErr   error
+	malformed    int   // consecutive malformed tags
+	refusalErr   error // the rejection that was sent to the encoder, if any
 
 	session       Session       // nil until publishing starts
-	sessionClosed chan struct{} // closed when the session is closed
+	sessionClosed chan struct{} // closed when the session ends; nil while none is open
 	watchDone     chan struct{} // closed when the watch goroutine exits
 }
 
@@ -56,7 +56,7 @@ func newConnection(s *Server, conn net.Conn) *connection {
 func (c *connection) Read(p []byte) (int, error)  { return c.guard.Read(p) }
 func (c *connection) Write(p []byte) (int, error) { return c.guard.Write(p) }
 
-// Close is the library's last call.
+// Close closes the socket and frees the connection's slot. It is the library's last call.
 func (c *connection) Close() error {
 	err := c.guard.Close()
 	c.detach()
@@ -178,7 +178,7 @@ func (c *connection) refuse(r *refusal) error {
 	return r
 }
 
-// Received is called by the guard after each read of the socket.
+// Received implements guard.Watcher. It enforces the bit rate limit.
 func (c *connection) Received(n int, at time.Time) error {
 	c.server.metrics.Bytes.Add(float64(n))
 	if c.sessionClosed != nil && !c.meter.AllowN(at, n) {
@@ -187,7 +187,7 @@ func (c *connection) Received(n int, at time.Time) error {
 	return nil
 }
 
-// Dropped is called by the guard.
+// Dropped implements guard.Watcher.
 func (c *connection) Dropped(reason guard.Drop) { c.drop(string(reason)) }
 
 func (c *connection) drop(reason string) { c.server.metrics.Dropped.WithLabelValues(reason).Inc() }
@@ -201,7 +201,7 @@ func (c *connection) recoverPanic(err *error) {
 	}
 }
 
-// Media is called by the guard.
+// Media implements guard.Watcher. It parses a message and passes its packets to the session.
 func (c *connection) Media(m guard.Message) (err error) {
 	defer c.recoverPanic(&err)
 	if c.sessionClosed == nil {
@@ -245,6 +245,7 @@ func (c *connection) handleParseError(err error) error {
 	return nil
 }
 
+// announce passes a metadata message to the session.
 func (c *connection) announce(b []byte) {
 	a, ok, err := flv.Metadata(b)
 	if err != nil {

@@ -28,8 +28,9 @@ type audioDepacketizer struct {
 	decode audioSyntax
 	codec  media.Codec // last declared to the sink
 
-	// In AAC, a packet without the marker bit is a fragment. Some cameras never set the bit, so such a
-	// packet waits for the next, whose timestamp shows whether the frame continues.
+	// mayFragment is set for AAC, where a packet without the marker bit is a fragment. Some cameras
+	// never set the bit, so such a packet is held in unmarked until the next one, whose timestamp
+	// shows whether the frame continues.
 	fragments bool
 	unmarked  receivedPacket
 	pts       int64 // of unmarked
@@ -99,7 +100,7 @@ func aacCodec(config *mpeg4audio.AudioSpecificConfig) (media.Codec, error) {
 	return c, nil
 }
 
-// newAAC reads RFC 3640.
+// newAAC returns a depacketizer for AAC (RFC 3640).
 func newAAC(f *format.MPEG4Audio) (audioSyntax, error) {
 	c, err := aacCodec(f.Config)
 	if err != nil {
@@ -113,7 +114,8 @@ func newAAC(f *format.MPEG4Audio) (audioSyntax, error) {
 	}, err
 }
 
-// newLATM reads RFC 6416, with the configuration in the SDP or in the stream.
+// newLATM returns a depacketizer for AAC in LATM (RFC 6416), with the configuration in the SDP or
+// in the stream.
 func newLATM(f *format.MPEG4AudioLATM) (audioSyntax, error) {
 	var c media.Codec
 	var current *mpeg4audio.StreamMuxConfig
@@ -162,14 +164,15 @@ func splitLATM(data []byte) (frames [][]byte, err error) {
 	return frames, nil
 }
 
-// newOpus reads RFC 7587. The SDP cannot be trusted to say whether it is mono, and a stereo decoder
-// plays both.
+// newOpus returns a depacketizer for Opus (RFC 7587). The SDP cannot be trusted to say whether it
+// is mono, and a stereo decoder plays both.
 func newOpus() (audioSyntax, error) {
 	c, err := codec.NewOpus(2)
 	return func(p *rtp.Packet) ([][]byte, media.Codec, error) { return [][]byte{p.Payload}, c, nil }, err
 }
 
-// newMP3 reads RFC 2250, section 3.5. The library's decoder miscalculates frame sizes below 32 kHz.
+// newMP3 returns a depacketizer for MP3 (RFC 2250, section 3.5). The library's decoder
+// miscalculates frame sizes below 32 kHz.
 func newMP3() audioSyntax {
 	var partial []byte
 	return func(p *rtp.Packet) (frames [][]byte, _ media.Codec, _ error) {

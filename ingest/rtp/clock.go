@@ -8,10 +8,11 @@ import (
 )
 
 const (
-	// A step in the timestamps may be minJump plus twice the recent steps, but at most maxJump, before
-	// it is suspected to be a jump of the sender's clock.
+	// A timestamp step counts as a jump of the sender's clock if it exceeds minJump plus twice the
+	// longest recent step. maxJump caps that threshold.
 	minJump, maxJump = 500 * time.Millisecond, 5 * time.Second
-	// After a jump, a packet that is at most jumpJitter late follows at the usual interval.
+	// After a jump, a packet that is at most jumpJitter late is placed one usual step after the
+	// previous packet.
 	jumpJitter = 150 * time.Millisecond
 
 	// transitWindow is the minimum time for which a track's lowest transit time is remembered; see
@@ -37,8 +38,8 @@ type clock struct {
 	rate uint32
 
 	started     bool
-	stamp       uint32 // of the last packet
-	ticks       int64  // its media time
+	stamp       uint32 // RTP timestamp of the last packet
+	ticks       int64  // media time of the last packet
 	lastArrival time.Time
 	step        int64         // the last positive timestamp difference, in ticks
 	longestStep time.Duration // the longest recent step
@@ -46,8 +47,8 @@ type clock struct {
 	// transit is the lowest arrival time minus media time, in the current and the previous window.
 	transit [2]time.Duration
 
-	report     *senderReport // waits for the first packet
-	reported   bool
+	report     *senderReport // a report that arrived before the first packet
+	reported   bool          // reportZero is valid
 	reportZero time.Duration // the sender's wall clock at media time 0
 
 	first uint32  // timestamp at media time 0
@@ -92,6 +93,7 @@ func (c *clock) unwrap(stamp uint32, at, origin time.Time, reordered bool) int64
 	return c.ticks
 }
 
+// setReport updates reportZero from an RTCP sender report.
 func (c *clock) setReport(r senderReport) {
 	if !c.started {
 		c.report = &r
@@ -103,7 +105,8 @@ func (c *clock) setReport(r senderReport) {
 	c.reported = r.ntp != 0
 }
 
-// observe records that media with the given decode time arrived at the session's time at.
+// observe records that media with the given decode time arrived at the given time since the
+// session's start.
 func (c *clock) observe(dts int64, at time.Duration) {
 	c.transit[0] = min(c.transit[0], at-media.Ticks(dts, c.rate))
 }
@@ -112,7 +115,7 @@ func (c *clock) forgetArrivals() { c.transit = [2]time.Duration{unknownTime, unk
 
 func (c *clock) nextWindow() { c.transit = [2]time.Duration{unknownTime, c.transit[0]} }
 
-// arrivalZero is the session's time at media time 0, or unknown if the track is silent.
+// arrivalZero is the session's time at media time 0, or unknownTime if the track is silent.
 func (c *clock) arrivalZero() time.Duration { return min(c.transit[0], c.transit[1]) }
 
 // startZero returns how long after the tracks' common start (see Track.SetStart) media time 0 was.

@@ -39,19 +39,19 @@ var commonRates = []int{8000, 11025, 16000, 22050, 32000, 44100, 48000, videoClo
 // detector is a track's state for detecting the payload type, codec and clock rate that a sender
 // really uses; see Track.TrustPackets.
 type detector struct {
-	declared format.Format
-	offered  []format.Format
+	declared format.Format   // the format that was chosen from the SDP
+	offered  []format.Format // all formats that the SDP lists for the track
 
 	payloadType    uint8     // the one in use
 	lastMatch      time.Time // when a packet last had it
-	declaredSeen   bool
-	ignoredPackets int    // packets ignored since then
-	ssrc           uint32 // of the last packet that was admitted
-	sequence       uint16
+	declaredSeen   bool      // a packet has had the declared payload type
+	ignoredPackets int       // packets ignored since lastMatch
+	ssrc           uint32    // of the last packet that was admitted
+	sequence       uint16    // sequence number of that packet
 
 	window        time.Time     // when the measurement of the clock rate started
-	audio, video  time.Duration // the tracks' media times then
-	suspectedRate int           // the wrong rate of the previous window, or 0
+	audio, video  time.Duration // the tracks' media times at windowStart
+	suspectedRate int           // the rate that the previous window suggested instead, or 0
 	average       speedAverage  // used without video
 }
 

@@ -17,14 +17,15 @@ type dtsExtractor struct {
 	depth   int                    // declared by the stream, and raised if it reorders more
 	pending []int64                // sorted presentation times that have not become decode times yet
 	recent  [maxReorderDepth]int64 // the latest presentation times
-	count   int64
-	last    int64
+	count   int64                  // frames so far
+	last    int64                  // the previous decode time
 }
 
 // settling reports whether the earlier decode times may be too late. They assume that the stream
 // starts with its earliest frame, which is wrong if it is joined among B-frames.
 func (d *dtsExtractor) settling() bool { return d.depth > 0 && d.count <= maxReorderDepth }
 
+// extract returns the decode time of the next frame, given its presentation time.
 func (d *dtsExtractor) extract(pts int64) int64 {
 	if d.count == 0 {
 		for n := d.depth; n > 0; n-- {

@@ -85,7 +85,7 @@ func Select(session *description.Session, kinds ...media.Kind) (selected []Selec
 	return selected, nil
 }
 
-// kindOf returns 0 for an unsupported format.
+// kindOf returns a format's media kind, or 0 if the format is unsupported.
 func kindOf(f format.Format) media.Kind {
 	switch f := f.(type) {
 	case *format.H264, *format.H265, *format.AV1:
@@ -100,6 +100,7 @@ func kindOf(f format.Format) media.Kind {
 	return 0
 }
 
+// nameOf returns a format's codec name for error messages.
 func nameOf(f format.Format) string {
 	switch f.(type) {
 	case *format.MPEG4Audio, *format.MPEG4AudioLATM:

@@ -23,8 +23,8 @@ import (
 // keyframeRequestInterval limits how often Options.OnKeyframeNeeded is called.
 const keyframeRequestInterval = 500 * time.Millisecond
 
-// maxMalformed is how many unreadable packets a track may send without one usable frame. One loss
-// makes the rest of a large keyframe unreadable.
+// maxMalformed is how many unreadable packets a track may send without one usable frame. Video's
+// limit is high, because one loss makes the rest of a large keyframe unreadable.
 var maxMalformed = [...]int{media.Video: 4000, media.Audio: 100}
 
 // ErrMalformed reports a sender whose packets do not match the format that it declared.
@@ -70,7 +70,7 @@ type Track struct {
 	depacketizer depacketizer
 	clock        clock
 
-	lost                bool // since the last packet with a payload
+	lost                bool // a packet was lost since the last one with a payload
 	malformedCount      int  // malformed packets since the last frame
 	lastKeyframeRequest time.Time
 

@@ -27,9 +27,9 @@ type receivedPacket struct {
 type reorderer struct {
 	delay   time.Duration // how long a missing packet is waited for
 	started bool
-	next    uint16
-	stale   int
-	waiting []receivedPacket // sorted
+	next    uint16           // the expected sequence number
+	stale   int              // consecutive packets with past sequence numbers
+	waiting []receivedPacket // sorted by sequence number
 }
 
 func (r *reorderer) push(a receivedPacket) {

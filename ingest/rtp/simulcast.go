@@ -29,9 +29,9 @@ type layer struct {
 	track    *Track
 	video    *videoDepacketizer
 	number   int // its ingest.Packet.Track while it is not the main layer
-	declared int // the ingest.Packet.Track that has its parameters, or undeclared
+	declared int // the ingest.Packet.Track on which its codec was declared, or undeclared
 
-	firstSize int           // of its first usable frame, or 0
+	firstSize int           // size in bytes of its first usable frame, or 0
 	absentFor time.Duration // how long the others have continued since its last frame
 	stableAt  time.Time     // when layerResumeDelay ends
 }

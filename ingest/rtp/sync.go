@@ -9,8 +9,9 @@ import (
 )
 
 const (
-	// The first frames are held until both tracks have started and have a sender report. Video gets
-	// longest, because a camera that is already running makes us wait for its next keyframe.
+	// The first frames are held until both tracks have started and have a sender report. Video has
+	// the longest timeout, because a camera that is already running makes us wait for its next
+	// keyframe.
 	videoTimeout = keyframeTimeout + time.Second
 	audioTimeout = 1500 * time.Millisecond
 	// conversionTimeout replaces audioTimeout while audio arrives, because ffmpeg starts slowly on
@@ -21,7 +22,8 @@ const (
 	maxHeld           = 2048
 	// Held audio that arrived more than maxAudioLead before the first video frame is dropped.
 	maxAudioLead = time.Second
-	// Converted audio that is further behind is waited for, or silence would take its place.
+	// The start waits for converted audio that lags by more than maxConversionLag. Otherwise
+	// silence would take its place.
 	maxConversionLag = 250 * time.Millisecond
 )
 
@@ -36,15 +38,16 @@ type synchronizer struct {
 	layers    []*layer  // empty without simulcast; video is one of them
 	lastFrame time.Time // the latest arrival on any layer
 
-	start, window time.Time
+	start, window time.Time // the first frame's arrival; the start of the transitWindow
 
-	released  bool
+	released  bool // the wait at the start is over, and nothing is held
 	held      []ingest.Packet
 	heldBytes int
 	hasVideo  bool // a video frame is held
 	hasAudio  bool // audio is held up to the latest packet, or nearly
 }
 
+// observe records a frame's arrival time, from which the skew between the tracks is estimated.
 func (s *synchronizer) observe(t *Track, dts int64, at time.Time) {
 	if s.start.IsZero() {
 		s.start, s.window = at, at

@@ -54,7 +54,8 @@ type videoDepacketizer struct {
 	marked                   bool      // a marker has followed a slice with this timestamp
 	lastArrival              time.Time // of the last packet
 
-	sawKeyframe, markerBetweenSlices bool // a keyframe has ended; a marker has come between two slices
+	// These decide whether the marker bit is trusted to end a frame.
+	sawKeyframe, markerBetweenSlices bool
 	started                          bool
 	awaitingKeySince                 time.Time // start of the wait for a keyframe, or zero
 }
@@ -134,7 +135,7 @@ func (v *videoDepacketizer) endFrame(at time.Time) error {
 	}
 	dts := v.dts.extract(v.pts)
 	if v.dts.settling() {
-		v.track.clock.forgetArrivals() // a decode time that is too late would pass for the quickest frame
+		v.track.clock.forgetArrivals() // a decode time that is too late would understate the transit time
 	}
 	v.track.observe(dts, v.lastArrival)
 	if v.key || at.Sub(v.awaitingKeySince) >= keyframeTimeout {

@@ -8,11 +8,11 @@ import (
 
 const (
 	// readInterval is the interval between reads. Wake-ups are most of the CPU cost of ingest, so
-	// all senders are read at the same moments. The tick is longer than a frame at 30 frames/s, so
-	// a read rarely finds nothing. It is no multiple of a usual frame duration, so some frames wait
-	// very little, and tracks are aligned by those.
+	// all senders are read at the same moments. The interval is longer than a frame at 30 frames/s,
+	// so a read rarely finds nothing. It is not a multiple of a usual frame duration, so some
+	// frames are read almost as they arrive. Track alignment relies on those.
 	readInterval = 35 * time.Millisecond
-	// batchSize holds a tick of 15 Mbit/s. The library would read 4 KiB at a time.
+	// batchSize holds one readInterval at 15 Mbit/s. The library would read 4 KiB at a time.
 	batchSize = 64 << 10
 )
 
@@ -20,16 +20,17 @@ func sleepUntilNextRead() {
 	time.Sleep(readInterval - time.Duration(time.Now().UnixNano())%readInterval)
 }
 
-// BatchConn is a connection that can be switched to one large read per tick.
+// BatchConn is a connection that can be switched to one large read per readInterval.
 type BatchConn struct {
 	net.Conn
 
 	batching     atomic.Bool
-	buffer, rest []byte
-	drained      bool
+	buffer, rest []byte // rest is the unread part of buffer
+	drained      bool   // the last read emptied the socket
 }
 
-// StartBatching may be called from any goroutine, once media is about to flow.
+// StartBatching switches to batched reads. Call it, from any goroutine, once media is about to
+// flow.
 func (c *BatchConn) StartBatching() { c.batching.Store(true) }
 
 func (c *BatchConn) Read(p []byte) (int, error) {

@@ -37,7 +37,7 @@ type client struct {
 	disconnect context.CancelFunc
 
 	authenticated atomic.Bool
-	received      int
+	received      int // bytes read before authentication
 	tornDown      atomic.Bool
 	playHeader    atomic.Pointer[base.Header] // for the pending response to PLAY
 
@@ -89,7 +89,7 @@ func (handler) OnRequest(conn *gortsplib.ServerConn, r *base.Request) {
 		delete(r.Header, "Session") // never join another connection's session
 	}
 	if r.URL != nil && strings.HasPrefix(r.URL.Path, "/live/") {
-		r.URL.Path = path.Clean(r.URL.Path) // the library trips over a slash after the key
+		r.URL.Path = path.Clean(r.URL.Path) // the library mishandles a slash after the key
 	}
 	switch r.Method {
 	case base.Announce:

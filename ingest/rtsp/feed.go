@@ -32,7 +32,8 @@ type Feed struct {
 	err      error
 }
 
-// NewFeed takes ownership of session. If it fails, it has closed the session with a finding.
+// NewFeed takes ownership of session. If it fails, it has closed the session and reported the
+// reason to the stream's owner.
 func NewFeed(ctx context.Context, session *limit.Session, tracks []rtp.Selection, opts rtp.Options) (*Feed, error) {
 	var formats []format.Format
 	for _, t := range tracks {
@@ -108,7 +109,8 @@ func (f *Feed) Close(d broadcast.Departure) {
 	f.session.Close(d)
 }
 
-// reject shows the stream's owner a problem with the sender's media. The session reports its own.
+// reject shows the stream's owner a problem with the sender's media. The session reports other
+// errors itself.
 func reject(s *limit.Session, err error) {
 	if r, ok := rtp.Rejection(err); ok {
 		s.Reject(r)

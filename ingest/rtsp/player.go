@@ -22,7 +22,7 @@ type player struct {
 	mu      sync.Mutex
 	session *gortsplib.ServerSession // nil unless playing
 	stop    func()                   // ends Run and waits for it
-	paused  *time.Timer
+	paused  *time.Timer              // disconnects the player after pauseTimeout
 	closed  bool
 }
 
@@ -55,10 +55,11 @@ func (c *client) describe(r *base.Request, path, query string) (*base.Response, 
 	return okResponse(), playback.Stream(), nil
 }
 
+// play handles PLAY. It starts sending on the request's session, and stops any other.
 func (p *player) play(r *gortsplib.ServerHandlerOnPlayCtx) *base.Response {
 	c := p.client
 	c.authenticated.Store(true)
-	c.peer.Release() // players have their own limit, and must not take the encoders' places
+	c.peer.Release() // players have their own limit, and must not use the encoders' connection slots
 
 	p.mu.Lock()
 	playing := p.session

@@ -35,11 +35,11 @@ type publisher struct {
 	client *client
 	feed   *Feed
 	tracks []rtp.Selection
-	queue  chan datagram
+	queue  chan datagram // RTP packets received over UDP
 
 	// Used only while a request is handled.
 	setupTrack int         // the track of the last SETUP request, or -1
-	channels   map[int]int // by track, for TCP
+	channels   map[int]int // interleaved TCP channel of each track
 }
 
 // announce opens the ingest session, or returns a refusal.
@@ -95,7 +95,8 @@ func refuseKey(err error) *base.Response {
 	return statusResponse(base.StatusForbidden, text)
 }
 
-// run ends the ingest session when the connection ends, and the other way round.
+// run ends the ingest session when the connection ends, and closes the connection when the session
+// ends. Meanwhile it forwards UDP packets.
 func (p *publisher) run() {
 	c := p.client
 	c.server.workers.Go(func() {
@@ -170,6 +171,7 @@ func matchesControlURL(m *description.Media, target string) bool {
 	return m.Control == target || strings.HasSuffix(target, "/"+m.Control)
 }
 
+// startReceiving routes each track's packets to the feed. It is called for RECORD.
 func (p *publisher) startReceiving(s *gortsplib.ServerSession) {
 	for i, t := range p.tracks {
 		onRTP := func(packet *pion.Packet) { p.feed.WriteRTP(i, packet, time.Now()) }

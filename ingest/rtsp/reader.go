@@ -38,10 +38,10 @@ type Reader struct {
 	OnMalformed func()
 
 	in       *bufio.Reader
-	channels [256]atomic.Pointer[func([]byte)]
+	channels [256]atomic.Pointer[func([]byte)] // handler of each diverted channel
 
-	buffer, pending []byte // for the library
-	raw             int    // bytes to pass on after pending
+	buffer, pending []byte // pending is the part of buffer that the library has yet to read
+	raw             int    // bytes to pass on unchanged after pending
 	started         bool
 	inHeader        bool
 	bodySize        int

@@ -33,8 +33,8 @@ var ErrSDP = errors.New("invalid session description (SDP)")
 // description because of one odd line or track, and it panics on some, in goroutines that we cannot
 // guard.
 //
-// A track with invalid parameters loses them, which leaves it to the parameters in the stream. If
-// that is not enough, it becomes a track of an unknown codec.
+// Invalid parameters are removed from a track, so that those in the stream apply. If the track is
+// still invalid, it becomes a track of an unknown codec.
 func RepairSDP(text []byte) (repaired []byte, err error) {
 	defer func() {
 		if recover() != nil {
@@ -95,7 +95,7 @@ func parseSDP(text string) *sdp.SessionDescription {
 	return s
 }
 
-// parseMediaLine reads "video 0 RTP/AVP 96 97".
+// parseMediaLine parses the value of an m= line, such as "video 0 RTP/AVP 96 97".
 func parseMediaLine(line string) *psdp.MediaDescription {
 	name, fields := psdp.MediaName{Media: "application", Protos: []string{"RTP", "AVP"}}, strings.Fields(line)
 	if len(fields) > 3 {
@@ -114,6 +114,7 @@ func deleteAttribute(m *psdp.MediaDescription, key string) {
 	m.Attributes = slices.DeleteFunc(m.Attributes, func(a psdp.Attribute) bool { return a.Key == key })
 }
 
+// repairMedia edits one track until gortsplib can parse it.
 func repairMedia(m *psdp.MediaDescription) error {
 	for _, a := range m.Attributes {
 		if _, err := url.Parse("rtsp://host/" + a.Value); a.Key == "control" && (err != nil || strings.Contains(a.Value, "#")) {

@@ -57,7 +57,8 @@ func (u *udpRouter) writeOnly() (net.PacketConn, error) {
 	return c, c.SetReadDeadline(time.Unix(1, 0))
 }
 
-// add reports false if another publisher sends from that address.
+// add routes the packets from an address to a publisher. It returns false if another publisher
+// sends from that address.
 func (u *udpRouter) add(from netip.AddrPort, r udpRoute) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()

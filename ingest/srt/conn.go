@@ -38,13 +38,13 @@ var (
 // conn is one encoder's connection.
 type conn struct {
 	server *Server
-	id     uint32
+	id     uint32 // the server's socket ID for the connection
 	caller caller
 	route  route
 	start  time.Time
 	cancel context.CancelFunc // ends the authorization
 
-	response     atomic.Pointer[[]byte] // set once the encoder is accepted
+	response     atomic.Pointer[[]byte] // the handshake response; set once the encoder is accepted
 	keys         crypto.Crypto          // set before response; nil without encryption
 	disconnected atomic.Bool
 
@@ -56,7 +56,7 @@ type conn struct {
 	receiver    *receiver
 	lastPacket  time.Time
 	rekeys      *rate.Limiter
-	wrappedKeys []byte // of the last accepted request
+	wrappedKeys []byte // key material of the last accepted rekey request
 }
 
 func newConn(s *Server, id uint32, client caller, from route, hs *packet.CIFHandshake, now time.Time) *conn {

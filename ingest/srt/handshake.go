@@ -66,6 +66,7 @@ func (s *Server) handshake(ctx context.Context, p packet.Packet, from route, now
 	}
 }
 
+// admit registers a caller's connection, and starts the goroutine that authorizes and publishes it.
 func (s *Server) admit(ctx context.Context, hs *packet.CIFHandshake, client caller, from route, now time.Time) {
 	c := newConn(s, s.newID(), client, from, hs, now)
 	ctx, c.cancel = context.WithCancel(ctx)
@@ -158,7 +159,7 @@ func latencyOf(hs *packet.CIFHandshake) time.Duration {
 	return min(max(time.Duration(hs.SRTHS.SendTSBPDDelay)*time.Millisecond, minLatency), maxLatency)
 }
 
-// accept turns the request into the response and sends it.
+// accept turns the handshake request into the response and sends it.
 func (c *conn) accept(hs *packet.CIFHandshake) {
 	hs.SRTSocketId, hs.SynCookie, hs.HasSID, hs.HasCongestionCtl = c.id, 0, false, false
 	hs.MaxTransmissionUnitSize, hs.MaxFlowWindowSize = min(hs.MaxTransmissionUnitSize, maxDatagram), receiveWindow

@@ -39,10 +39,10 @@ type receiver struct {
 	newestTimestamp uint32
 	newestArrival   time.Duration
 
-	ackNumber         uint32
-	ackTimes          [128]time.Duration // by ackNumber; 0 once answered
-	acked             circular.Number
-	ackConfirmed      bool
+	ackNumber         uint32             // number of the last ACK
+	ackTimes          [128]time.Duration // when each ACK was sent, by ackNumber; 0 once answered
+	acked             circular.Number    // sequence number in the last ACK
+	ackConfirmed      bool               // the sender has answered the last ACK
 	lastACK, lastSent time.Duration
 	rtt, rttVariance  time.Duration
 	hasRTT            bool

@@ -28,11 +28,13 @@ import (
 )
 
 const (
-	// tick is the interval between reads. Wake-ups are most of the CPU cost of a stream.
+	// readInterval is the interval between reads. Wake-ups are most of the CPU cost of a stream.
 	tick = 20 * time.Millisecond
-	// recoveryTick replaces it while packets are missing, to leave time for more retransmissions.
+	// recoveryInterval replaces it while packets are missing, to leave time for more
+	// retransmissions.
 	recoveryTick = 5 * time.Millisecond
-	// burstPause replaces tick after burstSize datagrams, so that the socket does not overflow.
+	// burstPause replaces readInterval after burstSize datagrams, so that the socket does not
+	// overflow.
 	burstPause, burstSize = 2 * time.Millisecond, 64
 	// maxReads bounds the datagrams between two rounds of delivery.
 	maxReads = 1024

@@ -85,7 +85,8 @@ func (s *Service) getOnAir(c *api.Call, _, _ *api.None) (onAirReply, error) {
 	return reply, err
 }
 
-// start opens a broadcast as an encoder would, and leaves it to the fallback.
+// startPlayout opens a broadcast as an encoder would and disconnects at once, so that the schedule
+// or the fallback takes over.
 func (s *Service) start(c *api.Call, _, _ *api.None) (api.None, error) {
 	ctx, id := c.Context(), c.Video.LiveID()
 	if err := c.CheckConfigure(); err != nil {
@@ -111,7 +112,7 @@ func (s *Service) start(c *api.Call, _, _ *api.None) (api.None, error) {
 	return api.None{}, nil
 }
 
-// refusal converts the reason why an encoder would be rejected.
+// refusalError converts the reason why an encoder would be rejected to an API error.
 func refusal(err error) error {
 	if r, ok := errors.AsType[*broadcast.Refusal](err); ok {
 		return api.Errorf(http.StatusConflict, "The broadcast cannot start: %s.", r.Text)

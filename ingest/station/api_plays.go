@@ -100,15 +100,16 @@ func (s *Service) exportPlays(c *api.Call) error {
 	return nil
 }
 
-// formula matches the start of a formula, also where a spreadsheet that expects semicolons splits a
-// cell.
+// spreadsheetFormula matches the start of a formula, also where a spreadsheet that expects
+// semicolons splits a cell.
 var formula = regexp.MustCompile(`(^|;)([\s"]*[=+\-@＝＋－＠])`)
 
-// value matches the words that an English spreadsheet converts: "True", "May 4" and "3 AM".
+// spreadsheetValue matches the words that an English spreadsheet converts: "True", "May 4" and "3
+// AM".
 var value = regexp.MustCompile(`(?i)^\s*(true|false|[\d\W]*(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*\W*\d[\d\W]*|` +
 	`\d[\d\W]*((jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*|[ap]m?)|#n/a)\s*$`)
 
-// asText inserts apostrophes where a spreadsheet would see a formula, a number or a date.
+// escapeCell inserts apostrophes where a spreadsheet would see a formula, a number or a date.
 func asText(cell string) string {
 	cell = formula.ReplaceAllString(cell, "$1'$2")
 	_, notNumber := strconv.ParseFloat(cell, 64)

@@ -71,7 +71,7 @@ func (s *Service) saveSchedule(ctx context.Context, r api.SettingRequest, in sch
 
 // addConsent merges the consent to one playlist into a schedule's.
 func addConsent(schedule *stations.Schedule, c *fallback.Consent) {
-	if len(c.Playlists) > 0 { // they are covered anyway, and a station can have thousands
+	if len(c.Playlists) > 0 { // the playlist covers its private videos, which can be thousands
 		maps.DeleteFunc(c.Videos, func(_ string, p catalog.Privacy) bool { return p == catalog.Private })
 	}
 	if schedule.Consent == nil {
@@ -82,6 +82,7 @@ func addConsent(schedule *stations.Schedule, c *fallback.Consent) {
 	schedule.Consent.Playlists = append(schedule.Consent.Playlists, c.Playlists...)
 }
 
+// airing is one occurrence of a weekly slot.
 type airing struct {
 	Name  string    `json:"name"`
 	Show  bool      `json:"show"`
@@ -89,7 +90,7 @@ type airing struct {
 	End   time.Time `json:"end"`
 }
 
-// comingWeek returns the airings from the current one on.
+// comingWeek returns the airings of the next seven days, starting with the current one.
 func comingWeek(schedule *stations.Schedule, now time.Time) []airing {
 	all := []airing{}
 	for _, a := range schedule.Between(now, now.Add(7*24*time.Hour)) {

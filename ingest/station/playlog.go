@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// saveInterval is the least time between two writes, which spares the card. A song is saved as it
-	// starts; a power cut loses only the titles that followed another within this time.
+	// saveInterval is the least time between two writes, which spares the SD card. A song is saved
+	// as it starts; a power cut loses only the titles that followed another within this time.
 	saveInterval = time.Minute
 	saveTimeout  = 2 * time.Second
 	// maxUnsaved bounds a stream's entries while the cluster cannot save them.
@@ -44,19 +44,20 @@ type PlayLog struct {
 	saveTimer <-chan time.Time // nil if the next entry may be saved at once
 }
 
+// streamLog is one station's part of the log.
 type streamLog struct {
 	last    stations.Play
 	unsaved []stations.Play
-	titles  *rate.Limiter
+	titles  *rate.Limiter // limits the rate of entries
 }
 
-// cause is why an entry may be due.
+// playEvent is something that may add an entry to the log.
 type cause int
 
 const (
-	connected cause = iota
-	titleSet
-	played
+	connected cause = iota // a source connected
+	titleSet               // a source sent a title
+	played                 // the schedule or the fallback started a track
 )
 
 // NewPlayLog returns a PlayLog. now returns the cluster's time.
@@ -110,7 +111,8 @@ func (l *PlayLog) enqueue(f func(context.Context)) {
 	}
 }
 
-// Run works until ctx ends. listeners returns a stream's audience on all nodes.
+// Run processes and saves the entries until ctx ends. listeners returns a stream's audience on all
+// nodes.
 func (l *PlayLog) Run(ctx context.Context, listeners func(video string) int) error {
 	l.listeners = listeners
 	for {
@@ -127,6 +129,8 @@ func (l *PlayLog) Run(ctx context.Context, listeners func(video string) int) err
 	}
 }
 
+// add logs an event that happened at the time seen, unless the stream is not a station, or the
+// entry is a duplicate or exceeds the rate limit.
 func (l *PlayLog) add(ctx context.Context, id media.LiveID, c cause, title string, seen time.Time) {
 	if stream, _ := l.store.Get(ctx, id); stream.Station == nil {
 		delete(l.streams, id)
@@ -137,7 +141,8 @@ func (l *PlayLog) add(ctx context.Context, id media.LiveID, c cause, title strin
 		At: l.now().Add(-time.Since(seen)), Title: title, Source: sourceOf(&status), Name: status.SourceName,
 		Listeners: l.listeners(string(id)), Session: status.Session, Position: status.Recording.Duration,
 	}
-	// The Player reports its own tracks, and its title reaches TitleSet too.
+	// fallback.Player reports its tracks through played, but their titles reach TitleSet too. So
+	// accept only played from the Player, and only the other events from a live source.
 	if live := p.Source == stations.SourcePresenter || p.Source == stations.SourceEncoder; p.Source == "" || live == (c == played) {
 		return
 	}
@@ -157,6 +162,7 @@ func (l *PlayLog) add(ctx context.Context, id media.LiveID, c cause, title strin
 	}
 }
 
+// save commits the unsaved entries of all streams. Those that fail are kept for the next call.
 func (l *PlayLog) save(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, saveTimeout)
 	defer cancel()

@@ -54,8 +54,9 @@ type lineup struct {
 	programs []fallback.Program
 }
 
-// at returns the scheduled playlist, the fallback, and as a last resort against dead air the
-// playlists of the other slots that are not shows.
+// programsAt returns what to play at a time, in order of preference: the scheduled playlist, the
+// fallback and, as a last resort against dead air, the playlists of the other slots that are not
+// shows.
 func (l *lineup) at(stream *stations.Stream, now time.Time) ([]fallback.Program, error) {
 	schedule, minute := stream.Schedule, now.Truncate(time.Minute)
 	if !schedule.HasPlaylist() {

@@ -11,8 +11,8 @@ import (
 	"shoal/internal/media"
 )
 
-// newRecording is how long a recording can be when Shows.Recording first sees it. One that is longer
-// began before the schedule was saved.
+// maxNewRecording is the longest that a new recording can be when Shows.Recording first sees it. A
+// longer one began before the schedule was saved.
 const newRecording = time.Minute
 
 // Shows gives each scheduled show a replay of its own. It implements register.Shows.

@@ -91,7 +91,8 @@ func (s *Service) StreamOf(ctx context.Context, password string) (media.LiveID, 
 	return v.LiveID(), nil
 }
 
-// presenting returns the stream or its rehearsal if a presenter is connected to it, or else "".
+// presenterStream returns the ID of the stream or its rehearsal, whichever the presenter is
+// connected to, or "" for neither.
 func (s *Service) presenting(ctx context.Context, id media.LiveID, presenter string) media.LiveID {
 	for _, id := range []media.LiveID{id, catalog.RehearsalID(id)} {
 		if status, _ := s.opts.Broadcasts.Inspect(ctx, id); sourceOf(&status) == stations.SourcePresenter && status.SourceName == presenter {

@@ -20,8 +20,8 @@ const (
 	maxListed = 1000
 	// maxDescription, in bytes, stays within what PeerTube accepts.
 	maxDescription = 10_000
-	// cutMargin is how far a position can be from the cut that it was logged at: a segment that was
-	// not complete, and the delay of the recorder.
+	// cutMargin is how far a logged position can be from the point where the recording was cut into
+	// replays. It allows for an incomplete segment and the recorder's delay.
 	cutMargin = 5 * time.Second
 )
 

@@ -71,7 +71,7 @@ func parseOffer(body []byte) (*offer, error) {
 // acceptSimulcast returns the IDs of a track's layers (RFC 8853), and edits the description so that
 // pion answers with exactly those. It accepts all or none: OBS gives up if one is missing.
 func acceptSimulcast(kind pion.RTPCodecType, m *sdp.MediaDescription) (rids []string, err error) {
-	labeled := false // packets say which layer they belong to
+	labeled := false // packets carry the ID of their layer
 	for _, a := range m.Attributes {
 		fields := strings.Split(a.Value, " ")
 		switch {

@@ -50,8 +50,8 @@ type Server struct {
 
 	mu       sync.Mutex
 	sessions map[string]*session
-	// terminated answers 410 for sessions that the server ended on purpose, so that their clients
-	// can tell that they should not reconnect.
+	// terminated holds the IDs of sessions that the server ended on purpose. Requests for them get
+	// 410, which tells the client not to reconnect.
 	terminated *simplelru.LRU[string, struct{}]
 }
 
@@ -104,6 +104,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// createSession handles the POST of an offer, and replies with the answer.
 func (s *Server) post(w http.ResponseWriter, r *http.Request) error {
 	scheme, key, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	if !strings.EqualFold(scheme, "Bearer") {

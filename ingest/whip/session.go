@@ -98,6 +98,7 @@ func (p *session) start(ctx context.Context, r broadcast.Request, o *offer) (ans
 	return answer, nil
 }
 
+// negotiate sets up the RTP receiver and the peer connection, and returns the SDP answer.
 func (p *session) negotiate(ctx context.Context, o *offer) (answer []byte, err error) {
 	var formats []format.Format
 	for _, t := range o.tracks {
@@ -187,6 +188,7 @@ func (p *session) readTrack(remote *pion.TrackRemote, receiver *pion.RTPReceiver
 // maxReadFailures consecutive errors end a reader. A single one may be a malformed packet.
 const maxReadFailures = 100
 
+// run receives media until the connection ends, and then closes the session.
 func (p *session) run() {
 	err := p.receive()
 	if errors.Is(err, errClosed) {
@@ -232,6 +234,8 @@ func (p *session) receive() error {
 	}
 }
 
+// write passes a packet or report to its track. It ignores packets with a different SSRC from the
+// track's first.
 func (p *session) write(in trackPacket) (err error) {
 	defer func() {
 		if v := recover(); v != nil { // a bug in a codec parser must cost one stream, not the node

@@ -6,7 +6,8 @@ import (
 )
 
 // Chunk is the smallest piece of a stream: one moof+mdat of one track, holding one video frame or
-// 60-100 ms of audio. It is immutable, and all outputs serve the same bytes.
+// 60-100 ms of audio. It is immutable, and all outputs serve the same bytes. A part or segment can
+// also end without a marked chunk; the next chunk's numbers then show it.
 type Chunk struct {
 	Live  LiveID
 	Epoch Epoch
@@ -20,11 +21,11 @@ type Chunk struct {
 
 	Segment     uint64 // media sequence number of the segment that it belongs to
 	Part        uint32 // number of the part within the segment
-	EndsPart    bool   // known to end its part; otherwise the next chunk's numbers show it
-	EndsSegment bool   // the same for its segment
+	EndsPart    bool   // the chunk is known to be the last of its part
+	EndsSegment bool   // the chunk is known to be the last of its segment
 
-	// Data is the moof and mdat. It is immutable. If this node holds only the stream's index, Data
-	// is nil and Elsewhere is its length in bytes.
+	// Data is the moof and mdat. It is immutable. If the bytes are only on another node, Data is
+	// nil and Elsewhere is their length.
 	Data      []byte
 	Elsewhere int
 }

@@ -39,9 +39,9 @@ type Init struct {
 	Discontinuity bool
 	// Reason explains the Init in logs and the studio: "start", "resolution", "clock", ...
 	Reason string
-	// Fillers is the number of filler segments that the stream's playlists have listed before this
-	// run, in all its breaks. A filler is a still frame with silence, which keeps players going
-	// while the encoder is absent.
+	// Fillers is the total number of filler segments that the stream's playlists have listed before
+	// this run. A filler is a still frame with silence, which keeps players going while the encoder
+	// is absent.
 	Fillers uint64
 	// CountsFillers is false if an older release segmented the run. No fillers may follow it then,
 	// because the nodes could not agree on their number.
@@ -66,7 +66,7 @@ func (i *Init) Track(k Kind) *Track {
 	return nil
 }
 
-// Codecs is the CODECS attribute of a rendition.
+// Codecs returns the HLS CODECS attribute of a rendition.
 func (i *Init) Codecs(r RenditionID) string {
 	var s []string
 	for n := range i.Tracks {

@@ -99,6 +99,7 @@ func (r *boxReader) next() uint32 {
 	return v
 }
 
+// optional reads a field if the box's flags include flag, and otherwise returns fallback.
 func (r *boxReader) optional(flag, fallback uint32) uint32 {
 	if r.flags&flag == 0 {
 		return fallback

@@ -29,8 +29,8 @@ type Segment struct {
 	// DiscontinuitySequence is the number of discontinuities since the stream began, including the
 	// one before this segment.
 	DiscontinuitySequence uint64
-	Date                  time.Time // EXT-X-PROGRAM-DATE-TIME
-	Start                 time.Duration
+	Date                  time.Time     // EXT-X-PROGRAM-DATE-TIME
+	Start                 time.Duration // decode time, on the epoch's clock
 	Duration              time.Duration // of the parts that it has so far
 	Parts                 []*Part
 	Complete              bool // no part will be added

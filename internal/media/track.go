@@ -38,7 +38,7 @@ type Codec interface {
 	SampleEntry() codecs.Codec
 	// FrameTicks returns the declared frame duration in the given timescale, or 0 if unknown.
 	FrameTicks(timescale uint32) int64
-	// Access reads one access unit in the MP4 sample format of the codec.
+	// Access parses one access unit in the MP4 sample format of the codec.
 	Access(data []byte) (Access, error)
 	// Silence returns one silent frame, or nil for video and if none is known.
 	Silence() []byte

@@ -24,10 +24,11 @@ type budget struct {
 	updated time.Time
 	syncing bool
 	synced  time.Time
-	sent    map[string]int64 // by other node, at the last sync
+	sent    map[string]int64 // bytes that each other node had sent at the last sync
 }
 
-// charge charges n bytes to a budget of limit bits per second, unless that is exhausted.
+// charge deducts n bytes from a budget of limit bits per second. It returns false, and deducts
+// nothing, if the budget is exhausted. A limit of 0 means no limit.
 func (p *Proxy) charge(limit, n int64) bool {
 	if limit == 0 {
 		return true
@@ -79,6 +80,7 @@ func (p *Proxy) chargeFunc(ctx context.Context, limit *int64) func(n, remaining 
 	}
 }
 
+// syncBudget deducts what the other nodes have sent since the last sync.
 func (p *Proxy) syncBudget() {
 	sent := map[string]int64{}
 	for node, totals := range p.peerTotals(p.ctx) {

@@ -59,9 +59,9 @@ type entry struct {
 	done    chan struct{}
 	store   *store
 	key     cacheKey
-	owner   string // the node that a Proxy asks for it; empty for the origin
+	owner   string // the node that a Proxy fetches it from; empty for the origin
 	expires time.Time
-	used    time.Time
+	used    time.Time // when it was last requested
 	readers int
 	size    int64        // counted until the entry is removed and has no readers
 	element *lru.Element // nil once removed
@@ -109,8 +109,9 @@ func (s *store) cached(key cacheKey) *entry {
 	return e
 }
 
-// start is like cached, but adds an entry and fills it with the result of load, which gets the
-// expired copy if there is one. Until then, the entry counts as reserve bytes.
+// startLoad adds an entry and fills it in the background with the result of load, which gets the
+// expired copy if there is one. Until then, the entry counts as reserve bytes. The caller holds
+// s.mu, and must release the entry.
 func (s *store) start(key cacheKey, reserve int64, load func(e *entry, old object) object) (*entry, *failure) {
 	if s.ctx.Err() != nil {
 		return nil, errShutdown
@@ -188,7 +189,7 @@ func (s *store) expire(key cacheKey) bool {
 }
 
 // makeRoom evicts the least recently used entries that have no readers until n more bytes from host
-// fit, and reports whether they do. The caller holds s.mu, as for remove, free, resize and
+// fit, and reports whether they do. The caller holds s.mu, as for remove, freeIfUnused, resize and
 // scheduleSweep.
 func (s *store) makeRoom(host string, n int64) bool {
 	for element := s.order.Back(); ; {
@@ -212,6 +213,7 @@ func (e *entry) remove() {
 	e.free()
 }
 
+// freeIfUnused stops counting an entry's memory once it is removed and has no readers.
 func (e *entry) free() {
 	if e.element == nil && e.readers == 0 {
 		e.resize(0)

@@ -71,8 +71,8 @@ type Edge struct {
 type video struct {
 	Video
 	playlistURL *url.URL
-	playlists   []string // that its multivariant playlist lists; replaced, never modified
-	files       fileSet  // that its playlists list
+	playlists   []string // names that its multivariant playlist lists; replaced, never modified
+	files       fileSet  // the media files that its playlists list
 	waiting     int
 	lastUsed    time.Time // when it was last requested or read
 	failedAt    time.Time // when a fetch last failed or a limit was reached

@@ -14,12 +14,13 @@ const (
 	// maxFiles limits the series tracked per video. A live stream has a few, and a recording has
 	// one per resolution or, if each segment is a file, about 30 per hour.
 	maxFiles = 2000
-	// seriesLength is the number of bits in members.bits.
+	// seriesLength is the number of bits in seriesMembers.bits.
 	seriesLength = 64
 )
 
 // fileSet holds the media files that playlists list. Consecutively numbered files share an entry,
-// so that a long recording fits. Any other name is a series of its own.
+// so that a long recording fits. Such an entry is called a series. A name without a number is a
+// series of its own.
 type fileSet map[series]seriesMembers
 
 // series identifies the names that differ only in the low bits of the number before the extension.
@@ -35,6 +36,7 @@ type seriesMembers struct {
 	used time.Time // when one was last listed or requested
 }
 
+// seriesOf returns a file's series, and the bit that stands for the file in it.
 func seriesOf(name string) (s series, bit uint64) {
 	extension := path.Ext(name)
 	base := strings.TrimSuffix(name, extension)
@@ -66,7 +68,7 @@ func (f fileSet) merge(listed fileSet) {
 	}
 }
 
-// use reports whether a file is in the set, and if so keeps it there for another idleTTL.
+// touch reports whether a file is in the set, and if so keeps it there for another idleTTL.
 func (f fileSet) use(name string) bool {
 	s, bit := seriesOf(name)
 	m := f[s]

@@ -7,14 +7,15 @@ import (
 	"time"
 )
 
-// One stalled stream cannot use all of its origin's connections.
+// Limits on concurrent fetches, so that one stalled stream cannot use all of its origin's
+// connections.
 const (
 	maxStreamFetches = 16
 	maxOriginFetches = 32
 )
 
-// acquire returns the entry for a block, and starts to fetch it from owner if necessary. Unless it
-// fails, the caller must release the entry.
+// acquire returns the entry for a block, and starts to fetch it if necessary. owner returns the
+// node to fetch from, or "" for the origin. Unless it fails, the caller must release the entry.
 func (p *Proxy) acquire(u *upstream, b block, owner func() string) (*entry, *failure) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -44,6 +45,7 @@ func (p *Proxy) get(ctx context.Context, u *upstream, b block) (*entry, *failure
 	return e, f
 }
 
+// getWithin is like get, but waits at most timeout and reports no problem.
 func (p *Proxy) getWithin(ctx context.Context, u *upstream, b block, timeout time.Duration) (*entry, *failure) {
 	e, f := p.acquire(u, b, func() string { return p.owner(u, b) })
 	if f != nil {
@@ -81,9 +83,10 @@ func (p *Proxy) load(u *upstream, e *entry, old object, owner string) object {
 	return o
 }
 
-// expireListed revalidates the files that a changed playlist may have made stale. A name that is
-// cached before it is listed was incomplete, or belongs to an earlier broadcast whose
-// initialization segment is stale too. A live stream with byte ranges appends to its files.
+// expireListed revalidates the files that a changed playlist may have made stale. If a newly listed
+// file is already cached, that copy was incomplete or belongs to an earlier broadcast, whose init
+// segment is stale too. All listed files then expire. They also do if the playlist has byte ranges,
+// because such a live stream appends to its files.
 func (p *Proxy) expireListed(u *upstream, name string, before, after []byte) {
 	expire := func(file string) bool { return p.expire(u.key(block{Name: file})) }
 	expire(path.Join(path.Dir(name), hashesName))

@@ -47,7 +47,8 @@ type Origin struct {
 	Paused bool   `json:"paused" doc:"Redirect all requests back to the origin."`
 }
 
-// SettingError reports an invalid field. Text continues the field's name.
+// SettingError reports an invalid field. Its Text completes a sentence that starts with the field's
+// name.
 type SettingError = api.FieldError
 
 // Normalize validates s and returns it in the form that Proxy expects. allowHTTP permits plain HTTP
@@ -143,9 +144,10 @@ func contentType(name string) (string, *failure) {
 	return "", errNotServed
 }
 
-// The test is made at server level, so it does not depend on the order of the origin's locations,
-// and other requests reach them unchanged. Only a location can add the CORS header that players on
-// other sites need in order to follow the redirect.
+// nginxLines is the template of an origin's nginx configuration. The test is made at server level,
+// so it does not depend on the order of the origin's locations, and other requests reach them
+// unchanged. Only a location can add the CORS header that players on other sites need in order to
+// follow the redirect.
 const nginxLines = `# Redirect public HLS files to Shoal. Put these lines in the server block.
 # To switch back, delete them and reload nginx.
 # Not redirected: private directories, requests with a query or credentials, and Shoal's own.

@@ -37,7 +37,7 @@ type Cluster interface {
 type peerRequest struct {
 	Route string // of the origin
 	Block block
-	Have  version // the reply omits the data if it is still current
+	Have  version // the caller's version; the reply omits the data if it is still current
 }
 
 // peerReply is followed by Length bytes of the object's data.

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// directQuery marks a request that was sent back to the origin, which redirects none with a
-	// query.
+	// directQuery marks a request that was sent back to the origin. The origin's nginx rules do not
+	// redirect requests that have a query.
 	directQuery = "shoal=direct"
 	agentSuffix = " (edge mode)"
 )
@@ -87,7 +87,7 @@ type target struct {
 	*upstream
 	name, contentType string
 	paused            bool
-	budget            int64
+	budget            int64 // Setting.Budget, in bit/s
 }
 
 // resolve checks a request's path against the allow list.
@@ -157,8 +157,8 @@ func (p *Proxy) serve(w http.ResponseWriter, r *http.Request, t target) *failure
 	return out.serve(r, t.setHeaders(first, w.Header().Set))
 }
 
-// laterBlock first checks that the file is still served, so that a long download ends when it is
-// not. It updates the target's budget.
+// laterBlock returns a block after a file's first. It checks that the file is still served and
+// unchanged, so that a long download ends otherwise. It also updates the target's budget.
 func (p *Proxy) laterBlock(r *http.Request, t *target, b block) (*entry, *failure) {
 	current, f := p.resolve(r.Context(), r.URL.Path)
 	if f != nil {

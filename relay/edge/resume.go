@@ -10,8 +10,9 @@ import (
 	"shoal/relay"
 )
 
-// fetchResuming sends r, and repeats it as a current viewer would if a full Shoal origin refuses a
-// playlist (see relay.Capacity). A cache takes load off the origin, and its own viewers depend on it.
+// fetchResuming sends r, and repeats it with the resume parameter if a Shoal origin refuses a
+// playlist because it is full (see relay.Capacity). That bypasses the viewer limit, which is
+// justified: a cache takes load off the origin, and its own viewers depend on it.
 func fetchResuming(ctx context.Context, client Client, r fetch.Request) (*fetch.Response, error) {
 	got, err := client.Do(ctx, r)
 	refusal, _ := errors.AsType[*fetch.StatusError](err)

@@ -19,11 +19,11 @@ type transfer struct {
 	nextBlock func(block) (*entry, *failure)
 	// charge, if set, is called before n of the remaining bytes are sent, and may refuse them.
 	charge func(n, remaining int64) *failure
-	count  func(sent int)
+	count  func(sent int) // records the bytes sent
 
-	position *io.SectionReader // only seeks
+	position *io.SectionReader // has no data; records where ServeContent seeks
 	status   int
-	started  bool
+	started  bool // the status has been written
 	failure  *failure
 }
 
@@ -69,7 +69,8 @@ func (t *transfer) begin() {
 	}
 }
 
-// ReadFrom receives the selected range from io.CopyN.
+// ReadFrom sends the body. ServeContent calls it through io.CopyN, and r only gives the length of
+// the selected range.
 func (t *transfer) ReadFrom(r io.Reader) (sent int64, err error) {
 	selected, ok := r.(*io.LimitedReader)
 	if !ok {

@@ -24,7 +24,7 @@ const (
 	maxFileSize = 1 << 40 // bytes
 	// maxWholeFileSize limits playlists, hash lists, and files from servers that ignore Range.
 	maxWholeFileSize = 8 << 20
-	// Text up to this size is fetched again instead of being revalidated.
+	// A playlist or hash list up to this size is fetched again instead of being revalidated.
 	smallTextSize = 64 << 10
 
 	// A removed file is served for at most fetchTimeout + mediaTTL, plus viewerMaxAge in browsers.
@@ -53,7 +53,7 @@ func (u *upstream) key(b block) cacheKey { return cacheKey{source: u, block: b} 
 type version struct {
 	Size      int64
 	Validator uint32 // checksum of ETag and Last-Modified; 0 if the origin sends neither
-	Sum       uint32 // of the first block
+	Sum       uint32 // CRC-32 of the first block
 }
 
 // block names a part of a file. Block 0 determines the file's version, and the others depend on it.
@@ -138,7 +138,8 @@ func (u *upstream) unchanged(ctx context.Context, name string, v version) bool {
 	return err == nil && validator(got.Header) == v.Validator && got.Header.Get("Content-Length") == strconv.FormatInt(v.Size, 10)
 }
 
-// request sends nothing of a viewer's request but the file's name, and follows no redirect.
+// request sends r to the origin. It passes on nothing of a viewer's request but the file's name,
+// and follows no redirect.
 func (u *upstream) request(ctx context.Context, r fetch.Request, name string) (*fetch.Response, error) {
 	r.URL, r.Timeout, r.NoRedirects = u.Base()+name, fetchTimeout, true
 	got, err := fetchResuming(ctx, u.client, r)

@@ -28,7 +28,7 @@ type Member struct {
 	Network string
 	// Slots is how many children it can feed outside its network.
 	Slots int
-	// Spare is how many more it takes if no other member has a slot.
+	// Spare is how many more children it accepts if no other member has a slot.
 	Spare int
 	// Early places it before the other members that have slots, because it needs the stream anyway.
 	Early bool
@@ -53,9 +53,9 @@ func Slots(uplink, stream int64) int {
 // its slots only for members that nobody else can feed.
 func Plan(members []Member, rtt RTT) (parents []int) { return plan(members, rtt, nil) }
 
-// Replan is like Plan, but members keep their previous parents if they can, because a move costs the
-// root a copy for a moment. They give way if that spares the root from exceeding its slots, first
-// those that feed nobody.
+// Replan is like Plan, but members keep their previous parents if they can, because a member that
+// moves briefly needs its own copy from the root. Members are moved anyway if that keeps the root
+// within its slots, starting with those that have no slots themselves.
 func Replan(members []Member, rtt RTT, previous []int) (parents []int) {
 	feeders := slices.Clone(previous)
 	for i, m := range members {
@@ -83,6 +83,7 @@ func Replan(members []Member, rtt RTT, previous []int) (parents []int) {
 	return parents
 }
 
+// plan builds the tree. If previous is not nil, members keep those parents where they can.
 func plan(members []Member, rtt RTT, previous []int) (parents []int) {
 	t := tree{members: members, rtt: rtt, places: make([]place, len(members)), placed: []int{0}}
 	for i := range t.places {
@@ -116,13 +117,14 @@ func plan(members []Member, rtt RTT, previous []int) (parents []int) {
 type vacancy int
 
 const (
-	local vacancy = iota
-	slot
-	spare
-	overflow
-	full
+	local    vacancy = iota // the child is on the parent's network
+	slot                    // the parent has a free slot
+	spare                   // the parent has spare room; see Member.Spare
+	overflow                // the root exceeds its slots
+	full                    // there is no room
 )
 
+// position is a member's place in the tree, and the room that it has used.
 type place struct {
 	parent, depth        int
 	delay                time.Duration // sum of the links' costs from the root
@@ -134,7 +136,7 @@ type tree struct {
 	members []Member
 	rtt     RTT
 	places  []place
-	placed  []int
+	placed  []int // members that have a position, starting with the root
 }
 
 // order returns the members other than the root, in the order in which they choose parents.
@@ -176,7 +178,7 @@ func (t *tree) placeAll(waiting []int, limit vacancy) (rest []int) {
 	return rest
 }
 
-// adopt gives a member its previous children, as far as it has room.
+// reattach gives a member its previous children, as far as it has room.
 func (t *tree) adopt(parent int) {
 	for _, child := range t.places[parent].previous {
 		if t.places[child].parent == None {
@@ -213,6 +215,7 @@ func (t *tree) place(child int, limit vacancy, candidates []int) bool {
 	return true
 }
 
+// vacancy returns the best kind of room that parent has for child.
 func (t *tree) vacancy(parent, child int) vacancy {
 	m, p := &t.members[parent], &t.places[parent]
 	switch {

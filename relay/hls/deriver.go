@@ -26,9 +26,9 @@ const (
 
 // Original is a segment from which files can be derived.
 type Original struct {
-	Init        []byte
-	Independent bool
-	End         time.Duration // decode time
+	Init        []byte        // its init segment
+	Independent bool          // it starts with a keyframe
+	End         time.Duration // decode time at which it ends
 	Read        func() ([]byte, error)
 }
 

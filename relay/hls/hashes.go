@@ -21,8 +21,8 @@ const HashFile = "segments-sha256.json"
 // other nodes. Players request the list again if an entry is missing.
 const hashTimeout = 2 * time.Second
 
-// RecentHashes is how far back a hash list covers fillers and rewound segments, at least. A player
-// at the live edge needs no older ones.
+// RecentHashes is the minimum period before the live edge for which a hash list includes fillers
+// and the segments of the rewind (DVR) window. A player at the live edge needs no older ones.
 const RecentHashes = time.Minute
 
 // answerHashes responds with the hashes of all segments in memory. That includes segments no longer

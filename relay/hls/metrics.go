@@ -34,6 +34,7 @@ var kinds = [...]kind{m3u8.InitFile: initKind, m3u8.SegmentFile: segmentKind, m3
 // "gone", not as an error.
 var classNames = [...]string{"2xx", "4xx", "5xx", "gone"}
 
+// responseClass returns an answer's index in classNames.
 func responseClass(a *Answer) int {
 	switch {
 	case a.clientGone:

@@ -22,7 +22,7 @@ const (
 	classicForm
 	masterForm        // main rendition only
 	classicMasterForm // main rendition only
-	rewindMasterForm  // the same, with m3u8.RewindQuery
+	rewindMasterForm  // classicMasterForm with m3u8.RewindQuery
 	numForms
 )
 
@@ -219,6 +219,7 @@ func variantURI(init *media.Init, r media.Rendition) string {
 	return mediaPlaylist(r.ID, false)
 }
 
+// mediaPlaylistName returns the file name of a rendition's playlist.
 func mediaPlaylist(r media.RenditionID, classic bool) string {
 	if classic {
 		return classicPrefix + string(r) + playlistSuffix

@@ -45,8 +45,8 @@ type target struct {
 
 	// For media files.
 	name    m3u8.Name
-	derived m3u8.Derived // name, or a file derived from it
-	ranges  string
+	derived m3u8.Derived // the requested file, which is name or is derived from it
+	ranges  string       // the Range header
 
 	// For playlists.
 	form playlistForm

@@ -23,7 +23,7 @@ type Answer struct {
 	clientGone  bool // the client has disconnected
 	tryArchive  bool // an error, but the archive may have the file
 	onOtherNode bool // an error, but another node has the file
-	audio       bool // the absent file has no video
+	audio       bool // the file on the other node has no video
 }
 
 // Body is the content of an Answer: either one byte slice or a sequence of parts.

@@ -19,7 +19,8 @@ type Hub = relay.Lives
 // Follower is an alias for [relay.Follower].
 type Follower = relay.Follower
 
-// Fetcher is implemented by a Hub that can get Absent parts from other nodes.
+// Fetcher is implemented by a Hub that can get parts whose bytes are only on other nodes (see
+// media.Part.Absent).
 type Fetcher interface {
 	// Fetch returns the bytes of a part or segment that the stream's window lists, waiting for them
 	// if necessary.
@@ -134,6 +135,8 @@ func (s *Server) fetchIfAbsent(ctx context.Context, t *target, a Answer, r *stre
 	return s.fetch(ctx, t, a)
 }
 
+// fetchFromNode answers with a file's bytes from another node, if a reports that they are there. It
+// returns a otherwise, or if the fetch fails.
 func (s *Server) fetch(ctx context.Context, t *target, a Answer) Answer {
 	f, ok := s.hub.(Fetcher)
 	if !a.onOtherNode || !ok {
@@ -181,7 +184,7 @@ func (s *Server) resolve(t *target) (a Answer, r *streamState, changed <-chan st
 	w := AdmittedWindow(s.gate, stream, t.rendition)
 	if w == nil {
 		a = noMediaYet.answer(t.kind)
-		// The archive may have media from an epoch that another node or process cut.
+		// The archive may have media from an epoch that another node or process segmented.
 		a.tryArchive = t.kind == initKind || t.kind == segmentKind
 		return a, nil, nil
 	}
@@ -303,6 +306,7 @@ func notLocal(t *target, seg *media.Segment, w *live.Window) Answer {
 	return a
 }
 
+// initFile responds with an init segment that one of the window's segments uses.
 func (s *Server) initFile(t *target, w *live.Window) Answer {
 	for seg := w.Last(); seg != nil; seg = w.Segment(seg.Number - 1) {
 		i := seg.Init
@@ -314,6 +318,7 @@ func (s *Server) initFile(t *target, w *live.Window) Answer {
 	return archiveFallback(notOnNode, t)
 }
 
+// fieldsFor returns the header fields for a rendition's media: audio/mp4 or video/mp4.
 func fieldsFor(i *media.Init, r media.RenditionID) *mediaFields {
 	if i.TrackOf(r, media.Video) == nil {
 		return &audioFields

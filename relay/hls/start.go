@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// startPollInterval is how often a request checks whether a published stream has media yet.
-	// There is nothing to wait on until this node has the stream.
+	// startPollInterval is how often a request checks whether a published stream has media yet. It
+	// polls, because there is no channel to wait on until this node has the stream.
 	startPollInterval = 50 * time.Millisecond
 
 	// firstSegmentTimeout bounds the wait for a classic playlist's first segment.

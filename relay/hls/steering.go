@@ -52,7 +52,7 @@ type Steering struct {
 	busyRequests atomic.Uint32    // counts requests from busy pathways, to move one in steerAwayRatio
 
 	mu   sync.Mutex
-	last [2]*pathwayList // cached routes for live streams, by scheme
+	last [2]*pathwayList // cached pathways of live streams, for HTTP and HTTPS
 }
 
 // NewSteering returns a Steering for content other than live streams in memory. See Server.Steer

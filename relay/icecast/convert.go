@@ -22,7 +22,7 @@ import (
 )
 
 const (
-	// converterQueue is how many feed intervals ffmpeg may fall behind: a minute, since its first
+	// converterQueue is how many sendIntervals ffmpeg may fall behind: a minute, since its first
 	// start on a board is slow.
 	converterQueue = 120
 	finishTimeout  = 2 * time.Second
@@ -41,7 +41,7 @@ type converter struct {
 	cancel   context.CancelFunc
 	source   mpegaudio.Format // zero for Opus, which is sent as Ogg
 	args     []string
-	header   []byte // that each process reads first
+	header   []byte // the Ogg header pages, which each process must read first
 	restarts ffmpeg.Restarter
 
 	// Of the current process.
@@ -49,9 +49,9 @@ type converter struct {
 	done  chan struct{}
 	err   error // set before done is closed
 
-	unsent   []byte
+	unsent   []byte // input buffered until the next flush
 	sequence uint32 // of the next Ogg page
-	granule  int64
+	granule  int64  // Ogg granule position: the Opus samples so far
 
 	mu     sync.Mutex
 	output []convertedFrame
@@ -126,7 +126,7 @@ func (c *converter) read(r io.Reader) error {
 	}
 }
 
-// addOpusHeaders follows RFC 7845, section 5.
+// addOpusHeaders buffers the two header pages of Ogg Opus (RFC 7845, section 5).
 func (c *converter) addOpusHeaders(channels int) {
 	head := append([]byte("OpusHead\x01"), byte(channels), 0, 0)
 	head = binary.LittleEndian.AppendUint32(head, 48000)

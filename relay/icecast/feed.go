@@ -12,11 +12,12 @@ import (
 )
 
 const (
-	// sendInterval trades latency, which receivers' buffers dwarf, for fewer writes.
+	// sendInterval is the time between writes to a listener. Receivers buffer much more than this,
+	// so the added latency does not matter.
 	sendInterval = 500 * time.Millisecond
 	// silenceDelay is how long audio may be missing before silence replaces it. It is shorter than
-	// burstDuration, so that receivers do not run dry, and longer than the
-	// pauses that Ogg pages and the stream's parts cause.
+	// burstDuration, so that receivers' buffers do not empty, and longer than the pauses that Ogg
+	// pages and the stream's parts cause.
 	silenceDelay = 4 * time.Second
 	// offAirTimeout is how long after its last audio an ended stream keeps its listeners, so that
 	// they stay connected when one presenter stops and the next starts.
@@ -44,11 +45,11 @@ type feed struct {
 	reader      windowReader
 	converter   *converter  // nil while the source's frames pass through
 	sourceCodec media.Codec // of the last chunk
-	epoch       media.Epoch // likewise
-	segment     uint64      // likewise
-	pending     []block
+	epoch       media.Epoch // of the last chunk
+	segment     uint64      // of the last chunk
+	pending     []block     // not yet published to the ring
 	lastAudio   time.Time
-	filledUntil time.Time // by audio or silence
+	filledUntil time.Time // audio or silence has been sent up to this time
 }
 
 func newFeed(s *Server, key feedKey, c media.Codec) *feed {
@@ -84,7 +85,8 @@ func (f *feed) run() {
 	}
 }
 
-// step publishes what is due. After an error, the ring has ended.
+// publishNext publishes the stream's new audio, or silence if it is overdue. After an error, the
+// ring has ended.
 func (f *feed) step() error {
 	chunks, live := f.reader.next(f.server.ctx)
 	err := f.addChunks(chunks)
@@ -107,6 +109,7 @@ func (f *feed) step() error {
 	return err
 }
 
+// addChunks appends the chunks' audio to the pending blocks, through the converter if there is one.
 func (f *feed) addChunks(chunks []audioChunk) error {
 	for _, c := range chunks {
 		if err := f.updateConverter(c); err != nil {

@@ -69,7 +69,7 @@ func (s *Server) serveStream(w http.ResponseWriter, r *http.Request) error {
 		return &httpd.Error{Status: http.StatusNotFound, Message: message}
 	}
 	from, _ := netip.ParseAddrPort(r.RemoteAddr)
-	// The clone lets go of the request line.
+	// Cloning the query lets the rest of the request line be freed.
 	request := relay.Request{Stream: id, Query: strings.Clone(r.URL.RawQuery), Transport: Transport, From: from.Addr()}
 	if r.URL.Query().Has("heartbeat") { // Shoal's player is counted by its requests to the REST API
 		request.Transport = ""

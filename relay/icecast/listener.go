@@ -35,7 +35,7 @@ type listener struct {
 	request  relay.Request
 	position uint64
 	icy      *interleaver // nil unless the client asked for titles
-	release  func()       // frees the client's place under the limits
+	release  func()       // frees the client's listener slot
 }
 
 // serveAudio returns an error only if it has not started the response.
@@ -146,6 +146,7 @@ func unwrap(conn net.Conn) net.Conn {
 	}
 }
 
+// serveConn serves a hijacked HTTP/1 connection, starting with the response head.
 func (l *listener) serveConn(conn net.Conn, head []byte) {
 	defer l.close()
 	defer conn.Close()
@@ -181,6 +182,7 @@ func (l *listener) run(cancel <-chan struct{}, write func(*net.Buffers) (int64, 
 	}
 }
 
+// copyBlocks writes the feed's blocks as they appear. It checks access before each write.
 func (l *listener) copy(cancel <-chan struct{}, write func(*net.Buffers) (int64, error)) error {
 	var scratch, bufs net.Buffers
 	for {

@@ -59,7 +59,7 @@ func (r *ring) publish(blocks []block, err error) {
 	r.changed = make(chan struct{})
 }
 
-// burst returns the position at which a new listener starts, and the bit rate from there on in
+// burstStart returns the position at which a new listener starts, and the bit rate from there on in
 // kbit/s, or 0.
 func (r *ring) burst() (position uint64, kbps int, err error) {
 	r.mu.Lock()

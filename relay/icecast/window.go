@@ -27,12 +27,13 @@ type audioChunk struct {
 	codec media.Codec
 }
 
-// windowReader reads a stream's audio from its window. Unlike a subscription, it can start in the
-// past, is not woken for every chunk, and continues into the stream's next broadcast.
+// windowReader reads a stream's audio from its window, the recent segments in memory. Unlike a
+// subscription, it can start in the past, is not woken for every chunk, and continues into the
+// stream's next broadcast.
 type windowReader struct {
 	source *relay.Source
 	id     media.LiveID
-	last   *media.Chunk // returned so far; nil at first
+	last   *media.Chunk // the newest chunk returned so far; nil at first
 }
 
 // next returns the new audio, or at first the last burstDuration. live is false if the broadcast
@@ -67,6 +68,7 @@ func (r *windowReader) window(ctx context.Context) *live.Window {
 	return stream.Window(media.Main)
 }
 
+// fetchBurst loads the last burstDuration of segments whose bytes are on another node.
 func (r *windowReader) fetchBurst(ctx context.Context, f fetcher, w *live.Window) {
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()

@@ -42,7 +42,7 @@ func (s Recordings) Video(uuid string) (vod.Video, bool) {
 // Live implements vod.Library.
 func (s Recordings) Live(uuid string) (vod.Live, bool) {
 	st, ok := s.Lives.Get(media.LiveID(uuid))
-	remote := ok && st.Node != "" && st.Node != s.Self // the owner does the recording
+	remote := ok && st.Node != "" && st.Node != s.Self // the ingest node does the recording
 	if !ok || !st.Recording.On && !(remote && st.Record) {
 		return vod.Live{}, false
 	}

@@ -28,7 +28,7 @@ func (d Stations) Describe(id media.LiveID) icecast.Station {
 	if v, ok := d.Library.Video(string(id)); ok {
 		s.Name, s.Description = v.Name, v.Description
 		if d.Store != nil && v.Privacy == catalog.Public {
-			if stream, _ := d.Store.Get(context.Background(), id); stream.Station != nil { // otherwise the UUID serves
+			if stream, _ := d.Store.Get(context.Background(), id); stream.Station != nil { // otherwise URLs use the UUID
 				s.Mount = stream.Station.Name
 			}
 		}
@@ -54,7 +54,7 @@ func (d Stations) Public() (all []icecast.Station) {
 		}
 		s := d.Describe(id)
 		s.Started, s.Audience = running.Started, d.Viewers(string(id))
-		if stream, ok := d.Lives.Hub.Stream(id); ok { // a relay.Source would keep a stream from another node arriving
+		if stream, ok := d.Lives.Hub.Stream(id); ok { // unlike relay.Source, this does not keep a remote stream flowing
 			s.Init = stream.Info().Init
 		}
 		all = append(all, s)

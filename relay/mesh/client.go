@@ -33,11 +33,13 @@ type client struct {
 	stop  context.CancelCauseFunc
 
 	// The swarm's goroutine owns these.
-	push      wire.Push
+	push      wire.Push // the parts that the peer wants over its socket
 	id        wire.PeerID
-	maySignal map[wire.PeerID]bool // by neighbor; false once a description was relayed
-	credited  int64                // the swarm's announced bytes that this peer can no longer claim
-	usedAt    time.Time            // when a relay last had children
+	maySignal map[wire.PeerID]bool // by neighbor; false once an SDP was relayed to it
+	// credited is how many of the feed's announced bytes this peer can no longer report as received
+	// from peers. It stops a peer from overstating the savings.
+	credited int64
+	usedAt   time.Time // when a relay last had children
 }
 
 func newClient(sw *swarm, conn socket, loc location, stun string) *client {
@@ -83,7 +85,8 @@ func (c *client) measureRTT(conn *websocket.Conn) {
 	ping()
 }
 
-// read returns the reason to send to the peer, or nil if the connection is gone.
+// readLoop passes the peer's requests to the swarm. It returns the close reason to send to the
+// peer, or nil if the connection is gone.
 func (c *client) read() error {
 	limit, parse := rate.NewLimiter(requestRate, requestBurst), wire.ParseRequest
 	if c.relay {
@@ -122,7 +125,8 @@ func (c *client) write() {
 	c.conn.close(reason)
 }
 
-// send never blocks. Updates build on each other, so a peer that falls behind is disconnected.
+// send queues a message without blocking. Updates build on each other, so a peer that falls behind
+// is disconnected.
 func (c *client) send(message []byte) {
 	select {
 	case c.queue <- message:

@@ -16,12 +16,13 @@ type feed struct {
 	holdBack float64 // in part targets
 	window   *live.Window
 	playlist []string
-	seq      uint32
-	bytes    int64 // of all announced parts
+	seq      uint32 // of the next part to announce
+	bytes    int64  // of all announced parts
 
 	announced []*media.Part // those of the latest update
 }
 
+// advance returns the update that takes peers from the previous window to this one.
 func (f *feed) advance(window *live.Window) wire.Update {
 	text := m3u8.AppendMedia(nil, &m3u8.Media{Window: window, PartHoldBack: time.Duration(f.holdBack * float64(window.PartTarget))})
 	// A hinted part has no hash yet, so only the node could serve it.

@@ -7,8 +7,9 @@ import (
 	"shoal/relay/mesh/wire"
 )
 
-// push sends the parts that were just announced to the roots that have asked for them. They must
-// arrive before the announcement, on which a root would fetch them.
+// push sends the parts that were just announced to the roots that have asked for them. A root is a
+// peer without a parent. The parts must arrive before their announcement, which would make a root
+// fetch them.
 func (sw *swarm) push(parts []wire.Part) {
 	for i, part := range parts {
 		var message []byte
@@ -24,6 +25,7 @@ func (sw *swarm) push(parts []wire.Part) {
 	}
 }
 
+// encodePart returns a binary message: a zero byte, the sequence number and the part's bytes.
 func encodePart(seq uint32, p *media.Part) []byte {
 	message := binary.BigEndian.AppendUint32(make([]byte, 1, 5+p.Size), seq)
 	for _, c := range p.Chunks {
@@ -32,7 +34,7 @@ func encodePart(seq uint32, p *media.Part) []byte {
 	return message
 }
 
-// isPart tells a message of encodePart from JSON.
+// isPart reports whether a message is from encodePart. All others are JSON.
 func isPart(message []byte) bool { return message[0] == 0 }
 
 // countSent records a message that a peer has been sent.

@@ -25,12 +25,12 @@ const (
 // ErrViolation marks the error of a relay that sent an invalid message, or too many.
 var ErrViolation = errors.New("mesh protocol error")
 
-// Need describes a swarm that a relay could help.
+// Need describes a swarm that a relay, a volunteer's server with a fast uplink, could help.
 type Need struct {
 	Stream    media.LiveID
 	Rendition media.RenditionID
 	BitRate   int // in bit/s
-	Copies    int // that the node sends to viewers for lack of uploaders
+	Copies    int // of the stream that the node sends, because too few viewers upload
 }
 
 // Needs lists the swarms that would cost the node less with another relay. Relays join only if

@@ -46,7 +46,8 @@ type Options struct {
 	Metrics  prometheus.Registerer
 }
 
-// Server hosts a swarm for each rendition that has peers on this node.
+// Server hosts a swarm, a group of peers who share parts, for each rendition that has peers on this
+// node.
 type Server struct {
 	opts     Options
 	upgrader websocket.Upgrader

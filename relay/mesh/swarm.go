@@ -76,7 +76,7 @@ func (sw *swarm) run() {
 // refresh publishes the newest window, or stops the swarm if the stream may no longer be shared.
 func (sw *swarm) refresh() {
 	source, id := sw.server.opts.Source, sw.stream.ID()
-	current, _ := source.Lives.Stream(id) // also keeps a stream from another node arriving
+	current, _ := source.Lives.Stream(id) // the lookup also keeps a remote stream flowing
 	switch window := relay.AdmittedWindow(source.Gate, sw.stream, sw.rendition); {
 	case !sw.server.isPublic(id) || sw.server.opts.Scope() != sw.scope:
 		sw.stop(closeError(websocket.CloseNormalClosure, "privacy or sharing settings changed"))
@@ -92,6 +92,7 @@ func (sw *swarm) refresh() {
 	}
 }
 
+// sendRoutes replans the trees, and sends each peer whose place has changed its new route.
 func (sw *swarm) plan() {
 	for _, planner := range sw.planners {
 		for _, change := range planner.Plan(time.Since(sw.started)) {
@@ -139,6 +140,7 @@ func (sw *swarm) setRTT(c *client, rtt time.Duration) {
 	}
 }
 
+// handle applies a peer's request.
 func (sw *swarm) handle(c *client, r wire.Request) {
 	switch planner := sw.planners[c.network]; {
 	case sw.clients[c.id] == nil: // the swarm stopped while the peer was joining

@@ -34,7 +34,7 @@ type broadcast struct {
 	pacer    pacer
 	ctx      context.Context // parent of the sessions' contexts
 	cancel   context.CancelCauseFunc
-	users    int         // guarded by server.mu
+	users    int         // sessions that use it; guarded by server.mu
 	ended    atomic.Bool // new viewers need another broadcast
 	public   atomic.Bool // the latest check needed no token
 
@@ -103,7 +103,7 @@ func (b *broadcast) subscribe(rendition media.RenditionID) *relay.Subscription {
 				s.authorize()
 			}
 		}
-		b.public.Store(public) // only now, so that no other track overtakes the checks
+		b.public.Store(public) // stored last, so that no other track passes a chunk before the checks end
 		return nil
 	})
 }
@@ -161,13 +161,14 @@ func (b *broadcast) runTrack(ctx context.Context, t *track) {
 	b.pacer.notifyAll()
 }
 
-// addCatalogs adds the catalog, and again whenever it changes.
+// addCatalogs adds the catalog, the JSON list of tracks, to t, and adds it again whenever it
+// changes.
 func (b *broadcast) addCatalogs(ctx context.Context, t *track) {
 	var (
 		listed   []listing
 		previous []byte
 	)
-	alternates := time.NewTicker(checkInterval) // they come and go without an event
+	alternates := time.NewTicker(checkInterval) // no event signals that one has started or ended
 	defer alternates.Stop()
 	for {
 		init, changed := b.timeline.current()

@@ -19,8 +19,10 @@ const (
 	catalogTrack  = "catalog.json"
 )
 
-// trackName changes with the decoder configuration, so a subscription survives exactly those
-// encoder reconnects that its decoder survives. Alternates may share a track ID and a configuration.
+// trackName returns a track's name in the catalog. The name changes with the decoder configuration,
+// so a subscription survives exactly those encoder reconnects that its decoder survives. An
+// alternate's name includes its rendition, because alternates may share a track ID and a
+// configuration.
 func trackName(t *media.Track, in media.RenditionID) string {
 	name := fmt.Sprintf("%s%d-%08x", t.Kind(), t.ID, crc32.ChecksumIEEE(t.Codec.Config()))
 	if isAlternate(in) {
@@ -29,6 +31,7 @@ func trackName(t *media.Track, in media.RenditionID) string {
 	return name
 }
 
+// isAlternate reports whether a rendition is an additional quality.
 func isAlternate(id media.RenditionID) bool { return id != media.Main && id != media.AudioOnly }
 
 // listing is a track of the catalog.

@@ -19,8 +19,8 @@ const (
 	intervalSlack = 15 * time.Millisecond
 )
 
-// The cohorts of a pacer. Sessions with longInterval form two, which send on consecutive ticks to
-// halve the bursts on the CPU and the uplink.
+// The cohorts of a pacer: groups of sessions that are woken together. Sessions with longInterval
+// form two, which send on consecutive ticks to halve the bursts on the CPU and the uplink.
 const (
 	everyTick = iota
 	firstHalf
@@ -34,14 +34,14 @@ const (
 // A tick follows each audio chunk, because a player cannot use video that is ahead of its audio. A
 // timer supplies the ticks while there is no audio.
 type pacer struct {
-	timer *time.Timer // the broadcast calls timeout when it fires
+	timer *time.Timer // the broadcast calls tickOnTimer when it fires
 
 	mu       sync.Mutex
 	cohorts  [cohorts][]*session
 	pending  [cohorts]bool // there are frames that the cohort has not sent
 	audioEnd time.Duration // of the chunk that caused the latest tick
 	step     time.Duration // between the latest two ticks
-	waited   time.Duration // since the turn of firstHalf
+	waited   time.Duration // since firstHalf was last woken
 }
 
 func (p *pacer) add(s *session) {
@@ -82,8 +82,8 @@ func (p *pacer) notifyAll() {
 	}
 }
 
-// hold leaves a new frame for the next ticks. audioEnd is where the frame ends on the broadcast's
-// timeline, or 0 if it is not audio.
+// deferFrame records that a new frame waits for the next ticks. audioEnd is where the frame ends on
+// the broadcast's timeline, or 0 if it is not audio.
 func (p *pacer) hold(audioEnd time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -96,6 +96,7 @@ func (p *pacer) hold(audioEnd time.Duration) {
 	}
 }
 
+// tickOnTimer supplies a tick when no audio chunk has caused one in time.
 func (p *pacer) timeout() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -96,8 +96,8 @@ func (s *session) reply(stream SendStream, message []byte) {
 	s.flush()
 }
 
-// afterRequest calls ended when the viewer ends a request by closing its side. Updates until then
-// only express preferences.
+// afterRequest calls ended when the viewer ends a request by closing its side. Messages that arrive
+// until then only update the viewer's preferences, and are ignored.
 func (s *session) afterRequest(stream Stream, ended func()) {
 	s.whenReady(stream, func() {
 		_, err := readMessage(quicvarint.NewReader(stream))
@@ -112,6 +112,7 @@ func (s *session) afterRequest(stream Stream, ended func()) {
 	})
 }
 
+// announce answers a request for the broadcasts whose names start with prefix.
 func (s *session) announce(stream Stream, prefix string) error {
 	var suffixes []string
 	if prefix == "" || prefix == broadcastName {

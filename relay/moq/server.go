@@ -163,7 +163,8 @@ func (s *Server) accept(r *http.Request, transport string, upgrade func() (Conn,
 		return err
 	}
 	v := &session{conn: conn, viewer: viewer, metrics: s.metrics[transport], interval: shortInterval, wake: make(chan struct{}, 1)}
-	// Other players size their buffer by the catalog's jitter. Shoal's does only if it says so.
+	// Other players size their buffer by the catalog's jitter. Shoal's player does so only if it
+	// sends the jitter parameter.
 	if s.crowded() && (!query.Has("heartbeat") || query.Has("jitter")) {
 		v.interval = longInterval
 	}

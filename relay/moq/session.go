@@ -58,12 +58,12 @@ type session struct {
 	metrics   *metrics
 	interval  time.Duration // shortInterval or longInterval
 	wake      chan struct{}
-	// videoLimit is the bytes of video per batch. On a slow link it falls to what passes in
-	// shortInterval, so that audio, which is sent whole, does not wait behind video.
+	// videoLimit limits the bytes of video per batch. On a slow link it falls to what the link
+	// carries in shortInterval, so that audio, which is sent whole, does not wait behind video.
 	videoLimit int
 
-	fail    context.CancelCauseFunc
-	idle    *time.Timer
+	fail    context.CancelCauseFunc // ends the session
+	idle    *time.Timer             // ends the session if no request arrives
 	running sync.WaitGroup
 	// sending is 0 between batches. During one it starts at 1, and checkStall increments it.
 	sending atomic.Int32
@@ -142,7 +142,8 @@ func (s *session) checkAccess(f *frame) {
 	}
 }
 
-// checkStall is called every checkInterval, which saves a timer for each write.
+// checkStall ends the session if one batch has been in progress for stallTimeout. It is called
+// every checkInterval, which saves a timer for each write.
 func (s *session) checkStall() {
 	if n := s.sending.Load(); n > 0 && s.sending.CompareAndSwap(n, n+1) && time.Duration(n)*checkInterval > stallTimeout {
 		s.fail(errStalled)

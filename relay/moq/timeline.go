@@ -29,6 +29,7 @@ type timeline struct {
 	arrived time.Time     // when that chunk was first seen
 }
 
+// run is a stretch of media with one Init. offset is added to its timestamps.
 type run struct {
 	init   *media.Init
 	offset time.Duration
@@ -45,7 +46,7 @@ func (t *timeline) current() (*media.Init, <-chan struct{}) {
 	return t.runs[len(t.runs)-1].init, t.changed
 }
 
-// place returns what to add to the timestamps of an item.
+// place extends the timeline by an item, and returns what to add to the item's timestamps.
 func (t *timeline) place(item live.Item) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -56,9 +57,9 @@ func (t *timeline) place(item live.Item) time.Duration {
 	return offset
 }
 
-// follow returns what to add to the timestamps of an alternate, which are those of the main
-// rendition. It waits if the alternate has passed a discontinuity first, and fails if the alternate
-// is behind the start of the timeline.
+// alternateOffset returns what to add to the timestamps of an alternate, which are those of the
+// main rendition. It waits if the alternate has passed a discontinuity first, and fails if the
+// alternate is behind the start of the timeline.
 func (t *timeline) follow(ctx context.Context, alternate *media.Init) (offset time.Duration, ok bool) {
 	for {
 		t.mu.Lock()
@@ -82,6 +83,8 @@ func (t *timeline) follow(ctx context.Context, alternate *media.Init) (offset ti
 	}
 }
 
+// offset returns the offset of an item's run, and starts a run for a new Init. The caller holds
+// t.mu.
 func (t *timeline) offset(item live.Item) time.Duration {
 	for _, r := range t.runs {
 		if r.init.Epoch == item.Init.Epoch && r.init.Index == item.Init.Index {

@@ -36,8 +36,8 @@ type trackKey struct {
 	interval  time.Duration     // that a catalog announces
 }
 
-// track holds the frames that viewers may still need: the latest group, and those newer than maxLag.
-// Frames are numbered from 0.
+// track holds the frames that viewers may still need: the latest group (the frames from a keyframe
+// on), and those newer than maxLag. Frames are numbered from 0.
 type track struct {
 	key   trackKey
 	stop  context.CancelFunc
@@ -54,7 +54,8 @@ type track struct {
 // cursor is a viewer's position in a track.
 type cursor struct {
 	next uint64
-	// since is when the viewer last moved to the latest group. Older frames are late only from then on.
+	// since is when the viewer last moved to the latest group. Frames that were added earlier count
+	// as late only from that time.
 	since time.Time
 }
 

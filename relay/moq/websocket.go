@@ -16,8 +16,9 @@ import (
 	"shoal/relay/moq/qmux"
 )
 
-// These keep a slow viewer's backlog out of the kernel, where audio would wait behind video that
-// cannot be skipped. maxUnsent still takes a usual batch in one write.
+// These socket limits keep a slow viewer's backlog out of the kernel, where audio would wait behind
+// video that cannot be skipped. maxUnsent is still large enough to accept a usual batch in one
+// write.
 const socketBufferSize, maxUnsent = 192 << 10, 64 << 10
 
 var upgrader = websocket.Upgrader{

@@ -121,7 +121,8 @@ func (d *decoder) bytes(n uint64) (b []byte) {
 
 func (d *decoder) string() string { return string(d.bytes(d.number())) }
 
-// numbers encodes varints. It also serves for one-byte fields, whose values here are below 64.
+// encodeVarints encodes varints. It also serves for one-byte fields, whose values here are below
+// 64.
 func numbers(values ...uint64) (b []byte) {
 	for _, v := range values {
 		b = quicvarint.Append(b, v)
@@ -129,12 +130,13 @@ func numbers(values ...uint64) (b []byte) {
 	return b
 }
 
-// sized encodes a message or a string: its length, then its fields.
+// lengthPrefixed encodes a message or a string: its length, then its fields.
 func sized(fields ...[]byte) []byte {
 	body := bytes.Join(fields, nil)
 	return append(numbers(uint64(len(body))), body...)
 }
 
+// setupMessage returns the setup stream's content, which has no parameters.
 func setup() []byte { return append(numbers(streamSetup), sized(numbers(0))...) }
 
 // announcement lists active broadcasts by what follows the requested prefix in their names.
@@ -153,9 +155,10 @@ func announcement(protocol string, origin uint64, suffixes ...string) (b []byte)
 	return b
 }
 
+// trackInfo returns the reply to a request on a streamTrack stream.
 func trackInfo() []byte { return sized(numbers(0, 0, uint64(maxLag.Milliseconds()), timescale)) }
 
-// subscribed is SUBSCRIBE_START, or SUBSCRIBE_OK before version 05.
+// subscribeReply returns SUBSCRIBE_START, or SUBSCRIBE_OK before version 05.
 func subscribed(protocol string, firstGroup uint64) []byte {
 	body := numbers(firstGroup)
 	if protocol != lite05 {
@@ -168,8 +171,8 @@ func groupHeader(subscription, sequence uint64) []byte {
 	return append(numbers(streamGroup), sized(numbers(subscription, sequence))...)
 }
 
-// frameHeader precedes size bytes that are delta microseconds after the previous frame in their
-// group. Versions before 05 have no timestamp, and use the short form.
+// frameHeader returns the header for a frame of size bytes that is delta microseconds after the
+// previous frame in their group. Versions before 05 have no timestamp, and use the short form.
 func frameHeader(delta int64, size int) (header, short []byte) {
 	timestamp := uint64(delta<<1 ^ delta>>63)
 	header = numbers(timestamp, uint64(size))

@@ -41,7 +41,7 @@ func (d *digestCache) get(c *media.Chunk) digest {
 	return entry.sum
 }
 
-// sendDigest stands in for a chunk that the follower gets from its parent.
+// sendDigest sends a chunk's digest instead of the chunk, which the follower gets from its parent.
 func (v *sender) sendDigest(c *media.Chunk) error {
 	sum := v.relay.digests.get(c)
 	return v.w.frame(digestFrame, nil, sum[:])

@@ -10,17 +10,17 @@
 //	   |--- fetch parts (separate QUIC stream) ---->|
 //
 // The source first sends the index of everything in memory (see live.Snapshot), then each new
-// chunk. Older media, and media skipped on a slow link, is Absent and is fetched on demand, once,
-// newest first. The follower's acknowledgements bound how far ahead the source may be, so network
-// queues cannot add latency.
+// chunk. Older media, and media skipped on a slow link, is listed without its bytes
+// (media.Part.Absent) and is fetched on demand, once, newest first. The follower's acknowledgements
+// bound how far ahead the source may be, so network queues cannot add latency.
 //
 // A node follows a stream from the first request for it until it has been idle for a while. If the
 // stream moves to another node, the same live.Stream follows it there, and waiting requests keep
 // waiting. Hop lists prevent relay loops. A follower that is not a cluster member is a guest, and
 // gets only public media (see Relay.ServeGuest).
 //
-// A volunteer's relay may get the chunks from another relay, and only their digests from the source
-// (see Parents).
+// A volunteer's relay may get the chunks from another relay, and only their digests (truncated
+// hashes) from the source (see Parents).
 //
 // Each followed stream has one goroutine, and two more while it is connected to a source. Each
 // fetch and each served follower has one. Close waits for all of them. Package cluster/session

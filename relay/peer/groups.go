@@ -8,8 +8,9 @@ import (
 	"shoal/internal/live"
 )
 
-// snapshot writes a snapshot. Its groups go first, in the body of a heartbeat frame, because the
-// first release ignores that body but rejects unknown frames and longer snapshots.
+// snapshot writes a snapshot. Its groups (see live.Group) go first, in the body of a heartbeat
+// frame, because the first release ignores that body but rejects unknown frames and longer
+// snapshots.
 func (w *writer) snapshot(n *live.Snapshot) error {
 	if err := w.frame(heartbeatFrame, func(b []byte) []byte { return appendGroups(b, n) }, nil); err != nil {
 		return err

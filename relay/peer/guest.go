@@ -36,7 +36,7 @@ func (g *guest) readFrame(r *bufio.Reader) (kind byte, body []byte, err error) {
 	return kind, body, g.check(err)
 }
 
-// check reports a protocol error, and returns err.
+// check rejects the guest if err is a protocol error, and returns err.
 func (g *guest) check(err error) error {
 	if g != nil && errors.Is(err, errFrame) {
 		g.reject(err)
@@ -66,7 +66,8 @@ func (g *guest) mayHaveEpoch(id media.LiveID, epoch media.Epoch, ended bool) boo
 	return g.mayFollow(id) && (!ok || epochs.AdmitEpoch(id, epoch, ended))
 }
 
-// mayReceive is checked for every event, so nothing is sent after a stream stops being public.
+// mayReceive reports whether an event may be sent to the guest. It is checked for every event, so
+// nothing is sent after a stream stops being public.
 func (g *guest) mayReceive(id media.LiveID, e *live.Event) bool {
 	if g == nil {
 		return true

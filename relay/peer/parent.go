@@ -108,7 +108,8 @@ func (f *followedStream) useParents(ctx context.Context, conn *upstreamConn, ren
 	}
 }
 
-// readSource runs ahead of next, so that a parent's delays cannot add up unnoticed.
+// readSource reads and acknowledges the source's frames. It runs ahead of next, so that a parent's
+// delays cannot add up unnoticed.
 func (o *offload) readSource(conn *upstreamConn) {
 	var acked uint64
 	for asked := false; ; {
@@ -117,7 +118,7 @@ func (o *offload) readSource(conn *upstreamConn) {
 			asked, conn.acked = true, time.Time{}
 			_ = conn.w.frame(digestsFrame, nil, nil) // sent with the acknowledgement
 			err = conn.sendAck()
-		} else if err == nil && (!asked || conn.received-acked > minWindow/4) { // digests need few
+		} else if err == nil && (!asked || conn.received-acked > minWindow/4) { // digests need few acknowledgements
 			before := conn.acked
 			if err = conn.sendAck(); conn.acked != before {
 				acked = conn.received

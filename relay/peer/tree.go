@@ -11,7 +11,8 @@ import (
 	"shoal/relay/fanout"
 )
 
-// maxLocalRTT tells a local network from a VPN between two private ones.
+// maxLocalRTT is the longest round-trip time within a local network. A slower link between two
+// private networks is a VPN.
 const maxLocalRTT = 10 * time.Millisecond
 
 // graph holds the nodes that may carry one stream, with its ingest node first.
@@ -56,6 +57,7 @@ func newGraph(live media.LiveID, owner string, all []nodes.Vertex) (g graph) {
 	return g
 }
 
+// parent returns self's parent in the planned tree, or false if the tree does not reach self.
 func (g graph) parent(self, shadow string) (string, bool) {
 	at := slices.IndexFunc(g, func(v nodes.Vertex) bool { return v.ID == self })
 	if at < 0 {
@@ -68,6 +70,8 @@ func (g graph) parent(self, shadow string) (string, bool) {
 	return g[parent].ID, true
 }
 
+// members describes the nodes to the planner. shadow is the stream's standby node, which is placed
+// early.
 func (g graph) members(shadow string) []fanout.Member {
 	var bitRate int64
 	if g[0].Connectivity != nil {
@@ -100,8 +104,8 @@ func (g graph) behindNAT(id string) bool {
 	})
 }
 
-// privateNetwork names the network of a node behind NAT after a node on it, or after the site of
-// one.
+// privateNetwork returns a name for the local network of node at, which is behind NAT: a site that
+// one of that network's nodes has configured, or else their lowest ID.
 func (g graph) privateNetwork(at int, hidden []bool) string {
 	site, id := "", g[at].ID
 	for i, v := range g {
@@ -114,7 +118,8 @@ func (g graph) privateNetwork(at int, hidden []bool) string {
 	return cmp.Or(site, id)
 }
 
-// rtt implements fanout.RTT. A link counts if every end that has reported lists it.
+// rtt implements fanout.RTT. Two nodes are linked if each lists the other as a neighbor. A node
+// that has not reported its connectivity need not.
 func (g graph) rtt(req, b int) (time.Duration, bool) {
 	out, hasOut := g[req].Neighbor(g[b].ID)
 	back, hasBack := g[b].Neighbor(g[req].ID)

@@ -22,11 +22,11 @@ type cursor = live.Cursor
 const (
 	maxTracks          = 8
 	maxSegments        = 8192
-	maxPartsPerSegment = 4096 // parts per segment
+	maxPartsPerSegment = 4096
 	maxPendingChunks   = 4096
 	maxConfig          = 64 << 10
 	maxInit            = 256 << 10
-	maxSegmentDuration = 10 * time.Minute // segment duration
+	maxSegmentDuration = 10 * time.Minute
 	maxPartTarget      = 10 * time.Second
 	maxTime            = time.Duration(math.MaxInt64 / 4) // timestamp within an epoch
 )

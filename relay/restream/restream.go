@@ -98,6 +98,7 @@ func (f *Forwarder) awaitMedia(ctx context.Context, job *jobs.Job) *live.Stream 
 	return nil
 }
 
+// hasNewMedia reports whether a chunk arrives within idleDelay. Buffered chunks do not count.
 func hasNewMedia(ctx context.Context, stream *live.Stream) bool {
 	viewer := stream.Watch(live.ViewerOptions{})
 	defer viewer.Close()
@@ -118,6 +119,7 @@ func hasNewMedia(ctx context.Context, stream *live.Stream) bool {
 	}
 }
 
+// publish connects to a target and sends the stream until either ends.
 func (f *Forwarder) publish(ctx context.Context, job *jobs.Job, stream *live.Stream, t Target) error {
 	u, err := url.Parse(t.URL)
 	if err != nil {
@@ -162,7 +164,7 @@ type connection struct {
 	openedAt  time.Time
 	init      *media.Init // of the latest chunk
 	lastMedia time.Time
-	skipped   int
+	skipped   int // the viewer's skip count at the last check
 	lastSkip  time.Time
 }
 

@@ -72,7 +72,8 @@ func (s Setting) View() (v View) {
 	return v
 }
 
-// FieldError reports an invalid field of a Request. Text continues the field's name.
+// FieldError reports an invalid field of a Request. Its Text completes a sentence that starts with
+// the field's name.
 type FieldError = api.FieldError
 
 // Apply validates the request and returns the new setting. ownKey is the key of the stream itself.
@@ -98,6 +99,8 @@ func (r Request) Apply(old Setting, ownKey string, admin bool) (s Setting, err e
 	return s, nil
 }
 
+// resolve converts the input to a Target. It keeps the saved key of an existing target whose URL is
+// unchanged.
 func (in RequestedTarget) resolve(old Setting, admin bool) (Target, error) {
 	address, key := trim(in.URL), trim(in.Key)
 	t := Target{ID: rand.Text()[:8]}

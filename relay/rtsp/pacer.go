@@ -38,11 +38,11 @@ type pacer struct {
 	startBuffer time.Duration
 
 	queue   []live.Item // sorted by start
-	restart *live.Item  // follows the queue
+	restart *live.Item  // the first chunk after a discontinuity; it follows the queue
 	err     error       // the subscription's
 
 	// On the stream's clock, since the latest restart.
-	first, newest time.Duration
+	first, newest time.Duration // start of the first and of the newest chunk
 	position      time.Duration // chunks up to here are due
 	lag           time.Duration // the most that a chunk was behind newest
 	advancedAt    time.Time     // when position was updated
@@ -116,6 +116,8 @@ func (p *pacer) begin() {
 	p.position, p.advancedAt = min(start, p.newest-p.startBuffer), time.Now()
 }
 
+// advance moves position by the elapsed time, slightly faster or slower to hold the buffer near lag
+// plus jitterMargin.
 func (p *pacer) advance() {
 	now := time.Now()
 	elapsed := now.Sub(p.advancedAt)

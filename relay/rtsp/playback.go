@@ -231,7 +231,7 @@ func write(ctx context.Context, s *gortsplib.ServerSession, m *description.Media
 	}
 }
 
-// Close frees the player's place. It must be called once, after Run has returned.
+// Close frees the player's slot. It must be called once, after Run has returned.
 func (p *Playback) Close() {
 	p.stream.Close()
 	<-p.output.slots

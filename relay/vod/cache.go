@@ -22,7 +22,7 @@ const (
 type cacheKey struct {
 	kind      kind
 	uuid      string
-	rendition string // or the name of another variant of the text
+	rendition string // or another name that distinguishes texts of one kind
 }
 
 // contentVersion is the version of a playlist's content. When it changes, the playlist is rendered

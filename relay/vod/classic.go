@@ -23,7 +23,8 @@ type classicState struct {
 	breaks  live.Breaks
 	windows []*live.Window // of the requested renditions that have a segment to list
 	version contentVersion
-	Live    // set only to render a text, because looking it up queries the database
+	// Live is set only when a text is rendered, because looking it up queries the database.
+	Live
 }
 
 // serveClassic responds with a classic playlist or hash list that covers the rewind window. Remote
@@ -102,7 +103,8 @@ func (s *Server) recentSegments(c *classicState, w *live.Window, span time.Durat
 //
 // PeerTube's player reloads the list for every new segment, and the complete one can be larger than
 // the segment. A browser that revalidates an older version therefore gets only the recent hashes.
-// If it asks again while they are still current, it lacks one, and gets the complete list.
+// If it asks again while that version is still current, it must be missing a hash, so it gets the
+// complete list.
 func (s *Server) serveClassicHashes(v *exchange, a *resource, c *classicState) error {
 	const recent, complete = "recent", "complete"
 	version := fmt.Sprintf("-%08x", crc32.ChecksumIEEE(fmt.Append(nil, c.version)))

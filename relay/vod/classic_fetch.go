@@ -25,7 +25,7 @@ const (
 )
 
 // classicText returns a classic playlist or hash list. If another node records the stream, the text
-// is fetched from there once per version, with etag as If-None-Match, and shared by all admitted
+// is fetched from there once per version, sending etag as If-None-Match, and shared by all admitted
 // viewers. If that fails, render lists what is in memory.
 func (s *Server) classicText(v *exchange, a *resource, c *classicState, key cacheKey, etag string, render func() ([]byte, error)) (*cachedText, error) {
 	if cached := s.cache.cached(key, c.version); cached != nil {

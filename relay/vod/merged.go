@@ -29,7 +29,8 @@ func locate(uuid string, rec *sessionRecording, m recording.Merged, ts bool) (fi
 }
 
 // playlistFiles lists a replay's segments, merged from keyframe to keyframe. A run whose index
-// cannot be read is left out, so that the rest can be played. mp4 lists MP3 as it is stored.
+// cannot be read is left out, so that the rest can be played. If mp4 is set, MP3 is listed as it is
+// stored, not as MPEG-TS.
 func (s *Server) playlistFiles(a *resource, recs []*sessionRecording, mp4 bool) ([]m3u8.File, error) {
 	recs, err := retimed(recs...)
 	if err != nil {

@@ -52,8 +52,9 @@ func (s *Server) servePlaylist(v *exchange, a *resource) error {
 	return s.servePlaylistText(v, t)
 }
 
-// tsSuffix returns what follows the names of a replay's MPEG-TS segments. Private videos have no
-// mirrors.
+// tsSuffix returns the suffix for the names of a replay's MPEG-TS segments: m3u8.MirrorSuffix if
+// the request has m3u8.MirrorQuery, and otherwise "". Private videos have no mirrors, and get no
+// suffix.
 func (v *exchange) tsSuffix() string {
 	if v.token == "" && m3u8.HasMirror(v.r.URL.RawQuery) {
 		return m3u8.MirrorSuffix

@@ -81,11 +81,11 @@ type resource struct {
 	uuid      string
 	rendition media.RenditionID
 	name      m3u8.Derived  // for segments and init segments
-	shift     time.Duration // for segments of a retimed replay
+	shift     time.Duration // for segments of a trimmed replay; see retimedPrefix
 	run       string        // for recorded files
 	height    int           // for single MP4 files
 	download  bool          // the path is under DownloadPrefix
-	classic   bool          // a file of relay/hls, extended by the rewind window
+	classic   bool          // a classic playlist or hash list that covers the rewind window
 }
 
 // parsePath parses a path, and returns false if it names nothing. Only one spelling of each path is

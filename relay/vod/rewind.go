@@ -66,8 +66,9 @@ func regroup(segments []*media.Segment) []live.Group {
 	return all
 }
 
-// history returns a rendition's segments before next, oldest first, from memory and the recording.
-// It stops at the first number that neither has, because a playlist cannot skip numbers.
+// earlierSegments returns up to span of a rendition's segments before next, oldest first, from
+// memory and the recording. It stops at the first number that neither has, because a playlist
+// cannot skip numbers.
 func (s *Server) history(stream *live.Stream, r media.RenditionID, l Live, next *media.Segment, span time.Duration) []*media.Segment {
 	_, first := relay.FirstSegment(s.gate, stream.ID())
 	b := backwardCollector{remaining: span, oldest: next, first: first}

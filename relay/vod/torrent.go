@@ -53,7 +53,7 @@ func (s *Server) Torrents(opts TorrentOptions) http.Handler {
 	})
 }
 
-// parseTorrent returns the address of the file that the torrent at path describes.
+// parseTorrent returns the resource of the MP4 file that the torrent at path describes.
 func parseTorrent(path string) (resource, bool) {
 	name, download := strings.CutPrefix(path, TorrentDownloadPrefix)
 	if !download {

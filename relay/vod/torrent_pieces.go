@@ -17,7 +17,8 @@ const (
 	// maxPieces and maxHashedFiles limit the cached hashes to 5 MiB.
 	maxPieces      = 4096
 	maxHashedFiles = 64
-	// maxHashPause keeps one stalled read from delaying all other files for as long again.
+	// maxHashPause caps the pause after a piece, so that one stalled read is not followed by an
+	// equally long pause for all files.
 	maxHashPause = 2 * time.Second
 )
 

@@ -18,7 +18,8 @@ import (
 )
 
 const (
-	// admissionDelay is how long a child may be ahead of the directive that names it.
+	// admissionDelay is how long an unknown relay's connection waits, because it may arrive before
+	// the directive that names it as a child.
 	admissionDelay = time.Second
 	maxUnadmitted  = 32 // connections, including handshakes
 	requestRate    = 20 // per second and child

@@ -54,7 +54,8 @@ func (r *Relay) node(id string) *node {
 	return nil
 }
 
-// maintain dials until ctx ends: any node while the relay has none, and then each of the others.
+// maintainNodes dials until ctx ends: any node while the relay has none, and then each of the
+// others.
 func (r *Relay) maintain(ctx context.Context, config *tls.Config) {
 	backoff, dialed := retry.Backoff{Min: minRetryDelay, Max: maxRetryDelay}, map[string]time.Time{}
 	var lastAttempt time.Time
@@ -91,7 +92,8 @@ func (r *Relay) allAddresses(known []link.Peer) []string {
 	return slices.Compact(all)
 }
 
-// noteProblem records why a connection failed or ended, and logs it if it is new and matters.
+// noteProblem records why a connection failed or ended. It logs the error if it is new and no node
+// is connected.
 func (r *Relay) noteProblem(ctx context.Context, err error) {
 	if err == nil || ctx.Err() != nil {
 		return
@@ -146,6 +148,7 @@ func (r *Relay) connect(ctx context.Context, config *tls.Config, to link.Peer) e
 	return nil
 }
 
+// greet opens the control stream, sends the first report and waits for the first directive.
 func (r *Relay) greet(n *node) (err error) {
 	defer time.AfterFunc(helloTimeout, func() { n.conn.Close(link.CodeBye, "the node did not answer") }).Stop()
 	stream, err := n.conn.Open(n.conn.Context())

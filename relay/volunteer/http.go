@@ -88,7 +88,8 @@ type playback struct {
 	Bitrate       int          `json:"bitrate"`
 }
 
-// servePlayback reports an unknown stream as waiting, so that a hall can open its page early.
+// servePlayback describes a stream to the player. It reports an unknown stream as waiting, so that
+// a venue can open its page before the stream starts.
 func (r *Relay) servePlayback(w http.ResponseWriter, req *http.Request) error {
 	long, _ := catalog.ParseShortUUID(req.PathValue("id"))
 	id, err := media.ParseLiveID(cmp.Or(long, req.PathValue("id")))

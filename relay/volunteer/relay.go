@@ -2,7 +2,9 @@
 // streams. It connects to every node that it can reach, follows streams as a node would (package
 // peer), uploads them to the swarms that nodes add it to, and serves them to its own network.
 //
-// A relay keeps everything in memory. Package pool is the node's side, and package link the protocol.
+// A relay keeps everything in memory. The first node that it connects to is its primary node, whose
+// directives list the streams and the relay's parents and children. Package pool is the node's
+// side, and package link the protocol.
 package volunteer
 
 import (
@@ -124,7 +126,8 @@ func (r *Relay) stream(id media.LiveID) (link.Stream, bool) {
 	return r.nodes[0].stream(id)
 }
 
-// Admit implements relay.Gate. No token opens anything on a relay.
+// Admit implements relay.Gate. A relay serves only public and unlisted streams, so it ignores
+// tokens.
 func (r *Relay) Admit(id media.LiveID, _ string) relay.Verdict {
 	if _, ok := r.stream(id); ok {
 		return relay.Open
@@ -176,7 +179,7 @@ const (
 	Revoked    State = "revoked"
 )
 
-// state also returns why the relay is not connected, if that is known.
+// state returns the relay's State and, if it is known, why the relay is not connected.
 func (r *Relay) state() (State, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -93,7 +93,8 @@ func windowBitRate(w *live.Window) int {
 	return int(min(8*bytes/max(seconds, 0.1), 1<<30))
 }
 
-// awaitPart returns a part from the relay's copy of a stream. Its announcement can overtake it.
+// awaitPart returns a part from the relay's copy of a stream. It waits, because the part's
+// announcement can arrive before the part.
 func (r *Relay) awaitPart(ctx context.Context, id media.LiveID, file string) ([]byte, error) {
 	name, ok := m3u8.ParseName(file)
 	s, held := r.Streams.Stream(id)

@@ -143,7 +143,8 @@ func (r *Relay) maintainTree(ctx context.Context) {
 	}
 }
 
-// openRouter sends a child a packet that QUIC ignores, so that a home router lets the child's packets in.
+// punchHole sends a child a packet that QUIC ignores, so that a home router lets the child's
+// packets in.
 func (r *Relay) openRouter(child link.Peer) {
 	for _, address := range child.Addresses {
 		if to, err := netip.ParseAddrPort(address); err == nil {
@@ -152,7 +153,8 @@ func (r *Relay) openRouter(child link.Peer) {
 	}
 }
 
-// places describes the streams that the relay receives. Other relays may have half of its upload.
+// places lists the streams that the relay receives, and how many relays it can feed with each.
+// Other relays may have half of its upload.
 func (r *Relay) places() (all []link.Place) {
 	following := r.Streams.Following()
 	ids := slices.Sorted(maps.Keys(following))

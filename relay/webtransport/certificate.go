@@ -30,7 +30,8 @@ type certificates struct {
 	created time.Time
 }
 
-// pinned reports whether clients that connect to host get the self-signed certificate.
+// pinned reports whether clients that connect to host get the self-signed certificate, whose hash
+// they must pin.
 func (c *certificates) pinned(host string) bool {
 	return c.trusted == nil || host == "" || host == "localhost" || net.ParseIP(host) != nil
 }
@@ -42,6 +43,7 @@ func (c *certificates) get(hello *tls.ClientHelloInfo) (*tls.Certificate, error)
 	return c.trusted.GetCertificate(hello)
 }
 
+// hash returns the SHA-256 that clients of host must pin, in hexadecimal, or "" if they need none.
 func (c *certificates) hash(host string) string {
 	if !c.pinned(host) {
 		return ""
@@ -53,7 +55,8 @@ func (c *certificates) hash(host string) string {
 	return fmt.Sprintf("%x", sha256.Sum256(cert.Certificate[0]))
 }
 
-// selfSigned renews by the wall clock, which jumps when a board without an RTC learns the time.
+// selfSigned returns the self-signed certificate, and renews it when it is due. That is decided by
+// the wall clock, which jumps when a board without a real-time clock learns the time.
 func (c *certificates) selfSigned(now time.Time) (*tls.Certificate, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

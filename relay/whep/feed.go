@@ -49,7 +49,7 @@ type feed struct {
 
 	mu         sync.Mutex
 	sessions   []*session // connected ones; replaced, never modified
-	gop        []*frame   // video since the latest keyframe
+	gop        []*frame   // video since the latest keyframe (the group of pictures)
 	gopPackets int
 }
 

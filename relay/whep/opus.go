@@ -85,7 +85,7 @@ func (t *transcoder) read(out io.Reader, publish func(*frame)) error {
 	}
 }
 
-// maxLag allows for the long frames of low sample rates.
+// maxLag returns maxAudioLag, raised to allow for the long frames of low sample rates.
 func (t *transcoder) maxLag() time.Duration {
 	return max(maxAudioLag, 4*time.Duration(t.codec.FrameTicks(1000))*time.Millisecond)
 }

@@ -44,7 +44,8 @@ type session struct {
 	frames       chan *frame
 	readers      sync.WaitGroup
 
-	// Owned by run. At the time started, the live edge was at edge and playback began at from.
+	// Owned by run. When playback started, its first frame had the time startPTS and the live edge
+	// was at startEdge.
 	started    time.Time
 	from, edge time.Duration
 }
@@ -102,7 +103,7 @@ func (v *session) run() {
 	}
 	gop := v.feed.join(v)
 	defer v.feed.removeSession(v)
-	// The kept video may belong to an earlier, private broadcast.
+	// The buffered video may belong to an earlier, private broadcast.
 	if len(gop) > 0 && v.server.opts.Source.Gate.AdmitEpoch(v.request.Stream, gop[0].epoch, false) {
 		v.started, v.from, v.edge = time.Now(), gop[0].pts, gop[len(gop)-1].pts
 		for _, f := range gop {

@@ -45,7 +45,7 @@ type track struct {
 
 	mu      sync.Mutex
 	history []packet
-	credit  int
+	credit  int // earned by new packets, and spent on retransmissions
 }
 
 func newTrack(pc *pion.PeerConnection, kind media.Kind, m *metrics) (*track, error) {
@@ -91,7 +91,8 @@ func (t *track) write(f *frame, at time.Duration) {
 	}
 }
 
-// send treats a write error as packet loss. ICE detects a connection that stays broken.
+// send writes one packet, and treats an error as packet loss. ICE detects a connection that stays
+// broken.
 func (t *track) send(p packet) {
 	header := rtp.Header{Version: 2, Marker: p.marker, SequenceNumber: p.sequence, Timestamp: p.timestamp}
 	if t.local.WriteRTP(&rtp.Packet{Header: header, Payload: p.payload}) == nil {
@@ -100,7 +101,7 @@ func (t *track) send(p packet) {
 	}
 }
 
-// readFeedback returns when the connection is closed.
+// readFeedback answers NACKs until the connection is closed.
 func (t *track) readFeedback() {
 	buf := make([]byte, 1500)
 	for {

@@ -42,9 +42,9 @@ const (
 // layout records which fields a chunk writes once (in tfhd) and which per sample (in trun), and the
 // resulting box sizes.
 type layout struct {
-	tfhdFlags, trunFlags  uint32 // flags
-	moofSize, trafSize    int    // sizes in bytes
-	trunSize, payloadSize int    // sizes of the trun box and of the samples' payload
+	tfhdFlags, trunFlags  uint32
+	moofSize, trafSize    int // sizes in bytes
+	trunSize, payloadSize int // sizes of the trun box and of the samples' payload
 }
 
 func newLayout(samples []Sample) layout {

@@ -31,6 +31,7 @@ const (
 	// reported.
 	maxMissedKeys = 3
 
+	// An alternate whose queue exceeds these limits is restarted.
 	maxQueuedFrames = 1024
 	maxQueuedBytes  = 16 << 20
 )
@@ -49,15 +50,17 @@ type mainPart struct {
 	number      uint32
 	endsSegment bool
 	audio       []*media.Chunk
-	videoSeq    uint64 // of its first video chunk
+	videoSeq    uint64 // sequence number of the first video chunk
 
 	// On the written clock, in video ticks.
 	start, end int64
-	offset     int64 // written clock minus encoder's clock
+	// offset is the written clock minus the encoder's clock.
+	offset int64
 
-	// On the encoder's clock, in video ticks, of the frames that the encoder sent.
+	// The frames that the encoder sent, excluding repeated ones. Times are on the encoder's clock,
+	// in video ticks.
 	frames           int
-	key              bool // the first one is independent
+	key              bool // the first frame is a keyframe
 	firstDTS, endDTS int64
 	firstPTS, maxPTS int64
 }
@@ -67,23 +70,24 @@ func (p *mainPart) startsGroup() bool { return p.number == 0 && p.key }
 
 // history holds the recent parts of the main rendition.
 type history struct {
-	parts []mainPart // closed
-	first int        // how many have been forgotten
-	open  mainPart   // init is nil if there is none
+	parts []mainPart // closed parts, oldest first
+	first int        // index of parts[0] among all parts of the epoch
+	open  mainPart   // the unfinished part; its init is nil if there is none
 }
 
+// next returns the index that the next closed part will have.
 func (h *history) next() int { return h.first + len(h.parts) }
 
 // alternate is an additional video track, such as a lower quality. It becomes a rendition with the
 // same part and segment boundaries as the main one.
 type alternate struct {
 	track *media.Track
-	queue []media.Unit
-	bytes int
+	queue []media.Unit // frames that have not been emitted
+	bytes int          // payload size of the queue
 
 	id         media.RenditionID // empty while it waits for a keyframe to start at
 	init       *media.Init       // of the main rendition, at the last part
-	position   int               // of the next part in the history
+	position   int               // history index of the next part to emit
 	dtsShift   int64             // main DTS minus own DTS of the same frame
 	ptsShift   int64             // likewise for PTS
 	segment    uint64
@@ -272,7 +276,8 @@ func (a *alternate) alignedKey(p *mainPart) int {
 	return nearest
 }
 
-// framesFor counts the queued frames that belong to a part, and reports whether those are all.
+// framesFor counts the queued frames that belong to a part, and reports whether all of the part's
+// frames have arrived.
 func (a *alternate) framesFor(p *mainPart) (n int, complete bool) {
 	if p.frames == 0 {
 		return 0, true
@@ -293,6 +298,7 @@ func (a *alternate) framesFor(p *mainPart) (n int, complete bool) {
 	return n, last.DTS+a.dtsShift+last.Duration >= end
 }
 
+// discard removes the first n queued frames.
 func (a *alternate) discard(n int) {
 	for i := range n {
 		a.bytes -= len(a.queue[i].Payload)

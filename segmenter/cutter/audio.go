@@ -112,8 +112,8 @@ func (c *Cutter) endAudioOnly(final bool) error {
 	return err
 }
 
-// addAudio adds the audio that is due to the open part. It emits only whole chunks unless ends is
-// set, which means that the part is about to close.
+// addAudio adds the audio that is due to the open part. It emits only whole chunks unless endsPart
+// is set, which means that the part is about to close.
 func (c *Cutter) addAudio(ends bool) error {
 	if len(c.audioQueue.samples) == 0 || c.part.videoTicks == 0 {
 		return nil

@@ -39,8 +39,8 @@ type Cutter struct {
 	out   Output
 
 	// State of the epoch.
-	partTarget, audioPartTarget time.Duration // part targets
-	targetsFixed                bool          // the targets were published and can no longer change
+	partTarget, audioPartTarget time.Duration
+	targetsFixed                bool // the targets were published and can no longer change
 	// hasEarlierMedia is set if the stream has earlier media, so that a new run starts a
 	// discontinuity.
 	hasEarlierMedia bool
@@ -56,7 +56,7 @@ type Cutter struct {
 	video, audio                            *track        // nil if the run has none
 	plannedFrame                            int64         // audio frame duration that the chunk sizes assume; 0 until planned
 	framesPerChunk, framesPerAudioOnlyChunk int           // audio frames per chunk, with and without video
-	hadKey                                  bool
+	hadKey                                  bool          // the run has had a keyframe
 	lastKey                                 int64         // DTS of the last keyframe, as given by its unit
 	keyframeInterval                        time.Duration // last keyframe interval; 0 if unknown
 	audioSinceVideo                         int64         // audio received since the last video frame, in audio ticks
@@ -66,11 +66,11 @@ type Cutter struct {
 	part       part
 	audioQueue sampleQueue
 
-	origin         time.Duration // see media.Begin
+	origin         time.Duration // the run's time zero on the encoder's clock
 	history        history
 	alternates     []*alternate
 	alternateOut   AlternateOutput              // nil if out takes no alternates
-	alternateInits uint32                       // number of inits emitted
+	alternateInits uint32                       // number of inits emitted for alternates
 	nextAlternate  map[media.RenditionID]uint64 // first unused segment number of each alternate
 }
 
@@ -166,8 +166,8 @@ func (c *Cutter) chooseTargets(video bool) {
 	}
 }
 
-// latestTime returns the latest time that a track has been written to, or that unpadded video is
-// presented until.
+// latestTime returns the latest time that a track has been written to, or that video is presented
+// until. Presentation times do not count for padded video (see bframes.IsPadded).
 func (c *Cutter) latestTime() time.Duration {
 	latest := c.runStart
 	for _, t := range []*track{c.video, c.audio} {
@@ -291,8 +291,9 @@ func (c *Cutter) emitInit() error {
 	return nil
 }
 
-// endPart closes the open part, and also the segment if segment is set. It first emits the audio
-// that is due, so that a chunk can carry the end flags that the video chunks already emitted lack.
+// endPart closes the open part, and also the segment if segment is set. The part's video chunks
+// have already been emitted without end flags, so the audio that is due is emitted first and
+// carries them.
 func (c *Cutter) endPart(segment bool) error {
 	if c.audio != nil && c.part.videoTicks > 0 {
 		n := c.dueAudioFrames(c.video.written)

@@ -1,4 +1,5 @@
-// Package cutter divides a live stream's media units into chunks, parts and segments.
+// Package cutter divides a live stream's media units into chunks, parts and segments. A unit is one
+// encoded frame, and a run is the units between two discontinuities.
 //
 // A Cutter is deterministic: the same units produce the same init segments and chunks, byte for
 // byte, on every node. It has no goroutines, I/O or clock. It never holds back a video frame, and
@@ -24,10 +25,11 @@
 // sample is longer than the part target. A part is shorter than 85 % of the target only at the end
 // of a segment or run, or if the encoder was more than 0.5 s late.
 //
-// The cutter carries up to 0.5 s, which exceeds any gap within a run, so variable frame rates still
-// give full parts. After a gap, frames are early by less than the gap until later frames make up
-// for it. Frames that each fill a part (below 5.6 fps with 0.21 s parts) leave no room for that.
-// After 0.1 s they cause a short part or a hole (see overflows and track.gapBefore).
+// To keep parts full, a written clock may lag the encoder's by up to 0.5 s. That exceeds any gap
+// within a run, so variable frame rates still give full parts. After a gap, frames are early by
+// less than the gap until later frames make up for it. Frames that each fill a part (below 5.6 fps
+// with 0.21 s parts) leave no room for that. Once they lag by 0.1 s, they cause a short part or a
+// hole (see overflows and track.gapBefore).
 //
 // An audio frame belongs to the part whose video reaches the frame's start. Early audio is held
 // until then, and late audio goes into the open part. As a result, a started part always has video,

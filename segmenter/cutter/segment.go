@@ -17,8 +17,8 @@ type segment struct {
 	part               uint32        // number of the open part, or of the next
 	length             time.Duration // duration of the closed parts in the main rendition
 	audioTicks         int64         // audio duration, in audio ticks
-	startsWithKeyframe bool          // starts with a keyframe
-	full               bool          // had no room for audio that was due
+	startsWithKeyframe bool
+	full               bool // had no room for audio that was due
 }
 
 // part is the open part, or the zero value if none is open. In a stream with video, the output

@@ -28,8 +28,8 @@ const (
 // which can lag behind the encoder's timestamps. Times are in the track's timescale.
 type track struct {
 	media.Track
-	slack  int64
-	padded bool // see bframes.IsPadded
+	slack  int64 // videoSlack or audioSlack, in ticks
+	padded bool  // repeated frames pad the end of the run; see bframes.IsPadded
 
 	base            int64 // time zero of the run on the written clock
 	written         int64 // decode time of the next sample
@@ -37,7 +37,7 @@ type track struct {
 	frameTicks      int64 // frame duration, from the last unit that gave one
 	lastSampleTicks int64 // duration of the last sample
 	reordered       bool  // decode order differs from presentation order
-	presented       int64 // latest end of a sample's presentation, where the next run must wait for it
+	presented       int64 // latest presentation end time; the next run starts after it
 }
 
 func newTrack(t media.Track, zero time.Duration) *track {

@@ -41,8 +41,8 @@ const (
 	fastPollThreshold = 2 * time.Second
 )
 
-// rewindRuns is the number of runs that a recording with Config.Keep is split into, so that the
-// oldest can be deleted.
+// rewindRuns is the number of runs (sets of files) that a recording with Config.Keep is split into,
+// so that the oldest can be deleted.
 const rewindRuns = 6
 
 // runDuration returns the duration of each such run, or 0 if Keep is not set.

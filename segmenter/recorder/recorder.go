@@ -42,7 +42,7 @@ type Recorder struct {
 	stopping sync.Once
 	done     chan struct{} // closed when the goroutine has ended
 
-	maxEpoch atomic.Pointer[uint64] // nil means no limit
+	maxEpoch atomic.Pointer[uint64] // set by LimitEpoch; nil means no limit
 	backlog  atomic.Uint64          // the first segment that has yet to be written
 
 	// Owned by the run goroutine.

@@ -25,13 +25,14 @@ type renditionWriter struct {
 	init   *media.Init       // init segment of w's run
 	window *live.Window      // window at the last poll
 
-	started bool
+	started bool   // the first segment to record has been found
 	next    uint64 // number of the open segment, or of the next one
 	parts   int    // how many of its parts were passed to w
 	// gap is set if the next segment is not contiguous with what was recorded.
 	gap bool
-	// end is the end time of the last segment that was recorded or skipped, and tail that of the
-	// last segment seen. Both are times within the init segment in timeline.
+	// recordedEnd is the end time of the last segment that was recorded or skipped, and seenEnd
+	// that of the last segment seen. Times are comparable only between segments that share an init
+	// segment, and timeline is the one that these two belong to.
 	timeline  *media.Init
 	end, tail time.Duration
 	lost      time.Duration
@@ -71,7 +72,7 @@ func (rw *renditionWriter) poll(w *live.Window, now time.Time, final bool) (newM
 	return newMedia
 }
 
-// follow finds the starting segment on first use. Later, it skips segments that left the window
+// seekStart finds the starting segment on first use. Later, it skips segments that left the window
 // before they could be recorded.
 func (rw *renditionWriter) follow(w *live.Window) {
 	newest := w.Last()

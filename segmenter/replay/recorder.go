@@ -22,7 +22,9 @@ import (
 	"shoal/segmenter/recorder"
 )
 
-// Recorder implements broadcast.Recorder. All fields are required.
+// Recorder records broadcasts to this node's disk. A session is one broadcast's entry in the
+// catalog, and its ID names the recording. Recorder implements broadcast.Recorder. All fields are
+// required.
 type Recorder struct {
 	Store    *blob.Store
 	Replicas *replica.Manager
@@ -40,13 +42,14 @@ var (
 	_ broadcast.Catcher      = Recorder{}
 )
 
-// Catch fetches the start of a recording that this node began late: the segments numbered below
-// before, from node. It implements broadcast.Catcher.
+// Catch fetches the start of a recording that this node began late. It copies the segments whose
+// numbers are less than before from the given node. It implements broadcast.Catcher.
 func (r Recorder) Catch(ctx context.Context, session, node string, before uint64) error {
 	return r.Replicas.Catch(ctx, session, node, before)
 }
 
-// Join merges the recording of the session from into that of dst. It implements broadcast.Joiner.
+// Join merges the recording of session src into that of session dst. It implements
+// broadcast.Joiner.
 func (r Recorder) Join(ctx context.Context, from, dst string) error {
 	return r.Replicas.Join(ctx, from, dst)
 }

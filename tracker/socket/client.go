@@ -22,14 +22,14 @@ const (
 	// maxClientQueue limits a player's send queue. It holds the offers of a swarm that has just
 	// formed. Excess messages are dropped, and later announces make up for them.
 	maxClientQueue = 32
-	// A player may send burstBytes at once and then bytesPerSecond, enough to announce to
-	// several swarms and answer each offer. A message counts as no fewer than minMessageCost bytes.
-	// The limit is per connection, because all viewers at a venue may share an address.
+	// A player may send burstBytes at once and then bytesPerSecond, enough to announce to several
+	// swarms and answer each offer. A message counts as no fewer than minMessageCost bytes. The
+	// limit is per connection, because all viewers at a venue may share an address.
 	burstBytes     = 256 << 10
 	bytesPerSecond = 8 << 10
 	minMessageCost = 1 << 10
 	// typicalMessageSize is the largest typical announce; ten offers are about 8 KB. A longer
-	// message must reserve memory from Server.longBudget. Every message must arrive within
+	// message must reserve memory from Server.largeMessageBudget. Every message must arrive within
 	// messageTimeout of its start.
 	typicalMessageSize = 16 << 10
 	messageTimeout     = 10 * time.Second
@@ -61,7 +61,7 @@ var (
 type client struct {
 	server *Server
 	conn   *websocket.Conn
-	number uint64
+	number uint64 // identifies the connection on this node; starts at 1
 	place  swarm.Place
 
 	mu      sync.Mutex

@@ -197,7 +197,7 @@ func (h *hostLink) run() {
 			hangUp()
 			node, lastAttempt = home, time.Time{}
 		}
-		if f.number == 0 {
+		if f.number == 0 { // woken by the ticker, with nothing to send
 			continue
 		}
 		if c == nil && time.Since(lastAttempt) > redialDelay {

@@ -35,8 +35,8 @@ const (
 const (
 	// maxSockets limits a node's player connections, to fit a 64 MB budget.
 	maxSockets = 4000
-	// maxQueued limits the bytes in all send queues together, and maxLong the bytes reserved for
-	// long incoming messages.
+	// maxQueuedBytes limits all send queues together, and maxLargeMessageBytes the memory reserved
+	// for large incoming messages.
 	maxQueued = 16 << 20
 	maxLong   = 16 << 20
 )
@@ -46,8 +46,8 @@ const maintenanceInterval = 10 * time.Second
 
 // Options configures a Server.
 type Options struct {
-	Self string
-	Mode func() Mode
+	Self string      // this node's ID
+	Mode func() Mode // returns the current mode
 	// Home returns the node that hosts the cluster's swarms. Home and Network are nil on a
 	// standalone node.
 	Home    func() string
@@ -208,7 +208,7 @@ func (s *Server) closeAll() {
 	}
 }
 
-// route routes a local player's message to the node that hosts the swarms.
+// route passes a local player's message to the node that hosts the swarms.
 func (s *Server) route(c *client, text []byte) {
 	if s.isHostedRemotely() {
 		s.host.enqueue(frame{c.number, c.place, text})

@@ -43,7 +43,7 @@ func hashPrefix(a netip.Addr, bits int) uint64 {
 	return binary.BigEndian.Uint64(sum[:]) | 1
 }
 
-// Distances between two places, nearest first.
+// Proximity tiers of two places, nearest first.
 const (
 	sameLink = iota
 	sameHost
@@ -52,6 +52,7 @@ const (
 	numTiers
 )
 
+// proximity returns the nearest tier that two places share.
 func proximity(a, b *Place) int {
 	switch {
 	case a.Host == 0 || b.Host == 0:

@@ -13,7 +13,8 @@ import (
 // client can therefore create a swarm, within these limits.
 const (
 	maxSwarms = 2000
-	// enough for a node's connection limit, so that a few clients cannot exhaust it
+	// maxPeers lets every connection of a node join maxPerSocket swarms, so that a few clients
+	// cannot exhaust it.
 	maxPeers     = 32_000
 	maxPerSocket = 8  // swarms per connection; a player joins one per rendition that it tries
 	maxPending   = 16 // offers that a peer may still answer
@@ -71,7 +72,7 @@ type peer struct {
 	seeder   bool
 	lastSeen time.Time
 
-	links    int
+	links    int            // estimated number of connections to other peers; see maxLinks
 	halvedAt time.Time      // when links was last halved
 	pending  []pendingOffer // offers sent to this peer, oldest first
 }
@@ -85,8 +86,8 @@ type pendingOffer struct {
 // Len returns the number of swarms and peers.
 func (s *Swarms) Len() (swarms, peers int) { return len(s.all), s.peers }
 
-// Hear handles a peer's message and returns the messages to send. If local is set, only peers on
-// the same network are matched.
+// Hear handles a peer's message and returns the messages to send. If localOnly is set, only peers
+// on the same network are matched.
 func (s *Swarms) Hear(now time.Time, from Socket, place Place, m *wire.Message, local bool) []Letter {
 	if m.Scrape != nil {
 		return []Letter{{from, wire.AppendScraped(nil, m.Scrape, s.count(m.Scrape))}}
@@ -233,7 +234,8 @@ func (s *Swarms) Expire(now time.Time) {
 	}
 }
 
-// atLinkLimit reports whether p has reached maxLinks.
+// atLinkLimit halves p's link count for each linkTTL that has passed, and reports whether it is
+// still at least maxLinks.
 func (p *peer) atLinkLimit(now time.Time) bool {
 	for ; p.links > 0 && now.Sub(p.halvedAt) >= linkTTL; p.halvedAt = p.halvedAt.Add(linkTTL) {
 		p.links /= 2

@@ -92,7 +92,7 @@ func (d *decoder) value(depth int) (any, error) {
 	case markerObject:
 		return d.object(depth)
 	case markerECMAArray:
-		if _, err := d.take(4); err != nil { // a hint of the count; the end marker decides
+		if _, err := d.take(4); err != nil { // the count is only a hint; the end marker ends the array
 			return nil, err
 		}
 		return d.object(depth)

@@ -99,7 +99,7 @@ func Pack(text []byte) ([]byte, error) {
 	return out.Bytes(), nil
 }
 
-// Unpack reverses Pack. It fails if the result is larger than Clean can produce.
+// Unpack reverses Pack. It fails if the result is larger than Convert and Clean can produce.
 func Unpack(packed []byte) ([]byte, error) {
 	text, err := io.ReadAll(io.LimitReader(flate.NewReader(bytes.NewReader(packed)), maxOutput+1))
 	if err == nil && len(text) > maxOutput {

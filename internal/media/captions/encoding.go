@@ -152,6 +152,7 @@ func decodeLegacy(enc encoding.Encoding, lines []string, preferUTF8 bool) (decod
 	return decoded, garbledLines, true
 }
 
+// decodeStrayBytes keeps the valid UTF-8 of a line, and decodes each other byte as enc.
 func decodeStrayBytes(enc encoding.Encoding, line string) string {
 	var out strings.Builder
 	for line != "" {

@@ -107,7 +107,8 @@ func timingDistance(lines []string) int {
 	return 0
 }
 
-// parseTiming returns nil if the line is invalid.
+// parseTiming returns a cue with the times and settings of a timing line, or nil if the line is
+// invalid.
 func parseTiming(line string) *cue {
 	m := timingLine.FindStringSubmatch(line)
 	if m == nil {
@@ -117,6 +118,7 @@ func parseTiming(line string) *cue {
 	return &cue{start: parseTimestamp(m[1:5]), end: parseTimestamp(m[5:9]), settings: settings}
 }
 
+// parseTimestamp converts the four groups that the timestamp pattern captures.
 func parseTimestamp(m []string) (d time.Duration) {
 	millis := strings.TrimLeft(m[3], ".,: ")
 	if millis != "1000" { // written by programs that round 999.5 ms up without carrying

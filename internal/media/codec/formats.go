@@ -66,6 +66,7 @@ func FromSampleEntry(entry codecs.Codec) (media.Codec, error) {
 	return nil, fmt.Errorf("%w: %s", ErrUnsupported, strings.TrimPrefix(fmt.Sprintf("%T", entry), "*codecs."))
 }
 
+// parser adapts a codec's constructor to the type of Format.Parse.
 func parser[C media.Codec](parse func([]byte) (C, error)) func([]byte) (media.Codec, error) {
 	return func(config []byte) (media.Codec, error) { return asCodec(parse(config)) }
 }

@@ -22,7 +22,7 @@ type H264Framer struct {
 }
 
 // framing remembers how a stream delimits its NAL units. A length of 256 to 511 looks like a start
-// code, so earlier access units break the tie.
+// code, so an ambiguous access unit is read like the earlier ones.
 type framing struct{ sawAnnexB, sawLengths bool }
 
 func isH264NAL(nal []byte) bool { return nal[0]&0x80 == 0 && nalType(nal) != 0 }

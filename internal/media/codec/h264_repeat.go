@@ -32,7 +32,8 @@ func (r *H264Repeater) Observe(c *H264, payload []byte) {
 	}
 }
 
-// readSliceHeader follows ITU-T H.264, section 7.3.3, and reports whether the slice is supported.
+// readSliceHeader parses a slice header (ITU-T H.264, section 7.3.3), and reports whether the slice
+// is supported.
 func (r *H264Repeater) readSliceHeader(c *H264, nal []byte) bool {
 	const maxFrameSize = 36864 // macroblocks at level 5.2; bounds the work of Frame
 	sps := &c.info

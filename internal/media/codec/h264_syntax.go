@@ -72,7 +72,8 @@ type ppsFields struct {
 	qp                                                       int
 }
 
-// parsePPS follows ITU-T H.264, section 7.3.2.2. It does not support slice groups.
+// parsePPS parses a picture parameter set (ITU-T H.264, section 7.3.2.2). It does not support slice
+// groups.
 func parsePPS(nal []byte) (p ppsFields, ok bool) {
 	if len(nal) == 0 {
 		return p, false

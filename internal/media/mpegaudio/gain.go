@@ -8,8 +8,9 @@ const gainStep = 1.505
 // A granule's side information for one channel has granuleBits, and global_gain at gainOffset.
 const granuleBits, gainOffset = 59, 21
 
-// sideInfo returns the side information of a whole MPEG-1 Layer III frame, or nil, and the bit at
-// which it starts for each granule and channel (ISO/IEC 11172-3, section 2.4.1.7).
+// sideInfo returns the side information of a whole MPEG-1 Layer III frame (ISO/IEC 11172-3, section
+// 2.4.1.7), or nil for other data. granules holds the bit offset in side of each granule and
+// channel.
 func sideInfo(frame []byte) (side []byte, granules []int) {
 	h, ok := ParseHeader(frame)
 	if !ok || h.Codec != MP3 || h.Samples != 1152 || h.Size != len(frame) {
@@ -53,7 +54,7 @@ func Amplify(frame []byte, db float64) {
 	}
 }
 
-// updateCRC follows section 2.4.3.1.
+// updateCRC adds data to a frame's CRC-16 (section 2.4.3.1).
 func updateCRC(crc uint16, data []byte) uint16 {
 	for _, b := range data {
 		crc ^= uint16(b) << 8

@@ -85,7 +85,7 @@ func ParseHeader(b []byte) (Header, bool) {
 	return h, true
 }
 
-// parseADTS follows ISO/IEC 14496-3, section 1.A.2.2.
+// parseADTS parses an ADTS header (ISO/IEC 14496-3, section 1.A.2.2).
 func parseADTS(b []byte) (Header, bool) {
 	h := Header{
 		Format:  Format{Codec: AAC, SampleRate: aacSampleRates[b[2]>>2&15], Channels: int(b[2]&1<<2 | b[3]>>6)},

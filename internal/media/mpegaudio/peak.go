@@ -3,7 +3,8 @@ package mpegaudio
 import "math"
 
 var (
-	// tablePeaks has the least value for which an encoder needs each Huffman table (ISO/IEC 11172-3, table B.7).
+	// tablePeaks holds, for each Huffman table, the smallest quantized value that makes an encoder
+	// choose it (ISO/IEC 11172-3, table B.7).
 	tablePeaks = [32]float64{
 		0, 1, 2, 2, 0, 3, 3, 4, 4, 4, 6, 6, 6, 8, 0, 8,
 		16, 17, 19, 23, 31, 79, 271, 1039, 16, 31, 47, 79, 143, 271, 527, 2063,
@@ -12,10 +13,11 @@ var (
 	scaleFactorBits = [16]int{0, 0, 0, 0, 3, 1, 1, 1, 2, 2, 2, 3, 3, 3, 4, 4}
 )
 
-// MinPeak returns a level in dBFS that one of an MP3 frame's low frequencies reaches at least, provided
-// that the encoder chose no larger Huffman table than it needed. It reads only the side information
-// (ISO/IEC 11172-3, sections 2.4.1.7 and 2.4.3.4), and assumes the largest scale factors that this
-// allows. It returns -Inf if it cannot tell, as for anything but a whole MPEG-1 Layer III frame.
+// MinPeak returns a lower bound, in dBFS, for the loudest low frequency of an MP3 frame, without
+// decoding it. The bound holds if the encoder chose no larger Huffman table than it needed. It
+// reads only the side information (ISO/IEC 11172-3, sections 2.4.1.7 and 2.4.3.4), and assumes the
+// largest scale factors that this allows. It returns -Inf if it cannot tell, as for anything but a
+// whole MPEG-1 Layer III frame.
 func MinPeak(frame []byte) float64 {
 	const unityGain, lastLowBand = 210, 10
 	side, granules := sideInfo(frame)

@@ -29,7 +29,7 @@ const (
 	maxJunk = 1 << 20
 )
 
-// ErrNoPages is returned if the input has a megabyte more of damaged data than of valid pages.
+// ErrNoPages is returned once the damaged data in the input exceeds the valid pages by a megabyte.
 var ErrNoPages = errors.New("no valid Ogg pages found")
 
 // Page is a whole page with a valid checksum.
@@ -47,6 +47,7 @@ func (p Page) Sequence() uint32 { return binary.LittleEndian.Uint32(p[18:]) }
 // Body returns the packet data.
 func (p Page) Body() []byte { return p[headerSize+int(p[26]):] }
 
+// lacing returns the segment table: the size of each segment of the body.
 func (p Page) lacing() []byte { return p[headerSize : headerSize+int(p[26])] }
 
 // MaxPagePacket is the size of the largest packet that fits in a page.

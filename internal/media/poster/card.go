@@ -32,7 +32,8 @@ var titleSizes = []struct {
 // name's script, it draws a disc with initials or a play icon instead. The result is deterministic.
 func Card(name, channel string) (Set, error) { return CardIn(accent, name, channel) }
 
-// CardIn is like Card with another accent colour, which must be light. It also tints the background.
+// CardWithAccent is like Card with another accent colour, which must be light. The colour also
+// tints the background.
 func CardIn(accent color.RGBA, name, channel string) (Set, error) {
 	fonts, err := loadFonts()
 	if err != nil {

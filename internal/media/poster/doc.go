@@ -1,7 +1,7 @@
 // Package poster renders video thumbnails from a keyframe (if ffmpeg is installed), from an
-// uploaded image, or from the video's name. The result is always a Set of two 16:9 JPEG images.
-// Other uploaded images, such as avatars (see internal/catalog/avatars), are rendered by the same
-// rules in their own sizes.
+// uploaded image, or as a card, a placeholder that shows the video's name. The result is always a
+// Set of two 16:9 JPEG images. Other uploaded images, such as avatars (see
+// internal/catalog/avatars), are rendered by the same rules in their own sizes.
 //
 // Input is untrusted. Dimensions are checked before decoding, only pixels reach the output, and one
 // image is decoded at a time to bound memory. At most one ffmpeg runs beside that. It reads only its

@@ -35,6 +35,7 @@ func Fill(r io.Reader, fits ...Fit) ([][]byte, error) {
 	})
 }
 
+// fill returns src scaled and cropped to f, both as a JPEG file and as an image.
 func (f Fit) fill(src image.Image) (file []byte, created image.Image, err error) {
 	to := image.NewRGBA(image.Rect(0, 0, f.Width, f.Height))
 	draw.Draw(to, to.Bounds(), image.White, image.Point{}, draw.Src)

@@ -36,7 +36,7 @@ func (f *fonts) face(typeface *sfnt.Font, points float64) (font.Face, error) {
 	return face, nil
 }
 
-// filterSupported removes the characters that the fonts lack. whole reports whether the result is
+// filterSupported removes the characters that the fonts lack. legible reports whether the result is
 // still legible: some letters or digits remain, and fewer than one in five were removed.
 func (f *fonts) filterSupported(s string) (left string, whole bool) {
 	var b strings.Builder

@@ -20,8 +20,9 @@ const stillFrameDuration = 100 * time.Millisecond
 // ErrNoKeyframe means that there is no frame to show during a break.
 var ErrNoKeyframe = errors.New("no keyframe precedes the break")
 
-// Filler builds the segments that keep players going during a break. They continue a rendition with
-// a still frame and silence, under the same init segment and on the same timeline. It is immutable.
+// Filler builds the segments that keep players going during a break, when a broadcast has no
+// source. They continue a rendition with a still frame and silence, under the same init segment and
+// on the same timeline. It is immutable.
 type Filler struct {
 	start  time.Duration
 	tracks []fillerTrack
@@ -49,6 +50,8 @@ func NewFiller(tracks []media.Track, key, last []byte, end time.Duration) (*Fill
 	return f, nil
 }
 
+// findStill takes the track's first frame in a segment as the still, and reports whether there is
+// one.
 func (t *fillerTrack) findStill(segment []byte) bool {
 	for chunk := range media.Chunks(segment) {
 		if chunk.Track != t.ID {
@@ -87,7 +90,7 @@ func (t *fillerTrack) findAudioEnd(segment []byte) {
 	}
 }
 
-// Segment returns filler segment n, counting from 1, of segments that have the given duration.
+// Segment returns the nth filler segment, counting from 1. All of them have the given duration.
 func (f *Filler) Segment(n uint32, duration time.Duration) ([]byte, error) {
 	from := f.start + time.Duration(n-1)*duration
 	part := fmp4.Part{SequenceNumber: n}
@@ -110,6 +113,7 @@ func (f *Filler) Segment(n uint32, duration time.Duration) ([]byte, error) {
 	return out.Bytes(), nil
 }
 
+// still returns the keyframe and its repeats for the range [start, end).
 func (t *fillerTrack) still(start, end int64) *fmp4.PartTrack {
 	out := &fmp4.PartTrack{ID: int(t.ID), BaseTime: uint64(start)}
 	step := max(ticks(stillFrameDuration, t.Timescale), 1)

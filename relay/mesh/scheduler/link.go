@@ -78,7 +78,7 @@ func (s *Scheduler) Closed(id wire.PeerID) {
 	}
 }
 
-// Receive handles a message from a neighbor, and keeps its memory.
+// Receive handles a message from a neighbor, and takes ownership of it.
 func (s *Scheduler) Receive(now time.Duration, from wire.PeerID, message []byte) {
 	l := s.link(from)
 	if l == nil {
@@ -94,7 +94,8 @@ func (s *Scheduler) Receive(now time.Duration, from wire.PeerID, message []byte)
 	}
 }
 
-// handle reports whether the frame was useful. Each part allows only a few useful frames.
+// handle processes a frame, and reports whether it was useful. Each part allows only a few useful
+// frames.
 func (s *Scheduler) handle(now time.Duration, l *link, f wire.Frame) bool {
 	if !s.accepts(f.Seq) {
 		return false
@@ -180,6 +181,7 @@ func (s *Scheduler) sendControl(l *link, kind wire.Kind, seq uint32) {
 	s.host.Send(l.id, wire.Frame{Kind: kind, Seq: seq}.Encode())
 }
 
+// drop closes a link and reports that to the node. A neighbor that misbehaved is also banned.
 func (s *Scheduler) drop(l *link, reason wire.Reason) {
 	if reason != wire.Unreachable && reason != wire.Stalled {
 		s.banned[l.id] = reason

@@ -71,10 +71,10 @@ type part struct {
 	wire.Part
 	data      []byte // nil until verified
 	announced time.Duration
-	fetchAt   time.Duration
+	fetchAt   time.Duration // when to fetch it from the node if it is still missing
 	fetching  bool
-	pulling   *link // has not answered a Pull yet
-	parent    *link // is expected to push the part
+	pulling   *link // the neighbor that has yet to answer a Pull for the part
+	parent    *link // the neighbor that is expected to push the part
 }
 
 // New returns a Scheduler that fetches from the node until it has a route.
@@ -263,6 +263,7 @@ func (s *Scheduler) accept(now time.Duration, p *part, data []byte, from wire.Pe
 	s.host.Deliver(p.Part, data, from)
 }
 
+// position returns this peer's place in the tree that carries p.
 func (s *Scheduler) position(p *part) *wire.Position { return &s.route[p.Seq%wire.Trees] }
 
 func (s *Scheduler) part(seq uint32) *part {

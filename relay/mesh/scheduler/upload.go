@@ -22,10 +22,10 @@ const (
 // acknowledged. The number grows while transfers are prompt and shrinks when they queue.
 type upload struct {
 	allowed       bool
-	slots, limit  int
-	samples, late int
-	pulls         int
-	probeAt       time.Duration
+	slots, limit  int           // the slots to offer, and their maximum; see wire.MaxSlots
+	samples, late int           // transfers since the last adjustment, and the late ones among them
+	pulls         int           // Pulls received in this report interval
+	probeAt       time.Duration // slots may not grow before this time
 	probeDelay    time.Duration
 }
 
@@ -42,6 +42,7 @@ func (u *upload) sample(now time.Duration, t *transfer) bool {
 	return true
 }
 
+// admitPull counts a neighbor's Pull, and reports whether it may be served.
 func (u *upload) admitPull() bool {
 	u.pulls++
 	return u.allowed && u.pulls <= min(u.slots, max(maxPulls, u.limit/2))

@@ -70,6 +70,8 @@ func (v *vertex) trimChildren(keep int) {
 	}
 }
 
+// mayHaveParent reports whether v may become a child of parent. That must not form a cycle, restore
+// a dropped link or join peers with the same exclusion key.
 func (v *vertex) mayFollow(parent *vertex) bool {
 	for ancestor := parent; ancestor != nil; ancestor = ancestor.parent {
 		if ancestor == v {
@@ -80,6 +82,7 @@ func (v *vertex) mayFollow(parent *vertex) bool {
 	return !dropped && (v.exclusionKey == "" || v.exclusionKey != parent.exclusionKey)
 }
 
+// isChildOf reports whether m is a child of parent in any tree.
 func (m *member) follows(parent *member) bool {
 	for tree := range m.vertices {
 		if m.vertices[tree].parent == &parent.vertices[tree] {
@@ -124,7 +127,7 @@ type vacancies struct {
 	displaceable [wire.MaxDepth][]*vertex // parents of a child that does not upload
 }
 
-// offer lists v's vacancies, for all peers and for those on its network.
+// offer adds v as a possible parent, both to o and to the list of its own network.
 func (o *vacancies) offer(v *vertex) {
 	o.add(v)
 	if v.seeksLocal {
@@ -190,7 +193,7 @@ func (o *vacancies) find(v *vertex, maxDepth int) (parent *vertex) {
 // parents can then repair a failure. Among those, the shortest round trip wins. It removes stale
 // entries from the list.
 func chooseParent(list *[]*vertex, v *vertex, valid func(*vertex) bool) (found *vertex) {
-	repeated := false // v follows found in another tree
+	repeated := false // found is already v's parent in another tree
 	for i := 0; i < min(len(*list), maxCandidates); {
 		p := (*list)[i]
 		if !valid(p) {

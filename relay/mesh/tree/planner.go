@@ -35,7 +35,7 @@ type member struct {
 	offered      int  // slots in the last report
 	slots        int  // slots that may be used
 	hasReceived  bool // has received parts from a peer
-	isolated     bool
+	isolated     bool // has lost maxFailures parents, and gets no new links
 	relay        bool // see SetRelay
 	left         bool
 	network      *network      // nil if unknown

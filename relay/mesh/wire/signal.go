@@ -97,7 +97,8 @@ type Request struct {
 	Push   *Push   `json:"push,omitempty"`
 }
 
-// Push asks the node for the parts of some trees, until a Seq. It replaces the previous Push.
+// Push asks the node to send the parts of some trees over the WebSocket, up to sequence number
+// Until. It replaces the previous Push.
 type Push struct {
 	Trees [Trees]bool `json:"trees"`
 	Until uint32      `json:"until"` // excluded

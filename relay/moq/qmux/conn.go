@@ -41,7 +41,7 @@ var ErrProtocol = errors.New("QMux protocol error")
 type Conn struct {
 	ws      *websocket.Conn
 	reading sync.WaitGroup
-	turn    chan struct{} // holds a value while a goroutine uses queue or writes to ws
+	turn    chan struct{} // held while a goroutine uses queue or writes to ws
 	queue   *queue        // nil if empty
 
 	mu       sync.Mutex
@@ -61,7 +61,7 @@ type Conn struct {
 // Serve takes over a WebSocket. The caller must close the connection, also after an error.
 func Serve(ws *websocket.Conn) *Conn {
 	c := newConn(ws)
-	// The default handlers would write out of turn, and leave a write deadline behind.
+	// The default handlers would write without writeLock, and leave a write deadline behind.
 	ws.SetCloseHandler(func(int, string) error { return nil })
 	ws.SetPingHandler(func(data string) error {
 		c.commit(true, func() { c.enqueue(websocket.PongMessage, []byte(data), 0) })

@@ -32,8 +32,8 @@ func (q *queue) take(buffers [][]byte, size int) [][]byte {
 	return buffers
 }
 
-// enqueue starts a message (RFC 6455, section 5.2) with a copy of head. The caller has the turn, and
-// must add the remaining bytes with take.
+// enqueue starts a message (RFC 6455, section 5.2) with a copy of head. The caller holds writeLock,
+// and must add the remaining bytes with queue.take.
 func (c *Conn) enqueue(opcode byte, head []byte, remaining int) {
 	const final, length16 = 0x80, 126
 	if c.queue == nil {
@@ -61,8 +61,9 @@ func (c *Conn) send(record []byte) {
 // the socket is full. An error fails the connection.
 func (c *Conn) Flush() { c.commit(true, func() {}) }
 
-// commit runs change with the turn and under c.mu, so that frames are queued in the order of the
-// state changes they describe. Nothing can be queued while a write is blocked, which bounds the queue.
+// commit runs change while holding writeLock and c.mu, and then writes the queue if flush is set.
+// Both locks are held so that frames are queued in the order of the state changes they describe.
+// Nothing can be queued while a write is blocked, which bounds the queue.
 func (c *Conn) commit(flush bool, change func()) {
 	c.turn <- struct{}{}
 	defer func() { <-c.turn }()

@@ -47,7 +47,7 @@ type Report struct {
 	Usage
 }
 
-// Place asks for a position in a stream's tree of relays.
+// Place is a relay's request for a position in a stream's tree of relays.
 type Place struct {
 	Stream media.LiveID `json:"stream"`
 	Slots  int          `json:"slots"` // how many relays the sender can feed

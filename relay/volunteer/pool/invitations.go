@@ -70,7 +70,8 @@ func (p *Pool) Invite(ctx context.Context, name, host string, now time.Time) (li
 	return link.Invitation{Secret: secret, Cluster: stored.Secret.ID(), Addresses: p.addresses(host)}, nil
 }
 
-// addresses chooses those of an invitation: public ones first, because this node may be behind NAT.
+// addresses returns the addresses for an invitation: public ones first, because this node may be
+// behind NAT.
 func (p *Pool) addresses(host string) []string {
 	var public, private []string
 	for _, n := range p.o.Nodes() {

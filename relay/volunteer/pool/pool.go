@@ -69,10 +69,10 @@ type Pool struct {
 	rejected *prometheus.CounterVec
 	running  sync.WaitGroup
 
-	// These belong to Run.
-	recruited map[link.Join]time.Time
+	// Owned by Run.
+	recruited map[link.Join]time.Time // when each swarm last got a relay
 	trees     trees
-	planned   time.Time
+	planned   time.Time // when trees was last planned
 
 	mu       sync.Mutex
 	closed   bool
@@ -127,6 +127,8 @@ func (p *Pool) Run(ctx context.Context) error {
 	return nil
 }
 
+// review disconnects revoked relays, replans the trees when due, sends the directives and adds
+// relays to swarms.
 func (p *Pool) review(ctx context.Context, sessions []*session) {
 	invited, err := p.setting(ctx)
 	directive := p.directive()

@@ -22,7 +22,8 @@ const (
 
 func joinOf(n mesh.Need) link.Join { return link.Join{Stream: n.Stream, Rendition: n.Rendition} }
 
-// recruit adds the strongest relays to each swarm that lacks uploaders, until they cover its need.
+// recruit adds the relays with the most capacity to each swarm that lacks uploaders, until they
+// cover its need.
 func (p *Pool) recruit(sessions []*session) {
 	now := time.Now()
 	maps.DeleteFunc(p.recruited, func(_ link.Join, at time.Time) bool { return now.Sub(at) > recruitInterval })

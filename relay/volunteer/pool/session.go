@@ -39,7 +39,9 @@ type session struct {
 	report     atomic.Pointer[link.Report]
 	directives chan *link.Directive // holds the newest one that has not been sent
 	joins      chan mesh.Need
-	swarms     sync.Map // by link.Join, of the time until which the relay is not added again
+	// swarms maps a link.Join to the zero time while the relay is in that swarm, and afterwards to
+	// the time until which it is not added again.
+	swarms sync.Map
 }
 
 // Serve serves a connection that was negotiated with TLS, until it ends.
@@ -138,7 +140,7 @@ func (s *session) acceptRequests(tasks *sync.WaitGroup) {
 	}
 }
 
-// direct queues a directive in place of an unsent one. Only Run calls it.
+// queueDirective queues a directive in place of an unsent one. Only Run calls it.
 func (s *session) direct(d *link.Directive) {
 	select {
 	case <-s.directives:

@@ -34,6 +34,7 @@ func (c *candidate) peer() link.Peer {
 	return link.Peer{ID: c.id, Addresses: []string{c.address.String()}}
 }
 
+// reportsFailure reports whether c lists another relay as a failed parent.
 func (c *candidate) reports(other string) bool { return slices.Contains(c.report.Failed, other) }
 
 // canFeed reports whether a relay can be the parent of another.
@@ -77,6 +78,8 @@ func (t trees) next(streams []link.Stream, all []candidate) trees {
 	return next
 }
 
+// planTree returns the position of each relay that receives a stream. Relays keep their parents
+// from before where they can.
 func planTree(stream media.LiveID, all []candidate, before map[string]position) map[string]position {
 	relays, members, index := []candidate{{}}, []fanout.Member{{Slots: rootSlots}}, map[string]int{}
 	complaints := map[string]int{}
