@@ -15,7 +15,7 @@ type stateClock struct {
 
 // clockSample pairs a timestamp of the replicated state with the monotonic time at which this node
 // first saw it.
-type clockSample struct{ state, at time.Time }
+type clockSample struct{ state, seenAt time.Time }
 
 // now returns the system time, unless that is before the state's last change. It then returns the
 // time of that change plus the time since it was first seen.
@@ -26,14 +26,14 @@ func (c *stateClock) now(system, state time.Time) time.Time {
 		if s != nil && state.After(s.state) {
 			// If this change was seen late, date the sample to when it was due, so that the
 			// extrapolated time does not fall behind.
-			if due := s.at.Add(state.Sub(s.state)); due.Before(next.at) && next.at.Sub(due) < clock.Tolerance {
-				next.at = due
+			if due := s.seenAt.Add(state.Sub(s.state)); due.Before(next.seenAt) && next.seenAt.Sub(due) < clock.Tolerance {
+				next.seenAt = due
 			}
 		}
 		s = next
 		c.sample.Store(s)
 	}
-	extrapolated := state.Add(time.Since(s.at))
+	extrapolated := state.Add(time.Since(s.seenAt))
 	if system.Before(state) || extrapolated.Sub(system) > clock.Tolerance {
 		return extrapolated
 	}

@@ -54,25 +54,25 @@ func (n *Node) sendToLeader(ctx context.Context, leader string, data []byte) (an
 	if !n.goTracked(func() { ended <- n.submitAndWait(ctx, leader, s, data) }) {
 		return nil, unavailable(errClosing)
 	}
-	var end error
+	var failure error
 	select {
 	case r := <-result:
 		return r.Value, r.Err
-	case end = <-ended:
+	case failure = <-ended:
 	case <-ctx.Done():
-		end = unknownOutcome(ctx.Err())
+		failure = unknownOutcome(ctx.Err())
 	case <-n.logFailed:
-		end = unknownOutcome(n.Err())
+		failure = unknownOutcome(n.Err())
 	case <-n.machine.Failed():
-		end = unknownOutcome(n.Err())
+		failure = unknownOutcome(n.Err())
 	case <-n.stop:
-		end = unknownOutcome(errClosing)
+		failure = unknownOutcome(errClosing)
 	}
 	select {
 	case r := <-result: // a result is definite, so it takes precedence
 		return r.Value, r.Err
 	default:
-		return nil, end
+		return nil, failure
 	}
 }
 

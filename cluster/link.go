@@ -202,9 +202,9 @@ func (p *pipeline) forward() {
 			select {
 			case p.responses <- a:
 				continue
-			case <-p.ended:
+			case <-p.closed:
 			}
-		case <-p.ended:
+		case <-p.closed:
 		}
 		break
 	}
@@ -220,7 +220,7 @@ func (p *pipeline) Consumer() <-chan raft.AppendFuture { return p.responses }
 
 // Close implements raft.AppendPipeline.
 func (p *pipeline) Close() error {
-	p.end()
+	p.signalClosed()
 	return p.AppendPipeline.Close()
 }
 

@@ -23,11 +23,11 @@ type raftSink struct{ log *slog.Logger }
 
 // Accept logs Raft's errors as warnings and everything else at debug level.
 func (s raftSink) Accept(_ string, level hclog.Level, message string, args ...any) {
-	to := slog.LevelDebug
+	slogLevel := slog.LevelDebug
 	if level >= hclog.Error {
-		to = slog.LevelWarn
+		slogLevel = slog.LevelWarn
 	}
-	if !s.log.Enabled(context.Background(), to) {
+	if !s.log.Enabled(context.Background(), slogLevel) {
 		return
 	}
 	for i, a := range args {
@@ -35,5 +35,5 @@ func (s raftSink) Accept(_ string, level hclog.Level, message string, args ...an
 			args[i] = fmt.Sprintf(fmt.Sprint(f[0]), f[1:]...)
 		}
 	}
-	s.log.Log(context.Background(), to, message, args...)
+	s.log.Log(context.Background(), slogLevel, message, args...)
 }

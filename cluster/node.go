@@ -148,7 +148,7 @@ func open(cfg Config, reg *state.Registry, log *slog.Logger, metrics prometheus.
 	n.metrics = newMetrics(metrics, n)
 	n.outgoingCache.removeLeftovers(n.dir)
 	n.watchdog = &watchdog{
-		log: log, stalls: n.metrics.stalls, isExcused: n.excusesWrite,
+		log: log, stalls: n.metrics.stalls, isSlowExpected: n.expectsSlowWrite,
 		timeout: cmp.Or(cfg.Stall, DefaultStall), changed: n.updateIsolation,
 	}
 	if err := n.start(configure); err != nil {
@@ -157,10 +157,10 @@ func open(cfg Config, reg *state.Registry, log *slog.Logger, metrics prometheus.
 	return n, nil
 }
 
-// excusesWrite reports whether a slow write to target ("log" or "state") is expected, because the
-// disk is full or a migration is running. All nodes migrate at once, so disconnecting during a
+// expectsSlowWrite reports whether a slow write to target ("log" or "state") is expected, because
+// the disk is full or a migration is running. All nodes migrate at once, so disconnecting during a
 // migration would only leave the cluster without a leader.
-func (n *Node) excusesWrite(target string) bool {
+func (n *Node) expectsSlowWrite(target string) bool {
 	return n.logFull.Load() || n.stateFull.Load() || target == "state" && n.machine.Migrating()
 }
 

@@ -82,8 +82,8 @@ func (n *Node) notifyChange() {
 // observe starts a goroutine that watches Raft, and failures of the log and the database, until the
 // node closes.
 func (n *Node) observe() {
-	seen := make(chan raft.Observation, 16)
-	o := raft.NewObserver(seen, false, func(o *raft.Observation) bool {
+	observations := make(chan raft.Observation, 16)
+	o := raft.NewObserver(observations, false, func(o *raft.Observation) bool {
 		switch o.Data.(type) {
 		case raft.RaftState, raft.LeaderObservation, raft.PeerObservation:
 			return true
@@ -96,7 +96,7 @@ func (n *Node) observe() {
 		logFailed, failed := n.logFailed, n.machine.Failed()
 		for {
 			select {
-			case <-seen:
+			case <-observations:
 				n.checkMembership()
 				n.notifyChange()
 			case <-logFailed:
@@ -202,13 +202,13 @@ func (n *Node) applyMembershipChange(ctx context.Context, op byte, id string) er
 	if n.raft.State() != raft.Leader {
 		return unavailable(raft.ErrNotLeader)
 	}
-	at := raft.ServerAddress(id)
+	address := raft.ServerAddress(id)
 	err := n.awaitFuture(ctx, func(wait time.Duration) raft.Future {
 		switch op {
 		case opAdd:
-			return n.raft.AddNonvoter(raft.ServerID(id), at, 0, wait)
+			return n.raft.AddNonvoter(raft.ServerID(id), address, 0, wait)
 		case opPromote:
-			return n.raft.AddVoter(raft.ServerID(id), at, 0, wait)
+			return n.raft.AddVoter(raft.ServerID(id), address, 0, wait)
 		case opDemote:
 			return n.raft.DemoteVoter(raft.ServerID(id), 0, wait)
 		case opRemove:
@@ -217,7 +217,7 @@ func (n *Node) applyMembershipChange(ctx context.Context, op byte, id string) er
 			if id == "-" {
 				return n.raft.LeadershipTransfer()
 			}
-			return n.raft.LeadershipTransferToServer(raft.ServerID(id), at)
+			return n.raft.LeadershipTransferToServer(raft.ServerID(id), address)
 		}
 		return failedFuture{fmt.Errorf("membership change %q is not supported by this version of Shoal", op)}
 	})

@@ -52,9 +52,9 @@ func (s snapshotStore) read(key []byte) (*storedSnapshot, error) {
 }
 
 // Create implements raft.SnapshotStore.
-func (s snapshotStore) Create(v raft.SnapshotVersion, index, term uint64, c raft.Configuration, at uint64, _ raft.Transport) (raft.SnapshotSink, error) {
+func (s snapshotStore) Create(v raft.SnapshotVersion, index, term uint64, c raft.Configuration, configIndex uint64, _ raft.Transport) (raft.SnapshotSink, error) {
 	return &snapshotSink{snapshotStore: s, meta: raft.SnapshotMeta{
-		Version: v, ID: fmt.Sprintf("%d-%d", term, index), Index: index, Term: term, Configuration: c, ConfigurationIndex: at,
+		Version: v, ID: fmt.Sprintf("%d-%d", term, index), Index: index, Term: term, Configuration: c, ConfigurationIndex: configIndex,
 	}}, nil
 }
 

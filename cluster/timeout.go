@@ -52,7 +52,7 @@ func (n *Node) Isolated() bool {
 func (n *Node) withStallTimeout(ctx context.Context, request func(context.Context) error) error {
 	limited, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	watch := time.AfterFunc(quorumGrace, func() { cancel(n.awaitFailure(limited)) })
+	watch := time.AfterFunc(quorumGrace, func() { cancel(n.awaitAbortReason(limited)) })
 	defer watch.Stop()
 	err := request(limited)
 	cause := context.Cause(limited)
@@ -73,22 +73,22 @@ func (n *Node) withStallTimeout(ctx context.Context, request func(context.Contex
 	return err
 }
 
-// awaitFailure waits until a request should be abandoned, and returns the reason. It returns nil if
-// ctx ends first. It is called quorumGrace after the request began.
-func (n *Node) awaitFailure(ctx context.Context) error {
-	advanced, writes := time.Now().Add(-quorumGrace), n.watchdog.finished.Load()
+// awaitAbortReason waits until a request should be abandoned, and returns the reason. It returns
+// nil if ctx ends first. It is called quorumGrace after the request began.
+func (n *Node) awaitAbortReason(ctx context.Context) error {
+	lastProgress, writes := time.Now().Add(-quorumGrace), n.watchdog.finished.Load()
 	ticker := time.NewTicker(stallPollInterval)
 	defer ticker.Stop()
 	for !n.Isolated() {
 		// The only voter commits in order, so each finished write brings the request closer.
-		before, sole := writes, n.isOnlyVoter()
+		before, onlyVoter := writes, n.isOnlyVoter()
 		writes = n.watchdog.finished.Load()
-		progressing := n.machine.Migrating() || sole && (writes != before || ctx.Value(waitForDiskKey{}) != nil)
+		progressing := n.machine.Migrating() || onlyVoter && (writes != before || ctx.Value(waitForDiskKey{}) != nil)
 		switch {
 		case progressing && n.checkReserve() == nil:
-			advanced = time.Now()
-		case time.Since(advanced) < proposeTimeout:
-		case sole:
+			lastProgress = time.Now()
+		case time.Since(lastProgress) < proposeTimeout:
+		case onlyVoter:
 			return cmp.Or(n.checkReserve(), errDiskStalled)
 		default:
 			return context.DeadlineExceeded

@@ -17,8 +17,8 @@ const slowWriteThreshold = 2 * time.Second
 type watchdog struct {
 	log    *slog.Logger
 	stalls *prometheus.CounterVec // by target: log or state
-	// isExcused reports whether writes are slow for another reason, such as a full disk.
-	isExcused func(target string) bool
+	// isSlowExpected reports whether writes are slow for another reason, such as a full disk.
+	isSlowExpected func(target string) bool
 	// A write counts as stalled after timeout. changed is called when the result of stalled may
 	// have changed.
 	timeout time.Duration
@@ -36,7 +36,7 @@ func (w *watchdog) watch(target string) (done func()) {
 	start := time.Now()
 	var slow, finished, stalled atomic.Bool
 	warn := time.AfterFunc(slowWriteThreshold, func() {
-		if w.isExcused(target) || finished.Load() {
+		if w.isSlowExpected(target) || finished.Load() {
 			return
 		}
 		slow.Store(true)
@@ -44,7 +44,7 @@ func (w *watchdog) watch(target string) (done func()) {
 		w.log.Warn("disk is not responding; changes are paused", "writing", target, "since", start)
 	})
 	stall := time.AfterFunc(w.timeout, func() {
-		if w.isExcused(target) || !stalled.CompareAndSwap(false, true) {
+		if w.isSlowExpected(target) || !stalled.CompareAndSwap(false, true) {
 			return
 		}
 		w.stalledWrites.Add(1)

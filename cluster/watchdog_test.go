@@ -27,7 +27,7 @@ func TestTheWatchdogTellsOfADiskThatStalls(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var out strings.Builder
 				w := &watchdog{
-					log: slog.New(slog.NewTextHandler(&out, nil)), isExcused: func(string) bool { return c.excused },
+					log: slog.New(slog.NewTextHandler(&out, nil)), isSlowExpected: func(string) bool { return c.excused },
 					timeout: DefaultStall, changed: func() {},
 					stalls: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "stalls"}, []string{"writing"}),
 				}

@@ -36,7 +36,7 @@ func (r *Revoker) Operations() []api.Operation {
 	}
 }
 
-func replyOf(result control.Revoked) revocationReply {
+func newRevocationReply(result control.Revoked) revocationReply {
 	s := &revocationState{Pending: result.Pending, Removed: result.Removed, Kept: result.Kept}
 	for _, item := range result.Checklist {
 		s.Checklist = append(s.Checklist, item.Name)
@@ -58,7 +58,7 @@ func (r *Revoker) get(*api.Call, *api.None, *api.None) (revocationReply, error) 
 func (r *Revoker) post(c *api.Call, _ *api.None, b *revokeRequest) (revocationReply, error) {
 	isSet := func(b *bool) bool { return b != nil && *b }
 	result, err := r.Revoke(c.Context(), control.Revoke{Nodes: b.Nodes, Force: isSet(b.Force), KeepStreamKeys: isSet(b.KeepStreamKeys)})
-	return replyOf(result), asRefusal(err)
+	return newRevocationReply(result), asRefusal(err)
 }
 
 func (r *Revoker) dismiss(*api.Call, *api.None, *api.None) (api.None, error) {

@@ -51,7 +51,7 @@ func (a *Agent) Status(ctx context.Context, hash bool) (control.Status, error) {
 		return out, err
 	}
 	if len(all) == 0 {
-		all = []members.Node{a.self()}
+		all = []members.Node{a.selfRecord()}
 	}
 	links := a.links()
 	for _, n := range all {
@@ -147,7 +147,7 @@ func (a *Agent) Token(ctx context.Context, q control.TokenRequest) (control.Toke
 		return control.Token{}, ErrStandalone
 	}
 	s := a.server
-	if err := s.Found(ctx, a.self()); err != nil {
+	if err := s.Found(ctx, a.selfRecord()); err != nil {
 		return control.Token{}, err
 	}
 	t, until, err := s.Token(ctx, members.Role(cmp.Or(q.Role, string(members.Media))), cmp.Or(q.TTL, time.Hour), cmp.Or(q.Uses, 1))

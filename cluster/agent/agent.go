@@ -66,8 +66,8 @@ type Agent struct {
 	node            *cluster.Node
 	members         *members.Members
 	memberCache     atomic.Pointer[[]members.Node]
-	staleGeneration atomic.Uint64 // a peer's newer generation, which excludes this node; 0 if none
-	pairing         atomic.Pointer[pairing]
+	newerGeneration atomic.Uint64 // a peer's newer generation, which excludes this node; 0 if none
+	pairing         atomic.Pointer[pairingOffer]
 	joining         atomic.Bool // a join is being staged, or waits for the next Open
 	site            atomic.Pointer[func() discover.Site]
 	peersMu         sync.Mutex // held by updatePeers, so that an older list never replaces a newer one

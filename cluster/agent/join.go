@@ -111,7 +111,7 @@ func (a *Agent) stageJoin(t ca.Token, request func(*ecdsa.PrivateKey, join.Self)
 	if err != nil {
 		return err
 	}
-	self := a.self()
+	self := a.selfRecord()
 	got, err := request(key, join.Self{
 		ID: id, Name: self.Name, Addresses: self.Addresses, Site: self.Site, URL: self.URL, RTMP: self.RTMP,
 		Version: self.Version, Wire: self.Wire, Command: self.Command, Schemas: self.Schemas,

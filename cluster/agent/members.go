@@ -167,15 +167,15 @@ func (a *Agent) trackMembers(ctx context.Context) error {
 	var lastIndex uint64
 	var lastAnnounce, lastCheck time.Time
 	addresses := a.addresses()
-	held := a.o.HoldVersions != nil
+	versionsHeld := a.o.HoldVersions != nil
 	for {
-		if held && !a.o.HoldVersions() {
-			held, lastAnnounce = false, time.Time{} // the cluster's migration waits for the announcement
+		if versionsHeld && !a.o.HoldVersions() {
+			versionsHeld, lastAnnounce = false, time.Time{} // the cluster's migration waits for the announcement
 		}
 		if now := a.node.Index(); now != lastIndex {
 			lastIndex = now
 			a.updatePeers(ctx)
-			if err := a.followAuthority(ctx); err != nil && ctx.Err() == nil {
+			if err := a.switchToCurrentCA(ctx); err != nil && ctx.Err() == nil {
 				lastIndex = 0
 				a.log.Warn("failed to switch to the new cluster CA; retrying", "error", err)
 			}
@@ -188,7 +188,7 @@ func (a *Agent) trackMembers(ctx context.Context) error {
 		}
 		if _, ok := a.creds.Have(); ok && time.Since(lastAnnounce) > announceInterval && a.node.Quorum() {
 			lastAnnounce = time.Now()
-			if err := a.members.Update(ctx, a.self()); err != nil && ctx.Err() == nil {
+			if err := a.members.Update(ctx, a.selfRecord()); err != nil && ctx.Err() == nil {
 				lastAnnounce = lastAnnounce.Add(announceRetryDelay - announceInterval)
 				a.log.Warn("failed to announce this node to the cluster; retrying", "error", err)
 			}

@@ -58,7 +58,7 @@ func (a *Agent) connect() {
 	ctx, cancel := context.WithCancel(context.Background())
 	a.updatePeers(ctx)
 	if a.node.Index() > 0 {
-		_ = a.followAuthority(ctx) // trackMembers tries again
+		_ = a.switchToCurrentCA(ctx) // trackMembers tries again
 	}
 	done := make(chan error, 1)
 	go func() { done <- a.network.Run(ctx) }()
@@ -74,7 +74,7 @@ func (a *Agent) connect() {
 // logLeftBehind logs that the other nodes have formed a newer cluster generation without this node.
 // It logs once per generation.
 func (a *Agent) logLeftBehind(generation uint64) {
-	if a.staleGeneration.Swap(generation) == generation {
+	if a.newerGeneration.Swap(generation) == generation {
 		return
 	}
 	a.log.Error("a standby was promoted while this node was offline; empty its data directory and join it again", "generation", generation)

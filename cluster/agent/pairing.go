@@ -21,10 +21,10 @@ import (
 )
 
 const (
-	// pairingLife is how long a pairing code is valid.
-	pairingLife = time.Hour
-	// pairingTokenLife is the lifetime of the token that a member hands to the node that it adds.
-	pairingTokenLife = 2 * time.Minute
+	// pairingCodeTTL is how long a pairing code is valid.
+	pairingCodeTTL = time.Hour
+	// pairingTokenTTL is the lifetime of the token that a member hands to the node that it adds.
+	pairingTokenTTL = 2 * time.Minute
 	// defaultPort is the port of an address that has none.
 	defaultPort = 4433
 	// maxCandidates limits the discovered addresses that Add dials, because anyone can announce
@@ -37,13 +37,13 @@ var errNotWaiting = &state.Refusal{
 	Text: "No node is waiting with this pairing code. Check the code, which is valid for an hour, and give the node's address if it is on another network.",
 }
 
-// pairing is a node's offer to be added to a cluster.
-type pairing struct {
-	code    join.Code
-	cert    *tls.Certificate
-	expires time.Time
-	check   func(context.Context) error // returns an error if the node must not join now
-	joined  func()                      // called after a successful join
+// pairingOffer is a node's offer to be added to a cluster.
+type pairingOffer struct {
+	code      join.Code
+	cert      *tls.Certificate
+	expires   time.Time
+	checkJoin func(context.Context) error // returns an error if the node must not join now
+	onJoined  func()                      // called after a successful join
 }
 
 // AwaitPairing lets a member of another cluster add this node, and returns the code that the member
@@ -61,7 +61,7 @@ func (a *Agent) AwaitPairing(ctx context.Context, check func(context.Context) er
 	if err != nil {
 		return control.Pairing{}, err
 	}
-	p := &pairing{code: join.NewCode(), cert: cert, expires: time.Now().Add(pairingLife), check: check, joined: joined}
+	p := &pairingOffer{code: join.NewCode(), cert: cert, expires: time.Now().Add(pairingCodeTTL), checkJoin: check, onJoined: joined}
 	if old := a.currentPairing(); old != nil {
 		p.code, p.expires = old.code, old.expires
 	}
@@ -70,7 +70,7 @@ func (a *Agent) AwaitPairing(ctx context.Context, check func(context.Context) er
 }
 
 // currentPairing returns the pairing offer, or nil if there is none or it has expired.
-func (a *Agent) currentPairing() *pairing {
+func (a *Agent) currentPairing() *pairingOffer {
 	if p := a.pairing.Load(); p != nil && time.Now().Before(p.expires) {
 		return p
 	}
@@ -97,14 +97,14 @@ func (a *Agent) servePairing(c transport.JoinConn) {
 		return // members try their code on every node that they discover
 	}
 	ctx := context.Background() // the connection has deadlines
-	if err = errors.Join(a.checkCanJoin(ctx), offer.check(ctx)); err == nil {
+	if err = errors.Join(a.checkCanJoin(ctx), offer.checkJoin(ctx)); err == nil {
 		err = a.stageJoin(p.Token, func(key *ecdsa.PrivateKey, self join.Self) (join.Credentials, error) {
 			// Behind a cloud provider's NAT, none of the node's own addresses is reachable.
 			reachedAt := p.Address
 			if slices.Contains(self.Addresses, reachedAt) || len(a.o.Advertise) > 0 {
 				reachedAt = ""
 			}
-			self.Addresses = prepend(reachedAt, self.Addresses)
+			self.Addresses = prependAddress(reachedAt, self.Addresses)
 			p.Report(nil)
 			got, err := join.Ask(ctx, c, p.Token, key, self)
 			got.Address = reachedAt
@@ -117,11 +117,11 @@ func (a *Agent) servePairing(c transport.JoinConn) {
 		return
 	}
 	_, _ = c.Read(make([]byte, 1)) // wait for the member to hang up, so that it gets the report
-	offer.joined()
+	offer.onJoined()
 }
 
-// prepend puts address in front of all, unless it is empty or already listed.
-func prepend(address string, all []string) []string {
+// prependAddress puts address in front of all, unless it is empty or already listed.
+func prependAddress(address string, all []string) []string {
 	if address == "" || slices.Contains(all, address) {
 		return all
 	}
@@ -174,7 +174,7 @@ func (a *Agent) addAt(ctx context.Context, address string, code join.Code, role 
 	defer func() { _ = conn.Close() }()
 	err = a.server.Pair(ctx, conn, code, address, func() (ca.Token, error) {
 		matched = true
-		t, err := a.Token(ctx, control.TokenRequest{Role: role, TTL: pairingTokenLife})
+		t, err := a.Token(ctx, control.TokenRequest{Role: role, TTL: pairingTokenTTL})
 		if err != nil {
 			return ca.Token{}, err
 		}

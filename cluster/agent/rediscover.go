@@ -91,7 +91,7 @@ func (a *Agent) IsMember(id string) bool {
 // Rejected reports whether the other nodes refuse this one, because it was removed or belongs to an
 // older generation.
 func (a *Agent) Rejected() bool {
-	return a.staleGeneration.Load() != 0 || len(a.Reachable()) == 0 && slices.ContainsFunc(a.network.Status(), func(p transport.PeerStatus) bool {
+	return a.newerGeneration.Load() != 0 || len(a.Reachable()) == 0 && slices.ContainsFunc(a.network.Status(), func(p transport.PeerStatus) bool {
 		return errors.Is(p.Err, transport.ErrNotMember) || errors.Is(p.Err, transport.ErrOldGeneration)
 	})
 }

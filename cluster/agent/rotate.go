@@ -59,12 +59,12 @@ func (a *Agent) PlanRotation(ctx context.Context, stolen []string, force bool) (
 	if !a.isMajority(ids) {
 		ids = []string{a.id} // a forced promotion leaves all others behind
 	}
-	var others []string
+	var offlineNames []string
 	for _, n := range all {
 		switch {
 		case !slices.Contains(ids, n.ID):
 			if drop = append(drop, n); !slices.Contains(stolen, n.ID) {
-				others = append(others, n.Name)
+				offlineNames = append(offlineNames, n.Name)
 			}
 		case n.ID != a.id && n.Can().Commands < rotationCommandSet:
 			return nil, nil, errOutdated(n.Name)
@@ -72,10 +72,10 @@ func (a *Agent) PlanRotation(ctx context.Context, stolen []string, force bool) (
 			keep = append(keep, n)
 		}
 	}
-	if len(others) > 0 && !force {
+	if len(offlineNames) > 0 && !force {
 		return nil, nil, &state.Refusal{Code: "nodes_offline", Text: fmt.Sprintf(
 			"These nodes cannot get new credentials, because they or a majority of the voters are unreachable: %s. "+
-				"Bring all nodes online, or use --force to remove these too, which loses the recordings that only they store.", strings.Join(others, ", "))}
+				"Bring all nodes online, or use --force to remove these too, which loses the recordings that only they store.", strings.Join(offlineNames, ", "))}
 	}
 	return keep, drop, nil
 }
@@ -178,7 +178,7 @@ func (a *Agent) replaceCA(ctx context.Context, ids []string, peers []members.Nod
 	if err := r.Commit(ctx); err != nil {
 		return fmt.Errorf("replace cluster CA: %w", err)
 	}
-	return a.followAuthority(ctx)
+	return a.switchToCurrentCA(ctx)
 }
 
 // serveRotation accepts credentials from a new CA, but only after this node has disconnected the
@@ -191,12 +191,12 @@ func (a *Agent) catchUp(ctx context.Context) error {
 		return err
 	}
 	a.updatePeers(ctx)
-	return a.followAuthority(ctx)
+	return a.switchToCurrentCA(ctx)
 }
 
-// followAuthority switches to the CA in the replicated state if that has been replaced, and closes
-// the connections that were authenticated only by the old CA.
-func (a *Agent) followAuthority(ctx context.Context) error {
+// switchToCurrentCA switches to the CA in the replicated state if that has been replaced, and
+// closes the connections that were authenticated only by the old CA.
+func (a *Agent) switchToCurrentCA(ctx context.Context) error {
 	authority, ok, err := a.members.Authority(ctx)
 	if err != nil || !ok {
 		return err

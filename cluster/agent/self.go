@@ -34,8 +34,8 @@ func (a *Agent) Name() string {
 	return a.id[:8]
 }
 
-// self returns the record that this node announces to the cluster.
-func (a *Agent) self() members.Node {
+// selfRecord returns the record that this node announces to the cluster.
+func (a *Agent) selfRecord() members.Node {
 	n := members.Node{
 		ID: a.id, Name: a.Name(), Role: members.Media, Addresses: a.addresses(), Site: a.o.Site, URL: a.o.URL,
 	}
@@ -53,5 +53,5 @@ func (a *Agent) addresses() []string {
 	if len(a.o.Advertise) > 0 {
 		return a.o.Advertise
 	}
-	return prepend(a.Credentials().Address, listen.Reachable(a.Addr().IP, a.Addr().Port))
+	return prependAddress(a.Credentials().Address, listen.Reachable(a.Addr().IP, a.Addr().Port))
 }

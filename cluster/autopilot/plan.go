@@ -53,18 +53,18 @@ type Step struct {
 // Plan returns the next step for the leader self. replaceAfter is how long a node must be healthy
 // before it is promoted, and how long a voter must be unreachable before it is replaced, so that a
 // restarting node keeps its vote.
-func Plan(self string, all []Member, servers []Server, replaceAfter time.Duration) Step {
-	all, servers = slices.Clone(all), slices.Clone(servers)
-	slices.SortFunc(all, func(a, b Member) int { return strings.Compare(a.ID, b.ID) })
+func Plan(self string, members []Member, servers []Server, replaceAfter time.Duration) Step {
+	members, servers = slices.Clone(members), slices.Clone(servers)
+	slices.SortFunc(members, func(a, b Member) int { return strings.Compare(a.ID, b.ID) })
 	slices.SortFunc(servers, func(a, b Server) int { return strings.Compare(a.ID, b.ID) })
-	member := map[string]Member{}
-	for _, m := range all {
+	byID := map[string]Member{}
+	for _, m := range members {
 		if m.ID == self {
 			m.Healthy = max(m.Healthy, replaceAfter, 1)
 		}
-		member[m.ID] = m
+		byID[m.ID] = m
 	}
-	if len(member) == 0 {
+	if len(byID) == 0 {
 		return Step{} // a single node that has not founded a cluster
 	}
 	isVoter := map[string]bool{}
@@ -72,7 +72,7 @@ func Plan(self string, all []Member, servers []Server, replaceAfter time.Duratio
 	needsReplacement := false // a voter needs replacing
 	alive := 0
 	for _, s := range servers {
-		m, known := member[s.ID]
+		m, known := byID[s.ID]
 		isVoter[s.ID] = s.Voter
 		switch {
 		case !known && s.ID != self:
@@ -88,7 +88,7 @@ func Plan(self string, all []Member, servers []Server, replaceAfter time.Duratio
 			}
 		}
 	}
-	for _, m := range all {
+	for _, m := range members {
 		if _, inConfig := isVoter[m.ID]; !inConfig && m.ID != "" {
 			return Step{Add, m.ID}
 		}
@@ -100,36 +100,36 @@ func Plan(self string, all []Member, servers []Server, replaceAfter time.Duratio
 			return Step{Remove, id}
 		}
 	}
-	var ready []string // candidates for promotion
-	for _, m := range all {
-		m = member[m.ID]
+	var candidates []string // for promotion
+	for _, m := range members {
+		m = byID[m.ID]
 		if !isVoter[m.ID] && !m.Draining && m.Healthy >= max(replaceAfter, 1) {
-			ready = append(ready, m.ID)
+			candidates = append(candidates, m.ID)
 		}
 	}
 	// Demote the voter that has been unreachable longest first.
-	slices.SortStableFunc(dead, func(a, b string) int { return cmp.Compare(member[b].Gone, member[a].Gone) })
+	slices.SortStableFunc(dead, func(a, b string) int { return cmp.Compare(byID[b].Gone, byID[a].Gone) })
 	// Media nodes first, then by ID.
-	slices.SortStableFunc(ready, func(a, b string) int { return promotionRank(member[a]) - promotionRank(member[b]) })
+	slices.SortStableFunc(candidates, func(a, b string) int { return promotionRank(byID[a]) - promotionRank(byID[b]) })
 	switch n := len(voters); {
 	case alive <= n/2: // no quorum, so no change is safe
-	case n%2 == 0 && len(ready) > 0 && n < maxVoters:
-		return Step{Promote, ready[0]} // reach an odd number
+	case n%2 == 0 && len(candidates) > 0 && n < maxVoters:
+		return Step{Promote, candidates[0]} // reach an odd number
 	case n%2 == 0 && n > 1 && len(dead) > 0:
 		return Step{Demote, dead[0]} // there is no replacement for it
 	case n%2 == 0 && n > 1:
 		// No candidate can make the number odd, so demote a healthy voter.
-		if id := pickDemotion(voters, self, member); id != "" {
+		if id := pickDemotion(voters, self, byID); id != "" {
 			return Step{Demote, id}
 		}
-	case needsReplacement && len(ready) > 0 && n <= maxVoters:
-		return Step{Promote, ready[0]} // the next step demotes the dead voter
-	case n+2 <= maxVoters && len(ready) >= 2:
-		return Step{Promote, ready[0]}
+	case needsReplacement && len(candidates) > 0 && n <= maxVoters:
+		return Step{Promote, candidates[0]} // the next step demotes the dead voter
+	case n+2 <= maxVoters && len(candidates) >= 2:
+		return Step{Promote, candidates[0]}
 	}
-	if m, known := member[self]; !known || m.Witness || m.Draining {
+	if m, known := byID[self]; !known || m.Witness || m.Draining {
 		for _, id := range voters {
-			if o := member[id]; id != self && o.Healthy > 0 && !o.Witness && !o.Draining {
+			if o := byID[id]; id != self && o.Healthy > 0 && !o.Witness && !o.Draining {
 				return Step{Transfer, id}
 			}
 		}

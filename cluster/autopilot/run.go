@@ -77,14 +77,14 @@ func (p *Pilot) Run(ctx context.Context) error {
 }
 
 // step takes the next step. If there is none, it raises the versions and compares the states when
-// due. checked and the result are the index at the last comparison.
-func (p *Pilot) step(ctx context.Context, checked uint64) uint64 {
+// due. checkedIndex and the result are the index at the last comparison.
+func (p *Pilot) step(ctx context.Context, checkedIndex uint64) uint64 {
 	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
 	defer cancel()
 	all, err := p.cluster.Members(ctx)
 	if err != nil {
 		p.log.Warn("failed to list cluster members", "error", err)
-		return checked
+		return checkedIndex
 	}
 	p.trackUnreachable(all, time.Now())
 	s := Plan(p.cluster.Self(), all, p.cluster.Servers(), p.replaceAfter)
@@ -94,23 +94,23 @@ func (p *Pilot) step(ctx context.Context, checked uint64) uint64 {
 		} else {
 			p.log.Info("cluster membership changed", "act", string(s.Act), "node", s.Node)
 		}
-		return checked
+		return checkedIndex
 	}
 	if err := p.cluster.Raise(ctx); err != nil {
 		p.log.Warn("schema migration failed; will retry", "error", err)
 	}
-	now := p.cluster.Applied()
+	applied := p.cluster.Applied()
 	switch {
-	case checked == 0 || len(all) < 2:
-		return now
-	case now-checked < entriesPerCheck:
-		return checked
+	case checkedIndex == 0 || len(all) < 2:
+		return applied
+	case applied-checkedIndex < entriesPerCheck:
+		return checkedIndex
 	}
 	if err := p.cluster.Check(ctx); err != nil {
 		p.log.Warn("state consistency check failed; will retry", "error", err)
-		return checked
+		return checkedIndex
 	}
-	return now
+	return applied
 }
 
 // trackUnreachable tracks unreachable members and sets their Gone field.

@@ -81,18 +81,18 @@ func (r *Routes) download(c *api.Call) error {
 	}
 }
 
-// attachment is the io.Writer for a backup download. It sends the headers at the first write, so
-// that an earlier error can still be sent as an error response.
-type attachment struct {
-	call    *api.Call
-	check   bool // only test that the backup begins: the first write fails with errChecked
-	started bool
+// downloadWriter is the io.Writer for a backup download. It sends the headers at the first write,
+// so that an earlier error can still be sent as an error response.
+type downloadWriter struct {
+	call      *api.Call
+	checkOnly bool // only test that the backup begins: the first write fails with errChecked
+	started   bool
 }
 
 var errChecked = errors.New("backup can begin")
 
-func (a *attachment) Write(p []byte) (int, error) {
-	if a.check {
+func (a *downloadWriter) Write(p []byte) (int, error) {
+	if a.checkOnly {
 		return 0, errChecked
 	}
 	if !a.started {

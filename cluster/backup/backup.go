@@ -244,17 +244,17 @@ func readBackup(ctx context.Context, r io.Reader, open func(section) (io.WriteCl
 	return summary, err
 }
 
-// trailerWriter wraps a section's writer and calls ended with the section's trailer.
+// trailerWriter wraps a section's writer and calls onTrailer with the section's trailer.
 type trailerWriter struct {
-	w     io.WriteCloser
-	ended func(sectionEnd)
+	w         io.WriteCloser
+	onTrailer func(sectionEnd)
 }
 
 func (c *trailerWriter) Write(p []byte) (int, error) { return c.w.Write(p) }
 
 func (c *trailerWriter) Close() error { return c.w.Close() }
 
-func (c *trailerWriter) end(e sectionEnd) { c.ended(e) }
+func (c *trailerWriter) end(e sectionEnd) { c.onTrailer(e) }
 
 // maxListSize is the maximum size of the list of recordings in bytes, enough for about 500,000
 // files.

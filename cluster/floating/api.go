@@ -36,7 +36,7 @@ func (a API) Operations() []api.Operation {
 }
 
 func (a API) save(ctx context.Context, in payload.FloatingIP, old *storedSetting) (s storedSetting, err error) {
-	if a.fromConfig(old) {
+	if a.isFromConfigFile(old) {
 		return s, api.Invalid("address", "is set by cluster.virtual_ip on "+a.Board.NameOf(old.Node))
 	}
 	if s.Address, err = listen.ParseFloatingIP(in.Address); err != nil {
@@ -72,7 +72,7 @@ func (a API) status(ctx context.Context) (payload.FloatingIPStatus, error) {
 		})
 	}
 	stored, err := a.stored(ctx)
-	if a.fromConfig(stored) {
+	if a.isFromConfigFile(stored) {
 		reply.ConfiguredBy = a.Board.NameOf(stored.Node)
 	} else if a.configured.Address.IsValid() {
 		reply.ConfiguredBy = a.Board.NameOf(a.agent.ID())

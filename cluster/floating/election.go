@@ -65,8 +65,8 @@ func (all reports) shouldHold(self string) bool {
 	return self == cmp.Or(healthy, all.best(func(_ string, r report) bool { return r.Eligible }))
 }
 
-// contested reports whether any node knows of a holder other than self.
-func (all reports) contested(self string) bool {
+// hasOtherHolder reports whether any node knows of a holder other than self.
+func (all reports) hasOtherHolder(self string) bool {
 	return all.best(func(_ string, r report) bool { return r.Holder != "" && r.Holder != self }) != ""
 }
 

@@ -211,7 +211,7 @@ func (k *Keeper) acquire() {
 // sends nothing while another node holds the address, because an announcement would disconnect that
 // node's encoders. A probe finds such a holder before the transport has reconnected.
 func (k *Keeper) checkConflicts(all reports) {
-	now, contested := time.Now(), all.contested(k.o.Self)
+	now, contested := time.Now(), all.hasOtherHolder(k.o.Self)
 	for id := range all {
 		if _, known := k.peers[id]; !known || contested {
 			k.announceUntil = now.Add(announcePeriod)

@@ -65,7 +65,7 @@ func (k *kernelDevice) hold(iface *net.Interface, addr netip.Addr) error {
 		}
 	}
 	k.addr, k.iface, k.renewed = addr, iface, time.Now()
-	if err := k.send(unix.RTM_NEWADDR, netlink.Create|netlink.Replace); err != nil {
+	if err := k.sendNetlink(unix.RTM_NEWADDR, netlink.Create|netlink.Replace); err != nil {
 		k.close()
 		return fmt.Errorf("add %s to %s: %w", addr, iface.Name, err)
 	}
@@ -77,14 +77,14 @@ func (k *kernelDevice) hold(iface *net.Interface, addr netip.Addr) error {
 
 func (k *kernelDevice) close() {
 	if k.iface != nil {
-		_ = k.send(unix.RTM_DELADDR, 0) // it expires anyway
+		_ = k.sendNetlink(unix.RTM_DELADDR, 0) // it expires anyway
 		k.iface = nil
 	}
 }
 
-// send adds, renews or deletes the address. It is a host address and is deprecated from the start,
-// so that neither the kernel nor the node ever uses it as the machine's own.
-func (k *kernelDevice) send(kind netlink.HeaderType, flags netlink.HeaderFlags) error {
+// sendNetlink adds, renews or deletes the address. It is a host address and is deprecated from the
+// start, so that neither the kernel nor the node ever uses it as the machine's own.
+func (k *kernelDevice) sendNetlink(kind netlink.HeaderType, flags netlink.HeaderFlags) error {
 	header := make([]byte, unix.SizeofIfAddrmsg)
 	header[0], header[1] = unix.AF_INET, byte(k.addr.BitLen())
 	if k.addr.Is6() {

@@ -125,7 +125,7 @@ func (m *Manager) replicateConfig(ctx context.Context) {
 	switch owned := stored != nil && stored.Node == want.Node; {
 	case !want.Address.IsValid() && owned:
 		err = m.settings.Delete(ctx, settingName)
-	case want.Address.IsValid() && (owned && *stored != want || !m.fromConfig(stored)):
+	case want.Address.IsValid() && (owned && *stored != want || !m.isFromConfigFile(stored)):
 		err = m.settings.Set(ctx, settingName, want)
 	}
 	if err != nil { // also while a node has an older version
@@ -133,8 +133,8 @@ func (m *Manager) replicateConfig(ctx context.Context) {
 	}
 }
 
-// fromConfig reports whether the setting belongs to the configuration of a current member.
-func (m *Manager) fromConfig(stored *storedSetting) bool {
+// isFromConfigFile reports whether the setting belongs to the configuration of a current member.
+func (m *Manager) isFromConfigFile(stored *storedSetting) bool {
 	return stored != nil && (stored.Node == m.agent.ID() || m.agent.IsMember(stored.Node))
 }
 

@@ -31,11 +31,11 @@ type Result struct {
 
 // entry is a decoded log entry.
 type entry struct {
-	position int    // of the entry within the batch and its results
-	index    uint64 // in the Raft log
-	command  state.Command
-	time     time.Time // the proposer's clock
-	err      error     // from decoding
+	resultIndex int    // of the entry within the batch and its results
+	index       uint64 // in the Raft log
+	command     state.Command
+	time        time.Time // the proposer's clock
+	err         error     // from decoding
 }
 
 // errReplayed is the result of an entry that was already applied.
@@ -57,12 +57,12 @@ func (m *Machine) ApplyBatch(logs []*raft.Log) []any {
 	}
 	err := m.checkUsable()
 	if err == nil {
-		err = m.persist(entries, results)
+		err = m.applyWithRetry(entries, results)
 	}
 	if err != nil {
 		for _, e := range entries {
 			if e.index > m.Applied() {
-				results[e.position] = Result{Err: notAppliedError(err)}
+				results[e.resultIndex] = Result{Err: notAppliedError(err)}
 			}
 		}
 	}
@@ -82,16 +82,16 @@ func (m *Machine) decodeEntries(logs []*raft.Log, results []any) []entry {
 			results[i] = Result{Err: notAppliedError(errReplayed)}
 			continue
 		}
-		e := entry{position: i, index: l.Index}
+		e := entry{resultIndex: i, index: l.Index}
 		e.command, e.time, e.err = m.reg.Decode(l.Data)
 		entries = append(entries, e)
 	}
 	return entries
 }
 
-// persist applies entries, retrying while the disk is full or the database is locked. An error
-// means that the machine has stopped or is closed.
-func (m *Machine) persist(entries []entry, results []any) error {
+// applyWithRetry applies entries, retrying while the disk is full or the database is locked. An
+// error means that the machine has stopped or is closed.
+func (m *Machine) applyWithRetry(entries []entry, results []any) error {
 	full := false
 	backoff := retry.Backoff{Min: minRetryDelay, Max: maxRetryDelay}
 	for {
@@ -126,14 +126,14 @@ func (m *Machine) persist(entries []entry, results []any) error {
 // tryBatch applies entries in one transaction, up to the first that stops the machine. After a
 // transient error (see isTransient), nothing has changed.
 func (m *Machine) tryBatch(entries []entry, results []any) error {
-	b := &batch{m: m, w: m.w, position: *m.current.Load()}
+	b := &batch{m: m, w: m.w, stateSummary: *m.current.Load()}
 	err := b.run(entries, results)
 	if err == nil {
-		m.current.Store(&b.position)
+		m.current.Store(&b.stateSummary)
 		for _, p := range b.checkpoints {
 			m.recent.add(p)
 		}
-		return b.stopped
+		return b.stopErr
 	}
 	if b.committing {
 		// A commit that returned an error may still have taken effect, so ask the database.
@@ -144,10 +144,10 @@ func (m *Machine) tryBatch(entries []entry, results []any) error {
 		}
 		if current.applied == b.applied {
 			m.current.Store(current)
-			return b.stopped
+			return b.stopErr
 		}
 	}
-	m.w.layout, m.w.sum, m.w.err = b.layout, m.current.Load().sum, nil
+	m.w.layout, m.w.rowSum, m.w.err = b.layoutBefore, m.current.Load().rowSum, nil
 	return err
 }
 
@@ -157,16 +157,16 @@ type batch struct {
 	w  *writer
 	tx *sql.Tx
 
-	layout layout // the writer's layout before the transaction, for a rollback
-	position
+	layoutBefore layout // the writer's layout before the transaction, for a rollback
+	stateSummary
 	checkpoints []checkpoint // one per applied entry
-	stopped     error        // why the entry after the last checkpoint stops the machine
+	stopErr     error        // why the entry after the last checkpoint stops the machine
 	committing  bool         // Commit has been called
 }
 
 // run applies the entries and commits.
 func (b *batch) run(entries []entry, results []any) (err error) {
-	b.layout = b.w.layout
+	b.layoutBefore = b.w.layout
 	if b.tx, err = b.w.conn.BeginTx(context.Background(), nil); err != nil {
 		return fmt.Errorf("begin batch: %w", err)
 	}
@@ -176,17 +176,17 @@ func (b *batch) run(entries []entry, results []any) (err error) {
 		if r, err = b.applyEntry(e); err != nil {
 			return err
 		}
-		if b.stopped != nil {
+		if b.stopErr != nil {
 			break
 		}
-		results[e.position] = r
+		results[e.resultIndex] = r
 		b.checkpoints = append(b.checkpoints, b.checkpoint)
 	}
 	if len(b.checkpoints) == 0 {
 		return nil
 	}
 	// The column sum holds the checksum of all rows, and seal the checksum of this row.
-	if _, err := b.tx.Exec(`UPDATE meta SET applied = ?, time = ?, sum = ?, seal = ?`, int64(b.applied), b.time, b.sum.bytes(), b.checksum()); err != nil {
+	if _, err := b.tx.Exec(`UPDATE meta SET applied = ?, time = ?, sum = ?, seal = ?`, int64(b.applied), b.time, b.rowSum.bytes(), b.checksum()); err != nil {
 		return fmt.Errorf("write applied index: %w", err)
 	}
 	b.committing = true
@@ -197,12 +197,12 @@ func (b *batch) run(entries []entry, results []any) (err error) {
 }
 
 // applyEntry applies an entry. An error aborts the transaction. An entry that must stop the machine
-// is rolled back and sets b.stopped.
+// is rolled back and sets b.stopErr.
 func (b *batch) applyEntry(e entry) (Result, error) {
 	if e.err != nil {
-		b.stopped = fmt.Errorf("log entry %d: %w", e.index, e.err)
+		b.stopErr = fmt.Errorf("log entry %d: %w", e.index, e.err)
 		if errors.Is(e.err, state.ErrUnknownKind) {
-			b.stopped = fmt.Errorf("%w. %s", b.stopped, installAdvice(""))
+			b.stopErr = fmt.Errorf("%w. %s", b.stopErr, installAdvice(""))
 		}
 		return Result{}, nil
 	}
@@ -225,13 +225,13 @@ func (b *batch) applyEntry(e entry) (Result, error) {
 		refusal, isRefusal = &state.Refusal{Code: "constraint", Text: "This change conflicts with existing data. Reload the page and try again."}, true
 	}
 	if err == nil {
-		next.sum, next.time = b.w.sum, tx.Now().UnixMilli()
+		next.rowSum, next.time = b.w.rowSum, tx.Now().UnixMilli()
 	} else {
 		if _, err := b.tx.Exec(`ROLLBACK TO command`); err != nil {
 			return Result{}, fmt.Errorf("roll back entry %d: %w", e.index, err)
 		}
-		next.sum = b.sum
-		b.w.sum, b.w.layout, b.w.err, b.versions = b.sum, layout, nil, versions
+		next.rowSum = b.rowSum
+		b.w.rowSum, b.w.layout, b.w.err, b.versions = b.rowSum, layout, nil, versions
 	}
 	if _, err := b.tx.Exec(`RELEASE command`); err != nil {
 		return Result{}, fmt.Errorf("release savepoint of entry %d: %w", e.index, err)
@@ -244,7 +244,7 @@ func (b *batch) applyEntry(e entry) (Result, error) {
 		b.checkpoint = next
 		return Result{Err: refusal}, nil
 	default:
-		b.stopped = fmt.Errorf("log entry %d (%s): %w", e.index, e.command.Kind(), err)
+		b.stopErr = fmt.Errorf("log entry %d (%s): %w", e.index, e.command.Kind(), err)
 		return Result{}, nil
 	}
 }

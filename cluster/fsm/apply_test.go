@@ -87,7 +87,7 @@ func TestRefusal(t *testing.T) {
 			t.Errorf("%+v gave %+v; want a refusal with code %s", tc.c, r, tc.code)
 		}
 		after := k.current.Load()
-		if after.sum != before.sum {
+		if after.rowSum != before.rowSum {
 			t.Errorf("%+v left a trace", tc.c)
 		}
 		if after.applied != k.next-1 || after.time <= before.time {
@@ -246,7 +246,7 @@ func TestRaise(t *testing.T) {
 	k.must(do{What: "sql", Text: `DELETE FROM pair`})
 	hash := k.hash()
 	k.must(do{What: "cache", N: 1, Text: "outside of the sum"})
-	if k.current.Load().sum != mustLoad(t, k.Machine).sum {
+	if k.current.Load().rowSum != mustLoad(t, k.Machine).rowSum {
 		t.Error("a derived table is in the sum")
 	}
 	if k.hash() == hash {
@@ -255,7 +255,7 @@ func TestRaise(t *testing.T) {
 }
 
 // mustLoad reads where the state stands from the database.
-func mustLoad(t *testing.T, m *Machine) *position {
+func mustLoad(t *testing.T, m *Machine) *stateSummary {
 	t.Helper()
 	m.writeMu.Lock()
 	defer m.writeMu.Unlock()
@@ -356,11 +356,11 @@ func TestRecent(t *testing.T) {
 	for i := range uint64(3 * hashHistory / 2) {
 		r.add(checkpoint{applied: i, time: int64(i)})
 	}
-	if _, ok := r.at(hashHistory/2 - 1); ok {
+	if _, ok := r.lookup(hashHistory/2 - 1); ok {
 		t.Error("it remembers too much")
 	}
 	for i := uint64(hashHistory / 2); i < 3*hashHistory/2; i++ {
-		if h, ok := r.at(i); !ok || h != (checkpoint{time: int64(i)}).hash() {
+		if h, ok := r.lookup(i); !ok || h != (checkpoint{time: int64(i)}).hash() {
 			t.Fatalf("at %d: %q, %v", i, h, ok)
 		}
 	}

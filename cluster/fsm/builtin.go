@@ -156,11 +156,11 @@ func (b *batch) recomputeSum() error {
 	if err != nil {
 		return err
 	}
-	s, err := l.scan(ctx, b.tx)
+	s, err := l.sumRows(ctx, b.tx)
 	if err != nil {
 		return err
 	}
-	b.w.layout, b.w.sum = l, s
+	b.w.layout, b.w.rowSum = l, s
 	return nil
 }
 
@@ -200,7 +200,7 @@ func (b *batch) check(c Check) (any, error) {
 			return compareHash(c, p.hash())
 		}
 	}
-	if hash, ok := b.m.recent.at(c.Index); ok {
+	if hash, ok := b.m.recent.lookup(c.Index); ok {
 		return compareHash(c, hash)
 	}
 	return false, nil

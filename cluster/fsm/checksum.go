@@ -52,13 +52,13 @@ func parseSum(b []byte) (s stateSum, err error) {
 type checkpoint struct {
 	applied uint64 // index of the last applied command
 	time    int64  // the cluster's clock, Unix milliseconds
-	sum     stateSum
+	rowSum  stateSum
 }
 
 // hash identifies the state. It omits the index, because states are compared at the same index.
 func (c checkpoint) hash() string {
 	b := binary.BigEndian.AppendUint64([]byte("shoal state 1\n"), uint64(c.time))
-	h := sha256.Sum256(append(b, c.sum.bytes()...))
+	h := sha256.Sum256(append(b, c.rowSum.bytes()...))
 	return hex.EncodeToString(h[:])
 }
 
@@ -66,7 +66,7 @@ func (c checkpoint) hash() string {
 func (c checkpoint) checksum() []byte {
 	b := binary.BigEndian.AppendUint64([]byte("shoal seal 1\n"), c.applied)
 	b = binary.BigEndian.AppendUint64(b, uint64(c.time))
-	h := sha256.Sum256(append(b, c.sum.bytes()...))
+	h := sha256.Sum256(append(b, c.rowSum.bytes()...))
 	return h[:]
 }
 

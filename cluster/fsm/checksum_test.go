@@ -85,12 +85,12 @@ func TestRowForm(t *testing.T) {
 
 // TestSeal changes each of the values under the seal.
 func TestSeal(t *testing.T) {
-	p := checkpoint{applied: 1, time: 2, sum: stateSum{3, 4, 5, 6}}
+	p := checkpoint{applied: 1, time: 2, rowSum: stateSum{3, 4, 5, 6}}
 	seal := p.checksum()
 	if !p.verify(seal) {
 		t.Fatal("not sealed")
 	}
-	for i, q := range []checkpoint{{2, 2, p.sum}, {1, 3, p.sum}, {2, 1, p.sum}, {1, 2, stateSum{3, 4, 5, 7}}, {}} {
+	for i, q := range []checkpoint{{2, 2, p.rowSum}, {1, 3, p.rowSum}, {2, 1, p.rowSum}, {1, 2, stateSum{3, 4, 5, 7}}, {}} {
 		if q.verify(seal) {
 			t.Errorf("point %d has the seal of another", i)
 		}

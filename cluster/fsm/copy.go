@@ -65,16 +65,16 @@ func (m *Machine) copyInto(path string) error {
 
 // checkpointOf returns the applied index, time and checksum of a database copy.
 func checkpointOf(path string) (p checkpoint, err error) {
-	err = readFile(path, func(q state.Querier) error {
+	err = readDBFile(path, func(q state.Querier) error {
 		p, err = readCheckpoint(context.Background(), q)
 		return err
 	})
 	return p, err
 }
 
-// readFile calls f with a read-only transaction on a database file, which must not change
+// readDBFile calls f with a read-only transaction on a database file, which must not change
 // meanwhile.
-func readFile(path string, f func(state.Querier) error) error {
+func readDBFile(path string, f func(state.Querier) error) error {
 	db := openPool(1, &sqlite.Driver{}, dsn(path, copierPragmas, "mode=ro", "immutable=1"))
 	defer db.Close()
 	tx, err := db.BeginTx(context.Background(), &sql.TxOptions{ReadOnly: true})
@@ -140,7 +140,7 @@ func (m *Machine) receive(r io.Reader) (err error) {
 	if isNew, err := checkHeader(path); err != nil || isNew {
 		return errors.Join(err, errors.New("restore database copy: no data received"))
 	}
-	return readFile(path, func(q state.Querier) error { return verifyContents(context.Background(), q, path, m.reg) })
+	return readDBFile(path, func(q state.Querier) error { return verifyContents(context.Background(), q, path, m.reg) })
 }
 
 // finishRestore moves a verified copy into place, if there is one, and removes other temporary

@@ -174,7 +174,7 @@ func pageKinds(t *testing.T, path string, pages int) map[string][]int {
 	t.Helper()
 	kinds := map[string][]int{}
 	used := map[int]bool{}
-	err := readFile(path, func(q state.Querier) error {
+	err := readDBFile(path, func(q state.Querier) error {
 		rows, err := q.QueryContext(context.Background(), `SELECT name, pagetype, pageno FROM dbstat`)
 		if err != nil {
 			return err

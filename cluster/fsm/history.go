@@ -6,18 +6,18 @@ const hashHistory = 1024
 
 // recentHashes is an in-memory ring of the hashes after the latest entries.
 type recentHashes struct {
-	all  []hashAt
+	all  []indexedHash
 	next int // the slot to overwrite once the ring is full
 }
 
-// hashAt is the state's hash after an entry.
-type hashAt struct {
+// indexedHash is the state's hash after an entry.
+type indexedHash struct {
 	index uint64
 	hash  string
 }
 
 func (r *recentHashes) add(p checkpoint) {
-	h := hashAt{p.applied, p.hash()}
+	h := indexedHash{p.applied, p.hash()}
 	if len(r.all) < hashHistory {
 		r.all = append(r.all, h)
 		return
@@ -26,8 +26,8 @@ func (r *recentHashes) add(p checkpoint) {
 	r.next = (r.next + 1) % hashHistory
 }
 
-// at returns the hash after the entry at index, if it is still known.
-func (r *recentHashes) at(index uint64) (hash string, ok bool) {
+// lookup returns the hash after the entry at index, if it is still known.
+func (r *recentHashes) lookup(index uint64) (hash string, ok bool) {
 	for _, h := range r.all {
 		if h.index == index {
 			return h.hash, true

@@ -156,11 +156,11 @@ func verifyRows(ctx context.Context, q state.Querier, path string, p checkpoint)
 	if err != nil {
 		return wrapDBError(path, "inspect database", err)
 	}
-	s, err := l.scan(ctx, q)
+	s, err := l.sumRows(ctx, q)
 	if err != nil {
 		return wrapDBError(path, "inspect database", err)
 	}
-	if s != p.sum {
+	if s != p.rowSum {
 		return damagedError(path, "data checksum mismatch")
 	}
 	return nil
@@ -178,7 +178,7 @@ func readCheckpoint(ctx context.Context, q state.Querier) (p checkpoint, err err
 		return p, state.RowError(err, "metadata", errCheckpointChecksum)
 	}
 	p.applied = uint64(applied)
-	if p.sum, err = parseSum(s); err != nil || !p.verify(checksum) {
+	if p.rowSum, err = parseSum(s); err != nil || !p.verify(checksum) {
 		return p, errCheckpointChecksum
 	}
 	return p, nil

@@ -9,9 +9,9 @@ import (
 	"shoal/cluster/state"
 )
 
-// metaTable holds the current checkpoint in one row. sum is the stateSum, which does not cover this
-// table. seal is the row's own checksum (see checkpoint.checksum). synced is written only to force
-// a sync of the WAL (see Machine.sync).
+// metaTable holds the current checkpoint in one row. The column sum is the stateSum, which does not
+// cover this table. seal is the row's own checksum (see checkpoint.checksum). synced is written
+// only to force a sync of the WAL (see Machine.sync).
 const metaTable = `CREATE TABLE meta (id INTEGER PRIMARY KEY CHECK (id = 1), applied INTEGER NOT NULL, time INTEGER NOT NULL,
 	sum BLOB NOT NULL, seal BLOB NOT NULL, synced INTEGER NOT NULL) STRICT`
 
@@ -76,16 +76,16 @@ func readLayout(ctx context.Context, q state.Querier) (layout, error) {
 // quote quotes an SQL identifier.
 func quote(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
 
-// scan computes the checksum of all rows and table definitions.
-func (l layout) scan(ctx context.Context, q state.Querier) (s stateSum, err error) {
+// sumRows computes the checksum of all rows and table definitions.
+func (l layout) sumRows(ctx context.Context, q state.Querier) (s stateSum, err error) {
 	var h hasher
 	for _, t := range l {
-		if err := h.scan(ctx, q, &s, t.name, t.query); err != nil {
+		if err := h.addRows(ctx, q, &s, t.name, t.query); err != nil {
 			return s, err
 		}
 	}
 	// Automatic indexes have no SQL text. Shadow tables are derived, like their virtual table.
-	err = h.scan(ctx, q, &s, "sqlite_schema", `SELECT type, name, tbl_name, sql FROM sqlite_schema WHERE sql IS NOT NULL
+	err = h.addRows(ctx, q, &s, "sqlite_schema", `SELECT type, name, tbl_name, sql FROM sqlite_schema WHERE sql IS NOT NULL
 		AND tbl_name NOT LIKE 'sqlite\_%' ESCAPE '\' AND tbl_name NOT IN (SELECT name FROM derived)
 		AND tbl_name NOT IN (SELECT name FROM pragma_table_list WHERE schema = 'main' AND type IN ('virtual', 'shadow'))`)
 	return s, err
@@ -103,8 +103,8 @@ func (h *hasher) row(table string, values []any) (hash [sha256.Size]byte, err er
 	return sha256.Sum256(h.buffer), nil
 }
 
-// scan adds all rows of a query to s.
-func (h *hasher) scan(ctx context.Context, q state.Querier, s *stateSum, name, query string) error {
+// addRows adds all rows of a query to s.
+func (h *hasher) addRows(ctx context.Context, q state.Querier, s *stateSum, name, query string) error {
 	rows, err := q.QueryContext(ctx, query)
 	if err != nil {
 		return fmt.Errorf("scan table %s: %w", name, err)

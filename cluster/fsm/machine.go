@@ -47,7 +47,7 @@ type Machine struct {
 
 	migrating atomic.Bool // the current batch changes the schema
 
-	current atomic.Pointer[position] // as of the last commit; set while holding writeMu
+	current atomic.Pointer[stateSummary] // as of the last commit; set while holding writeMu
 
 	// poolMu is read-locked to use the pool, and write-locked to replace or close it.
 	poolMu sync.RWMutex
@@ -61,9 +61,9 @@ type Machine struct {
 	err       error // why the machine stopped; set before failed is closed
 }
 
-// position describes the state after a log entry: its checkpoint and its active versions. It is
+// stateSummary describes the state after a log entry: its checkpoint and its active versions. It is
 // immutable once it is stored in Machine.current.
-type position struct {
+type stateSummary struct {
 	checkpoint
 	versions state.Versions // active versions; the map is never modified
 }
@@ -151,10 +151,10 @@ func (m *Machine) create() error {
 		return err
 	}
 	var p checkpoint
-	if p.sum, err = l.scan(ctx, tx); err != nil {
+	if p.rowSum, err = l.sumRows(ctx, tx); err != nil {
 		return err
 	}
-	if _, err := tx.Exec(`INSERT INTO meta (id, applied, time, sum, seal, synced) VALUES (1, 0, 0, ?, ?, 0)`, p.sum.bytes(), p.checksum()); err != nil {
+	if _, err := tx.Exec(`INSERT INTO meta (id, applied, time, sum, seal, synced) VALUES (1, 0, 0, ?, ?, 0)`, p.rowSum.bytes(), p.checksum()); err != nil {
 		return err
 	}
 	if err := tx.Commit(); err != nil {
@@ -164,7 +164,7 @@ func (m *Machine) create() error {
 }
 
 // load reads the database's checkpoint and versions, and resets the writer to match.
-func (m *Machine) load() (*position, error) {
+func (m *Machine) load() (*stateSummary, error) {
 	ctx := context.Background()
 	p, err := readCheckpoint(ctx, m.w.conn)
 	if err != nil {
@@ -178,8 +178,8 @@ func (m *Machine) load() (*position, error) {
 	if err != nil {
 		return nil, wrapDBError(m.path, "read database metadata", err)
 	}
-	m.w.layout, m.w.sum, m.w.err = l, p.sum, nil
-	return &position{p, versions}, nil
+	m.w.layout, m.w.rowSum, m.w.err = l, p.rowSum, nil
+	return &stateSummary{p, versions}, nil
 }
 
 // Applied returns the index of the last applied command, or 0 if there is none.
@@ -204,11 +204,11 @@ func (m *Machine) Versions() state.Versions { return m.current.Load().versions }
 // supports, limited by the supported argument, or false if the state is already there. by is the
 // node that will propose it.
 func (m *Machine) Upgrade(by string, supported state.Versions) (Upgrade, bool) {
-	active, built := m.current.Load().versions, m.reg.Versions()
-	if supported = built.Common(supported); active.Covers(supported) {
+	active, program := m.current.Load().versions, m.reg.Versions()
+	if supported = program.Common(supported); active.Covers(supported) {
 		return Upgrade{}, false
 	}
-	u := Upgrade{By: by, Program: built.Program, Commands: max(active.Commands, supported.Commands)}
+	u := Upgrade{By: by, Program: program.Program, Commands: max(active.Commands, supported.Commands)}
 	for _, s := range m.reg.Schemas() {
 		if n := supported.Schemas[s.Package]; n > active.Schemas[s.Package] {
 			u.Schemas = append(u.Schemas, Raise{s.Package, n})

@@ -118,8 +118,8 @@ func TestUpgrade(t *testing.T) {
 	}
 	hasty := second
 	hasty.By = "hasty"
-	before := m.current.Load().sum
-	if r := apply(hasty); !errors.Is(r.Err, &state.Refusal{Code: "behind"}) || m.Versions().Commands != 1 || m.current.Load().sum != before {
+	before := m.current.Load().rowSum
+	if r := apply(hasty); !errors.Is(r.Err, &state.Refusal{Code: "behind"}) || m.Versions().Commands != 1 || m.current.Load().rowSum != before {
 		t.Errorf("what a guard refuses: %+v, %+v", r, m.Versions())
 	}
 	if r := apply(second); r.Value != true || r.Err != nil {

@@ -69,7 +69,7 @@ type writer struct {
 	conn *sql.Conn
 
 	layout      layout
-	sum         stateSum
+	rowSum      stateSum
 	permissions permissions
 	err         error // the pre-update hook's first error
 
@@ -140,7 +140,7 @@ func (w *writer) updateSum(t *table, d *sqlite.SQLitePreUpdateData) error {
 		if err != nil {
 			return err
 		}
-		w.sum.sub(hash)
+		w.rowSum.sub(hash)
 	}
 	if d.Op != sqlite3.SQLITE_DELETE {
 		if err := d.New(w.new...); err != nil {
@@ -150,7 +150,7 @@ func (w *writer) updateSum(t *table, d *sqlite.SQLitePreUpdateData) error {
 		if err != nil {
 			return err
 		}
-		w.sum.add(hash)
+		w.rowSum.add(hash)
 	}
 	return nil
 }

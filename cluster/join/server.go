@@ -29,14 +29,14 @@ type Server struct {
 	generation func() uint64
 	log        *slog.Logger
 
-	foundLock chan struct{} // a lock, so that concurrent calls to Found create only one CA
+	foundingLock chan struct{} // a lock, so that concurrent calls to Found create only one CA
 
 	failures *throttle
 }
 
 // NewServer returns a Server for a cluster member.
 func NewServer(m *members.Members, s *Store, generation func() uint64, log *slog.Logger) *Server {
-	return &Server{members: m, store: s, generation: generation, log: log, foundLock: make(chan struct{}, 1), failures: newThrottle()}
+	return &Server{members: m, store: s, generation: generation, log: log, foundingLock: make(chan struct{}, 1), failures: newThrottle()}
 }
 
 // errNoState means that the node has joined a cluster but has not received its state yet.
@@ -47,8 +47,8 @@ var errNoState = &RefusedError{"The node has just joined a cluster and is still 
 // be called again, and founds the same cluster.
 func (s *Server) Found(ctx context.Context, self members.Node) error {
 	select {
-	case s.foundLock <- struct{}{}:
-		defer func() { <-s.foundLock }()
+	case s.foundingLock <- struct{}{}:
+		defer func() { <-s.foundingLock }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -185,7 +185,7 @@ func (s *Server) admit(ctx context.Context, c Conn) (*response, error) {
 		}
 		return nil, err
 	}
-	request, err := ca.RequestKey(req.CSR)
+	keyDigest, err := ca.RequestKey(req.CSR)
 	if err != nil {
 		return nil, errInvalidRequest
 	}
@@ -202,7 +202,7 @@ func (s *Server) admit(ctx context.Context, c Conn) (*response, error) {
 		ID: req.Self.ID, Name: req.Self.Name, Addresses: req.Self.Addresses, Site: req.Self.Site, URL: req.Self.URL, RTMP: req.Self.RTMP,
 		Version: req.Self.Version, Wire: req.Self.Wire, Command: req.Self.Command, Schemas: req.Self.Schemas,
 	}
-	if err := s.admitWithRetry(ctx, req.Token, key, request, n); err != nil {
+	if err := s.admitWithRetry(ctx, req.Token, key, keyDigest, n); err != nil {
 		return nil, err
 	}
 	s.log.Info("node joined the cluster", "node", n.ID, "name", n.Name)
@@ -238,9 +238,9 @@ func (s *Server) verifyProof(ctx context.Context, c Conn, req *request) (key []b
 
 // admitWithRetry admits a node. It retries after an unknown outcome, which is safe because Admit is
 // idempotent.
-func (s *Server) admitWithRetry(ctx context.Context, token string, key, request []byte, n members.Node) error {
+func (s *Server) admitWithRetry(ctx context.Context, token string, key, keyDigest []byte, n members.Node) error {
 	for {
-		err := s.members.Admit(ctx, token, key, request, n)
+		err := s.members.Admit(ctx, token, key, keyDigest, n)
 		if !errors.Is(err, state.ErrUnknownOutcome) {
 			return err
 		}

@@ -103,7 +103,7 @@ func Open(dir string) (*Store, error) {
 		return nil, s.damagedError(nextFile, err)
 	}
 	// Save writes ca.pem first, so the successor's CA in it means that a switch was interrupted.
-	c.succeed(c.Authority)
+	c.adoptSuccessor(c.Authority)
 	if err := s.activate(*c); err != nil {
 		return nil, s.damagedError("node.pem", err)
 	}
@@ -132,8 +132,8 @@ func readPEM(path, kind string) ([]byte, error) {
 	}
 }
 
-// prepare validates credentials and returns a function that activates them.
-func (s *Store) prepare(c *Credentials) (activate func(), err error) {
+// prepareActivation validates credentials and returns a function that activates them.
+func (s *Store) prepareActivation(c *Credentials) (activate func(), err error) {
 	caCert, err := x509.ParseCertificate(c.Authority)
 	if err != nil {
 		return nil, err
@@ -171,7 +171,7 @@ func (s *Store) prepare(c *Credentials) (activate func(), err error) {
 // Save validates, stores and activates credentials. It writes joined.json last, because Open
 // ignores the other files without it.
 func (s *Store) Save(c Credentials) error {
-	activate, err := s.prepare(&c)
+	activate, err := s.prepareActivation(&c)
 	if err != nil {
 		return fmt.Errorf("save node credentials: %w", err)
 	}
@@ -179,7 +179,7 @@ func (s *Store) Save(c Credentials) error {
 	if err != nil {
 		return fmt.Errorf("save node credentials: %w", err)
 	}
-	list, err := json.Marshal(c)
+	metadata, err := json.Marshal(c)
 	if err != nil {
 		return fmt.Errorf("save node credentials: %w", err)
 	}
@@ -192,7 +192,7 @@ func (s *Store) Save(c Credentials) error {
 		// One file, so that the certificate matches the key after a crash.
 		{"node.pem", append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Leaf}),
 			pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: key})...)},
-		{"joined.json", append(list, '\n')},
+		{"joined.json", append(metadata, '\n')},
 	} {
 		if err := atomicfile.Write(filepath.Join(s.dir, f.name), f.text, 0o600); err != nil {
 			return fmt.Errorf("save node credentials: %w", err)

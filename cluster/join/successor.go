@@ -36,8 +36,9 @@ func readSuccessor(dir string) (next *successor, err error) {
 	return next, err
 }
 
-// succeed adopts the successor's credentials if they are from the given CA, and reports whether it did.
-func (c *Credentials) succeed(authority []byte) bool {
+// adoptSuccessor adopts the successor's credentials if they are from the given CA, and reports
+// whether it did.
+func (c *Credentials) adoptSuccessor(authority []byte) bool {
 	if c.next == nil || !bytes.Equal(c.next.Authority, authority) {
 		return false
 	}
@@ -53,7 +54,7 @@ func (s *Store) Switch(authority []byte) (changed bool, err error) {
 	defer s.writeMu.Unlock()
 	c, _ := s.Have()
 	changed = !bytes.Equal(c.Authority, authority)
-	if !c.succeed(authority) {
+	if !c.adoptSuccessor(authority) {
 		return false, nil
 	}
 	if err := s.activate(c); err != nil {
@@ -71,7 +72,7 @@ func (s *Store) Switch(authority []byte) (changed bool, err error) {
 
 // activate validates credentials and uses them, without storing them.
 func (s *Store) activate(c Credentials) error {
-	activate, err := s.prepare(&c)
+	activate, err := s.prepareActivation(&c)
 	if err == nil {
 		activate()
 	}
@@ -95,8 +96,8 @@ func (s *Store) setSuccessor(next successor, committed func() (members.Authority
 	}
 	c.next = &next
 	future := c
-	future.succeed(next.Authority)
-	if _, err := s.prepare(&future); err != nil {
+	future.adoptSuccessor(next.Authority)
+	if _, err := s.prepareActivation(&future); err != nil {
 		return err
 	}
 	raw, err := json.Marshal(next)

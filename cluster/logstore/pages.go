@@ -58,8 +58,8 @@ func repairMeta(b []byte) (meta, bool) {
 	return meta{}, false
 }
 
-// tree reads the pages of a bbolt file's B+tree and tracks which are in use.
-type tree struct {
+// pageTree reads the pages of a bbolt file's B+tree and tracks which are in use.
+type pageTree struct {
 	r    io.ReaderAt
 	meta meta
 	used []bool // by page number
@@ -67,7 +67,7 @@ type tree struct {
 
 // openTree finds a file's newest meta page. Unlike bbolt, it does not fall back to the older one if
 // that page is damaged.
-func openTree(r io.ReaderAt, size int64) (*tree, error) {
+func openTree(r io.ReaderAt, size int64) (*pageTree, error) {
 	var metas [2]meta
 	var valid [2]bool
 	for i := range metas {
@@ -97,13 +97,13 @@ func openTree(r io.ReaderAt, size int64) (*tree, error) {
 	case m.pages < 4 || m.pages > uint64(size)/pageSize:
 		return nil, fmt.Errorf("invalid page count %d for a file of %d bytes", m.pages, size)
 	}
-	t := &tree{r: r, meta: m, used: make([]bool, m.pages)}
+	t := &pageTree{r: r, meta: m, used: make([]bool, m.pages)}
 	t.used[0], t.used[1] = true, true
 	return t, nil
 }
 
 // markUsed marks a page as used, and fails if it already is.
-func (t *tree) markUsed(id uint64) error {
+func (t *pageTree) markUsed(id uint64) error {
 	if id >= uint64(len(t.used)) {
 		return fmt.Errorf("page %d is out of range", id)
 	}
@@ -115,7 +115,7 @@ func (t *tree) markUsed(id uint64) error {
 }
 
 // readPage reads a page and its overflow pages, and marks them as used.
-func (t *tree) readPage(id uint64) ([]byte, error) {
+func (t *pageTree) readPage(id uint64) ([]byte, error) {
 	if id < 2 || id >= t.meta.pages {
 		return nil, fmt.Errorf("page %d does not exist", id)
 	}
@@ -195,7 +195,7 @@ func parseElements(b []byte) (kind uint16, all []element, err error) {
 
 // walk visits the leaf elements under a page in ascending order. Keys must be at least low and,
 // unless high is nil, less than high.
-func (t *tree) walk(id uint64, low, high []byte, depth int, visit func(element) error) error {
+func (t *pageTree) walk(id uint64, low, high []byte, depth int, visit func(element) error) error {
 	if depth == maxDepth {
 		return fmt.Errorf("page %d exceeds the maximum tree depth", id)
 	}
@@ -233,7 +233,7 @@ func (t *tree) walk(id uint64, low, high []byte, depth int, visit func(element) 
 }
 
 // walkBucket visits every element of the bucket e. A small bucket is stored inline in e's value.
-func (t *tree) walkBucket(e element, visit func(element) error) error {
+func (t *pageTree) walkBucket(e element, visit func(element) error) error {
 	le := binary.LittleEndian
 	if !e.bucket || len(e.value) < bucketHeader || le.Uint64(e.value[8:]) != 0 {
 		return fmt.Errorf("invalid bucket %q", e.key)
@@ -268,7 +268,7 @@ func (t *tree) walkBucket(e element, visit func(element) error) error {
 }
 
 // checkFreelist checks that the freelist contains exactly the unused pages.
-func (t *tree) checkFreelist() error {
+func (t *pageTree) checkFreelist() error {
 	le := binary.LittleEndian
 	b, err := t.readPage(t.meta.freelist)
 	if err != nil {

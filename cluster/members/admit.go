@@ -91,11 +91,11 @@ func (a admitNode) Apply(tx *state.Tx) (any, error) {
 		_, err = tx.Exec(`UPDATE member SET facts = ? WHERE id = ?`, text, a.ID)
 		return nil, err
 	}
-	var all int
-	if err := tx.QueryRow(`SELECT count(*) FROM member`).Scan(&all); err != nil {
+	var count int
+	if err := tx.QueryRow(`SELECT count(*) FROM member`).Scan(&count); err != nil {
 		return nil, fmt.Errorf("count nodes: %w", err)
 	}
-	if all >= maxNodes {
+	if count >= maxNodes {
 		return nil, ErrFull
 	}
 	if _, err := tx.Exec(`UPDATE member_token SET uses = uses - 1 WHERE id = ?`, a.Token); err != nil {

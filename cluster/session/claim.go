@@ -39,7 +39,7 @@ func (s *Store) Take(ctx context.Context, live media.LiveID, t broadcast.Terms) 
 		c := claimCommand{Live: live, Node: s.self, Nonce: nonce, Spare: reservationSize}
 		s.mu.Lock()
 		if h := s.held[live]; h != nil {
-			own := newMark("", h.epoch.N, h.at)
+			own := newMark("", h.epoch.N, h.position)
 			// A provisional epoch (P > 0) may have used numbers above the reservation. Its position
 			// is included but is not exact, because other nodes may have got further.
 			c.Cursor, c.Exact = &own, h.epoch.P == 0
@@ -84,22 +84,22 @@ func (s *Store) prepareClaim(ctx context.Context, live media.LiveID, t broadcast
 		}
 	}
 	c := claimCommand{Live: live, Node: s.self, Last: &r.Epoch, Spare: reservationSize, Shadow: s.chooseShadow(live, &r)}
-	return c, peers.at.Omitted, s.setCursor(&c, &r, &peers)
+	return c, peers.position.Omitted, s.setCursor(&c, &r, &peers)
 }
 
 // setCursor sets the claim's Cursor to the furthest known position of the stream.
 func (s *Store) setCursor(c *claimCommand, r *claimRow, peers *peerResponses) error {
 	_, at, seen := s.localPosition(c.Live)
-	if peers.seen {
-		at, seen = maxPosition(at, peers.at), true
+	if peers.hasPosition {
+		at, seen = maxPosition(at, peers.position), true
 	}
 	// Numbers that a previous process used without quorum may be recorded only in the local file.
-	b, err := s.provisional.read(c.Live)
+	record, err := s.provisional.read(c.Live)
 	if err != nil {
 		return err
 	}
-	if b.Segment > at.Segment {
-		at, seen = maxPosition(at, b.position()), true
+	if record.Segment > at.Segment {
+		at, seen = maxPosition(at, record.position()), true
 	}
 	if !seen {
 		return nil
@@ -157,8 +157,8 @@ func (s *Store) propose(ctx context.Context, c claimCommand) (media.Epoch, media
 	if e := (media.Epoch{N: m.Epoch}); h.epoch.Compare(e) < 0 {
 		h.epoch, h.reserved, h.nonce = e, m.Segment+reservationSize, ""
 	}
-	if h.at.Segment < m.Segment { // the encoder being replaced may have got further meanwhile
-		h.at = m.position()
+	if h.position.Segment < m.Segment { // the encoder being replaced may have got further meanwhile
+		h.position = m.position()
 	}
 	if h.needsReservation() {
 		s.wakeUp()

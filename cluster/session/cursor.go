@@ -144,7 +144,7 @@ func (s *Store) localPosition(live media.LiveID) (epoch media.Epoch, at media.Po
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if h := s.held[live]; h != nil {
-		at, ok = maxPosition(at, h.at), true
+		at, ok = maxPosition(at, h.position), true
 		if h.epoch.Compare(epoch) > 0 {
 			epoch = h.epoch
 		}
@@ -176,13 +176,13 @@ func (s *Store) queryNode(ctx context.Context, node string, q query) (response, 
 
 // peerResponses combines the other nodes' responses.
 type peerResponses struct {
-	epoch     media.Epoch // the highest that any node has seen
-	at        media.Position
-	seen      bool
-	encoders  []broadcast.Encoder
-	epochs    map[string]uint64 // the epoch that each node has seen
-	responded map[string]bool   // the nodes that responded
-	reachable bool              // some node can reach the queried node
+	epoch       media.Epoch // the highest that any node has seen
+	position    media.Position
+	hasPosition bool
+	encoders    []broadcast.Encoder
+	epochs      map[string]uint64 // the epoch that each node has seen
+	responded   map[string]bool   // the nodes that responded
+	reachable   bool              // some node can reach the queried node
 }
 
 // sawEpoch reports whether node responded with a position in epoch.
@@ -235,8 +235,8 @@ func (peers *peerResponses) add(node string, resp *response) {
 	if !resp.Seen {
 		return
 	}
-	peers.at, peers.seen = maxPosition(peers.at, resp.At.position()), true
-	peers.at.Omitted = peers.at.Omitted.Max(resp.Omitted)
+	peers.position, peers.hasPosition = maxPosition(peers.position, resp.At.position()), true
+	peers.position.Omitted = peers.position.Omitted.Max(resp.Omitted)
 	peers.epochs[node] = resp.N
 	if resp.epoch().Compare(peers.epoch) > 0 {
 		peers.epoch = resp.epoch()

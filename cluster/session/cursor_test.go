@@ -59,7 +59,7 @@ func FuzzMessages(f *testing.F) {
 		}
 		v := peerResponses{epochs: map[string]uint64{}, responded: map[string]bool{}}
 		v.add("a", &a)
-		if m := newMark(live, a.N, v.at).advanced(reservationSize); int64(m.Segment) < 0 || int64(m.Discontinuities) < 0 {
+		if m := newMark(live, a.N, v.position).advanced(reservationSize); int64(m.Segment) < 0 || int64(m.Discontinuities) < 0 {
 			t.Errorf("numbers that the state cannot hold: %+v", m)
 		}
 		again, err := json.Marshal(a)

@@ -39,17 +39,17 @@ func (s *Store) Provisional(ctx context.Context, live media.LiveID) (media.Epoch
 	}
 	peers := s.queryAll(ctx, query{Live: live}, r.owner, r.shadow)
 	seen, at, _ := s.localPosition(live)
-	at = maxPosition(maxPosition(at, peers.at), r.position())
+	at = maxPosition(maxPosition(at, peers.position), r.position())
 	e := media.Epoch{N: r.Epoch, Node: s.self}
 	for _, other := range []media.Epoch{seen, peers.epoch} {
 		e = epochAtLeast(e, other)
 	}
-	b, err := s.provisional.read(live)
+	record, err := s.provisional.read(live)
 	if err != nil {
 		return media.Epoch{}, media.Position{}, err
 	}
-	e = epochAtLeast(e, media.Epoch{N: b.Epoch, P: b.P})
-	at = maxPosition(at, b.position())
+	e = epochAtLeast(e, media.Epoch{N: record.Epoch, P: record.P})
+	at = maxPosition(at, record.position())
 	e.P++
 	if err := s.provisional.write(provisionalRecord{newMark(live, e.N, at).advanced(reservationSize), e.P}); err != nil {
 		return media.Epoch{}, media.Position{}, err
@@ -57,7 +57,7 @@ func (s *Store) Provisional(ctx context.Context, live media.LiveID) (media.Epoch
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	h := s.heldClaimFor(live)
-	h.epoch, h.at, h.reserved = e, at, at.Segment+reservationSize
+	h.epoch, h.position, h.reserved = e, at, at.Segment+reservationSize
 	if h.nonce == "" {
 		h.nonce = uuid.NewString()
 	}
@@ -78,7 +78,7 @@ func (s *Store) adoptLateClaim(live media.LiveID, r *claimRow) (media.Epoch, med
 	reserved := r.Segment
 	r.Segment, r.Discontinuities = r.startSegment, r.startDiscontinuities
 	at = maxPosition(at, r.position())
-	h.epoch, h.at, h.reserved, h.nonce = e, at, reserved, ""
+	h.epoch, h.position, h.reserved, h.nonce = e, at, reserved, ""
 	if h.needsReservation() {
 		s.wakeUp()
 	}
@@ -130,7 +130,7 @@ func (s *Store) settle(ctx context.Context, live media.LiveID, veto func([]broad
 	superseded := r.Epoch > h.epoch.N && r.nonce != h.nonce
 	peers := s.queryAll(ctx, query{Live: live}, r.owner, r.shadow)
 	if superseded {
-		if err := s.checkVacant(ctx, &r, &peers); err != nil {
+		if err := s.checkOwnerHasNoEncoder(ctx, &r, &peers); err != nil {
 			return media.Epoch{}, media.Position{}, err
 		}
 	}
@@ -154,9 +154,10 @@ func (s *Store) settle(ctx context.Context, live media.LiveID, veto func([]broad
 	return s.proposeClaim(ctx, c)
 }
 
-// checkVacant checks that the node with the committed claim has no encoder for the stream. It
-// returns broadcast.ErrSuperseded if that node has or may have one. Any other error is temporary.
-func (s *Store) checkVacant(ctx context.Context, r *claimRow, peers *peerResponses) error {
+// checkOwnerHasNoEncoder checks that the node with the committed claim has no encoder for the
+// stream. It returns broadcast.ErrSuperseded if that node has or may have one. Any other error is
+// temporary.
+func (s *Store) checkOwnerHasNoEncoder(ctx context.Context, r *claimRow, peers *peerResponses) error {
 	for _, e := range peers.encoders {
 		if e.Epoch.P == 0 && e.Silent < silenceThreshold {
 			return broadcast.ErrSuperseded // a committed claim wins, whichever is newer

@@ -85,7 +85,7 @@ func TestAnEncoderMovesToAnotherNode(t *testing.T) {
 		if s := w.status("a"); s.Node != "b" || s.State != broadcast.Running {
 			t.Errorf("the first node says %v at %s", s.State, s.Node)
 		}
-		if err := w.node("a").lives.End(t.Context(), w.live.LiveID()); !errors.Is(err, broadcast.ErrElsewhere{Node: "b"}) {
+		if err := w.node("a").lives.End(t.Context(), w.live.LiveID()); !errors.Is(err, broadcast.RemoteNodeError{Node: "b"}) {
 			t.Errorf("ending it there: %v", err)
 		}
 		cam.leave(broadcast.Goodbye)

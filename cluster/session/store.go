@@ -85,7 +85,7 @@ type Store struct {
 // heldClaim is a claim that this process holds.
 type heldClaim struct {
 	epoch    media.Epoch
-	at       media.Position
+	position media.Position
 	reserved uint64 // sequence numbers below this are reserved in the state or the provisional file
 	nonce    string // of a claim that is not known to be committed
 }
@@ -122,8 +122,8 @@ func (s *Store) Reached(live media.LiveID, at media.Position) {
 	s.mu.Lock()
 	h := s.held[live]
 	low := false
-	if h != nil && at.Segment >= h.at.Segment {
-		h.at = at
+	if h != nil && at.Segment >= h.position.Segment {
+		h.position = at
 		low = h.needsReservation()
 	}
 	s.mu.Unlock()
@@ -133,7 +133,9 @@ func (s *Store) Reached(live media.LiveID, at media.Position) {
 }
 
 // needsReservation reports whether the reservation is nearly used up.
-func (h *heldClaim) needsReservation() bool { return h.at.Segment+reservationMargin >= h.reserved }
+func (h *heldClaim) needsReservation() bool {
+	return h.position.Segment+reservationMargin >= h.reserved
+}
 
 // wakeUp wakes Run.
 func (s *Store) wakeUp() {
@@ -150,7 +152,7 @@ func (s *Store) marks(match func(*heldClaim) bool) []streamMark {
 	var all []streamMark
 	for live, h := range s.held {
 		if match(h) {
-			all = append(all, newMark(live, h.epoch.N, h.at))
+			all = append(all, newMark(live, h.epoch.N, h.position))
 		}
 	}
 	slices.SortFunc(all, func(a, b streamMark) int { return cmp.Compare(a.Live, b.Live) })

@@ -8,14 +8,14 @@ import (
 	"sync"
 )
 
-// wordMark introduces a dictionary word in a Raft stream.
+// escapeByte introduces a dictionary word in a Raft stream.
 //
 // Raft's messages are MessagePack with field names and up to three copies of the sender's ID, and
 // an idle leader with two followers exchanges about 50 per second. Uncompressed, that is 28 KB/s
 // for three nodes, including UDP and IP headers. Known words are therefore sent as two bytes:
-// wordMark and the word's number. MessagePack never uses this byte as a marker. Where it occurs in
-// data, it is followed by 0.
-const wordMark = 0xc1
+// escapeByte and the word's number. MessagePack never uses this byte as a marker. Where it occurs
+// in data, it is followed by 0.
+const escapeByte = 0xc1
 
 // maxDictionaryMessage is the size of the longest message that is searched for words. Entries and
 // snapshots contain few.
@@ -32,23 +32,23 @@ var errUnknownWord = errors.New("unknown message type on raft stream")
 
 // dictionary is the immutable dictionary that a pair of nodes shares.
 type dictionary struct {
-	list  [][]byte     // a word's number is its index plus 1
-	first [256][]uint8 // indexes of the words that start with each byte, longest first
+	words       [][]byte     // a word's number is its index plus 1
+	byFirstByte [256][]uint8 // indexes of the words that start with each byte, longest first
 }
 
 // newDictionary returns the dictionary for the nodes with the IDs a and b, in either order.
 func newDictionary(a, b string) *dictionary {
 	w := &dictionary{}
 	for _, word := range append([]string{min(a, b), max(a, b)}, fieldNames...) {
-		w.list = append(w.list, []byte(word))
+		w.words = append(w.words, []byte(word))
 	}
-	for i, word := range w.list {
-		if len(word) > 2 && word[0] != wordMark { // other words would save nothing
-			w.first[word[0]] = append(w.first[word[0]], uint8(i))
+	for i, word := range w.words {
+		if len(word) > 2 && word[0] != escapeByte { // other words would save nothing
+			w.byFirstByte[word[0]] = append(w.byFirstByte[word[0]], uint8(i))
 		}
 	}
-	for _, indexes := range w.first {
-		slices.SortStableFunc(indexes, func(i, j uint8) int { return len(w.list[j]) - len(w.list[i]) })
+	for _, indexes := range w.byFirstByte {
+		slices.SortStableFunc(indexes, func(i, j uint8) int { return len(w.words[j]) - len(w.words[i]) })
 	}
 	return w
 }
@@ -57,7 +57,7 @@ func newDictionary(a, b string) *dictionary {
 func (d *dictionary) append(dst, p []byte) []byte {
 	if len(p) > maxDictionaryMessage {
 		for {
-			i := bytes.IndexByte(p, wordMark)
+			i := bytes.IndexByte(p, escapeByte)
 			if i < 0 {
 				return append(dst, p...)
 			}
@@ -67,15 +67,15 @@ func (d *dictionary) append(dst, p []byte) []byte {
 	}
 next:
 	for i := 0; i < len(p); {
-		for _, index := range d.first[p[i]] {
-			if word := d.list[index]; bytes.HasPrefix(p[i:], word) {
-				dst = append(dst, wordMark, index+1)
+		for _, index := range d.byFirstByte[p[i]] {
+			if word := d.words[index]; bytes.HasPrefix(p[i:], word) {
+				dst = append(dst, escapeByte, index+1)
 				i += len(word)
 				continue next
 			}
 		}
 		dst = append(dst, p[i])
-		if p[i] == wordMark {
+		if p[i] == escapeByte {
 			dst = append(dst, 0)
 		}
 		i++
@@ -85,12 +85,12 @@ next:
 
 // wordReader expands the codes in a stream. It is not safe for concurrent use.
 type wordReader struct {
-	dictionary *dictionary
-	from       io.Reader
-	raw        []byte // the unprocessed part of buf
-	buf        [2048]byte
-	pending    []byte // the rest of an expanded word
-	marked     bool   // the last byte was a mark
+	dictionary  *dictionary
+	src         io.Reader
+	raw         []byte // the unprocessed part of buf
+	buf         [2048]byte
+	pending     []byte // the rest of an expanded word
+	afterEscape bool   // the last byte was escapeByte
 }
 
 func (r *wordReader) Read(b []byte) (int, error) {
@@ -105,31 +105,31 @@ func (r *wordReader) Read(b []byte) (int, error) {
 			if n > 0 {
 				return n, nil
 			}
-			k, err := r.from.Read(r.buf[:])
+			k, err := r.src.Read(r.buf[:])
 			r.raw = r.buf[:k]
 			if k == 0 && err != nil {
-				if r.marked {
+				if r.afterEscape {
 					err = unexpectedEOF(err)
 				}
 				return 0, err
 			}
-		case r.marked:
+		case r.afterEscape:
 			number := int(r.raw[0])
-			r.raw, r.marked = r.raw[1:], false
+			r.raw, r.afterEscape = r.raw[1:], false
 			switch {
 			case number == 0:
-				b[n] = wordMark
+				b[n] = escapeByte
 				n++
-			case number <= len(r.dictionary.list):
-				r.pending = r.dictionary.list[number-1]
+			case number <= len(r.dictionary.words):
+				r.pending = r.dictionary.words[number-1]
 			default:
 				return n, errUnknownWord
 			}
-		case r.raw[0] == wordMark:
-			r.raw, r.marked = r.raw[1:], true
+		case r.raw[0] == escapeByte:
+			r.raw, r.afterEscape = r.raw[1:], true
 		default:
 			run := r.raw
-			if i := bytes.IndexByte(run, wordMark); i >= 0 {
+			if i := bytes.IndexByte(run, escapeByte); i >= 0 {
 				run = run[:i]
 			}
 			k := copy(b[n:], run)
@@ -152,7 +152,7 @@ type raftStream struct {
 
 func newRaftStream(c *stream) *raftStream {
 	w := c.link.peer.dictionary
-	return &raftStream{stream: c, dictionary: w, in: wordReader{dictionary: w, from: c}}
+	return &raftStream{stream: c, dictionary: w, in: wordReader{dictionary: w, src: c}}
 }
 
 func (c *raftStream) Read(b []byte) (int, error) { return c.in.Read(b) }

@@ -29,17 +29,17 @@ func TestWords(t *testing.T) {
 			for reader, from := range map[string]io.Reader{
 				"whole": bytes.NewReader(got), "by bytes": iotest.OneByteReader(bytes.NewReader(got)), "with EOF": iotest.DataErrReader(bytes.NewReader(got)),
 			} {
-				back, err := io.ReadAll(&wordReader{dictionary: w, from: from})
+				back, err := io.ReadAll(&wordReader{dictionary: w, src: from})
 				if err != nil || string(back) != c.in {
 					t.Errorf("%s: %q %v, want %q", reader, back, err, c.in)
 				}
 			}
 		})
 	}
-	if _, err := io.ReadAll(&wordReader{dictionary: w, from: strings.NewReader("a\xc1\xff")}); !errors.Is(err, errUnknownWord) {
+	if _, err := io.ReadAll(&wordReader{dictionary: w, src: strings.NewReader("a\xc1\xff")}); !errors.Is(err, errUnknownWord) {
 		t.Errorf("an unknown word: %v", err)
 	}
-	if _, err := io.ReadAll(&wordReader{dictionary: w, from: strings.NewReader("a\xc1")}); !errors.Is(err, io.ErrUnexpectedEOF) {
+	if _, err := io.ReadAll(&wordReader{dictionary: w, src: strings.NewReader("a\xc1")}); !errors.Is(err, io.ErrUnexpectedEOF) {
 		t.Errorf("a word cut short: %v", err)
 	}
 }
@@ -51,7 +51,7 @@ func FuzzWords(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte, size uint8) {
 		there := w.append(nil, b)
 		var back []byte
-		r := &wordReader{dictionary: w, from: iotest.HalfReader(bytes.NewReader(there))}
+		r := &wordReader{dictionary: w, src: iotest.HalfReader(bytes.NewReader(there))}
 		some := make([]byte, int(size)+1)
 		for {
 			n, err := r.Read(some)
@@ -63,7 +63,7 @@ func FuzzWords(f *testing.F) {
 		if !bytes.Equal(back, b) {
 			t.Errorf("%q came back as %q", b, back)
 		}
-		foreign := &wordReader{dictionary: w, from: bytes.NewReader(b)}
+		foreign := &wordReader{dictionary: w, src: bytes.NewReader(b)}
 		if out, err := io.ReadAll(foreign); err == nil && len(out) > 10*len(b) {
 			t.Errorf("%d bytes became %d", len(b), len(out))
 		}

@@ -136,7 +136,7 @@ func dialNonMember(ctx context.Context, pc net.PacketConn, addr, alpn string, ve
 	transport := &quic.Transport{Conn: pc}
 	var failures []error
 	for _, a := range addrs {
-		c, err := dialJoin(ctx, transport, a, conf)
+		c, err := dialJoinAddr(ctx, transport, a, conf)
 		if err == nil {
 			return c, nil
 		}
@@ -146,8 +146,8 @@ func dialNonMember(ctx context.Context, pc net.PacketConn, addr, alpn string, ve
 	return nil, fmt.Errorf("connect to node at %s: %w", addr, errors.Join(failures...))
 }
 
-// dialJoin dials one resolved address and opens the connection's only stream.
-func dialJoin(ctx context.Context, transport *quic.Transport, addr net.Addr, conf *tls.Config) (JoinConn, error) {
+// dialJoinAddr dials one resolved address and opens the connection's only stream.
+func dialJoinAddr(ctx context.Context, transport *quic.Transport, addr net.Addr, conf *tls.Config) (JoinConn, error) {
 	conn, err := transport.Dial(ctx, addr, conf, &quic.Config{
 		HandshakeIdleTimeout: dialTimeout, MaxIdleTimeout: joinTimeout, MaxIncomingStreams: -1, MaxIncomingUniStreams: -1,
 	})

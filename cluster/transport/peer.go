@@ -32,7 +32,7 @@ type peer struct {
 	dictionary *dictionary // dictionary for Raft streams
 
 	stop      context.CancelFunc          // stops its goroutines; guarded by t.mu; nil until they start
-	wake      [numLinkKinds]chan struct{} // wakes the maintain goroutine of each kind
+	wake      [numLinkKinds]chan struct{} // wakes the keepConnected goroutine of each kind
 	linkAdded chan struct{}               // wakes watch when a link is added
 
 	mu            sync.Mutex
@@ -47,7 +47,7 @@ type peer struct {
 	lastHeartbeat time.Time // the last heartbeat
 	lastSoftState []byte
 	err           error              // why the last attempt failed
-	dialing       context.CancelFunc // cancels the current attempt to dial a peer connection
+	cancelDial    context.CancelFunc // cancels the current attempt to dial a peer connection
 	sent          int64              // bytes on closed connections
 	received      int64
 }
@@ -60,7 +60,7 @@ func newPeer(t *Transport, id string) *peer {
 	return p
 }
 
-// wakeDialers wakes both maintain goroutines.
+// wakeDialers wakes both keepConnected goroutines.
 func (p *peer) wakeDialers() {
 	for _, wake := range p.wake {
 		select {
@@ -103,8 +103,8 @@ func (p *peer) add(l *link) bool {
 	if l.kind == kindPeer {
 		p.err = nil
 		p.lastHeartbeat = time.Now()
-		if p.dialing != nil && !l.dialed && p.preferred(false) {
-			p.dialing() // cancel only if the peer prefers this link too, or both sides could cancel
+		if p.cancelDial != nil && !l.dialed && p.preferred(false) {
+			p.cancelDial() // cancel only if the peer prefers this link too, or both sides could cancel
 		}
 	}
 	changed := p.selectLinks(time.Now())

@@ -10,9 +10,9 @@ import (
 	"shoal/internal/sys/retry"
 )
 
-// maintain dials the connection of kind k, with backoff, whenever it is missing and this side
+// keepConnected dials the connection of kind k, with backoff, whenever it is missing and this side
 // should dial.
-func (p *peer) maintain(ctx context.Context, k linkKind) {
+func (p *peer) keepConnected(ctx context.Context, k linkKind) {
 	if k == kindPeer && !p.preferred(true) && !p.pause(ctx, k, dialHeadStart, false) {
 		return
 	}
@@ -27,7 +27,7 @@ func (p *peer) maintain(ctx context.Context, k linkKind) {
 	}
 	var connectedAt time.Time // when the last attempt succeeded
 	for ctx.Err() == nil {
-		targets := p.targets(k)
+		targets := p.dialTargets(k)
 		if targets == nil {
 			if time.Since(connectedAt) >= minStableDuration {
 				backoff.Reset()
@@ -46,7 +46,7 @@ func (p *peer) maintain(ctx context.Context, k linkKind) {
 			}
 			continue
 		}
-		l, err := p.attempt(ctx, k, targets)
+		l, err := p.dialOnce(ctx, k, targets)
 		if err == nil {
 			p.t.wg.Go(func() { p.run(ctx, l) })
 			connectedAt = time.Now()
@@ -59,7 +59,7 @@ func (p *peer) maintain(ctx context.Context, k linkKind) {
 			continue
 		}
 		if k == kindPeer && ctx.Err() == nil {
-			p.fail(err)
+			p.recordDialFailure(err)
 		}
 		if !p.pause(ctx, k, jittered(), true) {
 			return
@@ -84,9 +84,9 @@ func (p *peer) pause(ctx context.Context, k linkKind, d time.Duration, interrupt
 	return ctx.Err() == nil
 }
 
-// targets returns the addresses to dial for a connection of kind k, or nil if this side should not
-// dial.
-func (p *peer) targets(k linkKind) []string {
+// dialTargets returns the addresses to dial for a connection of kind k, or nil if this side should
+// not dial.
+func (p *peer) dialTargets(k linkKind) []string {
 	raft := p.t.raftOpen() // takes t.mu, which must not be taken while holding p.mu
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -104,8 +104,8 @@ func (p *peer) targets(k linkKind) []string {
 	return []string{l.conn.RemoteAddr().String()}
 }
 
-// attempt dials all targets once.
-func (p *peer) attempt(ctx context.Context, k linkKind, targets []string) (*link, error) {
+// dialOnce dials all targets once.
+func (p *peer) dialOnce(ctx context.Context, k linkKind, targets []string) (*link, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	if k == kindPeer {
@@ -114,19 +114,19 @@ func (p *peer) attempt(ctx context.Context, k linkKind, targets []string) (*link
 			p.mu.Unlock()
 			return nil, errAlreadyConnected
 		}
-		p.dialing = cancel
+		p.cancelDial = cancel
 		p.mu.Unlock()
 		defer func() {
 			p.mu.Lock()
-			p.dialing = nil
+			p.cancelDial = nil
 			p.mu.Unlock()
 		}()
 	}
 	return p.dial(ctx, k, targets)
 }
 
-// fail records, counts and logs a failed attempt to dial.
-func (p *peer) fail(err error) {
+// recordDialFailure records, counts and logs a failed attempt to dial.
+func (p *peer) recordDialFailure(err error) {
 	if errors.Is(err, errAlreadyConnected) {
 		return
 	}

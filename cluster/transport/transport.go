@@ -215,8 +215,8 @@ func (t *Transport) start(p *peer) {
 		return // Run may already be waiting on t.wg
 	}
 	t.wg.Go(func() { p.watch(ctx) })
-	t.wg.Go(func() { p.maintain(ctx, kindPeer) })
-	t.wg.Go(func() { p.maintain(ctx, kindRaft) })
+	t.wg.Go(func() { p.keepConnected(ctx, kindPeer) })
+	t.wg.Go(func() { p.keepConnected(ctx, kindRaft) })
 }
 
 // Open opens a stream to a service on a node, over a connection dialed by either side. It returns

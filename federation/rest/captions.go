@@ -156,7 +156,7 @@ func (c *call) trimOf(v *catalog.Video) (trim.Trim, error) {
 func (c *call) trimCaptions(v *catalog.Video, vtt []byte) ([]byte, error) {
 	t, err := c.trimOf(v)
 	if len(t.Gaps) > 0 {
-		vtt = captions.Remap(vtt, t.Gaps.Skip)
+		vtt = captions.Remap(vtt, t.Gaps.ToReplayTime)
 	}
 	if err != nil || t.Start+t.End == 0 {
 		return vtt, err
@@ -170,5 +170,5 @@ func (c *call) untrimCaptions(vtt []byte) ([]byte, error) {
 	if err != nil || t.Start == 0 && len(t.Gaps) == 0 {
 		return vtt, err
 	}
-	return captions.Remap(captions.Shift(vtt, t.Start, 0), t.Gaps.Restore), nil
+	return captions.Remap(captions.Shift(vtt, t.Start, 0), t.Gaps.ToRecordingTime), nil
 }

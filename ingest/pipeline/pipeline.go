@@ -22,7 +22,7 @@ func New(lives *broadcast.Lives, l *ladder.Ladder, m *normalize.Metrics) ingest.
 			return nil, err
 		}
 		cfg := normalize.Config{Metrics: m, FillGaps: true, Resumed: s.Resumed(), OnUnreadable: s.Unreadable}
-		tap := l.Tap(s.Live())
+		tap := l.Tap(s.StreamID())
 		return session{s, normalize.New(tappedSink{s, tap}, cfg), tap}, nil
 	}
 }

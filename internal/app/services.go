@@ -73,7 +73,7 @@ func (n *streams) newBoard() *nodes.Board {
 		Viewers: func() int { return n.audience.Total(time.Now()) },
 		Bandwidth: func() (uplink, ingest int64) {
 			for _, s := range n.hub.Streams() {
-				if info := s.Info(); !info.Ended && n.lives.Local(s.ID()) {
+				if info := s.Info(); !info.Ended && n.lives.IsLocal(s.ID()) {
 					ingest += int64(info.Rates[media.Main].Peak)
 				}
 			}

@@ -122,7 +122,7 @@ func (n *streams) buildBroadcasts() {
 	n.playLog = station.NewPlayLog(n.stations, n.catalog, status, n.cluster.Now, n.log)
 	n.titles = titles.New(titles.Options{
 		Self: n.agent.ID(), Peers: n.agent.OnlinePeers, Open: n.agent.Open, Log: n.log, OnSet: n.playLog.TitleSet,
-		Paused: func(id media.LiveID) bool { return n.lives.Paused(id) },
+		Paused: func(id media.LiveID) bool { return n.lives.IsPaused(id) },
 		Owner: func(id media.LiveID) (string, bool) {
 			s, ok := n.lives.Get(id)
 			return cmp.Or(s.Node, n.agent.ID()), ok && s.State.IsOpen()
@@ -169,8 +169,8 @@ func (n *streams) buildBroadcasts() {
 		}
 	}
 	n.lives = broadcast.New(o)
-	n.replicas.Running, n.retention.Uncommitted = n.lives.RecordingNodes, n.lives.Uncommitted
-	n.retention.Watch(retention.Running{Catalog: n.catalog, Store: n.store, KeepsAll: replay.KeepsAll(n.settings, n.lives)})
+	n.replicas.Running, n.retention.Uncommitted = n.lives.RecordingNodes, n.lives.IsUncommitted
+	n.retention.TrackRunning(retention.RunningRecordings{Catalog: n.catalog, Store: n.store, KeepsAllReplays: replay.KeepsAll(n.settings, n.lives)})
 	n.closeBroadcasts = sync.OnceFunc(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
 		defer cancel()
@@ -226,7 +226,7 @@ func (c jobCluster) Leads() bool  { return c.Node().Leads() }
 func (c jobCluster) Quorum() bool { return c.Node().Quorum() }
 
 func (c jobCluster) IngestNode(id media.LiveID) string {
-	if c.lives.Local(id) { // also in place of a failed node
+	if c.lives.IsLocal(id) { // also in place of a failed node
 		return c.Self()
 	}
 	if s, ok := c.lives.Get(id); ok && s.State.IsOpen() {

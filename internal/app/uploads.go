@@ -22,11 +22,11 @@ import (
 func (n *services) newUploads() (*uploads.Uploads, error) {
 	return uploads.New(uploads.Options{
 		Folder: filepath.Join(n.cfg.Data, "uploads"), Self: n.agent.ID(), Catalog: n.catalog, Store: n.store, Sandbox: n.sandbox,
-		Record: packageUpload(func() bool { _, ok := n.store.Free(); return ok }),
-		Alive:  n.agent.Alive,
-		NameOf: n.board.NameOf,
-		Busy:   func() bool { return len(n.hub.Streams()) > 0 && n.board.Overloaded() },
-		Memory: n.board.Memory,
+		Record:     packageUpload(func() bool { _, ok := n.store.Free(); return ok }),
+		Alive:      n.agent.Alive,
+		NameOf:     n.board.NameOf,
+		Busy:       func() bool { return len(n.hub.Streams()) > 0 && n.board.Overloaded() },
+		FreeMemory: n.board.Memory,
 		ReplicaCandidates: func() []string {
 			if n.cfg.Copies.Copies < 2 {
 				return nil

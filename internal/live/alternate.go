@@ -68,7 +68,7 @@ func (s *Stream) Variants(init *media.Init) []Variant {
 func (s *Stream) AlternatesStarting() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return slices.ContainsFunc(s.children, func(c *Stream) bool { return c.starting() })
+	return slices.ContainsFunc(s.children, func(c *Stream) bool { return c.isStarting() })
 }
 
 // Alternates returns the IDs of the active alternates.
@@ -147,15 +147,15 @@ func (s *Stream) ExpectAlternate(id media.RenditionID) {
 
 // RelayAlternate replaces an alternate with another node's snapshot of it. The caller feeds the
 // returned stream, and calls Release when it stops.
-func (s *Stream) RelayAlternate(id media.RenditionID, n *Snapshot) (*Stream, error) {
+func (s *Stream) RelayAlternate(id media.RenditionID, snap *Snapshot) (*Stream, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if old := s.activeChild(id); old != nil && n.Epoch.Compare(old.epoch) < 0 {
-		return nil, fmt.Errorf("rendition %s of epoch %v: %w", id, n.Epoch, ErrEpoch)
+	if old := s.activeChild(id); old != nil && snap.Epoch.Compare(old.epoch) < 0 {
+		return nil, fmt.Errorf("rendition %s of epoch %v: %w", id, snap.Epoch, ErrEpoch)
 	}
 	c := s.newChild(id, media.Position{})
 	c.alt.relayed = true
-	if err := c.seed(n); err != nil {
+	if err := c.seed(snap); err != nil {
 		return nil, err
 	}
 	return c, s.attach(c)
@@ -228,8 +228,9 @@ func (s *Stream) alternateWindow() *Window {
 	return nil
 }
 
-// starting reports whether s, which must be an alternate, has just been added and has no media yet.
-func (s *Stream) starting() bool {
+// isStarting reports whether s, which must be an alternate, has just been added and has no media
+// yet.
+func (s *Stream) isStarting() bool {
 	return !s.alt.dropped && s.alternateWindow() == nil && time.Since(s.alt.created) < alternateStartTimeout
 }
 
@@ -256,7 +257,7 @@ func (s *Stream) drop() {
 func (s *Stream) finishChildren() {
 	for _, c := range s.children {
 		if !c.alt.dropped && !c.alt.relayed && c.init != nil {
-			c.finish(&Snapshot{Ended: s.ended, Interrupted: s.runClosed})
+			c.applyEnd(&Snapshot{Ended: s.ended, Interrupted: s.runClosed})
 		}
 	}
 }

@@ -28,9 +28,9 @@ const (
 // Breaks is an immutable description of a stream's breaks at one moment. A break is a period during
 // a broadcast in which the encoder is disconnected. The zero value has none.
 type Breaks struct {
-	counts []fillerCount // in order; the first also applies to all earlier segments
-	final  uint64        // groups that end at or below this number cannot grow
-	refill uint64        // the first segment after the latest long break without fillers, or 0; see Fill
+	counts     []fillerCount // in order; the first also applies to all earlier segments
+	finalBelow uint64        // groups that end at or below this number cannot grow
+	refillFrom uint64        // the first segment after the latest long break without fillers, or 0; see InsertFillers
 }
 
 // fillerCount records that the stream has a total of that many fillers before the segment numbered
@@ -76,7 +76,7 @@ func (s *Stream) breaksAt(now time.Time) Breaks {
 	}
 	away := s.breaks.silence(now) - listingDelay
 	if away >= 0 {
-		b.final = s.position.Segment
+		b.finalBelow = s.position.Segment
 	}
 	if n := fillersListedAfter(s.breakDuration(now)); n > 0 {
 		b.raiseFillerCount(s.position.Segment, b.totalFillers()+n)
@@ -159,8 +159,8 @@ func (s *Stream) endBreak(runs ...*media.Init) {
 	drained := len(s.groups) > 0 && !s.ended && s.breaks.silence(now) >= listedTargets*s.groups[len(s.groups)-1].Target
 	for _, i := range runs {
 		b.raiseFillerCount(i.Segment, i.Fillers)
-		if drained && i.Segment == s.position.Segment && b.Fillers(i.Segment-1) == 0 {
-			b.refill = i.Segment
+		if drained && i.Segment == s.position.Segment && b.FillersAfter(i.Segment-1) == 0 {
+			b.refillFrom = i.Segment
 		}
 	}
 	s.breaks = breakState{Breaks: b, lastChunkAt: now}
@@ -188,8 +188,8 @@ func (b *Breaks) fillersBefore(number uint64) uint64 {
 	return b.counts[max(n-1, 0)].total
 }
 
-// Fillers returns the number of fillers that directly follow a segment.
-func (b *Breaks) Fillers(number uint64) uint64 {
+// FillersAfter returns the number of fillers that directly follow a segment.
+func (b *Breaks) FillersAfter(number uint64) uint64 {
 	return b.fillersBefore(number+1) - b.fillersBefore(number)
 }
 
@@ -197,18 +197,20 @@ func (b *Breaks) Fillers(number uint64) uint64 {
 // few more than this one.
 func (b *Breaks) HasFiller(number uint64, n uint32) bool {
 	const ahead = 3
-	listed := b.Fillers(number)
-	return (listed > 0 || number+1 == b.final) && uint64(n) <= listed+ahead
+	listed := b.FillersAfter(number)
+	return (listed > 0 || number+1 == b.finalBelow) && uint64(n) <= listed+ahead
 }
 
 // Version returns a cache key for b. It changes whenever the same window would produce different
 // playlists.
-func (b *Breaks) Version() [3]uint64 { return [...]uint64{b.totalFillers(), b.final, b.refill} }
+func (b *Breaks) Version() [3]uint64 {
+	return [...]uint64{b.totalFillers(), b.finalBelow, b.refillFrom}
+}
 
-// Finish returns w with its last group finished, if a break has ended that group.
-func (b *Breaks) Finish(w *Window) *Window {
+// FinishLastGroup returns w with its last group finished, if a break has ended that group.
+func (b *Breaks) FinishLastGroup(w *Window) *Window {
 	last := w.Last()
-	if !last.Complete || last.Number+1 != b.final && b.Fillers(last.Number) == 0 {
+	if !last.Complete || last.Number+1 != b.finalBelow && b.FillersAfter(last.Number) == 0 {
 		return w
 	}
 	view := *w
@@ -216,12 +218,12 @@ func (b *Breaks) Finish(w *Window) *Window {
 	return &view
 }
 
-// Fill inserts the fillers into a playlist's segments, renumbers them, and drops what the fillers
-// push beyond the given duration.
+// InsertFillers inserts the fillers into a playlist's segments, renumbers them, and drops what the
+// fillers push beyond the given duration.
 //
 // After a long break without fillers, players have nothing buffered and would stall again after
-// each segment. Fill therefore withholds the new segments until they fill a buffer.
-func (b *Breaks) Fill(segments []MergedSegment, ended bool, maxDuration time.Duration) []MergedSegment {
+// each segment. InsertFillers therefore withholds the new segments until they fill a buffer.
+func (b *Breaks) InsertFillers(segments []MergedSegment, ended bool, maxDuration time.Duration) []MergedSegment {
 	if !ended {
 		segments = b.withoutRefill(segments)
 	}
@@ -241,7 +243,7 @@ func (b *Breaks) Fill(segments []MergedSegment, ended bool, maxDuration time.Dur
 	}
 	for _, m := range slices.Backward(segments) {
 		m.Sequence += b.fillersBefore(m.First)
-		n := b.Fillers(m.End() - 1)
+		n := b.FillersAfter(m.End() - 1)
 		for n > 0 && add(m.filler(uint32(n))) {
 			n--
 		}
@@ -255,8 +257,8 @@ func (b *Breaks) Fill(segments []MergedSegment, ended bool, maxDuration time.Dur
 
 // withoutRefill omits the segments after a long break until they can fill a player's buffer.
 func (b *Breaks) withoutRefill(segments []MergedSegment) []MergedSegment {
-	i, found := slices.BinarySearchFunc(segments, b.refill, func(m MergedSegment, n uint64) int { return cmp.Compare(m.First, n) })
-	if !found || i == 0 || b.final > b.refill {
+	i, found := slices.BinarySearchFunc(segments, b.refillFrom, func(m MergedSegment, n uint64) int { return cmp.Compare(m.First, n) })
+	if !found || i == 0 || b.finalBelow > b.refillFrom {
 		return segments
 	}
 	var length time.Duration

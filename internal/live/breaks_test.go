@@ -84,7 +84,7 @@ func (e *pacedEncoder) wantEnd(want string) {
 	for i, s := range e.streams {
 		var got string
 		breaks, w := s.Breaks(), s.Window(media.Main)
-		for _, m := range breaks.Fill(breaks.Finish(w).Merged(), w.Ended, 30*time.Second) {
+		for _, m := range breaks.InsertFillers(breaks.FinishLastGroup(w).Merged(), w.Ended, 30*time.Second) {
 			if m.Discontinuity {
 				got += " |"
 			}

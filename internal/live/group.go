@@ -230,12 +230,12 @@ func (s *Stream) startGroup(segment *media.Segment) {
 // adoptGroups takes over a snapshot's groups, after its segments, and keeps older groups that are
 // still valid. A snapshot from a node that runs Shoal's first release has none, and regroup then
 // derives them.
-func (s *Stream) adoptGroups(n *Snapshot) {
+func (s *Stream) adoptGroups(snap *Snapshot) {
 	own := slices.DeleteFunc(slices.Clone(s.groups), func(g Group) bool {
 		last := s.main.segmentByNumber(g.End() - 1)
-		return last == nil || last.Init.Epoch != g.Epoch || len(n.Groups) > 0 && g.End() > n.Groups[0].First
+		return last == nil || last.Init.Epoch != g.Epoch || len(snap.Groups) > 0 && g.End() > snap.Groups[0].First
 	})
-	s.groups = append(own, n.Groups...)
+	s.groups = append(own, snap.Groups...)
 }
 
 // retention returns the stream's limits, raised to hold a classic playlist of long groups.

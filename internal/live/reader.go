@@ -119,11 +119,11 @@ func (r *Reader) Close() {
 func (r *Reader) fail(err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.end(err)
+	r.failLocked(err)
 }
 
-// end is like fail. The caller must hold r.mu.
-func (r *Reader) end(err error) {
+// failLocked is like fail. The caller must hold r.mu.
+func (r *Reader) failLocked(err error) {
 	if r.err == nil {
 		r.err = err
 	}
@@ -147,7 +147,7 @@ func (r *Reader) push(e Event, key bool, now time.Time) bool {
 		return false
 	}
 	if len(r.queue) > 0 && now.Sub(r.queue[0].at) > readerStallTimeout || len(r.queue) >= maxReaderEvents {
-		r.end(ErrBehind)
+		r.failLocked(ErrBehind)
 		return false
 	}
 	q := queuedEvent{Event: e, at: now}
@@ -155,14 +155,14 @@ func (r *Reader) push(e Event, key bool, now time.Time) bool {
 		switch {
 		case r.skipping && key:
 			r.skipping = false
-			r.restore(c)
+			r.keepPartData(c)
 		case r.skipping:
 			q.omitData = true
 		case r.isLagging(c, now):
-			r.skip()
+			r.dropQueuedData()
 			r.skipping = !key
 			q.omitData = !key
-			r.restore(c)
+			r.keepPartData(c)
 		}
 		if !q.omitData {
 			r.bytes += len(c.Data)
@@ -182,8 +182,8 @@ func (r *Reader) isLagging(c *media.Chunk, now time.Time) bool {
 	return i >= 0 && now.Sub(r.queue[i].at) > maxReaderLag
 }
 
-// skip drops the bytes of all queued chunks.
-func (r *Reader) skip() {
+// dropQueuedData drops the bytes of all queued chunks.
+func (r *Reader) dropQueuedData() {
 	for i := range r.queue {
 		r.queue[i].omitData = r.queue[i].Chunk != nil
 	}
@@ -191,9 +191,9 @@ func (r *Reader) skip() {
 	r.skips.Add(1)
 }
 
-// restore keeps the bytes of the queued chunks in the same part as the keyframe c. The part's audio
-// may precede the keyframe, and an incomplete part is useless.
-func (r *Reader) restore(c *media.Chunk) {
+// keepPartData keeps the bytes of the queued chunks in the same part as the keyframe c. The part's
+// audio may precede the keyframe, and an incomplete part is useless.
+func (r *Reader) keepPartData(c *media.Chunk) {
 	if r.skipping {
 		return
 	}

@@ -295,14 +295,14 @@ func (r *rendition) expire(cfg Config) uint64 {
 		size -= s.Size
 	}
 	if n < len(r.retained) {
-		r.drop(r.retained[n].Number)
+		r.dropBefore(r.retained[n].Number)
 		return r.retained[0].Number
 	}
 	return 0
 }
 
-// drop removes the segments numbered below first.
-func (r *rendition) drop(first uint64) {
+// dropBefore removes the segments numbered below first.
+func (r *rendition) dropBefore(first uint64) {
 	n := 0
 	for ; n < len(r.retained) && r.retained[n].Number < first; n++ {
 		r.size -= r.retained[n].Size
@@ -363,7 +363,7 @@ func (r *rendition) dropRelisted(all []*media.Segment) []*media.Segment {
 	if r.hasOpenSegment() && r.segment == all[i] {
 		r.segment = &s
 	}
-	r.drop(s.Number)
+	r.dropBefore(s.Number)
 	if len(r.retained) > 0 && r.retained[0].Number == s.Number {
 		r.retained = slices.Clone(r.retained)
 		r.retained[0] = &s

@@ -26,5 +26,5 @@ func (o *frameOrder) observe(init *media.Init, c *media.Chunk) {
 func (s *Stream) HasBFrames() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.order.reordered && s.order.init == s.init
+	return s.frameOrder.reordered && s.frameOrder.init == s.init
 }

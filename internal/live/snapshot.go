@@ -155,32 +155,32 @@ func (s *Stream) chunksSince(c *Cursor) ([]*media.Chunk, bool) {
 //
 // Listed numbers never decrease. If the snapshot's epoch reuses segment numbers that were listed
 // here, it is not listed until it has passed them, as with Begin.
-func (s *Stream) Seed(n *Snapshot) error {
+func (s *Stream) Seed(snap *Snapshot) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.seed(n)
+	return s.seed(snap)
 }
 
-func (s *Stream) seed(n *Snapshot) error {
-	d := n.Epoch.Compare(s.epoch)
+func (s *Stream) seed(snap *Snapshot) error {
+	d := snap.Epoch.Compare(s.epoch)
 	switch {
-	case n.Live != s.id:
-		return fmt.Errorf("a snapshot of %s for %s: %w", n.Live, s.id, ErrOrder)
-	case len(n.Renditions) == 0 || n.Renditions[0].ID != media.Main:
+	case snap.Live != s.id:
+		return fmt.Errorf("a snapshot of %s for %s: %w", snap.Live, s.id, ErrOrder)
+	case len(snap.Renditions) == 0 || snap.Renditions[0].ID != media.Main:
 		return fmt.Errorf("a snapshot without a main rendition: %w", ErrOrder)
 	case d < 0:
-		return fmt.Errorf("snapshot of epoch %v: %w", n.Epoch, ErrEpoch)
-	case d == 0 && s.init != nil && !n.isAheadOf(s):
-		if n.Chunks == s.nextChunkSeq && n.Init != nil && n.Init.Index == s.init.Index {
-			s.finish(n)
+		return fmt.Errorf("snapshot of epoch %v: %w", snap.Epoch, ErrEpoch)
+	case d == 0 && s.init != nil && !snap.isAheadOf(s):
+		if snap.Chunks == s.nextChunkSeq && snap.Init != nil && snap.Init.Index == s.init.Index {
+			s.applyEnd(snap)
 		}
 		return nil
 	}
-	if d > 0 && !n.continues(s.main.segment) {
+	if d > 0 && !snap.continues(s.main.segment) {
 		s.endSegment()
 	}
-	s.endBreak(n.mainInits()...)
-	s.adopt(n, s.planMerge(n, d > 0))
+	s.endBreak(snap.mainInits()...)
+	s.adoptSnapshot(snap, s.planMerge(snap, d > 0))
 	s.broadcast(Event{Seed: s.snapshot()}, time.Now())
 	return nil
 }
@@ -209,14 +209,14 @@ func (n *Snapshot) continues(open *media.Segment) bool {
 	})
 }
 
-// finish applies the end or interruption from a snapshot that has no new chunks.
-func (s *Stream) finish(n *Snapshot) {
+// applyEnd applies the end or interruption from a snapshot that has no new chunks.
+func (s *Stream) applyEnd(snap *Snapshot) {
 	now := time.Now()
 	switch {
-	case n.Ended && !s.ended:
+	case snap.Ended && !s.ended:
 		s.end()
 		s.broadcast(Event{Ended: true, Epoch: s.epoch}, now)
-	case n.Interrupted && !s.runClosed:
+	case snap.Interrupted && !s.runClosed:
 		s.closeRun()
 		s.runClosed = true
 		s.broadcast(Event{Interrupted: true, Epoch: s.epoch}, now)
@@ -231,8 +231,8 @@ type mergePlan struct {
 
 // planMerge computes the mergePlan for a snapshot. newer is set if its epoch is higher than the
 // stream's.
-func (s *Stream) planMerge(n *Snapshot, newer bool) mergePlan {
-	m := mergePlan{listFrom: max(n.Hold, s.main.listFrom)}
+func (s *Stream) planMerge(snap *Snapshot, newer bool) mergePlan {
+	m := mergePlan{listFrom: max(snap.Hold, s.main.listFrom)}
 	var last *media.Segment
 	next := s.firstListable // lower numbers have already been used
 	for _, r := range s.renditions {
@@ -244,9 +244,9 @@ func (s *Stream) planMerge(n *Snapshot, newer bool) mergePlan {
 	if !newer || next == 0 {
 		return m
 	}
-	restarted := n.Position.Segment < next
+	restarted := snap.Position.Segment < next
 	var first *media.Segment // the first segment of a newer epoch
-	for _, g := range n.Renditions[0].Segments {
+	for _, g := range snap.Renditions[0].Segments {
 		if g.Init.Epoch.Compare(s.epoch) <= 0 {
 			continue
 		}
@@ -261,23 +261,23 @@ func (s *Stream) planMerge(n *Snapshot, newer bool) mergePlan {
 	if last == nil {
 		return m
 	}
-	sequence := n.Position.DiscontinuitySequence
+	sequence := snap.Position.DiscontinuitySequence
 	if first != nil && !restarted {
 		sequence = first.DiscontinuitySequence
 	}
-	if begun := n.Init != nil && n.Init.Epoch.Compare(s.epoch) > 0; (begun || first != nil || restarted) && sequence <= last.DiscontinuitySequence {
+	if begun := snap.Init != nil && snap.Init.Epoch.Compare(s.epoch) > 0; (begun || first != nil || restarted) && sequence <= last.DiscontinuitySequence {
 		m.shift = last.DiscontinuitySequence + 1 - sequence
 	}
 	return m
 }
 
-// adopt replaces the stream's state with a snapshot's.
-func (s *Stream) adopt(n *Snapshot, m mergePlan) {
+// adoptSnapshot replaces the stream's state with a snapshot's.
+func (s *Stream) adoptSnapshot(snap *Snapshot, plan mergePlan) {
 	inits := s.knownInits()
-	restarted := m.listFrom > n.Hold && m.listFrom > s.main.listFrom
-	at := n.Position
-	at.DiscontinuitySequence += m.shift
-	if n.Ungrouped {
+	restarted := plan.listFrom > snap.Hold && plan.listFrom > s.main.listFrom
+	at := snap.Position
+	at.DiscontinuitySequence += plan.shift
+	if snap.Ungrouped {
 		at.Omitted = s.position.Omitted
 	}
 	at.Omitted.Fillers = max(at.Omitted.Fillers, s.position.Omitted.Fillers)
@@ -286,19 +286,19 @@ func (s *Stream) adopt(n *Snapshot, m mergePlan) {
 	}
 	next := at.Segment // the number that follows a rendition's last complete segment
 	before := s.epoch
-	s.epoch, s.nextChunkSeq, s.position = n.Epoch, n.Chunks, at
-	s.init, s.ended, s.runClosed = inits.intern(n.Init), n.Ended, n.Interrupted
-	for i := range n.Renditions {
-		s.ensureRendition(n.Renditions[i].ID, n.Renditions[i].PartTarget)
+	s.epoch, s.nextChunkSeq, s.position = snap.Epoch, snap.Chunks, at
+	s.init, s.ended, s.runClosed = inits.intern(snap.Init), snap.Ended, snap.Interrupted
+	for i := range snap.Renditions {
+		s.ensureRendition(snap.Renditions[i].ID, snap.Renditions[i].PartTarget)
 	}
 	for _, r := range s.renditions {
-		i := slices.IndexFunc(n.Renditions, func(o RenditionSnapshot) bool { return o.ID == r.id })
+		i := slices.IndexFunc(snap.Renditions, func(o RenditionSnapshot) bool { return o.ID == r.id })
 		if i < 0 {
 			r.endSegment()
 			r.init = nil
 			continue
 		}
-		o := &n.Renditions[i]
+		o := &snap.Renditions[i]
 		if r.partTarget == 0 {
 			r.partTarget = o.PartTarget
 		}
@@ -306,18 +306,18 @@ func (s *Stream) adopt(n *Snapshot, m mergePlan) {
 		if o.Fed {
 			r.init = s.init
 		}
-		r.discontinuitySeq = o.Discontinuity + m.shift
+		r.discontinuitySeq = o.Discontinuity + plan.shift
 		if len(o.Segments) > 0 && o.First > o.Segments[0].Number {
 			r.firstListed = max(r.firstListed, o.First) // the source has already unlisted the older segments
 		}
-		r.listFrom = max(r.listFrom, m.listFrom)
+		r.listFrom = max(r.listFrom, plan.listFrom)
 		r.peak, r.bytes, r.measuredDuration = max(r.peak, o.Peak), max(r.bytes, o.Bytes), max(r.measuredDuration, o.Listening)
-		all := o.segments(inits, before, m.shift)
+		all := o.segments(inits, before, plan.shift)
 		if !restarted {
 			all = r.dropConflicting(r.mergeSegments(all))
 		}
-		if n := len(all); n > 0 && r.init != nil && all[n-1].Complete &&
-			(all[n-1].Number+1 < next || r.awaitingSegment && r.init.Discontinuity && all[n-1].DiscontinuitySequence+1 != r.discontinuitySeq) {
+		if snap := len(all); snap > 0 && r.init != nil && all[snap-1].Complete &&
+			(all[snap-1].Number+1 < next || r.awaitingSegment && r.init.Discontinuity && all[snap-1].DiscontinuitySequence+1 != r.discontinuitySeq) {
 			all = nil // as in Begin: a playlist must not skip numbers
 		}
 		r.replace(consistentSuffix(all), o.Pending)
@@ -325,7 +325,7 @@ func (s *Stream) adopt(n *Snapshot, m mergePlan) {
 			next = r.segment.Number // the other renditions may not have started it yet
 		}
 	}
-	s.adoptGroups(n)
+	s.adoptGroups(snap)
 	s.updated = time.Now()
 	s.publish()
 	s.finishChildren()

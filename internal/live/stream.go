@@ -65,7 +65,7 @@ type Stream struct {
 	changed      chan struct{}
 	readers      []*Reader
 	viewers      []*Viewer
-	order        frameOrder
+	frameOrder   frameOrder
 	breaks       breakState
 
 	pins []*atomic.Uint64 // see Retain
@@ -267,7 +267,7 @@ func (s *Stream) append(c *media.Chunk) error {
 		return fmt.Errorf("chunk %d for segment %d: %w", c.Seq, c.Segment, ErrTooLarge)
 	}
 	s.nextChunkSeq++
-	s.order.observe(s.init, c)
+	s.frameOrder.observe(s.init, c)
 	s.updated = time.Now()
 	s.breaks.recordArrival(s.updated)
 	if s.main.hasOpenSegment() && c.Segment != s.main.segment.Number {
@@ -368,7 +368,7 @@ func (s *Stream) publish() {
 	}
 	first := s.main.expire(s.retention())
 	for _, r := range s.renditions[1:] {
-		r.drop(first)
+		r.dropBefore(first)
 	}
 	for _, r := range s.renditions {
 		if !r.dirty {

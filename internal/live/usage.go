@@ -85,7 +85,7 @@ func (s *Stream) Shrink() {
 		}
 		if retained[0].Number < first {
 			for _, r := range q.renditions {
-				r.drop(first)
+				r.dropBefore(first)
 				r.dirty = true
 			}
 			q.publish()

@@ -30,7 +30,7 @@ type Window struct {
 	Groups []Group
 
 	retained []*media.Segment // all segments in memory, ending with Segments
-	finished bool             // a break has ended the last group; see Breaks.Finish
+	finished bool             // a break has ended the last group; see Breaks.FinishLastGroup
 	changed  chan struct{}
 }
 

@@ -128,8 +128,8 @@ func (wr *renderer) render(s *live.Stream, w *live.Window, form playlistForm, r 
 			return variantURI(w.Last().Init, rendition)
 		}))
 	}
-	var buf [1]m3u8.Report
-	m := m3u8.Media{
+	var buf [1]m3u8.RenditionReport
+	m := m3u8.MediaPlaylist{
 		Window:           w,
 		Reports:          appendRenditionReports(buf[:0], s, w),
 		NoParts:          form == noPartsForm || form == noPartsDeltaForm,
@@ -175,7 +175,7 @@ func estimateSize(w *live.Window, parts bool) int {
 
 // appendRenditionReports appends the rendition reports (EXT-X-RENDITION-REPORT) for the stream's
 // other renditions.
-func appendRenditionReports(dst []m3u8.Report, s *live.Stream, w *live.Window) []m3u8.Report {
+func appendRenditionReports(dst []m3u8.RenditionReport, s *live.Stream, w *live.Window) []m3u8.RenditionReport {
 	init := w.Last().Init
 	if len(init.Alternates) > 0 { // an alternate's init does not list the audio-only rendition
 		if main := s.Window(media.Main); main != nil {
@@ -192,7 +192,7 @@ func appendRenditionReports(dst []m3u8.Report, s *live.Stream, w *live.Window) [
 			continue
 		}
 		last := o.Last()
-		report := m3u8.Report{URI: variantURI(init, r), Segment: last.Number, Part: len(last.Parts) - 1}
+		report := m3u8.RenditionReport{URI: variantURI(init, r), Segment: last.Number, Part: len(last.Parts) - 1}
 		if partsTooLong(init, r) {
 			if report.Part = -1; !last.Complete {
 				report.Segment--

@@ -214,7 +214,7 @@ func (st *Steering) manifest(s *Show, pathway string) ([]byte, bool) {
 	if s.Token != "" {
 		reload += "?" + m3u8.TokenKey + "=" + s.Token
 	}
-	m := m3u8.Manifest{TTL: steeringTTL, Reload: reload}
+	m := m3u8.SteeringManifest{TTL: steeringTTL, Reload: reload}
 	for i := range order {
 		m.Priority = append(m.Priority, order[i].ID)
 	}

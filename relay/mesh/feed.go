@@ -24,7 +24,7 @@ type feed struct {
 
 // advance returns the update that takes peers from the previous window to this one.
 func (f *feed) advance(window *live.Window) wire.Update {
-	text := m3u8.AppendMedia(nil, &m3u8.Media{Window: window, PartHoldBack: time.Duration(f.holdBack * float64(window.PartTarget))})
+	text := m3u8.AppendMedia(nil, &m3u8.MediaPlaylist{Window: window, PartHoldBack: time.Duration(f.holdBack * float64(window.PartTarget))})
 	// A hinted part has no hash yet, so only the node could serve it.
 	lines := slices.DeleteFunc(strings.Split(strings.TrimSpace(string(text)), "\n"), func(line string) bool {
 		return strings.HasPrefix(line, "#EXT-X-PRELOAD-HINT:")

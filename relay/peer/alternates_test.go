@@ -51,7 +51,7 @@ func TestAlternateIsRelayed(t *testing.T) {
 
 	playlist := func(s *live.Stream) string {
 		if w := s.Window("360p"); w != nil && !w.Dropped {
-			return string(m3u8.AppendMedia(nil, &m3u8.Media{Window: w}))
+			return string(m3u8.AppendMedia(nil, &m3u8.MediaPlaylist{Window: w}))
 		}
 		return ""
 	}

@@ -58,7 +58,7 @@ func TestThreeRenditions(t *testing.T) {
 		t.Errorf("the follower has renditions %v, want %v", got, want)
 	}
 	for r, size := range map[media.RenditionID]int{media.Main: 50 * 530, low: 50 * 130, media.AudioOnly: 50 * 30} {
-		playlist := func(s *live.Stream) []byte { return m3u8.AppendMedia(nil, &m3u8.Media{Window: s.Window(r)}) }
+		playlist := func(s *live.Stream) []byte { return m3u8.AppendMedia(nil, &m3u8.MediaPlaylist{Window: s.Window(r)}) }
 		if got, want := playlist(follower), playlist(f.s); !bytes.Equal(got, want) {
 			t.Errorf("%s: %s", r, differ(string(got), string(want)))
 		}

@@ -298,7 +298,7 @@ func (n *node) lists() string {
 	all := fmt.Sprintf("%v %v\n", at, s.Info().Rates)
 	for _, r := range []media.RenditionID{media.Main, media.AudioOnly} {
 		if w := s.Window(r); w != nil {
-			all += string(m3u8.AppendMedia(nil, &m3u8.Media{Window: w}))
+			all += string(m3u8.AppendMedia(nil, &m3u8.MediaPlaylist{Window: w}))
 		}
 	}
 	return all

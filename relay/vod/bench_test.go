@@ -26,10 +26,10 @@ func replayOfSegments(tb testing.TB, segments int) *feed {
 	}
 	f.writers[media.Main] = w
 	for i := range segments {
-		w.Part(g.Parts[0])
+		w.AddPart(g.Parts[0])
 		g.Date = g.Date.Add(g.Duration)
 		g.Duration = 2*time.Second + time.Duration(i%7)*time.Millisecond
-		if err := w.End(&g); err != nil {
+		if err := w.EndSegment(&g); err != nil {
 			tb.Fatal(err)
 		}
 		g.Number++

@@ -67,7 +67,7 @@ func (s *Server) classicState(a *resource) (*classicState, error) {
 		if w == nil || w.Dropped || a.kind != hashesKind && r != a.rendition {
 			continue
 		}
-		w = c.breaks.Finish(w)
+		w = c.breaks.FinishLastGroup(w)
 		if merged := recentMerged(w); len(merged) > 0 {
 			c.windows = append(c.windows, w)
 			c.version.segments += merged[len(merged)-1].End()
@@ -96,7 +96,7 @@ func recentMerged(w *live.Window) []live.MergedSegment {
 func (s *Server) recentSegments(c *classicState, w *live.Window, span time.Duration, all bool) []live.MergedSegment {
 	l := c.Live
 	l.Back = span
-	return c.breaks.Fill(s.rewindPlaylist(c.stream, w, l).Segments, all, span)
+	return c.breaks.InsertFillers(s.rewindPlaylist(c.stream, w, l).Segments, all, span)
 }
 
 // serveClassicHashes responds with the hashes for the playlists of serveClassic.

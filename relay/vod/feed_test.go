@@ -286,7 +286,7 @@ func (f *feed) tell(r media.RenditionID, g *media.Segment) {
 func (f *feed) write(r media.RenditionID, g *media.Segment) {
 	f.t.Helper()
 	w := f.writers[r]
-	if run := recording.RunOf(r, g); w == nil || w.Run().Epoch != run.Epoch || w.Run().Index != run.Index || w.Next() != g.Number {
+	if run := recording.RunOf(r, g); w == nil || w.Run().Epoch != run.Epoch || w.Run().Index != run.Index || w.NextNumber() != g.Number {
 		f.close(r)
 		var err error
 		if w, err = recording.Create(filepath.Join(f.dir, f.session), run, g.Init.Data[r]); err != nil {
@@ -295,9 +295,9 @@ func (f *feed) write(r media.RenditionID, g *media.Segment) {
 		f.writers[r] = w
 	}
 	for _, p := range g.Parts {
-		w.Part(p)
+		w.AddPart(p)
 	}
-	if err := w.End(g); err != nil {
+	if err := w.EndSegment(g); err != nil {
 		f.t.Fatal(err)
 	}
 }

@@ -37,7 +37,7 @@ func (s *Server) playlistFiles(a *resource, recs []*sessionRecording, mp4 bool) 
 		return nil, err
 	}
 	var all []m3u8.File
-	var previous recording.Located
+	var previous recording.RunSegment
 	var previousInit []byte
 	for _, rec := range recs {
 		runs := rec.Runs(a.rendition)
@@ -72,7 +72,7 @@ func (s *Server) playlistFiles(a *resource, recs []*sessionRecording, mp4 bool) 
 				previousInit = init
 			}
 			f := &all[len(all)-1]
-			f.Segments = append(f.Segments, m3u8.Span{
+			f.Segments = append(f.Segments, m3u8.FileSegment{
 				Number: m[0].Number, Offset: offset, Size: size, Duration: aligned.Timeline.Duration(), Date: first.Date,
 				Discontinuity: !continues, Independent: first.Independent,
 			})
@@ -84,7 +84,7 @@ func (s *Server) playlistFiles(a *resource, recs []*sessionRecording, mp4 bool) 
 
 // isSeamless reports whether the media continues across a reconnect between two segments. The main
 // rendition decides, so that all playlists have the same discontinuities.
-func isSeamless(rec *sessionRecording, previous, next *recording.Located) bool {
+func isSeamless(rec *sessionRecording, previous, next *recording.RunSegment) bool {
 	runA, a, okA := rec.Find(media.Main, previous.Run.Epoch, previous.Number)
 	runB, b, okB := rec.Find(media.Main, next.Run.Epoch, next.Number)
 	if !okA || !okB || !b.Independent || !live.IsSeamless(a.Start+a.Duration, b.Start) {
@@ -97,7 +97,7 @@ func isSeamless(rec *sessionRecording, previous, next *recording.Located) bool {
 
 // isUndecodable reports whether a segment after a hole in the recording should be skipped, because
 // its keyframe is missing and another one follows soon.
-func isUndecodable(rec *sessionRecording, s *recording.Located) bool {
+func isUndecodable(rec *sessionRecording, s *recording.RunSegment) bool {
 	if s.Independent || s.Size == 0 {
 		return false
 	}

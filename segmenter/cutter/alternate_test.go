@@ -113,7 +113,7 @@ func TestAlternateFollowsMain(t *testing.T) {
 	alone := newLadder(t)
 	alone.silent = true
 	alone.play(340)
-	want := m3u8.AppendMedia(nil, &m3u8.Media{Window: alone.stream.Window(media.Main)})
+	want := m3u8.AppendMedia(nil, &m3u8.MediaPlaylist{Window: alone.stream.Window(media.Main)})
 	for name, setUp := range map[string]func(*ladder){
 		"together":        func(*ladder) {},
 		"a second late":   func(l *ladder) { l.lag = 30 },
@@ -126,7 +126,7 @@ func TestAlternateFollowsMain(t *testing.T) {
 			setUp(l)
 			l.play(340)
 			l.check(1, 5)
-			if got := m3u8.AppendMedia(nil, &m3u8.Media{Window: l.stream.Window(media.Main)}); !bytes.Equal(got, want) {
+			if got := m3u8.AppendMedia(nil, &m3u8.MediaPlaylist{Window: l.stream.Window(media.Main)}); !bytes.Equal(got, want) {
 				t.Errorf("the main playlist is\n%s\nwant\n%s", got, want)
 			}
 		})

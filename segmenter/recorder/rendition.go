@@ -142,7 +142,7 @@ func (rw *renditionWriter) writeParts(w *live.Window, final bool) (newMedia time
 			return newMedia, err
 		}
 		for ; rw.parts < len(s.Parts); rw.parts++ {
-			rw.w.Part(s.Parts[rw.parts])
+			rw.w.AddPart(s.Parts[rw.parts])
 			newMedia += s.Parts[rw.parts].Duration
 		}
 		if !s.Complete {
@@ -177,7 +177,7 @@ func (rw *renditionWriter) localSegment(w *live.Window, s *media.Segment, final 
 // finishSegment finishes a segment once all its parts have been passed to the writer.
 func (rw *renditionWriter) finishSegment(s *media.Segment) error {
 	before, start := rw.w.Bytes(), time.Now()
-	if err := rw.w.End(s); err != nil {
+	if err := rw.w.EndSegment(s); err != nil {
 		return err
 	}
 	rw.flushedAt = time.Now()
@@ -195,7 +195,7 @@ func (rw *renditionWriter) ensureRun(s *media.Segment) error {
 	}
 	if runDuration := rw.cfg.runDuration(); rw.w != nil {
 		full := runDuration > 0 && rw.w.Duration() >= runDuration
-		if rw.init == s.Init && !rw.gap && !full && rw.w.Next() == s.Number {
+		if rw.init == s.Init && !rw.gap && !full && rw.w.NextNumber() == s.Number {
 			return nil
 		}
 		if err := rw.close(); err != nil {
@@ -205,7 +205,7 @@ func (rw *renditionWriter) ensureRun(s *media.Segment) error {
 	// Trim at the start of every run, because no run ever fills up if the encoder keeps
 	// reconnecting.
 	if rw.cfg.Keep > 0 {
-		freed, err := recording.Trim(rw.dir, rw.id, rw.cfg.Keep)
+		freed, err := recording.TrimOldest(rw.dir, rw.id, rw.cfg.Keep)
 		rw.bytes -= freed
 		if err != nil {
 			return err

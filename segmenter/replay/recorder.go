@@ -89,14 +89,14 @@ func (r Recorder) logFaults(live string) func(error) {
 }
 
 // repair fixes a recording that an earlier process left damaged.
-func (r Recorder) repair(session string) (report recording.Report, err error) {
+func (r Recorder) repair(session string) (report recording.RepairReport, err error) {
 	dir, err := r.Store.Recording(session)
 	if err != nil {
 		return report, err
 	}
 	report, err = recording.Repair(dir)
 	if err == nil && !report.Clean() {
-		r.Log.Warn("recording repaired", "session", session, "segments", report.Segments, "bytes_cut", report.Cut, "damaged", report.Damaged)
+		r.Log.Warn("recording repaired", "session", session, "segments", report.Segments, "bytes_cut", report.BytesCut, "damaged", report.Damaged)
 	}
 	return report, err
 }

@@ -36,11 +36,11 @@ func Length(settings *streamconfig.Store) func(context.Context, media.LiveID) (t
 }
 
 // KeepsAll returns a function that reports whether a stream's replays must be kept even when the
-// disk is full. It is for retention.Running.KeepsAll.
+// disk is full. It is for retention.RunningRecordings.KeepsAllReplays.
 func KeepsAll(settings *streamconfig.Store, lives *broadcast.Lives) func(context.Context, string) (bool, error) {
 	return func(ctx context.Context, id string) (bool, error) {
 		s, err := streamconfig.Get[setting](ctx, settings, media.LiveID(id), settingName)
 		// Replays are deleted on every node, so a backup node's full disk must not decide it.
-		return s != nil && s.KeepAll || !lives.Local(media.LiveID(id)), err
+		return s != nil && s.KeepAll || !lives.IsLocal(media.LiveID(id)), err
 	}
 }

@@ -61,16 +61,16 @@ func (a *Audience) CountUsing(video string, t Transport, at time.Time) int {
 
 // Join counts a viewer whose player sends no heartbeats, until release is called.
 func (a *Audience) Join(video string, t Transport, from netip.Addr) (release func()) {
-	sign, joined := Sign{Video: video, Session: rand.Text(), From: a.Address(from), Transport: t}, time.Now()
-	a.Watch(sign, joined)
+	heartbeat, joined := Sign{Video: video, Session: rand.Text(), From: a.Address(from), Transport: t}, time.Now()
+	a.Watch(heartbeat, joined)
 	stop := make(chan struct{})
 	var beats sync.WaitGroup
 	beats.Go(func() {
 		for {
 			select {
 			case now := <-time.After(HeartbeatInterval):
-				sign.Position = now.Sub(joined)
-				a.Watch(sign, now)
+				heartbeat.Position = now.Sub(joined)
+				a.Watch(heartbeat, now)
 			case <-stop:
 				return
 			}
@@ -81,7 +81,7 @@ func (a *Audience) Join(video string, t Transport, from netip.Addr) (release fun
 		beats.Wait()
 		a.mu.Lock()
 		defer a.mu.Unlock()
-		if v := a.viewers.find(a.key(sign)); v != nil {
+		if v := a.viewers.find(a.key(heartbeat)); v != nil {
 			a.viewers.remove(v)
 		}
 	}

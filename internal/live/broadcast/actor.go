@@ -42,24 +42,24 @@ type actor struct {
 	// is taken before mu.
 	transition chan struct{}
 
-	mu         sync.Mutex
-	live       Live // settings at the time the last encoder connected
-	state      State
-	since      time.Time
-	session    *Session // set while Running
-	epoch      media.Epoch
-	stream     *live.Stream  // nil before the first encoder
-	broadcast  string        // UUID of the current or last broadcast
-	started    time.Time     // of the broadcast
-	recording  Recording     // nil if not recording
-	runLimiter windowLimiter // counts runs across sessions, so that reconnecting does not reset it
-	timer      *time.Timer   // for the grace period, the duration limit or endedRetention
-	supply     supply        // media delivered by the sessions that have ended; see Lives.Deficit
-	stopped    bool          // the node is shutting down
-	dropped    bool          // the actor was removed from Lives and must not be used
-	lost       bool          // the last source disappeared without a clean stop
-	pausedAt   time.Time     // when the broadcast was last seen paused
-	hadNoMedia bool          // the stream had carried no media when the last encoder connected
+	mu            sync.Mutex
+	live          Live // settings at the time the last encoder connected
+	state         State
+	since         time.Time
+	session       *Session // set while Running
+	epoch         media.Epoch
+	stream        *live.Stream  // nil before the first encoder
+	broadcastUUID string        // UUID of the current or last broadcast
+	started       time.Time     // of the broadcast
+	recording     Recording     // nil if not recording
+	runLimiter    windowLimiter // counts runs across sessions, so that reconnecting does not reset it
+	timer         *time.Timer   // for the grace period, the duration limit or endedRetention
+	delivered     mediaTally    // media delivered by the sessions that have ended; see Lives.MediaDeficit
+	stopped       bool          // the node is shutting down
+	dropped       bool          // the actor was removed from Lives and must not be used
+	sourceLost    bool          // the last source disappeared without a clean stop
+	pausedAt      time.Time     // when the broadcast was last seen paused
+	hadNoMedia    bool          // the stream had carried no media when the last encoder connected
 
 	shed atomic.Bool // the last source was disconnected for lack of memory
 
@@ -75,16 +75,16 @@ type actor struct {
 	keyCheckedIndex uint64 // state index at which the key was last valid; owned by the watcher
 }
 
-func newActor(l *Lives, d *Live) *actor {
+func newActor(l *Lives, settings *Live) *actor {
 	return &actor{
-		id: d.ID, lives: l, live: *d, since: time.Now(),
+		id: settings.ID, lives: l, live: *settings, since: time.Now(),
 		transition: make(chan struct{}, 1), vitals: vitals.New(), runLimiter: windowLimiter{limit: maxRuns, span: runsWindow},
 	}
 }
 
 func (a *actor) status() Status {
 	a.mu.Lock()
-	s := Status{Live: a.live, State: a.state, Since: a.since, Session: a.broadcast, Started: a.started}
+	s := Status{Live: a.live, State: a.state, Since: a.since, Session: a.broadcastUUID, Started: a.started}
 	if a.session != nil {
 		s.Encoder, s.Protocol = a.session.request.Encoder, a.session.request.Protocol
 		s.Fallback, s.SourceName = a.session.request.Fallback, cmp.Or(a.session.presenter, a.session.program)
@@ -130,15 +130,15 @@ func (a *actor) lockTransition(ctx context.Context) error {
 func (a *actor) unlockTransition() { <-a.transition }
 
 // publish claims the stream for an encoder, and opens a broadcast unless one is open.
-func (a *actor) publish(ctx context.Context, d *Live, r Request) (*Session, error) {
+func (a *actor) publish(ctx context.Context, settings *Live, r Request) (*Session, error) {
 	if err := a.lockTransition(ctx); err != nil {
 		return nil, err
 	}
 	defer a.unlockTransition()
-	if err := a.checkReleased(ctx, d, r.Key); err != nil {
+	if err := a.checkStillOnAir(ctx, settings, r.Key); err != nil {
 		return nil, err
 	}
-	if err := a.displaceEncoder(ctx, d, r.Fallback); err != nil {
+	if err := a.displaceEncoder(ctx, settings, r.Fallback); err != nil {
 		return nil, err
 	}
 	now := time.Now()
@@ -152,11 +152,11 @@ func (a *actor) publish(ctx context.Context, d *Live, r Request) (*Session, erro
 		group errgroup.Group // two independent writes, which can share a disk sync
 	)
 	group.Go(func() (err error) {
-		epoch, at, err = a.claim(ctx, d, r.Fallback)
+		epoch, at, err = a.claim(ctx, settings, r.Fallback)
 		return err
 	})
 	group.Go(func() (err error) {
-		open, uncommitted, err = a.beginBroadcast(ctx, d, now)
+		open, uncommitted, err = a.beginBroadcast(ctx, settings, now)
 		return err
 	})
 	err := group.Wait()
@@ -177,8 +177,8 @@ func (a *actor) publish(ctx context.Context, d *Live, r Request) (*Session, erro
 	if from.Discontinuity && (open.created || stream.Info().Ended) {
 		from = a.dropPreviousBroadcast(ctx, stream, from)
 	}
-	s := newSession(a, stream, epoch, r, d.Limits)
-	s.presenter = d.Presenter
+	s := newSession(a, stream, epoch, r, settings.Limits)
+	s.presenter = settings.Presenter
 	s.resumed, s.omitted, s.claimedAt = !open.created && from.Discontinuity, at.Omitted, now
 	s.cutter = a.lives.NewCutter(a.id, epoch, from, output{s})
 	a.startRecording(ctx, &open, stream)
@@ -192,24 +192,24 @@ func (a *actor) publish(ctx context.Context, d *Live, r Request) (*Session, erro
 		a.vitals.ClearHistory()
 	}
 	a.live, a.stream, a.epoch, a.session = open.Live, stream, epoch, s
-	a.broadcast, a.started = open.Session, open.Start
+	a.broadcastUUID, a.started = open.Session, open.Start
 	a.uncommitted, a.standingIn, a.takenOver = uncommitted, false, false
 	a.hadNoMedia = from.PartTarget == 0 // set by the first chunk
 	if !r.Fallback {                    // the findings about the encoder stay visible
-		a.vitals.Connected(now, lowerLimit(d.Limits.BitRate, r.MaxBitRate))
+		a.vitals.Connected(now, lowerLimit(settings.Limits.BitRate, r.MaxBitRate))
 	}
 	a.setState(Running)
 	a.scheduleDurationLimit()
-	a.lives.Log.Info("encoder connected", "live", d.Name, "epoch", epoch.String(), "protocol", r.Protocol, "encoder", r.Encoder,
-		"rehearsal", d.RehearsalOf != "")
+	a.lives.Log.Info("encoder connected", "live", settings.Name, "epoch", epoch.String(), "protocol", r.Protocol, "encoder", r.Encoder,
+		"rehearsal", settings.RehearsalOf != "")
 	if a.lives.OnAir != nil {
-		a.lives.OnAir(Status{Live: a.live, State: Running, Since: a.since, Session: a.broadcast, Started: a.started, FromRehearsal: r.previous != nil})
+		a.lives.OnAir(Status{Live: a.live, State: Running, Since: a.since, Session: a.broadcastUUID, Started: a.started, FromRehearsal: r.previous != nil})
 	}
 	return s, nil
 }
 
 // displaceEncoder disconnects the current encoder, or returns ErrKeyInUse if it may stay.
-func (a *actor) displaceEncoder(ctx context.Context, d *Live, fallback bool) error {
+func (a *actor) displaceEncoder(ctx context.Context, settings *Live, fallback bool) error {
 	if fallback {
 		return a.admitFallback(ctx)
 	}
@@ -217,10 +217,10 @@ func (a *actor) displaceEncoder(ctx context.Context, d *Live, fallback bool) err
 	if err != nil {
 		return err
 	}
-	settled := func() bool {
-		return old == nil || old.request.Fallback || d.NewestWins || old.silence() >= a.lives.Config.Takeover
+	mayReplace := func() bool {
+		return old == nil || old.request.Fallback || settings.NewestWins || old.silence() >= a.lives.Config.Takeover
 	}
-	if !settled() {
+	if !mayReplace() {
 		// An encoder that reconnects at once can arrive before its old connection has closed.
 		old.wait(ctx, disconnectWait)
 		if old, err = a.currentSession(); err != nil {
@@ -228,10 +228,10 @@ func (a *actor) displaceEncoder(ctx context.Context, d *Live, fallback bool) err
 		}
 	}
 	switch {
-	case !settled():
+	case !mayReplace():
 		return ErrKeyInUse
 	case old != nil:
-		a.lives.Log.Warn("encoder replaced by a new connection", "live", d.Name, "silent", old.silence().Round(time.Second))
+		a.lives.Log.Warn("encoder replaced by a new connection", "live", settings.Name, "silent", old.silence().Round(time.Second))
 		old.evict(ctx, disconnectWait) // its remaining media must come before the new encoder's
 	}
 	return nil
@@ -251,9 +251,9 @@ func (a *actor) currentSession() (*Session, error) {
 
 // beginBroadcast returns the open broadcast, or opens one. uncommitted reports that it is not in
 // the register yet.
-func (a *actor) beginBroadcast(ctx context.Context, d *Live, now time.Time) (open Open, uncommitted bool, err error) {
+func (a *actor) beginBroadcast(ctx context.Context, settings *Live, now time.Time) (open Open, uncommitted bool, err error) {
 	a.mu.Lock()
-	open = Open{Session: a.broadcast, Live: *d, Start: a.started}
+	open = Open{Session: a.broadcastUUID, Live: *settings, Start: a.started}
 	// fixed when the broadcast started
 	open.Live.Record, open.Live.Keep = a.live.Record, a.live.Keep
 	isOpen := a.state == Running || a.state == Interrupted
@@ -262,7 +262,7 @@ func (a *actor) beginBroadcast(ctx context.Context, d *Live, now time.Time) (ope
 	if isOpen {
 		return open, uncommitted, nil
 	}
-	return a.lives.begin(ctx, d, now)
+	return a.lives.openBroadcast(ctx, settings, now)
 }
 
 // openStream finds or creates the stream, and returns the position at which the new epoch starts.
@@ -329,9 +329,9 @@ func (a *actor) sessionEnded(s *Session, d Departure) {
 	}
 	now := time.Now()
 	a.session = nil
-	a.supply.extend(s.supply)
+	a.delivered.extend(s.delivered)
 	a.vitals.Departed(now, d != Lost)
-	a.lost = d == Lost
+	a.sourceLost = d == Lost
 	a.lives.Log.Info("encoder disconnected", "live", a.live.Name, "epoch", s.epoch.String(), "departure", d.String(),
 		"lasted", now.Sub(a.since).Round(time.Second))
 	s.stream.Interrupt(s.epoch)
@@ -387,19 +387,19 @@ func (a *actor) resolveUnknownOpen() {
 	}
 }
 
-// recover resumes a broadcast that was open when the process started.
-func (a *actor) recover(o *Open) {
+// resumeAfterRestart resumes a broadcast that was open when the process started.
+func (a *actor) resumeAfterRestart(o *Open) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.awaitEncoder(o)
-	a.lost = true
+	a.sourceLost = true
 	a.lives.Log.Info("recovered open broadcast; waiting for the encoder to reconnect", "live", a.live.Name, "grace", a.lives.Config.Grace)
 }
 
 // awaitEncoder resumes a broadcast as if its encoder had just been lost. The caller must hold a.mu.
 func (a *actor) awaitEncoder(o *Open) {
 	a.live, a.hadNoMedia = o.Live, false
-	a.broadcast, a.started = o.Session, o.Start
+	a.broadcastUUID, a.started = o.Session, o.Start
 	a.setState(Interrupted)
 	a.scheduleEnd(a.reconnectTimeout(), reasonLost)
 }

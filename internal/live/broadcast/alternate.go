@@ -56,5 +56,5 @@ func (o output) DropAlternate(id media.RenditionID, e media.Epoch) {
 	o.stream.DropAlternate(id, e)
 }
 
-// Live returns the ID of the stream that the session publishes to.
-func (s *Session) Live() media.LiveID { return s.actor.id }
+// StreamID returns the ID of the stream that the session publishes to.
+func (s *Session) StreamID() media.LiveID { return s.actor.id }

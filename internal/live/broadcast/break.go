@@ -13,14 +13,14 @@ import (
 const absencePollInterval = 5 * time.Second
 
 // resumeTimeout is the least time that an encoder has to return to the air after a pause.
-const resumeTimeout = keyframeWait + releaseRetryDelay + 2*absencePollInterval
+const resumeTimeout = keyframeWait + goLiveRetryDelay + 2*absencePollInterval
 
 // SetPaused sets the UUIDs of the broadcasts that their owners have paused. These stay open without
 // an encoder. Register.ByKey must return their streams' rehearsals, to which their encoders move.
 func (l *Lives) SetPaused(sessions []string) { l.paused.Store(&sessions) }
 
-// Paused reports whether a stream has an open broadcast, on any node, that its owner has paused.
-func (l *Lives) Paused(id media.LiveID) bool {
+// IsPaused reports whether a stream has an open broadcast, on any node, that its owner has paused.
+func (l *Lives) IsPaused(id media.LiveID) bool {
 	s, _ := l.Get(id)
 	return s.State.IsOpen() && l.isPaused(s.Session)
 }
@@ -35,7 +35,7 @@ func (l *Lives) isPaused(session string) bool {
 func (a *actor) isPaused() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.lives.isPaused(a.broadcast)
+	return a.lives.isPaused(a.broadcastUUID)
 }
 
 // breakTimeout calls Options.BreakTimeout, if it is set.
@@ -63,7 +63,7 @@ func (a *actor) extendBreak(reason string) bool {
 	if a.hadNoMedia && a.stream != nil && a.stream.Info().Init == nil {
 		return false // nothing was broadcast, so this is no break
 	}
-	if a.lives.isPaused(a.broadcast) {
+	if a.lives.isPaused(a.broadcastUUID) {
 		a.pausedAt = time.Now()
 	}
 	remaining := timeout - time.Since(a.since)

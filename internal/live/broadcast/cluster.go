@@ -74,9 +74,9 @@ type Owner struct {
 // ErrSuperseded means that another node has claimed the stream.
 var ErrSuperseded = errors.New("another node has taken over the stream")
 
-// ErrElsewhere means that another node is responsible for the stream, and the request must go
+// RemoteNodeError means that another node is responsible for the stream, and the request must go
 // there.
-type ErrElsewhere struct{ Node string }
+type RemoteNodeError struct{ Node string }
 
 // Shadows relays the streams that this node shadows, even without viewers; relay/peer implements
 // it.
@@ -116,6 +116,6 @@ type Catcher interface {
 }
 
 // Error implements error.
-func (e ErrElsewhere) Error() string {
+func (e RemoteNodeError) Error() string {
 	return "the stream is running on node " + e.Node + "; send the request to that node"
 }

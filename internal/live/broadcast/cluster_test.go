@@ -207,7 +207,7 @@ func TestLiveOfAnotherNode(t *testing.T) {
 		if all := h.lives.Running(); len(all) != 1 || all[0].Node != "b" {
 			t.Errorf("running: %+v", all)
 		}
-		want := ErrElsewhere{"b"}
+		want := RemoteNodeError{"b"}
 		if err := h.lives.End(t.Context(), id); !errors.Is(err, want) {
 			t.Errorf("end: %v", err)
 		}
@@ -218,7 +218,7 @@ func TestLiveOfAnotherNode(t *testing.T) {
 		if s, _ := h.lives.Get(id); s.State != Interrupted {
 			t.Errorf("its node is lost: %v", s.State)
 		}
-		if err := h.lives.End(t.Context(), id); !errors.Is(err, ErrElsewhere{"c"}) {
+		if err := h.lives.End(t.Context(), id); !errors.Is(err, RemoteNodeError{"c"}) {
 			t.Errorf("its shadow is to be asked: %v", err)
 		}
 		if h.book.ends() != 0 {
@@ -303,7 +303,7 @@ func TestEndDuringTakeover(t *testing.T) {
 		h.publish().Close(Lost)
 		synctest.Wait() // the watch sleeps, so it does not see the claim first
 		h.others.set(func() { h.others.owner = Owner{Node: "b", Epoch: media.Epoch{N: 9}} })
-		if err := h.lives.End(t.Context(), id); !errors.Is(err, ErrElsewhere{"b"}) {
+		if err := h.lives.End(t.Context(), id); !errors.Is(err, RemoteNodeError{"b"}) {
 			t.Errorf("End returned %v, want a referral to node b", err)
 		}
 		if h.book.ends() != 0 {

@@ -109,14 +109,14 @@ func (a *actor) end(ctx context.Context, reason string) error {
 		a.stream.End(a.epoch)
 	}
 	a.setState(Ended)
-	a.lost = a.lost && reason == reasonLost
-	d, session, started, at := a.live, a.broadcast, a.started, a.since
+	a.sourceLost = a.sourceLost && reason == reasonLost
+	settings, session, started, at := a.live, a.broadcastUUID, a.started, a.since
 	a.mu.Unlock()
-	if d.RehearsalOf != "" {
-		a.lives.Log.Info("rehearsal ended", "live", d.Name)
+	if settings.RehearsalOf != "" {
+		a.lives.Log.Info("rehearsal ended", "live", settings.Name)
 	} else {
 		a.lives.broadcastEnds.WithLabelValues(reason).Inc()
-		a.lives.Log.Info("broadcast ended", "live", d.Name, "reason", reason, "lasted", at.Sub(started).Round(time.Second))
+		a.lives.Log.Info("broadcast ended", "live", settings.Name, "reason", reason, "lasted", at.Sub(started).Round(time.Second))
 	}
 
 	err := a.commitEnd(ctx, session, at)
@@ -160,7 +160,7 @@ func (a *actor) commitEnd(ctx context.Context, session string, at time.Time) err
 			a.mu.Lock()
 			o.Epoch, o.Rehearsal = a.epoch, a.live.RehearsalOf != ""
 			a.mu.Unlock()
-			err = a.lives.Register.End(ctx, a.broadcastID(), o)
+			err = a.lives.Register.End(ctx, a.currentBroadcast(), o)
 		}
 		if err == nil || ctx.Err() != nil {
 			return err

@@ -25,14 +25,14 @@ const (
 // ErrFallbackNotNeeded refuses a fallback: the stream has a source, or no open broadcast on this node.
 var ErrFallbackNotNeeded = errors.New("the stream does not need its fallback")
 
-// Local reports whether this node holds a stream's open broadcast, as its ingest node or in place of
-// one that has failed.
-func (l *Lives) Local(id media.LiveID) bool {
+// IsLocal reports whether this node holds a stream's open broadcast, as its ingest node or in place
+// of one that has failed.
+func (l *Lives) IsLocal(id media.LiveID) bool {
 	a := l.findActor(id)
 	return a != nil && a.isOpen()
 }
 
-// LocalStreams lists the streams for which Local is true, except rehearsals.
+// LocalStreams lists the streams for which IsLocal is true, except rehearsals.
 func (l *Lives) LocalStreams() (ids []media.LiveID) {
 	for _, a := range l.openActors() {
 		a.mu.Lock()

@@ -12,12 +12,12 @@ import (
 )
 
 const (
-	// releasePollInterval is how often a feed checks for Go live, a pause and a revoked key.
-	releasePollInterval = 200 * time.Millisecond
-	// releaseRetryDelay is the wait after a broadcast could not be opened, for example at a limit.
-	releaseRetryDelay = 5 * time.Second
-	// releaseTimeout bounds how long opening the broadcast can hold up the encoder.
-	releaseTimeout = 5 * time.Second
+	// goLivePollInterval is how often a feed checks for Go live, a pause and a revoked key.
+	goLivePollInterval = 200 * time.Millisecond
+	// goLiveRetryDelay is the wait after a broadcast could not be opened, for example at a limit.
+	goLiveRetryDelay = 5 * time.Second
+	// goLiveTimeout bounds how long opening the broadcast can hold up the encoder.
+	goLiveTimeout = 5 * time.Second
 )
 
 // Feed is one encoder's connection. It forwards to a Session. If that is a rehearsal, the feed
@@ -43,7 +43,7 @@ func (l *Lives) Connect(ctx context.Context, r Request) (*Feed, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &Feed{lives: l, stream: s.Live(), request: r}
+	f := &Feed{lives: l, stream: s.StreamID(), request: r}
 	f.session.Store(s)
 	s.actor.mu.Lock()
 	defer s.actor.mu.Unlock()
@@ -68,7 +68,7 @@ func (f *Feed) Unit(u media.Unit) error {
 func (f *Feed) moveIfDue(current *Session, u *media.Unit) error {
 	now := time.Now()
 	if !now.Before(f.nextPoll) {
-		f.nextPoll = now.Add(releasePollInterval)
+		f.nextPoll = now.Add(goLivePollInterval)
 		if err := f.poll(current, now); err != nil {
 			return err
 		}
@@ -76,7 +76,7 @@ func (f *Feed) moveIfDue(current *Session, u *media.Unit) error {
 	if f.pendingMove == nil || !current.canSwitchAt(u, f.pendingMove, now) {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(f.lives.workCtx, releaseTimeout)
+	ctx, cancel := context.WithTimeout(f.lives.workCtx, goLiveTimeout)
 	defer cancel()
 	f.pendingMove, f.request.previous = nil, current
 	next, err := f.lives.Publish(ctx, f.request)
@@ -89,7 +89,7 @@ func (f *Feed) moveIfDue(current *Session, u *media.Unit) error {
 		return fmt.Errorf("start break: %w", err)
 	case err != nil:
 		f.lives.Log.Warn("failed to go live; rehearsal continues", "live", current.Name(), "error", err)
-		f.nextPoll = time.Now().Add(releaseRetryDelay)
+		f.nextPoll = time.Now().Add(goLiveRetryDelay)
 		return nil
 	}
 	current.paused = !f.rehearsing
@@ -116,12 +116,12 @@ func (f *Feed) poll(current *Session, now time.Time) error {
 	if f.rehearsing {
 		ctx, cancel := context.WithTimeout(f.lives.workCtx, statusTimeout)
 		defer cancel()
-		d, err := f.lives.Register.ByKey(ctx, f.request.Key)
+		settings, err := f.lives.Register.ByKey(ctx, f.request.Key)
 		if _, refused := errors.AsType[*Refusal](err); refused || errors.Is(err, ErrUnknownKey) || f.endedDuringBreak() {
 			current.disconnect()
 			return ErrExpelled
 		}
-		wanted = err == nil && d.RehearsalOf == ""
+		wanted = err == nil && settings.RehearsalOf == ""
 	} else if wanted = current.actor.isPaused(); wanted && f.request.Fallback {
 		current.disconnect()
 		return ErrExpelled
@@ -145,22 +145,22 @@ func (f *Feed) endedDuringBreak() bool {
 // errWithdrawn stops a feed from moving after Go live or a break was withdrawn.
 var errWithdrawn = errors.New("the encoder already feeds the right stream")
 
-// checkReleased returns errActorDropped, so that Publish starts over, if the stream went back to
+// checkStillOnAir returns errActorDropped, so that Publish starts over, if the stream went back to
 // rehearsal while the encoder waited for a.transition.
-func (a *actor) checkReleased(ctx context.Context, d *Live, key string) error {
-	if !d.Released {
+func (a *actor) checkStillOnAir(ctx context.Context, settings *Live, key string) error {
+	if !settings.Released {
 		return nil
 	}
 	current, err := a.lives.Register.ByKey(ctx, key)
-	if err == nil && current.ID != d.ID {
+	if err == nil && current.ID != settings.ID {
 		return errActorDropped
 	}
 	return err
 }
 
-// Live returns the ID of the stream that the encoder's key belongs to. During a rehearsal, that is
-// not the ID of the rehearsal.
-func (f *Feed) Live() media.LiveID { return f.stream }
+// StreamID returns the ID of the stream that the encoder's key belongs to. During a rehearsal, that
+// is not the ID of the rehearsal.
+func (f *Feed) StreamID() media.LiveID { return f.stream }
 
 // Begin calls Session.Begin on the current session.
 func (f *Feed) Begin(b media.Begin) error { return f.session.Load().Begin(b) }
@@ -204,6 +204,6 @@ func (f *Feed) Unreadable(k media.Kind) { f.session.Load().Unreadable(k) }
 // StaysOpen reports whether the broadcast stays open after a clean stop, for a fallback or a break.
 func (f *Feed) StaysOpen() bool {
 	s := f.session.Load()
-	timeout, _ := f.lives.breakTimeout(s.Live())
+	timeout, _ := f.lives.breakTimeout(s.StreamID())
 	return timeout > 0 || s.FallbackFollows() || s.actor.isPaused()
 }

@@ -198,7 +198,7 @@ func TestPause(t *testing.T) {
 				if r.lives.NeedsFallback(id) {
 					t.Error("the fallback would replace the break")
 				}
-				if !r.lives.Paused(id) {
+				if !r.lives.IsPaused(id) {
 					t.Error("the break would cause an alert")
 				}
 				r.pause(false)

@@ -115,13 +115,13 @@ func (l *Lives) openAndEnd(ctx context.Context, p *journalEntry) (dst string, er
 	if dst, err = l.findMergeTarget(ctx, p); dst != "" || err != nil {
 		return dst, err
 	}
-	d := p.Live
-	got, err := l.Register.Begin(ctx, &d, p.Session, p.Start)
+	settings := p.Live
+	got, err := l.Register.Begin(ctx, &settings, p.Session, p.Start)
 	var refusal *Refusal
 	if errors.As(err, &refusal) && strings.HasPrefix(refusal.Reason, refusalLimitPrefix) {
 		// The broadcast has already happened, so the limit no longer matters.
-		d.Free = true
-		got, err = l.Register.Begin(ctx, &d, p.Session, p.Start)
+		settings.Free = true
+		got, err = l.Register.Begin(ctx, &settings, p.Session, p.Start)
 	}
 	switch {
 	case errors.As(err, &refusal) && refusal.Reason == refusalNotFound:
@@ -166,8 +166,8 @@ func (l *Lives) findMergeTarget(ctx context.Context, p *journalEntry) (string, e
 // merged.
 func (l *Lives) Pending() int { return len(l.journal.list()) }
 
-// Uncommitted reports whether the cluster has yet to learn of a broadcast's start or end.
-func (l *Lives) Uncommitted(session string) bool {
+// IsUncommitted reports whether the cluster has yet to learn of a broadcast's start or end.
+func (l *Lives) IsUncommitted(session string) bool {
 	_, ok := l.journal.get(session)
 	return ok
 }
@@ -207,8 +207,8 @@ var errEnded = &Refusal{Reason: "ended", Text: "this stream has ended; create a 
 
 // beginWithoutQuorum resumes the stream's open broadcast without quorum, or starts an uncommitted
 // one.
-func (l *Lives) beginWithoutQuorum(ctx context.Context, d *Live, session string, now time.Time) (open Open, uncommitted bool, err error) {
-	if len(l.journal.listEnded(d.ID)) > 0 && !d.Permanent {
+func (l *Lives) beginWithoutQuorum(ctx context.Context, settings *Live, session string, now time.Time) (open Open, uncommitted bool, err error) {
+	if len(l.journal.listEnded(settings.ID)) > 0 && !settings.Permanent {
 		return Open{}, false, errEnded
 	}
 	broadcasts, err := l.Register.ListOpen(ctx)
@@ -216,11 +216,11 @@ func (l *Lives) beginWithoutQuorum(ctx context.Context, d *Live, session string,
 		return Open{}, false, err
 	}
 	for i := range broadcasts {
-		if broadcasts[i].Live.ID == d.ID && !l.journal.ended(broadcasts[i].Session) {
+		if broadcasts[i].Live.ID == settings.ID && !l.journal.ended(broadcasts[i].Session) {
 			return broadcasts[i], false, nil
 		}
 	}
-	return Open{Session: session, Live: *d, Start: now}, true, nil
+	return Open{Session: session, Live: *settings, Start: now}, true, nil
 }
 
 // resumeUncommitted resumes a broadcast that a previous process started without quorum.
@@ -245,7 +245,7 @@ func (a *actor) journalUncommitted(o *Open, e media.Epoch) error {
 func (a *actor) journalEnd(o Outcome) error {
 	a.mu.Lock()
 	p := journalEntry{
-		Open: Open{Session: a.broadcast, Live: a.live, Start: a.started}, Opened: !a.uncommitted, Epoch: a.epoch, Over: true, Outcome: o,
+		Open: Open{Session: a.broadcastUUID, Live: a.live, Start: a.started}, Opened: !a.uncommitted, Epoch: a.epoch, Over: true, Outcome: o,
 	}
 	a.mu.Unlock()
 	if err := a.lives.journal.put(p); err != nil {
@@ -261,7 +261,7 @@ func (a *actor) journalEnd(o Outcome) error {
 // that of the broadcast on another node. The caller must hold a.transition.
 func (a *actor) journalForMerge(ctx context.Context) {
 	a.mu.Lock()
-	session, at := a.broadcast, a.since
+	session, at := a.broadcastUUID, a.since
 	if a.state == Running {
 		at = time.Now() // its session has not closed yet
 	}

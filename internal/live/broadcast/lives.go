@@ -147,7 +147,7 @@ func (l *Lives) Recover(ctx context.Context) error {
 		case c != nil:
 			a.takeOver(&open[i], owner, owner.Node != c.Self())
 		default:
-			a.recover(&open[i])
+			a.resumeAfterRestart(&open[i])
 		}
 	}
 	for _, p := range l.journal.list() {
@@ -182,16 +182,16 @@ func (l *Lives) recoverRecording(ctx context.Context, session string) (*Recorded
 }
 
 // ensureActor finds or creates a stream's actor. It returns false if the node is stopping.
-func (l *Lives) ensureActor(d *Live) (*actor, bool) {
+func (l *Lives) ensureActor(settings *Live) (*actor, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.closed {
 		return nil, false
 	}
-	a := l.actors[d.ID]
+	a := l.actors[settings.ID]
 	if a == nil {
-		a = newActor(l, d)
-		l.actors[d.ID] = a
+		a = newActor(l, settings)
+		l.actors[settings.ID] = a
 	}
 	return a, true
 }
@@ -221,32 +221,32 @@ func (l *Lives) dropActor(a *actor) {
 // ErrKeyInUse, ErrStopping or a *Refusal. Other errors come from the claim or the register.
 func (l *Lives) Publish(ctx context.Context, r Request) (*Session, error) {
 	for {
-		d, err := l.Register.ByKey(ctx, r.Key)
+		settings, err := l.Register.ByKey(ctx, r.Key)
 		switch {
 		case err != nil:
 			return nil, err
 		case l.Draining != nil && l.Draining():
 			return nil, errDraining
-		case r.previous != nil && d.ID == r.previous.Live():
+		case r.previous != nil && settings.ID == r.previous.StreamID():
 			return nil, errWithdrawn
 		}
-		a, ok := l.ensureActor(&d)
+		a, ok := l.ensureActor(&settings)
 		if !ok {
 			return nil, ErrStopping
 		}
 		// Going live needs no more memory, because the broadcast replaces the rehearsal.
-		if l.HasMemory != nil && r.previous == nil && (!a.isOpen() || a.shed.Load()) && !l.HasMemory(d.ID) && l.responsibleNode(ctx, d.ID) == "" {
+		if l.HasMemory != nil && r.previous == nil && (!a.isOpen() || a.shed.Load()) && !l.HasMemory(settings.ID) && l.responsibleNode(ctx, settings.ID) == "" {
 			a.vitals.Reject(vitals.Rejection{Code: vitals.RejectedMemory}, time.Now())
 			return nil, errNoMemory
 		}
 		a.shed.Store(false)
-		s, err := a.publish(ctx, &d, r)
+		s, err := a.publish(ctx, &settings, r)
 		switch {
 		case err == errActorDropped: //nolint:errorlint // it never leaves this package
 			continue
 		case err != nil:
 			a.reportRefusal(err)
-			return nil, fmt.Errorf("publish to %s: %w", d.Name, err)
+			return nil, fmt.Errorf("publish to %s: %w", settings.Name, err)
 		}
 		return s, nil
 	}
@@ -254,12 +254,12 @@ func (l *Lives) Publish(ctx context.Context, r Request) (*Session, error) {
 
 // End disconnects the encoder and ends the broadcast. It returns once the end and the replay are
 // committed. If ctx ends first, the work continues in the background. End returns ErrNotRunning if
-// there is no broadcast, and an ErrElsewhere if another node is responsible for it.
+// there is no broadcast, and a RemoteNodeError if another node is responsible for it.
 func (l *Lives) End(ctx context.Context, id media.LiveID) error {
 	a := l.findActor(id)
 	if a == nil || !a.isOpen() {
 		if node := l.responsibleNode(ctx, id); node != "" {
-			return ErrElsewhere{node}
+			return RemoteNodeError{node}
 		}
 	}
 	if a == nil {
@@ -282,7 +282,7 @@ func (l *Lives) End(ctx context.Context, id media.LiveID) error {
 	case err := <-done:
 		if errors.Is(err, ErrSuperseded) || errors.Is(err, ErrNotRunning) { // another node may have just taken over
 			if node := l.responsibleNode(ctx, id); node != "" {
-				return ErrElsewhere{node}
+				return RemoteNodeError{node}
 			}
 		}
 		if errors.Is(err, ErrSuperseded) {
@@ -295,13 +295,13 @@ func (l *Lives) End(ctx context.Context, id media.LiveID) error {
 }
 
 // Expel disconnects a stream's encoder, if there is one, for example after its key was revoked. The
-// broadcast waits for another. Expel returns an ErrElsewhere if another node is responsible for the
-// stream.
+// broadcast waits for another. Expel returns a RemoteNodeError if another node is responsible for
+// the stream.
 func (l *Lives) Expel(ctx context.Context, id media.LiveID) error {
 	a := l.findActor(id)
 	if a == nil || !a.isOpen() {
 		if node := l.responsibleNode(ctx, id); node != "" {
-			return ErrElsewhere{node}
+			return RemoteNodeError{node}
 		}
 	}
 	if a != nil {

@@ -15,7 +15,7 @@ func (l *Lives) LostSources() (ids []media.LiveID) {
 	l.mu.Unlock()
 	for _, a := range actors {
 		a.mu.Lock()
-		lost := a.lost && a.state != Running && a.live.RehearsalOf == "" && !a.takenOver
+		lost := a.sourceLost && a.state != Running && a.live.RehearsalOf == "" && !a.takenOver
 		a.mu.Unlock()
 		if !lost {
 			continue

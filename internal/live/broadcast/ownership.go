@@ -35,7 +35,7 @@ func (a *actor) reconnectTimeout() time.Duration {
 }
 
 // claim claims the stream for this node, provisionally if there is no quorum and that is allowed.
-func (a *actor) claim(ctx context.Context, d *Live, fallback bool) (media.Epoch, media.Position, error) {
+func (a *actor) claim(ctx context.Context, settings *Live, fallback bool) (media.Epoch, media.Position, error) {
 	c := a.lives.cluster()
 	if c == nil {
 		return a.lives.Claims.Claim(ctx, a.id)
@@ -45,7 +45,7 @@ func (a *actor) claim(ctx context.Context, d *Live, fallback bool) (media.Epoch,
 	}
 	veto := func(others []Encoder) error {
 		for _, e := range others {
-			if !d.NewestWins && e.Silent < a.lives.Config.Takeover {
+			if !settings.NewestWins && e.Silent < a.lives.Config.Takeover {
 				return ErrKeyInUse
 			}
 		}
@@ -60,33 +60,34 @@ func (a *actor) claim(ctx context.Context, d *Live, fallback bool) (media.Epoch,
 		e, at, err = c.Take(ctx, a.id, Terms{May: veto})
 	}
 	if err != nil && isQuorumError(err) && ctx.Err() == nil && a.lives.Provisional {
-		a.lives.Log.Warn("no quorum; accepting stream provisionally", "live", d.Name, "error", err)
+		a.lives.Log.Warn("no quorum; accepting stream provisionally", "live", settings.Name, "error", err)
 		return c.Provisional(ctx, a.id)
 	}
 	return e, at, err
 }
 
-// begin opens a broadcast. Without quorum, it resumes the open one or starts an uncommitted one.
-func (l *Lives) begin(ctx context.Context, d *Live, now time.Time) (open Open, uncommitted bool, err error) {
-	name := uuid.NewString()
-	defer func() { open.created = open.Session == name }()
+// openBroadcast opens a broadcast. Without quorum, it resumes the open one or starts an uncommitted
+// one.
+func (l *Lives) openBroadcast(ctx context.Context, settings *Live, now time.Time) (open Open, uncommitted bool, err error) {
+	session := uuid.NewString()
+	defer func() { open.created = open.Session == session }()
 	if l.cluster() == nil || !l.Provisional {
-		if err := l.commitJournal(ctx, d.ID); err != nil {
+		if err := l.commitJournal(ctx, settings.ID); err != nil {
 			return Open{}, false, err
 		}
-		open, err = l.Register.Begin(ctx, d, name, now)
+		open, err = l.Register.Begin(ctx, settings, session, now)
 		return open, false, err
 	}
 	timeoutCtx, cancel := context.WithTimeout(ctx, openTimeout)
 	defer cancel()
 	// Commit the previous broadcast's end first, or the register would resume that broadcast.
-	if err = l.commitJournal(timeoutCtx, d.ID); err == nil {
-		open, err = l.Register.Begin(timeoutCtx, d, name, now)
+	if err = l.commitJournal(timeoutCtx, settings.ID); err == nil {
+		open, err = l.Register.Begin(timeoutCtx, settings, session, now)
 	}
 	if err == nil || !isQuorumError(err) || ctx.Err() != nil {
 		return open, false, err
 	}
-	return l.beginWithoutQuorum(ctx, d, name, now)
+	return l.beginWithoutQuorum(ctx, settings, session, now)
 }
 
 // checkMayEnd checks that this node may end a lost owner's broadcast: no node can reach the owner,
@@ -179,11 +180,11 @@ func (a *actor) confirmOwnership(ctx context.Context, c Cluster, epoch media.Epo
 // hold a.transition.
 func (a *actor) settleEpoch(ctx context.Context, c Cluster) error {
 	a.mu.Lock()
-	d, running := a.live, a.session != nil && !a.session.request.Fallback
+	settings, running := a.live, a.session != nil && !a.session.request.Fallback
 	a.mu.Unlock()
 	e, at, err := c.Settle(ctx, a.id, func(others []Encoder) error {
 		for _, o := range others {
-			if o.Epoch.P == 0 && o.Silent < a.lives.Config.Takeover && (!d.NewestWins || !running) {
+			if o.Epoch.P == 0 && o.Silent < a.lives.Config.Takeover && (!settings.NewestWins || !running) {
 				return ErrSuperseded
 			}
 		}
@@ -206,7 +207,7 @@ func (a *actor) settleEpoch(ctx context.Context, c Cluster) error {
 func (a *actor) commitOpen(ctx context.Context) error {
 	a.mu.Lock()
 	uncommitted := a.uncommitted
-	o := Open{Session: a.broadcast, Live: a.live, Start: a.started}
+	o := Open{Session: a.broadcastUUID, Live: a.live, Start: a.started}
 	a.mu.Unlock()
 	if !uncommitted {
 		return nil
@@ -258,7 +259,7 @@ func (a *actor) switchBroadcast(ctx context.Context, o *Open, before string) err
 		return err
 	}
 	a.mu.Lock()
-	a.broadcast, a.started, a.uncommitted = o.Session, o.Start, false
+	a.broadcastUUID, a.started, a.uncommitted = o.Session, o.Start, false
 	stream, running := a.stream, a.session != nil
 	a.mu.Unlock()
 	if stream != nil && running {
@@ -267,11 +268,11 @@ func (a *actor) switchBroadcast(ctx context.Context, o *Open, before string) err
 	return nil
 }
 
-// broadcastID returns the broadcast's UUID.
-func (a *actor) broadcastID() string {
+// currentBroadcast returns the broadcast's UUID.
+func (a *actor) currentBroadcast() string {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.broadcast
+	return a.broadcastUUID
 }
 
 // relinquish yields the stream to the node that has claimed it. It disconnects the encoder but does

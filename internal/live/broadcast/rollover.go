@@ -178,9 +178,9 @@ func (a *actor) split(ctx context.Context, r Recording, stream *live.Stream, pol
 		return nil, nil
 	}
 	a.mu.Lock()
-	d, session := a.live, a.broadcast
+	settings, session := a.live, a.broadcastUUID
 	a.mu.Unlock()
-	next, err := a.lives.Recorder.Record(ctx, stream, &d, NextSession(session), segment)
+	next, err := a.lives.Recorder.Record(ctx, stream, &settings, NextSession(session), segment)
 	if err != nil {
 		return nil, fmt.Errorf("start next recording: %w", err)
 	}
@@ -193,7 +193,7 @@ func (a *actor) split(ctx context.Context, r Recording, stream *live.Stream, pol
 	a.mu.Unlock()
 	recorded, err := old.FinishBefore(ctx, segment)
 	if err != nil {
-		a.lives.Log.Error("failed to finalize recording; keeping partial recording", "live", d.Name, "session", session, "error", err)
+		a.lives.Log.Error("failed to finalize recording; keeping partial recording", "live", settings.Name, "session", session, "error", err)
 	}
 	if recorded != nil {
 		pending.split.Recorded = *recorded
@@ -213,21 +213,21 @@ func awaitFirstSegment(ctx context.Context, r Recording) {
 // commitRollover writes a rollover to the register. The caller must hold a.transition.
 func (a *actor) commitRollover(ctx context.Context, r *splitRecording) error {
 	a.mu.Lock()
-	d, stream := a.live, a.stream
+	settings, stream := a.live, a.stream
 	a.mu.Unlock()
 	timeoutCtx, cancel := context.WithTimeout(ctx, rolloverTimeout)
 	defer cancel()
-	open, err := a.lives.Rollovers.RollOver(timeoutCtx, &d, &r.split)
+	open, err := a.lives.Rollovers.RollOver(timeoutCtx, &settings, &r.split)
 	if err != nil {
 		return fmt.Errorf("commit rollover: %w", err)
 	}
 	a.mu.Lock()
-	a.broadcast, a.recording = open.Session, r.Recording
+	a.broadcastUUID, a.recording = open.Session, r.Recording
 	a.live.Record, a.live.Keep = open.Live.Record, open.Live.Keep
 	a.mu.Unlock()
 	a.lives.rolloverCount.Inc()
-	a.lives.Log.Info("recording rolled over", "live", d.Name, "length", r.split.Recorded.Duration.Round(time.Second))
-	if open.Live.Record != d.Record || open.Live.Keep != d.Keep { // the owner's quota ran out, or has room again
+	a.lives.Log.Info("recording rolled over", "live", settings.Name, "length", r.split.Recorded.Duration.Round(time.Second))
+	if open.Live.Record != settings.Record || open.Live.Keep != settings.Keep { // the owner's quota ran out, or has room again
 		a.stopRecording(ctx)
 		a.startRecording(ctx, &open, stream)
 	}
@@ -265,18 +265,18 @@ func (a *actor) adoptRollover(ctx context.Context) {
 	}
 }
 
-// endShadowed finishes a shadow's previous recording, and returns the segment at which to start
-// recording o. After a rollover, it cuts where the ingest node did.
-func (l *Lives) endShadowed(ctx context.Context, f *shadowState, o *Open, stream *live.Stream) (from uint64) {
-	r, ok := f.recording.(Truncater)
-	if !ok || f.session != o.Previous || f.stream != stream {
-		l.finishShadow(ctx, f)
+// finishBeforeNext finishes a shadow's previous recording, and returns the segment at which to
+// start recording o. After a rollover, it cuts where the ingest node did.
+func (l *Lives) finishBeforeNext(ctx context.Context, shadow *shadowState, o *Open, stream *live.Stream) (from uint64) {
+	r, ok := shadow.recording.(Truncater)
+	if !ok || shadow.session != o.Previous || shadow.stream != stream {
+		l.finishShadow(ctx, shadow)
 		return stream.Position().Segment
 	}
 	ctx, cancel := context.WithTimeout(ctx, minTakeoverWait)
 	defer cancel()
 	if _, err := r.FinishBefore(ctx, o.Segment); err != nil {
-		l.Log.Error("failed to finalize recording; keeping partial recording", "session", f.session, "error", err)
+		l.Log.Error("failed to finalize recording; keeping partial recording", "session", shadow.session, "error", err)
 	}
 	return o.Segment
 }

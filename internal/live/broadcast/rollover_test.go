@@ -25,7 +25,7 @@ func TestEndAfterUnconfirmedRollover(t *testing.T) {
 		defer f.close()
 		f.publish().Close(Lost)
 		a := f.lives.findActor(id)
-		first := a.broadcastID()
+		first := a.currentBroadcast()
 		next := Open{Session: NextSession(first), Previous: first, Live: f.book.live}
 		f.lives.Rollovers = committedRollovers{next}
 		f.book.open = map[string]Open{next.Session: next}

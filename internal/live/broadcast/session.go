@@ -57,7 +57,7 @@ type Session struct {
 	presenter        string // the presenter who logged in with key, if any
 	program          string // see Lives.SetProgram; guarded by the actor's mutex
 	planned          bool   // see Lives.SetProgram; guarded by the actor's mutex
-	supply           supply
+	delivered        mediaTally
 	bitRateLimiter   windowLimiter
 	alternateLimiter windowLimiter // of the alternate video tracks together
 	nextSegment      uint64        // number of the segment after the last chunk's
@@ -252,7 +252,7 @@ func (o output) Append(c *media.Chunk) error {
 	if err := o.write(func() error { return o.stream.Append(c) }); err != nil {
 		return err
 	}
-	o.supply.add(c)
+	o.delivered.add(c)
 	if n := c.Segment + 1; n != o.nextSegment {
 		o.nextSegment = n
 		o.actor.lives.Claims.Reached(o.actor.id, o.stream.Position())

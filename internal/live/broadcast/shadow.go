@@ -21,19 +21,19 @@ type shadowState struct {
 	lastAttempt time.Time
 }
 
-// shadow relays and records another node's stream, so that its window, sequence numbers and
+// shadowStream relays and records another node's stream, so that its window, sequence numbers and
 // recording survive the loss of that node. epoch is the latest one known to belong to the
 // broadcast, or 0 if that is uncertain.
-func (l *Lives) shadow(ctx context.Context, o *Open, owner string, epoch uint64) {
+func (l *Lives) shadowStream(ctx context.Context, o *Open, owner string, epoch uint64) {
 	l.mu.Lock()
-	f := l.shadowStates[o.Live.ID]
-	isNew := f == nil && !l.closed
+	shadow := l.shadowStates[o.Live.ID]
+	isNew := shadow == nil && !l.closed
 	if isNew {
-		f = &shadowState{}
-		l.shadowStates[o.Live.ID] = f
+		shadow = &shadowState{}
+		l.shadowStates[o.Live.ID] = shadow
 	}
 	l.mu.Unlock()
-	if f == nil {
+	if shadow == nil {
 		return
 	}
 	if isNew && l.Shadows != nil {
@@ -44,41 +44,41 @@ func (l *Lives) shadow(ctx context.Context, o *Open, owner string, epoch uint64)
 		return
 	}
 	l.mu.Lock()
-	old, recording := *f, f.recording != nil && f.session == o.Session && f.stream == stream
+	old, recording := *shadow, shadow.recording != nil && shadow.session == o.Session && shadow.stream == stream
 	if recording && epoch > 0 {
-		limitEpoch(f.recording, epoch) // under the lock, so that it cannot follow a handover
+		limitEpoch(shadow.recording, epoch) // under the lock, so that it cannot follow a handover
 	}
 	l.mu.Unlock()
 	if recording {
-		l.backfill(f, o.Session, owner)
+		l.backfill(shadow, o.Session, owner)
 		return
 	}
 	if a := l.findActor(o.Live.ID); a != nil && a.hasRecording() {
 		return
 	}
-	from := l.endShadowed(ctx, &old, o, stream)
+	from := l.finishBeforeNext(ctx, &old, o, stream)
 	r, err := l.Recorder.Record(ctx, stream, &o.Live, o.Session, from)
 	if err != nil {
 		l.Log.Error("failed to start backup recording of another node's stream", "live", o.Live.Name, "error", err)
 	}
 	limitEpoch(r, epoch)
 	l.mu.Lock()
-	f.session, f.stream, f.recording = o.Session, stream, r
+	shadow.session, shadow.stream, shadow.recording = o.Session, stream, r
 	// a rewind-only recording does not need its start
-	f.from, f.backfilled, f.lastAttempt = from, o.Live.Keep > 0, time.Time{}
+	shadow.from, shadow.backfilled, shadow.lastAttempt = from, o.Live.Keep > 0, time.Time{}
 	l.mu.Unlock()
 }
 
 // backfill fetches, in the background, what the owner recorded before this node became the shadow.
 // No other node has that media if the owner is lost.
-func (l *Lives) backfill(f *shadowState, session, owner string) {
+func (l *Lives) backfill(shadow *shadowState, session, owner string) {
 	k, ok := l.Recorder.(Catcher)
 	l.mu.Lock()
-	ok = ok && !f.backfilled && !f.backfilling && time.Since(f.lastAttempt) >= retryInterval
+	ok = ok && !shadow.backfilled && !shadow.backfilling && time.Since(shadow.lastAttempt) >= retryInterval
 	if ok {
-		f.backfilling, f.lastAttempt = true, time.Now()
+		shadow.backfilling, shadow.lastAttempt = true, time.Now()
 	}
-	from := f.from
+	from := shadow.from
 	l.mu.Unlock()
 	if !ok {
 		return
@@ -90,9 +90,9 @@ func (l *Lives) backfill(f *shadowState, session, owner string) {
 		}
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		f.backfilling = false
-		if f.session == session && f.from == from {
-			f.backfilled = err == nil
+		shadow.backfilling = false
+		if shadow.session == session && shadow.from == from {
+			shadow.backfilled = err == nil
 		}
 	})
 }
@@ -109,15 +109,15 @@ func (a *actor) hasRecording() bool {
 func (l *Lives) takeShadowRecording(id media.LiveID, session string) Recording {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	f := l.shadowStates[id]
-	if f == nil || f.recording == nil || f.session != session {
+	shadow := l.shadowStates[id]
+	if shadow == nil || shadow.recording == nil || shadow.session != session {
 		return nil
 	}
-	if s, ok := l.Hub.Stream(id); !ok || s != f.stream {
+	if s, ok := l.Hub.Stream(id); !ok || s != shadow.stream {
 		return nil // the watcher finishes it
 	}
-	r := f.recording
-	f.recording = nil
+	r := shadow.recording
+	shadow.recording = nil
 	return r
 }
 
@@ -125,9 +125,9 @@ func (l *Lives) takeShadowRecording(id media.LiveID, session string) Recording {
 func (l *Lives) finishShadowRecording(ctx context.Context, id media.LiveID) {
 	l.mu.Lock()
 	var old shadowState
-	if f := l.shadowStates[id]; f != nil {
-		old = *f
-		f.recording = nil
+	if shadow := l.shadowStates[id]; shadow != nil {
+		old = *shadow
+		shadow.recording = nil
 	}
 	l.mu.Unlock()
 	l.finishShadow(ctx, &old)
@@ -137,19 +137,19 @@ func (l *Lives) finishShadowRecording(ctx context.Context, id media.LiveID) {
 func (l *Lives) pruneShadows(ctx context.Context, shadowed map[media.LiveID]bool) {
 	l.mu.Lock()
 	stale := map[media.LiveID]*shadowState{}
-	for id, f := range l.shadowStates {
+	for id, shadow := range l.shadowStates {
 		if !shadowed[id] {
-			stale[id] = f
+			stale[id] = shadow
 		}
 	}
 	l.mu.Unlock()
-	for id, f := range stale {
+	for id, shadow := range stale {
 		if a := l.findActor(id); a == nil {
-			l.stopShadowing(ctx, id, f)
+			l.stopShadowing(ctx, id, shadow)
 		} else {
 			select {
 			case a.transition <- struct{}{}:
-				l.stopShadowing(ctx, id, f)
+				l.stopShadowing(ctx, id, shadow)
 				a.unlockTransition()
 			default: // an encoder is connecting, and will continue this recording
 			}
@@ -158,13 +158,13 @@ func (l *Lives) pruneShadows(ctx context.Context, shadowed map[media.LiveID]bool
 }
 
 // stopShadowing stops shadowing a stream.
-func (l *Lives) stopShadowing(ctx context.Context, id media.LiveID, f *shadowState) {
+func (l *Lives) stopShadowing(ctx context.Context, id media.LiveID, shadow *shadowState) {
 	l.mu.Lock()
-	if l.shadowStates[id] == f {
+	if l.shadowStates[id] == shadow {
 		delete(l.shadowStates, id)
 	}
-	old := *f
-	f.recording = nil
+	old := *shadow
+	shadow.recording = nil
 	l.mu.Unlock()
 	l.finishShadow(ctx, &old)
 	if l.Shadows != nil {
@@ -173,15 +173,15 @@ func (l *Lives) stopShadowing(ctx context.Context, id media.LiveID, f *shadowSta
 	l.markOrphaned(id)
 }
 
-// finishShadow finishes the recording in f, if there is one.
-func (l *Lives) finishShadow(ctx context.Context, f *shadowState) {
-	if f.recording == nil {
+// finishShadow finishes the shadow's recording, if there is one.
+func (l *Lives) finishShadow(ctx context.Context, shadow *shadowState) {
+	if shadow.recording == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, minTakeoverWait) // the watcher must not wait for a hung disk
 	defer cancel()
-	if _, err := f.recording.Finish(ctx); err != nil {
-		l.Log.Error("failed to finalize recording; keeping partial recording", "session", f.session, "error", err)
+	if _, err := shadow.recording.Finish(ctx); err != nil {
+		l.Log.Error("failed to finalize recording; keeping partial recording", "session", shadow.session, "error", err)
 	}
 }
 

@@ -62,7 +62,7 @@ type watcher struct {
 func (w *watcher) poll(ctx context.Context, c Cluster, now time.Time) time.Duration {
 	actors := w.openActors()
 	for _, a := range actors {
-		a.fence(ctx, c)
+		a.checkClaim(ctx, c)
 	}
 	index := c.Index()
 	if due := now.Sub(w.lastCheck) >= checkInterval; due || index != w.index {
@@ -110,8 +110,8 @@ func (a *actor) hasSession() bool {
 	return a.session != nil
 }
 
-// fence gives the stream up if another node has claimed it with a higher epoch.
-func (a *actor) fence(ctx context.Context, c Cluster) {
+// checkClaim gives the stream up if another node has claimed it with a higher epoch.
+func (a *actor) checkClaim(ctx context.Context, c Cluster) {
 	o, err := c.Owner(ctx, a.id)
 	if err != nil {
 		return // retried soon; meanwhile, the old epoch fences off new chunks
@@ -126,7 +126,7 @@ func (a *actor) fence(ctx context.Context, c Cluster) {
 	a.mu.Unlock()
 	switch {
 	case repair:
-		a.lives.goBackground(func(ctx context.Context) { a.repair(ctx, c) })
+		a.lives.goBackground(func(ctx context.Context) { a.confirmBroadcast(ctx, c) })
 	case newer && !unsettled:
 		a.relinquish("claimed by " + o.Node)
 	}
@@ -166,7 +166,7 @@ func (w *watcher) checkAll(ctx context.Context, c Cluster, actors []*actor, due 
 			if c.Index() != w.index {
 				epoch = 0 // the claim may be newer than the list of open broadcasts
 			}
-			w.shadow(ctx, o, owner.Node, epoch)
+			w.shadowStream(ctx, o, owner.Node, epoch)
 		}
 	}
 	w.pruneShadows(ctx, shadowed)
@@ -255,7 +255,7 @@ func (a *actor) takeOver(o *Open, owner Owner, standingIn bool) {
 	defer a.unlockTransition()
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	ended := a.state == Ended && a.broadcast == o.Session
+	ended := a.state == Ended && a.broadcastUUID == o.Session
 	if a.stopped || a.dropped || a.state == Running || a.state == Interrupted || ended {
 		return
 	}
@@ -276,7 +276,7 @@ func (a *actor) reconcile(ctx context.Context, c Cluster, open map[string]bool, 
 	a.mu.Lock()
 	provisional := a.epoch.P > 0
 	uncommitted := a.uncommitted
-	closed := !uncommitted && !open[a.broadcast]
+	closed := !uncommitted && !open[a.broadcastUUID]
 	ended := closed && a.standingIn && a.session == nil
 	isOwner := !a.standingIn && !a.stopped && !a.busy
 	checkShadow := isOwner && due && a.session != nil && !provisional
@@ -287,7 +287,7 @@ func (a *actor) reconcile(ctx context.Context, c Cluster, open map[string]bool, 
 	case ended:
 		a.relinquish("broadcast ended")
 	case repair:
-		a.lives.goBackground(func(ctx context.Context) { a.repair(ctx, c) })
+		a.lives.goBackground(func(ctx context.Context) { a.confirmBroadcast(ctx, c) })
 	case checkShadow:
 		if !a.trySetBusy() {
 			return
@@ -318,9 +318,9 @@ func (a *actor) clearBusy() {
 	a.busy = false
 }
 
-// repair settles a provisional claim and makes sure that the register has an open broadcast for the
-// stream.
-func (a *actor) repair(ctx context.Context, c Cluster) {
+// confirmBroadcast settles a provisional claim and makes sure that the register has an open
+// broadcast for the stream.
+func (a *actor) confirmBroadcast(ctx context.Context, c Cluster) {
 	defer a.clearBusy()
 	if a.lockTransition(ctx) != nil {
 		return
@@ -365,7 +365,7 @@ func (a *actor) reopen(ctx context.Context) error {
 		return err
 	}
 	a.mu.Lock()
-	o := Open{Session: a.broadcast, Live: a.live, Start: a.started, Ended: true}
+	o := Open{Session: a.broadcastUUID, Live: a.live, Start: a.started, Ended: true}
 	running := a.session != nil
 	a.mu.Unlock()
 	for i := range open {

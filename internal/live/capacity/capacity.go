@@ -97,13 +97,13 @@ func (l *Limiter) Run(ctx context.Context) error {
 // sample measures the node's usage, and then sheds streams and adjusts the windows to fit.
 func (l *Limiter) sample(ctx context.Context) {
 	used, uplink, streams := l.o.InUse(), l.o.Uplink(ctx), l.measureHub()
-	l.shed(streams)
+	l.shedStreamsOverBudget(streams)
 	window := l.fitWindow(streams)
 	overBudget := streams.bytes > l.o.Memory/100*streamsPercent
 	if !overBudget {
 		window = max(window, l.Status().Window-windowStep)
 	}
-	l.release(overBudget)
+	l.shrinkUnused(overBudget)
 	l.o.Hub.LimitWindows(window)
 
 	l.mu.Lock()
@@ -154,7 +154,7 @@ func (l *Limiter) exhaustedBudget(bitRate int64) string {
 	switch s := &l.status; {
 	case s.MemoryUsed >= s.MemoryBudget/100*fullPercent:
 		return "memory"
-	case s.UplinkBudget > 0 && l.uplink.committed()+bitRate > s.UplinkBudget:
+	case s.UplinkBudget > 0 && l.uplink.expectedRate()+bitRate > s.UplinkBudget:
 		return "uplink"
 	}
 	return ""

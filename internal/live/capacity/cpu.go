@@ -59,14 +59,14 @@ func (b *cpuBudget) sample(used time.Duration, now time.Time) {
 	b.room = int(math.Ceil(float64(rampSessions*b.cores) * (1 - b.load/spareLoad)))
 }
 
-// spare reports whether there is room for an optional session.
-func (b *cpuBudget) spare() bool { return b.room > 0 || b.sessions < spareSessions*max(2, b.cores) }
+// hasSpare reports whether there is room for an optional session.
+func (b *cpuBudget) hasSpare() bool { return b.room > 0 || b.sessions < spareSessions*max(2, b.cores) }
 
 // HasSpareCPU reports whether players should be offered WHEP and WebTransport.
 func (l *Limiter) HasSpareCPU() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.cpu.spare()
+	return l.cpu.hasSpare()
 }
 
 // ReserveCPU admits a WHEP or WebTransport session, which must call release when it ends. optional
@@ -75,7 +75,7 @@ func (l *Limiter) ReserveCPU(optional bool) (release func(), ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	b := &l.cpu
-	if !b.spare() && (optional || b.load >= overload && b.sessions >= overloadSessions) {
+	if !b.hasSpare() && (optional || b.load >= overload && b.sessions >= overloadSessions) {
 		return nil, false
 	}
 	b.sessions++

@@ -38,8 +38,9 @@ func (m *rateMeter) sample(bytes int64, now time.Time) {
 
 func (m *rateMeter) reserve(bitRate int64) { m.reserved[0] += bitRate }
 
-// committed returns the bit rate that current viewers, including the newest, are expected to use.
-func (m *rateMeter) committed() int64 {
+// expectedRate returns the bit rate that current viewers, including the newest, are expected to
+// use.
+func (m *rateMeter) expectedRate() int64 {
 	total := m.rate
 	for age, bitRate := range m.reserved {
 		total += bitRate * int64(meterSamples-age) / meterSamples

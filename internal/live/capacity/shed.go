@@ -30,9 +30,9 @@ type shedStream struct {
 	at    time.Time
 }
 
-// shed disconnects the newest encoders whose streams do not fit even with the shortest windows.
-// The oldest stream always stays.
-func (l *Limiter) shed(all hubUsage) {
+// shedStreamsOverBudget disconnects the newest encoders whose streams do not fit even with the
+// shortest windows. The oldest stream always stays.
+func (l *Limiter) shedStreamsOverBudget(all hubUsage) {
 	now := time.Now()
 	maps.DeleteFunc(l.firstSeen, func(id media.LiveID, _ time.Time) bool {
 		_, running := all.running[id]
@@ -88,8 +88,8 @@ func (l *Limiter) isShed(info live.Info) bool {
 	return ok && info.Init != nil && info.Init.Epoch == s.epoch
 }
 
-// release frees the buffers of shed streams and, if memory is short, those of ended streams.
-func (l *Limiter) release(overBudget bool) {
+// shrinkUnused frees the buffers of shed streams and, if memory is short, those of ended streams.
+func (l *Limiter) shrinkUnused(overBudget bool) {
 	shed := map[media.LiveID]bool{}
 	for _, s := range l.o.Hub.Streams() {
 		info := s.Info()

@@ -67,16 +67,16 @@ func (m *Selector) List(ctx context.Context) (all []Stream, err error) {
 		}
 		if s.Seconds > 0 {
 			all = append(all, Stream{
-				ID: id, After: time.Duration(s.Seconds) * time.Second, HasSource: m.Lives.HasSource(id), Window: m.audioWindow(id),
+				ID: id, Threshold: time.Duration(s.Seconds) * time.Second, HasSource: m.Lives.HasSource(id), Window: m.audioWindow(id),
 			})
 		}
 	}
 	for id, s := range m.configs {
-		if !s.Always || s.Seconds == 0 || m.Lives.Local(id) || !m.Cluster.Leads() {
+		if !s.Always || s.Seconds == 0 || m.Lives.IsLocal(id) || !m.Cluster.Leads() {
 			continue
 		}
 		if v, ok := m.Library.Video(string(id)); ok && v.State == catalog.WaitingForLive {
-			all = append(all, Stream{ID: id, After: time.Duration(s.Seconds) * time.Second})
+			all = append(all, Stream{ID: id, Threshold: time.Duration(s.Seconds) * time.Second})
 		}
 	}
 	return all, nil

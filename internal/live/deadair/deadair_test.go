@@ -51,12 +51,12 @@ func TestMonitor(t *testing.T) {
 						for i := max(0, n-30); i < n; i++ {
 							w.Segments = append(w.Segments, &media.Segment{Number: uint64(i), Complete: true, Size: 1, Duration: 2 * time.Second})
 						}
-						return []Stream{{ID: "radio", After: 30 * time.Second, HasSource: tt.script[n] != ' ', Window: w}}, nil
+						return []Stream{{ID: "radio", Threshold: 30 * time.Second, HasSource: tt.script[n] != ' ', Window: w}}, nil
 					},
 					Measure: func(_ context.Context, _ media.RenditionID, segments []*media.Segment) (l Level, _ error) {
 						measured++
 						for _, s := range segments {
-							if l.Silent += s.Duration; tt.script[s.Number] != '.' {
+							if l.TrailingSilence += s.Duration; tt.script[s.Number] != '.' {
 								l = Level{Audible: true}
 							}
 						}
@@ -112,7 +112,7 @@ func TestLoudMP3(t *testing.T) {
 			measured = true
 			return Level{}, nil
 		}}}
-		err = m.sample(t.Context(), Stream{After: 30 * time.Second, Window: w}, st, now)
+		err = m.sample(t.Context(), Stream{Threshold: 30 * time.Second, Window: w}, st, now)
 		if err != nil || measured == want || want && st.nextSample.Sub(now) != 10*time.Second {
 			t.Errorf("%s: measured is %v, and the next sample in %v; %v", source, measured, st.nextSample.Sub(now), err)
 		}
@@ -142,7 +142,7 @@ func TestMeter(t *testing.T) {
 			Init:  &media.Init{Data: map[media.RenditionID][]byte{media.Main: file[:at]}},
 			Parts: []*media.Part{{Chunks: []*media.Chunk{{Data: file[at:]}}}},
 		}})
-		if err != nil || got.Audible != tt.audible || (got.Silent-tt.silent).Abs() > 2*blockDuration {
+		if err != nil || got.Audible != tt.audible || (got.TrailingSilence-tt.silent).Abs() > 2*blockDuration {
 			t.Errorf("%s: got %+v, %v; want audible %v, silent for %v", name, got, err, tt.audible, tt.silent)
 		}
 	}

@@ -79,7 +79,7 @@ func (w *levelWriter) Write(p []byte) (int, error) {
 		if audible(w.pending.Next(blockBytes)) {
 			w.Level = Level{Audible: true}
 		} else {
-			w.Silent += blockDuration
+			w.TrailingSilence += blockDuration
 		}
 	}
 	return len(p), nil

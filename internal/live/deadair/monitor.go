@@ -38,7 +38,7 @@ const (
 // Stream is the current state of a monitored stream.
 type Stream struct {
 	ID        media.LiveID
-	After     time.Duration // how long dead air must last to be reported
+	Threshold time.Duration // how long dead air must last to be reported
 	HasSource bool
 	Window    *live.Window // of a rendition with audio; may be nil
 }
@@ -57,8 +57,8 @@ type Options struct {
 
 // Level is the result of a measurement.
 type Level struct {
-	Audible bool          // some of the audio is above the threshold
-	Silent  time.Duration // length of the silence at the end
+	Audible         bool          // some of the audio is above the threshold
+	TrailingSilence time.Duration // length of the silence at the end
 }
 
 // Monitor reports dead air.
@@ -143,17 +143,17 @@ func (m *Monitor) diagnose(ctx context.Context, s Stream, st *streamState) Reaso
 		if st.absentSince.IsZero() {
 			st.absentSince = now
 		}
-		if now.Sub(st.absentSince) >= s.After {
+		if now.Sub(st.absentSince) >= s.Threshold {
 			return NoSource
 		}
 		return st.reason
 	}
 	st.absentSince = time.Time{}
 	if st.nextSample.IsZero() {
-		st.nextSample = now.Add(min(s.After, maxSampleInterval))
+		st.nextSample = now.Add(min(s.Threshold, maxSampleInterval))
 	}
 	if !now.Before(st.nextSample) {
-		st.nextSample = now.Add(min(s.After, maxSampleInterval))
+		st.nextSample = now.Add(min(s.Threshold, maxSampleInterval))
 		err := m.sample(ctx, s, st, now)
 		if err != nil && !st.failed && ctx.Err() == nil {
 			m.Log.Warn("cannot check stream for silence", "live", s.ID, "error", err)
@@ -161,7 +161,7 @@ func (m *Monitor) diagnose(ctx context.Context, s Stream, st *streamState) Reaso
 		st.failed = err != nil
 	}
 	// Only what has been measured counts: the audio may have returned since the last sample.
-	if st.silentFor >= s.After {
+	if st.silentFor >= s.Threshold {
 		return Silence
 	}
 	return ""
@@ -171,7 +171,7 @@ func (m *Monitor) diagnose(ctx context.Context, s Stream, st *streamState) Reaso
 func (m *Monitor) sample(ctx context.Context, s Stream, st *streamState, now time.Time) error {
 	since := st.silentSince
 	st.silentSince, st.silentFor = time.Time{}, 0
-	interval := min(s.After, maxSampleInterval)
+	interval := min(s.Threshold, maxSampleInterval)
 	if quiet, ok := sinceLoudMP3(newestSegments(s.Window, interval)); ok && quiet < interval {
 		st.nextSample = now.Add(interval - quiet)
 		return nil
@@ -183,7 +183,7 @@ func (m *Monitor) sample(ctx context.Context, s Stream, st *streamState, now tim
 			return nil
 		}
 		var err error
-		if level, err = m.Measure(ctx, s.Window.Rendition, segments); err != nil || level.Silent == 0 {
+		if level, err = m.Measure(ctx, s.Window.Rendition, segments); err != nil || level.TrailingSilence == 0 {
 			return err
 		}
 		if level.Audible {
@@ -191,10 +191,10 @@ func (m *Monitor) sample(ctx context.Context, s Stream, st *streamState, now tim
 		}
 	}
 	if level.Audible || since.IsZero() {
-		since = now.Add(-level.Silent)
+		since = now.Add(-level.TrailingSilence)
 	}
 	st.silentSince, st.silentFor = since, now.Sub(since)
-	if remaining := s.After - st.silentFor; remaining > 0 {
+	if remaining := s.Threshold - st.silentFor; remaining > 0 {
 		st.nextSample = now.Add(min(remaining, maxSampleInterval))
 	}
 	return nil

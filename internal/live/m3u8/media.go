@@ -16,19 +16,20 @@ const (
 	HoldBack = 3 * live.TargetDuration
 	// SkipUntil is six target durations, the minimum allowed (the draft, section 4.4.3.8).
 	SkipUntil = 6 * live.TargetDuration
-	// PartsFor is how far from the playlist's end parts are listed (the draft, section 6.2.2).
-	PartsFor = 3 * live.TargetDuration
+	// PartListingSpan is how far from the playlist's end parts are listed (the draft, section
+	// 6.2.2).
+	PartListingSpan = 3 * live.TargetDuration
 )
 
-// Media describes a low-latency media playlist.
-type Media struct {
+// MediaPlaylist describes a low-latency media playlist.
+type MediaPlaylist struct {
 	// Window holds the rendition's segments, which must have consecutive numbers.
 	Window *live.Window
 	// PartHoldBack is how far from the end players should stay. It is raised to at least three part
 	// targets.
 	PartHoldBack time.Duration
 	// Reports describe the stream's other renditions.
-	Reports []Report
+	Reports []RenditionReport
 	// SharedPartTarget, if not zero, replaces the window's part target in PART-HOLD-BACK. All
 	// variants of a multivariant playlist must have the same EXT-X-SERVER-CONTROL (section 6.2.4).
 	SharedPartTarget time.Duration
@@ -36,15 +37,15 @@ type Media struct {
 	NoParts bool
 }
 
-// Report gives the end of another rendition's playlist (EXT-X-RENDITION-REPORT).
-type Report struct {
+// RenditionReport gives the end of another rendition's playlist (EXT-X-RENDITION-REPORT).
+type RenditionReport struct {
 	URI     string
 	Segment uint64 // the last listed segment, complete or not
 	Part    int    // its last part; negative if it has none
 }
 
 // AppendMedia appends a low-latency media playlist.
-func AppendMedia(dst []byte, m *Media) []byte { return m.append(dst, 0) }
+func AppendMedia(dst []byte, m *MediaPlaylist) []byte { return m.append(dst, 0) }
 
 // AppendDelta appends a playlist delta update (the draft, section 6.2.5.1). It appends nothing and
 // returns false if no segment is old enough to skip or the stream has ended. The whole playlist
@@ -53,7 +54,7 @@ func AppendMedia(dst []byte, m *Media) []byte { return m.append(dst, 0) }
 // EXT-X-MAP and EXT-X-DISCONTINUITY tags of skipped segments are not repeated, because EXT-X-SKIP
 // replaces them (section 4.4.5.2) and the client has them in its previous playlist (section 6.3.7).
 // EXT-X-MEDIA-SEQUENCE and EXT-X-DISCONTINUITY-SEQUENCE refer to the first skipped segment.
-func AppendDelta(dst []byte, m *Media) ([]byte, bool) {
+func AppendDelta(dst []byte, m *MediaPlaylist) ([]byte, bool) {
 	n := skippable(m.Window)
 	if n == 0 {
 		return dst, false
@@ -86,7 +87,7 @@ func skippable(w *live.Window) int {
 }
 
 // append appends the playlist, omitting the first skip segments.
-func (m *Media) append(dst []byte, skip int) []byte {
+func (m *MediaPlaylist) append(dst []byte, skip int) []byte {
 	w := m.Window
 	// EXT-X-SKIP needs version 9 (the draft, section 8), and a playlist must declare the same
 	// version as its delta updates.
@@ -184,11 +185,12 @@ func appendSequenceTags(dst []byte, number, discontinuities uint64, discontinuit
 	return append(dst, '\n')
 }
 
-// firstWithParts returns the index of the first segment that ends within PartsFor of the playlist's
-// end. A segment's parts are listed all or not at all, because players number them by counting.
+// firstWithParts returns the index of the first segment that ends within PartListingSpan of the
+// playlist's end. A segment's parts are listed all or not at all, because players number them by
+// counting.
 func firstWithParts(w *live.Window) int {
 	i := len(w.Segments)
-	for after := time.Duration(0); i > 0 && after < PartsFor; i-- {
+	for after := time.Duration(0); i > 0 && after < PartListingSpan; i-- {
 		after += w.Segments[i-1].Duration
 	}
 	return i
@@ -263,7 +265,7 @@ func appendExtinf(dst []byte, d time.Duration) []byte {
 	return append(dst, ",\n"...)
 }
 
-func appendReport(dst []byte, r Report) []byte {
+func appendReport(dst []byte, r RenditionReport) []byte {
 	dst = append(dst, `#EXT-X-RENDITION-REPORT:URI="`...)
 	dst = append(dst, r.URI...)
 	dst = append(dst, `",LAST-MSN=`...)

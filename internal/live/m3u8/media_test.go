@@ -76,14 +76,14 @@ func TestMedia(t *testing.T) {
 	for name, window := range windows {
 		t.Run(name, func(t *testing.T) {
 			w := window()
-			m := &Media{Window: w}
+			m := &MediaPlaylist{Window: w}
 			switch {
 			case w.Rendition == media.AudioOnly:
-				m.Reports = []Report{{"main.m3u8", w.Last().Number, 7}}
+				m.Reports = []RenditionReport{{"main.m3u8", w.Last().Number, 7}}
 			case name == "gap":
-				m.Reports = []Report{{"audio.m3u8", w.Last().Number, -1}}
+				m.Reports = []RenditionReport{{"audio.m3u8", w.Last().Number, -1}}
 			default:
-				m.Reports = []Report{{"audio.m3u8", w.Last().Number, 1}}
+				m.Reports = []RenditionReport{{"audio.m3u8", w.Last().Number, 1}}
 			}
 			golden(t, name, AppendMedia(nil, m))
 			if delta, ok := AppendDelta(nil, m); ok {
@@ -148,7 +148,7 @@ func TestDurations(t *testing.T) {
 		for _, d := range []time.Duration{target, target - 1, target * 97 / 100, target * 85 / 100} {
 			n := max(1, int(2*time.Second/d))
 			b := build(media.Main, 0, target).segment(repeat(n, d)...)
-			text := AppendMedia(nil, &Media{Window: &b.w})
+			text := AppendMedia(nil, &MediaPlaylist{Window: &b.w})
 			limit := number(text, `PART-TARGET=([0-9.]+)`)[0]
 			sum := 0.0
 			for _, p := range number(text, `EXT-X-PART:DURATION=([0-9.]+)`) {
@@ -165,7 +165,7 @@ func TestDurations(t *testing.T) {
 			}
 		}
 	}
-	text := AppendMedia(nil, &Media{Window: &build(media.Main, 0, part).steady(1).w, PartHoldBack: 1050 * ms})
+	text := AppendMedia(nil, &MediaPlaylist{Window: &build(media.Main, 0, part).steady(1).w, PartHoldBack: 1050 * ms})
 	if got := number(text, `PART-HOLD-BACK=([0-9.]+)`)[0]; got != 1.05 {
 		t.Errorf("PART-HOLD-BACK is %v, want what was asked for", got)
 	}
@@ -183,7 +183,7 @@ func TestMultivariant(t *testing.T) {
 
 func TestNoAllocation(t *testing.T) {
 	w := windows["steady"]()
-	m := &Media{Window: w, Reports: []Report{{"audio.m3u8", 55, 1}}}
+	m := &MediaPlaylist{Window: w, Reports: []RenditionReport{{"audio.m3u8", 55, 1}}}
 	v := []Variant{{URI: "main.m3u8", Bandwidth: 1, Codecs: "avc1.64001f", Width: 16, Height: 9, FrameRate: 25}}
 	classic := &PartlessPlaylist{Rendition: w.Rendition, Segments: w.Classic()}
 	ways, ids := []Pathway{{"a", ""}, {"b", "https://b.example/"}}, []string{"a", "b"}
@@ -194,7 +194,7 @@ func TestNoAllocation(t *testing.T) {
 		"classic":      func() { AppendPartless(dst, classic) },
 		"multivariant": func() { AppendMultivariant(dst, v...) },
 		"steered":      func() { AppendSteered(dst, "steering.json", ways, v...) },
-		"manifest":     func() { AppendManifest(dst, &Manifest{TTL: 10, Reload: "steering.json", Priority: ids}) },
+		"manifest":     func() { AppendManifest(dst, &SteeringManifest{TTL: 10, Reload: "steering.json", Priority: ids}) },
 		"name":         func() { ParseName("main-7.2.node-123.4.mp4") },
 	} {
 		if n := testing.AllocsPerRun(100, f); n > 0 {
@@ -204,7 +204,7 @@ func TestNoAllocation(t *testing.T) {
 }
 
 func BenchmarkMedia(b *testing.B) {
-	m := &Media{Window: windows["steady"](), Reports: []Report{{"audio.m3u8", 55, 1}}}
+	m := &MediaPlaylist{Window: windows["steady"](), Reports: []RenditionReport{{"audio.m3u8", 55, 1}}}
 	dst := make([]byte, 0, 64<<10)
 	run := func(name string, f func() []byte) {
 		b.Run(name, func(b *testing.B) {

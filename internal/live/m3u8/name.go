@@ -10,14 +10,14 @@ import (
 
 // The kinds of media files.
 const (
-	InitFile Sort = iota + 1
+	InitFile FileKind = iota + 1
 	SegmentFile
 	PartFile
 	MergedFile // the concatenation of two or more segments
 )
 
-// Sort is a kind of media file.
-type Sort uint8
+// FileKind is a kind of media file.
+type FileKind uint8
 
 // Name is the file name of a stream's init segment, segment or part. It is unique within the
 // stream, so the viewer mesh, recordings and other nodes can use it without a directory:
@@ -28,7 +28,7 @@ type Sort uint8
 //	main-7-123x4.mp4        segments 123 to 126
 //	main-7.2.node-123.mp4   segment 123 of a provisional epoch
 type Name struct {
-	Sort      Sort              // the kind of file
+	Sort      FileKind          // the kind of file
 	Rendition media.RenditionID // letters and digits
 	Epoch     media.Epoch
 	Number    uint64 // media sequence number, or an init's index in the epoch

@@ -11,8 +11,8 @@ type Pathway struct {
 	Base string // prefix for the variants' URIs; "" for the playlist's own server
 }
 
-// MaxPathway is the maximum length of a pathway ID in bytes.
-const MaxPathway = 64
+// MaxPathwayLength is the maximum length of a pathway ID in bytes.
+const MaxPathwayLength = 64
 
 // IsPathway reports whether s is a valid pathway ID: letters, digits, dots, dashes and underscores
 // (the draft, section 4.4.6.6).
@@ -22,7 +22,7 @@ func IsPathway(s string) bool {
 			return false
 		}
 	}
-	return s != "" && len(s) <= MaxPathway
+	return s != "" && len(s) <= MaxPathwayLength
 }
 
 // AppendSteered appends a multivariant playlist that lists the variants on each pathway. Players
@@ -91,8 +91,8 @@ func cutVariant(playlist []byte) (attributes, uri, rest []byte, ok bool) {
 	return attributes, uri, rest, ok
 }
 
-// Manifest is a steering manifest (the draft, section 7.2).
-type Manifest struct {
+// SteeringManifest is a steering manifest (the draft, section 7.2).
+type SteeringManifest struct {
 	TTL    int    // seconds until the player reloads the manifest
 	Reload string // the URI to reload; must need no JSON escaping
 	// Priority lists pathway IDs, best first. Players do not use pathways that are missing from it.
@@ -100,7 +100,7 @@ type Manifest struct {
 }
 
 // AppendManifest appends a steering manifest.
-func AppendManifest(dst []byte, m *Manifest) []byte {
+func AppendManifest(dst []byte, m *SteeringManifest) []byte {
 	dst = append(dst, `{"VERSION":1,"TTL":`...)
 	dst = strconv.AppendInt(dst, int64(m.TTL), 10)
 	dst = append(dst, `,"RELOAD-URI":"`...)

@@ -71,7 +71,7 @@ func FuzzAppendPathways(f *testing.F) {
 }
 
 func TestManifestText(t *testing.T) {
-	for _, m := range []Manifest{
+	for _, m := range []SteeringManifest{
 		{10, "steering.json?videoFileToken=a.b~c%2B", []string{"0b8e52f0", "a.b-c_D"}},
 		{300, "https://b.example:8443/steering.json", []string{"x"}},
 	} {

@@ -10,9 +10,9 @@ import (
 // PeerTube's.
 const TokenKey = media.TokenKey
 
-// MaxToken is the maximum length of a token in bytes. A long playlist repeats it thousands of
+// MaxTokenLength is the maximum length of a token in bytes. A long playlist repeats it thousands of
 // times.
-const MaxToken = 512
+const MaxTokenLength = 512
 
 // IsToken reports whether s can be used as a token without escaping, both in a query (RFC 3986,
 // section 3.4) and in a quoted string (the draft, section 4.2).
@@ -22,7 +22,7 @@ func IsToken(s string) bool {
 			return false
 		}
 	}
-	return s != "" && len(s) <= MaxToken
+	return s != "" && len(s) <= MaxTokenLength
 }
 
 // AppendToken appends a copy of playlist with the token added to the query of every URI, including

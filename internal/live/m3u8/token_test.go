@@ -97,7 +97,7 @@ func TestAppendTokenGolden(t *testing.T) {
 
 func TestIsToken(t *testing.T) {
 	for s, want := range map[string]bool{
-		secret: true, "a": true, strings.Repeat("x", MaxToken): true, strings.Repeat("x", MaxToken+1): false,
+		secret: true, "a": true, strings.Repeat("x", MaxTokenLength): true, strings.Repeat("x", MaxTokenLength+1): false,
 		"": false, "a b": false, "a\"": false, "a&b": false, "a#": false, "a\n": false, "ä": false, "a=": false,
 	} {
 		if IsToken(s) != want {
@@ -125,7 +125,7 @@ func FuzzAppendToken(f *testing.F) {
 }
 
 func BenchmarkAppendToken(b *testing.B) {
-	text := AppendMedia(nil, &Media{Window: windows["steady"](), Reports: []Report{{"audio.m3u8", 55, 1}}})
+	text := AppendMedia(nil, &MediaPlaylist{Window: windows["steady"](), Reports: []RenditionReport{{"audio.m3u8", 55, 1}}})
 	dst := make([]byte, 0, 64<<10)
 	b.SetBytes(int64(len(text)))
 	b.ReportAllocs()

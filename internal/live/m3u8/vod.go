@@ -13,7 +13,7 @@ import (
 type File struct {
 	URI      string
 	InitSize int64 // size of the init segment at the start of the file
-	Segments []Span
+	Segments []FileSegment
 	// InitURI, if set, is the file that has the init segment, which this one then lacks.
 	InitURI string
 	// SameInit reports that the init segment equals that of the previous file.
@@ -47,8 +47,8 @@ func TrimMirrorSuffix(name string) string {
 	return name
 }
 
-// Span describes one segment of a File: its byte range and its timing.
-type Span struct {
+// FileSegment describes one segment of a File: its byte range and its timing.
+type FileSegment struct {
 	Number       uint64
 	Offset, Size int64 // a Size of 0 is a gap
 	Duration     time.Duration
@@ -109,13 +109,13 @@ func AppendVOD(dst []byte, files []File, longest time.Duration) ([]byte, bool) {
 				dst = append(dst, "\"\n"...)
 			}
 			first = false
-			dst = f.appendSpan(dst, s)
+			dst = f.appendSegment(dst, s)
 		}
 	}
 	return append(dst, "#EXT-X-ENDLIST\n"...), true
 }
 
-func (f *File) appendSpan(dst []byte, s *Span) []byte {
+func (f *File) appendSegment(dst []byte, s *FileSegment) []byte {
 	size, offset := s.Size, s.Offset
 	dst = appendDate(dst, s.Date)
 	if size == 0 {
@@ -135,7 +135,7 @@ func (f *File) appendSpan(dst []byte, s *Span) []byte {
 	return append(dst, '\n')
 }
 
-func (f *File) appendTSName(dst []byte, s *Span) []byte {
+func (f *File) appendTSName(dst []byte, s *FileSegment) []byte {
 	dst = strconv.AppendUint(append(dst, f.URI...), s.Number, 10)
 	return append(append(dst, tsExtension...), f.Suffix...)
 }

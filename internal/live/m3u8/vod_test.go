@@ -10,7 +10,7 @@ import (
 )
 
 // span makes the segments of a file that lie one behind the other.
-func spans(from time.Duration, at int64, all ...Span) []Span {
+func spans(from time.Duration, at int64, all ...FileSegment) []FileSegment {
 	date := time.Date(2026, 11, 24, 12, 0, 0, 123_456_789, time.FixedZone("", 3600)).Add(from)
 	for i := range all {
 		all[i].Offset, all[i].Date = at, date
@@ -21,11 +21,11 @@ func spans(from time.Duration, at int64, all ...Span) []Span {
 }
 
 func TestVOD(t *testing.T) {
-	full := Span{Size: 500_000, Duration: 2 * time.Second, Independent: true}
-	short := Span{Size: 1000, Duration: 80 * ms, Independent: true}
-	forced := Span{Size: 600_000, Duration: 2400 * ms}
-	gap := Span{Duration: 2 * time.Second}
-	late := Span{Size: 500_000, Duration: 2 * time.Second, Independent: true, Discontinuity: true}
+	full := FileSegment{Size: 500_000, Duration: 2 * time.Second, Independent: true}
+	short := FileSegment{Size: 1000, Duration: 80 * ms, Independent: true}
+	forced := FileSegment{Size: 600_000, Duration: 2400 * ms}
+	gap := FileSegment{Duration: 2 * time.Second}
+	late := FileSegment{Size: 500_000, Duration: 2 * time.Second, Independent: true, Discontinuity: true}
 	const a, b = "u-main-7-0-fragmented.mp4", "u-main-8-0-fragmented.mp4"
 	for name, files := range map[string][]File{
 		"vod":       {{URI: a, InitSize: 1330, Segments: spans(0, 1330, full, full, short)}},
@@ -47,7 +47,7 @@ func TestVOD(t *testing.T) {
 		}
 	}
 	tiny, _ := AppendVOD(nil, []File{{URI: a, InitSize: 1330, Segments: spans(0, 1330, short)}}, 0)
-	round, _ := AppendVOD(nil, []File{{URI: a, InitSize: 1330, Segments: spans(0, 1330, Span{Size: 1, Duration: 3*time.Second + 1})}}, 0)
+	round, _ := AppendVOD(nil, []File{{URI: a, InitSize: 1330, Segments: spans(0, 1330, FileSegment{Size: 1, Duration: 3*time.Second + 1})}}, 0)
 	if !strings.Contains(string(tiny), "TARGETDURATION:1\n") || !strings.Contains(string(round), "TARGETDURATION:3\n") {
 		t.Errorf("target durations of\n%s\n%s", tiny, round)
 	}
@@ -55,9 +55,9 @@ func TestVOD(t *testing.T) {
 
 // hours are files of so many segments, as of a long broadcast.
 func hours(segments int) []File {
-	all := make([]Span, segments)
+	all := make([]FileSegment, segments)
 	for i := range all {
-		all[i] = Span{Size: 500_000, Duration: 2*time.Second + time.Duration(i%7)*ms, Independent: i%9 > 0}
+		all[i] = FileSegment{Size: 500_000, Duration: 2*time.Second + time.Duration(i%7)*ms, Independent: i%9 > 0}
 	}
 	return []File{{URI: "7b1f3a52-9c1d-4e0a-8f5e-2f6a1c0d9e11-main-7-0-fragmented.mp4", InitSize: 1330, Segments: spans(0, 1330, all...)}}
 }

@@ -31,16 +31,16 @@ const (
 // look like a high rate.
 func (s *secondRing) rate(n, start int64) float64 {
 	time := float64(n)
-	if from, ok := s.position(s.last-n, start); ok {
-		to, _ := s.position(s.last, start)
+	if from, ok := s.mediaTime(s.last-n, start); ok {
+		to, _ := s.mediaTime(s.last, start)
 		time = max(time, float64(to-from)/1000)
 	}
 	return float64(s.sum(n).bytes*8) / time
 }
 
-// position returns the media time at the end of second n, in milliseconds from an arbitrary origin.
-// It does not advance while nothing arrives, and is unknown before the run began.
-func (s *secondRing) position(n, start int64) (ms int64, ok bool) {
+// mediaTime returns the media time at the end of second n, in milliseconds from an arbitrary
+// origin. It does not advance while nothing arrives, and is unknown before the run began.
+func (s *secondRing) mediaTime(n, start int64) (ms int64, ok bool) {
 	for ; n >= start && n > s.last-chartSpan; n-- {
 		if lead := s.at(n).lead; lead != noLead {
 			return n*1000 + int64(lead), true

@@ -30,7 +30,7 @@ func (m *Monitor) evaluateSecond() {
 	if m.timing.countIrregular(s.current()) {
 		for n := max(0, s.last-4); n <= s.last; n++ {
 			x := s.at(n)
-			x.missing, x.irregular, x.odd = 0, 0, 0
+			x.missing, x.irregular, x.nonMultiple = 0, 0, 0
 		}
 	}
 	m.checkReconnects()
@@ -54,7 +54,7 @@ func (m *Monitor) evaluate(i ruleIndex, holds bool, values ...float64) {
 	c := &m.conditions[i]
 	was := c.active
 	if c.update(&rules[i], holds, m.secondEnd(), values...); c.active && !was {
-		m.remember(m.finding(i))
+		m.addToHistory(m.finding(i))
 	}
 }
 
@@ -81,7 +81,7 @@ func (m *Monitor) checkKeyframes(longest time.Duration) {
 func (m *Monitor) checkFrames() {
 	t := m.seconds.sum(min(frameSpan, m.connectedSeconds()-warmupSeconds))
 	all := float64(t.frames)
-	irregular, odd := float64(t.irregular) > irregularRatio*all, float64(t.odd) > oddRatio*all
+	irregular, odd := float64(t.irregular) > irregularRatio*all, float64(t.nonMultiple) > oddRatio*all
 	m.evaluate(frameRateVariable, t.frames >= frameSpan && irregular, m.timing.rate(), percent(t.irregular, t.frames))
 	ratio := float64(t.missing) / max(1, all+float64(t.missing))
 	missing := ratio >= missingRatio && t.lossy >= missingSeconds || ratio >= severeMissingRatio
@@ -143,7 +143,7 @@ func (m *Monitor) checkBitRate() {
 		m.collapse = collapseDetector{}
 	}
 
-	limit := float64(m.limit)
+	limit := float64(m.bitRateLimit)
 	if m.connectedSeconds() < earlySpan || limit <= 0 {
 		return
 	}

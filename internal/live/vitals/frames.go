@@ -88,10 +88,10 @@ func (t *frameTiming) countIrregular(s *secondStats) (changed bool) {
 	before := int64(t.medianInterval)
 	t.medianInterval = t.median()
 	usual := int64(t.medianInterval)
-	changed = before > 0 && (usual > before*5/4 || usual < before*3/4) && t.steady()
+	changed = before > 0 && (usual > before*5/4 || usual < before*3/4) && t.isSteady()
 	for i := range pending {
 		d := t.recentInterval(i)
-		if t.regular(d) {
+		if t.isRegular(d) {
 			continue
 		}
 		addSaturating(&s.irregular, 1)
@@ -99,7 +99,7 @@ func (t *frameTiming) countIrregular(s *secondStats) (changed bool) {
 		if off, tolerance := d-multiple*usual, max(usual/4, t.tolerance()); multiple >= 2 && off <= tolerance && off >= -tolerance {
 			addSaturating(&s.missing, int(min(multiple-1, 1<<16)))
 		} else {
-			addSaturating(&s.odd, 1)
+			addSaturating(&s.nonMultiple, 1)
 		}
 	}
 	return changed
@@ -124,16 +124,16 @@ func (t *frameTiming) median() uint32 {
 // 1 ms of jitter, and encoders that timestamp frames on arrival cause more.
 func (t *frameTiming) tolerance() int64 { return max(int64(t.medianInterval)/5, t.timescale/400) }
 
-func (t *frameTiming) regular(d int64) bool {
+func (t *frameTiming) isRegular(d int64) bool {
 	off := d - int64(t.medianInterval)
 	return off <= t.tolerance() && off >= -t.tolerance()
 }
 
-// steady reports whether nearly all recent intervals match the usual one.
-func (t *frameTiming) steady() bool {
+// isSteady reports whether nearly all recent intervals match the usual one.
+func (t *frameTiming) isSteady() bool {
 	samples, n := min(t.count, intervalSamples/2), 0
 	for i := range samples {
-		if t.regular(t.recentInterval(i)) {
+		if t.isRegular(t.recentInterval(i)) {
 			n++
 		}
 	}

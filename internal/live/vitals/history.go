@@ -23,8 +23,9 @@ func (m *Monitor) ClearHistory() {
 	m.history = nil
 }
 
-// remember adds a finding that has just been raised. It replaces the slice, which reports share.
-func (m *Monitor) remember(f Finding) {
+// addToHistory adds a finding that has just been raised. It replaces the slice, which reports
+// share.
+func (m *Monitor) addToHistory(f Finding) {
 	if f.Severity == Info {
 		return
 	}
@@ -37,6 +38,6 @@ func (m *Monitor) remember(f Finding) {
 	m.history = all
 }
 
-func (m *Monitor) rememberLoss(at time.Time) {
-	m.remember(Finding{Code: SourceLost, Severity: Error, Since: at, Values: map[string]float64{}})
+func (m *Monitor) addLossToHistory(at time.Time) {
+	m.addToHistory(Finding{Code: SourceLost, Severity: Error, Since: at, Values: map[string]float64{}})
 }

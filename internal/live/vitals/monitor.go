@@ -37,16 +37,16 @@ type Monitor struct {
 	rejection  Finding // its Code is empty if there is none
 	history    []Problem
 
-	connected   bool
-	connectedAt time.Duration
-	limit       int64 // in bit/s; 0 for no limit
-	firstSecond int64 // the first whole second since the encoder connected
-	run         run
+	connected    bool
+	connectedAt  time.Duration
+	bitRateLimit int64 // in bit/s; 0 for no limit
+	firstSecond  int64 // the first whole second since the encoder connected
+	run          runState
 }
 
-// run is the state of the current run: the frames since the last media.Begin, which have the same
-// tracks and continuous timestamps.
-type run struct {
+// runState is the state of the current run: the frames since the last media.Begin, which have the
+// same tracks and continuous timestamps.
+type runState struct {
 	startSecond int64         // the second in which it started
 	at          time.Duration // when its first unit arrived
 	started     bool          // a unit has arrived
@@ -79,7 +79,7 @@ func (m *Monitor) Connected(at time.Time, bitRateLimit int64) {
 	}
 	m.advance(at)
 	m.reset()
-	m.connected, m.limit, m.firstSecond = true, bitRateLimit, m.seconds.last+1
+	m.connected, m.bitRateLimit, m.firstSecond = true, bitRateLimit, m.seconds.last+1
 	m.connectedAt, m.rejection = m.now, Finding{}
 }
 
@@ -98,14 +98,14 @@ func (m *Monitor) Departed(at time.Time, goodbye bool) {
 		m.lostAt[0] = m.now
 		m.lostCount = min(m.lostCount+1, len(m.lostAt))
 		m.checkReconnects()
-		m.rememberLoss(at)
+		m.addLossToHistory(at)
 	}
 }
 
 // reset discards the current encoder's measurements.
 func (m *Monitor) reset() {
 	m.connected = false
-	m.timing, m.collapse, m.run, m.format = frameTiming{}, collapseDetector{}, run{}, formatState{}
+	m.timing, m.collapse, m.run, m.format = frameTiming{}, collapseDetector{}, runState{}, formatState{}
 	for i := range m.conditions {
 		if ruleIndex(i) != encoderReconnecting {
 			m.conditions[i] = condition{}
@@ -121,7 +121,7 @@ func (m *Monitor) Begin(b media.Begin, at time.Time) {
 		return
 	}
 	m.advance(at)
-	r := run{
+	r := runState{
 		open: true, startSecond: m.seconds.last, videoExpected: b.VideoExpected,
 		lastVideo: m.run.lastVideo, late: b.Reason == "late" && m.timing.started,
 	}
@@ -172,7 +172,7 @@ func (m *Monitor) observeVideo(u *media.Unit, s *secondStats) {
 	m.observeFormat(u)
 	addSaturating(&s.frames, 1)
 	if u.Independent() {
-		addSaturating(&s.keys, 1)
+		addSaturating(&s.keyframes, 1)
 	}
 	if r.late {
 		addSaturating(&s.missing, m.timing.framesLostIn(m.now-r.lastVideo))

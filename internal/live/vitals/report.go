@@ -50,7 +50,7 @@ func (m *Monitor) Report(at time.Time) Report {
 	if !m.connected {
 		return r
 	}
-	r.Limit = int(m.limit)
+	r.Limit = int(m.bitRateLimit)
 	r.FrameRate, r.KeyInterval = m.timing.rate(), m.timing.currentKeyframeInterval()
 	if n := min(5, m.seconds.last-m.firstSecond); n > 0 {
 		for _, s := range r.Samples[max(0, len(r.Samples)-int(n)):] {
@@ -82,7 +82,7 @@ func (m *Monitor) samples() []Sample {
 		x := s.at(n)
 		all = append(all, Sample{
 			At:      m.base.Add(time.Duration(n) * time.Second),
-			BitRate: int(min(int64(x.bytes)*8, 1<<31-1)), Frames: int(x.frames), Keys: int(x.keys),
+			BitRate: int(min(int64(x.bytes)*8, 1<<31-1)), Frames: int(x.frames), Keys: int(x.keyframes),
 			AudioFrames: int(x.audio - x.silent), Missing: int(x.missing),
 		})
 	}

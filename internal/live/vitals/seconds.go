@@ -14,16 +14,16 @@ type secondStats struct {
 	// lead is the most that media time was ahead of the time elapsed since the run started, in
 	// milliseconds. Network delay can only reduce it, so its maximum over several seconds reflects
 	// the encoder's clock.
-	lead       int32
-	frames     uint16 // of video
-	keys       uint16 // keyframes
-	audio      uint16 // audio frames, including silence
-	silent     uint16 // silent frames that ingest inserted
-	missing    uint16 // video frames missing, judged by the intervals of the others
-	irregular  uint16 // frame intervals that differ from the usual one
-	odd        uint16 // irregular intervals that are not multiples of the usual one
-	reorder    uint16 // maximum of PTS minus DTS, in milliseconds
-	audioBytes uint32 // bytes of audio
+	lead        int32
+	frames      uint16 // of video
+	keyframes   uint16
+	audio       uint16 // audio frames, including silence
+	silent      uint16 // silent frames that ingest inserted
+	missing     uint16 // video frames missing, judged by the intervals of the others
+	irregular   uint16 // frame intervals that differ from the usual one
+	nonMultiple uint16 // irregular intervals that are not multiples of the usual one
+	reorder     uint16 // maximum of PTS minus DTS, in milliseconds
+	audioBytes  uint32 // bytes of audio
 }
 
 // secondRing is a ring of the most recent seconds.
@@ -57,7 +57,7 @@ func (s *secondRing) sum(n int64) (t totals) {
 		t.silent += int(x.silent)
 		t.missing += int(x.missing)
 		t.irregular += int(x.irregular)
-		t.odd += int(x.odd)
+		t.nonMultiple += int(x.nonMultiple)
 		t.reorder = max(t.reorder, int(x.reorder))
 		if x.missing > 0 {
 			t.lossy++
@@ -68,10 +68,10 @@ func (s *secondRing) sum(n int64) (t totals) {
 
 // totals is the sum of several seconds.
 type totals struct {
-	bytes, audioBytes                              int64
-	frames, audio, silent, missing, irregular, odd int
-	lossy                                          int // seconds with missing frames
-	reorder                                        int // the maximum
+	bytes, audioBytes                                      int64
+	frames, audio, silent, missing, irregular, nonMultiple int
+	lossy                                                  int // seconds with missing frames
+	reorder                                                int // the maximum
 }
 
 // maxLead returns the maximum lead of n seconds starting at from, or noLead if nothing arrived in

@@ -72,12 +72,12 @@ var formatters = map[string]func(float64) string{
 	"count":  func(v float64) string { return fmt.Sprintf("%.0f", v) },
 	"type":   func(v float64) string { return fmt.Sprintf("%.0f", v) },
 	"depth":  func(v float64) string { return fmt.Sprintf("%.0f", v) },
-	"actual": bitRate,
-	"usual":  bitRate,
-	"limit":  bitRate,
+	"actual": formatBitRate,
+	"usual":  formatBitRate,
+	"limit":  formatBitRate,
 }
 
-func bitRate(v float64) string {
+func formatBitRate(v float64) string {
 	switch {
 	case v >= 9.95e6:
 		return fmt.Sprintf("%.0f Mbit/s", v/1e6)

@@ -73,7 +73,7 @@ func TestText(t *testing.T) {
 		}
 	}
 	for v, want := range map[float64]string{0: "0 kbit/s", 999_400: "999 kbit/s", 999_600: "1.0 Mbit/s", 9_940_000: "9.9 Mbit/s", 9_960_000: "10 Mbit/s"} {
-		if got := bitRate(v); got != want {
+		if got := formatBitRate(v); got != want {
 			t.Errorf("%v is %s, want %s", v, got, want)
 		}
 	}

@@ -341,7 +341,7 @@ func TestBeside(t *testing.T) {
 	lists := func() string {
 		sessions, err := s.Sessions()
 		writing, err2 := s.InProgress()
-		pending, err3 := s.Pending()
+		pending, err3 := s.StagedSessions()
 		if err := errors.Join(err, err2, err3); err != nil {
 			t.Fatal(err)
 		}
@@ -359,7 +359,7 @@ func TestBeside(t *testing.T) {
 		t.Errorf("after a restart %s; want %s", got, want)
 	}
 	for range 2 {
-		if err := errors.Join(s.Remove(session), s.Clear(other)); err != nil {
+		if err := errors.Join(s.Remove(session), s.RemoveStaging(other)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -367,7 +367,7 @@ func TestBeside(t *testing.T) {
 		t.Errorf("at the end %s; want %s", got, want)
 	}
 	for _, bad := range []string{"", "..", "../" + session} {
-		if _, err := s.StagingDir(bad); !errors.Is(err, ErrName) || !errors.Is(s.Clear(bad), ErrName) {
+		if _, err := s.StagingDir(bad); !errors.Is(err, ErrName) || !errors.Is(s.RemoveStaging(bad), ErrName) {
 			t.Errorf("beside %q: %v", bad, err)
 		}
 	}

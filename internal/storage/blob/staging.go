@@ -42,8 +42,8 @@ func (s *Store) StagingDir(session string) (string, error) {
 	return filepath.Join(s.recordings, stagingPrefix+session), nil
 }
 
-// Clear removes a recording's staging directory, if there is one.
-func (s *Store) Clear(session string) error {
+// RemoveStaging removes a recording's staging directory, if there is one.
+func (s *Store) RemoveStaging(session string) error {
 	dir, err := s.StagingDir(session)
 	if err != nil {
 		return err
@@ -54,8 +54,8 @@ func (s *Store) Clear(session string) error {
 	return nil
 }
 
-// Pending lists the sessions that have a staging directory.
-func (s *Store) Pending() ([]string, error) { return s.listIDs(stagingPrefix) }
+// StagedSessions lists the sessions that have a staging directory.
+func (s *Store) StagedSessions() ([]string, error) { return s.listIDs(stagingPrefix) }
 
 // Sessions lists the local recordings, except those being written.
 func (s *Store) Sessions() ([]string, error) {

@@ -57,7 +57,7 @@ type Store struct {
 	growing          map[string]bool  // sessions that a recorder is writing
 	growthMeasuredAt time.Time        // when the growing recordings were last measured
 	openCache        *simplelru.LRU[string, *recording.Recording]
-	removed          int // makes trash names unique
+	trashSeq         int // makes trash names unique
 	disk             Disk
 	diskCheckedAt    time.Time // when disk was last updated
 
@@ -205,8 +205,8 @@ func (s *Store) Remove(session string) error {
 		return err
 	}
 	s.mu.Lock()
-	s.removed++
-	trashPath := filepath.Join(s.recordings, trashPrefix+session+"-"+strconv.Itoa(s.removed))
+	s.trashSeq++
+	trashPath := filepath.Join(s.recordings, trashPrefix+session+"-"+strconv.Itoa(s.trashSeq))
 	err = os.Rename(dir, trashPath)
 	if err == nil || errors.Is(err, fs.ErrNotExist) {
 		delete(s.sizes, session)

@@ -221,7 +221,7 @@ func (g *Gallery) awaitFirstSegment(ctx context.Context, id media.LiveID, runnin
 	if err != nil {
 		return Clip{}, err
 	}
-	buffered, _ := cutoff.FirstSegment() // earlier segments belong to a withdrawn replay
+	firstAllowed, _ := cutoff.FirstSegment() // earlier segments belong to a withdrawn replay
 	timeout := time.NewTimer(firstSegmentTimeout)
 	defer timeout.Stop()
 	poll := time.NewTicker(500 * time.Millisecond)
@@ -230,7 +230,7 @@ func (g *Gallery) awaitFirstSegment(ctx context.Context, id media.LiveID, runnin
 		if s, ok := g.streams.Stream(id); ok {
 			w := s.Window(media.Main)
 			if w != nil {
-				w = w.From(buffered)
+				w = w.From(firstAllowed)
 			}
 			switch c, done := clipOf(w); {
 			case done && cutoff.Allows(w.Last().Init.Epoch, w.Ended):

@@ -98,15 +98,15 @@ func (h hostGuard) RoundTrip(r *http.Request) (*http.Response, error) {
 	return h.next.RoundTrip(r)
 }
 
-// request is a context that is canceled when the transfer stalls.
-type request struct {
+// stallContext is a context that is canceled when the transfer stalls.
+type stallContext struct {
 	context.Context
 	cancel context.CancelCauseFunc
 	stall  *time.Timer
 }
 
-func newRequest(ctx context.Context) *request {
-	r := &request{}
+func newRequest(ctx context.Context) *stallContext {
+	r := &stallContext{}
 	r.Context, r.cancel = context.WithCancelCause(ctx)
 	// The server may take longer before the first byte, which the transport limits.
 	r.stall = time.AfterFunc(dialTimeout+headerTimeout, func() { r.cancel(ErrStalled) })
@@ -114,10 +114,10 @@ func newRequest(ctx context.Context) *request {
 }
 
 // recordProgress records progress and restarts the stall timer.
-func (r *request) recordProgress() { r.stall.Reset(stallTimeout) }
+func (r *stallContext) recordProgress() { r.stall.Reset(stallTimeout) }
 
 // end releases the request's timer and context.
-func (r *request) end() {
+func (r *stallContext) end() {
 	r.stall.Stop()
 	r.cancel(nil)
 }
@@ -148,7 +148,7 @@ func (b *Bucket) Get(ctx context.Context, name string, offset, size int64) ([]by
 	return data, nil
 }
 
-func (b *Bucket) get(r *request, name string, offset, size int64) ([]byte, error) {
+func (b *Bucket) get(r *stallContext, name string, offset, size int64) ([]byte, error) {
 	var o minio.GetObjectOptions
 	if err := o.SetRange(offset, offset+size-1); err != nil {
 		return nil, err
@@ -185,7 +185,7 @@ func (b *Bucket) Read(ctx context.Context, name string, limit int64) ([]byte, er
 	return data, nil
 }
 
-func (b *Bucket) read(r *request, name string, limit int64) ([]byte, error) {
+func (b *Bucket) read(r *stallContext, name string, limit int64) ([]byte, error) {
 	body, info, _, err := b.core.GetObject(r, b.bucket, b.prefix+name, minio.GetObjectOptions{})
 	if err != nil {
 		return nil, err
@@ -205,7 +205,7 @@ func (b *Bucket) read(r *request, name string, limit int64) ([]byte, error) {
 // progressReader is a reader that reports its progress to a request.
 type progressReader struct {
 	io.Reader
-	request *request
+	request *stallContext
 }
 
 func (pr *progressReader) Read(p []byte) (int, error) {

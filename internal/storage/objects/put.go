@@ -55,7 +55,7 @@ func (b *Bucket) PutBytes(ctx context.Context, name string, data []byte) error {
 // upload is an upload in progress.
 type upload struct {
 	*Bucket
-	request   *request
+	request   *stallContext
 	key       string
 	source    io.ReaderAt
 	size      int64
@@ -122,31 +122,31 @@ func (p *upload) digest(at, size int64) ([]byte, error) {
 }
 
 func (p *upload) body(at, size int64) io.Reader {
-	return &uploadBody{put: p, from: io.NewSectionReader(p.source, at, size)}
+	return &uploadBody{upload: p, src: io.NewSectionReader(p.source, at, size)}
 }
 
 // uploadBody is a rate-limited request body. It is deliberately not seekable, or the library would
 // retry on its own.
 type uploadBody struct {
-	put  *upload
-	from *io.SectionReader
+	upload *upload
+	src    *io.SectionReader
 }
 
 func (b *uploadBody) Read(buf []byte) (int, error) {
-	n, err := b.from.Read(buf[:min(len(buf), 64<<10)])
-	if n > 0 && b.put.throttle != nil {
-		if perr := b.put.throttle(b.put.request, n); perr != nil {
-			b.put.sourceErr = perr
+	n, err := b.src.Read(buf[:min(len(buf), 64<<10)])
+	if n > 0 && b.upload.throttle != nil {
+		if perr := b.upload.throttle(b.upload.request, n); perr != nil {
+			b.upload.sourceErr = perr
 			return 0, perr
 		}
 	}
 	if err != nil && !errors.Is(err, io.EOF) {
-		b.put.sourceErr = err
+		b.upload.sourceErr = err
 	}
-	b.put.request.recordProgress()
-	b.put.sent.Add(float64(n))
+	b.upload.request.recordProgress()
+	b.upload.sent.Add(float64(n))
 	if errors.Is(err, io.EOF) {
-		b.put.request.stall.Reset(dialTimeout + headerTimeout) // now wait for the response
+		b.upload.request.stall.Reset(dialTimeout + headerTimeout) // now wait for the response
 	}
 	return n, err
 }
@@ -183,7 +183,7 @@ func (p *upload) findInterrupted() (id string, uploaded map[int]minio.ObjectPart
 }
 
 // listMultipartUploads lists the incomplete multipart uploads whose keys start with prefix.
-func (b *Bucket) listMultipartUploads(r *request, prefix string) (all []minio.ObjectMultipartInfo, err error) {
+func (b *Bucket) listMultipartUploads(r *stallContext, prefix string) (all []minio.ObjectMultipartInfo, err error) {
 	for key, id := "", ""; ; {
 		page, err := b.core.ListMultipartUploads(r, b.bucket, prefix, key, id, "", 1000)
 		if err != nil {

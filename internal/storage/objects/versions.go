@@ -39,7 +39,7 @@ func (b *Bucket) removeVersions(ctx context.Context, prefix string) error {
 
 // versionError returns nil if the server has no versioning, an ordinary error if a retry may help,
 // and ErrVersionsKept otherwise, as with a missing permission or Object Lock.
-func (b *Bucket) versionError(r *request, err error) error {
+func (b *Bucket) versionError(r *stallContext, err error) error {
 	_, network := errors.AsType[net.Error](err)
 	switch status := minio.ToErrorResponse(err).StatusCode; {
 	case status == http.StatusNotImplemented:

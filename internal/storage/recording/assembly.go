@@ -33,26 +33,26 @@ type timedSample struct {
 
 // placedChunk is a chunk's location in the file and in an assembly.
 type placedChunk struct {
-	src          int64 // offset of its samples in the file
-	out          int64 // offset in the assembly, including any parameter sets
+	srcOffset    int64 // offset of its samples in the file
+	dstOffset    int64 // offset in the assembly, including any parameter sets
 	size         int64 // of its samples
 	hasParamSets bool  // parameter sets precede the samples
 }
 
 // Sizes in bytes of the boxes that an assembly writes.
 const (
-	mfhdBytes     = boxHeader + 8
-	tfhdBytes     = boxHeader + 12 // with a sample_description_index
-	tfdtBytes     = boxHeader + 12
-	trunBytes     = boxHeader + 12
-	trafBytes     = boxHeader + tfhdBytes + tfdtBytes + trunBytes
+	mfhdBytes     = boxHeaderSize + 8
+	tfhdBytes     = boxHeaderSize + 12 // with a sample_description_index
+	tfdtBytes     = boxHeaderSize + 12
+	trunBytes     = boxHeaderSize + 12
+	trafBytes     = boxHeaderSize + tfhdBytes + tfdtBytes + trunBytes
 	trunEntrySize = 16
 )
 
 // assemblySize returns the total size of the fragments for the segments counted in t, given the
 // number of tracks and the size of the parameter sets before each keyframe.
 func assemblySize(t tally, tracks, paramSets int) int64 {
-	each := int64(boxHeader + mfhdBytes + tracks*trafBytes + boxHeader)
+	each := int64(boxHeaderSize + mfhdBytes + tracks*trafBytes + boxHeaderSize)
 	return t.nonGaps*each + t.samples*trunEntrySize + t.payload + t.keyframes*int64(paramSets)
 }
 
@@ -61,7 +61,7 @@ func (a *assembly) read(s *scanner, p *downloadPiece, e *entry) error {
 	a.begin(p)
 	var found tally
 	for at := e.Offset; at < e.end(); {
-		c, err := s.chunk(at, e.end())
+		c, err := s.readChunkHeader(at, e.end())
 		if err != nil {
 			return err
 		}
@@ -69,7 +69,7 @@ func (a *assembly) read(s *scanner, p *downloadPiece, e *entry) error {
 		if found.chunks > e.counts.chunks || found.samples > e.counts.samples {
 			return fmt.Errorf("more chunks than the index lists: %w", ErrDamaged)
 		}
-		key, err := a.addChunk(&c, at+c.moof+boxHeader, len(p.paramSets) > 0)
+		key, err := a.addChunk(&c, at+c.moof+boxHeaderSize, len(p.paramSets) > 0)
 		if err != nil {
 			return err
 		}
@@ -112,7 +112,7 @@ func (a *assembly) addChunk(c *scannedChunk, src int64, paramSets bool) (key boo
 			t.samples = append(t.samples, s)
 		}
 		key = c.independent && t.mapping.track.handler == videoHandler
-		chunk := placedChunk{src: src, size: c.payload, hasParamSets: key && paramSets}
+		chunk := placedChunk{srcOffset: src, size: c.payload, hasParamSets: key && paramSets}
 		if chunk.hasParamSets {
 			t.samples[len(t.samples)-c.samples].hasParamSets = true
 		}
@@ -124,11 +124,11 @@ func (a *assembly) addChunk(c *scannedChunk, src int64, paramSets bool) (key boo
 
 // write generates a.head and computes the chunks' offsets.
 func (a *assembly) write(p *downloadPiece, e *entry) error {
-	moof := int64(boxHeader + mfhdBytes)
+	moof := int64(boxHeaderSize + mfhdBytes)
 	for i := range a.tracks {
 		moof += trafBytes + int64(len(a.tracks[i].samples))*trunEntrySize
 	}
-	at := moof + boxHeader
+	at := moof + boxHeaderSize
 	b := appendBoxHeader(a.head[:0], moof, "moof")
 	b = appendBoxHeader(b, mfhdBytes, "mfhd")
 	b = appendUint32s(b, 0, uint32((p.seq+e.priorCounts.nonGaps)&math.MaxUint32))
@@ -136,11 +136,11 @@ func (a *assembly) write(p *downloadPiece, e *entry) error {
 	var err error
 	for i := range a.tracks {
 		t := &a.tracks[i]
-		if b, err = t.traf(b, p, at); err != nil {
+		if b, err = t.appendTraf(b, p, at); err != nil {
 			return err
 		}
 		for _, c := range t.chunks {
-			c.out = at
+			c.dstOffset = at
 			if at += c.size; c.hasParamSets {
 				at += int64(len(p.paramSets))
 			}
@@ -154,12 +154,12 @@ func (a *assembly) write(p *downloadPiece, e *entry) error {
 	return nil
 }
 
-// traf appends the track's traf box, for samples that start at offset at in the assembly. An empty
-// track gets a free box of the same size, so that the total size stays predictable.
-func (t *assembledTrack) traf(b []byte, p *downloadPiece, at int64) ([]byte, error) {
+// appendTraf appends the track's traf box, for samples that start at offset at in the assembly. An
+// empty track gets a free box of the same size, so that the total size stays predictable.
+func (t *assembledTrack) appendTraf(b []byte, p *downloadPiece, at int64) ([]byte, error) {
 	if len(t.samples) == 0 {
 		b = appendBoxHeader(b, trafBytes, "free")
-		return append(b, make([]byte, trafBytes-boxHeader)...), nil
+		return append(b, make([]byte, trafBytes-boxHeaderSize)...), nil
 	}
 	to := t.mapping.track
 	shift := ticksCeil(p.shift, to.timescale)

@@ -5,8 +5,8 @@ import (
 	"fmt"
 )
 
-// boxHeader is the length of a box's size and type fields.
-const boxHeader = 8
+// boxHeaderSize is the length of a box's size and type fields.
+const boxHeaderSize = 8
 
 // box is an MP4 box in memory (ISO/IEC 14496-12, section 4.2).
 type box struct {
@@ -14,7 +14,7 @@ type box struct {
 	all  []byte // including the header
 }
 
-func (b box) body() []byte { return b.all[boxHeader:] }
+func (b box) body() []byte { return b.all[boxHeaderSize:] }
 
 // parseBoxes splits b into boxes. It rejects 64-bit sizes and boxes that extend to the end of the
 // file, which Shoal never writes.
@@ -36,11 +36,11 @@ func parseBoxes(b []byte) ([]box, error) {
 
 // parseBoxHeader parses a box header. The size includes the header.
 func parseBoxHeader(b []byte) (size int64, name string, err error) {
-	if len(b) < boxHeader {
+	if len(b) < boxHeaderSize {
 		return 0, "", fmt.Errorf("truncated box header (%d bytes): %w", len(b), ErrDamaged)
 	}
-	size, name = int64(binary.BigEndian.Uint32(b)), string(b[4:boxHeader])
-	if size < boxHeader {
+	size, name = int64(binary.BigEndian.Uint32(b)), string(b[4:boxHeaderSize])
+	if size < boxHeaderSize {
 		return 0, "", fmt.Errorf("box %q has invalid size %d: %w", name, size, ErrDamaged)
 	}
 	return size, name, nil
@@ -74,7 +74,7 @@ func findBox(b []byte, names ...string) (box, error) {
 
 // buildBox returns a box that contains the concatenation of body.
 func buildBox(name string, body ...[]byte) []byte {
-	n := boxHeader
+	n := boxHeaderSize
 	for _, b := range body {
 		n += len(b)
 	}

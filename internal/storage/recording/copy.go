@@ -35,8 +35,8 @@ func (r *Recording) copyRun(dir string, p *Piece, check func() error) error {
 	if err != nil {
 		return err
 	}
-	for pw.At() < p.Bytes() {
-		_, err := io.CopyN(pw, io.NewSectionReader(from, pw.At(), copyStep), min(p.Bytes()-pw.At(), copyStep))
+	for pw.Received() < p.Bytes() {
+		_, err := io.CopyN(pw, io.NewSectionReader(from, pw.Received(), copyStep), min(p.Bytes()-pw.Received(), copyStep))
 		if err = errors.Join(eofAsDamaged(err), check()); err != nil {
 			return errors.Join(err, pw.Close())
 		}

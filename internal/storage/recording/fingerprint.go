@@ -14,8 +14,8 @@ func (m *MP4) Fingerprint() string {
 	for i := range m.pieces {
 		p := &m.pieces[i]
 		// A sidx reference to a group of segments never spans two runs.
-		if i == 0 || p.group > 1 || !p.continues(&m.pieces[i-1]) {
-			fmt.Fprintln(h, p.run.Epoch, p.run.Index, p.run.First, p.offset, p.shift, p.begin, p.group)
+		if i == 0 || p.segmentsPerRef > 1 || !p.continues(&m.pieces[i-1]) {
+			fmt.Fprintln(h, p.run.Epoch, p.run.Index, p.run.First, p.offset, p.shift, p.begin, p.segmentsPerRef)
 		}
 	}
 	last := &m.pieces[len(m.pieces)-1].last

@@ -215,9 +215,9 @@ func write(t testing.TB, dir string, r media.RenditionID, segments []*media.Segm
 	}
 	for _, s := range segments {
 		for _, p := range s.Parts {
-			w.Part(p)
+			w.AddPart(p)
 		}
-		if err := w.End(s); err != nil {
+		if err := w.EndSegment(s); err != nil {
 			t.Fatal(err)
 		}
 	}

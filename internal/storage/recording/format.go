@@ -78,7 +78,7 @@ func (r *Recording) Formats() (all []Format) {
 func (r *Recording) SourceDuration(except Format) (d time.Duration) {
 	for _, run := range r.Runs(media.Main) {
 		if run.Feed != FeedFallback && !except.includes(run.format()) {
-			d += r.length(run)
+			d += r.runDuration(run)
 		}
 	}
 	return d

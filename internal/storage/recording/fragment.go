@@ -29,8 +29,8 @@ const (
 // Size limits in bytes. The smallest chunk is a moof with its required boxes and an empty mdat.
 // maxMoof is far more than one video frame or 100 ms of audio needs.
 const (
-	minMoof  = boxHeader + 16 + boxHeader + 16 + 20 + 20
-	minChunk = minMoof + boxHeader
+	minMoof  = boxHeaderSize + 16 + boxHeaderSize + 16 + 20 + 20
+	minChunk = minMoof + boxHeaderSize
 	maxMoof  = 64 << 10
 )
 
@@ -94,11 +94,11 @@ func (f *fragment) parse(b []byte) error {
 
 // cutBox returns the box at the start of b, or nil if it is malformed or has another name.
 func cutBox(b []byte, name string) []byte {
-	if len(b) < boxHeader || string(b[4:boxHeader]) != name {
+	if len(b) < boxHeaderSize || string(b[4:boxHeaderSize]) != name {
 		return nil
 	}
 	size := binary.BigEndian.Uint32(b)
-	if size < boxHeader || uint64(size) > uint64(len(b)) {
+	if size < boxHeaderSize || uint64(size) > uint64(len(b)) {
 		return nil
 	}
 	return b[:size]
@@ -143,7 +143,7 @@ func (f *fragment) parseTrun(b []byte, moof int) error {
 	u32 := binary.BigEndian.Uint32
 	f.trunFields = u32(b[8:]) & 0xffffff
 	count := u32(b[12:])
-	if f.trunFields&trunDataOffset == 0 || count == 0 || count > maxMoof || u32(b[16:]) != uint32(moof+boxHeader) {
+	if f.trunFields&trunDataOffset == 0 || count == 0 || count > maxMoof || u32(b[16:]) != uint32(moof+boxHeaderSize) {
 		return errLayout
 	}
 	f.samples, f.sampleTable = int(count), b[20:]

@@ -65,7 +65,7 @@ func FuzzChunk(f *testing.F) {
 		s := &scanner{f: bytes.NewReader(b)}
 		e := entry{Segment: Segment{Size: int64(len(b))}, counts: tally{nonGaps: 1}}
 		for at := int64(0); at < e.end(); {
-			c, err := s.chunk(at, e.end())
+			c, err := s.readChunkHeader(at, e.end())
 			if err != nil {
 				if !errors.Is(err, ErrDamaged) {
 					t.Errorf("not said to be damage: %v", err)
@@ -92,7 +92,7 @@ func FuzzChunk(f *testing.F) {
 		if a.size != p.sizeOf(e.counts) {
 			t.Errorf("%d bytes, said to be %d", a.size, p.sizeOf(e.counts))
 		}
-		top, err := parseBoxes(a.head[:len(a.head)-boxHeader])
+		top, err := parseBoxes(a.head[:len(a.head)-boxHeaderSize])
 		if err != nil || len(top) != 1 || top[0].name != "moof" {
 			t.Fatalf("%v, %v", top, err)
 		}

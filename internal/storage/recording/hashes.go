@@ -25,16 +25,16 @@ import (
 // HashCache is the file in a recording's folder that caches the hashes of merged, retimed and
 // MPEG-TS segments, which cannot be derived from the index. It may be missing or damaged. Each
 // record is a key, the hash, and a CRC-32C of both. The key is a hash of the stored segments'
-// hashes and of how they are transformed (see Merged.key), so no record ever goes stale.
+// hashes and of how they are transformed (see Merged.cacheKey), so no record ever goes stale.
 const HashCache = "merged.sha256"
 
 const hashRecordSize = 2*sha256.Size + crc32.Size
 
 type digest = [sha256.Size]byte
 
-// key returns the HashCache key of m as it is served: with decode times moved back by shift, and as
-// MPEG-TS if its run uses that.
-func (m Merged) key(shift time.Duration) digest {
+// cacheKey returns the HashCache key of m as it is served: with decode times moved back by shift,
+// and as MPEG-TS if its run uses that.
+func (m Merged) cacheKey(shift time.Duration) digest {
 	var b []byte
 	if ts := m[0].Run.UsesTS(); ts || shift != 0 {
 		b = fmt.Appendf(b, "%t %d ", ts, shift)
@@ -101,16 +101,16 @@ type hashState struct {
 
 // Hasher returns a Hasher for the recording.
 func (r *Recording) Hasher() *Hasher {
-	whole := r.Whole()
-	whole.mu.Lock()
-	defer whole.mu.Unlock()
-	state := whole.hasher.Value()
+	parent := r.Whole()
+	parent.mu.Lock()
+	defer parent.mu.Unlock()
+	state := parent.hasher.Value()
 	if state == nil {
 		state = &hashState{cached: sync.OnceValue(func() map[digest]digest {
-			b, _ := os.ReadFile(filepath.Join(whole.dir, HashCache))
+			b, _ := os.ReadFile(filepath.Join(parent.dir, HashCache))
 			return parseHashCache(b)
 		})}
-		whole.hasher = weak.Make(state)
+		parent.hasher = weak.Make(state)
 	}
 	return &Hasher{r, state}
 }
@@ -122,7 +122,7 @@ func (h *Hasher) Sum(m Merged) ([sha256.Size]byte, error) {
 	if len(m) == 1 && shift == 0 && !m[0].Run.UsesTS() {
 		return m[0].SHA256, nil
 	}
-	key := m.key(shift)
+	key := m.cacheKey(shift)
 	if sum, ok := h.cached()[key]; ok {
 		return sum, nil
 	}
@@ -164,10 +164,10 @@ type runningHash struct {
 // add is called for each segment that was recorded. hash is the segment's hash state, which add
 // keeps and continues. add reads file only to merge or convert the segment, whose bytes are then in
 // the page cache.
-func (r *runningHash) add(s Located, hash hash.Hash, file io.ReaderAt) {
+func (r *runningHash) add(s RunSegment, hash hash.Hash, file io.ReaderAt) {
 	if s.Run.UsesTS() && s.Size > 0 {
 		if sum, err := hashOf(s.Run, io.NewSectionReader(file, s.Offset, s.Size)); err == nil {
-			cacheHash(r.dir, Merged{s}.key(0), sum)
+			cacheHash(r.dir, Merged{s}.cacheKey(0), sum)
 		}
 		return
 	}
@@ -184,7 +184,7 @@ func (r *runningHash) add(s Located, hash hash.Hash, file io.ReaderAt) {
 // flush caches the hash of the segments collected so far, if there are several, and starts over.
 func (r *runningHash) flush() {
 	if len(r.segments) > 1 {
-		cacheHash(r.dir, r.segments.key(0), digest(r.state.Sum(nil)))
+		cacheHash(r.dir, r.segments.cacheKey(0), digest(r.state.Sum(nil)))
 	}
 	r.segments = r.segments[:0]
 }
@@ -216,7 +216,7 @@ func (r *Recording) PrepareHashes(ctx context.Context) error {
 	unused, kept := parseHashCache(b), b[:0]
 	for _, rec := range []*Recording{r.Whole(), view} {
 		for m := range rec.allMerged() {
-			key := m.key(rec.Shift(m[0].Run))
+			key := m.cacheKey(rec.Shift(m[0].Run))
 			if sum, ok := unused[key]; ok {
 				kept = append(kept, hashRecord(key, sum)...)
 				delete(unused, key)

@@ -42,7 +42,7 @@ func TestPrepareHashesKeepsOnlyTheCurrentTrim(t *testing.T) {
 			t.Errorf("from segment %d: %d records, want %d", first, len(b)/hashRecordSize, want)
 		}
 		for m := range view.allMerged() {
-			if _, ok := parseHashCache(b)[m.key(view.shift)]; !ok {
+			if _, ok := parseHashCache(b)[m.cacheKey(view.shift)]; !ok {
 				t.Errorf("from segment %d: segment %d is not cached", first, m[0].Number)
 			}
 		}

@@ -39,7 +39,7 @@ func openIndex(dir string, run *Run) (*index, error) {
 		return nil, fmt.Errorf("open index: %w", err)
 	}
 	x := &index{run: *run, f: f}
-	if err := x.count(); err != nil {
+	if err := x.updateCount(); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
 	return x, nil
@@ -47,8 +47,8 @@ func openIndex(dir string, run *Run) (*index, error) {
 
 func (x *index) close() { _ = x.f.Close() }
 
-// count sets x.n to the number of complete entries.
-func (x *index) count() error {
+// updateCount sets x.n to the number of complete entries.
+func (x *index) updateCount() error {
 	if x.run.cut != nil {
 		x.n = x.run.cut.n
 		return nil
@@ -61,7 +61,7 @@ func (x *index) count() error {
 	if x.n == 0 {
 		return nil
 	}
-	if _, err := x.at(x.n - 1); errors.Is(err, ErrDamaged) {
+	if _, err := x.readEntry(x.n - 1); errors.Is(err, ErrDamaged) {
 		x.n-- // still being written; readers report any other damage
 	} else if err != nil {
 		return err
@@ -72,8 +72,8 @@ func (x *index) count() error {
 // countEntries returns the number of whole entries in an index file of this size.
 func countEntries(info fs.FileInfo) int { return int(max(0, info.Size()-headerSize) / entrySize) }
 
-// at reads entry i.
-func (x *index) at(i int) (entry, error) {
+// readEntry reads entry i.
+func (x *index) readEntry(i int) (entry, error) {
 	var b [entrySize]byte
 	if _, err := x.f.ReadAt(b[:], x.offset(i)); err != nil {
 		return entry{}, fmt.Errorf("read entry %d of index of %s: %w", i, x.run.Name, err)
@@ -102,12 +102,12 @@ func (x *index) last() (e entry, ok bool, err error) {
 	if x.n == 0 {
 		return e, false, nil
 	}
-	e, err = x.at(x.n - 1)
+	e, err = x.readEntry(x.n - 1)
 	return e, err == nil, err
 }
 
-// slice reads the entries in the range [from, to).
-func (x *index) slice(from, to int) ([]entry, error) {
+// readEntries reads the entries in the range [from, to).
+func (x *index) readEntries(from, to int) ([]entry, error) {
 	if from >= to {
 		return nil, nil
 	}
@@ -136,7 +136,7 @@ func (x *index) search(n int, f func(*entry) bool) (int, error) {
 		if failed != nil {
 			return true
 		}
-		e, err := x.at(i)
+		e, err := x.readEntry(i)
 		if err != nil {
 			failed = err
 			return true

@@ -57,7 +57,7 @@ func (r *Recording) listing(run Run) (Listing, error) {
 		return Listing{}, err
 	}
 	defer x.close()
-	entries, err := x.slice(0, x.n)
+	entries, err := x.readEntries(0, x.n)
 	return Listing{run, entries}, err
 }
 
@@ -153,7 +153,7 @@ func truncateRun(dir string, run *Run, n int) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, x.Close()) }()
-	e, err := (&index{run: *run, f: x, n: n}).at(n - 1)
+	e, err := (&index{run: *run, f: x, n: n}).readEntry(n - 1)
 	if err != nil {
 		return err
 	}

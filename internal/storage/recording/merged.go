@@ -19,20 +19,20 @@ const (
 	indexBatch = 512
 )
 
-// Located is a segment and the run that contains it.
-type Located struct {
+// RunSegment is a segment and the run that contains it.
+type RunSegment struct {
 	Run *Run
 	Segment
 }
 
 // Follows reports whether s continues the media of previous without a break.
-func (s *Located) Follows(previous *Located) bool {
+func (s *RunSegment) Follows(previous *RunSegment) bool {
 	return !s.Discontinuity && s.Number == previous.Number+1 &&
 		s.Run.Epoch == previous.Run.Epoch && s.Run.Index == previous.Run.Index
 }
 
 // Merged is one or more consecutive segments that players load as one.
-type Merged []Located
+type Merged []RunSegment
 
 // Size returns the length in bytes.
 func (m Merged) Size() (n int64) {
@@ -52,7 +52,7 @@ func (m Merged) Duration() (d time.Duration) {
 
 // accepts reports whether s can be appended to m: it follows directly and has no keyframe at its
 // start, and m has room.
-func (m Merged) accepts(s *Located) bool {
+func (m Merged) accepts(s *RunSegment) bool {
 	return m.hasRoom() && !s.Independent && s.Size > 0 && s.Follows(&m[len(m)-1])
 }
 
@@ -77,7 +77,7 @@ func (r *Recording) Merged(id media.RenditionID) iter.Seq2[Merged, error] {
 					break
 				}
 				for _, segment := range segments {
-					s := Located{&run, segment}
+					s := RunSegment{&run, segment}
 					if len(m) > 0 && !m.accepts(&s) {
 						if !yield(m, nil) {
 							return
@@ -99,7 +99,7 @@ func (r *Recording) FindMerged(name m3u8.Name) (Merged, bool) {
 	var m Merged
 	for i, n := range name.Split() {
 		run, segment, ok := r.Find(n.Rendition, n.Epoch, n.Number)
-		if m = append(m, Located{&run, segment}); !ok || i > 0 && !m[i].Follows(&m[i-1]) {
+		if m = append(m, RunSegment{&run, segment}); !ok || i > 0 && !m[i].Follows(&m[i-1]) {
 			return nil, false
 		}
 	}

@@ -93,7 +93,7 @@ func (m *movieInit) read(b []byte) error {
 // sections 8.2.2 and 8.4.2).
 func parseTimescale(b box) (uint32, error) {
 	at := 20
-	if len(b.all) > boxHeader && b.all[boxHeader] == 1 {
+	if len(b.all) > boxHeaderSize && b.all[boxHeaderSize] == 1 {
 		at = 28
 	}
 	if len(b.all) < at+4 || binary.BigEndian.Uint32(b.all[at:]) == 0 {
@@ -105,7 +105,7 @@ func parseTimescale(b box) (uint32, error) {
 // trackIDOffset returns the offset of the track ID in a tkhd box.
 func trackIDOffset(tkhd box) (at int, err error) {
 	at = 20
-	if len(tkhd.all) > boxHeader && tkhd.all[boxHeader] == 1 {
+	if len(tkhd.all) > boxHeaderSize && tkhd.all[boxHeaderSize] == 1 {
 		at = 28
 	}
 	if len(tkhd.all) < at+4 {
@@ -236,11 +236,11 @@ type trackMapping struct {
 // section 5.3.3.1), each prefixed with its length as in a sample.
 func parameterSets(entry []byte) ([]byte, error) {
 	// offset in a visual sample entry (ISO/IEC 14496-12, section 12.1.3)
-	const children = boxHeader + 78
-	if string(entry[4:boxHeader]) == "hvc1" && len(entry) >= children {
+	const children = boxHeaderSize + 78
+	if string(entry[4:boxHeaderSize]) == "hvc1" && len(entry) >= children {
 		return h265ParameterSets(entry[children:])
 	}
-	if name := string(entry[4:boxHeader]); name != "avc1" && name != "avc3" || len(entry) < children {
+	if name := string(entry[4:boxHeaderSize]); name != "avc1" && name != "avc3" || len(entry) < children {
 		return nil, nil
 	}
 	avcC, err := findBox(entry[children:], "avcC")
@@ -344,7 +344,7 @@ func (t *outTrack) trak() ([]byte, error) {
 func rewriteBox(b []byte, f func(path string, b box) ([]byte, error)) ([]byte, error) {
 	var walk func(path string, b []byte) ([]byte, error)
 	walk = func(path string, b []byte) ([]byte, error) {
-		all, err := parseBoxes(b[boxHeader:])
+		all, err := parseBoxes(b[boxHeaderSize:])
 		if err != nil {
 			return nil, err
 		}
@@ -360,7 +360,7 @@ func rewriteBox(b []byte, f func(path string, b box) ([]byte, error)) ([]byte, e
 			}
 			body = append(body, own)
 		}
-		return buildBox(string(b[4:boxHeader]), body...), nil
+		return buildBox(string(b[4:boxHeaderSize]), body...), nil
 	}
 	return walk("", b)
 }

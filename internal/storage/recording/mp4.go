@@ -44,8 +44,8 @@ type downloadPiece struct {
 	begin  time.Duration // on the download's clock
 	end    time.Duration // where the next piece begins, or the last one ends
 
-	group     int // segments per sidx reference
-	reference int // index of its first sidx reference
+	segmentsPerRef int // segments per sidx reference
+	firstReference int // index of its first sidx reference
 }
 
 // MP4 plans a download of the rendition as recorded so far. It reads only the init segment and two
@@ -109,7 +109,7 @@ func (m *MP4) planRun(run Run, mv *movie) (*downloadPiece, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", run.Name, err)
 	}
-	first, err := x.at(0)
+	first, err := x.readEntry(0)
 	if err != nil {
 		return nil, err
 	}

@@ -15,10 +15,10 @@ import (
 // PieceWriter receives a Piece into a staging directory, and resumes an interrupted transfer. It is
 // not safe for concurrent use.
 type PieceWriter struct {
-	piece   *Piece
-	staging string
-	f       *os.File
-	at      int64 // bytes received so far
+	piece    *Piece
+	staging  string
+	f        *os.File
+	received int64 // bytes received so far
 }
 
 // OpenPieceWriter starts or resumes receiving p in the directory staging, which it creates if
@@ -34,8 +34,8 @@ func OpenPieceWriter(staging string, p *Piece) (*PieceWriter, error) {
 	pw := &PieceWriter{piece: p, staging: staging, f: f}
 	info, err := f.Stat()
 	if err == nil {
-		if pw.at = info.Size(); pw.at > p.Bytes() { // left over from a different piece
-			pw.at = 0
+		if pw.received = info.Size(); pw.received > p.Bytes() { // left over from a different piece
+			pw.received = 0
 			err = f.Truncate(0)
 		}
 	}
@@ -45,16 +45,16 @@ func OpenPieceWriter(staging string, p *Piece) (*PieceWriter, error) {
 	return pw, nil
 }
 
-// At returns the number of bytes received so far.
-func (pw *PieceWriter) At() int64 { return pw.at }
+// Received returns the number of bytes received so far.
+func (pw *PieceWriter) Received() int64 { return pw.received }
 
 // Write appends b. It fails if that would exceed the piece's size.
 func (pw *PieceWriter) Write(b []byte) (int, error) {
-	if int64(len(b)) > pw.piece.Bytes()-pw.at {
+	if int64(len(b)) > pw.piece.Bytes()-pw.received {
 		return 0, fmt.Errorf("piece %s: data exceeds the declared size: %w", pw.piece.Run.Name, ErrDamaged)
 	}
-	n, err := pw.f.WriteAt(b, pw.at)
-	pw.at += int64(n)
+	n, err := pw.f.WriteAt(b, pw.received)
+	pw.received += int64(n)
 	if err != nil {
 		err = fmt.Errorf("write recording piece: %w", err)
 	}
@@ -105,8 +105,8 @@ func removeIfExists(path string) error {
 // writeIndex verifies the received media and writes its index to path.
 func (pw *PieceWriter) writeIndex(path string) (err error) {
 	p := pw.piece
-	if pw.at != p.Bytes() {
-		return fmt.Errorf("received %d of %d bytes: %w", pw.at, p.Bytes(), ErrDamaged)
+	if pw.received != p.Bytes() {
+		return fmt.Errorf("received %d of %d bytes: %w", pw.received, p.Bytes(), ErrDamaged)
 	}
 	if err := checkInit(pw.f, p.Run.InitSize); err != nil {
 		return err
@@ -177,8 +177,9 @@ func checkInit(f *os.File, size int64) error {
 	return nil
 }
 
-// Apply makes the merge's cuts to the recording in dir. Its pieces must already have been added.
-func (m *Merge) Apply(dir string) error {
+// ApplyCuts makes the merge's cuts to the recording in dir. Its pieces must already have been
+// added.
+func (m *Merge) ApplyCuts(dir string) error {
 	for _, c := range m.Cuts {
 		if err := truncateRun(dir, &c.Run, c.N); err != nil {
 			return fmt.Errorf("truncate recording run %s: %w", c.Run.Name, err)

@@ -15,8 +15,8 @@ type Fragment struct {
 	Init, Data []byte
 }
 
-// Selected returns those of a recording's listings whose runs have the section's format.
-func (s Section) Selected(all []Listing) []Listing {
+// FilterListings returns those of a recording's listings whose runs have the section's format.
+func (s Section) FilterListings(all []Listing) []Listing {
 	var main []Run
 	for i := range all {
 		if all[i].Run.Rendition == media.Main {
@@ -27,7 +27,8 @@ func (s Section) Selected(all []Listing) []Listing {
 }
 
 // Fragments yields the run's segments in a section, without gaps. read returns bytes of the run's
-// file. An error ends the sequence. The caller must leave out other formats, with Section.Selected.
+// file. An error ends the sequence. The caller must leave out other formats, with
+// Section.FilterListings.
 func (l *Listing) Fragments(s Section, read func(offset, size int64) ([]byte, error)) iter.Seq2[Fragment, error] {
 	return func(yield func(Fragment, error) bool) {
 		f := Fragment{StartsRun: true}

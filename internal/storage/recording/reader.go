@@ -111,14 +111,16 @@ func (r *Reader) readSegment(p []byte, at int64) (int, error) {
 	if at < int64(len(a.head)) {
 		return copy(p, a.head[at:]), nil
 	}
-	contains := func(k int) bool { return at >= a.chunks[k].out && (k+1 == len(a.chunks) || at < a.chunks[k+1].out) }
+	contains := func(k int) bool {
+		return at >= a.chunks[k].dstOffset && (k+1 == len(a.chunks) || at < a.chunks[k+1].dstOffset)
+	}
 	if r.chunk+1 < len(a.chunks) && contains(r.chunk+1) {
 		r.chunk++
 	} else if !contains(r.chunk) {
-		r.chunk = sort.Search(len(a.chunks), func(k int) bool { return a.chunks[k].out > at }) - 1
+		r.chunk = sort.Search(len(a.chunks), func(k int) bool { return a.chunks[k].dstOffset > at }) - 1
 	}
 	c := &a.chunks[r.chunk]
-	at -= c.out
+	at -= c.dstOffset
 	if c.hasParamSets {
 		if at < int64(len(r.piece.paramSets)) {
 			return copy(p, r.piece.paramSets[at:]), nil
@@ -128,7 +130,7 @@ func (r *Reader) readSegment(p []byte, at int64) (int, error) {
 	if err := r.fill(c, at); err != nil {
 		return 0, err
 	}
-	b := r.buffer[c.src+at-r.bufferOffset:]
+	b := r.buffer[c.srcOffset+at-r.bufferOffset:]
 	return copy(p, b[:min(int64(len(b)), c.size-at)]), nil
 }
 
@@ -138,18 +140,18 @@ func (r *Reader) readSidx(p []byte, s *sidx, at int64) (int, error) {
 		return copy(p, s.header(r.m.pieces[0].begin)[at:]), nil
 	}
 	at -= sidxHeaderSize
-	n := int(at / sidxReference)
+	n := int(at / sidxReferenceSize)
 	piece, first, last := s.locate(r.m.pieces, n)
 	if err := r.openPiece(piece); err != nil {
 		return 0, err
 	}
 	const limit = 512
-	want := 1 + int(min(int64(len(p)), limit*sidxReference)/sidxReference)
+	want := 1 + int(min(int64(len(p)), limit*sidxReferenceSize)/sidxReferenceSize)
 	b, err := s.append(nil, piece, r.index, n-first, min(n+want, last)-first)
 	if err != nil {
 		return 0, err
 	}
-	return copy(p, b[at%sidxReference:]), nil
+	return copy(p, b[at%sidxReferenceSize:]), nil
 }
 
 // openPiece makes p the current piece and opens its files.
@@ -192,7 +194,7 @@ func (r *Reader) seekSegment(at int64) error {
 		i = max(n-1, 0)
 	}
 	for r.segmentIndex = -1; i < p.n; i++ {
-		e, err := r.index.at(i)
+		e, err := r.index.readEntry(i)
 		if err != nil {
 			return err
 		}
@@ -214,24 +216,24 @@ func (r *Reader) seekSegment(at int64) error {
 // fill ensures that the buffer contains the byte at offset at of chunk c. It reads ahead through
 // the following chunks while they are close together in the file.
 func (r *Reader) fill(c *placedChunk, at int64) error {
-	if skip := c.src + at - r.bufferOffset; skip >= 0 && skip < int64(len(r.buffer)) {
+	if skip := c.srcOffset + at - r.bufferOffset; skip >= 0 && skip < int64(len(r.buffer)) {
 		return nil
 	}
 	// Reading across the audio between two video chunks is cheap, but not the reverse.
 	const gap = 4 << 10
 	want := c.size - at
-	end := c.src + c.size
+	end := c.srcOffset + c.size
 	for _, next := range r.assembly.chunks[r.chunk+1:] {
-		if next.src < end || next.src-end > gap || want >= readBufferSize {
+		if next.srcOffset < end || next.srcOffset-end > gap || want >= readBufferSize {
 			break
 		}
-		want += next.src + next.size - end
-		end = next.src + next.size
+		want += next.srcOffset + next.size - end
+		end = next.srcOffset + next.size
 	}
 	if r.buffer == nil {
 		r.buffer = make([]byte, 0, readBufferSize)
 	}
-	r.buffer, r.bufferOffset = r.buffer[:min(want, readBufferSize)], c.src+at
+	r.buffer, r.bufferOffset = r.buffer[:min(want, readBufferSize)], c.srcOffset+at
 	if _, err := r.file.ReadAt(r.buffer, r.bufferOffset); err != nil {
 		r.buffer = r.buffer[:0]
 		return fmt.Errorf("read %s: %w", r.piece.run.Name+mediaExt, eofAsDamaged(err))

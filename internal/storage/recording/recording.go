@@ -194,7 +194,7 @@ func (r *Recording) Segments(run Run, from, to int) ([]Segment, error) {
 		return nil, err
 	}
 	defer x.close()
-	all, err := x.slice(max(from, 0), min(to, x.n))
+	all, err := x.readEntries(max(from, 0), min(to, x.n))
 	if err != nil {
 		return nil, err
 	}
@@ -230,7 +230,7 @@ func (r *Recording) segmentByNumber(run Run, number uint64) (Segment, bool) {
 	if at >= uint64(x.n) {
 		return Segment{}, false
 	}
-	e, err := x.at(int(at))
+	e, err := x.readEntry(int(at))
 	return e.Segment, err == nil
 }
 

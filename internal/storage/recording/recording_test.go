@@ -159,7 +159,7 @@ func TestGrowing(t *testing.T) {
 	defer w.Close()
 	for n, s := range segments {
 		for _, p := range s.Parts {
-			w.Part(p)
+			w.AddPart(p)
 			if err := w.Flush(); err != nil {
 				t.Fatal(err)
 			}
@@ -167,7 +167,7 @@ func TestGrowing(t *testing.T) {
 				t.Fatalf("in segment %d: %v", n, runs)
 			}
 		}
-		if err := w.End(s); err != nil {
+		if err := w.EndSegment(s); err != nil {
 			t.Fatal(err)
 		}
 		if _, found, ok := r.Find(media.Main, media.Epoch{N: 1}, s.Number); !ok || found.Size != int64(s.Size) {
@@ -202,13 +202,13 @@ func TestOrder(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := w.End(segments[0]); !errors.Is(err, ErrOrder) {
+	if err := w.EndSegment(segments[0]); !errors.Is(err, ErrOrder) {
 		t.Errorf("a segment without its parts: %v", err)
 	}
 	for _, p := range segments[1].Parts {
-		w.Part(p)
+		w.AddPart(p)
 	}
-	if err := w.End(segments[1]); !errors.Is(err, ErrOrder) {
+	if err := w.EndSegment(segments[1]); !errors.Is(err, ErrOrder) {
 		t.Errorf("the second segment first: %v", err)
 	}
 	if err := w.Close(); err != nil {
@@ -230,7 +230,7 @@ func TestBack(t *testing.T) {
 	}
 	for _, again := range []bool{true, true, false} {
 		for n, p := range segments[0].Parts {
-			w.Part(p)
+			w.AddPart(p)
 			if n == 4 {
 				if err := w.Flush(); err != nil {
 					t.Fatal(err)
@@ -243,10 +243,10 @@ func TestBack(t *testing.T) {
 			}
 		}
 	}
-	if err := w.End(segments[0]); err != nil {
+	if err := w.EndSegment(segments[0]); err != nil {
 		t.Fatal(err)
 	}
-	w.Part(segments[1].Parts[0])
+	w.AddPart(segments[1].Parts[0])
 	if err := w.Flush(); err != nil {
 		t.Fatal(err)
 	}
@@ -329,7 +329,7 @@ func TestTrim(t *testing.T) {
 		keep time.Duration
 		left int
 	}{{12 * time.Second, 3}, {11 * time.Second, 2}, {0, 1}} {
-		freed, err := Trim(r.Dir(), media.Main, tt.keep)
+		freed, err := TrimOldest(r.Dir(), media.Main, tt.keep)
 		if err != nil || len(r.Runs(media.Main)) != tt.left || r.Bytes() != before-freed {
 			t.Errorf("keep %v: %d runs, %d of %d bytes left, %d freed, %v", tt.keep, len(r.Runs(media.Main)), r.Bytes(), before, freed, err)
 		}
@@ -342,7 +342,7 @@ func TestTrimIgnoresClockSteps(t *testing.T) {
 		take{epoch: 1, avcC: avcC180, first: 0, segments: 3},
 		take{epoch: 2, avcC: avcC180, first: 3, segments: 3, step: 40 * 24 * time.Hour},
 	)
-	if freed, err := Trim(r.Dir(), media.Main, time.Minute); err != nil || freed != 0 {
+	if freed, err := TrimOldest(r.Dir(), media.Main, time.Minute); err != nil || freed != 0 {
 		t.Errorf("%d bytes freed, %v", freed, err)
 	}
 }

@@ -16,17 +16,17 @@ import (
 	"shoal/internal/sys/atomicfile"
 )
 
-// Report describes what Repair did.
-type Report struct {
+// RepairReport describes what Repair did.
+type RepairReport struct {
 	Segments int      // complete or partial segments that were added to an index
-	Cut      int64    // bytes of partly written chunks and entries that were removed
+	BytesCut int64    // bytes of partly written chunks and entries that were removed
 	Removed  []string // runs that were deleted because they were empty
 	Damaged  []string // corrupt or unknown files, which were left unchanged
 }
 
 // Clean reports whether there was nothing to repair.
-func (r *Report) Clean() bool {
-	return r.Segments == 0 && r.Cut == 0 && len(r.Removed) == 0 && len(r.Damaged) == 0
+func (r *RepairReport) Clean() bool {
+	return r.Segments == 0 && r.BytesCut == 0 && len(r.Removed) == 0 && len(r.Damaged) == 0
 }
 
 // verifiedSegments is the number of final segments that Repair verifies, which is more than are
@@ -40,8 +40,8 @@ const verifiedSegments = 12
 // Repair uses bounded memory and reads only the end of each run. It reports files that it does not
 // understand and leaves them alone, so it never deletes usable media. A missing directory is not an
 // error.
-func Repair(dir string) (Report, error) {
-	var report Report
+func Repair(dir string) (RepairReport, error) {
+	var report RepairReport
 	files, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return report, nil
@@ -81,7 +81,7 @@ func hasIndex(files []fs.DirEntry, stem string) bool {
 }
 
 // repairRun repairs one run, or removes it if it has no complete chunks.
-func repairRun(dir string, n Name, report *Report) error {
+func repairRun(dir string, n Name, report *RepairReport) error {
 	path := filepath.Join(dir, n.String())
 	index, err := os.OpenFile(path+indexExt, os.O_RDWR, 0)
 	if err != nil {
@@ -119,7 +119,7 @@ func hasNoChunks(f *os.File) bool {
 }
 
 // repair recovers the run whose files w has open. Afterwards w.n is 0 if it has no complete chunks.
-func (w *Writer) repair(n Name, report *Report) error {
+func (w *Writer) repair(n Name, report *RepairReport) error {
 	var err error
 	if w.run, err = readHeader(w.index, n); err != nil {
 		return err
@@ -148,9 +148,9 @@ func (w *Writer) repair(n Name, report *Report) error {
 		}
 		report.Segments += w.n - before
 	}
-	report.Cut += max(0, size-w.end)
+	report.BytesCut += max(0, size-w.end)
 	if excess := indexInfo.Size() - headerSize - int64(w.n)*entrySize; excess > 0 {
-		report.Cut += excess
+		report.BytesCut += excess
 	}
 	if w.n == 0 {
 		return nil // the caller removes its files
@@ -164,7 +164,7 @@ func (w *Writer) repair(n Name, report *Report) error {
 func (w *Writer) findValidPrefix(s *scanner, n int, size int64) error {
 	x := &index{run: w.run, f: w.index, n: n}
 	for ; n > 0; n-- {
-		e, err := x.at(n - 1)
+		e, err := x.readEntry(n - 1)
 		if err == nil && e.end() <= size {
 			break
 		}
@@ -174,14 +174,14 @@ func (w *Writer) findValidPrefix(s *scanner, n int, size int64) error {
 	}
 	w.n, w.last = max(0, n-verifiedSegments), nil
 	if w.n > 0 {
-		e, err := x.at(w.n - 1)
+		e, err := x.readEntry(w.n - 1)
 		if err != nil {
 			return err // a crash cannot cause damage this far from the end
 		}
 		w.last = &e
 	}
 	for ; w.n < n; w.n++ {
-		e, err := x.at(w.n)
+		e, err := x.readEntry(w.n)
 		if err == nil && w.last != nil && e.Offset != w.last.end() {
 			return nil
 		}
@@ -201,8 +201,8 @@ func (w *Writer) findValidPrefix(s *scanner, n int, size int64) error {
 
 // Segment lengths for recovered media, whose original boundaries are unknown; see segmenter/cutter.
 const (
-	cutAfter  = 1900 * time.Millisecond // at a keyframe
-	cutBefore = 2400 * time.Millisecond // at any frame
+	keyframeCutAfter = 1900 * time.Millisecond // at a keyframe
+	forcedCutAfter   = 2400 * time.Millisecond // at any frame
 )
 
 // recover groups the complete chunks after the last entry into segments and indexes them.
@@ -212,7 +212,7 @@ func (w *Writer) recover(s *scanner, size int64) error {
 		if open.e.counts.chunks == 0 {
 			return nil
 		}
-		e := open.entry(&w.run, w.Next(), w.n == 0)
+		e := open.entry(&w.run, w.NextNumber(), w.n == 0)
 		open = recoveredSegment{}
 		if err := w.hashEntry(&e); err != nil {
 			return err
@@ -227,7 +227,7 @@ func (w *Writer) recover(s *scanner, size int64) error {
 		if err != nil {
 			return err
 		}
-		if open.e.counts.chunks > 0 && open.full(&c) {
+		if open.e.counts.chunks > 0 && open.endsBefore(&c) {
 			if err := finish(); err != nil {
 				return err
 			}
@@ -255,8 +255,8 @@ type recoveredSegment struct {
 	independent     bool
 }
 
-// full reports whether the segment must end before chunk c.
-func (o *recoveredSegment) full(c *trackChunk) bool {
+// endsBefore reports whether the segment must end before chunk c.
+func (o *recoveredSegment) endsBefore(c *trackChunk) bool {
 	if o.e.counts.chunks >= maxChunks || o.e.counts.samples+int64(c.samples) > maxSamples {
 		return true
 	}
@@ -264,7 +264,7 @@ func (o *recoveredSegment) full(c *trackChunk) bool {
 		return false // only video ends a segment that has video
 	}
 	length := c.start - o.start
-	return length >= cutAfter && c.independent || length >= cutBefore
+	return length >= keyframeCutAfter && c.independent || length >= forcedCutAfter
 }
 
 // addChunk appends a chunk, which is at offset at in the media file.
@@ -309,7 +309,7 @@ type trackChunk struct {
 
 // readChunk reads the header of a chunk and looks up its track.
 func (w *Writer) readChunk(s *scanner, at, limit int64) (trackChunk, error) {
-	c, err := s.chunk(at, limit)
+	c, err := s.readChunkHeader(at, limit)
 	if err != nil {
 		return trackChunk{}, err
 	}

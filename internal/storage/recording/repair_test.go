@@ -177,7 +177,7 @@ func TestRepairExact(t *testing.T) {
 			t.Fatal(err)
 		}
 		report, err := Repair(r.Dir())
-		if err != nil || report.Segments != len(all[0]) || report.Cut != 0 {
+		if err != nil || report.Segments != len(all[0]) || report.BytesCut != 0 {
 			t.Fatalf("%+v, %v", report, err)
 		}
 		got := sound(t, r.Dir(), "main-1-init0")
@@ -200,7 +200,7 @@ func TestRepairAudio(t *testing.T) {
 	if err := os.Truncate(filepath.Join(r.Dir(), "main-1-init0.idx"), headerSize); err != nil {
 		t.Fatal(err)
 	}
-	if report, err := Repair(r.Dir()); err != nil || report.Segments < 5 || report.Cut != 0 {
+	if report, err := Repair(r.Dir()); err != nil || report.Segments < 5 || report.BytesCut != 0 {
 		t.Fatalf("%+v, %v", report, err)
 	}
 	var length time.Duration
@@ -224,7 +224,7 @@ func TestRepairWrongMedia(t *testing.T) {
 	clear(file[ends[14]+100 : ends[15]])
 	save(t, path, file)
 	report, err := Repair(r.Dir())
-	if err != nil || report.Cut == 0 || len(report.Damaged) > 0 {
+	if err != nil || report.BytesCut == 0 || len(report.Damaged) > 0 {
 		t.Fatalf("%+v, %v", report, err)
 	}
 	if got := sound(t, r.Dir(), "main-1-init0"); len(got) != 15 {

@@ -60,7 +60,7 @@ func (r *Recording) minDTS(run Run) (time.Duration, error) {
 		return 0, err
 	}
 	defer x.close()
-	first, err := x.at(0)
+	first, err := x.readEntry(0)
 	return first.minDTS, err
 }
 
@@ -141,13 +141,13 @@ func (f *retimedFile) loadSegment(at int64) error {
 	if err != nil {
 		return err
 	}
-	e, err := f.index.at(i)
+	e, err := f.index.readEntry(i)
 	if err != nil {
 		return eofAsDamaged(err)
 	}
 	f.from, f.to, f.patches = 0, 0, f.patches[:0]
 	for at := e.Offset; at < e.end(); {
-		c, err := f.scan.chunk(at, e.end())
+		c, err := f.scan.readChunkHeader(at, e.end())
 		if err != nil {
 			return err
 		}

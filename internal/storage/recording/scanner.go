@@ -18,13 +18,13 @@ type scannedChunk struct {
 	size     int64 // of moof and mdat
 }
 
-// chunk reads the header of the chunk at offset at, which must end at or before limit. The error
-// wraps ErrDamaged if there is no complete chunk.
-func (s *scanner) chunk(at, limit int64) (scannedChunk, error) {
+// readChunkHeader reads the header of the chunk at offset at, which must end at or before limit.
+// The error wraps ErrDamaged if there is no complete chunk.
+func (s *scanner) readChunkHeader(at, limit int64) (scannedChunk, error) {
 	const first = 512 // enough for nearly every moof
 	zero := scannedChunk{}
 	if s.buffer == nil {
-		s.buffer = make([]byte, first, maxMoof+boxHeader)
+		s.buffer = make([]byte, first, maxMoof+boxHeaderSize)
 	}
 	if limit-at < minChunk {
 		return zero, fmt.Errorf("truncated chunk (%d bytes): %w", limit-at, ErrDamaged)
@@ -37,10 +37,10 @@ func (s *scanner) chunk(at, limit int64) (scannedChunk, error) {
 	if err != nil {
 		return zero, err
 	}
-	if moof > maxMoof || moof+boxHeader > limit-at {
+	if moof > maxMoof || moof+boxHeaderSize > limit-at {
 		return zero, fmt.Errorf("invalid moof size %d: %w", moof, ErrDamaged)
 	}
-	if need := moof + boxHeader; need > int64(len(b)) {
+	if need := moof + boxHeaderSize; need > int64(len(b)) {
 		b = s.buffer[:need]
 		if err := s.read(b, at); err != nil {
 			return zero, err
@@ -57,7 +57,7 @@ func (s *scanner) chunk(at, limit int64) (scannedChunk, error) {
 	if err != nil {
 		return zero, err
 	}
-	if f.payload != mdat-boxHeader {
+	if f.payload != mdat-boxHeaderSize {
 		return zero, fmt.Errorf("sample data size %d does not match mdat size %d: %w", f.payload, mdat, ErrDamaged)
 	}
 	return scannedChunk{f, moof, moof + mdat}, nil

@@ -36,9 +36,9 @@ func (s Section) Contains(p Position) bool {
 	return s.From.compare(p) <= 0 && (s.To == Position{} || p.compare(s.To) < 0)
 }
 
-// span returns the positions [from, to) of those among a run's n segments that the section
+// segmentRange returns the positions [from, to) of those among a run's n segments that the section
 // includes.
-func (s Section) span(run *Run, n int) (from, to int) {
+func (s Section) segmentRange(run *Run, n int) (from, to int) {
 	before := func(p Position) int {
 		switch c := run.Epoch.Compare(p.Epoch); {
 		case c < 0:
@@ -95,15 +95,15 @@ func (r *Recording) cutRun(run Run, s Section) (_ Run, ok bool, err error) {
 		return run, false, err
 	}
 	defer x.close()
-	from, to := s.span(&run, x.n)
+	from, to := s.segmentRange(&run, x.n)
 	if from >= to || to-from == x.n {
 		return run, from < to, nil
 	}
 	c := &runCut{source: run, skip: from, n: to - from}
-	if c.first, err = x.at(from); err != nil {
+	if c.first, err = x.readEntry(from); err != nil {
 		return run, false, err
 	}
-	last, err := x.at(to - 1)
+	last, err := x.readEntry(to - 1)
 	if err != nil {
 		return run, false, err
 	}

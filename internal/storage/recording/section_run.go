@@ -40,7 +40,7 @@ func (c *runCut) minDTS(dir string, remote RemoteMedia, name string) (time.Durat
 	defer f.Close()
 	low, scan, seen := c.first.Start, scanner{f: f}, map[uint32]bool{}
 	for at, end := c.source.InitSize, c.source.InitSize+c.first.Size; at < end && len(seen) < len(c.source.Tracks); {
-		chunk, err := scan.chunk(at, end)
+		chunk, err := scan.readChunkHeader(at, end)
 		if err != nil {
 			return 0, fmt.Errorf("%s.mp4, segment %d: %w", c.source.Name, c.first.Number, err)
 		}

@@ -24,12 +24,12 @@ type sidx struct {
 }
 
 const (
-	sidxHeaderSize = boxHeader + 4 + 8 + 16 + 4 // version 1, with 64-bit fields
-	sidxReference  = 12
+	sidxHeaderSize    = boxHeaderSize + 4 + 8 + 16 + 4 // version 1, with 64-bit fields
+	sidxReferenceSize = 12
 )
 
 // size returns the length of the box in bytes.
-func (s *sidx) size() int64 { return sidxHeaderSize + int64(s.references)*sidxReference }
+func (s *sidx) size() int64 { return sidxHeaderSize + int64(s.references)*sidxReferenceSize }
 
 // planSidx groups the segments into about limit references or fewer, assigns each piece its range,
 // and returns a sidx for each track. A reference never spans two pieces.
@@ -42,7 +42,7 @@ func planSidx(pieces []downloadPiece, tracks []*outTrack, limit int) []sidx {
 	references := 0
 	for i := range pieces {
 		p := &pieces[i]
-		p.group, p.reference = group, references
+		p.segmentsPerRef, p.firstReference = group, references
 		references += (int(p.last.total().nonGaps) + group - 1) / group
 	}
 	all := make([]sidx, len(tracks))
@@ -75,18 +75,18 @@ func (s *sidx) header(start time.Duration) []byte {
 
 // append appends a piece's references in the range [from, to), counted within the piece.
 func (s *sidx) append(dst []byte, p *downloadPiece, x *index, from, to int) ([]byte, error) {
-	at, err := p.nthNonGap(x, from*p.group)
+	at, err := p.nthNonGap(x, from*p.segmentsPerRef)
 	if err != nil {
 		return nil, err
 	}
 	for i := from; i < to; i++ {
 		next := p.n
-		if (i+1)*p.group < int(p.last.total().nonGaps) {
-			if next, err = p.nthNonGap(x, (i+1)*p.group); err != nil {
+		if (i+1)*p.segmentsPerRef < int(p.last.total().nonGaps) {
+			if next, err = p.nthNonGap(x, (i+1)*p.segmentsPerRef); err != nil {
 				return nil, err
 			}
 		}
-		if dst, err = s.reference(dst, p, x, i, at, next); err != nil {
+		if dst, err = s.appendReference(dst, p, x, i, at, next); err != nil {
 			return nil, err
 		}
 		at = next
@@ -98,7 +98,7 @@ func (s *sidx) append(dst []byte, p *downloadPiece, x *index, from, to int) ([]b
 func (p *downloadPiece) nthNonGap(x *index, n int) (int, error) {
 	// Fast path: there are usually no gaps.
 	if n < p.n {
-		if e, err := x.at(n); err != nil {
+		if e, err := x.readEntry(n); err != nil {
 			return 0, err
 		} else if e.counts.nonGaps == 1 && e.priorCounts.nonGaps == int64(n) {
 			return n, nil
@@ -108,15 +108,15 @@ func (p *downloadPiece) nthNonGap(x *index, n int) (int, error) {
 	return max(i-1, 0), err
 }
 
-// reference appends reference i, which covers the segments in [from, to).
-func (s *sidx) reference(dst []byte, p *downloadPiece, x *index, i, from, to int) ([]byte, error) {
-	e, err := x.at(from)
+// appendReference appends reference i, which covers the segments in [from, to).
+func (s *sidx) appendReference(dst []byte, p *downloadPiece, x *index, i, from, to int) ([]byte, error) {
+	e, err := x.readEntry(from)
 	if err != nil {
 		return nil, err
 	}
 	size, end := p.offset+p.size-p.offsetOf(&e), p.end
 	if to < p.n {
-		next, err := x.at(to)
+		next, err := x.readEntry(to)
 		if err != nil {
 			return nil, err
 		}
@@ -140,10 +140,10 @@ func (s *sidx) reference(dst []byte, p *downloadPiece, x *index, i, from, to int
 // locate returns the piece that contains reference n, and the range [first, last) of its
 // references.
 func (s *sidx) locate(pieces []downloadPiece, n int) (p *downloadPiece, first, last int) {
-	k := sort.Search(len(pieces), func(i int) bool { return pieces[i].reference > n }) - 1
+	k := sort.Search(len(pieces), func(i int) bool { return pieces[i].firstReference > n }) - 1
 	last = s.references
 	if k+1 < len(pieces) {
-		last = pieces[k+1].reference
+		last = pieces[k+1].firstReference
 	}
-	return &pieces[k], pieces[k].reference, last
+	return &pieces[k], pieces[k].firstReference, last
 }

@@ -10,11 +10,11 @@ import (
 	"shoal/internal/media"
 )
 
-// Trim deletes a rendition's oldest runs, as long as the remaining ones last longer than keep. It
-// is for recordings that exist only for rewinding (DVR), and returns the number of bytes freed. It
-// does not compare the dates of different runs, because the clock may have been stepped between
-// them.
-func Trim(dir string, id media.RenditionID, keep time.Duration) (int64, error) {
+// TrimOldest deletes a rendition's oldest runs, as long as the remaining ones last longer than
+// keep. It is for recordings that exist only for rewinding (DVR), and returns the number of bytes
+// freed. It does not compare the dates of different runs, because the clock may have been stepped
+// between them.
+func TrimOldest(dir string, id media.RenditionID, keep time.Duration) (int64, error) {
 	r, err := Open(dir)
 	if err != nil {
 		return 0, err
@@ -24,7 +24,7 @@ func Trim(dir string, id media.RenditionID, keep time.Duration) (int64, error) {
 	first := len(runs) // of those that stay
 	for kept := time.Duration(0); first > 0 && kept <= keep; {
 		first--
-		kept += r.length(runs[first])
+		kept += r.runDuration(runs[first])
 	}
 	for i := range first {
 		path := filepath.Join(dir, runs[i].Name)
@@ -42,8 +42,8 @@ func Trim(dir string, id media.RenditionID, keep time.Duration) (int64, error) {
 	return freed, nil
 }
 
-// length is the time that a run covers, or 0 if it is empty or unreadable.
-func (r *Recording) length(run Run) time.Duration {
+// runDuration is the time that a run covers, or 0 if it is empty or unreadable.
+func (r *Recording) runDuration(run Run) time.Duration {
 	x, err := openIndex(r.dir, &run)
 	if err != nil {
 		return 0
@@ -53,7 +53,7 @@ func (r *Recording) length(run Run) time.Duration {
 	if err != nil || !ok {
 		return 0
 	}
-	first, err := x.at(0)
+	first, err := x.readEntry(0)
 	if err != nil {
 		return 0
 	}

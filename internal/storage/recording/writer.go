@@ -16,8 +16,8 @@ import (
 // ErrOrder means that a segment does not follow the previous one.
 var ErrOrder = errors.New("segment out of order")
 
-// Writer writes one run. It is not safe for concurrent use. After Flush or End fails, the caller
-// can retry it or call Rollback.
+// Writer writes one run. It is not safe for concurrent use. After Flush or EndSegment fails, the
+// caller can retry it or call Rollback.
 type Writer struct {
 	run   Run
 	media *os.File
@@ -29,11 +29,11 @@ type Writer struct {
 	dirty  bool   // written to since the last Sync
 	buffer []byte // for encoding entries
 
-	open     entry     // the open segment; only Size, counts, minDTS and maxEnd are set
-	hash     hash.Hash // of the open segment so far
-	rejected error     // why the open segment cannot be recorded
-	batch    [][]byte  // chunks that have not been written yet
-	buffered int64     // total size of batch
+	openEntry  entry     // the open segment; only Size, counts, minDTS and maxEnd are set
+	hash       hash.Hash // of the open segment so far
+	segmentErr error     // why the open segment cannot be recorded
+	batch      [][]byte  // chunks that have not been written yet
+	buffered   int64     // total size of batch
 
 	merged runningHash // hashes each group of segments between keyframes
 }
@@ -114,8 +114,8 @@ func (w *Writer) Run() Run { return w.run }
 // Len returns the number of recorded segments.
 func (w *Writer) Len() int { return w.n }
 
-// Next returns the media sequence number of the open or next segment.
-func (w *Writer) Next() uint64 { return w.run.First + uint64(w.n) }
+// NextNumber returns the media sequence number of the open or next segment.
+func (w *Writer) NextNumber() uint64 { return w.run.First + uint64(w.n) }
 
 // Bytes returns the total size written to both files.
 func (w *Writer) Bytes() int64 { return w.end + headerSize + int64(w.n)*entrySize }
@@ -131,14 +131,14 @@ func (w *Writer) Duration() time.Duration {
 	return w.last.maxEnd - w.last.minDTS
 }
 
-// Part adds the next part to the open segment. It does no I/O, and keeps references to the chunks'
-// bytes until Flush or End.
-func (w *Writer) Part(p *media.Part) {
+// AddPart adds the next part to the open segment. It does no I/O, and keeps references to the
+// chunks' bytes until Flush or EndSegment.
+func (w *Writer) AddPart(p *media.Part) {
 	for _, c := range p.Chunks {
-		if err := w.countChunk(c); err != nil && w.rejected == nil {
-			w.rejected = fmt.Errorf("chunk %d: %w", c.Seq, err)
+		if err := w.countChunk(c); err != nil && w.segmentErr == nil {
+			w.segmentErr = fmt.Errorf("chunk %d: %w", c.Seq, err)
 		}
-		w.open.Size += int64(len(c.Data))
+		w.openEntry.Size += int64(len(c.Data))
 		_, _ = w.hash.Write(c.Data) // never fails
 		w.batch = append(w.batch, c.Data)
 		w.buffered += int64(len(c.Data))
@@ -152,20 +152,20 @@ func (w *Writer) countChunk(c *media.Chunk) error {
 	if err != nil {
 		return err
 	}
-	if f.payload != int64(len(c.Data)-len(moof)-boxHeader) || f.track != c.Track {
+	if f.payload != int64(len(c.Data)-len(moof)-boxHeaderSize) || f.track != c.Track {
 		return errLayout
 	}
 	start := c.Start()
 	end := start + c.Length() + w.run.overhang(&f)
-	if w.open.counts.chunks == 0 {
-		w.open.minDTS, w.open.maxEnd = start, end
+	if w.openEntry.counts.chunks == 0 {
+		w.openEntry.minDTS, w.openEntry.maxEnd = start, end
 	}
-	w.open.minDTS, w.open.maxEnd = min(w.open.minDTS, start), max(w.open.maxEnd, end)
+	w.openEntry.minDTS, w.openEntry.maxEnd = min(w.openEntry.minDTS, start), max(w.openEntry.maxEnd, end)
 	t := tally{payload: f.payload, samples: int64(f.samples), chunks: 1}
 	if v := w.run.track(media.Video); f.independent && v != nil && c.Track == v.ID {
 		t.keyframes = 1
 	}
-	if w.open.counts = w.open.counts.plus(t); w.open.counts.chunks > maxChunks || w.open.counts.samples > maxSamples {
+	if w.openEntry.counts = w.openEntry.counts.plus(t); w.openEntry.counts.chunks > maxChunks || w.openEntry.counts.samples > maxSamples {
 		return errTooManyFrames
 	}
 	return nil
@@ -212,20 +212,20 @@ func (w *Writer) dropBuffered() {
 	w.batch, w.buffered = w.batch[:0], 0
 }
 
-// End completes the open segment: it flushes the media and then writes the index entry. It returns
-// ErrOrder if s is not segment Next or not all of its parts were added. It also fails if the chunks
-// are not in segmenter/cmaf's format or there are too many.
-func (w *Writer) End(s *media.Segment) error {
-	if s.Number != w.Next() || int64(s.Size) != w.open.Size {
-		return fmt.Errorf("record segment %d (%d bytes): expected segment %d (%d bytes): %w", s.Number, s.Size, w.Next(), w.open.Size, ErrOrder)
+// EndSegment completes the open segment: it flushes the media and then writes the index entry. It
+// returns ErrOrder if s is not segment NextNumber or not all of its parts were added. It also fails
+// if the chunks are not in segmenter/cmaf's format or there are too many.
+func (w *Writer) EndSegment(s *media.Segment) error {
+	if s.Number != w.NextNumber() || int64(s.Size) != w.openEntry.Size {
+		return fmt.Errorf("record segment %d (%d bytes): expected segment %d (%d bytes): %w", s.Number, s.Size, w.NextNumber(), w.openEntry.Size, ErrOrder)
 	}
-	if w.rejected != nil {
-		return fmt.Errorf("record segment %d: %w", s.Number, w.rejected)
+	if w.segmentErr != nil {
+		return fmt.Errorf("record segment %d: %w", s.Number, w.segmentErr)
 	}
 	if err := w.Flush(); err != nil {
 		return err
 	}
-	e := w.open
+	e := w.openEntry
 	e.Segment = Segment{
 		Number: s.Number, Offset: w.end - e.Size, Size: e.Size, Start: s.Start, Duration: s.Duration, Date: s.Date,
 		Discontinuity: s.Discontinuity || w.n == 0 && w.run.Discontinuity, Independent: s.Independent, Chunks: int(e.counts.chunks),
@@ -237,7 +237,7 @@ func (w *Writer) End(s *media.Segment) error {
 	if err := w.writeEntry(&e); err != nil {
 		return err
 	}
-	w.merged.add(Located{&w.run, e.Segment}, hash, w.media)
+	w.merged.add(RunSegment{&w.run, e.Segment}, hash, w.media)
 	return nil
 }
 
@@ -257,7 +257,7 @@ func (w *Writer) writeEntry(e *entry) error {
 
 // resetSegment resets the open segment.
 func (w *Writer) resetSegment() {
-	w.open, w.rejected = entry{}, nil
+	w.openEntry, w.segmentErr = entry{}, nil
 	w.hash = sha256.New()
 }
 

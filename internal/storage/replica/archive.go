@@ -79,12 +79,12 @@ type archive struct {
 	checked           bool            // Bucket.Check has succeeded
 	lastAudit         time.Time       // zero while another node maintains the bucket
 	deletedUpTo       int64           // deletions are done up to this time, in Unix milliseconds
-	cleared           map[string]bool // deletions that were already processed at deletedUpTo
-	sweptIndex        uint64          // the state's index when deletions were last applied
+	deletedAtCursor   map[string]bool // deletions that were already processed at deletedUpTo
+	deletionsIndex    uint64          // the state's index when deletions were last applied
 	lastPass          passInputs
 	retries           map[string]retryState
 	pendingThumbnails map[thumbnail]bool
-	rejected          map[string]time.Time  // when the bucket last failed to store a recording, by session
+	rejectedAt        map[string]time.Time  // when the bucket last failed to store a recording, by session
 	uploaded          map[string]runOutline // runs uploaded before their manifest, by object name
 	versionsWarning   sync.Once
 
@@ -101,8 +101,8 @@ func newArchive(o Options) *archive {
 	a := &archive{
 		bucket: o.Bucket, indexDir: o.Indexes, log: o.Log, now: time.Now, limiter: newRateLimiter(o.Config.Rate),
 		wake: make(chan struct{}, 1), thumbnailQueue: make(chan thumbnail, thumbnailQueueSize), readSlots: make(chan struct{}, maxBlockReads),
-		cleared: map[string]bool{}, retries: map[string]retryState{}, pendingThumbnails: map[thumbnail]bool{},
-		rejected: map[string]time.Time{}, uploaded: map[string]runOutline{},
+		deletedAtCursor: map[string]bool{}, retries: map[string]retryState{}, pendingThumbnails: map[thumbnail]bool{},
+		rejectedAt: map[string]time.Time{}, uploaded: map[string]runOutline{},
 		opened: opened, blocks: blocks,
 	}
 	a.ctx, a.cancel = context.WithCancel(context.Background())

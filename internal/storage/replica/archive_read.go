@@ -83,7 +83,7 @@ type bucketRecording struct {
 	session  string
 	at       time.Time     // Replica.At of the replica that was opened
 	ready    chan struct{} // closed once the fields below are set
-	failed   time.Time     // when opening failed; zero if it did not
+	failedAt time.Time     // when opening failed; zero if it did not
 	err      error
 	manifest *manifest
 	rec      *recording.Recording
@@ -93,28 +93,28 @@ type bucketRecording struct {
 func (a *archive) open(session string, at time.Time) (*recording.Recording, error) {
 	a.mu.Lock()
 	f, cached := a.opened.Get(session)
-	if cached && (!f.at.Equal(at) || !f.failed.IsZero() && a.now().Sub(f.failed) > reopenDelay) {
+	if cached && (!f.at.Equal(at) || !f.failedAt.IsZero() && a.now().Sub(f.failedAt) > reopenDelay) {
 		f = nil
 	}
-	loads, old := f == nil, ""
-	if loads {
+	mustLoad, evicted := f == nil, ""
+	if mustLoad {
 		f = &bucketRecording{archive: a, session: session, at: at, ready: make(chan struct{})}
 		if !cached && a.opened.Len() == maxOpenRecordings {
-			old, _, _ = a.opened.RemoveOldest()
+			evicted, _, _ = a.opened.RemoveOldest()
 		}
 		a.opened.Add(session, f)
 	}
 	a.mu.Unlock()
-	if old != "" {
-		_ = os.RemoveAll(filepath.Join(a.indexDir, old)) // reads in progress on it end early
+	if evicted != "" {
+		_ = os.RemoveAll(filepath.Join(a.indexDir, evicted)) // reads in progress on it end early
 	}
-	if loads {
+	if mustLoad {
 		ctx, cancel := context.WithTimeout(a.ctx, bucketOpenTimeout)
 		err := f.load(ctx, filepath.Join(a.indexDir, session))
 		cancel()
 		a.mu.Lock()
 		if f.err = err; err != nil {
-			f.failed = a.now()
+			f.failedAt = a.now()
 		}
 		a.mu.Unlock()
 		close(f.ready)

@@ -106,7 +106,7 @@ func (c *Manager) eligibleNodes(ctx context.Context) (ids []string, err error) {
 func (c *Manager) applyBucketDeletions(ctx context.Context) error {
 	a := c.archive
 	index := c.state.Index()
-	if a.lastAudit.IsZero() || index == a.sweptIndex {
+	if a.lastAudit.IsZero() || index == a.deletionsIndex {
 		return nil
 	}
 	all, last, err := c.deletedSince(ctx, a.deletedUpTo)
@@ -114,7 +114,7 @@ func (c *Manager) applyBucketDeletions(ctx context.Context) error {
 		return err
 	}
 	for _, uuid := range all {
-		if a.cleared[uuid] {
+		if a.deletedAtCursor[uuid] {
 			continue
 		}
 		if err := c.deleteFromBucket(ctx, uuid); err != nil {
@@ -123,12 +123,12 @@ func (c *Manager) applyBucketDeletions(ctx context.Context) error {
 		a.retryUploads() // there may be room now
 	}
 	if last != a.deletedUpTo {
-		a.deletedUpTo, a.cleared = last, map[string]bool{}
+		a.deletedUpTo, a.deletedAtCursor = last, map[string]bool{}
 	}
 	for _, uuid := range all {
-		a.cleared[uuid] = true
+		a.deletedAtCursor[uuid] = true
 	}
-	a.sweptIndex = index
+	a.deletionsIndex = index
 	return nil
 }
 
@@ -186,7 +186,7 @@ func (c *Manager) uploadDue(ctx context.Context, nodes []string) error {
 		return nil
 	}
 	// A recording that does not fit must not hold up smaller ones.
-	slices.SortStableFunc(sessions, func(x, y string) int { return a.rejected[x].Compare(a.rejected[y]) })
+	slices.SortStableFunc(sessions, func(x, y string) int { return a.rejectedAt[x].Compare(a.rejectedAt[y]) })
 	for _, session := range sessions {
 		t := a.retries[session]
 		if c.now().Before(t.until) {
@@ -203,7 +203,7 @@ func (c *Manager) uploadDue(ctx context.Context, nodes []string) error {
 			continue
 		}
 		if a.backingOff(opRead, opWrite, opDelete) || errors.Is(err, errBackingOff) {
-			a.rejected[session] = c.now()
+			a.rejectedAt[session] = c.now()
 			return err
 		}
 		if t.delay = min(max(2*t.delay, minBackoff), maxBackoff); t.delay == minBackoff {
@@ -213,7 +213,7 @@ func (c *Manager) uploadDue(ctx context.Context, nodes []string) error {
 		a.retries[session] = t
 	}
 	if inputs.idle {
-		clear(a.rejected)
+		clear(a.rejectedAt)
 		clear(a.uploaded)
 		clear(a.retries)
 		a.lastPass = inputs
@@ -324,7 +324,7 @@ func (c *Manager) audit(ctx context.Context) error {
 	if err := c.queueMissingThumbnails(ctx, thumbnails); err != nil {
 		return err
 	}
-	a.lastAudit, a.deletedUpTo, a.cleared, a.sweptIndex = c.now(), latest, map[string]bool{}, 0
+	a.lastAudit, a.deletedUpTo, a.deletedAtCursor, a.deletionsIndex = c.now(), latest, map[string]bool{}, 0
 	return nil
 }
 

@@ -82,7 +82,7 @@ func (c *Manager) loadManifest(ctx context.Context, session string, local []reco
 	case err != nil:
 		return nil, err
 	}
-	if m := recording.Missing(local, remote); !m.Empty() {
+	if m := recording.PlanMerge(local, remote); !m.Empty() {
 		_, err := c.proposer.Propose(ctx, putReplica{session, c.self, recording.SummaryOf(local).Bytes, false})
 		return nil, errors.Join(fmt.Errorf("S3 replica of recording %s has segments that are missing locally", session), err)
 	}

@@ -25,9 +25,9 @@ func (c *Manager) OpenComplete(ctx context.Context, session string) (*recording.
 	return c.Open(session)
 }
 
-// Lost reports whether neither another node nor the bucket has a recording. If none is registered,
-// it asks all nodes, and fails like OpenComplete if it cannot.
-func (c *Manager) Lost(ctx context.Context, session string) (bool, error) {
+// IsLost reports whether neither another node nor the bucket has a recording. If none is
+// registered, it asks all nodes, and fails like OpenComplete if it cannot.
+func (c *Manager) IsLost(ctx context.Context, session string) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	if registered, err := c.replicasOf(ctx, session); err != nil || len(registered) > 0 {

@@ -5,8 +5,8 @@
 // A recording is identified by its session, the UUID of the broadcast or upload. A replica is
 // registered when its broadcast ends, updated when it has been completed from other nodes, and
 // unregistered when it is removed. A running broadcast causes no writes to the state. Missing
-// segments are found by comparing indexes, and are added as further runs (see recording.Missing). A
-// node removes its replica only if enough others are complete and have just confirmed that they
+// segments are found by comparing indexes, and are added as further runs (see recording.PlanMerge).
+// A node removes its replica only if enough others are complete and have just confirmed that they
 // contain all of its segments. The last replica is never removed.
 //
 // An S3-compatible bucket can be a holder, named "s3". One node uploads each recording, and

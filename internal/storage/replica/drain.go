@@ -157,7 +157,7 @@ func (c *Manager) storedElsewhere(ctx context.Context, session string, targets m
 		if err != nil {
 			continue
 		}
-		if m := recording.Missing(remote, local); m.Empty() {
+		if m := recording.PlanMerge(remote, local); m.Empty() {
 			return true
 		}
 	}

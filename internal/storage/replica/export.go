@@ -135,7 +135,7 @@ func (c *Manager) openHolder(ctx context.Context, holder, session string) (sourc
 	if holder != Archive && !c.network.Alive(holder) {
 		return nil, nil, errors.New("node is offline")
 	}
-	src, err := c.source(ctx, holder)
+	src, err := c.openHolderSource(ctx, holder)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -19,8 +19,9 @@ const (
 	diskReserve = 64 << 20
 )
 
-// errIncomplete means that a fetch has run for fetchTimeSlice, and will continue in the next pass.
-var errIncomplete = errors.New("replication is incomplete")
+// errTimeSliceUsed means that a fetch has run for fetchTimeSlice, and will continue in the next
+// pass.
+var errTimeSliceUsed = errors.New("replication is incomplete")
 
 // errNoSpace means that there is not enough disk space for a fetch.
 var errNoSpace = errors.New("not enough disk space for a recording replica: delete videos or add a node")
@@ -33,60 +34,60 @@ type holderRuns struct {
 
 // syncReplica compares the local replica with others, fetches the missing segments and registers
 // the replica. It queries the holders in s.from, best first. For actionSync, it also queries all
-// other reachable media nodes, which may have unregistered replicas. It returns errIncomplete if
+// other reachable media nodes, which may have unregistered replicas. It returns errTimeSliceUsed if
 // fetchTimeSlice runs out first.
-func (c *Manager) syncReplica(ctx context.Context, v *planInput, s *step) error {
-	if err := c.repairOnce(v.session); err != nil {
+func (c *Manager) syncReplica(ctx context.Context, input *planInput, s *step) error {
+	if err := c.repairOnce(input.session); err != nil {
 		return err
 	}
-	local, err := c.listings(v.session)
+	local, err := c.listings(input.session)
 	if err != nil {
-		return fmt.Errorf("read recording %s: %w", v.session, err)
+		return fmt.Errorf("read recording %s: %w", input.session, err)
 	}
 	from := slices.Clone(s.from)
-	for i := range v.nodes {
-		if n := &v.nodes[i]; s.action == actionSync && n.alive && n.Media && n.ID != c.self && !slices.Contains(from, n.ID) {
+	for i := range input.nodes {
+		if n := &input.nodes[i]; s.action == actionSync && n.alive && n.Media && n.ID != c.self && !slices.Contains(from, n.ID) {
 			from = append(from, n.ID)
 		}
 	}
 	required := len(s.from)
-	if required > 1 && s.from[required-1] == Archive && slices.ContainsFunc(v.replicas, func(o Replica) bool { return o.Complete && o.Node == s.from[0] }) {
+	if required > 1 && s.from[required-1] == Archive && slices.ContainsFunc(input.replicas, func(o Replica) bool { return o.Complete && o.Node == s.from[0] }) {
 		required-- // the bucket need not respond if a node has a complete replica
 	}
-	offers, failed := c.queryHolders(ctx, v.session, local, from, required)
-	if c.isRedundant(v, local, offers) {
-		c.log.Info("removing surplus recording replica", "session", v.session)
+	remotes, failed := c.queryHolders(ctx, input.session, local, from, required)
+	if c.isRedundant(input, local, remotes) {
+		c.log.Info("removing surplus recording replica", "session", input.session)
 		c.metrics.removed.Inc()
-		return c.store.Remove(v.session)
+		return c.store.Remove(input.session)
 	}
 	until := c.now().Add(fetchTimeSlice)
-	draining := v.node(c.self).Draining
+	draining := input.node(c.self).Draining
 	changed := false
-	for i := range offers {
-		m := recording.Missing(local, offers[i].runs)
+	for i := range remotes {
+		m := recording.PlanMerge(local, remotes[i].runs)
 		if m.Empty() || draining {
 			continue
 		}
-		err := c.fetch(ctx, v.session, &offers[i], &m, until)
-		if errors.Is(err, errIncomplete) || ctx.Err() != nil {
+		err := c.fetch(ctx, input.session, &remotes[i], &m, until)
+		if errors.Is(err, errTimeSliceUsed) || ctx.Err() != nil {
 			return err
 		}
 		failed = errors.Join(failed, err)
 		changed = changed || err == nil
-		if local, err = c.listings(v.session); err != nil {
-			return fmt.Errorf("read recording %s: %w", v.session, err)
+		if local, err = c.listings(input.session); err != nil {
+			return fmt.Errorf("read recording %s: %w", input.session, err)
 		}
 	}
 	if len(local) == 0 && failed != nil {
 		return failed
 	}
 	if len(local) == 0 {
-		return fmt.Errorf("no reachable node has recording %s", v.session)
+		return fmt.Errorf("no reachable node has recording %s", input.session)
 	}
 	if changed && failed == nil {
-		c.fetchReplayThumbnail(ctx, v.session)
+		c.fetchReplayThumbnail(ctx, input.session)
 	}
-	return c.registerReplica(ctx, v, local, offers, changed, failed)
+	return c.registerReplica(ctx, input, local, remotes, changed, failed)
 }
 
 // repairOnce repairs a recording that a previous process may have left half written. It does so
@@ -104,7 +105,7 @@ func (c *Manager) repairOnce(session string) error {
 		return err
 	}
 	if !report.Clean() {
-		c.log.Warn("recording repaired", "session", session, "segments", report.Segments, "bytes_cut", report.Cut, "damaged", report.Damaged)
+		c.log.Warn("recording repaired", "session", session, "segments", report.Segments, "bytes_cut", report.BytesCut, "damaged", report.Damaged)
 	}
 	c.repaired[session] = true
 	return nil
@@ -127,7 +128,7 @@ func (c *Manager) queryHolders(ctx context.Context, session string, local []reco
 }
 
 func (c *Manager) queryHolder(ctx context.Context, session string, local []recording.Listing, node string) ([]recording.Listing, error) {
-	p, err := c.source(ctx, node)
+	p, err := c.openHolderSource(ctx, node)
 	if err != nil {
 		return nil, err
 	}
@@ -137,21 +138,21 @@ func (c *Manager) queryHolder(ctx context.Context, session string, local []recor
 
 // isRedundant reports whether the local replica is unregistered and enough other replicas contain
 // all of it.
-func (c *Manager) isRedundant(v *planInput, local []recording.Listing, offers []holderRuns) bool {
-	if len(local) == 0 || v.replicaOn(c.self) != nil {
+func (c *Manager) isRedundant(input *planInput, local []recording.Listing, remotes []holderRuns) bool {
+	if len(local) == 0 || input.replicaOn(c.self) != nil {
 		return false
 	}
 	enough := 0
-	for i := range offers {
-		n, o := v.node(offers[i].node), v.replicaOn(offers[i].node)
+	for i := range remotes {
+		n, o := input.node(remotes[i].node), input.replicaOn(remotes[i].node)
 		if n == nil || !n.alive || !n.countsTowardTarget() || o == nil || !o.Complete {
 			continue
 		}
-		if m := recording.Missing(offers[i].runs, local); m.Empty() {
+		if m := recording.PlanMerge(remotes[i].runs, local); m.Empty() {
 			enough++
 		}
 	}
-	return enough >= v.targetCount
+	return enough >= input.targetCount
 }
 
 // fetch copies the missing pieces from one holder.
@@ -167,7 +168,7 @@ func (c *Manager) fetch(ctx context.Context, session string, from *holderRuns, m
 	if err != nil {
 		return err
 	}
-	p, err := c.source(ctx, from.node)
+	p, err := c.openHolderSource(ctx, from.node)
 	if err != nil {
 		return err
 	}
@@ -177,11 +178,11 @@ func (c *Manager) fetch(ctx context.Context, session string, from *holderRuns, m
 			return err
 		}
 	}
-	if err := m.Apply(dir); err != nil {
+	if err := m.ApplyCuts(dir); err != nil {
 		return err
 	}
 	c.metrics.merged.Inc()
-	return errors.Join(c.store.MarkFinished(session), c.store.Clear(session))
+	return errors.Join(c.store.MarkFinished(session), c.store.RemoveStaging(session))
 }
 
 // fetchPiece fetches one piece, resuming an earlier transfer if there is one.
@@ -190,12 +191,12 @@ func (c *Manager) fetchPiece(ctx context.Context, p source, session, dir, stagin
 	if err != nil {
 		return err
 	}
-	for pw.At() < piece.Bytes() && err == nil {
+	for pw.Received() < piece.Bytes() && err == nil {
 		if c.now().After(until) {
-			err = errIncomplete
+			err = errTimeSliceUsed
 			break
 		}
-		offset, n := piece.Source(pw.At())
+		offset, n := piece.SourceOffset(pw.Received())
 		// Request about a second's worth at a time, so that fetchTimeSlice is kept at any rate.
 		n = min(n, maxRead, max(maxBlock, c.cfg.Rate))
 		err = p.media(session, piece.From, offset, n, func(b []byte) error {
@@ -217,52 +218,52 @@ func (c *Manager) fetchPiece(ctx context.Context, p source, session, dir, stagin
 
 // registerReplica registers the local replica if it is new or has changed, and corrects the catalog
 // if the recording is longer than recorded there. It returns failed, if that is not nil.
-func (c *Manager) registerReplica(ctx context.Context, v *planInput, local []recording.Listing, offers []holderRuns, changed bool, failed error) error {
-	own := v.replicaOn(c.self)
+func (c *Manager) registerReplica(ctx context.Context, input *planInput, local []recording.Listing, remotes []holderRuns, changed bool, failed error) error {
+	own := input.replicaOn(c.self)
 	// a failed query does not make a complete replica incomplete
 	complete := failed == nil || own != nil && own.Complete
-	for i := range offers {
-		if m := recording.Missing(local, offers[i].runs); !m.Empty() {
+	for i := range remotes {
+		if m := recording.PlanMerge(local, remotes[i].runs); !m.Empty() {
 			complete = false
 		}
 	}
 	summary := recording.SummaryOf(local)
 	if own == nil || changed || own.Complete != complete {
-		if _, err := c.proposer.Propose(ctx, putReplica{v.session, c.self, summary.Bytes, complete}); err != nil {
+		if _, err := c.proposer.Propose(ctx, putReplica{input.session, c.self, summary.Bytes, complete}); err != nil {
 			if errors.Is(err, ErrGone) {
 				c.metrics.removed.Inc()
-				return c.store.Remove(v.session)
+				return c.store.Remove(input.session)
 			}
-			return fmt.Errorf("register replica of recording %s: %w", v.session, err)
+			return fmt.Errorf("register replica of recording %s: %w", input.session, err)
 		}
 	}
-	if failed == nil && !complete && !v.node(c.self).Draining {
-		failed = fmt.Errorf("recording %s is still incomplete", v.session)
+	if failed == nil && !complete && !input.node(c.self).Draining {
+		failed = fmt.Errorf("recording %s is still incomplete", input.session)
 	}
 	if failed != nil {
 		return failed
 	}
-	for i := range v.replicas {
-		if o := &v.replicas[i]; o.Node != c.self {
-			if n := v.node(o.Node); n != nil && n.alive {
-				c.compared[replicaKey{v.session, o.Node}] = o.At
+	for i := range input.replicas {
+		if o := &input.replicas[i]; o.Node != c.self {
+			if n := input.node(o.Node); n != nil && n.alive {
+				c.compared[replicaKey{input.session, o.Node}] = o.At
 			}
 		}
 	}
-	cataloged, err := c.catalog.Recording(ctx, v.session)
+	cataloged, err := c.catalog.Recording(ctx, input.session)
 	if err != nil || cataloged.Duration >= summary.Duration {
 		return err
 	}
 	changed, err = c.catalog.CorrectRecording(ctx, catalog.Recording{
-		Session: v.session, Duration: summary.Duration, Bytes: summary.Bytes, Width: summary.Width, Height: summary.Height, Rate: summary.Rate,
+		Session: input.session, Duration: summary.Duration, Bytes: summary.Bytes, Width: summary.Width, Height: summary.Height, Rate: summary.Rate,
 		HasVideo: summary.HasVideo, HasAudio: summary.HasAudio,
 	})
 	if err != nil {
-		return fmt.Errorf("update duration of recording %s: %w", v.session, err)
+		return fmt.Errorf("update duration of recording %s: %w", input.session, err)
 	}
 	if changed {
 		c.metrics.corrected.Inc()
-		c.log.Info("recording extended with segments from other nodes", "session", v.session,
+		c.log.Info("recording extended with segments from other nodes", "session", input.session,
 			"before_s", int(cataloged.Duration.Seconds()), "now_s", int(summary.Duration.Seconds()))
 	}
 	return nil
@@ -270,28 +271,28 @@ func (c *Manager) registerReplica(ctx context.Context, v *planInput, local []rec
 
 // removeLocal removes the local replica, after checking that each holder in s.keep has all of its
 // segments.
-func (c *Manager) removeLocal(ctx context.Context, v *planInput, s *step) error {
-	local, err := c.listings(v.session)
+func (c *Manager) removeLocal(ctx context.Context, input *planInput, s *step) error {
+	local, err := c.listings(input.session)
 	if err != nil {
-		return fmt.Errorf("read recording %s: %w", v.session, err)
+		return fmt.Errorf("read recording %s: %w", input.session, err)
 	}
 	for _, node := range s.keep {
-		remote, err := c.queryHolder(ctx, v.session, local, node)
+		remote, err := c.queryHolder(ctx, input.session, local, node)
 		if err != nil {
 			return err
 		}
-		if m := recording.Missing(remote, local); !m.Empty() {
+		if m := recording.PlanMerge(remote, local); !m.Empty() {
 			// Register the replica again, so that the others compare it with theirs.
-			_, err := c.proposer.Propose(ctx, putReplica{v.session, c.self, recording.SummaryOf(local).Bytes, true})
-			return errors.Join(fmt.Errorf("node %s has an incomplete replica of recording %s", node, v.session), err)
+			_, err := c.proposer.Propose(ctx, putReplica{input.session, c.self, recording.SummaryOf(local).Bytes, true})
+			return errors.Join(fmt.Errorf("node %s has an incomplete replica of recording %s", node, input.session), err)
 		}
 	}
-	if _, err := c.proposer.Propose(ctx, dropReplica{v.session, c.self, s.keep}); err != nil {
-		return fmt.Errorf("unregister replica of recording %s: %w", v.session, err)
+	if _, err := c.proposer.Propose(ctx, dropReplica{input.session, c.self, s.keep}); err != nil {
+		return fmt.Errorf("unregister replica of recording %s: %w", input.session, err)
 	}
-	c.log.Info("removing surplus recording replica", "session", v.session)
+	c.log.Info("removing surplus recording replica", "session", input.session)
 	c.metrics.removed.Inc()
-	return c.store.Remove(v.session)
+	return c.store.Remove(input.session)
 }
 
 // canStore reports whether this node could store a recording of the given size now.

@@ -309,9 +309,9 @@ func (c *cluster) record(n *node, session string, epoch uint64, from, to int) {
 	}
 	for _, s := range all {
 		for _, p := range s.Parts {
-			w.Part(p)
+			w.AddPart(p)
 		}
-		if err := w.End(s); err != nil {
+		if err := w.EndSegment(s); err != nil {
 			c.t.Fatal(err)
 		}
 	}

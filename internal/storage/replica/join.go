@@ -28,7 +28,7 @@ func (c *Manager) Join(ctx context.Context, from, dst string) error {
 	if err != nil {
 		return err
 	}
-	m := recording.Missing(dstRuns, srcRuns)
+	m := recording.PlanMerge(dstRuns, srcRuns)
 	if free, ok := c.store.Free(); !ok || free < m.Bytes()+diskReserve {
 		return errNoSpace
 	}
@@ -42,11 +42,11 @@ func (c *Manager) Join(ctx context.Context, from, dst string) error {
 			return fmt.Errorf("append recording %s to %s: %w", from, dst, err)
 		}
 	}
-	if err := m.Apply(dir); err != nil {
+	if err := m.ApplyCuts(dir); err != nil {
 		return err
 	}
 	c.metrics.merged.Inc()
-	if err := errors.Join(c.store.MarkFinished(dst), c.store.Clear(dst)); err != nil {
+	if err := errors.Join(c.store.MarkFinished(dst), c.store.RemoveStaging(dst)); err != nil {
 		return err
 	}
 	c.Wake()
@@ -59,8 +59,8 @@ func (c *Manager) copyLocalPiece(ctx context.Context, from, dir, staging string,
 	if err != nil {
 		return err
 	}
-	for pw.At() < p.Bytes() && err == nil {
-		offset, n := p.Source(pw.At())
+	for pw.Received() < p.Bytes() && err == nil {
+		offset, n := p.SourceOffset(pw.Received())
 		r := &request{Type: requestBytes, Session: from, Run: p.From, Offset: offset, Size: min(n, maxRead)}
 		var f *os.File
 		if f, err = c.openRunFile(r); err == nil {

@@ -20,7 +20,7 @@ func TestJoin(t *testing.T) {
 	if got := c.has(n, lone.session); len(got) > 0 {
 		t.Errorf("%v is left of the other", got)
 	}
-	if left, err := n.store.Pending(); err != nil || len(left) != 0 {
+	if left, err := n.store.StagedSessions(); err != nil || len(left) != 0 {
 		t.Errorf("%v is left beside, %v", left, err)
 	}
 	// There is nothing to add any more.

@@ -55,8 +55,8 @@ type Store interface {
 	MarkFinished(session string) error
 	Remove(session string) error
 	StagingDir(session string) (dir string, err error)
-	Clear(session string) error
-	Pending() ([]string, error)
+	RemoveStaging(session string) error
+	StagedSessions() ([]string, error)
 	Free() (bytes int64, ok bool)
 	Poster(video string, version int64, size blob.PosterSize) (path string, err error)
 	PutPoster(video string, version int64, size blob.PosterSize, jpeg []byte) error

@@ -54,7 +54,7 @@ func TestSecondCopy(t *testing.T) {
 	if report, err := recording.Repair(dir); err != nil || !report.Clean() {
 		t.Errorf("the copy is not clean: %+v, %v", report, err)
 	}
-	if left, err := c.nodes[second].store.Pending(); err != nil || len(left) != 0 {
+	if left, err := c.nodes[second].store.StagedSessions(); err != nil || len(left) != 0 {
 		t.Errorf("%v is left beside, %v", left, err)
 	}
 	// Nothing changes, nothing is written.
@@ -354,7 +354,7 @@ func TestLastCopy(t *testing.T) {
 		t.Fatal(err)
 	}
 	m := recording.Merge{Cuts: []recording.Cut{{Run: l[0].Run, N: 3}}}
-	if err := m.Apply(dir); err != nil {
+	if err := m.ApplyCuts(dir); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := c.nodes[last].reconcile(t.Context()); err != nil {

@@ -194,14 +194,14 @@ func (c *Manager) planAll(ctx context.Context, nodes []nodeStatus, stored []stri
 		}
 		for i := range batch {
 			session := batch[i].Session
-			v := planInput{self: c.self, targetCount: c.cfg.Copies, nodes: nodes, session: session, hasFiles: local[session]}
-			v.replicas, v.bucket = c.separateBucket(replicas[session])
+			input := planInput{self: c.self, targetCount: c.cfg.Copies, nodes: nodes, session: session, hasFiles: local[session]}
+			input.replicas, input.bucket = c.separateBucket(replicas[session])
 			delete(local, session)
-			v.compared = c.comparedAt(v.replicas)
-			for node, at := range v.compared {
+			input.compared = c.comparedAt(input.replicas)
+			for node, at := range input.compared {
 				compared[replicaKey{session, node}] = at
 			}
-			s := v.plan()
+			s := input.plan()
 			if s.missing > 0 {
 				missing++
 			}
@@ -226,7 +226,7 @@ func (c *Manager) planAll(ctx context.Context, nodes []nodeStatus, stored []stri
 				idle = false
 				continue
 			}
-			steps = append(steps, plannedStep{v, s})
+			steps = append(steps, plannedStep{input, s})
 		}
 	}
 	c.underReplicatedSince, c.compared = underReplicated, compared
@@ -313,13 +313,13 @@ func (c *Manager) sweepOrphans(ctx context.Context, local map[string]bool) error
 // removeStale removes the staging directories and this node's replica records of recordings that
 // belong to no video.
 func (c *Manager) removeStale(ctx context.Context, registered []string) error {
-	pending, err := c.store.Pending()
+	pending, err := c.store.StagedSessions()
 	if err != nil {
 		return err
 	}
 	for _, session := range pending {
 		if _, err := c.catalog.Recording(ctx, session); errors.Is(err, catalog.ErrNotFound) {
-			if err := c.store.Clear(session); err != nil {
+			if err := c.store.RemoveStaging(session); err != nil {
 				return err
 			}
 		}
@@ -355,7 +355,7 @@ func (c *Manager) runSteps(ctx context.Context, steps []plannedStep) (more bool,
 			}
 		}
 		err := c.runStep(ctx, t)
-		if errors.Is(err, errIncomplete) {
+		if errors.Is(err, errTimeSliceUsed) {
 			return true, nil
 		}
 		if ctx.Err() != nil {

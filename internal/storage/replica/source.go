@@ -19,8 +19,8 @@ type source interface {
 	close()
 }
 
-// source connects to a holder. The connection ends with ctx.
-func (c *Manager) source(ctx context.Context, holder string) (source, error) {
+// openHolderSource connects to a holder. The connection ends with ctx.
+func (c *Manager) openHolderSource(ctx context.Context, holder string) (source, error) {
 	if holder != Archive {
 		return c.dial(ctx, holder)
 	}

@@ -13,8 +13,8 @@ import (
 // continuous broadcasts are deleted for disk space, never those of a long event.
 const continuousAfter = 24 * time.Hour
 
-// Running gives an Enforcer access to the broadcasts that are being recorded.
-type Running struct {
+// RunningRecordings gives an Enforcer access to the broadcasts that are being recorded.
+type RunningRecordings struct {
 	Catalog interface {
 		OpenSessions(ctx context.Context) ([]catalog.Session, error)
 		Continuation(ctx context.Context, session string) (catalog.Continuation, error)
@@ -26,13 +26,14 @@ type Running struct {
 		IsGrowing(session string) bool
 		Disk() blob.Disk
 	}
-	// KeepsAll reports whether this node must pause a stream's recording instead of deleting its replays.
-	KeepsAll func(ctx context.Context, stream string) (bool, error)
+	// KeepsAllReplays reports whether this node must pause a stream's recording instead of deleting
+	// its replays.
+	KeepsAllReplays func(ctx context.Context, stream string) (bool, error)
 }
 
-// Watch makes the size limit include running recordings, and lets continuous broadcasts replace their
-// oldest replays when the disk is nearly full. It must be called before Run.
-func (e *Enforcer) Watch(r Running) { e.running = &r }
+// TrackRunning makes the size limit include running recordings, and lets continuous broadcasts
+// replace their oldest replays when the disk is nearly full. It must be called before Run.
+func (e *Enforcer) TrackRunning(r RunningRecordings) { e.running = &r }
 
 // Wake makes Run apply the limits now. It does not block.
 func (e *Enforcer) Wake() {
@@ -90,7 +91,7 @@ func (e *Enforcer) FreeDisk(ctx context.Context, now time.Time) error {
 
 // freeDiskOf is like FreeDisk for one stream.
 func (e *Enforcer) freeDiskOf(ctx context.Context, stream string, now time.Time) error {
-	if keep, err := e.running.KeepsAll(ctx, stream); err != nil || keep {
+	if keep, err := e.running.KeepsAllReplays(ctx, stream); err != nil || keep {
 		return err
 	}
 	rolled, err := e.deletableSessions(ctx, stream, now)

@@ -77,7 +77,7 @@ func TestFreeDisk(t *testing.T) {
 			}
 
 			k := New(c, disk, upgraded(t), slog.New(slog.DiscardHandler))
-			k.Watch(Running{c, disk, func(context.Context, string) (bool, error) { return tt.keepAll, nil }})
+			k.TrackRunning(RunningRecordings{c, disk, func(context.Context, string) (bool, error) { return tt.keepAll, nil }})
 			must(nil, k.FreeDisk(ctx, db.Now()))
 			for i, session := range sessions[:tt.replays] {
 				_, err := c.Recording(ctx, session)

@@ -53,7 +53,7 @@ type Enforcer struct {
 	log       *slog.Logger
 	dropQueue chan string
 	wake      chan struct{}
-	running   *Running // nil unless Watch was called
+	running   *RunningRecordings // nil unless TrackRunning was called
 
 	agesMeasuredAt time.Time // when the ages were last updated
 }

@@ -36,8 +36,8 @@ func findGaps(whole, kept []recording.CutPoint, wholeEnd, keptEnd time.Duration)
 	return gaps
 }
 
-// Skip converts a time in the whole recording to one without the gaps.
-func (g Gaps) Skip(t time.Duration) time.Duration {
+// ToReplayTime converts a time in the whole recording to one without the gaps.
+func (g Gaps) ToReplayTime(t time.Duration) time.Duration {
 	var removed time.Duration
 	for _, gap := range g {
 		removed += min(max(t-gap.Start, 0), gap.Length)
@@ -45,8 +45,8 @@ func (g Gaps) Skip(t time.Duration) time.Duration {
 	return t - removed
 }
 
-// Restore is the inverse of Skip.
-func (g Gaps) Restore(t time.Duration) time.Duration {
+// ToRecordingTime is the inverse of ToReplayTime.
+func (g Gaps) ToRecordingTime(t time.Duration) time.Duration {
 	for _, gap := range g {
 		if t >= gap.Start {
 			t += gap.Length

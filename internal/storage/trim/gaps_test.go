@@ -24,7 +24,7 @@ func TestGaps(t *testing.T) {
 		t.Fatalf("got gaps %v, want %v", gaps, want)
 	}
 	for at := time.Duration(0); at <= 30*m; at += 5 * m {
-		if got := gaps.Skip(gaps.Restore(at)); got != at {
+		if got := gaps.ToReplayTime(gaps.ToRecordingTime(at)); got != at {
 			t.Errorf("a caption uploaded for %v is served at %v", at, got)
 		}
 	}
@@ -32,12 +32,12 @@ func TestGaps(t *testing.T) {
 		"0:00 Check\n5:00 Doors\n15:00 Choir\n45:00 Organ\n55:00 Chairs\nThanks": "0:00 Doors\n5:00 Choir\n25:00 Organ\nThanks",
 		"19:30:00 Doors\n20:00 Choir":                                            "19:30:00 Doors\n20:00 Choir",
 	} {
-		if got := remapChapters(text, gaps.Skip, 60*m); got != want {
+		if got := remapChapters(text, gaps.ToReplayTime, 60*m); got != want {
 			t.Errorf("chapters %q became %q, want %q", text, got, want)
 		}
 	}
 	vtt := "WEBVTT\n\n00:05:00.000 --> 00:05:02.000\nGone\n\n00:45:00.000 --> 00:45:02.000\nOrgan\n"
-	if got, want := string(captions.Remap([]byte(vtt), gaps.Skip)), "WEBVTT\n\n00:25:00.000 --> 00:25:02.000\nOrgan\n"; got != want {
+	if got, want := string(captions.Remap([]byte(vtt), gaps.ToReplayTime)), "WEBVTT\n\n00:25:00.000 --> 00:25:02.000\nOrgan\n"; got != want {
 		t.Errorf("got captions %q, want %q", got, want)
 	}
 }

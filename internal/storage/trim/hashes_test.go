@@ -49,9 +49,9 @@ func TestHashesArePrepared(t *testing.T) {
 	check(err)
 	for _, s := range all {
 		for _, p := range s.Parts {
-			w.Part(p)
+			w.AddPart(p)
 		}
-		check(w.End(s))
+		check(w.EndSegment(s))
 	}
 	check(w.Close())
 	cache := filepath.Join(dir, recording.HashCache)

@@ -34,7 +34,7 @@ func (s *Splitter) commit(ctx context.Context, rec *recording.Recording, c split
 // restorePart copies a part from its origin again if no node has it, as when the node that made it
 // was lost before the part was replicated.
 func (s *Splitter) restorePart(ctx context.Context, session string, t Trim) error {
-	if lost, err := s.Replicas.Lost(ctx, session); !lost {
+	if lost, err := s.Replicas.IsLost(ctx, session); !lost {
 		return err
 	}
 	rec, err := s.Replicas.OpenComplete(ctx, t.Origin)

@@ -62,8 +62,8 @@ func record(t *testing.T, dir, runs string) *recording.Recording {
 		}
 		w, err := recording.Create(dir, recording.RunOf(media.Main, s), init.Data[media.Main])
 		check(err)
-		w.Part(p)
-		check(w.End(s))
+		w.AddPart(p)
+		check(w.EndSegment(s))
 		check(w.Close())
 	}
 	rec, err := recording.Open(dir)

@@ -43,8 +43,8 @@ type timeline struct {
 // convertChapters converts a description whose times count from start in the whole recording. The
 // result counts from the returned time.
 func (l timeline) convertChapters(description string, start, recorded time.Duration) (string, time.Duration) {
-	moved := l.gaps.Skip(start)
-	return remapChapters(description, func(t time.Duration) time.Duration { return l.gaps.Skip(start+t) - moved }, recorded), moved
+	moved := l.gaps.ToReplayTime(start)
+	return remapChapters(description, func(t time.Duration) time.Duration { return l.gaps.ToReplayTime(start+t) - moved }, recorded), moved
 }
 
 // planSplit returns the command that splits a replay by format. The parts that it lists have not

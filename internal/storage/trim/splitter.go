@@ -26,7 +26,7 @@ const (
 type Replicas interface {
 	Open(session string) (*recording.Recording, error)
 	OpenComplete(ctx context.Context, session string) (*recording.Recording, error)
-	Lost(ctx context.Context, session string) (bool, error)
+	IsLost(ctx context.Context, session string) (bool, error)
 	Wake()
 }
 
@@ -61,7 +61,7 @@ func (s *Splitter) Run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case session := <-s.opened:
+		case session := <-s.lookups:
 			s.check(ctx, session)
 			continue
 		case <-tick:

@@ -198,7 +198,7 @@ func TestSplitKeepsPrivacyAndCaptions(t *testing.T) {
 			if want := fmt.Sprintf("%d 3 0 0:00 One\n0:02 Three 01%s; %d 3 0 0:00 Two 01%[2]s", tt.after, password, tt.want); err != nil || got != want {
 				t.Errorf("got %q (%v), want %q", got, err, want)
 			}
-			if trim, err := n.Get(t.Context(), session); err != nil || trim.Gaps.Skip(3*time.Second) != time.Second {
+			if trim, err := n.Get(t.Context(), session); err != nil || trim.Gaps.ToReplayTime(3*time.Second) != time.Second {
 				t.Errorf("the part's gaps are %v (%v), want its captions moved by 2 s", trim.Gaps, err)
 			}
 		})
@@ -352,7 +352,7 @@ func TestSplitFromBucket(t *testing.T) {
 	n = s.start("a", t.TempDir()) // with a new disk
 	s.expect(n, unsplit, 0)
 	server.Kill()
-	n.check(t.Context(), <-n.opened)
+	n.check(t.Context(), <-n.lookups)
 	s.expect(n, unsplit, 0)
 	server.Restart()
 	n = s.start("a", n.data)

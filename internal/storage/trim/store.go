@@ -68,7 +68,7 @@ func (t Trim) original(rec *recording.Recording) (*recording.Recording, error) {
 type Store struct {
 	proposer state.Proposer
 	reader   state.Reader
-	opened   chan string // sessions that were recently looked up, for the Splitter
+	lookups  chan string // sessions that were recently looked up, for the Splitter
 
 	mu       sync.Mutex
 	index    uint64 // of the state that sections was read from
@@ -77,7 +77,7 @@ type Store struct {
 
 // NewStore returns a Store for the replicated state.
 func NewStore(p state.Proposer, r state.Reader) *Store {
-	return &Store{proposer: p, reader: state.TableReader(r, "trim"), opened: make(chan string, 16), sections: map[string]recording.Section{}}
+	return &Store{proposer: p, reader: state.TableReader(r, "trim"), lookups: make(chan string, 16), sections: map[string]recording.Section{}}
 }
 
 // Get returns the trim of a session's recording.
@@ -116,7 +116,7 @@ func (s *Store) Section(session string) (recording.Section, error) {
 		return section, nil
 	}
 	select {
-	case s.opened <- session:
+	case s.lookups <- session:
 	default:
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)

@@ -18,14 +18,14 @@ func (s *probeResult) cover() (found *probedStream) {
 }
 
 // saveCover offers a file's cover art as the thumbnail. A bad image does not fail the upload.
-func (u *Uploads) saveCover(ctx context.Context, file *os.File, kind string, s *probeResult, video string) {
+func (u *Uploads) saveCover(ctx context.Context, file *os.File, format string, s *probeResult, video string) {
 	cover := s.cover()
 	if cover == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	args := append([]string{"-nostdin", "-v", "error", "-threads", "1"}, inputArgs(kind)...)
+	args := append([]string{"-nostdin", "-v", "error", "-threads", "1"}, inputArgs(format)...)
 	args = append(args, "-map", "0:"+strconv.Itoa(cover.Index), "-frames:v", "1", "-filter_threads", "1",
 		"-vf", "scale=850:850:force_original_aspect_ratio=decrease", "-pix_fmt", "yuvj420p",
 		"-c:v", "mjpeg", "-q:v", "2", "-threads", "1", "-f", "image2pipe", "pipe:1")

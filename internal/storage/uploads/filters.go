@@ -29,7 +29,7 @@ func (t *probedStream) frameRate() string {
 // that belongs between them. Waiting without a limit is unsafe if the audio ends early, because the
 // muxer would hold the remaining video in memory.
 func (s *probeResult) interleaveArgs(audio *probedStream) []string {
-	end := max(parseClock(audio.Start)+parseClock(audio.Duration), parseClock(audio.Tags.Duration))
+	end := max(parseProbeTime(audio.Start)+parseProbeTime(audio.Duration), parseProbeTime(audio.Tags.Duration))
 	endsEarly := audio.Duration+audio.Tags.Duration != "" && end < s.duration()-time.Minute
 	if endsEarly || !strings.HasPrefix(strings.TrimPrefix(s.Program.Version, "n"), "4.") {
 		return nil

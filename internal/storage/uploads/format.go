@@ -64,11 +64,11 @@ func detectFileFormat(f *os.File) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	kind := cmp.Or(detectFormat(head), detectMidFrameFormat(head))
+	format := cmp.Or(detectFormat(head), detectMidFrameFormat(head))
 	adts := len(head) > 1 && head[0] == 0xff && head[1]&0xf6 == 0xf0
 	switch {
-	case kind != "":
-		return kind, nil
+	case format != "":
+		return format, nil
 	case offset > 0 && !adts: // the audio follows junk, or has not been received yet
 		return "mp3", nil
 	}

@@ -56,9 +56,9 @@ type probeResult struct {
 
 	asMP3        bool // store an audio file as MP3
 	transcodeAll bool // transcode all streams
-	// end is 0 unless a conversion has failed with an UnevenError. The last frame is then repeated
-	// until this time.
-	end time.Duration
+	// padUntil is 0 unless a conversion has failed with an UnevenError. The last frame is then
+	// repeated until this time.
+	padUntil time.Duration
 }
 
 // probedStream is ffprobe's description of one track.
@@ -100,9 +100,9 @@ type probedStream struct {
 // inputArgs returns the input options that force a file's format and stop ffmpeg from opening
 // anything that the file refers to. See "-protocol_whitelist" and the MOV demuxer's options in
 // ffmpeg's documentation.
-func inputArgs(kind string) []string {
-	args := []string{"-protocol_whitelist", "file,pipe", "-f", kind}
-	if kind == "mov" {
+func inputArgs(format string) []string {
+	args := []string{"-protocol_whitelist", "file,pipe", "-f", format}
+	if format == "mov" {
 		args = append(args, "-enable_drefs", "0", "-use_absolute_path", "0")
 	}
 	return append(args, "-i", "file:"+sandbox.Path(0))
@@ -114,13 +114,13 @@ type badFileError string
 func (e badFileError) Error() string { return string(e) }
 
 // probe runs ffprobe on a file.
-func (u *Uploads) probe(ctx context.Context, kind string, file *os.File) (*probeResult, error) {
+func (u *Uploads) probe(ctx context.Context, format string, file *os.File) (*probeResult, error) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	args := append([]string{"-v", "error", "-show_program_version", "-show_streams", "-show_format", "-show_entries", "packet=stream_index,flags", "-read_intervals", "%+#200", "-of", "json=string_validation=ignore"}, inputArgs(kind)...)
+	args := append([]string{"-v", "error", "-show_program_version", "-show_streams", "-show_format", "-show_entries", "packet=stream_index,flags", "-read_intervals", "%+#200", "-of", "json=string_validation=ignore"}, inputArgs(format)...)
 	out, err := u.runForOutput(ctx, file, "ffprobe", args)
 	if err != nil {
-		if ended := (*exec.ExitError)(nil); ctx.Err() == nil && errors.As(err, &ended) && ended.Exited() {
+		if exitErr := (*exec.ExitError)(nil); ctx.Err() == nil && errors.As(err, &exitErr) && exitErr.Exited() {
 			err = errors.Join(badFileError("The file cannot be read. It is corrupt or in an unsupported format."), err)
 		}
 		return nil, err
@@ -197,7 +197,7 @@ func (t *probedStream) canCopyAudio() bool {
 
 // ffmpegArgs returns ffmpeg's arguments for a file. copied reports whether any stream is copied
 // instead of transcoded.
-func (s *probeResult) ffmpegArgs(kind string) (args []string, copied bool, err error) {
+func (s *probeResult) ffmpegArgs(format string) (args []string, copied bool, err error) {
 	video, audio := s.defaultStream("video"), s.defaultStream("audio")
 	switch {
 	case video == nil && audio == nil:
@@ -209,17 +209,17 @@ func (s *probeResult) ffmpegArgs(kind string) (args []string, copied bool, err e
 	case video != nil && video.dolbyVisionOnly():
 		return nil, false, badFileError("Dolby Vision profile 5 is not supported. Export the video as SDR, HDR10 or HLG and upload it again.")
 	}
-	args = append([]string{"-hide_banner", "-nostdin", "-v", "error", "-threads", ffmpegThreads}, inputArgs(kind)...)
-	from := "0:"
+	args = append([]string{"-hide_banner", "-nostdin", "-v", "error", "-threads", ffmpegThreads}, inputArgs(format)...)
+	audioInput := "0:"
 	if video != nil && audio != nil && !s.copiesVideo(video) {
 		// With its own input, audio is not buffered while ffmpeg waits for a frame that may be an
 		// hour away.
-		args, from = append(args, inputArgs(kind)...), "1:"
+		args, audioInput = append(args, inputArgs(format)...), "1:"
 		args = append(args, s.interleaveArgs(audio)...)
 	}
 	length, padding := maxLength, ""
-	if s.end > 0 {
-		length, padding = s.end, padFilter
+	if s.padUntil > 0 {
+		length, padding = s.padUntil, padFilter
 	}
 	args = append(args, "-t", strconv.FormatFloat(length.Seconds(), 'f', 3, 64), "-sn", "-dn", "-map_metadata", "-1", "-map_chapters", "-1")
 	if video != nil {
@@ -233,7 +233,7 @@ func (s *probeResult) ffmpegArgs(kind string) (args []string, copied bool, err e
 		}
 	}
 	if audio != nil {
-		args = append(args, "-map", from+strconv.Itoa(audio.Index))
+		args = append(args, "-map", audioInput+strconv.Itoa(audio.Index))
 		canCopy, encoder := audio.canCopyAudio(), "-c:a aac -b:a 160k -ac 2 -ar 48000"
 		if s.asMP3 && video == nil {
 			canCopy = audio.Codec == "mp3" && audio.Channels == 2 && audio.SampleRate == "44100"

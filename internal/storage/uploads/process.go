@@ -88,7 +88,7 @@ const transcodeMemory = 512 << 20
 
 // reserveNext returns a file that can start now and reserves its lane, or returns nil.
 func (u *Uploads) reserveNext() (*file, lane) {
-	complete, free := u.queuedFiles(), u.Memory()
+	complete, free := u.queuedFiles(), u.FreeMemory()
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	heavy := u.laneBusy[laneQuick] || u.laneBusy[laneMedium] || u.laneBusy[laneLong]
@@ -319,33 +319,33 @@ func (u *Uploads) fail(ctx context.Context, f *file, meta *Metadata, reason erro
 }
 
 // open opens an uploaded file and detects its format.
-func (f *file) open() (file *os.File, kind string, err error) {
+func (f *file) open() (file *os.File, format string, err error) {
 	if file, err = os.Open(f.path + fileExt); err != nil {
 		return nil, "", fmt.Errorf("open upload: %w", err)
 	}
 	err = file.Chmod(0o644) // see sandbox.Path; the directory is private to the node
 	if err == nil {
-		kind, err = detectFileFormat(file)
+		format, err = detectFileFormat(file)
 	}
 	if err != nil {
 		return nil, "", errors.Join(fmt.Errorf("open upload: %w", err), file.Close())
 	}
-	return file, kind, nil
+	return file, format, nil
 }
 
 // assignLane probes a file and assigns it to a lane.
 func (u *Uploads) assignLane(ctx context.Context, f *file) error {
-	file, kind, err := f.open()
+	file, format, err := f.open()
 	if err != nil {
 		return err
 	}
 	defer file.Close()
-	if err := checkSize(file, kind); err != nil {
+	if err := checkSize(file, format); err != nil {
 		return err
 	}
-	s, err := u.probe(ctx, kind, file)
+	s, err := u.probe(ctx, format, file)
 	if err == nil {
-		_, _, err = s.ffmpegArgs(kind) // reject an unsupported file before it is queued
+		_, _, err = s.ffmpegArgs(format) // reject an unsupported file before it is queued
 	}
 	if err != nil {
 		return err
@@ -374,43 +374,43 @@ var (
 // convert converts a file to a recording. It copies streams where possible. If that fails, it
 // requeues the file for full transcoding.
 func (u *Uploads) convert(ctx context.Context, f *file, meta *Metadata) (summary recording.Summary, err error) {
-	file, kind, err := f.open()
+	file, format, err := f.open()
 	if err != nil {
 		return summary, err
 	}
 	defer file.Close()
 	f.probed.asMP3 = meta.Video.AsMP3
-	args, copied, err := f.probed.ffmpegArgs(kind)
+	args, copied, err := f.probed.ffmpegArgs(format)
 	if err != nil {
 		return summary, err
 	}
 	u.mu.Lock()
 	f.startedAt = u.Now()
 	u.mu.Unlock()
-	if copied && kind == "mov" && f.probed.hidden == nil {
+	if copied && format == "mov" && f.probed.hidden == nil {
 		if f.probed.hidden, err = u.countHidden(ctx, file, meta.Size); err != nil {
 			return summary, err
 		}
-		if now, _, _ := f.probed.ffmpegArgs(kind); !slices.Equal(now, args) {
+		if now, _, _ := f.probed.ffmpegArgs(format); !slices.Equal(now, args) {
 			return summary, u.requeue(f)
 		}
 	}
 	if summary, err = u.record(ctx, f, file, args, meta); err == nil {
-		err = f.probed.checkDuration(kind, summary.Duration)
+		err = f.probed.checkDuration(format, summary.Duration)
 	}
 	if err == nil {
-		u.saveCover(ctx, file, kind, f.probed, meta.Video.UUID)
-		u.describeTrack(ctx, file, kind, f.probed, &meta.Video)
+		u.saveCover(ctx, file, format, f.probed, meta.Video.UUID)
+		u.describeTrack(ctx, file, format, f.probed, &meta.Video)
 	}
 	srcErr, uneven := badFileError(""), (*UnevenError)(nil)
 	switch {
 	case err == nil || ctx.Err() != nil || errors.Is(err, errRemoved) || errors.Is(err, ErrNoSpace) || errors.Is(err, catalog.ErrQuota) || errors.As(err, &srcErr):
 		return summary, err
 	case errors.As(err, &uneven):
-		if !copied && f.probed.end > 0 {
+		if !copied && f.probed.padUntil > 0 {
 			return summary, errors.Join(errUneven, err)
 		}
-		f.probed.end = uneven.End
+		f.probed.padUntil = uneven.End
 	case !copied:
 		return summary, err
 	}

@@ -58,7 +58,7 @@ type job struct {
 
 	// guarded by scheduler.mu
 	runTime, idleTime time.Duration
-	since             time.Time // when it last started running; zero while paused
+	runningSince      time.Time // when it last started running; zero while paused
 	lastOutput        int64
 }
 
@@ -83,7 +83,7 @@ const stallTimeout = 10 * time.Minute
 func (s *scheduler) add(j *job, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	j.since = now // it is already running
+	j.runningSince = now // it is already running
 	s.pauseFirst(now)
 	s.jobs = append([]*job{j}, s.jobs...)
 	if s.paused {
@@ -113,9 +113,9 @@ func (s *scheduler) rotate(now time.Time, pause bool) {
 		return
 	}
 	j := s.jobs[0]
-	if !j.since.IsZero() {
-		spent := now.Sub(j.since)
-		j.runTime, j.since = j.runTime+spent, now
+	if !j.runningSince.IsZero() {
+		spent := now.Sub(j.runningSince)
+		j.runTime, j.runningSince = j.runTime+spent, now
 		if bytes := j.bytes.Load(); bytes != j.lastOutput {
 			j.lastOutput, j.idleTime = bytes, 0
 		} else {
@@ -139,7 +139,7 @@ func (s *scheduler) rotate(now time.Time, pause bool) {
 
 // pauseFirst pauses the first job, unless it is already paused.
 func (s *scheduler) pauseFirst(now time.Time) {
-	if len(s.jobs) > 0 && !s.jobs[0].since.IsZero() {
+	if len(s.jobs) > 0 && !s.jobs[0].runningSince.IsZero() {
 		s.pause(s.jobs[0], now)
 	}
 }
@@ -148,18 +148,18 @@ func (s *scheduler) pause(j *job, now time.Time) {
 	if err := j.Pause(); err != nil {
 		return // it keeps running, and the kernel shares the CPU
 	}
-	j.runTime, j.since = j.runTime+now.Sub(j.since), time.Time{}
+	j.runTime, j.runningSince = j.runTime+now.Sub(j.runningSince), time.Time{}
 }
 
 func (s *scheduler) resumeFirst(now time.Time) {
-	if len(s.jobs) == 0 || s.paused || !s.jobs[0].since.IsZero() {
+	if len(s.jobs) == 0 || s.paused || !s.jobs[0].runningSince.IsZero() {
 		return
 	}
 	j := s.jobs[0]
 	if err := j.Resume(); err != nil {
 		j.cancel(err)
 	}
-	j.since = now
+	j.runningSince = now
 }
 
 // isPaused reports whether all jobs are paused for live streams.

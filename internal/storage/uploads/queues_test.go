@@ -63,7 +63,7 @@ func TestShifts(t *testing.T) {
 	s.remove(&jobs[0], now)
 	check("one is gone meanwhile")
 	turn(false)
-	if len(working()) != 1 || !s.jobs[0].since.Equal(now) {
+	if len(working()) != 1 || !s.jobs[0].runningSince.Equal(now) {
 		t.Errorf("they do not go on: %v", working())
 	}
 	s.remove(&jobs[1], now)

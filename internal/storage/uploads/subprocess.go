@@ -88,12 +88,12 @@ func (u *Uploads) runScheduled(ctx context.Context, file *os.File, name string, 
 		cancel(consumeErr)
 	}
 	u.scheduler.remove(j, u.Now())
-	ended := p.Wait()
+	waitErr := p.Wait()
 	switch {
 	case consumeErr != nil:
 		return errors.Join(cause, consumeErr, stderrError(c.stderr.text()))
-	case ended != nil:
-		return fmt.Errorf("%s: %w: %s", name, ended, c.stderr.text())
+	case waitErr != nil:
+		return fmt.Errorf("%s: %w: %s", name, waitErr, c.stderr.text())
 	}
 	return nil
 }

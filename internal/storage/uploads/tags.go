@@ -60,9 +60,9 @@ func (t *tag) UnmarshalJSON(data []byte) error {
 }
 
 // taggedName returns "Artist - Title" from a file's tags, or "" if the file's name is likely to be better.
-func (s *probeResult) taggedName(kind string) string {
+func (s *probeResult) taggedName(format string) string {
 	tags := s.Format.Tags
-	if audio := s.defaultStream("audio"); kind == "ogg" && audio != nil {
+	if audio := s.defaultStream("audio"); format == "ogg" && audio != nil {
 		tags = cmp.Or(audio.Tags.trackTags, tags)
 	}
 	name := string(tags.Title)

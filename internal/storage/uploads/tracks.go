@@ -25,8 +25,8 @@ const (
 
 // describeTrack names a video after its tags if that was requested, and measures the loudness of
 // an audio file. A failure does not fail the upload.
-func (u *Uploads) describeTrack(ctx context.Context, file *os.File, kind string, s *probeResult, n *catalog.NewUpload) {
-	if name := s.taggedName(kind); n.NameFromTags && name != "" {
+func (u *Uploads) describeTrack(ctx context.Context, file *os.File, format string, s *probeResult, n *catalog.NewUpload) {
+	if name := s.taggedName(format); n.NameFromTags && name != "" {
 		v, err := u.Catalog.Video(ctx, n.UUID)
 		if err == nil && v.Name == n.Name { // unless its owner has renamed it meanwhile
 			_, err = u.Catalog.UpdateVideo(ctx, n.UUID, catalog.VideoChange{Name: &name})
@@ -38,7 +38,7 @@ func (u *Uploads) describeTrack(ctx context.Context, file *os.File, kind string,
 	if s.defaultStream("video") != nil || u.OnLoudness == nil {
 		return
 	}
-	args := append([]string{"-nostdin", "-v", "error", "-threads", "1", "-t", measuredLength}, inputArgs(kind)...)
+	args := append([]string{"-nostdin", "-v", "error", "-threads", "1", "-t", measuredLength}, inputArgs(format)...)
 	args = append(args, "-map", "0:"+strconv.Itoa(s.defaultStream("audio").Index), "-filter_threads", "1",
 		"-af", "aformat=channel_layouts=stereo,ebur128=metadata=1:peak=sample,ametadata=print:file=-", "-f", "null", "-")
 	var loudness, peak float64

@@ -14,7 +14,7 @@ import (
 
 // checkSize rejects a file that is smaller than its headers declare. ffmpeg would convert the part
 // that is there and report success.
-func checkSize(file *os.File, kind string) error {
+func checkSize(file *os.File, format string) error {
 	info, err := file.Stat()
 	if err != nil {
 		return fmt.Errorf("read upload: %w", err)
@@ -24,7 +24,7 @@ func checkSize(file *os.File, kind string) error {
 		return err
 	}
 	const slack = 16 // some writers miscount their own header or padding
-	if want := declaredSize(file, kind, head, offset); want > info.Size()+slack {
+	if want := declaredSize(file, format, head, offset); want > info.Size()+slack {
 		return badFileError(fmt.Sprintf("The file is incomplete: it has only %d%% of its data. Copy or export it again, then upload it.", 100*info.Size()/want))
 	}
 	return nil
@@ -32,11 +32,11 @@ func checkSize(file *os.File, kind string) error {
 
 // declaredSize returns the minimum size of a complete file whose head is at offset. It returns 0
 // if the file declares none, as is the case when a recorder was interrupted.
-func declaredSize(r io.ReaderAt, kind string, head []byte, offset int64) int64 {
+func declaredSize(r io.ReaderAt, format string, head []byte, offset int64) int64 {
 	if len(head) < 64 {
 		return 0
 	}
-	switch kind {
+	switch format {
 	case "mov":
 		return mp4Size(r, offset)
 	case "matroska":
@@ -106,19 +106,19 @@ func matroskaSize(head []byte) int64 {
 // checkDuration rejects a result that is much shorter than the file declares. That finds truncated
 // formats without a size, and copies whose missing part is filled with zeros. It uses the audio's
 // duration, because the last frame of a video may last for any time.
-func (s *probeResult) checkDuration(kind string, got time.Duration) error {
+func (s *probeResult) checkDuration(format string, got time.Duration) error {
 	audio := s.defaultStream("audio")
 	if audio == nil {
 		return nil
 	}
 	var want time.Duration
 	switch video := s.defaultStream("video") != nil; { // without video, gaps in the audio are removed
-	case kind == "flac", kind == "mov" && video && audio.Frames != "": // fragmented MP4 has no count
-		want = parseClock(audio.Duration)
-	case kind == "matroska" && video:
-		want = parseClock(audio.Tags.Duration) - parseClock(audio.Start)
-	case kind == "flv" && video:
-		want = s.duration() - parseClock(audio.Start)
+	case format == "flac", format == "mov" && video && audio.Frames != "": // fragmented MP4 has no count
+		want = parseProbeTime(audio.Duration)
+	case format == "matroska" && video:
+		want = parseProbeTime(audio.Tags.Duration) - parseProbeTime(audio.Start)
+	case format == "flv" && video:
+		want = s.duration() - parseProbeTime(audio.Start)
 	}
 	if want = min(want, s.duration()); got < want-want/50-time.Second {
 		return badFileError(fmt.Sprintf("The file is incomplete or corrupt: only %v of %v can be played. Copy or export it again, then upload it.",
@@ -127,8 +127,8 @@ func (s *probeResult) checkDuration(kind string, got time.Duration) error {
 	return nil
 }
 
-// parseClock parses ffprobe's "90.5" or "00:01:30.5". It returns 0 for anything else.
-func parseClock(text string) time.Duration {
+// parseProbeTime parses ffprobe's "90.5" or "00:01:30.5". It returns 0 for anything else.
+func parseProbeTime(text string) time.Duration {
 	d, _ := time.ParseDuration(strings.Replace(strings.Replace(text, ":", "h", 1), ":", "m", 1) + "s")
 	return d
 }

@@ -80,10 +80,10 @@ type Options struct {
 	// Alive reports whether another node is reachable. NameOf returns a node's display name.
 	Alive  func(node string) bool
 	NameOf func(node string) string
-	// Busy reports whether live streams need the CPU. Memory returns the free memory in bytes, or 0
-	// if that is unknown.
-	Busy   func() bool
-	Memory func() int64
+	// Busy reports whether live streams need the CPU. FreeMemory returns the free memory in bytes,
+	// or 0 if that is unknown.
+	Busy       func() bool
+	FreeMemory func() int64
 	// ReplicaCandidates returns the nodes that can store a replica of a file, best first. Open
 	// opens a stream to such a node's Handle.
 	ReplicaCandidates func() []string

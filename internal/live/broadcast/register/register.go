@@ -154,7 +154,7 @@ func (r *Register) Begin(ctx context.Context, l *broadcast.Live, session string,
 	case err != nil:
 		return broadcast.Open{}, fmt.Errorf("open a broadcast: %w", err)
 	}
-	return r.completeRollover(ctx, toOpen(&s, *l, &settings))
+	return r.withContinuation(ctx, toOpen(&s, *l, &settings))
 }
 
 // toOpen converts a session to a broadcast.Open. Whether there is a replay was decided when the
@@ -251,7 +251,7 @@ func (r *Register) ListOpen(ctx context.Context) ([]broadcast.Open, error) {
 		if err != nil {
 			return nil, err
 		}
-		o, err := r.completeRollover(ctx, toOpen(&sessions[i], l, settings))
+		o, err := r.withContinuation(ctx, toOpen(&sessions[i], l, settings))
 		if err != nil {
 			return nil, err
 		}

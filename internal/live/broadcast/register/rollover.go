@@ -109,12 +109,12 @@ func (r *Rollovers) RollOver(ctx context.Context, l *broadcast.Live, s *broadcas
 	if err != nil {
 		return broadcast.Open{}, fmt.Errorf("read next session: %w", err)
 	}
-	return r.Register.completeRollover(ctx, toOpen(&next, *l, &settings))
+	return r.Register.withContinuation(ctx, toOpen(&next, *l, &settings))
 }
 
-// completeRollover fills in o.Previous and o.Segment if o follows a rollover. Its start then
+// withContinuation fills in o.Previous and o.Segment if o follows a rollover. Its start then
 // becomes that of the whole broadcast, which the duration limit applies to.
-func (r *Register) completeRollover(ctx context.Context, o broadcast.Open) (broadcast.Open, error) {
+func (r *Register) withContinuation(ctx context.Context, o broadcast.Open) (broadcast.Open, error) {
 	k, err := r.catalog.Continuation(ctx, o.Session)
 	if err != nil {
 		return broadcast.Open{}, err

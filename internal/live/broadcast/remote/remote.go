@@ -79,7 +79,7 @@ func (ctl *Controller) End(ctx context.Context, id media.LiveID) error {
 // nothing to end.
 func (ctl *Controller) EndInterrupted(ctx context.Context, id media.LiveID) error {
 	if s, _ := ctl.Get(id); s.Node != "" && s.Node != ctl.o.Self {
-		if ctl.forwardIfRemote(ctx, "end-interrupted", id, broadcast.ErrElsewhere{Node: s.Node}) == nil {
+		if ctl.forwardIfRemote(ctx, "end-interrupted", id, broadcast.RemoteNodeError{Node: s.Node}) == nil {
 			return nil
 		}
 		// The ingest node is unreachable or runs an older release. Use this node's view.
@@ -105,10 +105,10 @@ func (ctl *Controller) Expel(id media.LiveID) {
 	_ = ctl.forwardIfRemote(ctx, "expel", id, ctl.Lives.Expel(ctx, id))
 }
 
-// forwardIfRemote forwards a request to the responsible node if err is an ErrElsewhere, and
+// forwardIfRemote forwards a request to the responsible node if err is a RemoteNodeError, and
 // otherwise returns err.
 func (ctl *Controller) forwardIfRemote(ctx context.Context, op string, id media.LiveID, err error) error {
-	var remoteErr broadcast.ErrElsewhere
+	var remoteErr broadcast.RemoteNodeError
 	if !errors.As(err, &remoteErr) {
 		return err
 	}

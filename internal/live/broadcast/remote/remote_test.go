@@ -49,7 +49,7 @@ func dial(server *Controller) net.Conn {
 
 // clientOf returns the controller of node a, whose streams are all owned by server.
 func clientOf(server *Controller) *Controller {
-	return New(&scriptedLives{err: broadcast.ErrElsewhere{Node: "b"}, status: broadcast.Status{Node: "b"}}, Options{
+	return New(&scriptedLives{err: broadcast.RemoteNodeError{Node: "b"}, status: broadcast.Status{Node: "b"}}, Options{
 		Self: "a",
 		Open: func(context.Context, string, string) (net.Conn, error) { return dial(server), nil },
 	})

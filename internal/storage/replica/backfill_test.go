@@ -51,7 +51,7 @@ func TestCatch(t *testing.T) {
 	if len(got) != 2*length-1 || got[0] != 600 || got[len(got)-1] != 700+uint64(length)-2 {
 		t.Errorf("it has %v", got)
 	}
-	if left, err := b.store.Pending(); err != nil || len(left) != 0 {
+	if left, err := b.store.StagedSessions(); err != nil || len(left) != 0 {
 		t.Errorf("%v is left beside, %v", left, err)
 	}
 }

@@ -24,9 +24,9 @@ func (p *Piece) Bytes() int64 { return p.Run.InitSize + p.mediaSize() }
 // mediaSize returns the total size of the segments.
 func (p *Piece) mediaSize() int64 { return p.entries[len(p.entries)-1].end() - p.entries[0].Offset }
 
-// Source maps an offset in the piece's file to one in the source file. n is the number of bytes
-// from there that are contiguous in both.
-func (p *Piece) Source(at int64) (offset, n int64) {
+// SourceOffset maps an offset in the piece's file to one in the source file. n is the number of
+// bytes from there that are contiguous in both.
+func (p *Piece) SourceOffset(at int64) (offset, n int64) {
 	if at < p.Run.InitSize {
 		return at, p.Run.InitSize - at
 	}
@@ -58,15 +58,15 @@ func (m *Merge) Bytes() (n int64) {
 	return n
 }
 
-// Missing compares two replicas, and returns the changes that complete the first from the second.
+// PlanMerge compares two replicas, and returns the changes that complete the first from the second.
 // It does no I/O.
 //
 // Segments with the same number are identical on all nodes, except for the last few on a node that
 // crashed, where Repair guessed the boundaries. If they differ, the run with more media wins.
-func Missing(local, from []Listing) Merge {
+func PlanMerge(local, remote []Listing) Merge {
 	var m Merge
 	inits := map[Name][2][]runPrefix{}
-	for side, all := range [...][]Listing{local, from} {
+	for side, all := range [...][]Listing{local, remote} {
 		for i := range all {
 			if len(all[i].entries) == 0 {
 				continue
@@ -102,12 +102,12 @@ func (r *runPrefix) end() uint64 { return r.Run.First + uint64(r.n) }
 func (r *runPrefix) bytes(from int) int64 { return r.entries[r.n-1].end() - r.entries[from].Offset }
 
 // planForInit plans the merge for the runs that share one init segment.
-func (m *Merge) planForInit(local, from []runPrefix) {
+func (m *Merge) planForInit(local, remote []runPrefix) {
 	byFirst := func(a, b runPrefix) int {
 		return cmp.Or(cmp.Compare(a.Run.First, b.Run.First), cmp.Compare(b.n, a.n), cmp.Compare(a.Run.Piece, b.Run.Piece))
 	}
 	slices.SortFunc(local, byFirst)
-	slices.SortFunc(from, byFirst)
+	slices.SortFunc(remote, byFirst)
 	// Runs overlap if a crash came between adding a piece and making its cut.
 	for i := range local {
 		for j := i + 1; j < len(local); j++ {
@@ -116,14 +116,14 @@ func (m *Merge) planForInit(local, from []runPrefix) {
 			}
 		}
 	}
-	for i := range from {
+	for i := range remote {
 		for j := range local {
-			resolveConflict(&local[j], &from[i])
+			resolveConflict(&local[j], &remote[i])
 		}
 	}
 	taken := map[uint64]bool{}
-	for i := range from {
-		m.addMissing(local, &from[i], taken)
+	for i := range remote {
+		m.addMissing(local, &remote[i], taken)
 	}
 	for i := range local {
 		if h := &local[i]; h.n < len(h.entries) {

@@ -6,7 +6,7 @@ import (
 )
 
 func TestSupply(t *testing.T) {
-	var total supply
+	var total mediaTally
 	now := time.Now()
 	for _, tt := range []struct{ pause, lasts, sends, want int64 }{
 		{0, 60, 60, 0},
@@ -18,8 +18,8 @@ func TestSupply(t *testing.T) {
 	} {
 		first := now.Add(time.Duration(tt.pause) * time.Second)
 		now = first.Add(time.Duration(tt.lasts) * time.Second)
-		total.extend(supply{}) // a source that sent nothing
-		total.extend(supply{first: first, last: now, length: time.Duration(tt.sends) * time.Second})
+		total.extend(mediaTally{}) // a source that sent nothing
+		total.extend(mediaTally{first: first, last: now, length: time.Duration(tt.sends) * time.Second})
 		if got := now.Sub(total.first) - total.length; got != time.Duration(tt.want)*time.Second {
 			t.Errorf("%+v: the deficit is %v", tt, got)
 		}

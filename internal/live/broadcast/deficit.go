@@ -10,15 +10,15 @@ import (
 // listeners get silence in place of a longer one, which refills their buffers.
 const maxDeficit = 4 * time.Second
 
-// supply measures how much media a source has delivered, and over what period, on the first track
-// that it sent.
-type supply struct {
+// mediaTally measures how much media a source has delivered, and over what period, on the first
+// track that it sent.
+type mediaTally struct {
 	track       uint32
 	first, last time.Time // zero before any media
 	length      time.Duration
 }
 
-func (s *supply) add(c *media.Chunk) {
+func (s *mediaTally) add(c *media.Chunk) {
 	now := time.Now()
 	if s.first.IsZero() {
 		s.track, s.first = c.Track, now
@@ -30,7 +30,7 @@ func (s *supply) add(c *media.Chunk) {
 
 // extend adds the media of the next session. After a pause of maxDeficit or more, the count starts
 // again.
-func (s *supply) extend(next supply) {
+func (s *mediaTally) extend(next mediaTally) {
 	switch {
 	case next.first.IsZero():
 		return
@@ -43,20 +43,20 @@ func (s *supply) extend(next supply) {
 	s.length = min(max(s.length, elapsed-maxDeficit), elapsed+maxDeficit)
 }
 
-// Deficit returns how far the media from a stream's earlier sessions has fallen behind real time.
-// Each change of source loses a little, which shrinks a radio receiver's buffer. The fallback sends
-// that much ahead of time, or the buffer would be empty after a few shows.
-func (l *Lives) Deficit(id media.LiveID) time.Duration {
+// MediaDeficit returns how far the media from a stream's earlier sessions has fallen behind real
+// time. Each change of source loses a little, which shrinks a radio receiver's buffer. The fallback
+// sends that much ahead of time, or the buffer would be empty after a few shows.
+func (l *Lives) MediaDeficit(id media.LiveID) time.Duration {
 	a := l.findActor(id)
 	if a == nil {
 		return 0
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.supply.first.IsZero() || time.Since(a.supply.last) >= maxDeficit {
+	if a.delivered.first.IsZero() || time.Since(a.delivered.last) >= maxDeficit {
 		return 0
 	}
-	return min(max(time.Since(a.supply.first)-a.supply.length, 0), maxDeficit)
+	return min(max(time.Since(a.delivered.first)-a.delivered.length, 0), maxDeficit)
 }
 
 // SetProgram names the scheduled program that a stream's fallback is playing, or "" for none.

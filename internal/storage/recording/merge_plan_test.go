@@ -63,7 +63,7 @@ func TestMissing(t *testing.T) {
 		{"a crash before the cut, alone", []Listing{made(7, 1, 10, 40), made(7, 10, 1)}, nil, "main-7-init0<9"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			m := Missing(tt.have, tt.from)
+			m := PlanMerge(tt.have, tt.from)
 			var got []string
 			for _, p := range m.Pieces {
 				got = append(got, fmt.Sprintf("%s=%s[%d:%d)", p.Run.Name, p.From, p.entries[0].Number, p.entries[len(p.entries)-1].Number+1))
@@ -86,7 +86,7 @@ func TestOldPieces(t *testing.T) {
 	old := made(7, 20, 5)
 	old.Run.Piece = 4
 	old.Run.deriveFields()
-	m := Missing([]Listing{old}, []Listing{made(7, 4, 3)})
+	m := PlanMerge([]Listing{old}, []Listing{made(7, 4, 3)})
 	if len(m.Pieces) != 1 || m.Pieces[0].Run.Name != "main-7-init0.5" || m.Pieces[0].Run.First != 4 {
 		t.Errorf("%+v", m.Pieces)
 	}
@@ -112,13 +112,13 @@ func merge(t testing.TB, to, from string) int64 {
 	if _, err := os.Stat(to); err == nil {
 		have = listings(t, to)
 	}
-	m := Missing(have, listings(t, from))
+	m := PlanMerge(have, listings(t, from))
 	var sum int64
 	for i := range m.Pieces {
 		p := &m.Pieces[i]
 		sum += pull(t, p, to, from, p.Bytes())
 	}
-	if err := m.Apply(to); err != nil {
+	if err := m.ApplyCuts(to); err != nil {
 		t.Fatal(err)
 	}
 	return sum
@@ -132,15 +132,15 @@ func pull(t testing.TB, p *Piece, to, from string, limit int64) (n int64) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for g.At() < p.Bytes() && n < limit {
-		at, most := p.Source(g.At())
+	for g.Received() < p.Bytes() && n < limit {
+		at, most := p.SourceOffset(g.Received())
 		some := min(most, limit-n, 1000)
 		if _, err := g.Write(source[at : at+some]); err != nil {
 			t.Fatal(err)
 		}
 		n += some
 	}
-	if g.At() < p.Bytes() {
+	if g.Received() < p.Bytes() {
 		if err := g.Close(); err != nil {
 			t.Fatal(err)
 		}
@@ -246,7 +246,7 @@ func TestMergeEnds(t *testing.T) {
 func TestMergeResumes(t *testing.T) {
 	r, _ := record(t, stage)
 	to := filepath.Join(tempDir(t), "copy")
-	p := &Missing(nil, listings(t, r.Dir())).Pieces[0]
+	p := &PlanMerge(nil, listings(t, r.Dir())).Pieces[0]
 	var n int64
 	for range 7 {
 		n += pull(t, p, to, r.Dir(), p.Bytes()/6)
@@ -266,7 +266,7 @@ func TestMergeResumes(t *testing.T) {
 func TestMergeRefuses(t *testing.T) {
 	r, _ := record(t, stage)
 	file := read(t, r.Dir(), "main-7-init0.mp4")
-	p := &Missing(nil, listings(t, r.Dir())).Pieces[0]
+	p := &PlanMerge(nil, listings(t, r.Dir())).Pieces[0]
 	for name, spoil := range map[string]func([]byte){
 		"the init":   func(b []byte) { b[3]++ },
 		"a moof":     func(b []byte) { copy(b[p.Run.InitSize+4:], "free") },
@@ -329,7 +329,7 @@ func FuzzListing(f *testing.F) {
 			t.Errorf("it cannot be read again: %v", err)
 		}
 		ours := made(7, 2, 3)
-		for _, m := range []Merge{Missing([]Listing{ours}, []Listing{l}), Missing([]Listing{l}, []Listing{ours})} {
+		for _, m := range []Merge{PlanMerge([]Listing{ours}, []Listing{l}), PlanMerge([]Listing{l}, []Listing{ours})} {
 			if m.Bytes() < 0 {
 				t.Errorf("%d bytes", m.Bytes())
 			}

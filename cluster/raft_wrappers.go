@@ -32,11 +32,11 @@ type guardedLog struct {
 	canDefer func() bool
 }
 
-// recordFailure records err as the log's permanent error and returns it. panics says that Raft
-// would panic on the error. In that case, once Raft is running, recordFailure ends the calling
-// goroutine instead of returning. Without panics, a full disk is not recorded as permanent.
-func (g *guardedLog) recordFailure(err error, panics bool) error {
-	if err == nil || !panics && logstore.IsFull(err) {
+// recordFailure records err as the log's permanent error and returns it. raftWouldPanic says that
+// Raft would panic on the error. In that case, once Raft is running, recordFailure ends the calling
+// goroutine instead of returning. Without raftWouldPanic, a full disk is not recorded as permanent.
+func (g *guardedLog) recordFailure(err error, raftWouldPanic bool) error {
+	if err == nil || !raftWouldPanic && logstore.IsFull(err) {
 		return err
 	}
 	if g.n.closing() {
@@ -44,7 +44,7 @@ func (g *guardedLog) recordFailure(err error, panics bool) error {
 	} else {
 		g.n.fail(err)
 	}
-	if panics && g.n.started.Load() {
+	if raftWouldPanic && g.n.started.Load() {
 		runtime.Goexit()
 	}
 	return err

@@ -63,7 +63,7 @@ func (c *Manager) Catch(ctx context.Context, session, node string, before uint64
 	}
 	c.metrics.merged.Inc()
 	c.log.Info("fetched start of active recording from another node", "session", session, "bytes", m.Bytes())
-	return c.store.Clear(session)
+	return c.store.RemoveStaging(session)
 }
 
 // reserveBackfill reserves a recording for one Catch until release is called. It returns false if
@@ -105,7 +105,7 @@ func firstSegmentFrom(local []recording.Listing, before uint64) (first uint64, o
 // piecesBefore returns the missing pieces that end before segment limit, with no cuts to existing
 // runs.
 func piecesBefore(local, remote []recording.Listing, limit uint64) recording.Merge {
-	m := recording.Missing(local, remote)
+	m := recording.PlanMerge(local, remote)
 	var pieces []recording.Piece
 	for i := range m.Pieces {
 		if p := &m.Pieces[i]; p.Run.First+uint64(p.Len()) <= limit {
