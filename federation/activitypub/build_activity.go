@@ -49,10 +49,10 @@ func (b Builder) Announce(actor, videoUUID, id string, followers ...string) *Act
 // Create builds the Create of a local *Video, *Note, *CacheFile, *WatchAction or *Playlist. It is
 // addressed to the object's audience and to extraTo. For a CacheFile, which has no audience, pass
 // the followers of the video's account.
-func (b Builder) Create(actor string, o Object, more ...string) (*Activity, error) {
+func (b Builder) Create(actor string, o Object, extraTo ...string) (*Activity, error) {
 	a, err := b.wrap(TypeCreate, CreateID(o.ObjectID()), actor, o)
-	if err == nil && len(more) > 0 {
-		a.To = append(slices.Clone(a.To), more...)
+	if err == nil && len(extraTo) > 0 {
+		a.To = append(slices.Clone(a.To), extraTo...)
 	}
 	return a, err
 }

@@ -42,9 +42,9 @@ func withImageType(in []Image) []Image {
 }
 
 // Collection builds a collection of total items. If hasPages is set, it links to "?page=1".
-func (b Builder) Collection(id string, total int64, pages bool) *Collection {
+func (b Builder) Collection(id string, total int64, hasPages bool) *Collection {
 	c := &Collection{Context: contextPlain, ID: id, Type: TypeCollection, TotalItems: &total}
-	if pages {
+	if hasPages {
 		c.First = pageURL(id, 1)
 	}
 	return c

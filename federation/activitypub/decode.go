@@ -31,7 +31,7 @@ func DecodeActivity(text []byte) (*Activity, error) {
 
 // decode decodes n according to its type. Activities may nest up to three levels deep, as in
 // Undo{Create{CacheFile}}.
-func (n jsonObject) decode(level int) Object {
+func (n jsonObject) decode(depth int) Object {
 	switch kind := n.kind(); kind {
 	case TypeApplication, TypePerson, TypeGroup, TypeService, TypeOrganization:
 		return n.actor()
@@ -45,7 +45,7 @@ func (n jsonObject) decode(level int) Object {
 		return n.watchAction()
 	case TypePlaylist:
 		if n["orderedItems"] != nil { // PeerTube also gives a playlist's pages the type Playlist.
-			return n.collection(level)
+			return n.collection(depth)
 		}
 		return n.playlist()
 	case TypeElement:
@@ -59,10 +59,10 @@ func (n jsonObject) decode(level int) Object {
 			Published: n.time("published"), Updated: n.time("updated"), Deleted: n.time("deleted"),
 		}
 	case TypeCollection, TypePage, "Collection", "CollectionPage":
-		return n.collection(level)
+		return n.collection(depth)
 	default:
-		if activityTypes[kind] && level < 3 {
-			return n.activity(level)
+		if activityTypes[kind] && depth < 3 {
+			return n.activity(depth)
 		}
 		return &Other{Type: kind, ID: n.text("id")}
 	}
@@ -165,7 +165,7 @@ func (n jsonObject) playlist() *Playlist {
 	return p
 }
 
-func (n jsonObject) collection(level int) *Collection {
+func (n jsonObject) collection(depth int) *Collection {
 	c := &Collection{
 		ID: n.text("id"), Type: n.kind(), TotalItems: n.integer("totalItems"), First: n.id("first"), Next: n.id("next"),
 		Prev: n.id("prev"), PartOf: n.id("partOf"),
@@ -179,8 +179,8 @@ func (n jsonObject) collection(level int) *Collection {
 	}
 	for _, v := range n.list(key) {
 		item := Item{ID: idOf(v)}
-		if o, ok := v.(map[string]any); ok && level < 1 {
-			item.Object = jsonObject(o).decode(level + 1)
+		if o, ok := v.(map[string]any); ok && depth < 1 {
+			item.Object = jsonObject(o).decode(depth + 1)
 		}
 		if item.ID != "" {
 			c.Items = append(c.Items, item)
@@ -189,7 +189,7 @@ func (n jsonObject) collection(level int) *Collection {
 	return c
 }
 
-func (n jsonObject) activity(level int) *Activity {
+func (n jsonObject) activity(depth int) *Activity {
 	to, toValid := n.ids("to")
 	cc, ccValid := n.ids("cc")
 	a := &Activity{
@@ -211,7 +211,7 @@ func (n jsonObject) activity(level int) *Activity {
 	}
 	a.Object.IDs, _ = n.ids("object")
 	if embedded := n.children("object"); len(embedded) == 1 && len(n.list("object")) == 1 {
-		a.Object.Object = embedded[0].decode(level + 1)
+		a.Object.Object = embedded[0].decode(depth + 1)
 	}
 	return a
 }

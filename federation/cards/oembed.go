@@ -82,7 +82,7 @@ func (c *Cards) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if err != nil {
 			return err
 		}
-		e.fit(maxWidth, maxHeight)
+		e.scaleToFit(maxWidth, maxHeight)
 		text, err := json.Marshal(e)
 		if err != nil {
 			return err
@@ -147,9 +147,9 @@ func (c *Cards) buildOEmbed(r *http.Request, origin, ref string) (*oEmbed, error
 	}, err
 }
 
-// scaleToFit scales the player to the limits, keeping its aspect ratio, and builds the iframe. As oEmbed
-// requires, it omits a thumbnail that exceeds them.
-func (e *oEmbed) fit(maxWidth, maxHeight int) {
+// scaleToFit scales the player to the limits, keeping its aspect ratio, and builds the iframe. As
+// oEmbed requires, it omits a thumbnail that exceeds them.
+func (e *oEmbed) scaleToFit(maxWidth, maxHeight int) {
 	if maxWidth != 0 && maxWidth < e.Width {
 		e.Width, e.Height = maxWidth, max(maxWidth*playerHeight/playerWidth, 1)
 	}

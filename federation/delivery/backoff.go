@@ -32,7 +32,7 @@ type failureState struct {
 // recordFailure records a failure and schedules the next attempt with exponential backoff, at least
 // minimum from now. random, from 0 to 1, adds jitter. It reports whether the host or inbox has just
 // become lost.
-func (t *failureState) fail(now time.Time, reason string, minimum time.Duration, random float64) (lost bool) {
+func (t *failureState) recordFailure(now time.Time, reason string, minimum time.Duration, random float64) (lost bool) {
 	t.retryRequested, t.lastAttempt, t.retryAfter = false, now, now.Add(minimum)
 	if t.isExtraAttempt(now) {
 		t.next, t.error, t.dirty = now.Add(max(t.next.Sub(now), minimum)), reason, true
@@ -64,7 +64,7 @@ func (t *failureState) isExtraAttempt(now time.Time) bool {
 
 // nextAttempt returns the time of the next attempt, extra or not. urgent reports that a running
 // stream is waiting to be announced.
-func (t *failureState) due(urgent bool) time.Time {
+func (t *failureState) nextAttempt(urgent bool) time.Time {
 	if t.retryRequested {
 		return time.Time{}
 	}

@@ -57,14 +57,14 @@ func TestTrouble(t *testing.T) {
 func TestTroubleAcrossClockSteps(t *testing.T) {
 	now := time.Date(2030, 5, 1, 12, 0, 0, 0, time.UTC)
 	var tr failureState
-	tr.fail(now, "timeout", 0, 0)
+	tr.recordFailure(now, "timeout", 0, 0)
 	if !tooEarly(now, tr.next) || tooEarly(now.AddDate(0, 0, -40), tr.next) {
 		t.Error("the pause must hold, unless the clock was set back")
 	}
 	now = now.AddDate(0, 0, 40)
 	b := newScheduler(now, func() float64 { return 0 })
 	b.load([]cursor{{URL: "https://a.example/inbox"}}, nil, map[string]failureState{"https://a.example/inbox": tr}, now)
-	if b.inboxes["https://a.example/inbox"].failure.lost || tr.fail(now, "timeout", 0, 0) {
+	if b.inboxes["https://a.example/inbox"].failure.lost || tr.recordFailure(now, "timeout", 0, 0) {
 		t.Error("a jump of the clock counts as 40 days of failures")
 	}
 }

@@ -115,7 +115,7 @@ func (l *leader) findStreams(ctx context.Context) error {
 	}
 	l.streamsCheckedAt = time.Now()
 	var waiting []catalog.News
-	if after, ok := l.scheduler.oldestFailing(); ok {
+	if after, ok := l.scheduler.oldestFailingCursor(); ok {
 		streams, err := l.runningStreams(ctx)
 		for more := len(streams) > 0; more && err == nil; {
 			const page = 500
@@ -138,8 +138,9 @@ func (l *leader) findStreams(ctx context.Context) error {
 	return nil
 }
 
-// oldestFailing returns the lowest cursor of the failing inboxes that are not lost, if there is one.
-func (s *scheduler) oldestFailing() (seen int64, ok bool) {
+// oldestFailingCursor returns the lowest cursor of the failing inboxes that are not lost, if there
+// is one.
+func (s *scheduler) oldestFailingCursor() (seen int64, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, in := range s.inboxes {

@@ -258,7 +258,7 @@ func (s *scheduler) dueInbox(h *host, now time.Time) *inbox {
 			return nil
 		}
 		urgent := s.missesStream(in)
-		waits := tooEarly(now, h.failure.due(urgent)) || tooEarly(now, in.failure.due(urgent))
+		waits := tooEarly(now, h.failure.nextAttempt(urgent)) || tooEarly(now, in.failure.nextAttempt(urgent))
 		if in.pending(s.logPosition) && !waits && (first == nil || in.lastTurn < first.lastTurn) {
 			first = in
 		}
@@ -340,11 +340,11 @@ func (s *scheduler) recordResult(h *host, i item, r result, now time.Time) (lost
 	case outcomeGone:
 		s.recordSuccess(&h.failure, now)
 		deleted = !extra && in.failure.failures > 0 && in.failure.error == r.error // the previous failure was a 410 too
-		lost = in.failure.fail(now, r.error, lostRetryInterval, s.random())
+		lost = in.failure.recordFailure(now, r.error, lostRetryInterval, s.random())
 		s.dropDirect(in, now)
 	case outcomeRefused:
 		s.recordSuccess(&h.failure, now)
-		lost = in.failure.fail(now, r.error, r.minRetryDelay, s.random())
+		lost = in.failure.recordFailure(now, r.error, r.minRetryDelay, s.random())
 		if !extra {
 			in.refusals[i.refusalIndex()]++
 		}
@@ -356,7 +356,7 @@ func (s *scheduler) recordResult(h *host, i item, r result, now time.Time) (lost
 			s.dropDirect(in, now)
 		}
 	case outcomeUnreachable:
-		lost = h.failure.fail(now, r.error, r.minRetryDelay, s.random())
+		lost = h.failure.recordFailure(now, r.error, r.minRetryDelay, s.random())
 		if h.failure.lost {
 			for _, in := range h.inboxes {
 				s.dropDirect(in, now)

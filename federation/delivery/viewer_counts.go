@@ -43,8 +43,8 @@ func (l *leader) runViewerCounts(ctx context.Context) {
 	sent := map[string]countedStream{}
 	for range retry.Every(ctx, countPollInterval) {
 		if l.o.Sane() {
-			once, cancel := context.WithTimeout(ctx, countInterval)
-			l.sendViewerCounts(once, sent)
+			roundCtx, cancel := context.WithTimeout(ctx, countInterval)
+			l.sendViewerCounts(roundCtx, sent)
 			cancel()
 		}
 	}
@@ -81,7 +81,7 @@ func (l *leader) sendViewerCounts(ctx context.Context, sent map[string]countedSt
 		}
 	}
 	for uuid, v := range sent {
-		if _, on := current[uuid]; !on {
+		if _, ok := current[uuid]; !ok {
 			posts = append(posts, l.viewerCountSenders(ctx, uuid, v, 0)...)
 			delete(sent, uuid)
 		}

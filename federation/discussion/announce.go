@@ -82,8 +82,8 @@ func (d *Discussion) Tell(ctx context.Context, n catalog.News, cursor int64) ([]
 		if err != nil {
 			return nil, err
 		}
-		by := d.o.At.Account(cmp.Or(author, n.Account))
-		a = d.build.Delete(by, d.commentID(&c), activitypub.Followers(by))
+		actor := d.o.At.Account(cmp.Or(author, n.Account))
+		a = d.build.Delete(actor, d.commentID(&c), activitypub.Followers(actor))
 	case c.URL != "":
 		if m.Body, err = d.Letter(ctx, id); err != nil || m.Body == nil {
 			return nil, err
@@ -130,11 +130,11 @@ func (d *Discussion) buildTombstone(ctx context.Context, v *catalog.Video, c *co
 	f := activitypub.CommentFacts{ID: d.commentID(c), Published: c.Created, Updated: c.Updated}
 	f.Video, _ = d.videoIDs(v)
 	if c.ReplyTo != 0 {
-		to, err := d.Comment(ctx, c.ReplyTo)
+		parent, err := d.Comment(ctx, c.ReplyTo)
 		if err != nil {
 			return nil, err
 		}
-		f.InReplyTo = d.commentID(&to)
+		f.InReplyTo = d.commentID(&parent)
 	}
 	return d.build.DeletedComment(f), nil
 }

@@ -65,9 +65,9 @@ func (d *Discussion) Put(ctx context.Context, n comments.NewComment) (comments.C
 // notifyParentAuthor sends a local reply on a local video to the parent comment's remote author,
 // whose instance may not be a follower.
 func (d *Discussion) notifyParentAuthor(ctx context.Context, v *catalog.Video, c *comments.Comment) {
-	if to := d.parentActor(ctx, c); to != "" && c.URL == "" && v.Remote == nil && isFederated(v) {
+	if recipient := d.parentActor(ctx, c); recipient != "" && c.URL == "" && v.Remote == nil && isFederated(v) {
 		a, err := d.buildCreate(ctx, v, c)
-		d.sendDirect(ctx, to, a, err)
+		d.sendDirect(ctx, recipient, a, err)
 	}
 }
 
@@ -76,11 +76,11 @@ func (d *Discussion) parentActor(ctx context.Context, c *comments.Comment) strin
 	if c.ReplyTo == 0 {
 		return ""
 	}
-	to, err := d.Comment(ctx, c.ReplyTo)
+	parent, err := d.Comment(ctx, c.ReplyTo)
 	if err != nil {
 		return ""
 	}
-	return to.Author.URL
+	return parent.Author.URL
 }
 
 // Approve publishes a held comment on a local video and notifies its author.
@@ -105,8 +105,8 @@ func (d *Discussion) Approve(ctx context.Context, id int64, approval string) (co
 func (d *Discussion) notifyDecision(ctx context.Context, v *catalog.Video, c *comments.Comment, build func(account, comment, inReplyTo, id string) *activitypub.Activity) {
 	video, owner := d.videoIDs(v)
 	inReplyTo := video
-	if to, err := d.Comment(ctx, c.ReplyTo); c.ReplyTo != 0 && err == nil {
-		inReplyTo = d.commentID(&to)
+	if parent, err := d.Comment(ctx, c.ReplyTo); c.ReplyTo != 0 && err == nil {
+		inReplyTo = d.commentID(&parent)
 	}
 	d.sendDirect(ctx, c.Author.URL, build(owner, c.URL, inReplyTo, strconv.FormatInt(c.ID, 10)), nil)
 }
@@ -121,7 +121,7 @@ func (d *Discussion) Delete(ctx context.Context, id int64) (comments.Comment, er
 	if err != nil {
 		return previous, err
 	}
-	to := d.parentActor(ctx, &previous)
+	parentAuthor := d.parentActor(ctx, &previous)
 	c, err := d.Remarks.Delete(ctx, id)
 	if err != nil || !isFederated(&v) {
 		return c, err
@@ -141,14 +141,14 @@ func (d *Discussion) Delete(ctx context.Context, id int64) (comments.Comment, er
 			d.notifyDecision(ctx, &v, &previous, d.build.RejectReply) // PeerTube ignores it
 		}
 		d.sendDirect(ctx, author, d.build.Delete(owner, d.commentID(&previous), author), nil)
-	case to != "":
-		d.sendDirect(ctx, to, d.build.Delete(author, d.commentID(&previous), to), nil)
+	case parentAuthor != "":
+		d.sendDirect(ctx, parentAuthor, d.build.Delete(author, d.commentID(&previous), parentAuthor), nil)
 	}
 	return c, nil
 }
 
 // Rate stores a local account's rating and sends it to the origin of a remote video.
-func (d *Discussion) Rate(ctx context.Context, video string, by comments.Author, value comments.Value) (comments.Change, error) {
+func (d *Discussion) Rate(ctx context.Context, video string, author comments.Author, value comments.Value) (comments.Change, error) {
 	v, err := d.o.Videos.Video(ctx, video)
 	if err != nil {
 		return comments.Change{}, err
@@ -157,25 +157,25 @@ func (d *Discussion) Rate(ctx context.Context, video string, by comments.Author,
 	if err != nil {
 		return comments.Change{}, err
 	}
-	change, err := d.Remarks.Rate(ctx, video, by, value)
+	change, err := d.Remarks.Rate(ctx, video, author, value)
 	if err != nil || inbox == "" || change.Before == change.After {
 		return change, err
 	}
-	if previous := d.buildRating(&v, by, change.Before); previous != nil {
+	if previous := d.buildRating(&v, author, change.Before); previous != nil {
 		if err := d.signAndQueue(ctx, inbox, d.build.Undo(previous)); err != nil {
 			return change, err
 		}
 	}
-	if current := d.buildRating(&v, by, change.After); current != nil {
+	if current := d.buildRating(&v, author, change.After); current != nil {
 		return change, d.signAndQueue(ctx, inbox, current)
 	}
 	return change, nil
 }
 
 // buildRating builds the Like or Dislike for r, or returns nil if r is neither.
-func (d *Discussion) buildRating(v *catalog.Video, by comments.Author, r comments.Rating) *activitypub.Activity {
+func (d *Discussion) buildRating(v *catalog.Video, author comments.Author, r comments.Rating) *activitypub.Activity {
 	video, owner := d.videoIDs(v)
-	account, id := d.o.At.Account(by.Name), strconv.FormatInt(r.ID, 10)
+	account, id := d.o.At.Account(author.Name), strconv.FormatInt(r.ID, 10)
 	switch r.Value {
 	case comments.Like:
 		return d.build.Like(account, video, owner, id)

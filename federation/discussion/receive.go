@@ -72,11 +72,11 @@ func (d *Discussion) findComment(ctx context.Context, id string) (comments.Comme
 // resolveTarget resolves the ID of a video, a comment or an "is live" post to the video and the
 // parent comment, if any. It returns catalog.ErrNotFound for an unknown ID.
 func (d *Discussion) resolveTarget(ctx context.Context, id string) (v catalog.Video, replyTo int64, err error) {
-	to, err := d.findComment(ctx, id)
+	parent, err := d.findComment(ctx, id)
 	switch {
 	case err == nil:
-		v, err = d.o.Videos.Video(ctx, to.Video)
-		return v, to.ID, err
+		v, err = d.o.Videos.Video(ctx, parent.Video)
+		return v, parent.ID, err
 	case !errors.Is(err, comments.ErrNotFound):
 		return v, 0, err
 	case !d.o.At.Owns(id):
@@ -165,11 +165,11 @@ func (d *Discussion) handleComment(ctx context.Context, sender string, a *activi
 func (d *Discussion) implicitAddressees(ctx context.Context, v *catalog.Video, replyTo int64) ([]string, error) {
 	names := []string{v.Channel.Name, v.Channel.Account.Name}
 	if replyTo != 0 {
-		to, err := d.Comment(ctx, replyTo)
+		parent, err := d.Comment(ctx, replyTo)
 		if err != nil {
 			return nil, err
 		}
-		names = append(names, to.Author.Name)
+		names = append(names, parent.Author.Name)
 	}
 	for i, name := range names {
 		if !strings.Contains(name, "@") {
@@ -301,19 +301,19 @@ func (d *Discussion) removeRating(ctx context.Context, sender string, a *activit
 	if err != nil || replyTo != 0 || v.Remote != nil || !mayDeliver(&v, sender, a.Actor) {
 		return catalog.IgnoreNotFound(err)
 	}
-	by := authorByID(a.Actor)
+	author := authorByID(a.Actor)
 	value := comments.Like
 	if undone.Type == activitypub.TypeDislike {
 		value = comments.Dislike
 	}
-	current, err := d.RatingOf(ctx, v.UUID, by)
+	current, err := d.RatingOf(ctx, v.UUID, author)
 	if err == nil && current.Value == comments.None && undone.ID != "" {
 		return d.recordEarlyRemoval(ctx, sender, a.Actor, undone.ID)
 	}
 	if err != nil || current.Value != value {
 		return err
 	}
-	_, err = d.Remarks.Rate(ctx, v.UUID, by, comments.None)
+	_, err = d.Remarks.Rate(ctx, v.UUID, author, comments.None)
 	return err
 }
 

@@ -107,16 +107,16 @@ func hrefOf(t *html.Token) string {
 
 // linkText returns the text for a link. Mastodon abbreviates URLs and mentions, so these are
 // expanded. Hashtags stay as they are, and any other link text is followed by the URL.
-func linkText(label, to string) string {
+func linkText(label, href string) string {
 	label = strings.TrimSpace(label)
-	_, bare, _ := strings.Cut(to, "://")
+	_, bare, _ := strings.Cut(href, "://")
 	switch {
 	case strings.HasPrefix(label, "@") && !strings.Contains(label[1:], "@"):
-		return label + "@" + activitypub.HostOf(to) // without a host it would read as a local user
+		return label + "@" + activitypub.HostOf(href) // without a host it would read as a local user
 	case strings.HasPrefix(label, "@"), strings.HasPrefix(label, "#"):
 		return label
-	case label == "", strings.Contains(to, label), strings.HasPrefix(bare, strings.TrimSuffix(label, "…")):
-		return to
+	case label == "", strings.Contains(href, label), strings.HasPrefix(bare, strings.TrimSuffix(label, "…")):
+		return href
 	}
-	return label + " (" + to + ")"
+	return label + " (" + href + ")"
 }

@@ -146,7 +146,7 @@ func (f *Flows) localActorName(ctx context.Context, url string) (string, error) 
 	if !ok || len(p.Below) > 0 || p.Kind != activitypub.AccountPlace && p.Kind != activitypub.ChannelPlace {
 		return "", nil
 	}
-	if at, err := f.localActorURL(ctx, p.Name); err != nil || at != url {
+	if canonical, err := f.localActorURL(ctx, p.Name); err != nil || canonical != url {
 		return "", err
 	}
 	return p.Name, nil

@@ -9,14 +9,14 @@ import (
 
 // Domain returns the host name recorded by Settle, or "", and whether it may belong to another
 // instance (see Doubt).
-func (f *Follows) Domain(ctx context.Context) (host string, doubtful bool, err error) {
+func (f *Follows) Domain(ctx context.Context) (host string, unconfirmed bool, err error) {
 	err = f.reader.Read(ctx, func(q state.Querier) (err error) {
 		if host, err = state.Value[string](ctx, q, "follows", `SELECT coalesce((SELECT host FROM follow_domain), '')`); err == nil {
-			doubtful, err = state.Value[bool](ctx, q, "follows", `SELECT EXISTS (SELECT 1 FROM follow_domain WHERE doubtful = 1)`)
+			unconfirmed, err = state.Value[bool](ctx, q, "follows", `SELECT EXISTS (SELECT 1 FROM follow_domain WHERE doubtful = 1)`)
 		}
 		return err
 	})
-	return host, doubtful, err
+	return host, unconfirmed, err
 }
 
 // CanChangeDomain reports whether Settle would accept any host, because no follow exists.

@@ -85,7 +85,7 @@ func (p putFollower) Apply(tx *state.Tx) (any, error) {
 		if err := p.checkLimits(tx); err != nil {
 			return nil, err
 		}
-		created, err := insert(tx, incoming, p.Remote, p.Local, p.Activity, p.State, false)
+		created, err := insertFollow(tx, incoming, p.Remote, p.Local, p.Activity, p.State, false)
 		return putFollowerResult{Follow: created}, err
 	case err != nil:
 		return nil, err
@@ -103,7 +103,7 @@ func (p putFollower) Apply(tx *state.Tx) (any, error) {
 // followers as there is still room for, both per local actor and in total, so a few hosts cannot
 // use up a limit.
 func (p putFollower) checkLimits(tx *state.Tx) error {
-	full, err := count(tx, `SELECT (SELECT count(*) FROM follow WHERE ours = 0 AND host = ?1) >= min(?2, ?5 - (SELECT count(*) FROM follow WHERE ours = 0)) OR
+	full, err := queryInt(tx, `SELECT (SELECT count(*) FROM follow WHERE ours = 0 AND host = ?1) >= min(?2, ?5 - (SELECT count(*) FROM follow WHERE ours = 0)) OR
 		(SELECT count(*) FROM follow WHERE ours = 0 AND host = ?1 AND local = ?3) >= ?4 - (SELECT count(*) FROM follow WHERE ours = 0 AND local = ?3)`,
 		p.Remote.Host, maxPerHost, p.Local, maxPerLocalActor, maxIncoming)
 	if err == nil && full != 0 {
@@ -143,7 +143,7 @@ func (undoFollower) Kind() string { return "follows.follower.undo/1" }
 func (u undoFollower) Apply(tx *state.Tx) (any, error) {
 	// Some servers give the undone Follow a new ID, so match by pair. Ignore an Undo of the
 	// previous Follow, which a newer one has already replaced.
-	existing, err := count(tx, `SELECT count(*) FROM follow WHERE remote = ? AND local = ? AND ours = 0`, u.Remote, u.Local)
+	existing, err := queryInt(tx, `SELECT count(*) FROM follow WHERE remote = ? AND local = ? AND ours = 0`, u.Remote, u.Local)
 	if err != nil {
 		return nil, err
 	}

@@ -44,14 +44,14 @@ func (p putFollowing) Apply(tx *state.Tx) (any, error) {
 	existing, err := queryByActors(context.Background(), tx, p.Remote.URL, p.Local, outgoing)
 	switch {
 	case errors.Is(err, ErrNotFound):
-		n, err := count(tx, `SELECT count(*) FROM follow WHERE ours = 1 AND quiet = ?`, p.Quiet)
+		n, err := queryInt(tx, `SELECT count(*) FROM follow WHERE ours = 1 AND quiet = ?`, p.Quiet)
 		if err != nil {
 			return nil, err
 		}
 		if !p.Quiet && n >= maxOutgoing || n >= maxSubscriberFollows {
 			return nil, ErrFull
 		}
-		return insert(tx, outgoing, p.Remote, p.Local, p.Activity, Pending, p.Quiet)
+		return insertFollow(tx, outgoing, p.Remote, p.Local, p.Activity, Pending, p.Quiet)
 	case err != nil:
 		return nil, err
 	case existing.State == Rejected:

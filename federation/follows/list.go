@@ -164,17 +164,17 @@ func (f *Follows) Ours(ctx context.Context) ([]Follow, error) {
 
 // Actors returns the IDs of the actors on a host with an accepted or pending outgoing follow, and
 // whether they include its instance actor.
-func (f *Follows) Actors(ctx context.Context, host string) (ids []string, all bool, err error) {
+func (f *Follows) Actors(ctx context.Context, host string) (ids []string, hasInstance bool, err error) {
 	err = f.reader.Read(ctx, func(q state.Querier) (err error) {
 		ids, err = queryMany(ctx, q, func(s scanner) (id string, err error) {
 			var instance bool
 			err = s.Scan(&id, &instance)
-			all = all || instance
+			hasInstance = hasInstance || instance
 			return id, err
 		}, `SELECT remote, type = ? FROM follow WHERE ours = 1 AND host = ? AND state <> ? ORDER BY remote`, activitypub.TypeApplication, host, Rejected)
 		return err
 	})
-	return ids, all, err
+	return ids, hasInstance, err
 }
 
 // Receiver is a remote inbox that serves one or more followers.
@@ -220,8 +220,8 @@ func queryByID(tx *state.Tx, id int64, direction int) (Follow, error) {
 	return queryOne(context.Background(), tx, `id = ? AND ours = ?`, id, direction)
 }
 
-// insert creates a follow.
-func insert(tx *state.Tx, direction int, r actorData, local, activity string, s State, forSubscribers bool) (Follow, error) {
+// insertFollow creates a follow.
+func insertFollow(tx *state.Tx, direction int, r actorData, local, activity string, s State, forSubscribers bool) (Follow, error) {
 	id, err := tx.NextID("follow")
 	if err != nil {
 		return Follow{}, err
@@ -254,6 +254,6 @@ func queryMany[T any](ctx context.Context, q state.Querier, scan func(scanner) (
 	return state.List(ctx, q, "follows", scan, query, args...)
 }
 
-func count(tx *state.Tx, query string, args ...any) (int, error) {
+func queryInt(tx *state.Tx, query string, args ...any) (int, error) {
 	return state.Value[int](context.Background(), tx, "follows", query, args...)
 }

@@ -87,12 +87,12 @@ func isCommentOrRating(a *activitypub.Activity) bool {
 
 // unlessDuplicate calls process unless the activity is a duplicate: either the signed request is a
 // replay, or the body equals the actor's last recent activity about the same object.
-func (in *Inbox) unlessDuplicate(signature, subjectKey uint64, body []byte, do func() error) (repeated bool, _ error) {
+func (in *Inbox) unlessDuplicate(signature, subjectKey uint64, body []byte, process func() error) (duplicate bool, _ error) {
 	now, hash := in.o.Now(), maphash.Bytes(in.seed, body)
 	if in.dedup.has(signature, signature, now) || in.dedup.has(subjectKey, hash, now) {
 		return true, nil
 	}
-	if err := do(); err != nil {
+	if err := process(); err != nil {
 		return false, err
 	}
 	in.dedup.add(signature, signature, now.Add(2*httpsig.Skew))

@@ -88,8 +88,8 @@ func (in *Inbox) addressKey(r *http.Request) uint64 {
 // length.
 func (in *Inbox) networkKey(kind string, r *http.Request, bits int) uint64 {
 	var ip netip.Addr
-	if at, err := netip.ParseAddrPort(r.RemoteAddr); err == nil {
-		ip = at.Addr()
+	if addrPort, err := netip.ParseAddrPort(r.RemoteAddr); err == nil {
+		ip = addrPort.Addr()
 	}
 	return in.hash(kind, listen.Network(ip, bits).String())
 }

@@ -31,11 +31,11 @@ func (i *Intake) owners(ctx context.Context, v *activitypub.Video) (channel, acc
 // PeerTube 8 omits the type from attributions.
 func (i *Intake) firstActor(ctx context.Context, video string, all []activitypub.Attribution, kind string) (*activitypub.Actor, error) {
 	var failed error
-	for _, at := range all[:min(len(all), maxOwners)] {
-		if at.Type != "" && at.Type != kind || !activitypub.SameHost(video, at.ID) {
+	for _, owner := range all[:min(len(all), maxOwners)] {
+		if owner.Type != "" && owner.Type != kind || !activitypub.SameHost(video, owner.ID) {
 			continue
 		}
-		a, err := i.o.World.Get(ctx, at.ID, false)
+		a, err := i.o.World.Get(ctx, owner.ID, false)
 		if err != nil {
 			failed = err
 			continue

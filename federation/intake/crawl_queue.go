@@ -23,16 +23,16 @@ const (
 // crawlQueue is the queue of outboxes to crawl. Only one crawl runs per host, so that one host
 // cannot delay the others. It is safe for concurrent use.
 type crawlQueue struct {
-	mu      sync.Mutex
-	waiting []*activitypub.Actor
-	busy    map[string]bool      // hosts
-	debts   map[string]time.Time // by actor ID; see next
+	mu        sync.Mutex
+	waiting   []*activitypub.Actor
+	busy      map[string]bool      // hosts
+	drainedAt map[string]time.Time // by actor ID; see next
 
 	added chan struct{} // signaled when there may be work
 }
 
 func newCrawlQueue() *crawlQueue {
-	return &crawlQueue{busy: map[string]bool{}, debts: map[string]time.Time{}, added: make(chan struct{}, 1)}
+	return &crawlQueue{busy: map[string]bool{}, drainedAt: map[string]time.Time{}, added: make(chan struct{}, 1)}
 }
 
 // add queues a crawl of an actor unless it is already queued.
@@ -58,21 +58,21 @@ func (q *crawlQueue) add(actor *activitypub.Actor) error {
 func (q *crawlQueue) next(now time.Time) (actor *activitypub.Actor, wait time.Duration) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	maps.DeleteFunc(q.debts, func(_ string, until time.Time) bool { return !until.After(now) })
+	maps.DeleteFunc(q.drainedAt, func(_ string, until time.Time) bool { return !until.After(now) })
 	for i, a := range q.waiting {
 		host := activitypub.HostOf(a.ID)
 		if q.busy[host] {
 			continue
 		}
-		debt := max(q.debts[a.ID].Sub(now), 0)
-		if remaining := debt - (crawlBurst-1)*crawlCooldown; remaining > 0 {
+		backlog := max(q.drainedAt[a.ID].Sub(now), 0)
+		if remaining := backlog - (crawlBurst-1)*crawlCooldown; remaining > 0 {
 			if wait == 0 || remaining < wait {
 				wait = remaining
 			}
 			continue
 		}
 		q.waiting = slices.Delete(q.waiting, i, i+1)
-		q.busy[host], q.debts[a.ID] = true, now.Add(debt+crawlCooldown)
+		q.busy[host], q.drainedAt[a.ID] = true, now.Add(backlog+crawlCooldown)
 		signal(q.added) // the other crawler may have work too
 		return a, 0
 	}

@@ -89,7 +89,7 @@ func TestWalks(t *testing.T) {
 	if w.add(by) == nil {
 		t.Error("there is no end")
 	}
-	if w.next(now.Add(time.Hour)); len(w.debts) != 2 {
-		t.Errorf("%d are remembered", len(w.debts))
+	if w.next(now.Add(time.Hour)); len(w.drainedAt) != 2 {
+		t.Errorf("%d are remembered", len(w.drainedAt))
 	}
 }

@@ -95,14 +95,14 @@ func New(o Options) *Intake {
 
 // Run writes, crawls and refreshes remote videos until ctx ends.
 func (i *Intake) Run(ctx context.Context) error {
-	var all sync.WaitGroup
-	all.Go(func() { i.runWriter(ctx) })
+	var tasks sync.WaitGroup
+	tasks.Go(func() { i.runWriter(ctx) })
 	for range crawlers {
-		all.Go(func() { i.runCrawler(ctx) })
+		tasks.Go(func() { i.runCrawler(ctx) })
 	}
-	all.Go(func() { i.runRefresher(ctx) })
-	all.Go(func() { i.scheduleCrawls(ctx) })
-	all.Wait()
+	tasks.Go(func() { i.runRefresher(ctx) })
+	tasks.Go(func() { i.scheduleCrawls(ctx) })
+	tasks.Wait()
 	return nil
 }
 
@@ -277,8 +277,8 @@ func (i *Intake) Followed(_ context.Context, actor *activitypub.Actor) error {
 // Forgotten removes the videos of a host that was unfollowed or blocked. Unless it is blocked,
 // videos of its followed channels and accounts are kept.
 func (i *Intake) Forgotten(ctx context.Context, host string) error {
-	keep, all, err := i.actorsToKeep(ctx, host)
-	if err != nil || all {
+	keep, keepAll, err := i.actorsToKeep(ctx, host)
+	if err != nil || keepAll {
 		return err
 	}
 	if err := i.buffer.discard(ctx, func(id string, v *catalog.Video) bool {
@@ -293,8 +293,8 @@ func (i *Intake) Forgotten(ctx context.Context, host string) error {
 // ForgottenActor removes the videos of an unfollowed account or channel, except those covered by
 // another follow.
 func (i *Intake) ForgottenActor(ctx context.Context, id string) error {
-	keep, all, err := i.actorsToKeep(ctx, activitypub.HostOf(id))
-	if err != nil || all || slices.Contains(keep, id) {
+	keep, keepAll, err := i.actorsToKeep(ctx, activitypub.HostOf(id))
+	if err != nil || keepAll || slices.Contains(keep, id) {
 		return err
 	}
 	if err := i.buffer.discard(ctx, func(_ string, v *catalog.Video) bool { return belongsTo(v, id) && !belongsTo(v, keep...) }); err != nil {
@@ -304,8 +304,9 @@ func (i *Intake) ForgottenActor(ctx context.Context, id string) error {
 	return err
 }
 
-// actorsToKeep returns the actors on a host whose videos must be kept. all means that all must be.
-func (i *Intake) actorsToKeep(ctx context.Context, host string) (actors []string, all bool, err error) {
+// actorsToKeep returns the actors on a host whose videos must be kept. keepAll means that all must
+// be.
+func (i *Intake) actorsToKeep(ctx context.Context, host string) (actors []string, keepAll bool, err error) {
 	if ok, err := i.admits(ctx, host); err != nil || !ok {
 		return nil, false, err
 	}

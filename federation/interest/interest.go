@@ -155,16 +155,16 @@ func (l *leader) reconcile(ctx context.Context) (cost time.Duration, err error) 
 			return cost, err
 		}
 	}
-	var all sync.WaitGroup
+	var tasks sync.WaitGroup
 	slots := make(chan struct{}, maxConcurrentHosts)
 	for host, ids := range p.follow {
 		slots <- struct{}{}
-		all.Go(func() {
+		tasks.Go(func() {
 			defer func() { <-slots }()
 			l.followChannels(ctx, host, ids)
 		})
 	}
-	all.Wait()
+	tasks.Wait()
 	return cost, nil
 }
 

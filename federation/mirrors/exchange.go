@@ -57,8 +57,8 @@ func NewExchange(o Options) *Exchange { return &Exchange{o.Mirrors, o} }
 // that wraps activitypub.ErrRefused.
 func (x *Exchange) Take(ctx context.Context, sender string, a *activitypub.Activity) (handled bool, err error) {
 	file, ok := a.Object.Object.(*activitypub.CacheFile)
-	undone, undoes := a.Object.Object.(*activitypub.Activity)
-	if undoes {
+	undone, isNested := a.Object.Object.(*activitypub.Activity)
+	if isNested {
 		file, ok = undone.Object.Object.(*activitypub.CacheFile)
 	}
 	if !ok {
@@ -68,7 +68,7 @@ func (x *Exchange) Take(ctx context.Context, sender string, a *activitypub.Activ
 		return true, err
 	}
 	switch {
-	case a.Type == activitypub.TypeUndo && undoes && undone.Type == activitypub.TypeCreate:
+	case a.Type == activitypub.TypeUndo && isNested && undone.Type == activitypub.TypeCreate:
 		return true, x.handleUndo(ctx, sender, a, file)
 	case a.Type == activitypub.TypeCreate, a.Type == activitypub.TypeUpdate:
 		return true, x.handleOffer(ctx, sender, a, file)

@@ -83,7 +83,7 @@ func New(p state.Proposer, r state.Reader, now func() time.Time) *Mirrors {
 
 const columns = `url, video, actor, name, base, expires`
 
-func scan(r state.Row) (m Mirror, err error) {
+func scanMirror(r state.Row) (m Mirror, err error) {
 	var expires int64
 	err = r.Scan(&m.URL, &m.Video, &m.Actor, &m.Name, &m.Base, &expires)
 	m.Expires = state.Time(expires)
@@ -100,6 +100,6 @@ func (m *Mirrors) Of(ctx context.Context, video string) ([]string, error) {
 // get returns a mirror by ID, or ErrNotFound.
 func (m *Mirrors) get(ctx context.Context, url string) (Mirror, error) {
 	return state.Find(ctx, m.reader, ErrNotFound, func(q state.Querier) (Mirror, error) {
-		return state.One(ctx, q, "mirror", ErrNotFound, scan, `SELECT `+columns+` FROM mirror WHERE url = ?`, url)
+		return state.One(ctx, q, "mirror", ErrNotFound, scanMirror, `SELECT `+columns+` FROM mirror WHERE url = ?`, url)
 	})
 }

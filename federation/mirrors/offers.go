@@ -186,17 +186,17 @@ func (m *Mirrors) Carried(uuid string) (Carried, bool) {
 	if err != nil {
 		return c, ok // fall back to the cached value
 	}
-	video := make(map[string]Carried, len(all))
+	byUUID := make(map[string]Carried, len(all))
 	// the later of two broadcasts wins
 	slices.SortFunc(all, func(a, b offer) int { return cmp.Compare(a.Since, b.Since) })
 	for _, o := range all {
-		video[o.Video] = Carried{o.Playlist, o.Live, time.UnixMilli(o.Since)}
+		byUUID[o.Video] = Carried{o.Playlist, o.Live, time.UnixMilli(o.Since)}
 	}
 	m.cache.mu.Lock()
 	defer m.cache.mu.Unlock()
 	if !m.cache.valid || m.cache.index < index {
-		m.cache.index, m.cache.valid, m.cache.byUUID = index, true, video
+		m.cache.index, m.cache.valid, m.cache.byUUID = index, true, byUUID
 	}
-	c, ok = video[uuid]
+	c, ok = byUUID[uuid]
 	return c, ok
 }

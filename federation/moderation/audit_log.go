@@ -77,15 +77,15 @@ type DeedFilter struct {
 }
 
 // Deeds returns a page of the audit log, newest first, and the total number of matches.
-func (m *Moderation) Deeds(ctx context.Context, by DeedFilter) ([]Deed, int, error) {
+func (m *Moderation) Deeds(ctx context.Context, query DeedFilter) ([]Deed, int, error) {
 	var f filter
-	f.add(by.Who != "", "who = ?", by.Who)
-	f.add(by.About != "", "about = ?", by.About)
-	f.add(by.Search != "", "instr(search_fold(who || ' ' || deed || ' ' || about || ' ' || text), search_fold(?)) > 0", by.Search)
+	f.add(query.Who != "", "who = ?", query.Who)
+	f.add(query.About != "", "about = ?", query.About)
+	f.add(query.Search != "", "instr(search_fold(who || ' ' || deed || ' ' || about || ' ' || text), search_fold(?)) > 0", query.Search)
 	return listPage(ctx, m, func(s scanner) (d Deed, err error) {
 		var at int64
 		err = s.Scan(&d.ID, &at, &d.Who, &d.Deed, &d.About, &d.Account, &d.Text)
 		d.At = state.Time(at)
 		return d, err
-	}, "id, at, who, deed, about, account, text", "moderation_log", f, by.Part)
+	}, "id, at, who, deed, about, account, text", "moderation_log", f, query.Part)
 }

@@ -179,13 +179,13 @@ type BlockFilter struct {
 }
 
 // Blocks returns a page of blocks, newest first, and the total number of matches.
-func (m *Moderation) Blocks(ctx context.Context, by BlockFilter) ([]Block, int, error) {
+func (m *Moderation) Blocks(ctx context.Context, query BlockFilter) ([]Block, int, error) {
 	var f filter
-	f.add(true, "owner = ?", by.Owner)
-	f.add(by.Hosts, "host <> ''")
-	f.add(!by.Hosts, "account <> ''")
-	f.add(by.Search != "", "instr(lower(account || host), lower(?)) > 0", by.Search)
-	return listPage(ctx, m, scanBlock, blockColumns, "moderation_block", f, by.Part)
+	f.add(true, "owner = ?", query.Owner)
+	f.add(query.Hosts, "host <> ''")
+	f.add(!query.Hosts, "account <> ''")
+	f.add(query.Search != "", "instr(lower(account || host), lower(?)) > 0", query.Search)
+	return listPage(ctx, m, scanBlock, blockColumns, "moderation_block", f, query.Part)
 }
 
 const blockColumns = `id, owner, account, host, reason, setter, created`

@@ -243,19 +243,19 @@ type ReportFilter struct {
 }
 
 // Reports returns a page of reports, newest first, and the total number of matches.
-func (m *Moderation) Reports(ctx context.Context, by ReportFilter) ([]Report, int, error) {
+func (m *Moderation) Reports(ctx context.Context, query ReportFilter) ([]Report, int, error) {
 	var f filter
-	f.add(by.ID != 0, "id = ?", by.ID)
-	f.add(by.State != 0, "state = ?", by.State)
-	f.add(by.Kind != 0, "kind = ?", by.Kind)
-	f.add(by.Reporter != "", "reporter = ?", by.Reporter)
-	f.add(by.Category != "", "instr(',' || categories || ',', ',' || ? || ',') > 0", by.Category)
+	f.add(query.ID != 0, "id = ?", query.ID)
+	f.add(query.State != 0, "state = ?", query.State)
+	f.add(query.Kind != 0, "kind = ?", query.Kind)
+	f.add(query.Reporter != "", "reporter = ?", query.Reporter)
+	f.add(query.Category != "", "instr(',' || categories || ',', ',' || ? || ',') > 0", query.Category)
 	searched := "text"
-	if by.Reporter == "" {
+	if query.Reporter == "" {
 		searched = "text || ' ' || title || ' ' || reporter || ' ' || account"
 	}
-	f.add(by.Search != "", "instr(search_fold("+searched+"), search_fold(?)) > 0", by.Search)
-	return listPage(ctx, m, scanReport, reportColumns, "moderation_report", f, by.Part)
+	f.add(query.Search != "", "instr(search_fold("+searched+"), search_fold(?)) > 0", query.Search)
+	return listPage(ctx, m, scanReport, reportColumns, "moderation_report", f, query.Part)
 }
 
 // ReportByID returns a report, or ErrNotFound.

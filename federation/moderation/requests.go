@@ -137,11 +137,11 @@ type RequestFilter struct {
 }
 
 // Requests returns a page of registration requests, newest first, and the total number of matches.
-func (m *Moderation) Requests(ctx context.Context, by RequestFilter) ([]Request, int, error) {
+func (m *Moderation) Requests(ctx context.Context, query RequestFilter) ([]Request, int, error) {
 	var f filter
-	f.add(by.State != 0, "state = ?", by.State)
-	f.add(by.Search != "", "instr(search_fold(name || ' ' || email || ' ' || text), search_fold(?)) > 0", by.Search)
-	return listPage(ctx, m, scanRequest, requestColumns, "moderation_request", f, by.Part)
+	f.add(query.State != 0, "state = ?", query.State)
+	f.add(query.Search != "", "instr(search_fold(name || ' ' || email || ' ' || text), search_fold(?)) > 0", query.Search)
+	return listPage(ctx, m, scanRequest, requestColumns, "moderation_request", f, query.Part)
 }
 
 // RequestByID returns a registration request, or ErrNotFound.

@@ -25,8 +25,8 @@ type Filter struct {
 }
 
 // List returns a page of a user's notifications and the total number of matches.
-func (n *Notices) List(ctx context.Context, to Reader, f Filter) (batch []Notice, total int, err error) {
-	all, err := n.listAll(ctx, to)
+func (n *Notices) List(ctx context.Context, user Reader, f Filter) (batch []Notice, total int, err error) {
+	all, err := n.listAll(ctx, user)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -41,10 +41,10 @@ func (n *Notices) List(ctx context.Context, to Reader, f Filter) (batch []Notice
 }
 
 // listAll returns all of a user's notifications, newest first.
-func (n *Notices) listAll(ctx context.Context, to Reader) (all []Notice, err error) {
+func (n *Notices) listAll(ctx context.Context, user Reader) (all []Notice, err error) {
 	now := n.now()
 	err = n.reader.Read(ctx, func(q state.Querier) error {
-		stored, err := queryNotices(ctx, q, storedSQL, to.User, to.Name, to.Moderates, now.Add(-retention).UnixMilli())
+		stored, err := queryNotices(ctx, q, storedSQL, user.User, user.Name, user.Moderates, now.Add(-retention).UnixMilli())
 		if err != nil {
 			return err
 		}
@@ -53,7 +53,7 @@ func (n *Notices) listAll(ctx context.Context, to Reader) (all []Notice, err err
 			all = stored
 			return err
 		}
-		videos, err := queryNotices(ctx, q, publishedSQL, to.User, now.Add(-maxVideoAge).UnixMilli(), now.UnixMilli(), maxVideos)
+		videos, err := queryNotices(ctx, q, publishedSQL, user.User, now.Add(-maxVideoAge).UnixMilli(), now.UnixMilli(), maxVideos)
 		all = append(stored, videos...)
 		return err
 	})

@@ -13,8 +13,8 @@ const maxReadMarks = 1000
 
 // Read marks notifications as read by ID. It ignores those that are already read or belong to other
 // users.
-func (n *Notices) Read(ctx context.Context, by Reader, ids ...int64) error {
-	all, err := n.listAll(ctx, by)
+func (n *Notices) Read(ctx context.Context, user Reader, ids ...int64) error {
+	all, err := n.listAll(ctx, user)
 	if err != nil {
 		return err
 	}
@@ -27,7 +27,7 @@ func (n *Notices) Read(ctx context.Context, by Reader, ids ...int64) error {
 	if len(unread) == 0 {
 		return nil
 	}
-	return n.propose(ctx, markRead{by.User, unread})
+	return n.propose(ctx, markRead{user.User, unread})
 }
 
 // markRead marks some of a user's notifications as read.
@@ -51,12 +51,12 @@ func (m markRead) Apply(tx *state.Tx) (any, error) {
 }
 
 // ReadAll marks all of a user's notifications as read.
-func (n *Notices) ReadAll(ctx context.Context, by Reader) error {
+func (n *Notices) ReadAll(ctx context.Context, user Reader) error {
 	unread := false
-	if _, total, err := n.List(ctx, by, Filter{Read: &unread}); err != nil || total == 0 {
+	if _, total, err := n.List(ctx, user, Filter{Read: &unread}); err != nil || total == 0 {
 		return err
 	}
-	return n.propose(ctx, markAllRead{by.User})
+	return n.propose(ctx, markAllRead{user.User})
 }
 
 // markAllRead marks all of a user's notifications as read.

@@ -19,7 +19,7 @@ const (
 // Register adds the tables and commands. Those of catalog, comments, follows and moderation must be
 // registered first.
 func Register(reg *state.Registry) {
-	reg.AddSchema(state.Schema{Package: "notices", Steps: []string{tables + triggers, countLimitsOnly}})
+	reg.AddSchema(state.Schema{Package: "notices", Steps: []string{tables + triggers, countLimitTrigger}})
 	reg.Add(markRead{}, markAllRead{}, setDisabledKinds{})
 	reg.AddSince(5, notifyStreamOwner{})
 }
@@ -77,9 +77,9 @@ CREATE TRIGGER notice_blocked AFTER INSERT ON moderation_block WHEN NEW.owner = 
 END;
 `, retention.Milliseconds(), maxPerUser, maxPerHost)
 
-// countLimitsOnly is schema version 2. Its trigger no longer deletes notifications by age, because
-// the clock may be wrong. Package expiry deletes them.
-var countLimitsOnly = fmt.Sprintf(`
+// countLimitTrigger is schema version 2. Its trigger no longer deletes notifications by age,
+// because the clock may be wrong. Package expiry deletes them.
+var countLimitTrigger = fmt.Sprintf(`
 DROP TRIGGER notice_come;
 CREATE TRIGGER notice_come AFTER INSERT ON notice BEGIN
 	INSERT INTO counter (series, last) VALUES ('notice', NEW.id) ON CONFLICT (series) DO UPDATE SET last = excluded.last;

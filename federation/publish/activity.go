@@ -10,19 +10,19 @@ import (
 // Announce builds the share of a public video by the instance or the video's channel. actorName is
 // that actor's name, which is also the last segment of the share's stable ID. Announce returns
 // catalog.ErrNotFound if that actor does not share the video.
-func (p *Publisher) Announce(v *catalog.Video, by string) (*activitypub.Activity, error) {
+func (p *Publisher) Announce(v *catalog.Video, actorName string) (*activitypub.Activity, error) {
 	var actor string
 	switch {
 	case v.Privacy != catalog.Public:
 		return nil, catalog.ErrNotFound
-	case by == activitypub.InstanceName:
+	case actorName == activitypub.InstanceName:
 		actor = p.At().Instance()
-	case by == v.Channel.Name:
-		actor = p.At().Channel(by)
+	case actorName == v.Channel.Name:
+		actor = p.At().Channel(actorName)
 	default:
 		return nil, catalog.ErrNotFound
 	}
-	return p.build.Announce(actor, v.UUID, by, p.followerCollections(v.Channel.Account.Name, v.Channel.Name)...), nil
+	return p.build.Announce(actor, v.UUID, actorName, p.followerCollections(v.Channel.Account.Name, v.Channel.Name)...), nil
 }
 
 // Create builds the account's Create of a video in its current state. Errors are as for Video.

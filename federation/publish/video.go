@@ -83,13 +83,13 @@ func (p *Publisher) addSharing(ctx context.Context, v *catalog.Video, settings *
 	query := links.FederatedQuery(v)
 	f.HLS.Playlist += query
 	f.Tracker = links.Shared(v, settings)
-	hashed := f.Tracker
-	if !hashed && p.Copied != nil {
-		if hashed, err = p.Copied(ctx); err != nil {
+	listsHashes := f.Tracker
+	if !listsHashes && p.Copied != nil {
+		if listsHashes, err = p.Copied(ctx); err != nil {
 			return err
 		}
 	}
-	if hashed {
+	if listsHashes {
 		f.HLS.Hashes = p.absoluteURL(links.Hashes(v)) + query
 	}
 	if f.Tracker {

@@ -63,22 +63,22 @@ func (a *API) getMyAbuses(c *call, q *abusesQuery, _ *None) (shape.Page[shape.Ab
 }
 
 // listAbuses returns a page of reports. asModerator includes the fields that only moderators see.
-func (c *call) listAbuses(q *abusesQuery, f moderation.ReportFilter, full bool) (shape.Page[shape.Abuse], error) {
+func (c *call) listAbuses(q *abusesQuery, f moderation.ReportFilter, asModerator bool) (shape.Page[shape.Abuse], error) {
 	all, total, err := c.api.Moderator.Moderation.Reports(c.Context(), f)
 	if err != nil {
 		return shape.Page[shape.Abuse]{}, err
 	}
-	return tryPaged(&q.page, total, all, func(r *moderation.Report) (shape.Abuse, error) { return c.abuseOf(r, full) })
+	return tryPageReply(&q.page, total, all, func(r *moderation.Report) (shape.Abuse, error) { return c.abuseOf(r, asModerator) })
 }
 
 // abuseOf converts a report, including its subject if that still exists.
-func (c *call) abuseOf(r *moderation.Report, full bool) (s shape.Abuse, err error) {
+func (c *call) abuseOf(r *moderation.Report, asModerator bool) (s shape.Abuse, err error) {
 	s = shape.Abuse{
 		ID: r.ID, Reason: r.Text, PredefinedReasons: api.NotNil(r.Categories), State: shape.Named(shape.Moderated, int64(r.State)),
 		CreatedAt: r.Created, UpdatedAt: r.Updated, CountMessages: r.Messages,
 		Shoal: shape.AbuseExtra{Kind: reportKindNames[r.About.Kind], Title: r.About.Title, Account: r.About.Account, URL: r.About.URL, Passed: shape.Time(r.Passed)},
 	}
-	if !full && r.About.Kind != moderation.OfAccount {
+	if !asModerator && r.About.Kind != moderation.OfAccount {
 		video := r.About.Ref
 		if r.About.Kind == moderation.OfComment {
 			video = r.About.Video
@@ -105,7 +105,7 @@ func (c *call) abuseOf(r *moderation.Report, full bool) (s shape.Abuse, err erro
 	if err != nil {
 		return s, err
 	}
-	if full {
+	if asModerator {
 		s.ModerationComment, s.CountReportsForReporter, s.CountReportsForReportee = &r.Note, &n.Reporter, &n.Account
 		if s.ReporterAccount, err = c.accountOrStub(r.Reporter); err != nil {
 			return s, err
@@ -143,7 +143,7 @@ func (c *call) abuseVideo(r *moderation.Report, n moderation.Counts) (*shape.Abu
 		return s, err
 	}
 	channel := c.channelOf(&v.Channel)
-	s.ID, s.Name, s.NSFW, s.ThumbnailPath, s.Channel = v.ID, v.Name, v.NSFW, c.posterLink(&v, false), &channel
+	s.ID, s.Name, s.NSFW, s.ThumbnailPath, s.Channel = v.ID, v.Name, v.NSFW, c.thumbnailPath(&v, false), &channel
 	return s, nil
 }
 
@@ -229,7 +229,7 @@ func (a *API) deleteAbuse(c *call, _ *None, _ *None) (None, error) {
 
 func (a *API) getMessages(c *call, _ *None, _ *None) (shape.Page[shape.AbuseMessage], error) {
 	all, err := a.Moderator.Moderation.Messages(c.Context(), c.report.ID)
-	reply := paged(&page{Count: 1}, false, len(all), all, func(m *moderation.Message) shape.AbuseMessage {
+	reply := pageReply(&page{Count: 1}, false, len(all), all, func(m *moderation.Message) shape.AbuseMessage {
 		account, e := c.accountOrStub(m.Writer)
 		err = errors.Join(err, e)
 		return shape.AbuseMessage{ID: m.ID, Message: m.Text, ByModerator: m.Moderator, Account: account, CreatedAt: m.Created}

@@ -44,8 +44,8 @@ func (c *call) mutes() (catalog.Muted, error) {
 
 // blockOwner returns the owner of the blocks in question: the caller for a personal mute, or else
 // the instance.
-func (c *call) blockOwner(own bool) int64 {
-	if own {
+func (c *call) blockOwner(personal bool) int64 {
+	if personal {
 		return c.User.ID
 	}
 	return moderation.Instance
@@ -54,11 +54,11 @@ func (c *call) blockOwner(own bool) int64 {
 // listBlocks returns a page of the caller's mutes if personal is set, or else of the instance's
 // blocks. It lists blocked hosts if hosts is set, or else accounts. convert receives each block and
 // the account that set it.
-func listBlocks[S any](c *call, q *blocksQuery, own, hosts bool, convert func(*moderation.Block, *shape.Account, shape.BlockExtra) (S, error)) (shape.Page[S], error) {
-	f := moderation.BlockFilter{Owner: c.blockOwner(own), Hosts: hosts, Search: q.Search}
+func listBlocks[S any](c *call, q *blocksQuery, personal, hosts bool, convert func(*moderation.Block, *shape.Account, shape.BlockExtra) (S, error)) (shape.Page[S], error) {
+	f := moderation.BlockFilter{Owner: c.blockOwner(personal), Hosts: hosts, Search: q.Search}
 	f.Start, f.Count = q.bounds()
 	all, total, err := c.api.Moderator.Moderation.Blocks(c.Context(), f)
-	return paged(&q.page, false, total, all, func(b *moderation.Block) S {
+	return pageReply(&q.page, false, total, all, func(b *moderation.Block) S {
 		setter, e := c.accountOrStub(b.Setter)
 		s, e2 := convert(b, setter, shape.BlockExtra{Name: b.Account + b.Host, Reason: b.Reason})
 		err = errors.Join(err, e, e2)
@@ -66,26 +66,26 @@ func listBlocks[S any](c *call, q *blocksQuery, own, hosts bool, convert func(*m
 	}), err
 }
 
-func (a *API) getAccountBlocks(own bool) func(*call, *blocksQuery, *None) (shape.Page[shape.AccountBlock], error) {
+func (a *API) getAccountBlocks(personal bool) func(*call, *blocksQuery, *None) (shape.Page[shape.AccountBlock], error) {
 	return func(c *call, q *blocksQuery, _ *None) (shape.Page[shape.AccountBlock], error) {
-		return listBlocks(c, q, own, false, func(b *moderation.Block, by *shape.Account, x shape.BlockExtra) (shape.AccountBlock, error) {
+		return listBlocks(c, q, personal, false, func(b *moderation.Block, setter *shape.Account, extra shape.BlockExtra) (shape.AccountBlock, error) {
 			account, err := c.accountOrStub(b.Account)
-			return shape.AccountBlock{ByAccount: by, BlockedAccount: *account, CreatedAt: b.Created, Shoal: x}, err
+			return shape.AccountBlock{ByAccount: setter, BlockedAccount: *account, CreatedAt: b.Created, Shoal: extra}, err
 		})
 	}
 }
 
-func (a *API) getServerBlocks(own bool) func(*call, *blocksQuery, *None) (shape.Page[shape.ServerBlock], error) {
+func (a *API) getServerBlocks(personal bool) func(*call, *blocksQuery, *None) (shape.Page[shape.ServerBlock], error) {
 	return func(c *call, q *blocksQuery, _ *None) (shape.Page[shape.ServerBlock], error) {
-		return listBlocks(c, q, own, true, func(b *moderation.Block, by *shape.Account, x shape.BlockExtra) (shape.ServerBlock, error) {
-			s := shape.ServerBlock{ByAccount: by, CreatedAt: b.Created, Shoal: x}
+		return listBlocks(c, q, personal, true, func(b *moderation.Block, setter *shape.Account, extra shape.BlockExtra) (shape.ServerBlock, error) {
+			s := shape.ServerBlock{ByAccount: setter, CreatedAt: b.Created, Shoal: extra}
 			s.BlockedServer.Host = b.Host
 			return s, nil
 		})
 	}
 }
 
-func (a *API) postAccountBlock(own bool) func(*call, *None, *shape.NewAccountBlock) (None, error) {
+func (a *API) postAccountBlock(personal bool) func(*call, *None, *shape.NewAccountBlock) (None, error) {
 	return func(c *call, _ *None, b *shape.NewAccountBlock) (None, error) {
 		name := c.LocalName(strings.TrimPrefix(strings.TrimSpace(b.AccountName), "@"))
 		if _, host, remote := strings.Cut(name, "@"); !remote {
@@ -95,7 +95,7 @@ func (a *API) postAccountBlock(own bool) func(*call, *None, *shape.NewAccountBlo
 				return None{}, api.Invalid("accountName", "does not match a local account; use name@host for a remote account")
 			case err != nil:
 				return None{}, err
-			case !own:
+			case !personal:
 				return None{}, api.CodeErrorf(http.StatusConflict, codeBlockLocalUser, "%s is a local user. Block them from the user list instead.", name)
 			case account.ID == c.User.Account.ID:
 				return None{}, api.CodeErrorf(http.StatusConflict, codeMuteSelf, "You cannot mute yourself.")
@@ -103,11 +103,11 @@ func (a *API) postAccountBlock(own bool) func(*call, *None, *shape.NewAccountBlo
 		} else if !httpd.IsHost(host) {
 			return None{}, api.Invalid("accountName", "must have the form name or name@host")
 		}
-		return c.block(moderation.Block{Account: name, Reason: b.Reason}, own)
+		return c.block(moderation.Block{Account: name, Reason: b.Reason}, personal)
 	}
 }
 
-func (a *API) postServerBlock(own bool) func(*call, *None, *shape.NewServerBlock) (None, error) {
+func (a *API) postServerBlock(personal bool) func(*call, *None, *shape.NewServerBlock) (None, error) {
 	return func(c *call, _ *None, b *shape.NewServerBlock) (None, error) {
 		host := strings.ToLower(strings.TrimSuffix(strings.TrimPrefix(strings.TrimSpace(b.Host), "https://"), "/"))
 		switch {
@@ -116,16 +116,16 @@ func (a *API) postServerBlock(own bool) func(*call, *None, *shape.NewServerBlock
 		case host == c.Origin.Host:
 			return None{}, api.CodeErrorf(http.StatusConflict, codeBlockOwnInstance, "You cannot block or mute your own instance.")
 		}
-		return c.block(moderation.Block{Host: host, Reason: b.Reason}, own)
+		return c.block(moderation.Block{Host: host, Reason: b.Reason}, personal)
 	}
 }
 
 // block adds an instance-wide block or, if personal is set, a mute for the caller.
-func (c *call) block(b moderation.Block, own bool) (None, error) {
+func (c *call) block(b moderation.Block, personal bool) (None, error) {
 	c.Audit(blockTarget(&b), b.Reason)
-	b.Owner, b.Setter = c.blockOwner(own), c.User.Name
+	b.Owner, b.Setter = c.blockOwner(personal), c.User.Name
 	m := c.api.Moderator
-	if own || m.Office == nil {
+	if personal || m.Office == nil {
 		_, err := m.Moderation.Block(c.Context(), b)
 		return None{}, err
 	}
@@ -145,16 +145,16 @@ func blockTarget(b *moderation.Block) string {
 
 // deleteBlock returns the handler that removes a personal mute or an instance-wide block, of a host
 // or an account.
-func (a *API) deleteBlock(own, host bool) func(*call, *None, *None) (None, error) {
+func (a *API) deleteBlock(personal, isHost bool) func(*call, *None, *None) (None, error) {
 	return func(c *call, _ *None, _ *None) (None, error) {
-		b := moderation.Block{Owner: c.blockOwner(own)}
-		if host {
+		b := moderation.Block{Owner: c.blockOwner(personal)}
+		if isHost {
 			b.Host = c.Request.PathValue("id")
 		} else {
 			b.Account = c.LocalName(strings.TrimPrefix(c.Request.PathValue("id"), "@"))
 		}
 		c.Audit(blockTarget(&b), "")
-		if m := c.api.Moderator; own || m.Office == nil {
+		if m := c.api.Moderator; personal || m.Office == nil {
 			return None{}, m.Moderation.Unblock(c.Context(), b)
 		}
 		ctx, cancel := c.detachedContext()

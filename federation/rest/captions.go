@@ -49,7 +49,7 @@ func (a *API) getCaptions(c *call, _ *None, _ *None) (reply shape.Page[shape.Cap
 		}
 	}
 	query, err := c.tokenQuery(&c.Video)
-	return paged(&page{Count: 1}, false, len(all), all, func(p *catalog.Caption) shape.Caption {
+	return pageReply(&page{Count: 1}, false, len(all), all, func(p *catalog.Caption) shape.Caption {
 		path := links.Caption(&c.Video, p.Language) + query
 		return shape.Caption{Language: shape.Spoken(p.Language), Path: path, FileURL: c.absolute(path), UpdatedAt: p.Updated}
 	}), err

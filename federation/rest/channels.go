@@ -37,17 +37,17 @@ func (a *API) getChannels(c *call, q *channelsQuery, _ *None) (shape.Page[shape.
 	return c.listChannels(q, "", catalog.LocalOnly)
 }
 
-func (c *call) listChannels(q *channelsQuery, account string, ownerKind catalog.Locality) (shape.Page[shape.Channel], error) {
-	f := catalog.ChannelFilter{Locality: ownerKind, Account: account, Search: q.Search, Sort: q.Sort}
+func (c *call) listChannels(q *channelsQuery, account string, locality catalog.Locality) (shape.Page[shape.Channel], error) {
+	f := catalog.ChannelFilter{Locality: locality, Account: account, Search: q.Search, Sort: q.Sort}
 	if q.Sort == "match" || q.Sort == "-match" {
 		f.Sort = ""
 	}
 	f.Start, f.Count = q.bounds()
 	channels, total, err := c.api.catalog.Channels(c.Context(), f)
 	if err == nil {
-		err = c.countFollowers(channels...)
+		err = c.loadFollowerCounts(channels...)
 	}
-	return paged(&q.page, false, total, channels, c.channelOf), err
+	return pageReply(&q.page, false, total, channels, c.channelOf), err
 }
 
 func (a *API) postChannel(c *call, _ *None, b *shape.NewChannel) (reply shape.CreatedChannel, err error) {
@@ -67,7 +67,7 @@ func (a *API) postChannel(c *call, _ *None, b *shape.NewChannel) (reply shape.Cr
 }
 
 func (a *API) getChannel(c *call, _ *None, _ *None) (shape.Channel, error) {
-	err := c.countFollowers(c.Channel)
+	err := c.loadFollowerCounts(c.Channel)
 	return c.channelOf(&c.Channel), err
 }
 

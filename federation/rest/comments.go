@@ -130,8 +130,8 @@ func (c *call) commentOf(r *comments.Comment, v *catalog.Video) shape.Comment {
 
 // commentAuthor returns a comment's author as an account. A remote author has an avatar only if its
 // videos are stored here.
-func (c *call) commentAuthor(by *comments.Author) *catalog.Account {
-	a := catalog.Account{ID: by.ID, Name: by.Name, DisplayName: by.Display, URL: by.URL}
+func (c *call) commentAuthor(author *comments.Author) *catalog.Account {
+	a := catalog.Account{ID: author.ID, Name: author.Name, DisplayName: author.Display, URL: author.URL}
 	if a.URL != "" {
 		if known, err := c.api.catalog.Account(c.Context(), a.Name); err == nil && known.URL == a.URL {
 			a.ID, a.Avatar, a.Updated = known.ID, known.Avatar, known.Updated
@@ -210,15 +210,15 @@ func (a *API) postThread(c *call, _ *None, b *shape.NewComment) (shape.CreatedCo
 }
 
 func (a *API) postReply(c *call, _ *None, b *shape.NewComment) (shape.CreatedComment, error) {
-	to, err := c.commentFromPath()
+	parent, err := c.commentFromPath()
 	if err != nil {
 		return shape.CreatedComment{}, err
 	}
-	if to.State != comments.Visible {
+	if parent.State != comments.Visible {
 		return shape.CreatedComment{}, api.CodeErrorf(http.StatusConflict, codeCommentNotRepliable,
 			"You cannot reply to a comment that is deleted or awaiting approval.")
 	}
-	return c.postComment(b.Text, to.ID)
+	return c.postComment(b.Text, parent.ID)
 }
 
 // postComment posts the caller's comment. parent is the parent comment's ID, or 0.
@@ -304,7 +304,7 @@ func (c *call) listComments(q *commentsQuery, owner string) (shape.Page[shape.Co
 	}
 	f.Start, f.Count = q.bounds()
 	all, total, err := c.api.Remarks.List(c.Context(), f)
-	return paged(&q.page, false, total, all, func(l *comments.Listed) shape.Comment {
+	return pageReply(&q.page, false, total, all, func(l *comments.Listed) shape.Comment {
 		s := c.commentOf(&l.Comment, &catalog.Video{ID: l.VideoID, UUID: l.Video})
 		// Only moderators and the videos' owner get this list, so they may delete any comment in
 		// it.

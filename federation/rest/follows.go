@@ -72,7 +72,7 @@ func (c *call) listFollows(q *followsQuery, outgoing bool) (reply shape.Page[sha
 	default:
 		list, total, err = c.api.Follows.Followers(c.Context(), f)
 	}
-	return paged(&q.page, false, total, list, func(f *follows.Follow) shape.Follow { return c.followOf(f, outgoing) }), err
+	return pageReply(&q.page, false, total, list, func(f *follows.Follow) shape.Follow { return c.followOf(f, outgoing) }), err
 }
 
 func (a *API) getFollowing(c *call, q *followsQuery, _ *None) (shape.Page[shape.Follow], error) {
@@ -115,9 +115,9 @@ func (a *API) postFollowing(c *call, _ *None, b *shape.NewFollows) (None, error)
 	c.Audit("instance "+strings.Join(slices.Concat(b.Hosts, b.Handles), ", "), "")
 	var refused []string
 	var last *state.Refusal
-	follow := func(all []string, ask func(context.Context, string) (follows.Follow, error)) error {
+	follow := func(all []string, send func(context.Context, string) (follows.Follow, error)) error {
 		for _, item := range all {
-			_, err := ask(c.Context(), item)
+			_, err := send(c.Context(), item)
 			if err != nil && !errors.As(err, &last) {
 				return err
 			}
@@ -168,7 +168,7 @@ func (a *API) deleteFollowing(c *call, _ *None, _ *None) (None, error) {
 }
 
 // forEachFollow calls action for each follow by the remote actor that the path names.
-func (a *API) forEachFollow(c *call, do func(*follows.Follow) error) (None, error) {
+func (a *API) forEachFollow(c *call, action func(*follows.Follow) error) (None, error) {
 	if a.Flows == nil {
 		return None{}, api.ErrNotFederated
 	}
@@ -177,7 +177,7 @@ func (a *API) forEachFollow(c *call, do func(*follows.Follow) error) (None, erro
 	}
 	all, err := c.followsFromPath(func(f follows.Filter) ([]follows.Follow, int, error) { return a.Follows.Followers(c.Context(), f) })
 	for i := range all {
-		err = errors.Join(err, do(&all[i]))
+		err = errors.Join(err, action(&all[i]))
 	}
 	return None{}, err
 }

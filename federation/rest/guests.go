@@ -47,7 +47,7 @@ func (c *call) guestOrigin() api.Origin {
 	if untrusted {
 		port = l.HTTP.Port()
 	}
-	return origin("http", name, port)
+	return newOrigin("http", name, port)
 }
 
 // addressForGuests returns the IP address at which the caller's network reaches the node. It
@@ -91,7 +91,7 @@ func (c *call) usesLoopbackListener() bool {
 // secureOrigin returns where the caller can open the pages over HTTPS, or "".
 func (c *call) secureOrigin() string {
 	if l := c.api.listeners; l.LocalCA && l.HTTPS.IsValid() {
-		return origin("https", api.Origin{Host: c.Request.Host}.Hostname(), l.HTTPS.Port()).String()
+		return newOrigin("https", api.Origin{Host: c.Request.Host}.Hostname(), l.HTTPS.Port()).String()
 	}
 	if c.Origin.Scheme == "https" {
 		return c.Origin.String()
@@ -109,7 +109,7 @@ func portOf(o api.Origin) uint16 {
 }
 
 // newOrigin builds an origin, omitting the scheme's default port.
-func origin(scheme, host string, port uint16) api.Origin {
+func newOrigin(scheme, host string, port uint16) api.Origin {
 	hostPort := net.JoinHostPort(host, strconv.Itoa(int(port)))
 	return api.Origin{Scheme: scheme, Host: strings.TrimSuffix(hostPort, ":"+strconv.Itoa(int(defaultPorts[scheme])))}
 }

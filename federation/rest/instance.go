@@ -43,8 +43,8 @@ func (a *API) getConfig(c *call, _ *None, _ *None) (shape.Config, error) {
 		s.Live.MaxDuration = d.Milliseconds()
 	}
 	s.Live.MaxInstanceLives, s.Live.MaxUserLives = settings.Live.MaxLives, settings.Live.MaxUser
-	shares := shape.Enabled{Enabled: settings.Sharing != catalog.SharingOff}
-	s.Tracker, s.Defaults.P2P.Webapp, s.Defaults.P2P.Embed = shares, shares, shares
+	p2p := shape.Enabled{Enabled: settings.Sharing != catalog.SharingOff}
+	s.Tracker, s.Defaults.P2P.Webapp, s.Defaults.P2P.Embed = p2p, p2p, p2p
 	s.User.VideoQuota, s.User.VideoQuotaDaily = settings.Users.Quota, settings.Users.DailyQuota
 	rules, err := a.Moderator.Moderation.Rules(c.Context())
 	if err != nil {

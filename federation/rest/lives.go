@@ -85,7 +85,7 @@ func (c *call) newLive(b *shape.NewLive, settings *catalog.Settings) (n catalog.
 }
 
 // replayPrivacy returns the requested privacy of the replay, or 0 if the request sets none.
-func replayPrivacy(b *shape.LiveChange, ofLive catalog.Privacy) (catalog.Privacy, error) {
+func replayPrivacy(b *shape.LiveChange, streamPrivacy catalog.Privacy) (catalog.Privacy, error) {
 	if f := b.ReplayFollowsStream; f != nil && *f != (b.ReplaySettings == nil) {
 		return 0, api.Invalid("replayFollowsStream", "must be false with replaySettings and true without it")
 	}
@@ -93,7 +93,7 @@ func replayPrivacy(b *shape.LiveChange, ofLive catalog.Privacy) (catalog.Privacy
 		return 0, nil
 	}
 	p := catalog.Privacy(b.ReplaySettings.Privacy)
-	if p == catalog.Protected && ofLive != catalog.Protected {
+	if p == catalog.Protected && streamPrivacy != catalog.Protected {
 		return 0, api.Invalid("replaySettings.privacy", "can be 5 only if the stream is password protected")
 	}
 	return p, nil
@@ -107,7 +107,7 @@ func replayStatus(v *catalog.Video) shape.ReplayStatus {
 // endInterruptedIfMorePublic ends the broadcast of a permanent stream whose encoder has
 // disconnected, if next is more public than the stream. The owner considers that broadcast over,
 // but until its end is committed, its media and its replay would take on the new privacy.
-func (c *call) endBeforeLoosening(next *catalog.Privacy) error {
+func (c *call) endInterruptedIfMorePublic(next *catalog.Privacy) error {
 	v := &c.Video
 	if next == nil || v.Live == nil || !v.Live.Permanent || !next.MorePublicThan(v.Privacy) {
 		return nil

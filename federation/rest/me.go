@@ -36,11 +36,11 @@ func (a *API) putMe(c *call, _ *None, b *shape.MeChange) (None, error) {
 	}
 	change := catalog.UserChange{Email: b.Email, Display: b.DisplayName, Description: b.Description.Pointer()}
 	if b.Password != nil {
-		return None{}, unauthorized(c.changePassword(*b.CurrentPassword, *b.Password, "password", change))
+		return None{}, wrongPasswordAs401(c.changePassword(*b.CurrentPassword, *b.Password, "password", change))
 	}
 	if b.Email != nil {
 		if err := c.verifyPassword(*b.CurrentPassword); err != nil {
-			return None{}, unauthorized(err)
+			return None{}, wrongPasswordAs401(err)
 		}
 	}
 	if b.DisplayName == nil && !b.Description.Set && b.Email == nil {
@@ -51,7 +51,7 @@ func (a *API) putMe(c *call, _ *None, b *shape.MeChange) (None, error) {
 }
 
 // wrongPasswordAs401 converts a wrong password to the 401 that PeerTube's clients expect.
-func unauthorized(err error) error {
+func wrongPasswordAs401(err error) error {
 	if errors.Is(err, auth.ErrInvalidCredentials) {
 		return api.CodeErrorf(http.StatusUnauthorized, codeInvalidGrant, "Current password is incorrect.")
 	}
@@ -104,7 +104,7 @@ func (a *API) getMyVideos(c *call, q *myVideosQuery, _ *None) (shape.Page[shape.
 	if err == nil {
 		err = c.loadTallies(videos)
 	}
-	return paged(&q.page, q.SkipCount, total, videos, c.managedVideo), err
+	return pageReply(&q.page, q.SkipCount, total, videos, c.managedVideo), err
 }
 
 func (a *API) getMyQuota(c *call, _ *None, _ *None) (shape.QuotaUsed, error) {

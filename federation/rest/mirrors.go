@@ -37,7 +37,7 @@ func (a *API) getMirroredVideos(c *call, q *mirroredQuery, _ *None) (shape.Page[
 	if q.Sort == "-name" {
 		slices.Reverse(all)
 	}
-	return paged(&q.page, false, len(all), all[min(q.Start, len(all)):min(q.Start+q.Count, len(all))], c.mirroredVideo), err
+	return pageReply(&q.page, false, len(all), all[min(q.Start, len(all)):min(q.Start+q.Count, len(all))], c.mirroredVideo), err
 }
 
 func (c *call) mirroredVideo(v *mirrors.Mirrored) shape.MirroredVideo {
@@ -86,13 +86,13 @@ func (c *call) markMirrored(list []shape.Follow) error {
 }
 
 // addMirrors adds a video's mirrors to its streaming playlist.
-func (c *call) addMirrors(v *catalog.Video, to []shape.StreamingPlaylist) error {
-	if c.api.Mirrors == nil || len(to) == 0 {
+func (c *call) addMirrors(v *catalog.Video, hls []shape.StreamingPlaylist) error {
+	if c.api.Mirrors == nil || len(hls) == 0 {
 		return nil
 	}
 	all, err := c.api.Mirrors.Of(c.Context(), v.UUID)
 	for _, base := range all {
-		to[0].Redundancies = append(to[0].Redundancies, shape.Redundancy{BaseURL: base})
+		hls[0].Redundancies = append(hls[0].Redundancies, shape.Redundancy{BaseURL: base})
 	}
 	return err
 }

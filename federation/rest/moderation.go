@@ -256,7 +256,7 @@ func (c *call) acceptFollowedHosts() error {
 
 func (a *API) getWaitingHosts(c *call, _ *None, _ *None) (shape.Page[shape.WaitingHost], error) {
 	all, err := a.Moderator.Moderation.Hosts(c.Context(), moderation.Pending)
-	return paged(&page{Count: 1}, false, len(all), all, func(h *moderation.Host) shape.WaitingHost {
+	return pageReply(&page{Count: 1}, false, len(all), all, func(h *moderation.Host) shape.WaitingHost {
 		return shape.WaitingHost{Host: h.Host, State: shape.Named(shape.Moderated, int64(h.State)), CreatedAt: h.Created}
 	}), err
 }
@@ -289,7 +289,7 @@ func (a *API) getAuditLog(c *call, q *deedsQuery, _ *None) (shape.Page[shape.Dee
 	f := moderation.DeedFilter{Who: q.Who, About: q.About, Search: q.Search}
 	f.Start, f.Count = q.bounds()
 	all, total, err := a.Moderator.Moderation.Deeds(c.Context(), f)
-	return paged(&q.page, false, total, all, func(d *moderation.Deed) shape.Deed {
+	return pageReply(&q.page, false, total, all, func(d *moderation.Deed) shape.Deed {
 		return shape.Deed{ID: d.ID, At: d.At, Who: d.Who, Deed: d.Deed, About: d.About, Text: logEntryText(d)}
 	}), err
 }

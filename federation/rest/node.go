@@ -17,7 +17,7 @@ import (
 func (a *API) nodeOperations() []api.Operation {
 	return []api.Operation{
 		handle(api.Operation{ID: "getNode", Method: "GET", Path: "/node", Summary: "Get the server information used by the web UI."}, a.getNode),
-		handle(api.Operation{ID: "getOpenAPI", Method: "GET", Path: "/openapi.json", CORS: true, Summary: "Get this OpenAPI document."}, a.getDocument),
+		handle(api.Operation{ID: "getOpenAPI", Method: "GET", Path: "/openapi.json", CORS: true, Summary: "Get this OpenAPI document."}, a.getOpenAPI),
 	}
 }
 
@@ -49,7 +49,7 @@ func (a *API) getNode(c *call, _ *None, _ *None) (shape.Node, error) {
 	return n, nil
 }
 
-func (a *API) getDocument(*call, *None, *None) (api.Raw, error) {
+func (a *API) getOpenAPI(*call, *None, *None) (api.Raw, error) {
 	data, err := a.server.Document()
 	return api.Raw{Data: data, Cache: "no-cache"}, err
 }
@@ -124,8 +124,8 @@ func (a *API) getPlayback(c *call, q *shownQuery, _ *None) (shape.Live, error) {
 	c.addDownloads(&l, &c.Video)
 	l.Full = a.Full != nil && c.Video.Remote == nil && a.Full(&c.Video)
 	if err == nil && !c.Video.IsLive && c.Video.Remote == nil {
-		_, noUpload := a.catalog.Upload(c.Context(), c.Video.UUID)
-		l.Uploaded = noUpload == nil
+		_, uploadErr := a.catalog.Upload(c.Context(), c.Video.UUID)
+		l.Uploaded = uploadErr == nil
 	}
 	if err != nil || !l.Permanent || links.OnAir(&c.Video) {
 		return l, err

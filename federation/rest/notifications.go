@@ -51,7 +51,7 @@ func (a *API) getNotifications(c *call, q *notificationsQuery, _ *None) (reply s
 	if err != nil {
 		return reply, err
 	}
-	return tryPaged(&q.page, total, all, c.notificationOf)
+	return tryPageReply(&q.page, total, all, c.notificationOf)
 }
 
 func (a *API) postRead(c *call, _ *None, b *shape.ReadNotifications) (None, error) {
@@ -151,19 +151,19 @@ func (c *call) notificationAbuse(id int64) (*shape.NoticedAbuse, error) {
 }
 
 func (c *call) notificationFollow(n *notices.Notice) (*shape.NoticedFollow, error) {
-	by, err := c.accountOrStub(n.Who)
+	remote, err := c.accountOrStub(n.Who)
 	if err != nil {
 		return nil, err
 	}
 	if n.Kind == notices.FollowedBack {
-		us, err := c.accountOrStub(activitypub.InstanceName)
+		instance, err := c.accountOrStub(activitypub.InstanceName)
 		return &shape.NoticedFollow{
-			ID: n.Ref, Follower: us.Actor, State: followStates[follows.State(n.State)],
-			Following: shape.NoticedActors{Type: "instance", Name: by.Name, DisplayName: by.Name, Host: by.Host},
+			ID: n.Ref, Follower: instance.Actor, State: followStates[follows.State(n.State)],
+			Following: shape.NoticedActors{Type: "instance", Name: remote.Name, DisplayName: remote.Name, Host: remote.Host},
 		}, err
 	}
 	s := &shape.NoticedFollow{
-		ID: n.Ref, Follower: by.Actor, State: followStates[follows.State(n.State)],
+		ID: n.Ref, Follower: remote.Actor, State: followStates[follows.State(n.State)],
 		Following: shape.NoticedActors{Type: "instance", Name: n.Name, DisplayName: n.Name, Host: c.Origin.Host},
 	}
 	if n.Name == activitypub.InstanceName {

@@ -52,11 +52,11 @@ func (a *API) postToken(c *call, _ *None, b *shape.TokenGrant) (shape.OAuthToken
 	if b.ClientID == "" || b.ClientSecret == "" {
 		return shape.OAuthToken{}, api.CodeErrorf(http.StatusBadRequest, codeInvalidClient, "Invalid client: cannot retrieve client credentials")
 	}
-	known, err := OAuthClient(c.Context(), a.catalog)
+	client, err := OAuthClient(c.Context(), a.catalog)
 	if err != nil {
 		return shape.OAuthToken{}, err
 	}
-	if subtle.ConstantTimeCompare([]byte(b.ClientID+" "+b.ClientSecret), []byte(known.ClientID+" "+known.ClientSecret)) != 1 {
+	if subtle.ConstantTimeCompare([]byte(b.ClientID+" "+b.ClientSecret), []byte(client.ClientID+" "+client.ClientSecret)) != 1 {
 		return shape.OAuthToken{}, api.CodeErrorf(http.StatusBadRequest, codeInvalidClient, "Invalid client: client is invalid")
 	}
 	p, err := a.grant(c, b)

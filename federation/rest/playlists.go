@@ -31,7 +31,7 @@ func (a *API) playlistOperations() []api.Operation {
 		handle(api.Operation{ID: "removeFromPlaylist", Method: "DELETE", Path: prefix + "/{id}/videos/{element}", Subject: playlistSubject, Access: api.Owner, Summary: "Remove a video from a playlist."}, a.deletePlaylistVideo),
 		handle(api.Operation{ID: "listAccountPlaylists", Method: "GET", Path: "/accounts/{id}/video-playlists", Subject: api.AccountSubject, Summary: "List an account's playlists. The owner also sees non-public playlists."}, a.getAccountPlaylists),
 		handle(api.Operation{ID: "listChannelPlaylists", Method: "GET", Path: "/video-channels/{id}/video-playlists", Subject: api.ChannelSubject, Summary: "List a channel's playlists."}, a.getChannelPlaylists),
-		handle(api.Operation{ID: "knowsPlaylistVideos", Method: "GET", Path: "/users/me/video-playlists/videos-exist", Access: api.User, Summary: "Check which of your playlists contain the given videos."}, a.getPlaylistPlaces),
+		handle(api.Operation{ID: "knowsPlaylistVideos", Method: "GET", Path: "/users/me/video-playlists/videos-exist", Access: api.User, Summary: "Check which of your playlists contain the given videos."}, a.getPlaylistOccurrences),
 	}
 }
 
@@ -67,11 +67,11 @@ func (c *call) findPlaylist(ref string) error {
 		return err
 	}
 	c.playlist = p
-	own := c.User != nil && (c.User.Account.ID == p.Account || auth.CanModerate(*c.User) && !p.Later)
+	canManage := c.User != nil && (c.User.Account.ID == p.Account || auth.CanModerate(*c.User) && !p.Later)
 	switch {
 	case p.URL != "" && c.Op.Access == api.Owner:
 		return api.Errorf(http.StatusForbidden, "Playlists from remote instances cannot be modified.")
-	case own:
+	case canManage:
 	case !p.SharedAs(ref):
 		return playlists.ErrNotFound
 	case c.Op.Access == api.Owner:
@@ -90,7 +90,7 @@ func (c *call) listPlaylists(q *playlistsQuery, f playlists.Filter) (shape.Page[
 	if err != nil {
 		return shape.Page[shape.Playlist]{}, err
 	}
-	return tryPaged(&q.page, total, all, c.playlistOf)
+	return tryPageReply(&q.page, total, all, c.playlistOf)
 }
 
 func (a *API) getPlaylists(c *call, q *playlistsQuery, _ *None) (shape.Page[shape.Playlist], error) {
@@ -206,7 +206,7 @@ func (a *API) getPlaylistVideos(c *call, q *page, _ *None) (shape.Page[shape.Pla
 			v.State, shown[i].Video = &state, &v
 		}
 	}
-	return paged(q, false, c.playlist.Videos, shown, func(e *shape.PlaylistElement) shape.PlaylistElement { return *e }), nil
+	return pageReply(q, false, c.playlist.Videos, shown, func(e *shape.PlaylistElement) shape.PlaylistElement { return *e }), nil
 }
 
 func (a *API) postPlaylistVideo(c *call, _ *None, b *shape.NewPlaylistElement) (reply shape.CreatedPlaylistElement, err error) {
@@ -243,7 +243,7 @@ type playlistPlacesQuery struct {
 	VideoIDs []int64 `json:"videoIds" rule:"required,max=100"`
 }
 
-func (a *API) getPlaylistPlaces(c *call, q *playlistPlacesQuery, _ *None) (map[string][]shape.PlaylistPlace, error) {
+func (a *API) getPlaylistOccurrences(c *call, q *playlistPlacesQuery, _ *None) (map[string][]shape.PlaylistPlace, error) {
 	all, err := a.Playlists.Occurrences(c.Context(), c.User.Account.ID, q.VideoIDs...)
 	reply := make(map[string][]shape.PlaylistPlace, len(all))
 	for id, places := range all {

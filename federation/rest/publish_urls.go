@@ -51,11 +51,11 @@ func (c *call) withFloatingIP(urls []string) []string {
 	if !ok {
 		return urls
 	}
-	at := min(1, len(urls))
+	index := min(1, len(urls))
 	if _, preferred := c.preferredFloatingIP(); preferred {
-		at = 0
+		index = 0
 	}
-	return slices.Insert(urls, at, "rtmp://"+net.JoinHostPort(addr.String(), strconv.Itoa(c.api.RTMPPort))+"/live")
+	return slices.Insert(urls, index, "rtmp://"+net.JoinHostPort(addr.String(), strconv.Itoa(c.api.RTMPPort))+"/live")
 }
 
 // reachableRTMP returns a node's RTMP URLs. A loopback URL names the client's own machine, so it is
@@ -99,13 +99,13 @@ const maxPublishURLs = 64
 // publishURLs returns the RTMP URLs for encoders, this node's first. A draining node is omitted
 // unless there is no other.
 func (c *call) publishURLs() []string {
-	var routes []Way
+	var servers []Way
 	if c.api.Ways != nil {
-		routes = c.api.Ways()
+		servers = c.api.Ways()
 	}
 	var own, others []string
-	listSelf := len(routes) == 0
-	for _, w := range routes {
+	listSelf := len(servers) == 0
+	for _, w := range servers {
 		listSelf = listSelf || w.Self
 		if w.Self {
 			own = c.reachableRTMP(w)

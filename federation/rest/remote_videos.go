@@ -41,7 +41,7 @@ func (c *call) renderRemote(v *catalog.Video) shape.Live {
 		UUID: v.UUID, ShortUUID: catalog.ShortUUID(v.UUID), Name: v.Name, Description: v.Description,
 		Channel: c.channelRef(&v.Channel),
 		Privacy: int64(catalog.Public), Tags: api.NotNil(v.Tags), NSFW: v.NSFW, IsLive: v.IsLive, Permanent: r.Permanent,
-		Viewers: c.viewers(v), Views: v.Views, Host: r.Host, URL: r.Page, Poster: c.posterLink(v, true), Duration: v.Duration.Seconds(),
+		Viewers: c.viewers(v), Views: v.Views, Host: r.Host, URL: r.Page, Poster: c.thumbnailPath(v, true), Duration: v.Duration.Seconds(),
 		StartedAt: shape.Time(v.Published),
 	}
 	playlist := r.Playlist

@@ -45,7 +45,7 @@ func (c *call) renderLiveWithStatus(v *catalog.Video, s *broadcast.Status, known
 		Tags:    api.NotNil(v.Tags), NSFW: v.NSFW,
 		State: stateOf(v, s, known), IsLive: v.IsLive,
 		Viewers: c.viewers(v), Views: v.Views,
-		Poster:   c.posterLink(v, true),
+		Poster:   c.thumbnailPath(v, true),
 		Duration: v.Duration.Seconds(),
 	}
 	if v.Live != nil {
@@ -144,11 +144,11 @@ func (c *call) tokenQuery(v *catalog.Video) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return asQuery(token), nil
+	return tokenQueryString(token), nil
 }
 
 // tokenQueryString returns the query string for a media token.
-func asQuery(token string) string { return "?" + m3u8.TokenKey + "=" + url.QueryEscape(token) }
+func tokenQueryString(token string) string { return "?" + m3u8.TokenKey + "=" + url.QueryEscape(token) }
 
 // stateOf returns the value of shape.Live.State.
 func stateOf(v *catalog.Video, s *broadcast.Status, known bool) string {

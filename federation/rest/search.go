@@ -131,14 +131,14 @@ func (a *API) searchCatalogChannels(c *call, q *channelsQuery, _ *None) (shape.P
 	ch, err := c.findChannel(q.Search)
 	switch {
 	case errors.Is(err, catalog.ErrNotFound):
-		return paged(&q.page, false, 0, nil, c.channelOf), nil
+		return pageReply(&q.page, false, 0, nil, c.channelOf), nil
 	case err != nil:
 		return shape.Page[shape.Channel]{}, err
 	}
-	if err := c.countFollowers(ch); err != nil {
+	if err := c.loadFollowerCounts(ch); err != nil {
 		return shape.Page[shape.Channel]{}, err
 	}
-	return paged(&q.page, false, 1, []catalog.Channel{ch}[min(q.Start, 1):], c.channelOf), nil
+	return pageReply(&q.page, false, 1, []catalog.Channel{ch}[min(q.Start, 1):], c.channelOf), nil
 }
 
 // parseHandle parses "name", "name@host" or a URL. host is "" for this instance.

@@ -62,7 +62,7 @@ func searchIndexOrLocal[T any](c *call, target searchTarget, kind sepia.Kind, q 
 	if target.SearchTarget != targetIndex || isHTTPURL(q.Search) || kind == sepia.Channels && isHandle(q.Search) {
 		return local()
 	}
-	sign, items, total, err := c.searchIndex(kind, &q)
+	signer, items, total, err := c.searchIndex(kind, &q)
 	if err != nil {
 		page, err := local()
 		page.SearchTarget = targetLocal
@@ -70,14 +70,14 @@ func searchIndexOrLocal[T any](c *call, target searchTarget, kind sepia.Kind, q 
 	}
 	page := shape.Page[T]{Total: &total, Data: make([]T, len(items)), SearchTarget: targetIndex}
 	for i, item := range items {
-		page.Data[i] = convert(sign, item)
+		page.Data[i] = convert(signer, item)
 	}
 	return page, nil
 }
 
 // searchIndex queries the search index, and returns the valid results that neither the instance nor
 // the caller has blocked. signer builds the proxy paths of their images.
-func (c *call) searchIndex(kind sepia.Kind, q *sepia.Query) (sign imageSigner, items []sepia.Item, total int, err error) {
+func (c *call) searchIndex(kind sepia.Kind, q *sepia.Query) (signer imageSigner, items []sepia.Item, total int, err error) {
 	indexURL, err := c.searchIndexURL()
 	if err != nil || indexURL == "" {
 		return nil, nil, 0, cmp.Or(err, errNoSearchIndex)
@@ -107,8 +107,8 @@ func (c *call) searchIndex(kind sepia.Kind, q *sepia.Query) (sign imageSigner, i
 			items = append(items, item)
 		}
 	}
-	sign, err = c.imageSigner()
-	return sign, items, page.Total - (len(page.Data) - len(items)), err
+	signer, err = c.imageSigner()
+	return signer, items, page.Total - (len(page.Data) - len(items)), err
 }
 
 // searchIndexURL returns the URL of the search index, or "" if fediverse search is off.

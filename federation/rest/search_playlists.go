@@ -25,7 +25,7 @@ func (a *API) searchCatalogPlaylists(c *call, q *playlistsQuery, _ *None) (page 
 	} else if !errors.Is(err, playlists.ErrNotFound) {
 		return page, err
 	}
-	return tryPaged(&q.page, len(found), found[min(q.Start, len(found)):], c.playlistOf)
+	return tryPageReply(&q.page, len(found), found[min(q.Start, len(found)):], c.playlistOf)
 }
 
 // playlistByURL returns a public playlist, or playlists.ErrNotFound. For a logged-in user, it first

@@ -40,44 +40,44 @@ func (c *call) indexSort() string { return c.Request.URL.Query().Get("sort") }
 // The following functions convert results of the index. Their images are served by this node, so
 // that remote instances do not see who searches.
 
-func (c *call) indexedVideo(sign imageSigner, item sepia.Item) shape.Video {
+func (c *call) indexedVideo(signer imageSigner, item sepia.Item) shape.Video {
 	v := item.(*sepia.Video)
 	out := shape.Video{
-		VideoBase: v.VideoBase, Account: c.indexedActor(sign, &v.Account), Channel: c.indexedActor(sign, &v.Channel),
+		VideoBase: v.VideoBase, Account: c.indexedActor(signer, &v.Account), Channel: c.indexedActor(signer, &v.Channel),
 		EmbedURL: v.EmbedURL,
 	}
-	out.ThumbnailPath, out.PreviewPath = sign.path(v.ThumbnailURL), sign.path(v.PreviewURL)
+	out.ThumbnailPath, out.PreviewPath = signer.path(v.ThumbnailURL), signer.path(v.PreviewURL)
 	out.IsLocal = v.Account.Host == c.Origin.Host
 	return out
 }
 
-func (c *call) indexedChannel(sign imageSigner, item sepia.Item) shape.Channel {
+func (c *call) indexedChannel(signer imageSigner, item sepia.Item) shape.Channel {
 	ch := item.(*sepia.Channel)
 	return shape.Channel{
-		Actor: c.indexedActor(sign, &ch.Actor), OwnerAccount: &shape.Account{Actor: c.indexedActor(sign, &ch.OwnerAccount)},
+		Actor: c.indexedActor(signer, &ch.Actor), OwnerAccount: &shape.Account{Actor: c.indexedActor(signer, &ch.OwnerAccount)},
 		FollowersCount: ch.FollowersCount, FollowingCount: ch.FollowingCount, CreatedAt: ch.CreatedAt, UpdatedAt: ch.UpdatedAt,
 		Banners: []shape.Image{}, Description: ch.Description, Support: ch.Support, IsLocal: ch.Host == c.Origin.Host,
 	}
 }
 
-func (c *call) indexedPlaylist(sign imageSigner, item sepia.Item) shape.Playlist {
+func (c *call) indexedPlaylist(signer imageSigner, item sepia.Item) shape.Playlist {
 	p := item.(*sepia.Playlist)
 	out := shape.Playlist{
 		ID: p.ID, UUID: p.UUID, ShortUUID: p.ShortUUID, URL: p.URL, DisplayName: p.DisplayName, Description: p.Description,
 		Privacy: p.Privacy, Type: p.Type, VideosLength: p.VideosLength, EmbedPath: p.EmbedPath,
-		ThumbnailPath: shape.Text(sign.path(p.ThumbnailURL)), OwnerAccount: c.indexedActor(sign, &p.OwnerAccount),
+		ThumbnailPath: shape.Text(signer.path(p.ThumbnailURL)), OwnerAccount: c.indexedActor(signer, &p.OwnerAccount),
 		IsLocal: p.OwnerAccount.Host == c.Origin.Host, CreatedAt: p.CreatedAt, UpdatedAt: p.UpdatedAt,
 	}
 	if p.VideoChannel != nil {
-		out.VideoChannel = new(c.indexedActor(sign, p.VideoChannel))
+		out.VideoChannel = new(c.indexedActor(signer, p.VideoChannel))
 	}
 	return out
 }
 
-func (c *call) indexedActor(sign imageSigner, a *sepia.Actor) shape.Actor {
+func (c *call) indexedActor(signer imageSigner, a *sepia.Actor) shape.Actor {
 	out := shape.Actor{ID: a.ID, DisplayName: a.DisplayName, Name: a.Name, URL: a.URL, Host: a.Host, Avatars: []shape.Image{}}
 	for _, image := range a.Avatars {
-		path := sign.path(image.URL)
+		path := signer.path(image.URL)
 		out.Avatars = append(out.Avatars, shape.Image{Path: path, FileURL: c.Origin.String() + path, Width: image.Width, Height: image.Width})
 	}
 	return out

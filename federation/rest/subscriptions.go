@@ -48,7 +48,7 @@ func (a *API) getSubscriptions(c *call, q *subscriptionsQuery, _ *None) (shape.P
 		}
 		return x.Since.Compare(y.Since)
 	})
-	channels, err := c.channelsFollowed(all...)
+	channels, err := c.subscribedChannels(all...)
 	if err != nil {
 		return shape.Page[shape.Subscription]{}, err
 	}
@@ -58,23 +58,23 @@ func (a *API) getSubscriptions(c *call, q *subscriptionsQuery, _ *None) (shape.P
 	start, count := q.bounds()
 	total := len(channels)
 	shown, err := c.subscriptionsOf(channels[min(start, total):min(start+count, total)]...)
-	return paged(&q.page, false, total, shown, func(s *shape.Subscription) shape.Subscription { return *s }), err
+	return pageReply(&q.page, false, total, shown, func(s *shape.Subscription) shape.Subscription { return *s }), err
 }
 
 // subscribedChannels returns the channels of subscriptions, with stubs for remote ones that are not
 // in the catalog.
-func (c *call) channelsFollowed(all ...subscriptions.Subscription) ([]catalog.Channel, error) {
+func (c *call) subscribedChannels(all ...subscriptions.Subscription) ([]catalog.Channel, error) {
 	names := make([]string, len(all))
 	for i := range all {
 		names[i] = all[i].Name
 	}
-	local, err := c.api.catalog.ChannelsNamed(c.Context(), names...)
+	stored, err := c.api.catalog.ChannelsNamed(c.Context(), names...)
 	if err != nil {
 		return nil, err
 	}
-	known := make(map[string]catalog.Channel, len(local))
-	for i := range local {
-		known[strings.ToLower(local[i].Name)] = local[i]
+	known := make(map[string]catalog.Channel, len(stored))
+	for i := range stored {
+		known[strings.ToLower(stored[i].Name)] = stored[i]
 	}
 	channels := make([]catalog.Channel, len(all))
 	for i := range all {
@@ -88,7 +88,7 @@ func (c *call) channelsFollowed(all ...subscriptions.Subscription) ([]catalog.Ch
 
 // subscriptionsOf converts the caller's subscribed channels, adding the state of each follow.
 func (c *call) subscriptionsOf(channels ...catalog.Channel) ([]shape.Subscription, error) {
-	if err := c.countFollowers(channels...); err != nil {
+	if err := c.loadFollowerCounts(channels...); err != nil {
 		return nil, err
 	}
 	var remote []string
@@ -212,7 +212,7 @@ func (a *API) getSubscription(c *call, _ *None, _ *None) (shape.Subscription, er
 	if i < 0 {
 		return shape.Subscription{}, errNotSubscribed
 	}
-	channels, err := c.channelsFollowed(all[i])
+	channels, err := c.subscribedChannels(all[i])
 	if err != nil {
 		return shape.Subscription{}, err
 	}
@@ -244,7 +244,7 @@ func (a *API) postFeedToken(c *call, _ *None, _ *None) (shape.ScopedTokens, erro
 // loadFollowerCounts sets c.followers to the follower counts of local channels, as local
 // subscribers plus remote followers. Remote channels get none: their totals are unknown, and local
 // subscriptions are private.
-func (c *call) countFollowers(channels ...catalog.Channel) error {
+func (c *call) loadFollowerCounts(channels ...catalog.Channel) error {
 	var names []string
 	for i := range channels {
 		if channels[i].URL == "" {

@@ -27,26 +27,26 @@ func (a *API) thumbnailOperations() []api.Operation {
 // thumbnailPath returns the path of a video's thumbnail or preview for the caller. These need a
 // token whenever the media does, so a caller admitted by a token or password gets the token
 // appended.
-func (c *call) posterLink(v *catalog.Video, preview bool) string {
+func (c *call) thumbnailPath(v *catalog.Video, preview bool) string {
 	path := links.Picture(v, preview)
 	if c.Grant.Token != "" && v.UUID == c.Video.UUID {
-		path += asQuery(c.Grant.Token)
+		path += tokenQueryString(c.Grant.Token)
 	}
 	return path
 }
 
 // videoOfFile returns the video whose thumbnail or captions are requested. If the caller may not
 // see them, it returns notFound, so as not to reveal that the video exists.
-func (c *call) videoOfFile(uuid string, missing *api.Error) (catalog.Video, error) {
+func (c *call) videoOfFile(uuid string, notFound *api.Error) (catalog.Video, error) {
 	v, err := c.api.catalog.Video(c.Context(), uuid)
 	if err == nil && auth.NeedsToken(&v) && auth.CanWatch(c.Caller(), &v) != auth.Open {
 		err = c.api.auth.CheckMediaToken(c.Context(), &v, c.RequestToken())
 		if errors.Is(err, auth.ErrMediaToken) {
-			return v, missing
+			return v, notFound
 		}
 		return v, err
 	}
-	return v, api.NotFound(err, missing.Detail)
+	return v, api.NotFound(err, notFound.Detail)
 }
 
 var errNoImage = api.Errorf(http.StatusNotFound, "Image not found")

@@ -202,8 +202,8 @@ func (a *API) putUpload(c *call) error {
 
 // receiveError converts an error from receiving a file to an API error.
 func (c *call) receiveError(err error) error {
-	known := uploadError(err)
-	if f := (*api.Error)(nil); errors.As(known, &f) {
+	mapped := uploadError(err)
+	if f := (*api.Error)(nil); errors.As(mapped, &f) {
 		return f
 	}
 	if c.Context().Err() != nil {
@@ -255,7 +255,7 @@ func (a *API) postMultipartUpload(c *call) error {
 	defer func() { _ = a.Uploads.Cancel(c.User.ID, id) }() // no effect once the upload is complete
 	values, hasFile := url.Values{}, false
 	var thumbnail []byte
-	text := int64(0)
+	textBytes := int64(0)
 	for form, n := multipart.NewReader(c.Request.Body, params["boundary"]), 0; ; n++ {
 		part, err := form.NextRawPart()
 		if err == io.EOF { //nolint:errorlint // bare at the last boundary; wrapped where a body ends before it
@@ -281,11 +281,11 @@ func (a *API) postMultipartUpload(c *call) error {
 				return api.ReadError(err)
 			}
 		default:
-			data, err := api.ReadAtMost(part, api.MaxText-text)
+			data, err := api.ReadAtMost(part, api.MaxText-textBytes)
 			if err != nil {
 				return err
 			}
-			text += int64(len(data))
+			textBytes += int64(len(data))
 			values.Add(part.FormName(), string(data))
 		}
 	}

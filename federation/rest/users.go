@@ -36,7 +36,7 @@ func (a *API) getUsers(c *call, q *usersQuery, _ *None) (shape.Page[shape.User],
 	f := catalog.UserFilter{Search: q.Search, Blocked: q.Blocked, Sort: q.Sort}
 	f.Start, f.Count = q.bounds()
 	users, total, err := a.catalog.Users(c.Context(), f)
-	return paged(&q.page, false, total, users, c.userOf), err
+	return pageReply(&q.page, false, total, users, c.userOf), err
 }
 
 // userOf converts a user, without channels.

@@ -24,7 +24,7 @@ func (p *page) bounds() (start, count int) { return p.Start, max(p.Count, 1) }
 // pageReply builds the reply to a list request, passing each item to convert. list is the page's
 // items and total the number of all matches, which is omitted if skipCount is set. A query with
 // count=0 gets only the total.
-func paged[T, S any](p *page, skipCount bool, total int, list []T, convert func(*T) S) shape.Page[S] {
+func pageReply[T, S any](p *page, skipCount bool, total int, list []T, convert func(*T) S) shape.Page[S] {
 	result := shape.Page[S]{Data: make([]S, 0, len(list))}
 	if !skipCount {
 		result.Total = &total
@@ -139,7 +139,7 @@ func (c *call) listVideos(q *videosQuery, narrow func(*catalog.VideoFilter)) (sh
 	if q.Include != 0 {
 		convert = c.managedVideo
 	}
-	list := paged(&q.page, q.SkipCount, total, videos, convert)
+	list := pageReply(&q.page, q.SkipCount, total, videos, convert)
 	if q.IncludeScheduledLive {
 		err = c.addSchedules(list.Data, videos)
 	}
@@ -147,9 +147,9 @@ func (c *call) listVideos(q *videosQuery, narrow func(*catalog.VideoFilter)) (sh
 }
 
 // tryPageReply is like pageReply, for a conversion that can fail.
-func tryPaged[T, S any](p *page, total int, list []T, convert func(*T) (S, error)) (shape.Page[S], error) {
+func tryPageReply[T, S any](p *page, total int, list []T, convert func(*T) (S, error)) (shape.Page[S], error) {
 	var failed error
-	result := paged(p, false, total, list, func(item *T) S {
+	result := pageReply(p, false, total, list, func(item *T) S {
 		s, err := convert(item)
 		failed = errors.Join(failed, err)
 		return s

@@ -55,7 +55,7 @@ func (a *API) getLanguages(*call, *None, *None) (map[string]string, error) {
 
 func (a *API) getVideo(c *call, _ *None, _ *None) (shape.VideoDetails, error) {
 	c.refreshIfStale()
-	if err := errors.Join(c.loadTallies([]catalog.Video{c.Video}), c.countFollowers(c.Video.Channel)); err != nil {
+	if err := errors.Join(c.loadTallies([]catalog.Video{c.Video}), c.loadFollowerCounts(c.Video.Channel)); err != nil {
 		return shape.VideoDetails{}, err
 	}
 	return c.videoDetails(&c.Video)
@@ -96,7 +96,7 @@ func (a *API) putVideo(c *call, _ *None, b *shape.VideoChange) (None, error) {
 	if err := c.addThumbnailChange(&change, &b.VideoText, c.Video.UUID); err != nil {
 		return None{}, err
 	}
-	if err := c.endBeforeLoosening(change.Privacy); err != nil {
+	if err := c.endInterruptedIfMorePublic(change.Privacy); err != nil {
 		return None{}, err
 	}
 	_, err = a.catalog.UpdateVideo(c.Context(), c.Video.UUID, change)
@@ -171,11 +171,11 @@ func (c *call) hashPasswords(given *[]string, previous, next catalog.Privacy) ([
 		}
 		return nil, nil
 	}
-	done, err := c.api.passwordHashSlots.Acquire(c.Context(), c.User.ID)
+	release, err := c.api.passwordHashSlots.Acquire(c.Context(), c.User.ID)
 	if err != nil {
 		return nil, err
 	}
-	defer done()
+	defer release()
 	return c.api.auth.HashAll(c.Context(), *given)
 }
 

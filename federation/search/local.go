@@ -180,9 +180,9 @@ func (l *localIndex) planAndBlocks(ctx context.Context) (*crawl.Plan, []string, 
 	if list.URL == settings.ListURL {
 		maps.Copy(p.Origins, list.Origins)
 	}
-	typed, _ := parseList(settings.Instances) // both lists were validated when they were saved
+	entered, _ := parseList(settings.Instances) // both lists were validated when they were saved
 	excluded, _ := parseList(settings.Excluded)
-	maps.Copy(p.Origins, typed)
+	maps.Copy(p.Origins, entered)
 	for _, host := range slices.AppendSeq(slices.Clone(hosts), maps.Keys(excluded)) {
 		delete(p.Origins, host)
 	}

@@ -81,7 +81,7 @@ type Selections struct {
 	mu        sync.Mutex
 	waiting   map[string]*fetchTask // by playlist ID
 	nextFetch map[string]time.Time  // earliest time of the next fetch
-	deleted   map[*fetchTask]bool   // imports in progress; true once Gone is called for the playlist
+	importing map[*fetchTask]bool   // imports in progress; true once Gone is called for the playlist
 	queued    chan struct{}         // signaled when a playlist is queued
 }
 
@@ -99,7 +99,7 @@ type fetchTask struct {
 func New(o Options) *Selections {
 	return &Selections{
 		o: o, limiter: rate.NewLimiter(requestsPerSecond, requestBurst),
-		waiting: map[string]*fetchTask{}, nextFetch: map[string]time.Time{}, deleted: map[*fetchTask]bool{}, queued: make(chan struct{}, 1),
+		waiting: map[string]*fetchTask{}, nextFetch: map[string]time.Time{}, importing: map[*fetchTask]bool{}, queued: make(chan struct{}, 1),
 	}
 }
 
@@ -152,9 +152,9 @@ func (s *Selections) Gone(ctx context.Context, actor, id string) error {
 	}
 	s.mu.Lock()
 	delete(s.waiting, id)
-	for t := range s.deleted {
+	for t := range s.importing {
 		if t.playlist.ID == id {
-			s.deleted[t] = true
+			s.importing[t] = true
 		}
 	}
 	s.mu.Unlock()
@@ -214,12 +214,12 @@ func (s *Selections) importPlaylist(ctx context.Context, t *fetchTask) error {
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
 	s.mu.Lock()
-	s.deleted[t] = false
+	s.importing[t] = false
 	s.mu.Unlock()
 	defer func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		delete(s.deleted, t)
+		delete(s.importing, t)
 	}()
 	p := t.playlist
 	accountVideo, err := s.o.Videos.VideoOfElsewhere(ctx, t.account)
@@ -257,7 +257,7 @@ func (s *Selections) importPlaylist(ctx context.Context, t *fetchTask) error {
 func (s *Selections) wasDeleted(t *fetchTask) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.deleted[t]
+	return s.importing[t]
 }
 
 // fetchElements fetches a playlist's elements and returns those whose video is stored.

@@ -303,8 +303,8 @@ func (h *Handler) shares(v *catalog.Video) ([]activitypub.Item, error) {
 		return nil, nil
 	}
 	var all []activitypub.Item
-	for _, by := range []string{v.Channel.Name, activitypub.InstanceName} {
-		a, err := h.Publisher.Announce(v, by)
+	for _, actorName := range []string{v.Channel.Name, activitypub.InstanceName} {
+		a, err := h.Publisher.Announce(v, actorName)
 		if err != nil {
 			return nil, err
 		}

@@ -27,7 +27,7 @@ type nodeWatcher struct {
 
 // load reads the watcher's part of the replicated state.
 func (w *nodeWatcher) load(ctx context.Context) (err error) {
-	if w.subscribed, err = w.store.subscribed(ctx, NodeLost); err != nil {
+	if w.subscribed, err = w.store.hasSubscriber(ctx, NodeLost); err != nil {
 		return err
 	}
 	w.lost, err = query(ctx, w.store, scanString, `SELECT id FROM webhook_lost_node`)

@@ -140,7 +140,7 @@ func (s *Store) SendTest(ctx context.Context, id string) error { return s.propos
 
 // ReportDeadAir queues a dead air event. It writes nothing unless a webhook subscribes to it.
 func (s *Store) ReportDeadAir(ctx context.Context, stream, reason string) error {
-	if ok, err := s.subscribed(ctx, DeadAir); err != nil || !ok {
+	if ok, err := s.hasSubscriber(ctx, DeadAir); err != nil || !ok {
 		return err
 	}
 	return s.propose(ctx, reportDeadAir{stream, reason})
@@ -184,7 +184,7 @@ func scanString(r state.Row) (s string, err error) {
 }
 
 // hasSubscriber reports whether any enabled webhook subscribes to an event.
-func (s *Store) subscribed(ctx context.Context, event string) (bool, error) {
+func (s *Store) hasSubscriber(ctx context.Context, event string) (bool, error) {
 	lists, err := query(ctx, s, scanString, `SELECT events FROM webhook WHERE enabled`)
 	return slices.Contains(strings.Fields(strings.Join(lists, " ")), event), err
 }

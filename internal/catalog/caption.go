@@ -28,10 +28,10 @@ type Caption struct {
 	Updated  time.Time
 }
 
-// captionTrack returns the language code under which a video's captions are stored. Earlier
-// releases stored codes as typed, so a video may have both fr and FR. An exact match is preferred
-// to another spelling. If the video has neither, the result is the canonical code.
-func (c *Catalog) captionTrack(ctx context.Context, uuid, code string) (string, error) {
+// storedCaptionLanguage returns the language code under which a video's captions are stored.
+// Earlier releases stored codes as typed, so a video may have both fr and FR. An exact match is
+// preferred to another spelling. If the video has neither, the result is the canonical code.
+func (c *Catalog) storedCaptionLanguage(ctx context.Context, uuid, code string) (string, error) {
 	tracks, err := c.Captions(ctx, uuid)
 	canonical := canonicalLanguage(code)
 	found := canonical
@@ -77,7 +77,7 @@ func (c *Catalog) PutCaption(ctx context.Context, uuid, language string, body []
 	if err := check.err(); err != nil {
 		return err
 	}
-	language, err := c.captionTrack(ctx, uuid, language)
+	language, err := c.storedCaptionLanguage(ctx, uuid, language)
 	if err != nil {
 		return err
 	}
@@ -122,7 +122,7 @@ func (dropCaption) Kind() string { return "catalog.caption.drop/1" }
 // DropCaption deletes a video's captions in a language. It returns ErrNotFound if there are none,
 // and ErrRemote for a remote video.
 func (c *Catalog) DropCaption(ctx context.Context, uuid, language string) error {
-	language, err := c.captionTrack(ctx, uuid, language)
+	language, err := c.storedCaptionLanguage(ctx, uuid, language)
 	if err != nil {
 		return err
 	}

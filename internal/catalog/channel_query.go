@@ -159,12 +159,12 @@ func (c *Catalog) Channels(ctx context.Context, f ChannelFilter) (channels []Cha
 		from += ` AND search_match(concat_ws(' ', c.name, c.display, c.description), ?)`
 		args = append(args, f.Search)
 	}
-	by, err := orderBy(f.Sort, "-createdAt", channelSorts, "c.id")
+	order, err := orderBy(f.Sort, "-createdAt", channelSorts, "c.id")
 	if err != nil {
 		return nil, 0, err
 	}
 	limit, offset := Page{f.Start, f.Count}.limits()
-	if channels, total, err = readPage(ctx, c, "the channels", scanChannel, channelColumns, from, args, by, limit, offset); err != nil {
+	if channels, total, err = readPage(ctx, c, "the channels", scanChannel, channelColumns, from, args, order, limit, offset); err != nil {
 		return nil, 0, err
 	}
 	_, err = state.Get(ctx, c.reader, func(q state.Querier) (struct{}, error) { return struct{}{}, loadChannelURLs(ctx, q, channels) })

@@ -17,23 +17,23 @@ type compound interface {
 // proposeCompound proposes a compound and returns the video as its last step left it. While the
 // cluster has older nodes, it proposes the steps one by one. If a later one fails then, it returns
 // both a video and an error.
-func (c *Catalog) proposeCompound(ctx context.Context, all compound) (Video, error) {
-	if len(all.steps()) > 1 {
-		if v, err := state.Do[Video](ctx, c.proposer, all); !errors.Is(err, state.ErrNotYet) {
+func (c *Catalog) proposeCompound(ctx context.Context, cmd compound) (Video, error) {
+	if len(cmd.steps()) > 1 {
+		if v, err := state.Do[Video](ctx, c.proposer, cmd); !errors.Is(err, state.ErrNotYet) {
 			return v, err
 		}
 	}
-	return runSteps(all, func(step state.Command) (any, error) { return c.proposer.Propose(ctx, step) })
+	return runSteps(cmd, func(step state.Command) (any, error) { return c.proposer.Propose(ctx, step) })
 }
 
-func applyCompound(tx *state.Tx, all compound) (any, error) {
-	return runSteps(all, func(step state.Command) (any, error) { return step.Apply(tx) })
+func applyCompound(tx *state.Tx, cmd compound) (any, error) {
+	return runSteps(cmd, func(step state.Command) (any, error) { return step.Apply(tx) })
 }
 
 // runSteps calls run for each step until one fails, and returns the last Video that a step
 // produced.
-func runSteps(all compound, run func(state.Command) (any, error)) (v Video, err error) {
-	for _, step := range all.steps() {
+func runSteps(cmd compound, run func(state.Command) (any, error)) (v Video, err error) {
+	for _, step := range cmd.steps() {
 		result, err := run(step)
 		if err != nil {
 			return v, err

@@ -274,7 +274,7 @@ func (u updateEvent) applySchedules(tx *state.Tx, v *Video) error {
 	if _, err := tx.Exec(`UPDATE news SET seq = (SELECT max(seq) + 1 FROM news) WHERE video = ? AND gone = 0`, v.UUID); err != nil {
 		return err
 	}
-	_, err := touch(tx, v)
+	_, err := touchVideo(tx, v)
 	return err
 }
 

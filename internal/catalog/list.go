@@ -141,7 +141,7 @@ func (s scope) condition() (sql, index string) {
 // class is a group of videos with the same privacy, state, is_live and nsfw. id is their value of
 // the video.class column (see tables), and n is the number of such videos in the scope.
 type class struct {
-	id, n int64
+	id, count int64
 }
 
 // Videos returns a page of the videos that match f, and the total number of matches. Ties are
@@ -156,12 +156,12 @@ func (c *Catalog) Videos(ctx context.Context, f VideoFilter) (videos []Video, to
 	if rest, ok := strings.CutPrefix(name, "-"); ok {
 		name, direction = rest, " DESC"
 	}
-	by, ok := videoSorts[name]
+	sortKey, ok := videoSorts[name]
 	if !ok {
 		return nil, 0, invalid("Videos cannot be sorted by %q.", name)
 	}
 	videos, err = state.Get(ctx, c.reader, func(q state.Querier) ([]Video, error) {
-		l := lister{ctx: ctx, q: q, filter: f, sort: by, direction: direction}
+		l := lister{ctx: ctx, q: q, filter: f, sort: sortKey, direction: direction}
 		ids, n, err := l.pageIDs()
 		if err != nil {
 			return nil, err
@@ -184,31 +184,31 @@ type lister struct {
 
 // pageIDs returns the video IDs of the requested page, and the total number of matches.
 func (l *lister) pageIDs() ([]int64, int, error) {
-	where, own, err := l.resolveScope()
-	if err != nil || where == nil {
+	listScope, own, err := l.resolveScope()
+	if err != nil || listScope == nil {
 		return nil, 0, err
 	}
-	classes, err := l.classes(*where, own)
+	classes, err := l.classes(*listScope, own)
 	if err != nil || len(classes) == 0 {
 		return nil, 0, err
 	}
-	if where.kind == tallyAll {
+	if listScope.kind == tallyAll {
 		if l.muted, err = l.mutedAccounts(); err != nil {
 			return nil, 0, err
 		}
 	}
-	if w, ok, err := l.buildConditions(*where); err != nil || ok {
+	if w, ok, err := l.buildConditions(*listScope); err != nil || ok {
 		if err != nil {
 			return nil, 0, err
 		}
-		return l.listMatching(*where, classes, w)
+		return l.listMatching(*listScope, classes, w)
 	}
-	return l.listClasses(*where, classes)
+	return l.listClasses(*listScope, classes)
 }
 
 // resolveScope resolves the filter's scope, and reports whether the viewer owns it. The scope is
 // nil if its account or channel does not exist.
-func (l *lister) resolveScope() (where *scope, own bool, err error) {
+func (l *lister) resolveScope() (listScope *scope, own bool, err error) {
 	f := &l.filter
 	if f.Channels != nil {
 		return l.channelScope()
@@ -247,7 +247,7 @@ func (l *lister) resolveScope() (where *scope, own bool, err error) {
 }
 
 // channelScope returns the scope for VideoFilter.Channels, without the channels of muted accounts.
-func (l *lister) channelScope() (where *scope, own bool, err error) {
+func (l *lister) channelScope() (listScope *scope, own bool, err error) {
 	muted, err := l.mutedAccounts()
 	if err != nil {
 		return nil, false, err
@@ -265,7 +265,7 @@ func (l *lister) channelScope() (where *scope, own bool, err error) {
 }
 
 // classes returns the scope's classes that match the filter and that the viewer may list.
-func (l *lister) classes(where scope, own bool) ([]class, error) {
+func (l *lister) classes(listScope scope, own bool) ([]class, error) {
 	f := &l.filter
 	states := f.States
 	if len(states) == 0 {
@@ -275,7 +275,7 @@ func (l *lister) classes(where scope, own bool) ([]class, error) {
 	if f.Viewer.LoggedIn {
 		listable = append(listable, Internal)
 	}
-	allowed := f.Viewer.moderates() || own
+	listsAll := f.Viewer.moderates() || own
 	privacies := f.Privacies
 	if len(privacies) == 0 {
 		privacies = listable
@@ -283,14 +283,14 @@ func (l *lister) classes(where scope, own bool) ([]class, error) {
 			privacies = []Privacy{Public, Unlisted, Private, Internal, Protected}
 		}
 	}
-	owners := where.channelIDs
+	owners := listScope.channelIDs
 	if owners == nil {
-		owners = []int64{where.id}
+		owners = []int64{listScope.id}
 	}
 	all, err := list(l.ctx, l.q, "video IDs", func(s scanner) (c class, err error) {
-		err = s.Scan(&c.id, &c.n)
+		err = s.Scan(&c.id, &c.count)
 		return c, err
-	}, `SELECT class, SUM(n) FROM tally WHERE kind = ? AND of IN (`+sqlIntList(owners)+`) GROUP BY class ORDER BY class`, where.kind)
+	}, `SELECT class, SUM(n) FROM tally WHERE kind = ? AND of IN (`+sqlIntList(owners)+`) GROUP BY class ORDER BY class`, listScope.kind)
 	if err != nil {
 		return nil, err
 	}
@@ -303,7 +303,7 @@ func (l *lister) classes(where scope, own bool) ([]class, error) {
 		if remote && f.Locality == LocalOnly || !remote && (f.Locality == RemoteOnly || f.Host != "") {
 			return true
 		}
-		return !slices.Contains(privacies, privacy) || !allowed && !slices.Contains(listable, privacy) || !slices.Contains(states, state) ||
+		return !slices.Contains(privacies, privacy) || !listsAll && !slices.Contains(listable, privacy) || !slices.Contains(states, state) ||
 			f.IsLive != nil && *f.IsLive != isLive || f.NSFW != nil && *f.NSFW != nsfw
 	}), nil
 }
@@ -341,11 +341,11 @@ const indexScanRatio = 16
 
 // listClasses lists whole classes, with no further conditions. The total comes from the tally
 // table, and each class can be read in order from an index.
-func (l *lister) listClasses(where scope, classes []class) ([]int64, int, error) {
+func (l *lister) listClasses(listScope scope, classes []class) ([]int64, int, error) {
 	limit, offset := Page{l.filter.Start, l.filter.Count}.limits()
 	total := 0
 	for _, c := range classes {
-		total += int(c.n)
+		total += int(c.count)
 	}
 	if len(l.muted) > 0 {
 		n, err := queryOne(l.ctx, l.q, "video IDs", state.Column[int], `SELECT COALESCE(SUM(n), 0) FROM tally WHERE kind = ? AND of IN (`+sqlIntList(l.muted)+`)
@@ -358,12 +358,12 @@ func (l *lister) listClasses(where scope, classes []class) ([]int64, int, error)
 	if offset >= total {
 		return nil, total, nil
 	}
-	condition, index := where.condition()
+	condition, index := listScope.condition()
 	condition += l.notMutedCondition()
-	sorted := l.sort == byPublished && where.channelIDs == nil
+	sorted := l.sort == byPublished && listScope.channelIDs == nil
 	if !sorted {
 		allVideos := int64(total)
-		if where.kind != tallyAll {
+		if listScope.kind != tallyAll {
 			var err error
 			if allVideos, err = l.countAll(classes); err != nil {
 				return nil, 0, err
@@ -384,9 +384,9 @@ func (l *lister) listClasses(where scope, classes []class) ([]int64, int, error)
 	for i, c := range classes {
 		subqueries[i] = fmt.Sprintf(`SELECT v.id AS id, %s AS s%s = %d%s`, l.sort.column+l.sort.collate, from, c.id, condition)
 	}
-	var by any
+	var sortValue any
 	ids, err := list(l.ctx, l.q, "a list of videos", func(s scanner) (id int64, err error) {
-		err = s.Scan(&id, &by)
+		err = s.Scan(&id, &sortValue)
 		return id, err
 	}, strings.Join(subqueries, ` UNION ALL `)+` ORDER BY s`+l.sort.collate+l.direction+`, id`+l.direction+page)
 	return ids, total, err
@@ -422,12 +422,12 @@ func sqlIntList(all []int64) string {
 }
 
 // listMatching lists the videos in the classes that also satisfy the conditions in w.
-func (l *lister) listMatching(where scope, classes []class, w conditions) ([]int64, int, error) {
+func (l *lister) listMatching(listScope scope, classes []class, w conditions) ([]int64, int, error) {
 	limit, offset := Page{l.filter.Start, l.filter.Count}.limits()
-	condition, _ := where.condition()
+	condition, _ := listScope.condition()
 	condition += l.notMutedCondition()
 	conditions := ` WHERE v.class IN (` + sqlClassList(classes) + `)` + condition + w.where
-	if w.from == "" && where.kind == tallyAll && l.sort.index != "" && l.filter.Search == "" && len(l.filter.UUIDs) == 0 {
+	if w.from == "" && listScope.kind == tallyAll && l.sort.index != "" && l.filter.Search == "" && len(l.filter.UUIDs) == 0 {
 		return l.listFiltered(classes, conditions, w.args)
 	}
 	from := ` FROM ` + w.from + `video v` + conditions
@@ -463,7 +463,7 @@ func (l *lister) listFiltered(classes []class, conditions string, args []any) ([
 	}
 	var all int64
 	for _, c := range classes {
-		all += c.n
+		all += c.count
 	}
 	query := `SELECT v.id FROM video v`
 	if int64(total)*indexScanRatio >= all {
@@ -500,10 +500,10 @@ func (c *conditions) addSubquery(query string, args ...any) {
 
 // buildConditions builds the conditions that a video's class cannot express. ok is false if there
 // are none.
-func (l *lister) buildConditions(where scope) (w conditions, ok bool, err error) {
+func (l *lister) buildConditions(listScope scope) (w conditions, ok bool, err error) {
 	f := &l.filter
 	if text := strings.TrimSpace(f.Search); text != "" {
-		if err := l.search(&w, where, text); err != nil {
+		if err := l.search(&w, listScope, text); err != nil {
 			return w, false, err
 		}
 	}
@@ -538,20 +538,20 @@ func (l *lister) buildConditions(where scope) (w conditions, ok bool, err error)
 	if err := l.applySchedule(&w); err != nil {
 		return w, false, err
 	}
-	w.between("v.published", state.Millis(f.Published.From), state.Millis(f.Published.Until))
-	w.between("v.original", state.Millis(f.Original.From), state.Millis(f.Original.Until))
-	w.between("v.duration", int64(f.MinDuration), int64(f.MaxDuration))
+	w.addRange("v.published", state.Millis(f.Published.From), state.Millis(f.Published.Until))
+	w.addRange("v.original", state.Millis(f.Original.From), state.Millis(f.Original.Until))
+	w.addRange("v.duration", int64(f.MinDuration), int64(f.MaxDuration))
 	return w, w.where != "", nil
 }
 
-// between adds an inclusive range condition on a column. A bound of 0 is open.
-func (c *conditions) between(column string, minimum, limit int64) {
+// addRange adds an inclusive range condition on a column. A bound of 0 is open.
+func (c *conditions) addRange(column string, minimum, maximum int64) {
 	if minimum != 0 {
 		c.where += ` AND ` + column + ` >= ?`
 		c.args = append(c.args, minimum)
 	}
-	if limit != 0 {
+	if maximum != 0 {
 		c.where += ` AND ` + column + ` BETWEEN 1 AND ?`
-		c.args = append(c.args, limit)
+		c.args = append(c.args, maximum)
 	}
 }

@@ -150,7 +150,7 @@ func (n createLive) Apply(tx *state.Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if known, ok, err := n.existing(tx); err != nil || ok {
+	if known, ok, err := n.findExisting(tx); err != nil || ok {
 		return known, err
 	}
 	if taken, err := keyTaken(tx, n.Key, 0); err != nil || taken {
@@ -160,7 +160,7 @@ func (n createLive) Apply(tx *state.Tx) (any, error) {
 		return nil, refuseIf(full, ErrLimitWaiting, err)
 	}
 	if n.SaveReplay {
-		if full, err := quotaUsed(tx, channel.Account.UserID); err != nil || full {
+		if full, err := quotaExhausted(tx, channel.Account.UserID); err != nil || full {
 			return nil, refuseIf(full, ErrQuota, err)
 		}
 	}
@@ -179,8 +179,8 @@ func (n createLive) Apply(tx *state.Tx) (any, error) {
 	return videoByUUID(ctx, tx, n.UUID)
 }
 
-// existing returns the stream with the command's UUID, if the command is a repeat.
-func (n createLive) existing(tx *state.Tx) (v Video, ok bool, err error) {
+// findExisting returns the stream with the command's UUID, if the command is a repeat.
+func (n createLive) findExisting(tx *state.Tx) (v Video, ok bool, err error) {
 	v, err = videoByUUID(context.Background(), tx, n.UUID)
 	switch {
 	case isNotFound(err) || err == nil && v.Privacy == RemotePublic:
@@ -229,8 +229,8 @@ func tooManyWaiting(tx *state.Tx, account int64) (full bool, err error) {
 	return full, nil
 }
 
-// quotaUsed reports whether a user's total or daily quota is used up.
-func quotaUsed(tx *state.Tx, userID int64) (bool, error) {
+// quotaExhausted reports whether a user's total or daily quota is used up.
+func quotaExhausted(tx *state.Tx, userID int64) (bool, error) {
 	if userID == 0 {
 		return false, nil
 	}
@@ -293,7 +293,7 @@ func (u updateLive) Apply(tx *state.Tx) (any, error) {
 		}
 	}
 	if l.SaveReplay && !v.Live.SaveReplay {
-		if full, err := quotaUsed(tx, v.Channel.Account.UserID); err != nil || full {
+		if full, err := quotaExhausted(tx, v.Channel.Account.UserID); err != nil || full {
 			return nil, refuseIf(full, ErrQuota, err)
 		}
 	}
@@ -306,7 +306,7 @@ func (u updateLive) Apply(tx *state.Tx) (any, error) {
 			return nil, err
 		}
 	}
-	return touch(tx, &v)
+	return touchVideo(tx, &v)
 }
 
 // liveByUUID reads a local live stream. It returns ErrNotFound for any other video.
@@ -318,8 +318,8 @@ func liveByUUID(tx *state.Tx, uuid string) (Video, error) {
 	return v, err
 }
 
-// touch sets a video's update time and returns the updated video.
-func touch(tx *state.Tx, v *Video) (any, error) {
+// touchVideo sets a video's update time and returns the updated video.
+func touchVideo(tx *state.Tx, v *Video) (any, error) {
 	if _, err := tx.Exec(`UPDATE video SET updated = ? WHERE id = ?`, tx.Now().UnixMilli(), v.ID); err != nil {
 		return nil, err
 	}
@@ -368,7 +368,7 @@ func (r rotateKey) Apply(tx *state.Tx) (any, error) {
 	if _, err := tx.Exec(`UPDATE live SET key = ?, key_hash = ? WHERE video_id = ?`, r.Key, keyHash(r.Key), v.ID); err != nil {
 		return nil, err
 	}
-	return touch(tx, &v)
+	return touchVideo(tx, &v)
 }
 
 // LiveByKey returns the stream with a stream key, or ErrNotFound. It does not check whether

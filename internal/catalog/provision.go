@@ -22,8 +22,8 @@ type Declared struct {
 	SaveReplay bool
 }
 
-// provision updates the streams to match a node's configuration.
-type provision struct {
+// provisionStreams updates the streams to match a node's configuration.
+type provisionStreams struct {
 	Node  string         `json:"node"`
 	Lives []declaredData `json:"lives"`
 }
@@ -38,7 +38,7 @@ type declaredData struct {
 	SaveReplay bool   `json:"saveReplay,omitempty"`
 }
 
-func (provision) Kind() string { return "catalog.live.provision/1" }
+func (provisionStreams) Kind() string { return "catalog.live.provision/1" }
 
 // Provision updates the streams to match a node's configuration, and proposes no command if nothing
 // differs. It leaves other nodes' streams alone, unless lives reuses their UUID or key.
@@ -70,11 +70,11 @@ func (c *Catalog) Provision(ctx context.Context, node string, lives []Declared) 
 	if err := check.err(); err != nil {
 		return err
 	}
-	same, err := state.Get(ctx, c.reader, func(q state.Querier) (bool, error) { return provisioned(ctx, q, node, want) })
+	same, err := state.Get(ctx, c.reader, func(q state.Querier) (bool, error) { return isProvisioned(ctx, q, node, want) })
 	if err != nil || same {
 		return err
 	}
-	_, err = c.proposer.Propose(ctx, provision{node, want})
+	_, err = c.proposer.Propose(ctx, provisionStreams{node, want})
 	return err
 }
 
@@ -87,18 +87,18 @@ func (c *Catalog) UndeclareOrphans(ctx context.Context, nodes []string) error {
 	if err != nil || none {
 		return err
 	}
-	_, err = c.proposer.Propose(ctx, release{nodes})
+	_, err = c.proposer.Propose(ctx, undeclareOrphans{nodes})
 	return err
 }
 
-// release undeclares the streams of nodes that no longer exist.
-type release struct {
+// undeclareOrphans undeclares the streams of nodes that no longer exist.
+type undeclareOrphans struct {
 	Nodes []string `json:"nodes"` // the nodes that still exist
 }
 
-func (release) Kind() string { return "catalog.live.release/1" }
+func (undeclareOrphans) Kind() string { return "catalog.live.release/1" }
 
-func (r release) Apply(tx *state.Tx) (any, error) {
+func (r undeclareOrphans) Apply(tx *state.Tx) (any, error) {
 	_, err := tx.Exec(`UPDATE live SET declared = '' WHERE `+declaredByOtherNodes(r.Nodes), toArgs(r.Nodes)...)
 	return nil, err
 }
@@ -145,23 +145,23 @@ func readDeclared(ctx context.Context, q state.Querier, node string, want []decl
 }
 
 // matches reports whether the stream needs no update: it matches d and is recorded as declared by
-// node, or it has become a replay. admin is the first administrator's channel, or 0.
-func (s declaredState) matches(node string, d declaredData, admin int64) bool {
-	return !s.isLive || s.declaredBy == node && s.declaredData == d && !(s.systemOwned && admin != 0)
+// node, or it has become a replay. adminChannel is the first administrator's channel, or 0.
+func (s declaredState) matches(node string, d declaredData, adminChannel int64) bool {
+	return !s.isLive || s.declaredBy == node && s.declaredData == d && !(s.systemOwned && adminChannel != 0)
 }
 
-// provisioned reports whether the streams already match a node's configuration.
-func provisioned(ctx context.Context, q state.Querier, node string, want []declaredData) (bool, error) {
+// isProvisioned reports whether the streams already match a node's configuration.
+func isProvisioned(ctx context.Context, q state.Querier, node string, want []declaredData) (bool, error) {
 	stored, err := readDeclared(ctx, q, node, want)
 	if err != nil {
 		return false, err
 	}
-	admin, err := firstAdminChannel(ctx, q)
+	adminChannel, err := firstAdminChannel(ctx, q)
 	if err != nil {
 		return false, err
 	}
 	for _, d := range want {
-		if s, ok := stored[d.UUID]; !ok || !s.matches(node, d, admin) {
+		if s, ok := stored[d.UUID]; !ok || !s.matches(node, d, adminChannel) {
 			return false, nil
 		}
 		delete(stored, d.UUID)
@@ -185,22 +185,22 @@ func firstAdminChannel(ctx context.Context, q state.Querier) (channel int64, err
 	return channel, err
 }
 
-func (p provision) Apply(tx *state.Tx) (any, error) {
+func (p provisionStreams) Apply(tx *state.Tx) (any, error) {
 	ctx := context.Background()
-	now, err := readDeclared(ctx, tx, p.Node, p.Lives)
+	stored, err := readDeclared(ctx, tx, p.Node, p.Lives)
 	if err != nil {
 		return nil, err
 	}
-	if err := p.clearOldKeys(tx, now); err != nil {
+	if err := p.clearOldKeys(tx, stored); err != nil {
 		return nil, err
 	}
-	admin, err := firstAdminChannel(ctx, tx)
+	adminChannel, err := firstAdminChannel(ctx, tx)
 	if err != nil {
 		return nil, err
 	}
 	for _, d := range p.Lives {
-		s, ok := now[d.UUID]
-		if ok && s.matches(p.Node, d, admin) {
+		s, ok := stored[d.UUID]
+		if ok && s.matches(p.Node, d, adminChannel) {
 			continue
 		}
 		if taken, err := keyTaken(tx, d.Key, s.id); err != nil || taken {
@@ -210,9 +210,9 @@ func (p provision) Apply(tx *state.Tx) (any, error) {
 			return nil, err
 		}
 		if !ok {
-			err = d.create(tx, admin)
+			err = d.create(tx, adminChannel)
 		} else {
-			err = d.update(tx, s, admin)
+			err = d.update(tx, s, adminChannel)
 		}
 		if err != nil {
 			return nil, err
@@ -226,7 +226,7 @@ func (p provision) Apply(tx *state.Tx) (any, error) {
 
 // clearOldKeys clears the keys that are about to change, so that streams can swap keys. It also
 // clears the keys of streams that are no longer declared, and undeclares them.
-func (p provision) clearOldKeys(tx *state.Tx, stored map[string]declaredState) error {
+func (p provisionStreams) clearOldKeys(tx *state.Tx, stored map[string]declaredState) error {
 	want := make(map[string]declaredData, len(p.Lives))
 	for _, d := range p.Lives {
 		want[d.UUID] = d
@@ -270,14 +270,14 @@ func systemChannel(tx *state.Tx) (id int64, err error) {
 }
 
 // update makes the stored stream match d.
-func (d declaredData) update(tx *state.Tx, s declaredState, admin int64) error {
+func (d declaredData) update(tx *state.Tx, s declaredState, adminChannel int64) error {
 	if _, err := tx.Exec(`UPDATE live SET key = ?, key_hash = ?, permanent = ?, save_replay = ?
 		WHERE video_id = ?`, d.Key, keyHash(d.Key), d.Permanent, d.SaveReplay, s.id); err != nil {
 		return err
 	}
-	if s.systemOwned && admin != 0 {
+	if s.systemOwned && adminChannel != 0 {
 		if _, err := tx.Exec(`UPDATE video SET channel_id = ?1, account_id = (SELECT account_id FROM channel WHERE id = ?1) WHERE id = ?2`,
-			admin, s.id); err != nil {
+			adminChannel, s.id); err != nil {
 			return err
 		}
 	}

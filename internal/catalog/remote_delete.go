@@ -54,7 +54,7 @@ func (dropRemote) Kind() string { return "catalog.elsewhere.drop/1" }
 // existed. The caller must check that the deletion is authorized.
 func (c *Catalog) DropElsewhere(ctx context.Context, urls ...string) (n int, err error) {
 	stored, err := state.Get(ctx, c.reader, func(q state.Querier) (stored []string, err error) {
-		if subset, err := hasRemoteVideos(ctx, q); err != nil || !subset {
+		if batch, err := hasRemoteVideos(ctx, q); err != nil || !batch {
 			return nil, err
 		}
 		for _, u := range urls {
@@ -69,8 +69,8 @@ func (c *Catalog) DropElsewhere(ctx context.Context, urls ...string) (n int, err
 	if err != nil {
 		return 0, err
 	}
-	for subset := range slices.Chunk(stored, deleteBatchSize) {
-		removed, err := state.Do[int](ctx, c.proposer, dropRemote{subset})
+	for batch := range slices.Chunk(stored, deleteBatchSize) {
+		removed, err := state.Do[int](ctx, c.proposer, dropRemote{batch})
 		if n += removed; err != nil {
 			return n, err
 		}
@@ -104,17 +104,17 @@ type pruneRemote struct {
 
 // selectIDs returns the IDs of the videos to delete, oldest first.
 func (f pruneRemote) selectIDs(ctx context.Context, q state.Querier) ([]int64, error) {
-	of := func(actors string) string {
+	videosOf := func(actors string) string {
 		return `SELECT id FROM video WHERE account_id IN (SELECT account_id FROM elsewhere_account WHERE url IN (` + actors + `))
 			UNION SELECT id FROM video WHERE channel_id IN (SELECT channel_id FROM elsewhere_channel WHERE url IN (` + actors + `))`
 	}
 	except, args := "", []any{f.Host, f.Most}
 	if len(f.But) > 0 {
-		except = ` AND id NOT IN (` + of(placeholders(len(f.But))) + `)`
+		except = ` AND id NOT IN (` + videosOf(placeholders(len(f.But))) + `)`
 	}
 	query := `SELECT id FROM (SELECT video_id AS id, published FROM elsewhere_video WHERE host = ?) WHERE 1` + except + ` ORDER BY published, id LIMIT ?`
 	if f.Actor != "" {
-		query, args = `SELECT id FROM (`+of("?")+`) WHERE 1`+except+` ORDER BY id LIMIT ?`, []any{f.Actor, f.Actor, f.Most}
+		query, args = `SELECT id FROM (`+videosOf("?")+`) WHERE 1`+except+` ORDER BY id LIMIT ?`, []any{f.Actor, f.Actor, f.Most}
 	}
 	last := len(args) - 1
 	args = slices.Concat(args[:last], toArgs(f.But), toArgs(f.But), args[last:])

@@ -52,9 +52,9 @@ func (f RemoteFiles) CaptionURL(language string) string {
 	return ""
 }
 
-// bounded returns f without duplicate caption languages, and with only the first captions that fit
-// the limits.
-func (f RemoteFiles) bounded() RemoteFiles {
+// withinLimits returns f without duplicate caption languages, and with only the first captions that
+// fit the limits.
+func (f RemoteFiles) withinLimits() RemoteFiles {
 	kept, room := RemoteFiles{File: f.File}, maxCaptionURLs
 	for _, c := range f.Captions {
 		if len(kept.Captions) < maxCaptions && len(c.URL) <= room && kept.CaptionURL(c.Language) == "" {

@@ -96,7 +96,7 @@ func encodeRemote(v *Video) remoteVideoData {
 		State: v.State, IsLive: v.IsLive, Permanent: r.Permanent, Duration: int64(v.Duration), Views: v.Views, Aspect: v.Aspect,
 		Updated: state.Millis(v.Updated), Published: state.Millis(v.Published), Original: state.Millis(v.Original),
 		Page: r.Page, Playlist: r.Playlist, Thumbnail: r.Thumbnail, Preview: r.Preview, Fetched: state.Millis(r.Fetched), Found: r.Found,
-		Files: r.bounded(),
+		Files: r.withinLimits(),
 	}
 	for _, t := range v.Tags {
 		if t = Sanitize(t, maxTag, false); utf16Len(t) >= minTag && !containsFold(e.Tags, t) && len(e.Tags) < maxTags {
@@ -158,7 +158,7 @@ func (c *Catalog) PutElsewhere(ctx context.Context, videos []Video) (skipped []s
 		all = append(all, e)
 	}
 	all, err = state.Get(ctx, c.reader, func(q state.Querier) (changed []remoteVideoData, err error) {
-		if subset, err := hasRemoteVideos(ctx, q); err != nil || !subset {
+		if batch, err := hasRemoteVideos(ctx, q); err != nil || !batch {
 			return all, err
 		}
 		for _, e := range all {
@@ -181,8 +181,8 @@ func (c *Catalog) PutElsewhere(ctx context.Context, videos []Video) (skipped []s
 	if err != nil {
 		return nil, err
 	}
-	for subset := range slices.Chunk(all, putBatchSize) {
-		out, err := state.Do[[]string](ctx, c.proposer, putRemote{subset})
+	for batch := range slices.Chunk(all, putBatchSize) {
+		out, err := state.Do[[]string](ctx, c.proposer, putRemote{batch})
 		if err != nil {
 			return skipped, err
 		}
@@ -224,31 +224,31 @@ func (p putRemote) Apply(tx *state.Tx) (any, error) {
 // put writes one video. ok is false if it was skipped.
 func (d remoteVideoData) put(tx *state.Tx) (ok bool, err error) {
 	ctx := context.Background()
-	now, err := remoteVideoByURL(ctx, tx, d.URL)
+	stored, err := remoteVideoByURL(ctx, tx, d.URL)
 	if err != nil && !isNotFound(err) {
 		return false, err
 	}
-	if now.ID != 0 && d.Updated < state.Millis(now.Updated) {
+	if stored.ID != 0 && d.Updated < state.Millis(stored.Updated) {
 		return true, nil // a newer version is already stored
 	}
-	if now.UUID != d.UUID {
+	if stored.UUID != d.UUID {
 		if _, err := videoByUUID(ctx, tx, d.UUID); !isNotFound(err) {
 			return false, err // the UUID belongs to another video
 		}
-		if now.ID != 0 {
-			if err := removeRemote(tx, now.ID); err != nil {
+		if stored.ID != 0 {
+			if err := removeRemote(tx, stored.ID); err != nil {
 				return false, err
 			}
-			now = Video{}
+			stored = Video{}
 		}
 	}
-	if now.ID == 0 {
+	if stored.ID == 0 {
 		if room, err := d.makeRoom(tx); err != nil || !room {
 			return false, err
 		}
 	}
 	v := Video{
-		ID: now.ID, UUID: d.UUID, Name: d.Name, Description: d.Description, Support: d.Support, Category: d.Category, Licence: d.Licence,
+		ID: stored.ID, UUID: d.UUID, Name: d.Name, Description: d.Description, Support: d.Support, Category: d.Category, Licence: d.Licence,
 		Language: d.Language, Tags: d.Tags, NSFW: d.NSFW, Privacy: RemotePublic, Comments: d.Comments, Download: d.Download, State: d.State,
 		IsLive: d.IsLive, Duration: time.Duration(d.Duration), Views: d.Views, Aspect: d.Aspect, Poster: d.Poster,
 		Created: tx.Now(), Updated: state.Time(d.Updated), Published: state.Time(d.Published), Original: state.Time(d.Original),
@@ -274,13 +274,13 @@ func (d remoteVideoData) put(tx *state.Tx) (ok bool, err error) {
 	if err := writeFiles(tx, v.ID, d.Files); err != nil {
 		return false, err
 	}
-	if err := d.markSearchOrigin(tx, v.ID, now.ID == 0); err != nil {
+	if err := d.markSearchOrigin(tx, v.ID, stored.ID == 0); err != nil {
 		return false, err
 	}
-	if now.ID == 0 || now.Channel.ID == v.Channel.ID && now.Channel.Account.ID == v.Channel.Account.ID {
+	if stored.ID == 0 || stored.Channel.ID == v.Channel.ID && stored.Channel.Account.ID == v.Channel.Account.ID {
 		return true, nil
 	}
-	return true, deleteUnusedActors(tx, now.Channel.ID, now.Channel.Account.ID)
+	return true, deleteUnusedActors(tx, stored.Channel.ID, stored.Channel.Account.ID)
 }
 
 // makeRoom reports whether a new video can be stored. If its host is at the limit, makeRoom deletes

@@ -152,17 +152,17 @@ func (r rollOver) Apply(tx *state.Tx) (any, error) {
 			return nil, err
 		}
 	}
-	if err := r.begin(tx, &v, &s); err != nil {
+	if err := r.beginNextSession(tx, &v, &s); err != nil {
 		return nil, err
 	}
 	return r.End.loadReplay(tx, replay)
 }
 
-// begin opens the session that follows previous. The owner's quota is checked again.
-func (r rollOver) begin(tx *state.Tx, v *Video, previous *Session) error {
+// beginNextSession opens the session that follows previous. The owner's quota is checked again.
+func (r rollOver) beginNextSession(tx *state.Tx, v *Video, previous *Session) error {
 	saveReplay, reason := v.Live.SaveReplay && !r.NoReplay, ""
 	if saveReplay {
-		full, err := quotaUsed(tx, v.Channel.Account.UserID)
+		full, err := quotaExhausted(tx, v.Channel.Account.UserID)
 		if err != nil {
 			return err
 		}

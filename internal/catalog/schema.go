@@ -10,7 +10,7 @@ func Register(reg *state.Registry) {
 		issueToken{}, refreshToken{}, revokeToken{}, revokeUser{}, createSecret{},
 		updateAccount{}, createChannel{}, updateChannel{}, deleteChannel{},
 		updateVideo{}, deleteVideo{}, dropRecording{}, correctRecording{}, addViews{},
-		createLive{}, updateLive{}, rotateKey{}, provision{}, release{},
+		createLive{}, updateLive{}, rotateKey{}, provisionStreams{}, undeclareOrphans{},
 		beginSession{}, endSession{},
 		updateSettings{},
 		putRemote{}, dropRemote{}, pruneRemote{},

@@ -81,7 +81,7 @@ func indexFeatures(ctx context.Context, q state.Querier) (full, folded bool, err
 // search adds the conditions for a search text. Words are matched by prefix in the full-text index.
 // In scripts without spaces, a whole name is indexed as one word, so those are matched anywhere in
 // the name with LIKE.
-func (l *lister) search(w *conditions, where scope, text string) error {
+func (l *lister) search(w *conditions, listScope scope, text string) error {
 	full, folded, err := indexFeatures(l.ctx, l.q)
 	if err != nil {
 		return err
@@ -122,7 +122,7 @@ func (l *lister) search(w *conditions, where scope, text string) error {
 		ownerFilter = ` AND whose : ours`
 	}
 	newest := ""
-	if where.kind == tallyAll {
+	if listScope.kind == tallyAll {
 		newest = fmt.Sprintf(` ORDER BY rowid DESC LIMIT %d`, maxSearchMatches)
 		w.bounded = true
 	}

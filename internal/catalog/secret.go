@@ -18,7 +18,7 @@ func (createSecret) Kind() string { return "catalog.secret.create/1" }
 // Secret returns an instance secret, such as "media.token". If it does not exist, Secret stores the
 // result of create. Concurrent callers on all nodes get the same value.
 func (c *Catalog) Secret(ctx context.Context, name string, create func() string) (string, error) {
-	v, err := state.Get(ctx, c.reader, func(q state.Querier) (string, error) { return secret(ctx, q, name) })
+	v, err := state.Get(ctx, c.reader, func(q state.Querier) (string, error) { return readSecret(ctx, q, name) })
 	if !isNotFound(err) {
 		return v, err
 	}
@@ -29,7 +29,7 @@ func (s createSecret) Apply(tx *state.Tx) (any, error) {
 	if _, err := tx.Exec(`INSERT INTO secret (name, value) VALUES (?, ?) ON CONFLICT (name) DO NOTHING`, s.Name, s.Value); err != nil {
 		return nil, err
 	}
-	return secret(context.Background(), tx, s.Name)
+	return readSecret(context.Background(), tx, s.Name)
 }
 
 // resetSecrets ends all logins and deletes the instance's secrets, except those named in Keep.
@@ -71,6 +71,6 @@ func secretNames(ctx context.Context, q state.Querier) ([]string, error) {
 	return state.List(ctx, q, "secrets", state.Column[string], `SELECT name FROM secret ORDER BY name`)
 }
 
-func secret(ctx context.Context, q state.Querier, name string) (string, error) {
+func readSecret(ctx context.Context, q state.Querier, name string) (string, error) {
 	return queryOne(ctx, q, "a secret", state.Column[string], `SELECT value FROM secret WHERE name = ?`, name)
 }

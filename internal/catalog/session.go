@@ -94,7 +94,7 @@ func (n beginSession) Apply(tx *state.Tx) (any, error) {
 	}
 	saveReplay, reason := v.Live.SaveReplay && !n.NoReplay, ""
 	if saveReplay {
-		full, err := quotaUsed(tx, v.Channel.Account.UserID)
+		full, err := quotaExhausted(tx, v.Channel.Account.UserID)
 		if err != nil {
 			return nil, err
 		}
@@ -119,10 +119,10 @@ func (n beginSession) Apply(tx *state.Tx) (any, error) {
 // checkAllowed checks that the owner is not blocked and that no stream limit is reached.
 func (n beginSession) checkAllowed(tx *state.Tx, v *Video) error {
 	var blocked bool
-	var all, users int
+	var all, own int
 	if err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM user WHERE id = ?1 AND blocked <> 0), (SELECT count(*) FROM session WHERE end_at = 0),
 		(SELECT count(*)`+openSessions+` AND v.account_id = ?2)`,
-		v.Channel.Account.UserID, v.Channel.Account.ID).Scan(&blocked, &all, &users); err != nil {
+		v.Channel.Account.UserID, v.Channel.Account.ID).Scan(&blocked, &all, &own); err != nil {
 		return fmt.Errorf("count running streams: %w", err)
 	}
 	switch {
@@ -130,7 +130,7 @@ func (n beginSession) checkAllowed(tx *state.Tx, v *Video) error {
 		return ErrBlocked
 	case n.MaxLives != Unlimited && all >= n.MaxLives:
 		return ErrLimitLives
-	case n.MaxUser != Unlimited && users >= n.MaxUser:
+	case n.MaxUser != Unlimited && own >= n.MaxUser:
 		return ErrLimitUserLives
 	}
 	return nil

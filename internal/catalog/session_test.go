@@ -48,7 +48,7 @@ func TestBeginSession(t *testing.T) {
 	if _, err := c.UpdateUser(ctx, alice.ID, UserChange{Blocked: ptr(true)}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := s.Propose(ctx, provision{"n1", []declaredData{{UUID: lives[2].UUID, Alias: "a", Name: "Three", Key: "k"}}}); err != nil {
+	if _, err := s.Propose(ctx, provisionStreams{"n1", []declaredData{{UUID: lives[2].UUID, Alias: "a", Name: "Three", Key: "k"}}}); err != nil {
 		t.Fatal(err)
 	}
 	begin(t, c, lives[2].UUID, at) // the configuration wants it

@@ -12,11 +12,11 @@ import (
 // ErrShortUUID means that a string is not a short UUID.
 var ErrShortUUID = errors.New("not a short UUID such as gmm9Yb95Vh3tckPU6ZMY5H")
 
-// alphabet is Flickr's base 58, as used by the npm module short-uuid.
-const alphabet = "123456789abcdefghijkmnopqrstuvwxyzABCDEFGHJKLMNPQRSTUVWXYZ"
+// base58Alphabet is Flickr's base 58, as used by the npm module short-uuid.
+const base58Alphabet = "123456789abcdefghijkmnopqrstuvwxyzABCDEFGHJKLMNPQRSTUVWXYZ"
 
-// shortLength is the number of base 58 digits needed for 128 bits.
-const shortLength = 22
+// shortUUIDLength is the number of base 58 digits needed for 128 bits.
+const shortUUIDLength = 22
 
 // ShortUUID returns the form of a UUID used in links: 22 base 58 digits, padded on the left with
 // "1" (PeerTube's server/core/helpers/uuid.ts, which uses the npm module short-uuid). It returns ""
@@ -27,24 +27,24 @@ func ShortUUID(id string) string {
 		return ""
 	}
 	high, low := binary.BigEndian.Uint64(u[:8]), binary.BigEndian.Uint64(u[8:])
-	var text [shortLength]byte
-	for i := shortLength - 1; i >= 0; i-- {
+	var text [shortUUIDLength]byte
+	for i := shortUUIDLength - 1; i >= 0; i-- {
 		var rest uint64
 		high, rest = high/58, high%58
 		low, rest = bits.Div64(rest, low, 58)
-		text[i] = alphabet[rest]
+		text[i] = base58Alphabet[rest]
 	}
 	return string(text[:])
 }
 
 // ParseShortUUID converts a short UUID to canonical form, or returns ErrShortUUID.
 func ParseShortUUID(text string) (string, error) {
-	if len(text) != shortLength {
+	if len(text) != shortUUIDLength {
 		return "", ErrShortUUID
 	}
 	var high, low uint64
 	for _, r := range []byte(text) {
-		digit := strings.IndexByte(alphabet, r)
+		digit := strings.IndexByte(base58Alphabet, r)
 		if digit < 0 {
 			return "", ErrShortUUID
 		}

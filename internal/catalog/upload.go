@@ -306,11 +306,11 @@ func (f failUpload) Apply(tx *state.Tx) (any, error) {
 	if _, err := tx.Exec(`UPDATE upload SET error = ? WHERE video_id = ?`, f.Reason, v.ID); err != nil {
 		return nil, err
 	}
-	now := ProcessingFailed
+	newState := ProcessingFailed
 	if f.Reason == "" {
-		now = Processing
+		newState = Processing
 	}
-	_, err = tx.Exec(`UPDATE video SET state = ?, updated = ? WHERE id = ?`, now, tx.Now().UnixMilli(), v.ID)
+	_, err = tx.Exec(`UPDATE video SET state = ?, updated = ? WHERE id = ?`, newState, tx.Now().UnixMilli(), v.ID)
 	return nil, err
 }
 

@@ -232,11 +232,11 @@ func (c *Catalog) UpdateUser(ctx context.Context, id int64, u UserChange) (User,
 
 func (u updateUser) Apply(tx *state.Tx) (any, error) {
 	ctx := context.Background()
-	now, err := userByID(ctx, tx, u.ID)
+	stored, err := userByID(ctx, tx, u.ID)
 	if err != nil {
 		return nil, err
 	}
-	next := now
+	next := stored
 	setIfPresent(&next.Email, u.Email)
 	setIfPresent(&next.Role, u.Role)
 	setIfPresent(&next.Blocked, u.Blocked)
@@ -250,7 +250,7 @@ func (u updateUser) Apply(tx *state.Tx) (any, error) {
 		next.Reason = ""
 	}
 	if next.Role != Admin || next.Blocked {
-		if last, err := lastAdmin(tx, now); err != nil || last {
+		if last, err := isLastAdmin(tx, stored); err != nil || last {
 			return nil, refuseIf(last, ErrLastAdmin, err)
 		}
 	}
@@ -262,13 +262,13 @@ func (u updateUser) Apply(tx *state.Tx) (any, error) {
 		next.Email, next.Role, next.Blocked, next.Reason, next.Quota, next.DailyQuota, next.MustChange, u.Password, u.ID); err != nil {
 		return nil, err
 	}
-	if next.Account != now.Account {
+	if next.Account != stored.Account {
 		if _, err := tx.Exec(`UPDATE account SET display = ?, description = ?, updated = ? WHERE id = ?`,
 			next.Account.DisplayName, next.Account.Description, tx.Now().UnixMilli(), next.Account.ID); err != nil {
 			return nil, err
 		}
 	}
-	if u.Password != nil || next.Blocked || next.Role != now.Role {
+	if u.Password != nil || next.Blocked || next.Role != stored.Role {
 		keep := u.Keep
 		if next.Blocked {
 			keep = ""
@@ -280,8 +280,8 @@ func (u updateUser) Apply(tx *state.Tx) (any, error) {
 	return userByID(ctx, tx, u.ID)
 }
 
-// lastAdmin reports whether u is the only administrator who can log in.
-func lastAdmin(tx *state.Tx, u User) (bool, error) {
+// isLastAdmin reports whether u is the only administrator who can log in.
+func isLastAdmin(tx *state.Tx, u User) (bool, error) {
 	if u.Role != Admin || u.Blocked {
 		return false, nil
 	}
@@ -311,7 +311,7 @@ func (d deleteUser) Apply(tx *state.Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if last, err := lastAdmin(tx, u); err != nil || last {
+	if last, err := isLastAdmin(tx, u); err != nil || last {
 		return nil, refuseIf(last, ErrLastAdmin, err)
 	}
 	removed, err := listRemoved(tx, "account_id", u.Account.ID)

@@ -98,22 +98,22 @@ func (c *Catalog) Users(ctx context.Context, f UserFilter) (users []User, total 
 		where += ` AND u.blocked = ?`
 		args = append(args, *f.Blocked)
 	}
-	by, err := orderBy(f.Sort, "-createdAt", userSorts, "u.id")
+	order, err := orderBy(f.Sort, "-createdAt", userSorts, "u.id")
 	if err != nil {
 		return nil, 0, err
 	}
 	limit, offset := Page{f.Start, f.Count}.limits()
-	return readPage(ctx, c, "the users", scanUser, userColumns, ` FROM user u JOIN account a ON a.user_id = u.id`+where, args, by, limit, offset)
+	return readPage(ctx, c, "the users", scanUser, userColumns, ` FROM user u JOIN account a ON a.user_id = u.id`+where, args, order, limit, offset)
 }
 
 // readPage reads one page of a list and its total length from the same snapshot. from holds the
 // FROM and WHERE clauses, args their arguments, and order the ORDER BY clause.
-func readPage[T any](ctx context.Context, c *Catalog, what string, scan func(scanner) (T, error), columns, from string, args []any, by string, limit, offset int) (all []T, total int, err error) {
+func readPage[T any](ctx context.Context, c *Catalog, what string, scan func(scanner) (T, error), columns, from string, args []any, order string, limit, offset int) (all []T, total int, err error) {
 	all, err = state.Get(ctx, c.reader, func(q state.Querier) ([]T, error) {
 		if total, err = queryOne(ctx, q, what, state.Column[int], `SELECT count(*)`+from, args...); err != nil {
 			return nil, err
 		}
-		return list(ctx, q, what, scan, `SELECT `+columns+from+by+` LIMIT ? OFFSET ?`, append(args[:len(args):len(args)], limit, offset)...)
+		return list(ctx, q, what, scan, `SELECT `+columns+from+order+` LIMIT ? OFFSET ?`, append(args[:len(args):len(args)], limit, offset)...)
 	})
 	return all, total, err
 }

@@ -88,11 +88,11 @@ func videosByID(ctx context.Context, q state.Querier, ids []int64) ([]Video, err
 	if err := loadRemoteFields(ctx, q, found); err != nil {
 		return nil, err
 	}
-	type of struct {
+	type videoRecording struct {
 		video int64
 		Recording
 	}
-	scan := func(s scanner) (o of, err error) {
+	scan := func(s scanner) (o videoRecording, err error) {
 		o.Recording, err = scanRecording(scanFunc(func(dst ...any) error { return s.Scan(append([]any{&o.video}, dst...)...) }))
 		return o, err
 	}

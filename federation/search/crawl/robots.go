@@ -20,7 +20,7 @@ var robotsLine = regexp.MustCompile(`(?i)^(?:user-agent\s*:\s*([^\s#]+)|((?:dis)
 func parseRobots(body []byte) *robotstxt.Group {
 	// own collects the rules for Agent, and general those for "*".
 	var own, general strings.Builder
-	var named, inOwn, inGeneral, inRules bool
+	var hasOwnGroup, inOwn, inGeneral, inRules bool
 	text := strings.TrimPrefix(string(body), "\ufeff")
 	for line := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == '\n' || r == '\r' }) {
 		m := robotsLine.FindStringSubmatch(strings.TrimSpace(line))
@@ -33,7 +33,7 @@ func parseRobots(body []byte) *robotstxt.Group {
 				inOwn, inGeneral, inRules = false, false, false
 			}
 			inOwn, inGeneral = inOwn || strings.HasPrefix(strings.ToLower(Agent), agent), inGeneral || agent == "*"
-			named = named || inOwn
+			hasOwnGroup = hasOwnGroup || inOwn
 			continue
 		}
 		inRules = true
@@ -52,7 +52,7 @@ func parseRobots(body []byte) *robotstxt.Group {
 		}
 	}
 	rules := general.String()
-	if named {
+	if hasOwnGroup {
 		rules = own.String()
 	}
 	robots, err := robotstxt.FromString("User-agent: *\n" + rules)

@@ -54,7 +54,7 @@ func (c *Crawler) step(ctx context.Context, s *site) (err error) {
 	var video *sepia.Video
 	if !s.Running {
 		if video, err = c.o.Index.NextIncomplete(ctx, s.ID); err != nil || video == nil {
-			s.succeeded() // nothing is left to retry
+			s.clearFailures() // nothing is left to retry
 			s.hasAllDetails = true
 			return err
 		}
@@ -88,7 +88,7 @@ func (s *site) delay() time.Duration {
 	return min(max(s.robots.CrawlDelay, requestInterval), maxCrawlDelay)
 }
 
-func (s *site) succeeded() {
+func (s *site) clearFailures() {
 	s.Failures, s.FailingSince, s.Error, s.Throttled = 0, time.Time{}, "", false
 }
 
@@ -179,7 +179,7 @@ func (c *Crawler) readPage(ctx context.Context, s *site) error {
 	if err := c.store(ctx, s, page.Data); err != nil {
 		return err
 	}
-	s.succeeded()
+	s.clearFailures()
 	// Deletions move items to pages that were already read. New items are at the top and move them
 	// the other way, so going back by the decrease of the total is enough to miss none.
 	removed := s.Total - page.Total
@@ -249,7 +249,7 @@ func (c *Crawler) readDetails(ctx context.Context, s *site, v *sepia.Video) erro
 	body, failure := c.get(ctx, s, "/api/v1/videos/"+v.UUID)
 	switch status := statusOf(failure); {
 	case failure == nil:
-		s.succeeded()
+		s.clearFailures()
 		item, err := sepia.Parse(sepia.Videos, body)
 		if errors.Is(err, sepia.ErrNotPublic) {
 			return c.o.Index.Delete(ctx, s.ID, sepia.Videos, v.UUID)

@@ -64,10 +64,10 @@ func newFilter(kind sepia.Kind, q *sepia.Query, scope Scope) (f filter, ok bool)
 
 func (f *filter) addVideoFilters(q *sepia.Query) {
 	if q.NSFW == "true" || q.NSFW == "false" {
-		f.flag(nsfwFacet, q.NSFW == "true")
+		f.requireFlag(nsfwFacet, q.NSFW == "true")
 	}
 	if q.IsLive != nil {
-		f.flag(liveFacet, *q.IsLive)
+		f.requireFlag(liveFacet, *q.IsLive)
 	}
 	f.require(numberFacets("category", q.Categories)...)
 	f.require(numberFacets("licence", q.Licences)...)
@@ -78,11 +78,11 @@ func (f *filter) addVideoFilters(q *sepia.Query) {
 	}
 	if q.DurationMin > 0 || q.DurationMax > 0 {
 		minimum, limit := q.DurationMin, cmp.Or(q.DurationMax, math.MaxInt64)
-		f.between("duration", minimum, limit, durationBucket(minimum), durationBucket(limit))
+		f.requireRange("duration", minimum, limit, durationBucket(minimum), durationBucket(limit))
 	}
 	if q.OriginalStart != nil || q.OriginalEnd != nil {
 		from, until := *cmp.Or(q.OriginalStart, &time.Time{}), *cmp.Or(q.OriginalEnd, new(time.Unix(maxAge, 0)))
-		f.between("original", from.Unix(), until.Unix(), yearBucket(from), yearBucket(until))
+		f.requireRange("original", from.Unix(), until.Unix(), yearBucket(from), yearBucket(until))
 	}
 }
 
@@ -94,7 +94,7 @@ func (f *filter) require(oneOf ...string) {
 }
 
 // requireFlag requires the term if set is true, and excludes it otherwise.
-func (f *filter) flag(term string, set bool) {
+func (f *filter) requireFlag(term string, set bool) {
 	if set {
 		f.require(term)
 	} else {
@@ -104,7 +104,7 @@ func (f *filter) flag(term string, set bool) {
 
 // requireRange limits a column to the range from minimum to limit, inclusive. The facets of the
 // buckets that cover the range narrow the search first, and SQL checks the exact value.
-func (f *filter) between(column string, minimum, limit, firstBucket, lastBucket int64) {
+func (f *filter) requireRange(column string, minimum, limit, firstBucket, lastBucket int64) {
 	buckets := []int64{firstBucket}
 	for b := firstBucket + 1; b <= lastBucket; b++ {
 		buckets = append(buckets, b)

@@ -37,7 +37,7 @@ type Progress struct {
 
 // Instances returns all instances, ordered by ID.
 func (x *Index) Instances(ctx context.Context) (all []Instance, err error) {
-	err = each(ctx, x.reader, func(rows *sql.Rows) error {
+	err = forEachRow(ctx, x.reader, func(rows *sql.Rows) error {
 		var in Instance
 		var progress []byte
 		if err := rows.Scan(&in.ID, &in.Host, &progress); err != nil {
@@ -86,7 +86,7 @@ func (x *Index) DeleteInstance(ctx context.Context, instance int64) error {
 // Totals returns the number of items of each kind, by instance ID.
 func (x *Index) Totals(ctx context.Context) (map[int64][len(sepia.Kinds)]int, error) {
 	totals := map[int64][len(sepia.Kinds)]int{}
-	err := each(ctx, x.reader, func(rows *sql.Rows) error {
+	err := forEachRow(ctx, x.reader, func(rows *sql.Rows) error {
 		var instance int64
 		var kind, n int
 		err := rows.Scan(&instance, &kind, &n)
@@ -100,7 +100,7 @@ func (x *Index) Totals(ctx context.Context) (map[int64][len(sepia.Kinds)]int, er
 
 // Meta decodes the value that SetMeta stored. It leaves v unchanged if there is none.
 func (x *Index) Meta(ctx context.Context, name string, v any) error {
-	return each(ctx, x.reader, func(rows *sql.Rows) error {
+	return forEachRow(ctx, x.reader, func(rows *sql.Rows) error {
 		var value []byte
 		if err := rows.Scan(&value); err != nil {
 			return err

@@ -119,7 +119,7 @@ func (x *Index) Search(ctx context.Context, kind sepia.Kind, q *sepia.Query, sco
 // Otherwise the newest are, together with those that are most likely to rank high.
 func (s *search) collect(terms []string, field string, descending bool) error {
 	byDate := field == "publishedAt" || field == "createdAt"
-	n, err := s.add("text", terms, MaxResults, byDate && !descending)
+	n, err := s.addCandidates("text", terms, MaxResults, byDate && !descending)
 	if err != nil || n < MaxResults || byDate {
 		return err
 	}
@@ -130,7 +130,7 @@ func (s *search) collect(terms []string, field string, descending bool) error {
 	for i, term := range terms {
 		title[i] = titlePrefix + term
 	}
-	if n, err = s.add("text", title, extraCandidates, false); err != nil || n < extraCandidates {
+	if n, err = s.addCandidates("text", title, extraCandidates, false); err != nil || n < extraCandidates {
 		return err
 	}
 	return s.addMostViewed(title, popularBucket, extraCandidates)
@@ -143,7 +143,7 @@ func (s *search) addMostViewed(terms []string, lowest int64, limit int) error {
 		if bucket >= popularBucket {
 			table = "popular"
 		}
-		n, err := s.add(table, append(slices.Clip(terms), numberFacet("views", bucket)), limit-found, false)
+		n, err := s.addCandidates(table, append(slices.Clip(terms), numberFacet("views", bucket)), limit-found, false)
 		if err != nil {
 			return err
 		}
@@ -154,7 +154,7 @@ func (s *search) addMostViewed(terms []string, lowest int64, limit int) error {
 
 // addCandidates adds the newest or oldest matches in a full-text table, and returns how many it
 // found.
-func (s *search) add(table string, terms []string, limit int, oldest bool) (n int, err error) {
+func (s *search) addCandidates(table string, terms []string, limit int, oldest bool) (n int, err error) {
 	order := "ASC"
 	if oldest {
 		order = "DESC"
@@ -162,7 +162,7 @@ func (s *search) add(table string, terms []string, limit int, oldest bool) (n in
 	query := fmt.Sprintf(`SELECT item.id, document, name, language, views, likes, duration, created, original
 		FROM %s(?) AS text CROSS JOIN item ON item.id = text.rowid WHERE true%s ORDER BY text.rowid %s LIMIT %d`,
 		table, s.filter.where, order, limit)
-	err = each(s.ctx, s.tx, func(rows *sql.Rows) error {
+	err = forEachRow(s.ctx, s.tx, func(rows *sql.Rows) error {
 		c := new(candidate)
 		err := rows.Scan(&c.id, &c.document, &c.name, &c.language, &c.views, &c.likes, &c.duration, &c.created, &c.original)
 		s.candidates[c.id] = c

@@ -80,7 +80,7 @@ func (b *batch) exec(query string, args ...any) (id int64) {
 }
 
 // scanRow scans a query's first row and reports whether there is one.
-func (b *batch) row(query string, args []any, dst ...any) bool {
+func (b *batch) scanRow(query string, args []any, dst ...any) bool {
 	s := b.prepare(query)
 	if b.err != nil {
 		return false
@@ -96,7 +96,7 @@ func (b *batch) row(query string, args []any, dst ...any) bool {
 type sourceRow struct{ item, document, jsonHash, termsHash int64 }
 
 func (b *batch) find(key string) (s sourceRow, ok bool) {
-	ok = b.row(`SELECT item, document, json_hash, terms_hash FROM source WHERE instance = ? AND kind = ? AND key = ?`,
+	ok = b.scanRow(`SELECT item, document, json_hash, terms_hash FROM source WHERE instance = ? AND kind = ? AND key = ?`,
 		[]any{b.instance, b.kind, key}, &s.item, &s.document, &s.jsonHash, &s.termsHash)
 	return s, ok
 }
@@ -138,7 +138,7 @@ func (b *batch) put(e Entry, pass int64) {
 	switch {
 	case !exists:
 		s.item = first
-		b.row(`SELECT id + 1 FROM item WHERE id BETWEEN ? AND ? ORDER BY id DESC LIMIT 1`, []any{first, last}, &s.item)
+		b.scanRow(`SELECT id + 1 FROM item WHERE id BETWEEN ? AND ? ORDER BY id DESC LIMIT 1`, []any{first, last}, &s.item)
 		if s.item > last { // the instance claims 16,384 items in one second
 			return
 		}
@@ -183,7 +183,7 @@ func (x *Index) Delete(ctx context.Context, instance int64, kind sepia.Kind, key
 func (x *Index) Sweep(ctx context.Context, instance int64, kind sepia.Kind, pass int64) error {
 	for after := ""; ; {
 		var keys []string
-		err := each(ctx, x.writer, func(rows *sql.Rows) error {
+		err := forEachRow(ctx, x.writer, func(rows *sql.Rows) error {
 			err := rows.Scan(&after)
 			keys = append(keys, after)
 			return err
@@ -210,19 +210,19 @@ func (x *Index) Clear(ctx context.Context, instance int64) error {
 
 // Video returns a stored video, or nil.
 func (x *Index) Video(ctx context.Context, instance int64, uuid string) (v *sepia.Video, incomplete bool, err error) {
-	return x.video(ctx, `WHERE instance = ? AND kind = ? AND key = ?`, instance, sepia.Videos, uuid)
+	return x.queryVideo(ctx, `WHERE instance = ? AND kind = ? AND key = ?`, instance, sepia.Videos, uuid)
 }
 
 // NextIncomplete returns an instance's newest incomplete video, or nil.
 func (x *Index) NextIncomplete(ctx context.Context, instance int64) (*sepia.Video, error) {
-	v, _, err := x.video(ctx, `INDEXED BY source_incomplete WHERE instance = ? AND incomplete ORDER BY item LIMIT 1`, instance)
+	v, _, err := x.queryVideo(ctx, `INDEXED BY source_incomplete WHERE instance = ? AND incomplete ORDER BY item LIMIT 1`, instance)
 	return v, err
 }
 
 // queryVideo returns the video that where selects, or nil. It uses the writer's connection, so that
 // crawling never takes one away from searches.
-func (x *Index) video(ctx context.Context, where string, args ...any) (v *sepia.Video, incomplete bool, err error) {
-	err = each(ctx, x.writer, func(rows *sql.Rows) error {
+func (x *Index) queryVideo(ctx context.Context, where string, args ...any) (v *sepia.Video, incomplete bool, err error) {
+	err = forEachRow(ctx, x.writer, func(rows *sql.Rows) error {
 		var data []byte
 		if err := rows.Scan(&data, &incomplete); err != nil {
 			return err

@@ -66,7 +66,7 @@ func script(t *testing.T, db *fsmtest.State) {
 	}
 	stored := func(want Counts) {
 		t.Helper()
-		if got, err := load(ctx, db, "s", 0); err != nil || !maps.Equal(got, want) {
+		if got, err := loadCounts(ctx, db, "s", 0); err != nil || !maps.Equal(got, want) {
 			t.Errorf("stored %v (%v), want %v", got, err, want)
 		}
 	}

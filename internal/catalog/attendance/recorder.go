@@ -79,7 +79,7 @@ func (r *Recorder) Run(ctx context.Context) error {
 // Counts returns a broadcast's history, including what is not saved yet.
 func (r *Recorder) Counts(ctx context.Context, session string) (Counts, error) {
 	unsaved := r.pending(session) // first, because saving removes it
-	counts, err := load(ctx, r.o.Reader, session, 0)
+	counts, err := loadCounts(ctx, r.o.Reader, session, 0)
 	for minute, viewers := range unsaved {
 		counts[minute] = max(counts[minute], viewers)
 	}
@@ -156,7 +156,7 @@ func (r *Recorder) save(ctx context.Context, session string, counts Counts) (thr
 	defer cancel()
 	minutes := slices.Sorted(maps.Keys(counts))
 	if !r.o.Leads() {
-		saved, err := load(ctx, r.o.Reader, session, minutes[0])
+		saved, err := loadCounts(ctx, r.o.Reader, session, minutes[0])
 		for minute, viewers := range saved {
 			if viewers >= counts[minute] { // if lower, it was saved before the minute was over
 				through = max(through, minute)
@@ -164,7 +164,7 @@ func (r *Recorder) save(ctx context.Context, session string, counts Counts) (thr
 		}
 		return through, err
 	}
-	c := save{Session: session}
+	c := saveCounts{Session: session}
 	for _, minute := range minutes {
 		c.Counts = append(c.Counts, [2]int64{minute, int64(counts[minute])})
 	}

@@ -12,7 +12,7 @@ import (
 // Register adds the table and the command. The catalog must be registered first.
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "attendance", Steps: []string{tables}})
-	reg.AddSince(6, save{})
+	reg.AddSince(6, saveCounts{})
 }
 
 // tables is schema version 1. A broadcast's rows are deleted with its recording or, if it has none,
@@ -38,8 +38,8 @@ type Counts map[int64]int
 
 func minuteOf(t time.Time) int64 { return t.Unix() / 60 }
 
-// load returns a broadcast's saved counts, starting at the minute from.
-func load(ctx context.Context, r state.Reader, session string, from int64) (Counts, error) {
+// loadCounts returns a broadcast's saved counts, starting at the minute from.
+func loadCounts(ctx context.Context, r state.Reader, session string, from int64) (Counts, error) {
 	counts := Counts{}
 	err := state.TableReader(r, "attendance").Read(ctx, func(q state.Querier) error {
 		_, err := state.List(ctx, q, "audience history", func(r state.Row) (minute int64, err error) {
@@ -53,16 +53,16 @@ func load(ctx context.Context, r state.Reader, session string, from int64) (Coun
 	return counts, err
 }
 
-// save is the command that stores counts. It keeps the higher value for each minute, so it is safe
-// to repeat.
-type save struct {
+// saveCounts is the command that stores counts. It keeps the higher value for each minute, so it is
+// safe to repeat.
+type saveCounts struct {
 	Session string     `json:"session"`
 	Counts  [][2]int64 `json:"counts"` // minute and viewers
 }
 
-func (save) Kind() string { return "attendance.save/1" }
+func (saveCounts) Kind() string { return "attendance.save/1" }
 
-func (c save) Apply(tx *state.Tx) (any, error) {
+func (c saveCounts) Apply(tx *state.Tx) (any, error) {
 	if err := tx.RequireTable("attendance"); err != nil {
 		return nil, err
 	}

@@ -130,7 +130,7 @@ func (t *throttle) delay(name string, from netip.Addr, at time.Time) time.Durati
 
 // check returns how long the client must wait. If it need not and count is set, check also starts
 // an attempt.
-func (t *throttle) check(name string, from netip.Addr, at time.Time, count bool) (attempt, time.Duration) {
+func (t *throttle) check(name string, from netip.Addr, at time.Time, startAttempt bool) (attempt, time.Duration) {
 	address := listen.Network(from, listen.MachineBits)
 	a := attempt{
 		throttle: t,
@@ -156,7 +156,7 @@ func (t *throttle) check(name string, from netip.Addr, at time.Time, count bool)
 	if wait := max(pair.wait(at, p), byAddress.wait(at, t.policy.address), site.wait(at, t.policy.site)); wait > 0 {
 		return attempt{}, max(wait, time.Second)
 	}
-	if !count {
+	if !startAttempt {
 		return attempt{}, 0
 	}
 	t.pairs.Add(a.pair, failureCount{pair.levelAt(at, t.policy.pair) + 1, at})

@@ -32,7 +32,7 @@ func (vs *verifiers) get(hashes []string) *verifier {
 	if !ok {
 		v = &verifier{
 			key: randomBytes(sha256.Size), passwords: len(slices.Compact(slices.Sorted(slices.Values(hashes)))),
-			hashing: make(chan struct{}, maxConcurrent), deciding: make(chan struct{}, 1),
+			hashing: make(chan struct{}, maxConcurrent), cached: make(chan struct{}, 1),
 			verified: map[string]bool{}, verifiedChanged: make(chan struct{}),
 		}
 		vs.all.Add(id, v)
@@ -49,7 +49,7 @@ type verifier struct {
 	// A throttle counts an attempt as failed until it ends. These semaphores keep few attempts open
 	// at a time, so that 300 simultaneous correct passwords do not look like guessing. hashing
 	// admits the attempts that need Argon2, and cached those that do not.
-	hashing, deciding chan struct{}
+	hashing, cached chan struct{}
 
 	mu              sync.Mutex
 	verified        map[string]bool // by HMAC
@@ -59,7 +59,7 @@ type verifier struct {
 // check waits for a free slot, calls attempt and returns its result. attempt receives a function
 // that reports whether the password is correct. That function uses the cache if it can, and
 // otherwise calls verifySlowly.
-func (v *verifier) check(ctx context.Context, password string, attempt func(verify func() (bool, error)) error, hash func() (bool, error)) error {
+func (v *verifier) check(ctx context.Context, password string, attempt func(verify func() (bool, error)) error, verifySlowly func() (bool, error)) error {
 	mac := hmac.New(sha256.New, v.key)
 	mac.Write([]byte(password))
 	digest := string(mac.Sum(nil))
@@ -67,7 +67,7 @@ func (v *verifier) check(ctx context.Context, password string, attempt func(veri
 		if correct, known, _ := v.lookup(digest); known {
 			return correct, nil
 		}
-		correct, err := hash()
+		correct, err := verifySlowly()
 		if correct {
 			v.addVerified(digest)
 		}
@@ -77,7 +77,7 @@ func (v *verifier) check(ctx context.Context, password string, attempt func(veri
 		slots := v.hashing
 		_, known, changed := v.lookup(digest)
 		if known {
-			slots = v.deciding
+			slots = v.cached
 		}
 		select {
 		case slots <- struct{}{}:

@@ -16,8 +16,8 @@ type file struct {
 	Body  []byte `json:"body"`
 }
 
-// put sets or replaces an owner's image.
-type put struct {
+// putImage sets or replaces an owner's image.
+type putImage struct {
 	Whose OwnerType `json:"whose"`
 	Owner int64     `json:"owner,omitempty"`
 	For   Kind      `json:"for"`
@@ -25,9 +25,9 @@ type put struct {
 	Files []file    `json:"files"`
 }
 
-func (put) Kind() string { return "faces.put/1" }
+func (putImage) Kind() string { return "faces.put/1" }
 
-func (p put) Apply(tx *state.Tx) (any, error) {
+func (p putImage) Apply(tx *state.Tx) (any, error) {
 	table, known := ownerTables[p.Whose]
 	if !known || table == "" && p.Owner != 0 {
 		return nil, ErrNotFound
@@ -41,7 +41,7 @@ func (p put) Apply(tx *state.Tx) (any, error) {
 			return nil, ErrNotFound
 		}
 	}
-	if _, err := (drop{p.Whose, p.Owner, p.For}).Apply(tx); err != nil {
+	if _, err := (dropImage{p.Whose, p.Owner, p.For}).Apply(tx); err != nil {
 		return nil, err
 	}
 	id, err := tx.NextID("face")
@@ -60,16 +60,16 @@ func (p put) Apply(tx *state.Tx) (any, error) {
 	return Image{Name: p.Name, Kind: p.For, Updated: time.UnixMilli(now).UTC()}, nil
 }
 
-// drop deletes an image.
-type drop struct {
+// dropImage deletes an image.
+type dropImage struct {
 	Whose OwnerType `json:"whose"`
 	Owner int64     `json:"owner,omitempty"`
 	For   Kind      `json:"for"`
 }
 
-func (drop) Kind() string { return "faces.drop/1" }
+func (dropImage) Kind() string { return "faces.drop/1" }
 
-func (d drop) Apply(tx *state.Tx) (any, error) {
+func (d dropImage) Apply(tx *state.Tx) (any, error) {
 	_, err := tx.Exec(`DELETE FROM face WHERE whose = ? AND owner = ? AND kind = ?`, d.Whose, d.Owner, d.For)
 	return nil, err
 }

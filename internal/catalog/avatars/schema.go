@@ -5,7 +5,7 @@ import "shoal/cluster/state"
 // Register adds the tables and commands. The catalog must be registered first.
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "faces", Steps: []string{tables}})
-	reg.Add(put{}, drop{})
+	reg.Add(putImage{}, dropImage{})
 }
 
 // tables is schema version 1. Times are Unix milliseconds. A "face" is an avatar or banner, and

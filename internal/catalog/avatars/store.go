@@ -90,7 +90,7 @@ func (f *Store) Put(ctx context.Context, slot Slot, image io.Reader) (Image, err
 	if err != nil {
 		return Image{}, err
 	}
-	p := put{Whose: slot.OwnerType, Owner: slot.Owner, For: slot.Kind, Name: strings.ToLower(rand.Text())}
+	p := putImage{Whose: slot.OwnerType, Owner: slot.Owner, For: slot.Kind, Name: strings.ToLower(rand.Text())}
 	for i, b := range bodies {
 		p.Files = append(p.Files, file{fits[i].Width, b})
 	}
@@ -113,7 +113,7 @@ func (f *Store) Drop(ctx context.Context, slot Slot) error {
 	if _, ok := all[slot]; !ok {
 		return nil
 	}
-	_, err = f.proposer.Propose(ctx, drop{slot.OwnerType, slot.Owner, slot.Kind})
+	_, err = f.proposer.Propose(ctx, dropImage{slot.OwnerType, slot.Owner, slot.Kind})
 	return err
 }
 

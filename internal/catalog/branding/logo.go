@@ -38,7 +38,7 @@ func NewLogo(r io.Reader) (*Logo, error) {
 // choosePlate returns the value of Logo.Plate. It judges by the contrast of the logo's outline: the
 // opaque pixels next to transparent ones.
 func choosePlate(img *image.NRGBA) string {
-	const faint = 2 // contrast
+	const minContrast = 2 // contrast
 	var outline, lostOnLight, lostOnDark int
 	opaque := func(x, y int) bool { return !image.Pt(x, y).In(img.Rect) || img.NRGBAAt(x, y).A >= 0x80 }
 	for y := range img.Rect.Dy() {
@@ -49,9 +49,9 @@ func choosePlate(img *image.NRGBA) string {
 			p := img.NRGBAAt(x, y)
 			c := color.RGBA{p.R, p.G, p.B, 0xff}
 			outline++
-			if contrast(c, white) < faint {
+			if contrast(c, white) < minContrast {
 				lostOnLight++
-			} else if contrast(c, darkBackground) < faint {
+			} else if contrast(c, darkBackground) < minContrast {
 				lostOnDark++
 			}
 		}

@@ -66,8 +66,8 @@ func textOn(background color.RGBA) color.RGBA {
 // the background.
 func withContrast(c, background color.RGBA, minimum float64) color.RGBA {
 	target := textOn(background)
-	for part := range 100 {
-		mix := func(from, to uint8) uint8 { return uint8((int(from)*(100-part) + int(to)*part) / 100) }
+	for percent := range 100 {
+		mix := func(from, to uint8) uint8 { return uint8((int(from)*(100-percent) + int(to)*percent) / 100) }
 		if mixed := (color.RGBA{mix(c.R, target.R), mix(c.G, target.G), mix(c.B, target.B), 0xff}); contrast(mixed, background) >= minimum {
 			return mixed
 		}
@@ -83,11 +83,11 @@ func OnDark(c color.RGBA) color.RGBA { return withContrast(c, darkBackground, te
 func tint(base, c color.RGBA) color.RGBA {
 	strength := max(12, int(max(base.R, base.G, base.B)-min(base.R, base.G, base.B)))
 	mean := (int(c.R) + int(c.G) + int(c.B)) / 3
-	at := func(grey int) color.RGBA {
+	shade := func(grey int) color.RGBA {
 		channel := func(v uint8) uint8 { return uint8(min(255, max(0, grey+(int(v)-mean)*strength/200))) }
 		return color.RGBA{channel(c.R), channel(c.G), channel(c.B), 0xff}
 	}
-	return at(sort.Search(255, func(grey int) bool { return luminance(at(grey)) >= luminance(base) }))
+	return shade(sort.Search(255, func(grey int) bool { return luminance(shade(grey)) >= luminance(base) }))
 }
 
 // neutrals are the UI's backgrounds, lines and text in the light and the dark theme, from base.css.

@@ -39,19 +39,19 @@ const (
 
 // Threads returns a page of a video's top-level comments, and their total number. A deleted one is
 // included while its thread has visible replies.
-func (r *Store) Threads(ctx context.Context, video string, by Viewer, order Order, start, count int) (all []Comment, total int, err error) {
+func (r *Store) Threads(ctx context.Context, video string, viewer Viewer, order Order, start, count int) (all []Comment, total int, err error) {
 	const from = ` FROM remark r WHERE r.video = ?1 AND r.id = r.thread AND (` + visibleCondition + `
 		OR r.state = 2 AND EXISTS (SELECT 1 FROM remark a WHERE a.video = r.video AND a.thread = r.id AND a.state = 0))`
 	if count <= 0 {
 		count = defaultCount
 	}
 	err = r.reader.Read(ctx, func(q state.Querier) (err error) {
-		if total, err = state.Value[int](ctx, q, "comments and ratings", `SELECT count(*)`+from, video, by.Moderates, by.Name); err != nil {
+		if total, err = state.Value[int](ctx, q, "comments and ratings", `SELECT count(*)`+from, video, viewer.Moderates, viewer.Name); err != nil {
 			return err
 		}
-		all, err = queryMany(ctx, q, `SELECT `+columns+replyCountColumns+from+map[Order]string{
+		all, err = queryComments(ctx, q, `SELECT `+columns+replyCountColumns+from+map[Order]string{
 			Newest: ` ORDER BY r.id DESC`, Oldest: ` ORDER BY r.id`, MostReplies: ` ORDER BY replies DESC, r.id DESC`,
-		}[order]+` LIMIT ?4 OFFSET ?5`, video, by.Moderates, by.Name, min(count, maxCount), max(start, 0))
+		}[order]+` LIMIT ?4 OFFSET ?5`, video, viewer.Moderates, viewer.Name, min(count, maxCount), max(start, 0))
 		return err
 	})
 	return all, total, err
@@ -60,11 +60,11 @@ func (r *Store) Threads(ctx context.Context, video string, by Viewer, order Orde
 // Thread returns the comments of a thread, starting with the top-level one and with every reply
 // after its parent. Tombstones are included so that their replies have a parent. It returns
 // ErrNotFound if the thread does not exist.
-func (r *Store) Thread(ctx context.Context, video string, thread int64, by Viewer) (all []Comment, err error) {
+func (r *Store) Thread(ctx context.Context, video string, thread int64, viewer Viewer) (all []Comment, err error) {
 	err = ErrNotFound
 	if e := r.reader.Read(ctx, func(q state.Querier) error {
-		all, err = queryMany(ctx, q, `SELECT `+columns+replyCountColumns+` FROM remark r WHERE r.video = ?1 AND (`+visibleCondition+` OR r.state = 2) AND r.thread = ?4
-			ORDER BY r.id LIMIT ?5`, video, by.Moderates, by.Name, thread, maxThread)
+		all, err = queryComments(ctx, q, `SELECT `+columns+replyCountColumns+` FROM remark r WHERE r.video = ?1 AND (`+visibleCondition+` OR r.state = 2) AND r.thread = ?4
+			ORDER BY r.id LIMIT ?5`, video, viewer.Moderates, viewer.Name, thread, maxThread)
 		return nil
 	}); e != nil {
 		return nil, e
@@ -131,7 +131,7 @@ func (r *Store) List(ctx context.Context, f Filter) (all []Listed, total int, er
 			return err
 		}
 		all, err = queryRows(ctx, q, func(s scanner) (l Listed, err error) {
-			l.Comment, err = scan(s, &l.VideoID, &l.VideoName, &l.Elsewhere)
+			l.Comment, err = scanComment(s, &l.VideoID, &l.VideoName, &l.Elsewhere)
 			return l, err
 		}, `SELECT `+columns+`, 0, 0, v.id, v.name, v.privacy = 9`+from+order+fmt.Sprintf(` LIMIT %d OFFSET %d`, min(f.Count, maxCount), max(f.Start, 0)), args...)
 		return err
@@ -151,7 +151,7 @@ func (r *Store) CommentByURL(ctx context.Context, url string) (Comment, error) {
 
 func (r *Store) queryOne(ctx context.Context, where string, arg any) (Comment, error) {
 	return state.Find(ctx, r.reader, ErrNotFound, func(q state.Querier) (Comment, error) {
-		return commentOf(ctx, q, where, arg)
+		return queryComment(ctx, q, where, arg)
 	})
 }
 
@@ -161,7 +161,7 @@ func (r *Store) Public(ctx context.Context, video string, start, count int) (all
 		if total, err = state.Value[int](ctx, q, "comments and ratings", `SELECT count(*) FROM remark WHERE video = ? AND state = 0`, video); err != nil {
 			return err
 		}
-		all, err = queryMany(ctx, q, `SELECT `+columns+`, 0, 0 FROM remark r WHERE r.video = ? AND r.state = 0 ORDER BY r.id LIMIT ? OFFSET ?`,
+		all, err = queryComments(ctx, q, `SELECT `+columns+`, 0, 0 FROM remark r WHERE r.video = ? AND r.state = 0 ORDER BY r.id LIMIT ? OFFSET ?`,
 			video, min(count, maxCount), max(start, 0))
 		return err
 	})
@@ -192,7 +192,7 @@ const replyCountColumns = `, CASE r.thread WHEN r.id THEN (SELECT count(*) FROM 
 type scanner = state.Row
 
 // scanComment scans columns and the reply counts, followed by any extra columns.
-func scan(s scanner, extra ...any) (c Comment, err error) {
+func scanComment(s scanner, extra ...any) (c Comment, err error) {
 	var created, updated int64
 	err = s.Scan(append([]any{
 		&c.ID, &c.Video, &c.Thread, &c.ReplyTo, &c.State, &c.Author.Name, &c.Author.URL, &c.Author.Display, &c.URL,
@@ -204,17 +204,17 @@ func scan(s scanner, extra ...any) (c Comment, err error) {
 
 // commentBy is like queryComment, for use in commands.
 func commentBy(tx *state.Tx, where string, args ...any) (Comment, error) {
-	return commentOf(context.Background(), tx, where, args...)
+	return queryComment(context.Background(), tx, where, args...)
 }
 
 // queryComment returns the comment that matches an SQL condition, without its reply counts, or
 // ErrNotFound.
-func commentOf(ctx context.Context, q state.Querier, where string, args ...any) (Comment, error) {
-	return state.One(ctx, q, "comment", ErrNotFound, func(s scanner) (Comment, error) { return scan(s) }, `SELECT `+columns+`, 0, 0 FROM remark r WHERE `+where, args...)
+func queryComment(ctx context.Context, q state.Querier, where string, args ...any) (Comment, error) {
+	return state.One(ctx, q, "comment", ErrNotFound, func(s scanner) (Comment, error) { return scanComment(s) }, `SELECT `+columns+`, 0, 0 FROM remark r WHERE `+where, args...)
 }
 
-func queryMany(ctx context.Context, q state.Querier, query string, args ...any) ([]Comment, error) {
-	return queryRows(ctx, q, func(s scanner) (Comment, error) { return scan(s) }, query, args...)
+func queryComments(ctx context.Context, q state.Querier, query string, args ...any) ([]Comment, error) {
+	return queryRows(ctx, q, func(s scanner) (Comment, error) { return scanComment(s) }, query, args...)
 }
 
 func queryRows[T any](ctx context.Context, q state.Querier, scan func(scanner) (T, error), query string, args ...any) ([]T, error) {

@@ -30,21 +30,21 @@ type Change struct{ Before, After Rating }
 
 // Rate sets an author's rating of a video, replacing any earlier one. It can return ErrVideo or
 // ErrFull.
-func (r *Store) Rate(ctx context.Context, video string, by Author, v Value) (Change, error) {
-	return r.RateBy(ctx, video, by, v, "")
+func (r *Store) Rate(ctx context.Context, video string, author Author, v Value) (Change, error) {
+	return r.RateBy(ctx, video, author, v, "")
 }
 
 // RateBy is like Rate for a remote actor, with the ID of the rating's activity. If that activity
 // was undone before it arrived (see Retract), nothing changes.
-func (r *Store) RateBy(ctx context.Context, video string, by Author, v Value, activity string) (Change, error) {
-	if !by.valid() || v < Dislike || v > Like {
+func (r *Store) RateBy(ctx context.Context, video string, author Author, v Value, activity string) (Change, error) {
+	if !author.valid() || v < Dislike || v > Like {
 		return Change{}, ErrInvalid
 	}
-	existing, err := r.RatingOf(ctx, video, by)
+	existing, err := r.RatingOf(ctx, video, author)
 	if err != nil || existing.Value == v {
 		return Change{existing, existing}, err
 	}
-	return state.Do[Change](ctx, r.proposer, putRating{video, by.key(), by.host(), v, activity})
+	return state.Do[Change](ctx, r.proposer, putRating{video, author.key(), author.host(), v, activity})
 }
 
 // putRating sets an author's rating of a video.
@@ -104,9 +104,9 @@ func (p putRating) Apply(tx *state.Tx) (any, error) {
 }
 
 // RatingOf returns an author's rating of a video.
-func (r *Store) RatingOf(ctx context.Context, video string, by Author) (Rating, error) {
+func (r *Store) RatingOf(ctx context.Context, video string, author Author) (Rating, error) {
 	return state.Get(ctx, r.reader, func(q state.Querier) (Rating, error) {
-		return ratingOf(ctx, q, video, by.key())
+		return ratingOf(ctx, q, video, author.key())
 	})
 }
 

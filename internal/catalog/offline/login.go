@@ -25,7 +25,7 @@ func (c *changes) loginIndex(accessHash string) int {
 
 // Issue is like Catalog.Issue. Without quorum, the session is valid on this node only.
 func (s *Store) Issue(ctx context.Context, t catalog.NewToken) error {
-	by, _, err := s.credentialOf(ctx, t.UserID)
+	cred, _, err := s.credentialOf(ctx, t.UserID)
 	if err != nil {
 		return err
 	}
@@ -35,14 +35,14 @@ func (s *Store) Issue(ctx context.Context, t catalog.NewToken) error {
 	s.update(func(c *changes) {
 		var own []int
 		for i, l := range c.Logins {
-			if l.Credential.User == by.User {
+			if l.Credential.User == cred.User {
 				own = append(own, i)
 			}
 		}
 		if len(own) >= maxLogins {
 			c.Logins = slices.Delete(c.Logins, own[0], own[0]+1)
 		}
-		c.Logins = append(c.Logins, login{Token: t, Credential: by})
+		c.Logins = append(c.Logins, login{Token: t, Credential: cred})
 	})
 	s.log.Info("no quorum; login is valid on this node only until quorum returns")
 	return nil

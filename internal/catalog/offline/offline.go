@@ -112,14 +112,14 @@ type Cluster interface {
 
 // Run calls Commit whenever there are changes and the node has quorum, until ctx ends. It passes
 // endPending to Commit.
-func (s *Store) Run(ctx context.Context, c Cluster, ending func(video string) bool) error {
+func (s *Store) Run(ctx context.Context, c Cluster, endPending func(video string) bool) error {
 	for range retry.Every(ctx, commitInterval) {
 		if !s.Pending() || !c.Quorum() {
 			continue
 		}
 		err := c.Consistent(ctx)
 		if err == nil {
-			err = s.Commit(ctx, ending)
+			err = s.Commit(ctx, endPending)
 		}
 		if err != nil && !state.IsTemporary(err) && ctx.Err() == nil {
 			s.log.Warn("failed to commit changes made without quorum; retrying", "error", err)
@@ -131,16 +131,18 @@ func (s *Store) Run(ctx context.Context, c Cluster, ending func(video string) bo
 // Commit proposes the pending changes that are still valid and drops the others. The catalog must
 // have caught up with the leader. A stream is skipped while endPending reports that the end of one
 // of its broadcasts is uncommitted, because that end would undo a later Go live.
-func (s *Store) Commit(ctx context.Context, ending func(video string) bool) error {
+func (s *Store) Commit(ctx context.Context, endPending func(video string) bool) error {
 	pending := s.pending.Load()
 	for _, l := range pending.Logins {
 		if err := s.commitLogin(ctx, l); err != nil {
 			return fmt.Errorf("commit login: %w", err)
 		}
-		s.update(func(c *changes) { c.Logins = slices.DeleteFunc(c.Logins, func(now login) bool { return now == l }) })
+		s.update(func(c *changes) {
+			c.Logins = slices.DeleteFunc(c.Logins, func(current login) bool { return current == l })
+		})
 	}
 	for _, r := range pending.Releases {
-		if ending(r.Video) {
+		if endPending(r.Video) {
 			continue
 		}
 		if err := s.commitRelease(ctx, r); err != nil {

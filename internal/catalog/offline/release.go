@@ -72,7 +72,7 @@ func (s *Store) SetReleased(ctx context.Context, v *catalog.Video, user int64, r
 	if err != nil || !e.Rehearsal {
 		return err
 	}
-	by, _, err := s.credentialOf(ctx, user)
+	cred, _, err := s.credentialOf(ctx, user)
 	if err != nil {
 		return err
 	}
@@ -82,7 +82,7 @@ func (s *Store) SetReleased(ctx context.Context, v *catalog.Video, user int64, r
 			return err
 		}
 	}
-	s.updateRelease(v.UUID, e, func(r *release) { r.Released, r.By, r.Access = &released, by, v.Access })
+	s.updateRelease(v.UUID, e, func(r *release) { r.Released, r.By, r.Access = &released, cred, v.Access })
 	return nil
 }
 

@@ -128,7 +128,7 @@ const columns = `p.id, p.uuid, p.account, coalesce(p.channel, 0), p.later, p.nam
 	(SELECT count(*) FROM playlist_video v WHERE v.playlist = p.id),
 	coalesce((SELECT v.video FROM playlist_video v WHERE v.playlist = p.id ORDER BY v.place LIMIT 1), 0), coalesce((SELECT url FROM playlist_elsewhere e WHERE e.playlist = p.id), '')`
 
-func scan(r state.Row) (p Playlist, err error) {
+func scanPlaylist(r state.Row) (p Playlist, err error) {
 	var created, updated int64
 	err = r.Scan(&p.ID, &p.UUID, &p.Account, &p.Channel, &p.Later, &p.Name, &p.Description, &p.Privacy, &created, &updated, &p.Videos, &p.First, &p.URL)
 	p.Created, p.Updated = time.UnixMilli(created).UTC(), time.UnixMilli(updated).UTC()
@@ -145,7 +145,7 @@ func (p *Playlists) Get(ctx context.Context, ref string) (Playlist, error) {
 		}
 	}
 	return state.Find(ctx, p.reader, ErrNotFound, func(q state.Querier) (Playlist, error) {
-		return state.One(ctx, q, "playlist", ErrNotFound, scan, `SELECT `+columns+` FROM playlist p WHERE p.id = ? OR p.uuid = ?`, id, strings.ToLower(ref))
+		return state.One(ctx, q, "playlist", ErrNotFound, scanPlaylist, `SELECT `+columns+` FROM playlist p WHERE p.id = ? OR p.uuid = ?`, id, strings.ToLower(ref))
 	})
 }
 
@@ -186,8 +186,8 @@ func (p *Playlists) List(ctx context.Context, f Filter) (all []Playlist, total i
 	if f.Search != "" {
 		addCondition("instr(search_fold(p.name), search_fold(?)) > 0", f.Search)
 	}
-	by, descending := strings.CutPrefix(f.Sort, "-")
-	order := sorts[by]
+	sortKey, descending := strings.CutPrefix(f.Sort, "-")
+	order := sorts[sortKey]
 	if order == "" {
 		order, descending = sorts["createdAt"], true
 	}
@@ -199,7 +199,7 @@ func (p *Playlists) List(ctx context.Context, f Filter) (all []Playlist, total i
 		if err = q.QueryRowContext(ctx, `SELECT count(*) FROM playlist p WHERE `+condition, args...).Scan(&total); err != nil {
 			return fmt.Errorf("count playlists: %w", err)
 		}
-		all, err = state.List(ctx, q, "playlists", scan, `SELECT `+columns+` FROM playlist p WHERE `+condition+` ORDER BY `+order+`, p.id DESC LIMIT ? OFFSET ?`,
+		all, err = state.List(ctx, q, "playlists", scanPlaylist, `SELECT `+columns+` FROM playlist p WHERE `+condition+` ORDER BY `+order+`, p.id DESC LIMIT ? OFFSET ?`,
 			append(args, f.Count, f.Start)...)
 		return err
 	})
@@ -233,9 +233,9 @@ func (p *Playlists) Occurrences(ctx context.Context, account int64, videos ...in
 	all := make(map[int64][]Occurrence, len(videos))
 	err := p.reader.Read(ctx, func(q state.Querier) error {
 		for _, v := range videos {
-			occurrences, err := state.List(ctx, q, "playlists containing video", func(r state.Row) (at Occurrence, err error) {
-				err = r.Scan(&at.Playlist.ID, &at.Playlist.UUID, &at.Playlist.Name, &at.Element, &at.Start, &at.Stop)
-				return at, err
+			occurrences, err := state.List(ctx, q, "playlists containing video", func(r state.Row) (occurrence Occurrence, err error) {
+				err = r.Scan(&occurrence.Playlist.ID, &occurrence.Playlist.UUID, &occurrence.Playlist.Name, &occurrence.Element, &occurrence.Start, &occurrence.Stop)
+				return occurrence, err
 			}, `SELECT p.id, p.uuid, p.name, v.id, v.start, v.stop FROM playlist_video v JOIN playlist p ON p.id = v.playlist
 				WHERE v.video = ? AND p.account = ? ORDER BY p.id, v.place`, v, account)
 			if err != nil {

@@ -87,7 +87,7 @@ func pluginName(c *api.Call) string {
 	return c.Request.PathValue("name")
 }
 
-func showPlugin(p *Plugin) pluginReply {
+func newPluginReply(p *Plugin) pluginReply {
 	reply := pluginReply{
 		Name: p.Name, Version: p.Version, Kind: "module", Title: p.Title, Description: p.Description,
 		Enabled: p.Enabled, URL: p.URL(), Settings: []pluginSetting{},
@@ -105,7 +105,7 @@ func (s *Store) listPlugins(c *api.Call, _, _ *api.None) (pluginList, error) {
 	all, err := s.List(c.Context())
 	list := pluginList{Plugins: []pluginReply{}}
 	for i := range all {
-		list.Plugins = append(list.Plugins, showPlugin(&all[i]))
+		list.Plugins = append(list.Plugins, newPluginReply(&all[i]))
 	}
 	return list, err
 }
@@ -135,7 +135,7 @@ func (s *Store) installPlugin(c *api.Call) error {
 	if err := cmp.Or(err, c.WriteAudit()); err != nil {
 		return err
 	}
-	return c.Respond(showPlugin(&p))
+	return c.Respond(newPluginReply(&p))
 }
 
 func (s *Store) configurePlugin(c *api.Call, body json.RawMessage) error {

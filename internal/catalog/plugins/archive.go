@@ -134,7 +134,7 @@ func (u *unpacker) add(rawName string, mode fs.FileMode, r io.Reader) error {
 	if name == ".." || strings.HasPrefix(name, "../") {
 		return refuse(ErrArchive, "The path %.200q leads outside the archive.", rawName)
 	}
-	if !mode.IsRegular() || strings.HasSuffix(rawName, `\`) || isClutter(name) {
+	if !mode.IsRegular() || strings.HasSuffix(rawName, `\`) || isIgnoredPath(name) {
 		return nil
 	}
 	data, err := io.ReadAll(io.LimitReader(r, maxUnpackedSize-u.size+1))
@@ -154,8 +154,8 @@ func cleanPath(name string) string {
 	return norm.NFC.String(path.Clean(strings.TrimLeft(strings.ReplaceAll(name, `\`, "/"), "/")))
 }
 
-// isClutter reports whether a path is in a hidden file or folder, __MACOSX or node_modules.
-func isClutter(name string) bool {
+// isIgnoredPath reports whether a path is in a hidden file or folder, __MACOSX or node_modules.
+func isIgnoredPath(name string) bool {
 	return slices.ContainsFunc(strings.Split(name, "/"), func(part string) bool {
 		return strings.HasPrefix(part, ".") || part == "__MACOSX" || part == "node_modules"
 	})

@@ -137,18 +137,18 @@ func (w *Watcher) noteStep(now clock.Reading, step time.Duration, leading bool) 
 }
 
 // rewind moves the cluster's time back to the system's, along with all dates that lie in the future.
-func (w *Watcher) rewind(ctx context.Context, system clock.Reading, by time.Duration) {
+func (w *Watcher) rewind(ctx context.Context, system clock.Reading, offset time.Duration) {
 	from := system.Wall.Add(clock.Tolerance)
 	if !w.unconfirmedSince.IsZero() && w.unconfirmedSince.Before(from) {
 		from = w.unconfirmedSince
 	}
-	if err := w.propose(ctx, shift{from.UnixMilli(), math.MaxInt64, by.Milliseconds(), system.Wall.UnixMilli()}); err != nil {
+	if err := w.propose(ctx, shift{from.UnixMilli(), math.MaxInt64, offset.Milliseconds(), system.Wall.UnixMilli()}); err != nil {
 		// If it was applied after all, the next check must not take it for a step and shift again.
 		w.leading = !errors.Is(err, state.ErrUnknownOutcome)
 		return
 	}
-	w.log.Warn("moved the cluster's time back to this node's clock", "by", by.Round(time.Second))
-	w.last, w.unconfirmedSince = system, from.Add(by)
+	w.log.Warn("moved the cluster's time back to this node's clock", "by", offset.Round(time.Second))
+	w.last, w.unconfirmedSince = system, from.Add(offset)
 }
 
 func (w *Watcher) propose(ctx context.Context, s shift) error {

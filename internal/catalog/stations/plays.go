@@ -75,7 +75,7 @@ func (s *Store) Plays(ctx context.Context, id media.LiveID, from, to time.Time) 
 	}
 }
 
-func (s *Store) queryPlays(ctx context.Context, rest string, args ...any) ([]Play, error) {
+func (s *Store) queryPlays(ctx context.Context, clauses string, args ...any) ([]Play, error) {
 	return state.Get(ctx, state.TableReader(s.reader, "play"), func(q state.Querier) ([]Play, error) {
 		return state.List(ctx, q, "play log", func(r state.Row) (p Play, err error) {
 			var at, seconds int64
@@ -84,6 +84,6 @@ func (s *Store) queryPlays(ctx context.Context, rest string, args ...any) ([]Pla
 			return p, err
 		}, `SELECT p.seq, p.at, p.title, p.source, p.name, p.listeners, coalesce(s.uuid, ''), p.position
 			FROM play p LEFT JOIN session s ON s.id = p.session_id
-			WHERE p.video_id = (SELECT id FROM video WHERE uuid = ?) `+rest, args...)
+			WHERE p.video_id = (SELECT id FROM video WHERE uuid = ?) `+clauses, args...)
 	})
 }

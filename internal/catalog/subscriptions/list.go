@@ -81,14 +81,14 @@ func (s *Subscriptions) Elsewhere(ctx context.Context) ([]Channel, error) {
 
 // HasSubscriber reports whether any of the remote channels with these ActivityPub IDs has a local
 // subscriber.
-func (s *Subscriptions) HasSubscriber(ctx context.Context, urls ...string) (wanted bool, err error) {
+func (s *Subscriptions) HasSubscriber(ctx context.Context, urls ...string) (found bool, err error) {
 	list, err := json.Marshal(urls)
 	if err != nil {
 		return false, fmt.Errorf("look up subscriptions: %w", err)
 	}
 	err = s.reader.Read(ctx, func(q state.Querier) (err error) {
-		wanted, err = queryValue[bool](ctx, q, `SELECT EXISTS (SELECT 1 FROM subscription_elsewhere WHERE url IN (SELECT value FROM json_each(?)))`, string(list))
+		found, err = queryValue[bool](ctx, q, `SELECT EXISTS (SELECT 1 FROM subscription_elsewhere WHERE url IN (SELECT value FROM json_each(?)))`, string(list))
 		return err
 	})
-	return wanted, err
+	return found, err
 }
