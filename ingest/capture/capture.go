@@ -66,16 +66,16 @@ type Target struct {
 // Wait returns when the setting's devices are connected or ctx ends.
 func Wait(ctx context.Context, s Setting) {
 	for ctx.Err() == nil {
-		if _, _, err := s.devices(List()); !errors.Is(err, ErrNotConnected) {
+		if _, _, err := s.findDevices(List()); !errors.Is(err, ErrNotConnected) {
 			return
 		}
 		_ = retry.Sleep(ctx, pollInterval)
 	}
 }
 
-// devices finds the setting's devices among the connected ones. A result is nil if the setting has
+// findDevices finds the setting's devices among the connected ones. A result is nil if the setting has
 // no device of that kind.
-func (s Setting) devices(all Devices) (audio, video *Device, err error) {
+func (s Setting) findDevices(all Devices) (audio, video *Device, err error) {
 	if s.Audio != "" {
 		audio, err = all.find(all.Audio, s.Audio)
 	}
@@ -88,7 +88,7 @@ func (s Setting) devices(all Devices) (audio, video *Device, err error) {
 // Run publishes the setting's devices until ctx ends, the session ends or a device fails. If ffmpeg
 // produces no media, Run tries once more with basic settings.
 func (c *Capturer) Run(ctx context.Context, s Setting, target Target) error {
-	audio, video, err := s.devices(List())
+	audio, video, err := s.findDevices(List())
 	if err != nil {
 		return err
 	}
@@ -96,7 +96,7 @@ func (c *Capturer) Run(ctx context.Context, s Setting, target Target) error {
 	if video != nil {
 		p.encoder = c.Encoders.Best(ctx)
 	}
-	started, err := c.attempt(ctx, p, p.inputArgs, target)
+	started, err := c.runFFmpeg(ctx, p, p.inputArgs, target)
 	if started || ctx.Err() != nil || errors.Is(err, ffmpeg.ErrNotInstalled) || errors.Is(err, errClockStep) {
 		return err
 	}
@@ -106,12 +106,12 @@ func (c *Capturer) Run(ctx context.Context, s Setting, target Target) error {
 		c.Log.Warn("capture works only with basic settings, which need more CPU", "cause", err)
 		return open(ctx)
 	}
-	_, err = c.attempt(ctx, p, p.inputArgs, target)
+	_, err = c.runFFmpeg(ctx, p, p.inputArgs, target)
 	return err
 }
 
-// attempt runs ffmpeg once. started reports whether it produced any media.
-func (c *Capturer) attempt(ctx context.Context, p commandPlan, inputs func(origin time.Time) []string, target Target) (started bool, err error) {
+// runFFmpeg runs ffmpeg once. started reports whether it produced any media.
+func (c *Capturer) runFFmpeg(ctx context.Context, p commandPlan, inputs func(origin time.Time) []string, target Target) (started bool, err error) {
 	running, stop := context.WithCancel(ctx)
 	tags, exited := make(chan encoder.Tag), make(chan error, 1)
 	r := &captureRun{commandPlan: p, target: target, origin: time.Now(), lastPacket: map[media.Kind]time.Time{}}
@@ -119,7 +119,7 @@ func (c *Capturer) attempt(ctx context.Context, p commandPlan, inputs func(origi
 		defer close(exited)
 		exited <- ffmpeg.Run(running, c.Sandbox, ffmpeg.Command{
 			Args:   append(inputs(r.origin), p.outputArgs()...),
-			Limits: sandbox.Limits{Memory: 1 << 30, Time: ffmpeg.NoTimeLimit, Devices: p.files()},
+			Limits: sandbox.Limits{Memory: 1 << 30, Time: ffmpeg.NoTimeLimit, Devices: p.deviceFiles()},
 			Output: func(out io.Reader) error {
 				return encoder.ReadFLV(out, func(t encoder.Tag) error {
 					select {

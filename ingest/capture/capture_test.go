@@ -124,7 +124,7 @@ func generators(options string) func(time.Time) []string {
 
 func TestOutput(t *testing.T) {
 	r, to := newRecorder(func() {})
-	started, err := capturer.attempt(t.Context(), testPlan(t), generators("-t 3"), to)
+	started, err := capturer.runFFmpeg(t.Context(), testPlan(t), generators("-t 3"), to)
 	if !started || !errors.Is(err, ErrStalled) || r.departure != broadcast.Lost {
 		t.Fatalf("started %v, error %v, departure %v", started, err, r.departure)
 	}
@@ -149,14 +149,14 @@ func TestEnd(t *testing.T) {
 	t.Run("unplugged", func(t *testing.T) {
 		p := testPlan(t)
 		r, to := newRecorder(func() { _ = os.Remove(p.audio.files[0]) })
-		if _, err := capturer.attempt(t.Context(), p, generators("-re"), to); !errors.Is(err, ErrNotConnected) || r.departure != broadcast.Lost {
+		if _, err := capturer.runFFmpeg(t.Context(), p, generators("-re"), to); !errors.Is(err, ErrNotConnected) || r.departure != broadcast.Lost {
 			t.Errorf("error %v, departure %v", err, r.departure)
 		}
 	})
 	t.Run("turned off", func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		r, to := newRecorder(cancel)
-		if _, err := capturer.attempt(ctx, testPlan(t), generators("-re"), to); !errors.Is(err, context.Canceled) || r.departure != broadcast.Goodbye {
+		if _, err := capturer.runFFmpeg(ctx, testPlan(t), generators("-re"), to); !errors.Is(err, context.Canceled) || r.departure != broadcast.Goodbye {
 			t.Errorf("error %v, departure %v", err, r.departure)
 		}
 	})
@@ -168,7 +168,7 @@ func TestBrokenDeviceStartsNoBroadcast(t *testing.T) {
 	camera.audio, card.video = nil, nil
 	for want, p := range map[string]commandPlan{"Inappropriate ioctl": camera, "cannot open audio device": card} {
 		r, to := newRecorder(func() {})
-		started, err := capturer.attempt(t.Context(), p, p.inputArgs, to)
+		started, err := capturer.runFFmpeg(t.Context(), p, p.inputArgs, to)
 		if started || r.departure != 0 || !strings.Contains(err.Error(), want) && !strings.Contains(err.Error(), "Permission denied") {
 			t.Errorf("started %v, error %v, want %q", started, err, want)
 		}

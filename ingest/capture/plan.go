@@ -19,8 +19,8 @@ type commandPlan struct {
 	basic bool
 }
 
-// files returns the device files that ffmpeg's sandbox must allow.
-func (p commandPlan) files() (files []string) {
+// deviceFiles returns the device files that ffmpeg's sandbox must allow.
+func (p commandPlan) deviceFiles() (files []string) {
 	if p.audio != nil {
 		files = append(files, p.audio.files...)
 	}

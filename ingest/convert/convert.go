@@ -59,7 +59,7 @@ type Input struct {
 }
 
 // isRaw reports whether the input is uncompressed samples.
-func (in Input) raw() bool { return silentSamples[in.Format] != nil }
+func (in Input) isRaw() bool { return silentSamples[in.Format] != nil }
 
 // Converter starts conversions. It is safe for concurrent use.
 type Converter struct{ sandbox *sandbox.Sandbox }
@@ -82,7 +82,7 @@ type Stream struct {
 	codec          media.Codec // nil once it has been declared
 	clock          sampleClock
 	position       int64     // of the next output sample
-	latest         int64     // timestamp of the last input, at OutputRate
+	lastInputPTS   int64     // timestamp of the last input, at OutputRate
 	queueFullSince time.Time // when the input queue became full, or zero
 	closed         bool
 
@@ -99,7 +99,7 @@ type Stream struct {
 func (c *Converter) Start(ctx context.Context, in Input, emit func(ingest.Packet)) (*Stream, error) {
 	if in.Format == "ogg" {
 		in.SampleRate, in.Channels = OutputRate, 2
-	} else if !in.raw() && !slices.Contains([]string{"mp3", "ac3", "eac3"}, in.Format) {
+	} else if !in.isRaw() && !slices.Contains([]string{"mp3", "ac3", "eac3"}, in.Format) {
 		return nil, fmt.Errorf("unsupported audio format %q", in.Format)
 	}
 	if in.SampleRate < 4000 || in.SampleRate > 192000 || in.Channels < 1 || in.Channels > 8 {
@@ -115,11 +115,11 @@ func (c *Converter) Start(ctx context.Context, in Input, emit func(ingest.Packet
 	}
 	s := &Stream{sandbox: c.sandbox, args: ffmpegArgs(in, channels), emit: emit, codec: aac, clock: newClock(in)}
 	s.ctx, s.cancel = context.WithCancel(ctx)
-	s.start()
+	s.startFFmpeg()
 	return s, nil
 }
 
-func (s *Stream) start() {
+func (s *Stream) startFFmpeg() {
 	size := inputQueue
 	if len(s.clock.silence) > 0 {
 		size = rawQueue
@@ -140,7 +140,7 @@ func (s *Stream) restart() error {
 		// The lost samples were counted, so the next timestamp must anchor the output again.
 		s.clock.anchors, s.clock.written, s.position = nil, 0, 0
 	}
-	s.start()
+	s.startFFmpeg()
 	if len(s.Header) > 0 {
 		s.input <- bytes.Clone(s.Header)
 	}
@@ -150,7 +150,7 @@ func (s *Stream) restart() error {
 func ffmpegArgs(in Input, channels int) []string {
 	args := []string{"-threads", "1", "-probesize", "32", "-analyzeduration", "0", "-f", in.Format}
 	filter := "anull"
-	if in.raw() {
+	if in.isRaw() {
 		args = append(args, "-ar", strconv.Itoa(in.SampleRate), "-ac", strconv.Itoa(in.Channels))
 	} else if in.Format != "ogg" {
 		filter = "aresample=async=1:min_hard_comp=0.01" // silence in place of corrupt frames
@@ -234,7 +234,7 @@ func (s *Stream) enqueue(pts int64, limit int, next func() []byte) error {
 	if s.closed {
 		return io.ErrClosedPipe
 	}
-	s.latest = s.clock.toOutput(pts)
+	s.lastInputPTS = s.clock.toOutput(pts)
 	if len(s.input) < limit {
 		s.queueFullSince = time.Time{}
 		if data := next(); len(data) > 0 {
@@ -305,7 +305,7 @@ func (s *Stream) emitFrame(frame []byte) {
 func (s *Stream) send(p ingest.Packet, position int64) {
 	p.Kind, p.Arrival, p.Timescale = media.Audio, time.Now(), OutputRate
 	p.DTS = s.clock.timestamp(position)
-	p.PTS, p.Delay = p.DTS, media.Ticks(max(s.latest-p.DTS, 0), OutputRate)
+	p.PTS, p.Delay = p.DTS, media.Ticks(max(s.lastInputPTS-p.DTS, 0), OutputRate)
 	s.emit(p)
 }
 

@@ -32,48 +32,48 @@ const (
 )
 
 var (
-	limits     = sandbox.Limits{Memory: 512 << 20, Time: ffmpeg.NoTimeLimit}
-	errStopped = errors.New("playback stopped")
+	ffmpegLimits = sandbox.Limits{Memory: 512 << 20, Time: ffmpeg.NoTimeLimit}
+	errStopped   = errors.New("playback stopped")
 )
 
 type fragments = iter.Seq2[recording.Fragment, error]
 
 // audioFormat holds the parameters that must not change within an audio file, or players stop.
-type format struct {
+type audioFormat struct {
 	encoder        string // ffmpeg's name and options; empty without audio
 	rate, channels int
 }
 
 // formatOf returns the audio format of an init segment, and whether it has no other tracks.
-func formatOf(initSegment []byte) (f format, audioOnly bool) {
+func formatOf(initSegment []byte) (f audioFormat, audioOnly bool) {
 	var init fmp4.Init
 	if init.Unmarshal(bytes.NewReader(initSegment)) != nil {
-		return format{}, false
+		return audioFormat{}, false
 	}
 	for _, t := range init.Tracks {
 		switch c := t.Codec.(type) {
 		case *codecs.MPEG1Audio:
-			f = format{mp3Encoder, c.SampleRate, c.ChannelCount}
+			f = audioFormat{mp3Encoder, c.SampleRate, c.ChannelCount}
 		case *codecs.MPEG4Audio:
-			f = format{aacEncoder, c.Config.SampleRate, int(c.Config.ChannelConfig)}
+			f = audioFormat{aacEncoder, c.Config.SampleRate, int(c.Config.ChannelConfig)}
 		case *codecs.Opus:
-			f = format{"libopus -compression_level 3", 48000, c.ChannelCount}
+			f = audioFormat{"libopus -compression_level 3", 48000, c.ChannelCount}
 		}
 	}
 	return f, f.encoder != "" && len(init.Tracks) == 1
 }
 
-func stationFormat(f mpegaudio.Format) format {
+func stationFormat(f mpegaudio.Format) audioFormat {
 	if f.Codec == mpegaudio.AAC {
-		return format{aacEncoder, f.SampleRate, f.Channels}
+		return audioFormat{aacEncoder, f.SampleRate, f.Channels}
 	}
-	return format{mp3Encoder, f.SampleRate, f.Channels}
+	return audioFormat{mp3Encoder, f.SampleRate, f.Channels}
 }
 
 // convertAudio re-encodes the runs (stretches with one init segment) whose audio is not in the
 // wanted format, because a station's replays and podcast episodes would not play across a change.
 // It also applies a gain in dB, except to MP3, which needs no encoder for that.
-func convert(ctx context.Context, box *sandbox.Sandbox, in fragments, want format, gain float64) fragments {
+func convertAudio(ctx context.Context, box *sandbox.Sandbox, in fragments, want audioFormat, gain float64) fragments {
 	if want.encoder == mp3Encoder || math.Abs(gain) < minGain {
 		gain = 0
 	}
@@ -106,7 +106,7 @@ func convert(ctx context.Context, box *sandbox.Sandbox, in fragments, want forma
 			})
 			stopped := false
 			runErr := ffmpeg.Run(running, box, ffmpeg.Command{
-				Args: want.arguments(gain), Limits: limits, Input: input,
+				Args: want.ffmpegArgs(gain), Limits: ffmpegLimits, Input: input,
 				Output: func(r io.Reader) error {
 					return readFragments(r, func(f recording.Fragment, _ error) bool {
 						stopped = !yield(f, nil)
@@ -126,7 +126,7 @@ func convert(ctx context.Context, box *sandbox.Sandbox, in fragments, want forma
 	}
 }
 
-func (f format) arguments(gain float64) []string {
+func (f audioFormat) ffmpegArgs(gain float64) []string {
 	channels := min(max(f.channels, 1), 2)
 	kbps := 64 * channels
 	if f.rate < 32000 {

@@ -64,9 +64,9 @@ type Player struct {
 	Deficit func() time.Duration
 	Log     *slog.Logger
 
-	next    map[string]int // index of each program's next item, by cursorKey
-	show    string         // Program.Show of the last show that started
-	problem problem
+	nextItem    map[string]int // index of each program's next item, by cursorKey
+	currentShow string         // Program.Show of the last show that started
+	problem     problem
 }
 
 // Run plays the fallback whenever it is needed, until ctx ends or nothing can be played.
@@ -75,14 +75,14 @@ func (p *Player) Run(ctx context.Context) error {
 	if err := p.checkPrograms(ctx); err != nil {
 		return err
 	}
-	p.next = map[string]int{}
+	p.nextItem = map[string]int{}
 	p.OnIdle()
 	for range retry.Poll(ctx, pollInterval) {
 		if !p.Needed() {
 			continue
 		}
-		err := p.loop(ctx)
-		if !errors.Is(err, broadcast.ErrExpelled) && !errors.Is(err, broadcast.ErrFallbackNotNeeded) && !errors.Is(err, errYield) {
+		err := p.playSession(ctx)
+		if !errors.Is(err, broadcast.ErrExpelled) && !errors.Is(err, broadcast.ErrFallbackNotNeeded) && !errors.Is(err, errNoPrograms) {
 			return err
 		}
 		p.OnIdle()
@@ -90,8 +90,8 @@ func (p *Player) Run(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// loop plays items in one session until it ends.
-func (p *Player) loop(ctx context.Context) error {
+// playSession plays items in one session until it ends.
+func (p *Player) playSession(ctx context.Context) error {
 	out := &sender{deficit: p.Deficit, open: func() (ingest.Session, error) {
 		return p.Publish(ctx, broadcast.Request{Key: p.Key, Protocol: Protocol, Fallback: true})
 	}}
@@ -113,14 +113,14 @@ func (p *Player) play(ctx context.Context, program *Program, item *item, out *se
 			out.format, out.audioOnly, out.gain = stationFormat(f), true, gain
 		}
 	}
-	all := p.read(ctx, item, media.Main)
+	segments := p.readFragments(ctx, item, media.Main)
 	if out.audioOnly {
-		if all = p.read(ctx, item, media.AudioOnly); ffmpeg.Check() == nil {
-			all = convert(ctx, p.Sandbox, all, out.format, out.gain)
+		if segments = p.readFragments(ctx, item, media.AudioOnly); ffmpeg.Check() == nil {
+			segments = convertAudio(ctx, p.Sandbox, segments, out.format, out.gain)
 		}
 	}
 	started := false
-	for f, err := range all {
+	for f, err := range segments {
 		if err != nil {
 			return err
 		}
@@ -135,7 +135,7 @@ func (p *Player) play(ctx context.Context, program *Program, item *item, out *se
 		}
 		if !started {
 			started = true
-			p.started(program, item)
+			p.reportStarted(program, item)
 		}
 		if err := out.send(ctx, parts, interrupted); err != nil {
 			return err
@@ -144,8 +144,8 @@ func (p *Player) play(ctx context.Context, program *Program, item *item, out *se
 	return nil
 }
 
-// read yields an item's segments from the first keyframe in its range.
-func (p *Player) read(ctx context.Context, item *item, rendition media.RenditionID) fragments {
+// readFragments yields an item's segments from the first keyframe in its range.
+func (p *Player) readFragments(ctx context.Context, item *item, rendition media.RenditionID) fragments {
 	return func(yield func(recording.Fragment, error) bool) {
 		var position time.Duration
 		started := false

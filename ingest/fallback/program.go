@@ -27,9 +27,9 @@ var (
 	ErrUnreadable   = errors.New("cannot be read and was skipped")
 )
 
-// errYield ends a session whose Player has no programs, because the schedule's Player plays the
+// errNoPrograms ends a session whose Player has no programs, because the schedule's Player plays the
 // stream.
-var errYield = errors.New("the stream is played by its schedule")
+var errNoPrograms = errors.New("the stream is played by its schedule")
 
 // Program is a video or playlist to play.
 type Program struct {
@@ -41,8 +41,8 @@ type Program struct {
 	Show string
 }
 
-// source identifies the program's videos.
-func (p *Program) source() string { return p.Video + p.Playlist }
+// sourceID identifies the program's videos.
+func (p *Program) sourceID() string { return p.Video + p.Playlist }
 
 // problem records the latest video or playlist that could not be played.
 type problem struct {
@@ -51,14 +51,14 @@ type problem struct {
 	at      time.Time
 }
 
-// programs returns the current programs in order of preference, or errYield if there are none.
+// programs returns the current programs in order of preference, or errNoPrograms if there are none.
 func (p *Player) programs(ctx context.Context) ([]Program, error) {
 	if p.Programs == nil {
 		return []Program{{Setting: p.Setting}}, nil
 	}
 	all, err := p.Programs(ctx)
 	if err == nil && len(all) == 0 {
-		err = errYield
+		err = errNoPrograms
 	}
 	return all, err
 }
@@ -66,7 +66,7 @@ func (p *Player) programs(ctx context.Context) ([]Program, error) {
 // checkPrograms returns an error unless a program has something to play.
 func (p *Player) checkPrograms(ctx context.Context) error {
 	all, err := p.programs(ctx)
-	if errors.Is(err, errYield) {
+	if errors.Is(err, errNoPrograms) {
 		all = []Program{{Setting: p.Setting}}
 	}
 	for i := range all {
@@ -91,17 +91,17 @@ func (p *Player) playNext(ctx context.Context, out *sender) error {
 	for _, attempts := range []int{quickAttempts, maxItems} {
 		for i := range all {
 			program, remaining := &all[i], attempts
-			cursor := p.cursor(program)
-			for item, err := range p.Library.items(ctx, p.Stream, &program.Setting, p.next[cursor]) {
+			cursor := p.cursorKey(program)
+			for item, err := range p.Library.items(ctx, p.Stream, &program.Setting, p.nextItem[cursor]) {
 				if errors.Is(err, ErrNothingToPlay) {
 					if program.Name != "" {
-						p.report(program.source(), fmt.Errorf("%q: %w", program.Name, ErrEmptyProgram))
+						p.reportProblem(program.sourceID(), fmt.Errorf("%q: %w", program.Name, ErrEmptyProgram))
 					}
 					break
 				} else if err != nil {
 					return err
 				}
-				p.next[cursor] = item.index + 1 // an interrupted item is not repeated
+				p.nextItem[cursor] = item.index + 1 // an interrupted item is not repeated
 				before := out.end
 				cause = p.play(ctx, program, item, out, p.interrupter(ctx, all[0], program, item))
 				if out.err != nil {
@@ -109,7 +109,7 @@ func (p *Player) playNext(ctx context.Context, out *sender) error {
 				}
 				interrupted := errors.Is(cause, errStopped)
 				if cause != nil && !interrupted {
-					p.report(item.video.UUID, fmt.Errorf("%q %w: %w", item.video.Name, ErrUnreadable, cause))
+					p.reportProblem(item.video.UUID, fmt.Errorf("%q %w: %w", item.video.Name, ErrUnreadable, cause))
 				}
 				if out.end > before {
 					return nil
@@ -128,13 +128,13 @@ func (p *Player) playNext(ctx context.Context, out *sender) error {
 
 // cursorKey returns a program's key in p.nextItem. Each airing of a show starts with its first
 // item.
-func (p *Player) cursor(program *Program) string {
+func (p *Player) cursorKey(program *Program) string {
 	const show = "show"
 	if program.Show == "" {
-		return program.source()
+		return program.sourceID()
 	}
-	if p.show != program.Show {
-		p.show, p.next[show] = program.Show, 0
+	if p.currentShow != program.Show {
+		p.currentShow, p.nextItem[show] = program.Show, 0
 	}
 	return show
 }
@@ -153,10 +153,10 @@ func (p *Player) interrupter(ctx context.Context, first Program, program *Progra
 		if err != nil {
 			return true
 		}
-		if all[0].source() == first.source() {
+		if all[0].sourceID() == first.sourceID() {
 			due = checked
 		}
-		i := slices.IndexFunc(all, func(other Program) bool { return other.source() == program.source() })
+		i := slices.IndexFunc(all, func(other Program) bool { return other.sourceID() == program.sourceID() })
 		if i < 0 || all[0].Show != first.Show || checked.Sub(due) >= maxOverrun {
 			return true
 		}
@@ -166,7 +166,7 @@ func (p *Player) interrupter(ctx context.Context, first Program, program *Progra
 }
 
 // reportProblem records that the video or playlist with the UUID subject cannot be played.
-func (p *Player) report(subject string, err error) {
+func (p *Player) reportProblem(subject string, err error) {
 	if p.problem.subject != subject && p.Log != nil {
 		p.Log.Warn("skipping what cannot be played", "live", p.Stream, "error", err)
 	}
@@ -174,8 +174,8 @@ func (p *Player) report(subject string, err error) {
 }
 
 // reportStarted reports a video that has started, and any problem that remains.
-func (p *Player) started(program *Program, item *item) {
-	if s := p.problem.subject; s == item.video.UUID || s == program.source() || time.Since(p.problem.at) > problemLifetime {
+func (p *Player) reportStarted(program *Program, item *item) {
+	if s := p.problem.subject; s == item.video.UUID || s == program.sourceID() || time.Since(p.problem.at) > problemLifetime {
 		p.problem = problem{}
 	}
 	p.OnPlay(item.video.Name)

@@ -30,13 +30,13 @@ type sender struct {
 	open      func() (ingest.Session, error)
 	deficit   func() time.Duration // see Player.Deficit; may be nil
 	audioOnly bool
-	format    format  // to convert to, if audioOnly
-	gain      float64 // in dB; applied here to MP3, and to other formats when they are converted
+	format    audioFormat // to convert to, if audioOnly
+	gain      float64     // in dB; applied here to MP3, and to other formats when they are converted
 
-	session ingest.Session // nil until there is something to send
-	err     error          // why the session has ended
-	zero    time.Time      // when time 0 of the session is due
-	end     time.Duration  // of the media sent so far
+	session   ingest.Session // nil until there is something to send
+	err       error          // why the session has ended
+	startTime time.Time      // when time 0 of the session is due
+	end       time.Duration  // of the media sent so far
 
 	tracks  map[int]track // of the current run
 	rebased bool          // offset is known
@@ -75,8 +75,8 @@ func (s *sender) begin(initSegment []byte) error {
 		if s.session, s.err = s.open(); s.err != nil {
 			return s.err
 		}
-		if s.zero = time.Now(); s.audioOnly && s.deficit != nil {
-			s.zero = s.zero.Add(-s.deficit())
+		if s.startTime = time.Now(); s.audioOnly && s.deficit != nil {
+			s.startTime = s.startTime.Add(-s.deficit())
 		}
 		s.session.Announce(announcement)
 	}
@@ -150,13 +150,13 @@ func (s *sender) sendChunk(t track, dts int64, samples []*fmp4.Sample) error {
 // wait sleeps until a time on the session's clock is due. If the sender is further behind than its
 // lag limit, wait moves the clock instead of catching up.
 func (s *sender) wait(ctx context.Context, until time.Duration) error {
-	delay := time.Until(s.zero.Add(until))
+	delay := time.Until(s.startTime.Add(until))
 	limit := maxLag
 	if s.audioOnly {
 		limit = maxAudioLag
 	}
 	if delay < -limit {
-		s.zero = s.zero.Add(-delay - limit)
+		s.startTime = s.startTime.Add(-delay - limit)
 	}
 	timer := time.NewTimer(delay)
 	defer timer.Stop()

@@ -103,7 +103,7 @@ func (s *track) appendVideo(packets []ingest.Packet, p ingest.Packet, t tag) (_ 
 		case isPlaceholder(t.data):
 			return packets, nil
 		}
-		if err := s.setVideo(t.data); err != nil || s.codec == nil {
+		if err := s.parseVideoHeader(t.data); err != nil || s.codec == nil {
 			return packets, err
 		}
 		p.Codec = s.codec
@@ -140,7 +140,7 @@ func (s *track) appendAudio(packets []ingest.Packet, p ingest.Packet, t tag) ([]
 		if isPlaceholder(t.data) || t.codec == fourCCMP3 {
 			return packets, nil
 		}
-		if err := s.setAudio(t.data); err != nil {
+		if err := s.parseAudioHeader(t.data); err != nil {
 			return packets, err
 		}
 		p.Codec = s.codec
@@ -189,9 +189,9 @@ func inBandCodec(format fourCC, frame []byte) (media.Codec, error) {
 // when it has not seen the stream's parameters yet.
 func isPlaceholder(header []byte) bool { return len(bytes.TrimLeft(header, "\x00")) == 0 }
 
-// setVideo reads a decoder configuration record. Encoders repeat it: the same bytes give the same
-// codec. A record without parameter sets leaves the track without a codec.
-func (s *track) setVideo(record []byte) error {
+// parseVideoHeader reads a decoder configuration record. Encoders repeat it: the same bytes give
+// the same codec. A record without parameter sets leaves the track without a codec.
+func (s *track) parseVideoHeader(record []byte) error {
 	if s.codec != nil && bytes.Equal(record, s.header) {
 		return nil
 	}
@@ -222,8 +222,8 @@ func (s *track) setVideo(record []byte) error {
 	return nil
 }
 
-// setAudio reads an AudioSpecificConfig (ISO/IEC 14496-3, section 1.6.2.1) or an Opus header.
-func (s *track) setAudio(config []byte) error {
+// parseAudioHeader reads an AudioSpecificConfig (ISO/IEC 14496-3, section 1.6.2.1) or an Opus header.
+func (s *track) parseAudioHeader(config []byte) error {
 	if s.codec != nil && bytes.Equal(config, s.header) {
 		return nil
 	}

@@ -45,11 +45,11 @@ type assembler struct {
 	limits       memoryLimits
 	shouldBuffer func(kind byte, stream uint32) bool // reports whether to buffer a message
 
-	chunkSize int // the sender's chunk size
-	streams   []*chunkStream
-	memory    int // capacity of all buffers
-	partial   int // bytes received of incomplete messages that are kept
-	aborted   int // aborted messages, which the caller counts and resets
+	chunkSize    int // the sender's chunk size
+	streams      []*chunkStream
+	memory       int // capacity of all buffers
+	partialBytes int // bytes received of incomplete messages that are kept
+	aborted      int // aborted messages, which the caller counts and resets
 }
 
 // readChunk reads one chunk. It returns the chunk stream if the chunk completes a message, and nil
@@ -100,7 +100,7 @@ func (a *assembler) readChunk() (*chunkStream, error) {
 	}
 	s.open = false
 	if s.keep {
-		a.partial -= s.received
+		a.partialBytes -= s.received
 	}
 	return s, nil
 }
@@ -222,7 +222,7 @@ func (a *assembler) readPayload(s *chunkStream, n int) error {
 			return err
 		}
 		s.received += k
-		a.partial += k
+		a.partialBytes += k
 		n -= k
 	}
 	return nil
@@ -253,7 +253,7 @@ func (a *assembler) release(s *chunkStream) []byte {
 func (a *assembler) abort(s *chunkStream) {
 	s.open = false
 	if s.keep {
-		a.partial -= s.received
+		a.partialBytes -= s.received
 	}
 	a.release(s)
 	a.aborted++

@@ -76,7 +76,7 @@ type Conn struct {
 // New wraps conn and starts the publish timeout.
 func New(conn net.Conn, cfg Config, watcher Watcher) *Conn {
 	c := &Conn{cfg: cfg, conn: conn, watcher: watcher, handshakeLeft: handshakeSize}
-	c.in = socketReader{conn: conn, before: c.armDeadline, failed: c.translateError, after: c.afterRead, buf: make([]byte, unauthenticatedBuffer)}
+	c.in = socketReader{conn: conn, beforeRead: c.armDeadline, translateError: c.translateError, afterRead: c.afterRead, buf: make([]byte, unauthenticatedBuffer)}
 	c.chunks = assembler{in: &c.in, limits: unauthenticatedLimits, shouldBuffer: c.shouldBuffer, chunkSize: defaultChunkSize}
 	c.deadline = time.Now().Add(cfg.PublishTimeout)
 	if err := conn.SetReadDeadline(c.deadline); err != nil {
@@ -238,7 +238,7 @@ func (c *Conn) timeoutAt() time.Time {
 	if c.cleanStop {
 		return c.lastMedia.Add(goodbyeTimeout)
 	}
-	return c.lastMedia.Add(c.cfg.IdleTimeout + time.Duration(c.chunks.partial)*time.Second/minRate)
+	return c.lastMedia.Add(c.cfg.IdleTimeout + time.Duration(c.chunks.partialBytes)*time.Second/minRate)
 }
 
 // armDeadline sets the socket's deadline before a read. Before Accept, the deadline is fixed. After

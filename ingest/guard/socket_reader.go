@@ -8,10 +8,10 @@ import (
 // socketReader is a buffered socket reader. Unlike bufio.Reader, it has hooks around each socket
 // read, for deadlines and accounting, and a buffer that stays small until the client is accepted.
 type socketReader struct {
-	conn   net.Conn
-	before func() error      // called before each read of the socket
-	failed func(error) error // translates a socket error; nil means retry
-	after  func(n int) error // called after each read of the socket
+	conn           net.Conn
+	beforeRead     func() error      // called before each read of the socket
+	translateError func(error) error // translates a socket error; nil means retry
+	afterRead      func(n int) error // called after each read of the socket
 
 	buf  []byte
 	r, w int // buf[r:w] is not consumed yet
@@ -35,7 +35,7 @@ func (r *socketReader) grow(size int) {
 // receive reads at least one byte from the socket into p.
 func (r *socketReader) receive(p []byte) (int, error) {
 	for {
-		if err := r.before(); err != nil {
+		if err := r.beforeRead(); err != nil {
 			return 0, err
 		}
 		n, err := r.conn.Read(p)
@@ -43,10 +43,10 @@ func (r *socketReader) receive(p []byte) (int, error) {
 			r.full = n == len(p)
 			r.total += uint64(n)
 			r.lastRead = time.Now()
-			return n, r.after(n)
+			return n, r.afterRead(n)
 		}
 		if err != nil {
-			if err = r.failed(err); err != nil {
+			if err = r.translateError(err); err != nil {
 				return 0, err
 			}
 		}

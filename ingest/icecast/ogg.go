@@ -35,15 +35,15 @@ const (
 // a new link, with new headers, for each title.
 type oggChain struct {
 	*demuxer
-	started bool
-	serial  uint32 // of the current link
-	packets ogg.Assembler
-	count   int64 // packets read from the current link
+	started     bool
+	serial      uint32 // of the current link
+	packets     ogg.Assembler
+	packetCount int64 // packets read from the current link
 	// vorbis converts Vorbis to AAC, and is nil for other links. It lasts across links, because
 	// restarting ffmpeg would leave a gap.
-	vorbis  *convert.Stream
-	tags    []byte // signature of the current link's comment header
-	emitErr error  // from the converter's packets
+	vorbis           *convert.Stream
+	commentSignature []byte // signature of the current link's comment header
+	emitErr          error  // from the converter's packets
 }
 
 func (d *demuxer) readOgg(ctx context.Context, pages *ogg.Reader) error {
@@ -91,7 +91,7 @@ func (c *oggChain) startLink(ctx context.Context, page ogg.Page) error {
 			return conversionFailed(err)
 		}
 	}
-	c.started, c.serial, c.tags, c.packets, c.count = true, page.Serial(), tags, ogg.Assembler{}, 0
+	c.started, c.serial, c.commentSignature, c.packets, c.packetCount = true, page.Serial(), tags, ogg.Assembler{}, 0
 	if c.vorbis != nil {
 		c.vorbis.Header = nil
 	}
@@ -99,10 +99,10 @@ func (c *oggChain) startLink(ctx context.Context, page ogg.Page) error {
 }
 
 func (c *oggChain) readPage(page ogg.Page) error {
-	isHeader := c.count < vorbisHeaders
+	isHeader := c.packetCount < vorbisHeaders
 	for _, packet := range c.packets.Packets(page) {
-		c.count++
-		if comments, ok := bytes.CutPrefix(packet, c.tags); ok {
+		c.packetCount++
+		if comments, ok := bytes.CutPrefix(packet, c.commentSignature); ok {
 			c.setTitle(decodeText(joinTitle(ogg.Comment(comments, "artist"), ogg.Comment(comments, "title"))))
 		} else if c.vorbis == nil && c.transcoder == nil && page.Flags()&ogg.First == 0 {
 			if err := c.send(packet, opus.PacketDuration2(packet)); err != nil {

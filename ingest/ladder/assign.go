@@ -27,8 +27,8 @@ type offer struct {
 func (l *Ladder) assignWorker(ctx context.Context, r request) (offer, error) {
 	// One at a time, so that the loads include the rungs that were just placed.
 	select {
-	case l.placeLock <- struct{}{}:
-		defer func() { <-l.placeLock }()
+	case l.assignLock <- struct{}{}:
+		defer func() { <-l.assignLock }()
 	case <-ctx.Done():
 		return offer{}, ctx.Err()
 	}

@@ -35,9 +35,9 @@ type Options struct {
 
 // Ladder runs the rungs of the streams that a node ingests. It is safe for concurrent use.
 type Ladder struct {
-	opts      Options
-	limits    rungLimits
-	placeLock chan struct{} // serializes assignWorker; a channel, so that waiting can be cancelled
+	opts       Options
+	limits     rungLimits
+	assignLock chan struct{} // serializes assignWorker; a channel, so that waiting can be cancelled
 
 	mu      sync.Mutex
 	taps    map[media.LiveID]*Tap
@@ -48,7 +48,7 @@ type Ladder struct {
 // New returns a Ladder.
 func New(o Options) *Ladder {
 	return &Ladder{
-		opts: o, limits: defaultLimits, placeLock: make(chan struct{}, 1),
+		opts: o, limits: defaultLimits, assignLock: make(chan struct{}, 1),
 		taps: map[media.LiveID]*Tap{}, changed: make(chan struct{}), failed: map[string]time.Time{},
 	}
 }
@@ -63,7 +63,7 @@ func (l *Ladder) Tap(stream media.LiveID) *Tap {
 	return t
 }
 
-func (l *Ladder) remove(t *Tap) {
+func (l *Ladder) removeTap(t *Tap) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.taps[t.stream] == t {
@@ -71,7 +71,7 @@ func (l *Ladder) remove(t *Tap) {
 	}
 }
 
-func (l *Ladder) notify() {
+func (l *Ladder) notifyChanged() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	close(l.changed)

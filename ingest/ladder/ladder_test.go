@@ -48,7 +48,7 @@ func newLadder(t testing.TB, peers map[string]func(string, net.Conn)) *Ladder {
 			return ours, nil
 		},
 	})
-	l.limits.lag, l.limits.offerTimeout, l.limits.flush = time.Hour, time.Minute, time.Minute
+	l.limits.maxLag, l.limits.offerTimeout, l.limits.flushTimeout = time.Hour, time.Minute, time.Minute
 	return l
 }
 

@@ -16,16 +16,16 @@ const (
 
 // rungLimits decide when a rung has failed.
 type rungLimits struct {
-	lag          time.Duration // how far it may be behind the source
+	maxLag       time.Duration // how far it may be behind the source
 	lagTimeout   time.Duration // how long it may exceed lag
-	stall        time.Duration // how long it may exceed lag and deliver nothing
+	stallTimeout time.Duration // how long it may exceed lag and deliver nothing
 	offerTimeout time.Duration // how long a node has to report its load or accept a rung
-	flush        time.Duration // how long the end of a session waits for the last frames
+	flushTimeout time.Duration // how long the end of a session waits for the last frames
 }
 
 var defaultLimits = rungLimits{
-	lag: 1500 * time.Millisecond, lagTimeout: 10 * time.Second, stall: 5 * time.Second,
-	offerTimeout: 3 * time.Second, flush: 500 * time.Millisecond,
+	maxLag: 1500 * time.Millisecond, lagTimeout: 10 * time.Second, stallTimeout: 5 * time.Second,
+	offerTimeout: 3 * time.Second, flushTimeout: 500 * time.Millisecond,
 }
 
 var errStalled = errors.New("the transcoder stopped responding")
@@ -34,33 +34,33 @@ var errStalled = errors.New("the transcoder stopped responding")
 // catching up or stalled.
 type monitor struct {
 	rungLimits
-	onTime       time.Time // when the rung was last not behind
+	lastOnTime   time.Time // when the rung was last not behind
 	lastProgress time.Time // when it last delivered a frame or was not behind
 	received     int
 }
 
 func newMonitor(l rungLimits, now time.Time) *monitor {
-	return &monitor{rungLimits: l, onTime: now, lastProgress: now}
+	return &monitor{rungLimits: l, lastOnTime: now, lastProgress: now}
 }
 
 // check returns errStalled or ErrOverloaded if the rung has failed. sent and received count frames,
 // and lag is the media time between the last of each.
 func (m *monitor) check(now time.Time, sent, received int, lag time.Duration) error {
-	behind := lag > m.lag && sent-received > pipelineFrames
+	behind := lag > m.maxLag && sent-received > pipelineFrames
 	if !behind || received > m.received {
 		m.lastProgress, m.received = now, received
 	}
-	timeout := m.stall
+	timeout := m.stallTimeout
 	if received == 0 {
 		timeout = startTimeout
 	}
 	if !behind || received == 0 {
-		m.onTime = now
+		m.lastOnTime = now
 	}
 	switch {
 	case now.Sub(m.lastProgress) > timeout:
 		return errStalled
-	case now.Sub(m.onTime) > m.lagTimeout:
+	case now.Sub(m.lastOnTime) > m.lagTimeout:
 		return ErrOverloaded
 	}
 	return nil

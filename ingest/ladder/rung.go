@@ -36,8 +36,8 @@ type rung struct {
 	request request
 	track   int // for ingest.Packet
 
-	frames atomic.Int64 // frames received from the worker
-	newest atomic.Int64 // PTS of the last one, on the run's clock
+	frames  atomic.Int64 // frames received from the worker
+	lastPTS atomic.Int64 // PTS of the last one, on the run's clock
 }
 
 // newRequest returns the encoding parameters for a rung whose shorter side is size pixels.
@@ -155,7 +155,7 @@ func (g *rung) receive(ctx context.Context, status Status) error {
 		pts := unwrapFLVTime(p.Time-ptsBias*1000, newest*1000/int64(timescale)) * int64(timescale) / 1000
 		p.Track, p.Timescale, p.DTS, p.PTS = g.track, timescale, g.source.origin+pts, g.source.origin+pts
 		if p.Codec == nil {
-			g.newest.Store(pts)
+			g.lastPTS.Store(pts)
 			if g.frames.Add(1) == 1 {
 				status.Running()
 			}
@@ -182,7 +182,7 @@ func (g *rung) watch(ctx context.Context, l rungLimits, size int) error {
 			return errRestart
 		case now := <-ticker.C:
 			sent, newest := g.source.progress(g.queue)
-			lag := media.Ticks(newest-g.newest.Load(), g.source.track.Timescale)
+			lag := media.Ticks(newest-g.lastPTS.Load(), g.source.track.Timescale)
 			if err := m.check(now, sent, int(g.frames.Load()), lag); err != nil {
 				return err
 			}

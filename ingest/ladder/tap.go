@@ -52,7 +52,7 @@ type frameQueue struct {
 	done    chan struct{} // closed when the rung has ended
 	started bool
 	frames  int   // queued so far
-	newest  int64 // DTS of the last one
+	lastDTS int64 // DTS of the last one
 }
 
 // Begin ends the current videoRun, and starts a new one if b has video.
@@ -69,7 +69,7 @@ func (t *Tap) Begin(b media.Begin) {
 	if previous != nil {
 		close(previous.done)
 	}
-	t.ladder.notify()
+	t.ladder.notifyChanged()
 }
 
 // Unit passes a frame to the rungs.
@@ -96,7 +96,7 @@ func (f *frameQueue) enqueue(u media.Unit) bool {
 	}
 	select {
 	case f.units <- u:
-		f.frames, f.newest = f.frames+1, u.DTS
+		f.frames, f.lastDTS = f.frames+1, u.DTS
 		return true
 	default:
 		close(f.units)
@@ -113,13 +113,13 @@ func (t *Tap) Drain(deliver func(ingest.Packet) error) {
 
 // Close passes on the rungs' last frames, so that their recordings are complete, and ends them.
 func (t *Tap) Close(deliver func(ingest.Packet) error) {
-	t.ladder.remove(t)
+	t.ladder.removeTap(t)
 	t.mu.Lock()
 	r := t.run
 	t.run = nil
-	var feeds []*frameQueue
+	var queues []*frameQueue
 	if r != nil {
-		feeds = slices.Clone(r.queues)
+		queues = slices.Clone(r.queues)
 	}
 	t.mu.Unlock()
 	if r == nil {
@@ -127,12 +127,12 @@ func (t *Tap) Close(deliver func(ingest.Packet) error) {
 	}
 	close(r.ending)
 	defer close(r.done)
-	for timeout := time.After(t.ladder.limits.flush); len(feeds) > 0; {
+	for timeout := time.After(t.ladder.limits.flushTimeout); len(queues) > 0; {
 		select {
 		case p := <-t.output:
 			_ = deliver(p)
-		case <-feeds[0].done:
-			feeds = feeds[1:]
+		case <-queues[0].done:
+			queues = queues[1:]
 		case <-timeout:
 			return
 		}
@@ -163,7 +163,7 @@ func (r *videoRun) unsubscribe(f *frameQueue) {
 func (r *videoRun) progress(f *frameQueue) (frames int, newest int64) {
 	r.tap.mu.Lock()
 	defer r.tap.mu.Unlock()
-	return f.frames, f.newest
+	return f.frames, f.lastDTS
 }
 
 // bitRate returns the source's mean video bit rate, or else the declared one, or 0.

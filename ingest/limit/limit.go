@@ -63,13 +63,13 @@ func New(protocol string, cfg Config, open ingest.Open, log *slog.Logger, reg pr
 
 // Peer is an admitted connection.
 type Peer struct {
-	limiter    *Limiter
-	remote     netip.AddrPort
-	network    netip.Prefix
-	admitted   time.Time
-	disconnect func()
-	deadline   *time.Timer // nil after AdmitUntimed
-	release    sync.Once
+	limiter     *Limiter
+	remote      netip.AddrPort
+	network     netip.Prefix
+	admitted    time.Time
+	disconnect  func()
+	deadline    *time.Timer // nil after AdmitUntimed
+	releaseOnce sync.Once
 }
 
 // Admit registers a new connection, or returns ErrTooMany. The caller must call Release when the
@@ -163,7 +163,7 @@ func (p *Peer) Authenticated() {
 
 // Release frees the connection's slot. It may be called more than once.
 func (p *Peer) Release() {
-	p.release.Do(func() {
+	p.releaseOnce.Do(func() {
 		p.Authenticated()
 		l := p.limiter
 		l.Metrics.Connections.Dec()

@@ -48,7 +48,7 @@ func (p *Peer) Open(ctx context.Context, r broadcast.Request) (*Session, error) 
 		Session: inner, limiter: l, meter: NewMeter(l.cfg.MaxBitRate), byteLimiter: NewMeter(l.cfg.MaxBitRate + l.cfg.MaxBitRate/2),
 		log:   l.log.With("remote", p.remote, "encoder", r.Encoder),
 		video: l.Metrics.Packets.WithLabelValues("video"), audio: l.Metrics.Packets.WithLabelValues("audio"),
-		idle: time.AfterFunc(l.cfg.IdleTimeout, p.disconnect),
+		idleTimer: time.AfterFunc(l.cfg.IdleTimeout, p.disconnect),
 	}
 	s.log.Info("encoder connected")
 	return s, nil
@@ -79,7 +79,7 @@ type Session struct {
 	log     *slog.Logger
 	// meter limits the bit rate of packets, and byteLimiter that of all bytes; see Received.
 	meter, byteLimiter *rate.Limiter
-	idle               *time.Timer
+	idleTimer          *time.Timer
 	video, audio       prometheus.Counter
 	rejection          string // code of the first Reject, or ""
 	closed             bool
@@ -97,7 +97,7 @@ func (s *Session) Received(bytes int) error {
 // Packet forwards a packet. After an error, the caller must disconnect the peer and call Close.
 // Packet has already reported the cause to the stream's owner.
 func (s *Session) Packet(p ingest.Packet) error {
-	s.idle.Reset(s.limiter.cfg.IdleTimeout)
+	s.idleTimer.Reset(s.limiter.cfg.IdleTimeout)
 	s.limiter.Metrics.Bytes.Add(float64(len(p.Data)))
 	if p.Kind == media.Video {
 		s.video.Inc()
@@ -141,7 +141,7 @@ func (s *Session) Close(d broadcast.Departure) {
 		return
 	}
 	s.closed = true
-	s.idle.Stop()
+	s.idleTimer.Stop()
 	if s.rejection != "" {
 		d = broadcast.Expelled
 		s.log.Warn("encoder disconnected by server", "reason", s.rejection)

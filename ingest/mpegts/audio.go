@@ -85,7 +85,7 @@ type audioTrack struct {
 	stream    *pesStream // nil without audio
 
 	partial    []byte // the start of a frame that continues in the next payload
-	next       int64  // PTS of the next frame
+	nextPTS    int64  // PTS of the next frame
 	unreadable int    // consecutive payloads without a usable frame
 	latm       *mpeg4audio.StreamMuxConfig
 
@@ -117,11 +117,11 @@ func (a *audioTrack) writeFrames(pts int64, data []byte) error {
 	if a.unreadable++; a.unreadable > maxUnreadable {
 		return reject(vitals.RejectedAudioConfig, errors.New("the audio track has no usable frames"))
 	}
-	carried := len(a.partial) > 0
-	if _, aligned := parseFrame(data); carried && !aligned {
+	continuesFrame := len(a.partial) > 0
+	if _, aligned := parseFrame(data); continuesFrame && !aligned {
 		data = slices.Concat(a.partial, data)
 	} else {
-		carried, a.next = false, pts
+		continuesFrame, a.nextPTS = false, pts
 	}
 	for {
 		f, ok := parseFrame(data)
@@ -131,11 +131,11 @@ func (a *audioTrack) writeFrames(pts int64, data []byte) error {
 		if err := a.writeFrame(f, data[:f.size:f.size]); err != nil {
 			return err
 		}
-		if data = data[f.size:]; carried {
-			carried, a.next = false, pts
+		if data = data[f.size:]; continuesFrame {
+			continuesFrame, a.nextPTS = false, pts
 		}
 	}
-	if a.partial = data; carried || len(data) > maxAudioFrame {
+	if a.partial = data; continuesFrame || len(data) > maxAudioFrame {
 		a.partial = nil
 	}
 	return a.out.err
@@ -189,7 +189,7 @@ func (a *audioTrack) writeOpus(pts int64, data []byte) error {
 	if err != nil {
 		return reject(vitals.RejectedAudioConfig, err)
 	}
-	for a.next = pts; len(data) > 2 && data[0] == 0x7f && data[1] >= 0xe0; {
+	for a.nextPTS = pts; len(data) > 2 && data[0] == 0x7f && data[1] >= 0xe0; {
 		n := slices.IndexFunc(data[2:], func(b byte) bool { return b != 255 })
 		if n < 0 {
 			break
@@ -210,7 +210,7 @@ func (a *audioTrack) writeOpus(pts int64, data []byte) error {
 
 // send passes on a frame that needs no conversion, after its codec if that has changed.
 func (a *audioTrack) send(c media.Codec, data []byte, duration int64) {
-	p := ingest.Packet{Kind: media.Audio, Timescale: clockRate, DTS: a.next, PTS: a.next}
+	p := ingest.Packet{Kind: media.Audio, Timescale: clockRate, DTS: a.nextPTS, PTS: a.nextPTS}
 	if a.codec == nil || a.codec.Name() != c.Name() || !bytes.Equal(a.codec.Config(), c.Config()) {
 		a.close()
 		p.Codec, a.out.maxLag = c, maxAudioLag
@@ -218,7 +218,7 @@ func (a *audioTrack) send(c media.Codec, data []byte, duration int64) {
 	}
 	p.Codec, p.Data = nil, data
 	a.out.writeAudio(p)
-	a.codec, a.next, a.unreadable = c, a.next+duration, 0
+	a.codec, a.nextPTS, a.unreadable = c, a.nextPTS+duration, 0
 }
 
 // convert passes a frame to ffmpeg. It starts a new conversion if the format has changed.
@@ -236,10 +236,10 @@ func (a *audioTrack) convert(f audioFrameInfo, data []byte) (err error) {
 			return &Error{vitals.Rejection{Code: vitals.RejectedAudioCodec, Format: f.name}, err}
 		}
 	}
-	if err := a.conversion.WriteFrame(a.next*int64(f.rate)/clockRate, f.samples, data); err != nil {
+	if err := a.conversion.WriteFrame(a.nextPTS*int64(f.rate)/clockRate, f.samples, data); err != nil {
 		return reject(vitals.RejectedInternal, err)
 	}
-	a.next, a.unreadable = a.next+int64(f.samples)*clockRate/int64(f.rate), 0
+	a.nextPTS, a.unreadable = a.nextPTS+int64(f.samples)*clockRate/int64(f.rate), 0
 	return nil
 }
 

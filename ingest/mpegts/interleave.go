@@ -22,12 +22,12 @@ const (
 // interleaver holds video back until audio has caught up. Muxers collect up to half a second of
 // audio in one payload, and the session would fill that time with silence.
 type interleaver struct {
-	sink         Sink
-	err          error // the first error from the sink
-	expectAudio  bool
-	maxLag       int64 // ms; 0 for maxAudioLag
-	declared     bool  // the last audio packet declared a codec
-	videoStarted bool  // video has been sent
+	sink          Sink
+	err           error // the first error from the sink
+	expectAudio   bool
+	maxLag        int64 // ms; 0 for maxAudioLag
+	codecDeclared bool  // the last audio packet declared a codec
+	videoStarted  bool  // video has been sent
 
 	held      []ingest.Packet
 	heldBytes int
@@ -57,8 +57,8 @@ func (v *interleaver) writeVideo(p ingest.Packet) error {
 }
 
 func (v *interleaver) writeAudio(p ingest.Packet) {
-	first := v.declared
-	if v.declared = p.Codec != nil; v.declared {
+	first := v.codecDeclared
+	if v.codecDeclared = p.Codec != nil; v.codecDeclared {
 		v.send(p)
 		return
 	}

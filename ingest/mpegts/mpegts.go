@@ -76,19 +76,19 @@ type demuxer struct {
 	tablesComplete bool     // a program could be chosen from the tables
 	waiting        []byte   // packets that arrived while the tables were incomplete
 
-	streams    map[uint16]*pesStream // the program's tracks that are or may be used
-	unfinished int                   // bytes of incomplete PES packets in streams
-	clock      timeline              // shared, so that the tracks have one origin
-	out        interleaver
-	audio      audioTrack
-	video      videoTrack
+	streams         map[uint16]*pesStream // the program's tracks that are or may be used
+	unfinishedBytes int                   // bytes of incomplete PES packets in streams
+	clock           timeline              // shared, so that the tracks have one origin
+	out             interleaver
+	audio           audioTrack
+	video           videoTrack
 }
 
 // route passes a transport packet to the table parser or to its stream, or holds it until the
 // tables are complete.
 func (d *demuxer) route(p packet) error {
 	switch pid := p.pid(); {
-	case d.tables.carries(pid):
+	case d.tables.isTablePID(pid):
 		_, payload := p.split()
 		d.tables.write(pid, p.startsPayloadUnit(), payload)
 		return d.followTables()
@@ -174,7 +174,7 @@ func (d *demuxer) announce() {
 
 // handlePayload handles the payload of a PES packet. The frames of an unknown track are inspected,
 // and media that cannot be used is rejected rather than silently left out.
-func (d *demuxer) write(s *pesStream, pts, dts int64, data []byte) error {
+func (d *demuxer) handlePayload(s *pesStream, pts, dts int64, data []byte) error {
 	if s.kind == unknownTrack && s != d.audio.stream {
 		_, framed := parseFrame(data)
 		switch id := s.pes[3]; { // ITU-T H.222.0, table 2-22

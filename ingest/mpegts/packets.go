@@ -109,7 +109,7 @@ func (d *demuxer) assemble(s *pesStream, p packet) (err error) {
 		return err
 	}
 	s.pes = append(s.pes, payload...)
-	if d.unfinished += len(payload); d.unfinished > maxUnfinished {
+	if d.unfinishedBytes += len(payload); d.unfinishedBytes > maxUnfinished {
 		return reject(vitals.RejectedFrameSize, errors.New("a frame is too large"))
 	}
 	if len(s.pes) >= pesPrefix {
@@ -123,9 +123,9 @@ func (d *demuxer) assemble(s *pesStream, p packet) (err error) {
 // finishPES ends a stream's current PES packet, and passes it on if it is whole.
 func (d *demuxer) finishPES(s *pesStream, complete bool) (err error) {
 	if pts, dts, payload, ok := splitPES(s.pes); ok && complete {
-		err = d.write(s, pts, dts, payload)
+		err = d.handlePayload(s, pts, dts, payload)
 	}
-	d.unfinished -= len(s.pes)
+	d.unfinishedBytes -= len(s.pes)
 	if s.pes = s.pes[:0]; s != d.video.stream { // only video is copied
 		s.pes = nil
 	}
@@ -156,14 +156,14 @@ func splitPES(pes []byte) (pts, dts int64, payload []byte, ok bool) {
 
 // timeline extends 33-bit timestamps to 64 bits. It starts at 0.
 type timeline struct {
-	started   bool
-	last, now int64 // the previous timestamp, as received and as extended
+	started        bool
+	last, extended int64 // the previous timestamp, as received and as extended
 }
 
 func (t *timeline) extend(stamp int64) int64 {
 	if t.started {
-		t.now += (stamp - t.last) << 31 >> 31
+		t.extended += (stamp - t.last) << 31 >> 31
 	}
 	t.started, t.last = true, stamp
-	return t.now
+	return t.extended
 }

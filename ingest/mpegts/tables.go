@@ -70,7 +70,7 @@ func newProgramTables() *programTables {
 }
 
 // isTablePID reports whether a PID carries one of the tables.
-func (t *programTables) carries(pid uint16) bool {
+func (t *programTables) isTablePID(pid uint16) bool {
 	_, ok := t.partial[pid]
 	return ok
 }
@@ -80,18 +80,18 @@ func (t *programTables) carries(pid uint16) bool {
 func (t *programTables) write(pid uint16, start bool, payload []byte) {
 	if !start {
 		if len(t.partial[pid]) > 0 {
-			t.extend(pid, payload)
+			t.appendSection(pid, payload)
 		}
 	} else if len(payload) > 0 && int(payload[0]) < len(payload) {
 		next := 1 + int(payload[0]) // the pointer field
 		t.write(pid, false, payload[1:next])
 		t.partial[pid] = nil
-		t.extend(pid, payload[next:])
+		t.appendSection(pid, payload[next:])
 	}
 }
 
 // appendSection appends to the PID's partial section, and parses each section that is now complete.
-func (t *programTables) extend(pid uint16, payload []byte) {
+func (t *programTables) appendSection(pid uint16, payload []byte) {
 	data := append(t.partial[pid], payload...)
 	for len(data) >= 3 && len(data) >= 3+sectionLength(data[1:]) {
 		size := 3 + sectionLength(data[1:])

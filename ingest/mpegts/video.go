@@ -20,7 +20,7 @@ const keyframeTimeout = 10 * clockRate
 type videoTrack struct {
 	stream           *pesStream // nil without video
 	h265             bool
-	declared         bool  // the session has been told that the codec is H.265
+	declaredH265     bool  // the session has been told that the codec is H.265
 	awaitingKeyframe bool  // frames are dropped until a keyframe
 	lossDTS          int64 // when the wait for a keyframe began
 }
@@ -56,7 +56,7 @@ func (d *demuxer) writeVideo(pts, dts int64, data []byte) (err error) {
 		return nil
 	}
 	p := ingest.Packet{Kind: media.Video, Timescale: clockRate, DTS: dts, PTS: pts}
-	if v.h265 != v.declared { // the session assumes H.264, and finds changes within a codec itself
+	if v.h265 != v.declaredH265 { // the session assumes H.264, and finds changes within a codec itself
 		if !v.startsSequence(data) {
 			return nil
 		}
@@ -64,7 +64,7 @@ func (d *demuxer) writeVideo(pts, dts int64, data []byte) (err error) {
 		if declaration.Codec, err = v.parameters(bytes.Clone(data)); err != nil {
 			return reject(vitals.RejectedVideoConfig, err)
 		}
-		v.declared = v.h265
+		v.declaredH265 = v.h265
 		d.out.flush() // the held frames have the old codec
 		d.out.send(declaration)
 	}

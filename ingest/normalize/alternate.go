@@ -48,7 +48,7 @@ func (n *Normalizer) handleAlternate(p ingest.Packet) {
 		a.declare(id, p.Codec)
 		return
 	}
-	access, ok := a.access(id, p.Data)
+	access, ok := a.parseFrame(id, p.Data)
 	if !ok {
 		return
 	}
@@ -94,7 +94,7 @@ func (a *alternateTrack) declare(id uint32, c media.Codec) {
 
 // parseFrame converts a frame to the MP4 sample format. It returns false if there is no usable
 // frame.
-func (a *alternateTrack) access(id uint32, data []byte) (media.Access, bool) {
+func (a *alternateTrack) parseFrame(id uint32, data []byte) (media.Access, bool) {
 	if a.track == nil {
 		if c := a.framer.Parameters(a.framer.Reframe(data)); c != nil {
 			a.declare(id, c)

@@ -44,13 +44,13 @@ type audioTrack struct {
 	codec media.Codec // current parameters
 
 	// Per-run state. Times are in ticks of the run's audio timescale.
-	started   bool
-	end       int64 // where the next frame is expected
-	dts       int64 // of the last unit
-	frame     int64 // duration of a frame
-	drift     int64 // mean of input time minus accumulated time, times driftFrames
-	inSilence bool  // the last unit was inserted silence
-	lastTime  int64 // of the last frame on the encoder's clock, in milliseconds
+	started    bool
+	end        int64 // where the next frame is expected
+	dts        int64 // of the last unit
+	frameTicks int64 // duration of a frame
+	drift      int64 // mean of input time minus accumulated time, times driftFrames
+	inSilence  bool  // the last unit was inserted silence
+	lastTime   int64 // of the last frame on the encoder's clock, in milliseconds
 
 	// Per-session state.
 	arrival            time.Time // of the last unit
@@ -65,11 +65,11 @@ type audioTrack struct {
 func (a *audioTrack) beginRun(c media.Codec, rate uint32) {
 	a.started, a.end, a.dts, a.drift, a.inSilence, a.lastTime = false, 0, 0, 0, false, 0
 	a.changePendingSince = time.Time{}
-	a.frame = 0
+	a.frameTicks = 0
 	if c != nil {
 		// Assume 20 ms if the codec parameters give no frame duration.
-		if a.frame = c.FrameTicks(rate); a.frame <= 0 {
-			a.frame = max(int64(rate)/50, 1)
+		if a.frameTicks = c.FrameTicks(rate); a.frameTicks <= 0 {
+			a.frameTicks = max(int64(rate)/50, 1)
 		}
 	}
 }
@@ -132,7 +132,7 @@ const (
 
 // timestampOffset returns how many milliseconds later than expected a frame's timestamp is.
 func (n *Normalizer) timestampOffset(s *sample) int64 {
-	return s.time - n.run.origin - n.audio.end*1000/int64(n.run.rate)
+	return s.time - n.run.origin - n.audio.end*1000/int64(n.run.audioRate)
 }
 
 // classifyAudio compares a frame's timestamp with the audio and video positions. If the run has
@@ -146,9 +146,9 @@ func (n *Normalizer) classifyAudio(s *sample) audioClass {
 	}
 	// Allow two frames of overlap. Encoders that timestamp frames on arrival jitter this much, and
 	// it averages out.
-	overlap := -2 * max(a.frame, s.samples) * 1000 / int64(n.run.rate)
+	overlap := -2 * max(a.frameTicks, s.samples) * 1000 / int64(n.run.audioRate)
 	if a.inSilence {
-		overlap = -a.frame * 500 / int64(n.run.rate)
+		overlap = -a.frameTicks * 500 / int64(n.run.audioRate)
 	}
 	if a.started && ahead >= overlap && ahead <= jumpThreshold {
 		return audioNext // regardless of video, which may have stopped
@@ -171,12 +171,12 @@ func (n *Normalizer) classifyAudio(s *sample) audioClass {
 
 // emitAudio emits a frame that continues the track.
 func (n *Normalizer) emitAudio(s *sample) error {
-	a, rate := &n.audio, int64(n.run.rate)
+	a, rate := &n.audio, int64(n.run.audioRate)
 	in := ((s.time-n.run.origin)*rate + 500) / 1000
 	gap := in - a.end
-	if n.run.audio.Silence() != nil && (gap*1000 >= minSilenceThreshold*rate || a.inSilence && gap >= a.frame/2) {
+	if n.run.audio.Silence() != nil && (gap*1000 >= minSilenceThreshold*rate || a.inSilence && gap >= a.frameTicks/2) {
 		// Round to whole frames. The remainder, at most half a frame, counts as drift.
-		if err := n.appendSilence((gap+a.frame/2)/a.frame, s.arrival); err != nil {
+		if err := n.appendSilence((gap+a.frameTicks/2)/a.frameTicks, s.arrival); err != nil {
 			return err
 		}
 	}
@@ -193,7 +193,7 @@ func (n *Normalizer) emitAudio(s *sample) error {
 		if limit := rate * 3 / 2000 * driftFrames; a.drift > limit {
 			dts++
 			a.drift -= driftFrames
-		} else if a.drift < -limit && a.frame > 1 {
+		} else if a.drift < -limit && a.frameTicks > 1 {
 			dts--
 			a.drift += driftFrames
 		}
@@ -203,7 +203,7 @@ func (n *Normalizer) emitAudio(s *sample) error {
 		n.countClamped(media.Audio)
 	}
 	a.started, a.inSilence = true, false
-	duration := cmp.Or(s.samples, a.frame)
+	duration := cmp.Or(s.samples, a.frameTicks)
 	a.dts, a.end, a.lastTime, a.arrival = dts, dts+duration, s.time, s.arrival
 	n.trackAudioLag(s)
 	if err := n.emit(s, AudioTrack, dts, dts, duration); err != nil {

@@ -57,7 +57,7 @@ type Normalizer struct {
 	stats      Stats
 	framer     codec.H264Framer
 	framer265  codec.H265Framer
-	gap        videoFill
+	fill       videoFill
 
 	alternates [MaxAlternates]alternateTrack
 
@@ -86,8 +86,8 @@ func (s *sample) independent() bool { return s.key || s.recovery }
 // New returns a normalizer that writes to sink.
 func New(sink Sink, cfg Config) *Normalizer {
 	n := &Normalizer{sink: sink, cfg: cfg}
-	n.startQueue.limit = startQueueSpan
-	n.audio.held.limit = holdSpan
+	n.startQueue.maxSpan = startQueueSpan
+	n.audio.held.maxSpan = holdSpan
 	n.audio.silenceThreshold = minSilenceThreshold
 	return n
 }
@@ -109,7 +109,7 @@ func (n *Normalizer) Packet(p ingest.Packet) error {
 	t := n.unwrapTime(p)
 	_, p.Offset = p.Millis()
 	if p.Codec != nil {
-		n.declare(p.Codec)
+		n.setCodec(p.Codec)
 		return nil
 	}
 	return n.reframe(p, t)
@@ -134,7 +134,7 @@ func (n *Normalizer) handleAccessUnit(p ingest.Packet, t int64) error {
 		return nil
 	}
 	if a.Next != nil {
-		n.declare(a.Next)
+		n.setCodec(a.Next)
 		codec = n.declaredCodec(p.Kind)
 	}
 	if len(a.Payload) == 0 {
@@ -164,9 +164,9 @@ func (n *Normalizer) unwrapTime(p ingest.Packet) int64 {
 	return n.lastTime
 }
 
-// declare activates codec parameters. Repeats have no effect; GStreamer resends them with every tag
+// setCodec activates codec parameters. Repeats have no effect; GStreamer resends them with every tag
 // change.
-func (n *Normalizer) declare(c media.Codec) {
+func (n *Normalizer) setCodec(c media.Codec) {
 	switch c.Kind() {
 	case media.Video:
 		if sameCodec(c, n.video.codec) {

@@ -9,7 +9,7 @@ const runOverlapMargin = 100 * ticksPerMilli
 // Flush pads the current run's tracks to one length, so that another run can follow without a hole
 // in either track. Call it when the encoder is lost. It does nothing without Config.FillGaps.
 func (n *Normalizer) Flush() error {
-	a, v, g := &n.audio, &n.video, &n.gap
+	a, v, g := &n.audio, &n.video, &n.fill
 	if !n.cfg.FillGaps || !v.started {
 		return nil
 	}
@@ -20,17 +20,17 @@ func (n *Normalizer) Flush() error {
 	// decode time and 1.7 to the presentation time, so repeat frames until the two agree.
 	end, step := v.dts+v.duration, v.repeatDuration()
 	extend := func(to int64) { end += max(0, to-end+step/2) / step * step }
-	if g.delay > 0 {
+	if g.reorderDelay > 0 {
 		extend(g.lastPTS + v.duration + runOverlapMargin)
 	}
-	g.delay = 0
+	g.reorderDelay = 0
 	if a.started && n.run.audio.Silence() != nil {
-		rate := int64(n.run.rate)
+		rate := int64(n.run.audioRate)
 		extend(a.end * videoTimescale / rate)
 		// Silence must precede the last frame, or it would get a part of its own and count twice.
 		extend(v.dts + v.duration + step)
 		missing := min(end*rate/videoTimescale-a.end, maxTrackSkew*rate/1000)
-		if err := n.appendSilence((missing+a.frame/2)/a.frame, v.arrival); err != nil {
+		if err := n.appendSilence((missing+a.frameTicks/2)/a.frameTicks, v.arrival); err != nil {
 			return err
 		}
 	}
@@ -44,9 +44,9 @@ func (n *Normalizer) padAudio(end int64) error {
 	if !a.started || n.run.audio.Silence() == nil {
 		return nil
 	}
-	rate := int64(n.run.rate)
+	rate := int64(n.run.audioRate)
 	missing := min(end*rate/videoTimescale-a.end, maxTrackSkew*rate/1000)
-	return n.appendSilence((missing+a.frame/2)/a.frame, n.video.arrival)
+	return n.appendSilence((missing+a.frameTicks/2)/a.frameTicks, n.video.arrival)
 }
 
 // followsRun reports whether players will append the current run to an earlier one.

@@ -24,7 +24,7 @@ const (
 // queue holds samples in arrival order. It evicts the oldest ones when it exceeds queueBytes or
 // queueSamples, or when their arrival times span more than maxSpan.
 type queue struct {
-	limit   time.Duration
+	maxSpan time.Duration
 	samples []sample
 	bytes   int
 }
@@ -33,7 +33,7 @@ type queue struct {
 func (q *queue) push(s sample) (video, audio int) {
 	q.samples = append(q.samples, s)
 	q.bytes += len(s.payload)
-	for len(q.samples) > 1 && (q.bytes > queueBytes || len(q.samples) > queueSamples || s.arrival.Sub(q.samples[0].arrival) > q.limit) {
+	for len(q.samples) > 1 && (q.bytes > queueBytes || len(q.samples) > queueSamples || s.arrival.Sub(q.samples[0].arrival) > q.maxSpan) {
 		if q.remove(0).kind == media.Video {
 			video++
 		} else {

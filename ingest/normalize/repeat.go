@@ -35,31 +35,31 @@ type videoFill struct {
 	stillAt  time.Time // when still was last sent
 
 	// In milliseconds on the encoder's clock.
-	realTime int64 // decode time of the last real frame
-	lag      int64 // how far audio was ahead when that frame arrived
-	overdue  int64 // video is missing up to this time; valid while pausing
+	realTime     int64 // decode time of the last real frame
+	lag          int64 // how far audio was ahead when that frame arrived
+	overdueUntil int64 // video is missing up to this time; valid while pausing
 
-	pausing  bool      // video is overdue while audio continues
-	repeated bool      // frames were inserted since the last real one
-	sparse   bool      // the last real frame ended a filled pause, so another pause is likely
-	late     bool      // real frames have since arrived for the overdue time
-	backoff  time.Time // no frames are repeated before this; see burstBackoff
+	pausing      bool      // video is overdue while audio continues
+	repeated     bool      // frames were inserted since the last real one
+	sparse       bool      // the last real frame ended a filled pause, so another pause is likely
+	late         bool      // real frames have since arrived for the overdue time
+	backoffUntil time.Time // no frames are repeated before this; see burstBackoff
 
 	// In ticks on the run's clock.
-	delay    int64 // smallest composition offset of a keyframe
-	hasDelay bool  // delay is known
-	lastPTS  int64 // highest presentation time so far
-	floor    int64 // real frames must not be presented before this; 0 if nothing was inserted
+	reorderDelay    int64 // smallest composition offset of a keyframe
+	hasReorderDelay bool  // delay is known
+	lastPTS         int64 // highest presentation time so far
+	minPTS          int64 // real frames must not be presented before this; 0 if nothing was inserted
 }
 
 // replacedByRepeats reports whether repeated frames have taken the place of a real frame.
 func (n *Normalizer) replacedByRepeats(s *sample) bool {
-	return n.gap.floor > 0 && s.time >= n.gap.realTime && s.time <= n.video.time
+	return n.fill.minPTS > 0 && s.time >= n.fill.realTime && s.time <= n.video.time
 }
 
 // observeVideo records a real frame and returns its presentation time.
 func (n *Normalizer) observeVideo(s *sample, dts, pts int64) int64 {
-	g := &n.gap
+	g := &n.fill
 	c, ok := s.codec.(*codec.H264)
 	if !n.cfg.FillGaps || !ok {
 		g.repeater = codec.H264Repeater{} // an earlier run may have been H.264
@@ -71,34 +71,34 @@ func (n *Normalizer) observeVideo(s *sample, dts, pts int64) int64 {
 	if s.key && len(s.payload) <= maxStillSize {
 		g.still, g.stillAt = s.payload, s.arrival
 	}
-	if s.key && (!g.hasDelay || pts-dts < g.delay) {
-		g.delay, g.hasDelay = pts-dts, true
+	if s.key && (!g.hasReorderDelay || pts-dts < g.reorderDelay) {
+		g.reorderDelay, g.hasReorderDelay = pts-dts, true
 	}
-	if n.audio.started && pts-dts-g.delay > max(maxReorder*n.video.duration, jumpThreshold*ticksPerMilli) {
+	if n.audio.started && pts-dts-g.reorderDelay > max(maxReorder*n.video.duration, jumpThreshold*ticksPerMilli) {
 		// With B-frames, the first frames after a pause are decoded before it. Show them now:
 		// hls.js would otherwise stretch their segment over the whole pause.
-		pts = max(dts+g.delay, g.lastPTS+1)
+		pts = max(dts+g.reorderDelay, g.lastPTS+1)
 	}
 	if s.key && dts == 0 && n.followsRun() {
 		pts = 0 // cover the reordering delay, which would be a hole after the previous run
 	}
-	if g.floor > 0 {
+	if g.minPTS > 0 {
 		// Frames that an encoder held back during the pause are needed as references. They are
 		// squeezed in after the repeats, a tick apart.
 		sent := (s.time + int64(s.offset) - n.run.origin) * ticksPerMilli
-		if pts = min(pts, max(sent, dts)); pts <= g.floor {
-			pts = g.floor
-			g.floor++
+		if pts = min(pts, max(sent, dts)); pts <= g.minPTS {
+			pts = g.minPTS
+			g.minPTS++
 		}
 	}
 	g.lastPTS = max(g.lastPTS, pts)
 
 	contiguous := s.time-g.realTime <= jumpThreshold
-	if g.pausing && contiguous && s.time < g.overdue {
+	if g.pausing && contiguous && s.time < g.overdueUntil {
 		g.late = true
 	} else {
 		if g.late && contiguous {
-			g.backoff = s.arrival.Add(burstBackoff)
+			g.backoffUntil = s.arrival.Add(burstBackoff)
 		}
 		g.pausing, g.late = false, false
 	}
@@ -112,7 +112,7 @@ func (n *Normalizer) observeVideo(s *sample, dts, pts int64) int64 {
 
 // repeatIfVideoPaused repeats the last frame if audio has continued without video for too long.
 func (n *Normalizer) repeatIfVideoPaused(s *sample) error {
-	g, v := &n.gap, &n.video
+	g, v := &n.fill, &n.video
 	if !n.cfg.FillGaps || !v.started {
 		return nil
 	}
@@ -120,19 +120,19 @@ func (n *Normalizer) repeatIfVideoPaused(s *sample) error {
 	if !g.sparse && !g.repeated && now-g.realTime-v.duration/ticksPerMilli <= jumpThreshold {
 		return nil
 	}
-	g.pausing, g.overdue = true, now-repeatMargin
-	if s.arrival.Before(g.backoff) {
+	g.pausing, g.overdueUntil = true, now-repeatMargin
+	if s.arrival.Before(g.backoffUntil) {
 		return nil
 	}
-	return n.repeatUntil(g.overdue, s.arrival)
+	return n.repeatUntil(g.overdueUntil, s.arrival)
 }
 
 // resumeVideo fills the rest of a pause before the real frame that ends it.
 func (n *Normalizer) resumeVideo(s *sample) error {
-	if !n.gap.repeated || s.time > n.audio.lastTime+jumpThreshold {
+	if !n.fill.repeated || s.time > n.audio.lastTime+jumpThreshold {
 		return nil
 	}
-	n.gap.still = nil
+	n.fill.still = nil
 	return n.repeatUntil(s.time, s.arrival)
 }
 
@@ -142,7 +142,7 @@ func (v *videoTrack) repeatDuration() int64 {
 
 // repeatUntil extends video to a time on the encoder's clock, in milliseconds.
 func (n *Normalizer) repeatUntil(until int64, arrival time.Time) error {
-	g, v := &n.gap, &n.video
+	g, v := &n.fill, &n.video
 	if gap := until - v.time - v.duration/ticksPerMilli; gap > maxTrackSkew || gap > 2*jumpThreshold && !g.repeated {
 		return nil // the segmenter has already continued with audio alone
 	}
@@ -150,7 +150,7 @@ func (n *Normalizer) repeatUntil(until int64, arrival time.Time) error {
 	duration := v.repeatDuration()
 	for dts := v.dts + v.duration; dts+duration/2 <= end; dts += duration {
 		u := media.Unit{
-			Track: VideoTrack, DTS: dts, PTS: dts + g.delay, Duration: duration,
+			Track: VideoTrack, DTS: dts, PTS: dts + g.reorderDelay, Duration: duration,
 			Payload: g.repeater.Frame(), Arrival: arrival, Repeat: true,
 		}
 		if u.Payload == nil {
@@ -163,7 +163,7 @@ func (n *Normalizer) repeatUntil(until int64, arrival time.Time) error {
 			u.Payload, u.Key, g.stillAt = g.still, true, arrival
 		}
 		v.dts, v.duration, v.time = dts, duration, n.run.origin+dts/ticksPerMilli
-		g.repeated, g.lastPTS, g.floor = true, max(g.lastPTS, u.PTS), u.PTS+1
+		g.repeated, g.lastPTS, g.minPTS = true, max(g.lastPTS, u.PTS), u.PTS+1
 		n.stats.Repeated++
 		n.cfg.Metrics.countUnit(media.Video)
 		if err := n.sink.Unit(u); err != nil {

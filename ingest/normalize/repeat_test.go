@@ -143,7 +143,7 @@ func TestAudioIsPaddedToUnrepeatableVideo(t *testing.T) {
 	_, packets := encode(t, testVideo+testAudio+testCodec+"-bf 3")
 	for cut := 100; cut < 115; cut++ {
 		run, n := playLive(t, packets[:cut])
-		n.gap.repeater = codec.H264Repeater{} // as with H.265, which ffmpeg 5 cannot write to FLV
+		n.fill.repeater = codec.H264Repeater{} // as with H.265, which ffmpeg 5 cannot write to FLV
 		frames := len(run.video)
 		must(0, n.Flush())
 		seamless(t, run.audio)

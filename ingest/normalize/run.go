@@ -11,11 +11,11 @@ const videoTimescale = 90000
 
 // run is a stretch of media with one clock and fixed codec parameters, opened by a media.Begin.
 type run struct {
-	open   bool
-	origin int64       // time 0, on the encoder's clock, in milliseconds
-	video  media.Codec // nil if the run has no such track
-	audio  media.Codec
-	rate   uint32 // the audio track's timescale
+	open      bool
+	origin    int64       // time 0, on the encoder's clock, in milliseconds
+	video     media.Codec // nil if the run has no such track
+	audio     media.Codec
+	audioRate uint32 // the audio track's timescale
 }
 
 // Optional interfaces of video and audio codecs.
@@ -36,7 +36,7 @@ func (n *Normalizer) beginRun(reason string, origin int64) error {
 		return err
 	}
 	// The new run may continue a GOP, so the decoder's state carries over.
-	n.gap = videoFill{repeater: n.gap.repeater, backoff: n.gap.backoff}
+	n.fill = videoFill{repeater: n.fill.repeater, backoffUntil: n.fill.backoffUntil}
 	n.run = run{open: true, origin: origin, video: n.video.codec, audio: n.audio.codec}
 	b := media.Begin{
 		VideoExpected: n.announced.Video || n.video.codec != nil,
@@ -59,11 +59,11 @@ func (n *Normalizer) beginRun(reason string, origin int64) error {
 		if s, ok := c.(audioParameters); ok && s.SampleRate() > 0 {
 			t.Timescale, t.Channels = uint32(s.SampleRate()), s.Channels()
 		}
-		n.run.rate = t.Timescale
+		n.run.audioRate = t.Timescale
 		b.Tracks = append(b.Tracks, t)
 	}
 	n.video.beginRun()
-	n.audio.beginRun(n.run.audio, n.run.rate)
+	n.audio.beginRun(n.run.audio, n.run.audioRate)
 	n.stats.Runs++
 	n.stats.LastReason = reason
 	n.cfg.Metrics.countRun(reason)

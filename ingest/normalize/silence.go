@@ -14,13 +14,13 @@ func (n *Normalizer) insertSilence(s *sample) error {
 	if n.run.audio == nil || n.run.audio.Silence() == nil {
 		return nil
 	}
-	until := (s.time - n.run.origin - a.silenceThreshold) * int64(n.run.rate) / 1000
+	until := (s.time - n.run.origin - a.silenceThreshold) * int64(n.run.audioRate) / 1000
 	if until <= a.end {
 		return nil
 	}
 	// Except at the start of a run, video advances by at most jumpThreshold plus one frame, so few
 	// frames are needed.
-	return n.appendSilence((until-a.end+a.frame-1)/a.frame, s.arrival)
+	return n.appendSilence((until-a.end+a.frameTicks-1)/a.frameTicks, s.arrival)
 }
 
 // appendSilence appends silent frames to the audio track. Callers never request more than the
@@ -31,11 +31,11 @@ func (n *Normalizer) appendSilence(frames int64, arrival time.Time) error {
 		s := sample{kind: media.Audio, key: true, payload: n.run.audio.Silence(), arrival: arrival}
 		dts := a.end
 		a.started, a.inSilence = true, true
-		a.dts, a.end, a.drift = dts, dts+a.frame, 0
-		a.lastTime = n.run.origin + a.end*1000/int64(n.run.rate)
+		a.dts, a.end, a.drift = dts, dts+a.frameTicks, 0
+		a.lastTime = n.run.origin + a.end*1000/int64(n.run.audioRate)
 		n.stats.Silent++
 		n.cfg.Metrics.countSilence()
-		if err := n.emit(&s, AudioTrack, dts, dts, a.frame); err != nil {
+		if err := n.emit(&s, AudioTrack, dts, dts, a.frameTicks); err != nil {
 			return err
 		}
 	}

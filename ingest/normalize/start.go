@@ -56,9 +56,9 @@ func (n *Normalizer) startIndex(timedOut bool, now time.Time) int {
 	if v := n.startQueue.first(media.Video); v >= 0 {
 		return v
 	}
-	refused := n.video.awaitingKeySince
-	keyless := !refused.IsZero() && now.Sub(refused) < keyframeWait // still waiting for a keyframe
-	if keyless || !timedOut && (n.video.codec != nil || n.announced.Video) {
+	waitStart := n.video.awaitingKeySince
+	awaitingKey := !waitStart.IsZero() && now.Sub(waitStart) < keyframeWait // still waiting for a keyframe
+	if awaitingKey || !timedOut && (n.video.codec != nil || n.announced.Video) {
 		return -1
 	}
 	return n.startQueue.first(media.Audio)

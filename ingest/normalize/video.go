@@ -156,7 +156,7 @@ func (n *Normalizer) videoJump(s *sample) string {
 	}
 	// Record the interval even if it looks like a jump: a 1 fps stream is regular.
 	expected := v.time + v.duration/(videoTimescale/1000)
-	if !n.gap.repeated {
+	if !n.fill.repeated {
 		v.estimator.add(s.time - v.time)
 	}
 	step := s.time - expected

@@ -48,11 +48,11 @@ type dialer interface {
 // camera is an RTSP connection to a camera that has described its stream.
 type camera struct {
 	*gortsplib.Client
-	description *description.Session
-	conn        *cameraConn
-	diversions  []func()           // pending calls of rtsp.Reader.Divert; see startDiverting
-	stopWatch   func() bool        // stops the context from disconnecting the camera
-	abort       context.CancelFunc // closes conn
+	description  *description.Session
+	conn         *cameraConn
+	diversions   []func()           // pending calls of rtsp.Reader.Divert; see startDiverting
+	stopWatching func() bool        // stops the context from disconnecting the camera
+	abort        context.CancelFunc // closes conn
 
 	// Set by the client's goroutine during a request.
 	scheme        string
@@ -147,7 +147,7 @@ func describe(ctx context.Context, dialer dialer, u *url.URL, fingerprint string
 	if err := c.Start2(); err != nil {
 		return c, err
 	}
-	c.stopWatch = context.AfterFunc(ctx, c.disconnect)
+	c.stopWatching = context.AfterFunc(ctx, c.disconnect)
 	var err error
 	if c.description, _, err = c.Describe((*base.URL)(u)); err == nil {
 		err = checkControls(c.description)
@@ -270,7 +270,7 @@ func (c *camera) startDiverting() {
 }
 
 func (c *camera) close() {
-	c.stopWatch()
+	c.stopWatching()
 	c.disconnect()
 }
 

@@ -75,10 +75,10 @@ type attempt struct {
 	tracks  []rtp.Selection
 	rtpInfo headers.RTPInfo
 
-	once   sync.Once
-	opened chan struct{} // closed when feed is set
-	peer   *limit.Peer
-	feed   *rtsp.Feed
+	openOnce sync.Once
+	opened   chan struct{} // closed when feed is set
+	peer     *limit.Peer
+	feed     *rtsp.Feed
 }
 
 // run plays the camera's stream until the camera, the session or the context ends.
@@ -132,8 +132,8 @@ func (a *attempt) play() error {
 		a.tracks = append(a.tracks, t)
 		c.routeTrack(t.Media, response, func(p *pion.Packet) {
 			// The broadcast starts with the first packet, so a camera without media never goes live.
-			a.once.Do(func() {
-				if err := a.open(reports[:len(a.tracks)]); err != nil {
+			a.openOnce.Do(func() {
+				if err := a.openSession(reports[:len(a.tracks)]); err != nil {
 					a.stop(err)
 				}
 			})
@@ -169,7 +169,7 @@ func (a *attempt) setStartTimes() {
 }
 
 // openSession opens the ingest session, and passes it the sender reports that arrived earlier.
-func (a *attempt) open(reports []rtcp.Packet) (err error) {
+func (a *attempt) openSession(reports []rtcp.Packet) (err error) {
 	if a.peer, err = a.Limiter.Admit(limit.AddrPort(a.camera.conn.RemoteAddr()), func() { a.stop(userError(errNoMedia)) }); err != nil {
 		return jobs.Fail("refused", err)
 	}

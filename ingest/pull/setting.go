@@ -105,8 +105,8 @@ func (r Request) KeepsCamera(old Setting) bool {
 
 var (
 	// hostPrefix matches a host and port at the start of a URL's remainder.
-	hostPrefix  = regexp.MustCompile(`^(\[[0-9a-fA-F:.]+(?:%[\w.-]+)?\]|[\w.-]+)(?::(\d+))?(?:[/?]|$)`)
-	strayEscape = regexp.MustCompile(`%([0-9a-fA-F]{2})?`)
+	hostPrefix    = regexp.MustCompile(`^(\[[0-9a-fA-F:.]+(?:%[\w.-]+)?\]|[\w.-]+)(?::(\d+))?(?:[/?]|$)`)
+	percentEscape = regexp.MustCompile(`%([0-9a-fA-F]{2})?`)
 )
 
 // parseURL reads a URL as people paste it, with a password that may contain unescaped @ : / ? # %.
@@ -131,7 +131,7 @@ func parseURL(text string) (s Setting, err error) {
 	if port, err := strconv.ParseUint(m[2], 10, 16); m[2] != "" && (err != nil || port == 0) {
 		return s, errURL
 	}
-	rest = strayEscape.ReplaceAllStringFunc(rest, func(escape string) string {
+	rest = percentEscape.ReplaceAllStringFunc(rest, func(escape string) string {
 		if escape == "%" {
 			return "%25"
 		}

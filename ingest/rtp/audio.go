@@ -31,16 +31,16 @@ type audioDepacketizer struct {
 	// mayFragment is set for AAC, where a packet without the marker bit is a fragment. Some cameras
 	// never set the bit, so such a packet is held in unmarked until the next one, whose timestamp
 	// shows whether the frame continues.
-	fragments bool
-	unmarked  receivedPacket
-	pts       int64 // of unmarked
+	mayFragment bool
+	unmarked    receivedPacket
+	pts         int64 // of unmarked
 }
 
 func (a *audioDepacketizer) write(p *rtp.Packet, pts int64, lost bool, at time.Time) error {
 	if err := a.flush(pts != a.pts && !lost); err != nil {
 		return err
 	}
-	if a.fragments && !p.Marker {
+	if a.mayFragment && !p.Marker {
 		a.unmarked, a.pts = receivedPacket{p, at}, pts
 		return nil
 	}

@@ -64,8 +64,8 @@ func newClock(rate int) clock {
 	return clock{rate: uint32(rate), longestStep: maxJump / 2, transit: [2]time.Duration{unknownTime, unknownTime}}
 }
 
-// now returns the media time of the last packet.
-func (c *clock) now() time.Duration { return media.Ticks(c.ticks, c.rate) }
+// mediaTime returns the media time of the last packet.
+func (c *clock) mediaTime() time.Duration { return media.Ticks(c.ticks, c.rate) }
 
 // unwrap returns the media time of a packet in ticks. After a jump it continues by arrival time.
 // The session's time counts from origin.
@@ -79,7 +79,7 @@ func (c *clock) unwrap(stamp uint32, at, origin time.Time, reordered bool) int64
 	step, elapsed := int64(int32(stamp-c.stamp)), max(at.Sub(c.lastArrival), 0)
 	d, allowed := media.Ticks(step, c.rate), min(minJump+2*c.longestStep, maxJump)
 	// A sender that skips media to clear a backlog steps ahead too, but its packets are not early.
-	early := c.arrivalZero() != unknownTime && at.Sub(origin)-c.now()-d < c.arrivalZero()-minJump
+	early := c.arrivalZero() != unknownTime && at.Sub(origin)-c.mediaTime()-d < c.arrivalZero()-minJump
 	switch {
 	case d < -allowed, d < -minJump && !reordered, d > elapsed+maxJump, d > elapsed+allowed && early:
 		c.reported, c.start = false, nil
@@ -121,7 +121,7 @@ func (c *clock) arrivalZero() time.Duration { return min(c.transit[0], c.transit
 // startZero returns how long after the tracks' common start (see Track.SetStart) media time 0 was.
 // It returns false if that is unknown or older than startLifetime.
 func (c *clock) startZero() (time.Duration, bool) {
-	if c.start == nil || c.now() > startLifetime {
+	if c.start == nil || c.mediaTime() > startLifetime {
 		return 0, false
 	}
 	return media.Ticks(int64(int32(c.first-*c.start)), c.rate), true

@@ -49,10 +49,10 @@ type detector struct {
 	ssrc           uint32    // of the last packet that was admitted
 	sequence       uint16    // sequence number of that packet
 
-	window        time.Time     // when the measurement of the clock rate started
-	audio, video  time.Duration // the tracks' media times at windowStart
-	suspectedRate int           // the rate that the previous window suggested instead, or 0
-	average       speedAverage  // used without video
+	windowStart                time.Time     // when the measurement of the clock rate started
+	audioAtStart, videoAtStart time.Duration // the tracks' media times at windowStart
+	suspectedRate              int           // the rate that the previous window suggested instead, or 0
+	average                    speedAverage  // used without video
 }
 
 // speedAverage measures the mean speed of a track's clock since its rate last changed. It leaves
@@ -72,11 +72,11 @@ func (a *speedAverage) confirms(c *clock, at time.Time, speed float64) bool {
 		*a = speedAverage{rate: c.rate}
 		return false
 	case a.since.IsZero():
-		a.since, a.from = at, c.now()
+		a.since, a.from = at, c.mediaTime()
 		return false
 	}
 	elapsed := at.Sub(a.since)
-	overall := (c.now() - a.from).Seconds() / elapsed.Seconds()
+	overall := (c.mediaTime() - a.from).Seconds() / elapsed.Seconds()
 	a.accurate = a.accurate || withinTolerance(overall, 1)
 	return !a.accurate && elapsed >= minAverage && withinTolerance(overall, speed)
 }
@@ -174,8 +174,8 @@ func (t *Track) countIgnored(payloadType uint8, at time.Time) error {
 	return nil
 }
 
-// detect adapts the track to the video codec or audio clock rate of the next packet.
-func (t *Track) detect(a receivedPacket) error {
+// detectFormat adapts the track to the video codec or audio clock rate of the next packet.
+func (t *Track) detectFormat(a receivedPacket) error {
 	if t.kind == media.Audio {
 		return t.measureRate(a.at)
 	}
@@ -200,19 +200,19 @@ func (t *Track) detect(a receivedPacket) error {
 // the same window. Without video, the rate must have been wrong from the start.
 func (t *Track) measureRate(at time.Time) error {
 	d, video := t.detector, t.receiver.sync.video
-	elapsed := at.Sub(d.window)
+	elapsed := at.Sub(d.windowStart)
 	if elapsed < rateWindow {
 		return nil
 	}
-	speed, steady := (t.clock.now()-d.audio).Seconds()/elapsed.Seconds(), false
+	speed, steady := (t.clock.mediaTime()-d.audioAtStart).Seconds()/elapsed.Seconds(), false
 	if video == nil {
 		steady = d.average.confirms(&t.clock, at, speed)
 	} else {
-		steady = withinTolerance((video.clock.now() - d.video).Seconds(), elapsed.Seconds())
-		d.video = video.clock.now()
+		steady = withinTolerance((video.clock.mediaTime() - d.videoAtStart).Seconds(), elapsed.Seconds())
+		d.videoAtStart = video.clock.mediaTime()
 	}
 	previous := d.suspectedRate
-	d.window, d.audio, d.suspectedRate = at, t.clock.now(), 0
+	d.windowStart, d.audioAtStart, d.suspectedRate = at, t.clock.mediaTime(), 0
 	if !steady || max(speed, 1/speed) < minRateError {
 		return nil
 	}
@@ -225,7 +225,7 @@ func (t *Track) measureRate(at time.Time) error {
 	if d.suspectedRate == 0 || d.suspectedRate != previous {
 		return nil
 	}
-	d.window = time.Time{}
+	d.windowStart = time.Time{}
 	switch f := t.format.(type) { // the clock of PCM is its sample rate
 	case *format.G711:
 		return t.setFormat(&format.G711{MULaw: f.MULaw, SampleRate: previous, ChannelCount: f.ChannelCount})

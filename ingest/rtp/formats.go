@@ -123,7 +123,7 @@ var linearFormats = map[int]string{8: "u8", 16: "s16be", 24: "s24be"}
 func newDepacketizer(ctx context.Context, t *Track, f format.Format) (depacketizer, error) {
 	var video videoSyntax
 	var audio audioSyntax
-	var fragments bool
+	var mayFragment bool
 	var err error
 	switch f := f.(type) {
 	case *format.H264:
@@ -134,10 +134,10 @@ func newDepacketizer(ctx context.Context, t *Track, f format.Format) (depacketiz
 		video, err = newAV1(f)
 	case *format.MPEG4Audio:
 		audio, err = newAAC(f)
-		fragments = true
+		mayFragment = true
 	case *format.MPEG4AudioLATM:
 		audio, err = newLATM(f)
-		fragments = true
+		mayFragment = true
 	case *format.Opus:
 		audio, err = newOpus()
 	case *format.MPEG1Audio:
@@ -155,5 +155,5 @@ func newDepacketizer(ctx context.Context, t *Track, f format.Format) (depacketiz
 	if video != nil {
 		return &videoDepacketizer{track: t, syntax: video}, err
 	}
-	return &audioDepacketizer{track: t, decode: audio, fragments: fragments}, err
+	return &audioDepacketizer{track: t, decode: audio, mayFragment: mayFragment}, err
 }

@@ -13,14 +13,14 @@ import (
 
 // pcmDepacketizer converts G.711 and linear PCM to AAC.
 type pcmDepacketizer struct {
-	track  *Track
-	stream *convert.Stream
-	frame  int   // bytes per sample of all channels
-	err    error // the first error from the session
+	track      *Track
+	stream     *convert.Stream
+	sampleSize int   // bytes per sample of all channels
+	err        error // the first error from the session
 }
 
 func newPCM(ctx context.Context, t *Track, in convert.Input, bits int) (*pcmDepacketizer, error) {
-	d := &pcmDepacketizer{track: t, frame: in.Channels * bits / 8}
+	d := &pcmDepacketizer{track: t, sampleSize: in.Channels * bits / 8}
 	var err error
 	d.stream, err = t.receiver.opts.Converter.Start(ctx, in, func(p ingest.Packet) {
 		d.err = cmp.Or(d.err, t.send(p))
@@ -31,7 +31,7 @@ func newPCM(ctx context.Context, t *Track, in convert.Input, bits int) (*pcmDepa
 func (d *pcmDepacketizer) write(p *rtp.Packet, pts int64, _ bool, at time.Time) error {
 	// Other tracks are observed at the start of a packet's last frame. PCM has no frames, so it
 	// borrows the duration of a video frame.
-	last := int64(len(p.Payload)/d.frame) - assumedFrameTicks*int64(d.track.clock.rate)/videoClockRate
+	last := int64(len(p.Payload)/d.sampleSize) - assumedFrameTicks*int64(d.track.clock.rate)/videoClockRate
 	d.track.observe(pts+max(last, 0), at)
 	err := d.stream.WriteSamples(pts, p.Payload)
 	return cmp.Or(d.err, err)

@@ -200,7 +200,7 @@ func (t *Track) drain(now time.Time) error {
 			continue // padding
 		}
 		if t.detector != nil {
-			if err := t.detect(a); err != nil {
+			if err := t.detectFormat(a); err != nil {
 				return err
 			}
 		}

@@ -38,7 +38,7 @@ type synchronizer struct {
 	layers    []*layer  // empty without simulcast; video is one of them
 	lastFrame time.Time // the latest arrival on any layer
 
-	start, window time.Time // the first frame's arrival; the start of the transitWindow
+	start, windowStart time.Time // the first frame's arrival; the start of the transitWindow
 
 	released  bool // the wait at the start is over, and nothing is held
 	held      []ingest.Packet
@@ -50,10 +50,10 @@ type synchronizer struct {
 // observe records a frame's arrival time, from which the skew between the tracks is estimated.
 func (s *synchronizer) observe(t *Track, dts int64, at time.Time) {
 	if s.start.IsZero() {
-		s.start, s.window = at, at
+		s.start, s.windowStart = at, at
 	}
-	if at.Sub(s.window) >= transitWindow {
-		s.window = at
+	if at.Sub(s.windowStart) >= transitWindow {
+		s.windowStart = at
 		for _, t := range t.receiver.Tracks {
 			t.clock.nextWindow()
 		}
@@ -78,7 +78,7 @@ func (s *synchronizer) send(t *Track, p ingest.Packet) error {
 	s.held, s.heldBytes = append(s.held, p), s.heldBytes+len(p.Data)
 	s.hasVideo = s.hasVideo || t == s.video && p.Codec == nil
 	if t == s.audio && p.Codec == nil {
-		s.hasAudio = t.clock.now()-media.Ticks(p.DTS, p.Timescale) <= maxConversionLag
+		s.hasAudio = t.clock.mediaTime()-media.Ticks(p.DTS, p.Timescale) <= maxConversionLag
 	}
 	if p.Codec == nil && s.ready(p.Arrival) || s.heldBytes > maxHeldBytes || len(s.held) > maxHeld {
 		return s.release()

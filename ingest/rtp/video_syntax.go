@@ -41,8 +41,8 @@ func (p *parameterSets) takeChanged() bool {
 }
 
 // ignoreIncomplete turns the library's request for more packets into an empty result.
-func ignoreIncomplete[T any](result T, err, more error) (T, error) {
-	if errors.Is(err, more) {
+func ignoreIncomplete[T any](result T, err, errNeedMore error) (T, error) {
+	if errors.Is(err, errNeedMore) {
 		err = nil
 	}
 	return result, err

@@ -19,11 +19,11 @@ type player struct {
 	path     string
 	playback Playback
 
-	mu      sync.Mutex
-	session *gortsplib.ServerSession // nil unless playing
-	stop    func()                   // ends Run and waits for it
-	paused  *time.Timer              // disconnects the player after pauseTimeout
-	closed  bool
+	mu         sync.Mutex
+	session    *gortsplib.ServerSession // nil unless playing
+	stop       func()                   // ends Run and waits for it
+	pauseTimer *time.Timer              // disconnects the player after pauseTimeout
+	closed     bool
 }
 
 // describe handles DESCRIBE and a player's SETUP. The first such request admits the client as a
@@ -44,7 +44,7 @@ func (c *client) describe(r *base.Request, path, query string) (*base.Response, 
 	if refusal != nil {
 		return refusal, nil, nil // the client may repeat the request with a password
 	}
-	p = &player{client: c, path: path, playback: playback, paused: time.AfterFunc(pauseTimeout, c.disconnect)}
+	p = &player{client: c, path: path, playback: playback, pauseTimer: time.AfterFunc(pauseTimeout, c.disconnect)}
 	c.mu.Lock()
 	c.player = p
 	c.mu.Unlock()
@@ -74,7 +74,7 @@ func (p *player) play(r *gortsplib.ServerHandlerOnPlayCtx) *base.Response {
 	if p.closed {
 		return statusResponse(base.StatusServiceUnavailable, "")
 	}
-	p.paused.Stop()
+	p.pauseTimer.Stop()
 	c.playHeader.Store(new(p.playback.Header(r.Session, r.Request.URL)))
 	ctx, cancel := context.WithCancel(c.ctx)
 	done := make(chan struct{})
@@ -95,7 +95,7 @@ func (p *player) pause(s *gortsplib.ServerSession) {
 	if s != nil && s == p.session {
 		p.stop() // Run takes no lock of ours, and returns promptly
 		p.session = nil
-		p.paused.Reset(pauseTimeout)
+		p.pauseTimer.Reset(pauseTimeout)
 	}
 }
 
@@ -105,6 +105,6 @@ func (p *player) close() {
 	playing := p.session
 	p.mu.Unlock()
 	p.pause(playing)
-	p.paused.Stop()
+	p.pauseTimer.Stop()
 	p.playback.Close()
 }

@@ -41,7 +41,7 @@ type Reader struct {
 	channels [256]atomic.Pointer[func([]byte)] // handler of each diverted channel
 
 	buffer, pending []byte // pending is the part of buffer that the library has yet to read
-	raw             int    // bytes to pass on unchanged after pending
+	rawBytes        int    // bytes to pass on unchanged after pending
 	started         bool
 	inHeader        bool
 	bodySize        int
@@ -69,7 +69,7 @@ func (r *Reader) Divert(channel int, onRTP func(*pion.Packet), onRTCP func(rtcp.
 }
 
 func (r *Reader) Read(p []byte) (n int, err error) {
-	for len(r.pending) == 0 && r.raw == 0 {
+	for len(r.pending) == 0 && r.rawBytes == 0 {
 		if err := r.next(); err != nil {
 			return 0, err
 		}
@@ -79,8 +79,8 @@ func (r *Reader) Read(p []byte) (n int, err error) {
 		r.pending = r.pending[n:]
 		return n, nil
 	}
-	n, err = r.in.Read(p[:min(len(p), r.raw)])
-	r.raw -= n
+	n, err = r.in.Read(p[:min(len(p), r.rawBytes)])
+	r.rawBytes -= n
 	return n, err
 }
 
@@ -110,7 +110,7 @@ func (r *Reader) next() error {
 func (r *Reader) readFrame(channel byte, size int) error {
 	handle := r.channels[channel].Load()
 	if handle == nil {
-		r.raw = frameHeaderSize + size
+		r.rawBytes = frameHeaderSize + size
 		return nil
 	}
 	frame := make([]byte, frameHeaderSize+size)
@@ -139,7 +139,7 @@ func (r *Reader) readLine() error {
 			r.buffer = append(r.buffer, " -"...) // the library requires a reason phrase
 		}
 	case len(line) == 0:
-		r.inHeader, r.raw = false, r.bodySize
+		r.inHeader, r.rawBytes = false, r.bodySize
 	case bytes.EqualFold(name, []byte("Content-Length")):
 		size, _ := strconv.ParseUint(string(bytes.TrimSpace(value)), 10, 30) // the library refuses an invalid one
 		r.bodySize = int(size)

@@ -29,10 +29,10 @@ import (
 
 const (
 	// readInterval is the interval between reads. Wake-ups are most of the CPU cost of a stream.
-	tick = 20 * time.Millisecond
+	readInterval = 20 * time.Millisecond
 	// recoveryInterval replaces it while packets are missing, to leave time for more
 	// retransmissions.
-	recoveryTick = 5 * time.Millisecond
+	recoveryInterval = 5 * time.Millisecond
 	// burstPause replaces readInterval after burstSize datagrams, so that the socket does not
 	// overflow.
 	burstPause, burstSize = 2 * time.Millisecond, 64
@@ -91,10 +91,10 @@ func (s *Server) Run(ctx context.Context) error {
 			_ = s.socket.wait(ctx) // if it cannot wait, such as without a free descriptor, the loop polls
 		}
 		count := s.receive(ctx)
-		now, pause := time.Now(), tick
+		now, pause := time.Now(), readInterval
 		for _, c := range s.conns {
 			if c.receiver.recoverUntil > now.Sub(c.start) {
-				pause = recoveryTick
+				pause = recoveryInterval
 			}
 			if err := c.tick(now); err != nil {
 				s.remove(c, err)
@@ -133,7 +133,7 @@ func (s *Server) handle(ctx context.Context, datagram []byte, from route, now ti
 	}
 	h := p.Header()
 	if h.IsControlPacket && h.ControlType == packet.CTRLTYPE_HANDSHAKE {
-		from.source = bytes.Clone(from.source)
+		from.packetInfo = bytes.Clone(from.packetInfo)
 		s.handshake(ctx, p, from, now)
 	} else if c := s.conns[h.DestinationSocketId]; c != nil && c.route.remote == from.remote {
 		if err := c.handle(p, now); err != nil {

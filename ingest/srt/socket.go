@@ -34,9 +34,9 @@ type socket struct {
 type route struct {
 	remote netip.AddrPort
 	zone   uint32
-	// source is the packet information that came with the peer's datagram. Sending it back makes
+	// packetInfo is the packet information that came with the peer's datagram. Sending it back makes
 	// a machine with several addresses answer from the one that the peer called.
-	source []byte
+	packetInfo []byte
 }
 
 // newSocket takes the socket from udp, which it closes.
@@ -87,7 +87,7 @@ func (s *socket) read() (datagram []byte, from route, ok bool) {
 	case *unix.SockaddrInet6:
 		from.remote, from.zone = netip.AddrPortFrom(netip.AddrFrom16(a.Addr), uint16(a.Port)), a.ZoneId
 	}
-	from.source = s.oob[:oobn]
+	from.packetInfo = s.oob[:oobn]
 	return s.data[:n], from, true
 }
 
@@ -98,7 +98,7 @@ func (s *socket) send(to route, datagram []byte) {
 	if ip.Is4() {
 		addr = &unix.SockaddrInet4{Addr: ip.As4(), Port: port}
 	}
-	_ = unix.Sendmsg(s.fd, datagram, to.source, addr, 0)
+	_ = unix.Sendmsg(s.fd, datagram, to.packetInfo, addr, 0)
 }
 
 // encodeControl encodes a control packet. A nil body stands for the padding that libsrt expects.

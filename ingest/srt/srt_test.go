@@ -258,8 +258,8 @@ func TestClockDrift(t *testing.T) {
 			r.push(p, at)
 		}
 		push(1, now)
-		early := r.tick(now + minLatency - tick)
-		push(0, now+minLatency-tick) // retransmitted just in time
+		early := r.tick(now + minLatency - readInterval)
+		push(0, now+minLatency-readInterval) // retransmitted just in time
 		if due := r.tick(now + minLatency); len(early) > 0 || !bytes.Equal(due, []byte{0, 1}) {
 			t.Fatalf("after %v: delivered %v early and %v on time", now, early, due)
 		}

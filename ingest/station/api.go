@@ -26,7 +26,7 @@ func (s *Service) Operations() []api.Operation {
 	return slices.Concat(
 		[]api.Operation{
 			api.Handle(op("getOnAir", "GET", "on-air", "Get what is on the air on a stream."), s.getOnAir),
-			api.Handle(op("startPlayout", "POST", "on-air", "Start a broadcast with the schedule or the fallback, without an encoder."), s.start),
+			api.Handle(op("startPlayout", "POST", "on-air", "Start a broadcast with the schedule or the fallback, without an encoder."), s.startPlayout),
 			api.Handle(op("listPresenters", "GET", "presenters", "List a stream's presenters and their passwords."), s.listPresenters),
 			api.Handle(op("addPresenter", "POST", "presenters", "Add a presenter, with a new source password."), s.addPresenter),
 			api.Handle(op("deletePresenter", "DELETE", "presenters/{presenter}", "Revoke a presenter's password, and disconnect them."), s.deletePresenter),
@@ -87,7 +87,7 @@ func (s *Service) getOnAir(c *api.Call, _, _ *api.None) (onAirReply, error) {
 
 // startPlayout opens a broadcast as an encoder would and disconnects at once, so that the schedule
 // or the fallback takes over.
-func (s *Service) start(c *api.Call, _, _ *api.None) (api.None, error) {
+func (s *Service) startPlayout(c *api.Call, _, _ *api.None) (api.None, error) {
 	ctx, id := c.Context(), c.Video.LiveID()
 	if err := c.CheckConfigure(); err != nil {
 		return api.None{}, err
@@ -100,20 +100,20 @@ func (s *Service) start(c *api.Call, _, _ *api.None) (api.None, error) {
 	}
 	switch live, err := s.opts.Lives.Register.ByKey(ctx, c.Video.Live.Key); {
 	case err != nil:
-		return api.None{}, refusal(err)
+		return api.None{}, refusalError(err)
 	case live.RehearsalOf != "":
 		return api.None{}, api.CodeErrorf(http.StatusConflict, "station_rehearsing", "Turn off rehearsal for this stream first.")
 	}
 	session, err := s.opts.Lives.Publish(ctx, broadcast.Request{Key: c.Video.Live.Key, Protocol: fallback.Protocol})
 	if err != nil {
-		return api.None{}, refusal(err)
+		return api.None{}, refusalError(err)
 	}
 	session.Close(broadcast.Goodbye)
 	return api.None{}, nil
 }
 
 // refusalError converts the reason why an encoder would be rejected to an API error.
-func refusal(err error) error {
+func refusalError(err error) error {
 	if r, ok := errors.AsType[*broadcast.Refusal](err); ok {
 		return api.Errorf(http.StatusConflict, "The broadcast cannot start: %s.", r.Text)
 	}

@@ -42,8 +42,8 @@ type exportQuery struct {
 // period returns the start of the first day and the end of the last.
 func (q exportQuery) period(zone *time.Location) (from, to time.Time, err error) {
 	var invalid schema.FieldErrors
-	parse := func(field, text, standard string) time.Time {
-		t, err := time.ParseInLocation(time.DateOnly, cmp.Or(text, standard), zone)
+	parse := func(field, text, defaultText string) time.Time {
+		t, err := time.ParseInLocation(time.DateOnly, cmp.Or(text, defaultText), zone)
 		if err != nil {
 			invalid = append(invalid, schema.FieldError{Field: field, Text: "must be a date such as 2026-01-31"})
 		}
@@ -92,7 +92,7 @@ func (s *Service) exportPlays(c *api.Call) error {
 			panic(http.ErrAbortHandler) // a truncated report must not look complete
 		}
 		at := p.At.In(zone)
-		if out.Write([]string{at.Format(time.DateTime), at.Format("UTC-07:00"), asText(p.Title), p.Source, asText(p.Name), strconv.Itoa(p.Listeners)}) != nil {
+		if out.Write([]string{at.Format(time.DateTime), at.Format("UTC-07:00"), escapeCell(p.Title), p.Source, escapeCell(p.Name), strconv.Itoa(p.Listeners)}) != nil {
 			return nil // the client has gone
 		}
 	}
@@ -102,18 +102,18 @@ func (s *Service) exportPlays(c *api.Call) error {
 
 // spreadsheetFormula matches the start of a formula, also where a spreadsheet that expects
 // semicolons splits a cell.
-var formula = regexp.MustCompile(`(^|;)([\s"]*[=+\-@＝＋－＠])`)
+var spreadsheetFormula = regexp.MustCompile(`(^|;)([\s"]*[=+\-@＝＋－＠])`)
 
 // spreadsheetValue matches the words that an English spreadsheet converts: "True", "May 4" and "3
 // AM".
-var value = regexp.MustCompile(`(?i)^\s*(true|false|[\d\W]*(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*\W*\d[\d\W]*|` +
+var spreadsheetValue = regexp.MustCompile(`(?i)^\s*(true|false|[\d\W]*(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*\W*\d[\d\W]*|` +
 	`\d[\d\W]*((jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*|[ap]m?)|#n/a)\s*$`)
 
 // escapeCell inserts apostrophes where a spreadsheet would see a formula, a number or a date.
-func asText(cell string) string {
-	cell = formula.ReplaceAllString(cell, "$1'$2")
-	_, notNumber := strconv.ParseFloat(cell, 64)
-	if cell != "" && cell[0] != '\'' && (notNumber == nil || value.MatchString(cell) || !strings.ContainsFunc(cell, unicode.IsLetter)) {
+func escapeCell(cell string) string {
+	cell = spreadsheetFormula.ReplaceAllString(cell, "$1'$2")
+	_, parseErr := strconv.ParseFloat(cell, 64)
+	if cell != "" && cell[0] != '\'' && (parseErr == nil || spreadsheetValue.MatchString(cell) || !strings.ContainsFunc(cell, unicode.IsLetter)) {
 		return "'" + cell
 	}
 	return cell

@@ -64,7 +64,7 @@ func (s *Service) deletePresenter(c *api.Call, _, _ *api.None) (api.None, error)
 	if err := s.opts.Store.RemovePresenter(ctx, id, stream.Presenters[i]); err != nil {
 		return api.None{}, err
 	}
-	if on := s.presenting(ctx, id, stream.Presenters[i].Name); on != "" {
+	if on := s.presenterStream(ctx, id, stream.Presenters[i].Name); on != "" {
 		s.opts.Broadcasts.Expel(on)
 	}
 	return api.None{}, nil

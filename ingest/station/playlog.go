@@ -48,16 +48,16 @@ type PlayLog struct {
 type streamLog struct {
 	last    stations.Play
 	unsaved []stations.Play
-	titles  *rate.Limiter // limits the rate of entries
+	limiter *rate.Limiter // limits the rate of entries
 }
 
 // playEvent is something that may add an entry to the log.
-type cause int
+type playEvent int
 
 const (
-	connected cause = iota // a source connected
-	titleSet               // a source sent a title
-	played                 // the schedule or the fallback started a track
+	eventConnected playEvent = iota // a source connected
+	eventTitleSet                   // a source sent a title
+	eventPlayed                     // the schedule or the fallback started a track
 )
 
 // NewPlayLog returns a PlayLog. now returns the cluster's time.
@@ -69,13 +69,13 @@ func NewPlayLog(store *stations.Store, c *catalog.Catalog, status func(media.Liv
 }
 
 // Connected logs that a source has connected. It may never send a title.
-func (l *PlayLog) Connected(id media.LiveID) { l.note(id, connected, "") }
+func (l *PlayLog) Connected(id media.LiveID) { l.enqueueEvent(id, eventConnected, "") }
 
 // TitleSet logs a title that a source has sent, unless it only repeats the last one.
-func (l *PlayLog) TitleSet(id media.LiveID, title string) { l.note(id, titleSet, title) }
+func (l *PlayLog) TitleSet(id media.LiveID, title string) { l.enqueueEvent(id, eventTitleSet, title) }
 
 // played logs a track of the schedule or the fallback, even if the same one played last.
-func (l *PlayLog) played(id media.LiveID, title string) { l.note(id, played, title) }
+func (l *PlayLog) played(id media.LiveID, title string) { l.enqueueEvent(id, eventPlayed, title) }
 
 // ReplaySaved adds the titles and their times to the description of a station's new replay.
 func (l *PlayLog) ReplaySaved(video string) {
@@ -99,7 +99,7 @@ func (l *PlayLog) flush(ctx context.Context) {
 	}
 }
 
-func (l *PlayLog) note(id media.LiveID, c cause, title string) {
+func (l *PlayLog) enqueueEvent(id media.LiveID, c playEvent, title string) {
 	seen := time.Now()
 	l.enqueue(func(ctx context.Context) { l.add(ctx, id, c, title, seen) })
 }
@@ -131,7 +131,7 @@ func (l *PlayLog) Run(ctx context.Context, listeners func(video string) int) err
 
 // add logs an event that happened at the time seen, unless the stream is not a station, or the
 // entry is a duplicate or exceeds the rate limit.
-func (l *PlayLog) add(ctx context.Context, id media.LiveID, c cause, title string, seen time.Time) {
+func (l *PlayLog) add(ctx context.Context, id media.LiveID, c playEvent, title string, seen time.Time) {
 	if stream, _ := l.store.Get(ctx, id); stream.Station == nil {
 		delete(l.streams, id)
 		return
@@ -143,17 +143,17 @@ func (l *PlayLog) add(ctx context.Context, id media.LiveID, c cause, title strin
 	}
 	// fallback.Player reports its tracks through played, but their titles reach TitleSet too. So
 	// accept only played from the Player, and only the other events from a live source.
-	if live := p.Source == stations.SourcePresenter || p.Source == stations.SourceEncoder; p.Source == "" || live == (c == played) {
+	if live := p.Source == stations.SourcePresenter || p.Source == stations.SourceEncoder; p.Source == "" || live == (c == eventPlayed) {
 		return
 	}
 	s := l.streams[id]
 	if s == nil {
-		s = &streamLog{titles: rate.NewLimiter(rate.Every(titleInterval), titleBurst)}
+		s = &streamLog{limiter: rate.NewLimiter(rate.Every(titleInterval), titleBurst)}
 		l.streams[id] = s
 	}
 	sameSource := p.Source == s.last.Source && p.Name == s.last.Name
-	repeated := c == titleSet && sameSource && p.Title == s.last.Title
-	if repeated || !s.titles.Allow() {
+	repeated := c == eventTitleSet && sameSource && p.Title == s.last.Title
+	if repeated || !s.limiter.Allow() {
 		return
 	}
 	s.last, s.unsaved = p, append(s.unsaved[max(len(s.unsaved)-maxUnsaved+1, 0):], p)

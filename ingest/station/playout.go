@@ -40,7 +40,7 @@ func (s *Service) Register(supervisor *jobs.Supervisor) api.Routes {
 				if err != nil {
 					return nil, err
 				}
-				return lineup.at(&stream, s.opts.Now())
+				return lineup.programsAt(&stream, s.opts.Now())
 			})
 		},
 	})
@@ -57,7 +57,7 @@ type lineup struct {
 // programsAt returns what to play at a time, in order of preference: the scheduled playlist, the
 // fallback and, as a last resort against dead air, the playlists of the other slots that are not
 // shows.
-func (l *lineup) at(stream *stations.Stream, now time.Time) ([]fallback.Program, error) {
+func (l *lineup) programsAt(stream *stations.Stream, now time.Time) ([]fallback.Program, error) {
 	schedule, minute := stream.Schedule, now.Truncate(time.Minute)
 	if !schedule.HasPlaylist() {
 		return nil, nil

@@ -13,7 +13,7 @@ import (
 
 // maxNewRecording is the longest that a new recording can be when Shows.Recording first sees it. A
 // longer one began before the schedule was saved.
-const newRecording = time.Minute
+const maxNewRecording = time.Minute
 
 // Shows gives each scheduled show a replay of its own. It implements register.Shows.
 type Shows struct {
@@ -34,7 +34,7 @@ func (s Shows) Recording(ctx context.Context, id media.LiveID) (show, over bool,
 	name, known, err := s.Store.Episode(ctx, status.Session)
 	due := stream.Schedule.At(s.Now()).EpisodeName()
 	if err == nil && !known && stream.Schedule != nil {
-		if status.Recording.Duration < newRecording {
+		if status.Recording.Duration < maxNewRecording {
 			name = due
 		}
 		if err = s.Store.SetEpisode(ctx, status.Session, name); errors.Is(err, state.ErrNotYet) {

@@ -85,7 +85,7 @@ func (s *Service) StreamOf(ctx context.Context, password string) (media.LiveID, 
 		return "", broadcast.ErrUnknownKey
 	case keyErr != nil:
 		return "", errors.Join(keyErr, err)
-	case presenter != "" && s.presenting(ctx, v.LiveID(), presenter) == "":
+	case presenter != "" && s.presenterStream(ctx, v.LiveID(), presenter) == "":
 		return "", nil
 	}
 	return v.LiveID(), nil
@@ -93,7 +93,7 @@ func (s *Service) StreamOf(ctx context.Context, password string) (media.LiveID, 
 
 // presenterStream returns the ID of the stream or its rehearsal, whichever the presenter is
 // connected to, or "" for neither.
-func (s *Service) presenting(ctx context.Context, id media.LiveID, presenter string) media.LiveID {
+func (s *Service) presenterStream(ctx context.Context, id media.LiveID, presenter string) media.LiveID {
 	for _, id := range []media.LiveID{id, catalog.RehearsalID(id)} {
 		if status, _ := s.opts.Broadcasts.Inspect(ctx, id); sourceOf(&status) == stations.SourcePresenter && status.SourceName == presenter {
 			return id

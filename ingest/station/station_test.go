@@ -14,7 +14,7 @@ func TestAsText(t *testing.T) {
 		"a; =1+1": "a;' =1+1", "007": "'007", "3/4": "'3/4", "1e5": "'1e5",
 		"=1+1": "'=1+1", "\t=1+1": "'\t=1+1", "True": "'True", "May 4": "'May 4", "4 July": "'4 July", "3 AM": "'3 AM", "May": "May", "Track 1": "Track 1",
 	} {
-		if got := asText(cell); got != want {
+		if got := escapeCell(cell); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

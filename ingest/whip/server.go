@@ -90,7 +90,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case id != "":
 		err = s.serveSession(w, r, id)
 	case r.Method == http.MethodPost:
-		err = s.post(w, r)
+		err = s.createSession(w, r)
 	default:
 		w.WriteHeader(http.StatusNoContent)
 	}
@@ -105,7 +105,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // createSession handles the POST of an offer, and replies with the answer.
-func (s *Server) post(w http.ResponseWriter, r *http.Request) error {
+func (s *Server) createSession(w http.ResponseWriter, r *http.Request) error {
 	scheme, key, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	if !strings.EqualFold(scheme, "Bearer") {
 		return httpError(http.StatusUnauthorized, "send the stream key as the bearer token")

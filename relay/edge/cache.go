@@ -56,15 +56,15 @@ type cacheKey struct {
 // The other fields are guarded by Cache.mu.
 type entry struct {
 	object
-	done    chan struct{}
-	store   *store
-	key     cacheKey
-	owner   string // the node that a Proxy fetches it from; empty for the origin
-	expires time.Time
-	used    time.Time // when it was last requested
-	readers int
-	size    int64        // counted until the entry is removed and has no readers
-	element *lru.Element // nil once removed
+	done     chan struct{}
+	store    *store
+	key      cacheKey
+	owner    string // the node that a Proxy fetches it from; empty for the origin
+	expires  time.Time
+	lastUsed time.Time // when it was last requested
+	readers  int
+	size     int64        // counted until the entry is removed and has no readers
+	element  *lru.Element // nil once removed
 }
 
 func (e *entry) loaded() bool {
@@ -104,7 +104,7 @@ func (s *store) cached(key cacheKey) *entry {
 		return nil
 	}
 	e.readers++
-	e.used = now
+	e.lastUsed = now
 	s.order.MoveToFront(e.element)
 	return e
 }
@@ -112,7 +112,7 @@ func (s *store) cached(key cacheKey) *entry {
 // startLoad adds an entry and fills it in the background with the result of load, which gets the
 // expired copy if there is one. Until then, the entry counts as reserve bytes. The caller holds
 // s.mu, and must release the entry.
-func (s *store) start(key cacheKey, reserve int64, load func(e *entry, old object) object) (*entry, *failure) {
+func (s *store) startLoad(key cacheKey, reserve int64, load func(e *entry, old object) object) (*entry, *failure) {
 	if s.ctx.Err() != nil {
 		return nil, errShutdown
 	}
@@ -174,7 +174,7 @@ func (e *entry) release() {
 	e.store.mu.Lock()
 	defer e.store.mu.Unlock()
 	e.readers--
-	e.free()
+	e.freeIfUnused()
 }
 
 // expire makes the next request fetch a block again, and reports whether the block is cached.
@@ -210,11 +210,11 @@ func (e *entry) remove() {
 	e.store.order.Remove(e.element)
 	delete(e.store.entries, e.key)
 	e.element = nil
-	e.free()
+	e.freeIfUnused()
 }
 
 // freeIfUnused stops counting an entry's memory once it is removed and has no readers.
-func (e *entry) free() {
+func (e *entry) freeIfUnused() {
 	if e.element == nil && e.readers == 0 {
 		e.resize(0)
 	}
@@ -243,7 +243,7 @@ func (s *store) sweep() {
 		return
 	}
 	for _, e := range s.entries {
-		if e.readers == 0 && time.Since(e.used) >= s.idleTimeout {
+		if e.readers == 0 && time.Since(e.lastUsed) >= s.idleTimeout {
 			e.remove()
 		}
 	}

@@ -32,8 +32,8 @@ type series struct {
 // seriesMembers records which files of a series are listed. Bit i stands for the number
 // series.first+i.
 type seriesMembers struct {
-	bits uint64
-	used time.Time // when one was last listed or requested
+	bits     uint64
+	lastUsed time.Time // when one was last listed or requested
 }
 
 // seriesOf returns a file's series, and the bit that stands for the file in it.
@@ -62,15 +62,15 @@ func (f fileSet) put(s series, bits uint64) bool {
 
 // merge drops the unused series, and adds as many of the listed ones as fit.
 func (f fileSet) merge(listed fileSet) {
-	maps.DeleteFunc(f, func(_ series, m seriesMembers) bool { return time.Since(m.used) >= idleTTL })
+	maps.DeleteFunc(f, func(_ series, m seriesMembers) bool { return time.Since(m.lastUsed) >= idleTTL })
 	for s, m := range listed {
 		f.put(s, m.bits)
 	}
 }
 
 // touch reports whether a file is in the set, and if so keeps it there for another idleTTL.
-func (f fileSet) use(name string) bool {
+func (f fileSet) touch(name string) bool {
 	s, bit := seriesOf(name)
 	m := f[s]
-	return m.bits&bit != 0 && time.Since(m.used) < idleTTL && f.put(s, bit)
+	return m.bits&bit != 0 && time.Since(m.lastUsed) < idleTTL && f.put(s, bit)
 }

@@ -29,7 +29,7 @@ func (p *Proxy) acquire(u *upstream, b block, owner func() string) (*entry, *fai
 	if u.pending[b.stream()] >= maxStreamFetches || total >= maxOriginFetches {
 		return nil, errOverloaded
 	}
-	e, f := p.start(u.key(b), 0, func(e *entry, old object) object { return p.load(u, e, old, owner()) })
+	e, f := p.startLoad(u.key(b), 0, func(e *entry, old object) object { return p.load(u, e, old, owner()) })
 	if f == nil {
 		u.pending[b.stream()]++
 	}

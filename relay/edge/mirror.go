@@ -101,7 +101,7 @@ func (r request) awaitListing(name string) *failure {
 func (r request) isListed(name string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.video.files.use(name)
+	return r.video.files.touch(name)
 }
 
 // refreshPlaylists loads the video's expired playlists concurrently.
@@ -154,7 +154,7 @@ func (e *Edge) acquire(v *video, b block) (*entry, *failure) {
 	if isMedia(b.Name) {
 		load, reserve = e.loadMedia, v.blockSize() // which limits the fetches from a slow host
 	}
-	started, f := e.start(v.key(b), reserve, func(*entry, object) object { return load(v, b) })
+	started, f := e.startLoad(v.key(b), reserve, func(*entry, object) object { return load(v, b) })
 	if f == errOverloaded {
 		v.failedAt = time.Now()
 	}

@@ -63,7 +63,7 @@ func Replan(members []Member, rtt RTT, previous []int) (parents []int) {
 			feeders[i] = None
 		}
 	}
-	load := func(parents []int) (n int) {
+	rootChildren := func(parents []int) (n int) {
 		for _, p := range parents {
 			if p == 0 {
 				n++
@@ -73,10 +73,10 @@ func Replan(members []Member, rtt RTT, previous []int) (parents []int) {
 	}
 	parents = plan(members, rtt, previous)
 	for _, keep := range [][]int{feeders, nil} {
-		if load(parents) <= members[0].Slots {
+		if rootChildren(parents) <= members[0].Slots {
 			break
 		}
-		if other := plan(members, rtt, keep); load(other) < load(parents) {
+		if other := plan(members, rtt, keep); rootChildren(other) < rootChildren(parents) {
 			parents = other
 		}
 	}
@@ -85,18 +85,18 @@ func Replan(members []Member, rtt RTT, previous []int) (parents []int) {
 
 // plan builds the tree. If previous is not nil, members keep those parents where they can.
 func plan(members []Member, rtt RTT, previous []int) (parents []int) {
-	t := tree{members: members, rtt: rtt, places: make([]place, len(members)), placed: []int{0}}
-	for i := range t.places {
-		t.places[i].parent = None
+	t := tree{members: members, rtt: rtt, positions: make([]position, len(members)), placed: []int{0}}
+	for i := range t.positions {
+		t.positions[i].parent = None
 	}
 	waiting := t.order()
 	if previous != nil {
 		for _, child := range waiting {
 			if parent := previous[child]; parent != None {
-				t.places[parent].previous = append(t.places[parent].previous, child)
+				t.positions[parent].previous = append(t.positions[parent].previous, child)
 			}
 		}
-		t.adopt(0)
+		t.reattach(0)
 		// Members that have lost their parent go first, and bring their descendants along.
 		t.placeAll(slices.DeleteFunc(slices.Clone(waiting), func(i int) bool { return previous[i] != None }), slot)
 	}
@@ -107,7 +107,7 @@ func plan(members []Member, rtt RTT, previous []int) (parents []int) {
 			limit = slot - 1
 		}
 	}
-	for _, p := range t.places {
+	for _, p := range t.positions {
 		parents = append(parents, p.parent)
 	}
 	return parents
@@ -125,7 +125,7 @@ const (
 )
 
 // position is a member's place in the tree, and the room that it has used.
-type place struct {
+type position struct {
 	parent, depth        int
 	delay                time.Duration // sum of the links' costs from the root
 	localUsed, slotsUsed int
@@ -133,10 +133,10 @@ type place struct {
 }
 
 type tree struct {
-	members []Member
-	rtt     RTT
-	places  []place
-	placed  []int // members that have a position, starting with the root
+	members   []Member
+	rtt       RTT
+	positions []position
+	placed    []int // members that have a position, starting with the root
 }
 
 // order returns the members other than the root, in the order in which they choose parents.
@@ -166,7 +166,7 @@ func (t *tree) order() []int {
 // after one has exceeded a parent's slots, because that member may have room for the others.
 func (t *tree) placeAll(waiting []int, limit vacancy) (rest []int) {
 	for i, child := range waiting {
-		if t.places[child].parent != None {
+		if t.positions[child].parent != None {
 			continue
 		}
 		if !t.place(child, limit, t.placed) {
@@ -179,9 +179,9 @@ func (t *tree) placeAll(waiting []int, limit vacancy) (rest []int) {
 }
 
 // reattach gives a member its previous children, as far as it has room.
-func (t *tree) adopt(parent int) {
-	for _, child := range t.places[parent].previous {
-		if t.places[child].parent == None {
+func (t *tree) reattach(parent int) {
+	for _, child := range t.positions[parent].previous {
+		if t.positions[child].parent == None {
 			t.place(child, slot, []int{parent})
 		}
 	}
@@ -196,7 +196,7 @@ func (t *tree) place(child int, limit vacancy, candidates []int) bool {
 			continue
 		}
 		rtt, ok := t.rtt(parent, child)
-		if d := t.places[parent].delay + rtt + hopCost; ok && (best == None || k < kind || d < delay) {
+		if d := t.positions[parent].delay + rtt + hopCost; ok && (best == None || k < kind || d < delay) {
 			best, kind, delay = parent, k, d
 		}
 	}
@@ -204,20 +204,20 @@ func (t *tree) place(child int, limit vacancy, candidates []int) bool {
 		return false
 	}
 	if kind == local {
-		t.places[best].localUsed++
+		t.positions[best].localUsed++
 	} else {
-		t.places[best].slotsUsed++
+		t.positions[best].slotsUsed++
 	}
-	p := &t.places[child]
-	p.parent, p.depth, p.delay = best, t.places[best].depth+1, delay
+	p := &t.positions[child]
+	p.parent, p.depth, p.delay = best, t.positions[best].depth+1, delay
 	t.placed = append(t.placed, child)
-	t.adopt(child)
+	t.reattach(child)
 	return true
 }
 
 // vacancy returns the best kind of room that parent has for child.
 func (t *tree) vacancy(parent, child int) vacancy {
-	m, p := &t.members[parent], &t.places[parent]
+	m, p := &t.members[parent], &t.positions[parent]
 	switch {
 	case p.depth == MaxDepth:
 		return full

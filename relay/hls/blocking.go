@@ -40,7 +40,7 @@ func (s *Server) awaitAnswer(ctx context.Context, t *target, query string, r *st
 		}
 		var a Answer
 		if a, _, changed = s.resolve(t); changed == nil {
-			return s.fetch(ctx, t, a)
+			return s.fetchFromNode(ctx, t, a)
 		}
 	}
 }

@@ -132,7 +132,7 @@ func (d *Deriver) derive(scope string, name m3u8.Derived, find Originals) (data 
 	if name.Filler == 0 {
 		data, err = original.Read()
 	} else {
-		data, err = d.fill(scope, name, tracks, original, find)
+		data, err = d.buildFiller(scope, name, tracks, original, find)
 	}
 	if err != nil || !name.TS {
 		return data, err
@@ -140,8 +140,8 @@ func (d *Deriver) derive(scope string, name m3u8.Derived, find Originals) (data 
 	return repack.MPEGTS(data, tracks[0].Timescale), nil
 }
 
-// fill returns a filler as fragmented MP4. last is the segment before the break.
-func (d *Deriver) fill(scope string, name m3u8.Derived, tracks []media.Track, last Original, find Originals) ([]byte, error) {
+// buildFiller returns a filler as fragmented MP4. last is the segment before the break.
+func (d *Deriver) buildFiller(scope string, name m3u8.Derived, tracks []media.Track, last Original, find Originals) ([]byte, error) {
 	cacheKey := scope + "/" + name.Name.String()
 	if f, ok := d.fillers.Get(cacheKey); ok {
 		return f.Segment(name.Filler, live.FillerDuration)

@@ -117,9 +117,9 @@ func (wr *renderer) render(s *live.Stream, w *live.Window, form playlistForm, r 
 		return r.appendMaster(s.ID(), Variants(s, w, func(r media.RenditionID) string {
 			switch form {
 			case classicMasterForm:
-				return mediaPlaylist(r, true)
+				return mediaPlaylistName(r, true)
 			case rewindMasterForm:
-				return mediaPlaylist(r, true) + "?" + m3u8.RewindQuery
+				return mediaPlaylistName(r, true) + "?" + m3u8.RewindQuery
 			}
 			rendition, ok := w.Last().Init.Rendition(r)
 			if !ok {
@@ -214,13 +214,13 @@ func partsTooLong(init *media.Init, r media.Rendition) bool { return r.PartTarge
 // variantURI returns a rendition's URI in the low-latency multivariant playlist.
 func variantURI(init *media.Init, r media.Rendition) string {
 	if partsTooLong(init, r) {
-		return mediaPlaylist(r.ID, false) + "?" + noPartsQuery
+		return mediaPlaylistName(r.ID, false) + "?" + noPartsQuery
 	}
-	return mediaPlaylist(r.ID, false)
+	return mediaPlaylistName(r.ID, false)
 }
 
 // mediaPlaylistName returns the file name of a rendition's playlist.
-func mediaPlaylist(r media.RenditionID, classic bool) string {
+func mediaPlaylistName(r media.RenditionID, classic bool) string {
 	if classic {
 		return classicPrefix + string(r) + playlistSuffix
 	}

@@ -44,9 +44,9 @@ type target struct {
 	token     string // the viewer's access token; empty for a public stream
 
 	// For media files.
-	name    m3u8.Name
-	derived m3u8.Derived // the requested file, which is name or is derived from it
-	ranges  string       // the Range header
+	name        m3u8.Name
+	derived     m3u8.Derived // the requested file, which is name or is derived from it
+	rangeHeader string       // the Range header
 
 	// For playlists.
 	form playlistForm
@@ -86,7 +86,7 @@ func parseRequest(q *Request) (t target, refused *refusal) {
 		t.derived, t.name, t.rendition = name, name.Name, name.Rendition
 		t.kind = kinds[name.Sort]
 		if q.Method == http.MethodGet { // other methods ignore Range (RFC 9110, section 14.2)
-			t.ranges = q.Range
+			t.rangeHeader = q.Range
 		}
 		return t, nil
 	}

@@ -83,8 +83,8 @@ func (b *Body) WriteTo(w io.Writer) (n int64, err error) {
 // mediaAnswer responds with a media file, or with the requested range of it.
 func mediaAnswer(t *target, f *mediaFields, b Body) Answer {
 	a := Answer{Status: http.StatusOK, Fields: f.forToken(t.token), Body: b, kind: t.kind}
-	if t.ranges != "" {
-		switch from, to, found := parseRange(t.ranges, b.Len()); found {
+	if t.rangeHeader != "" {
+		switch from, to, found := parseRange(t.rangeHeader, b.Len()); found {
 		case rangeValid:
 			a.Status = http.StatusPartialContent
 			a.ContentRange = []string{"bytes " + decimal(from) + "-" + decimal(to-1) + "/" + decimal(b.Len())}

@@ -132,12 +132,12 @@ func (s *Server) fetchIfAbsent(ctx context.Context, t *target, a Answer, r *stre
 		return tooManyBlocked.answer(t.kind)
 	}
 	defer s.releaseSlot(r)
-	return s.fetch(ctx, t, a)
+	return s.fetchFromNode(ctx, t, a)
 }
 
 // fetchFromNode answers with a file's bytes from another node, if a reports that they are there. It
 // returns a otherwise, or if the fetch fails.
-func (s *Server) fetch(ctx context.Context, t *target, a Answer) Answer {
+func (s *Server) fetchFromNode(ctx context.Context, t *target, a Answer) Answer {
 	f, ok := s.hub.(Fetcher)
 	if !a.onOtherNode || !ok {
 		return a

@@ -63,14 +63,14 @@ func newFeed(s *Server, key feedKey, c media.Codec) *feed {
 func (f *feed) run() {
 	s := f.server
 	defer s.remove(f)
-	err := f.step()
+	err := f.publishNext()
 	close(f.ready)
 	tick := time.NewTicker(sendInterval)
 	defer tick.Stop()
 	for err == nil && !s.removeIfIdle(f) {
 		select {
 		case <-tick.C:
-			err = f.step()
+			err = f.publishNext()
 		case <-s.ctx.Done():
 			err = errStopping
 			f.ring.publish(nil, err)
@@ -87,7 +87,7 @@ func (f *feed) run() {
 
 // publishNext publishes the stream's new audio, or silence if it is overdue. After an error, the
 // ring has ended.
-func (f *feed) step() error {
+func (f *feed) publishNext() error {
 	chunks, live := f.reader.next(f.server.ctx)
 	err := f.addChunks(chunks)
 	now := time.Now()

@@ -46,7 +46,7 @@ func (s *Server) serveAudio(w http.ResponseWriter, r *http.Request, request rela
 	}
 	<-l.feed.ready
 	var kbps int
-	if l.position, kbps, err = l.feed.ring.burst(); err != nil {
+	if l.position, kbps, err = l.feed.ring.burstStart(); err != nil {
 		l.close()
 		return err
 	}
@@ -69,7 +69,7 @@ func (s *Server) serveAudio(w http.ResponseWriter, r *http.Request, request rela
 	rc := http.NewResponseController(w)
 	if conn, _, err := rc.Hijack(); err == nil {
 		// Returning frees net/http's buffers and this goroutine's large stack.
-		go l.serveConn(unwrap(conn), responseHead(h))
+		go l.serveConn(unwrapConn(conn), responseHead(h))
 		return nil
 	}
 	l.serveResponse(r.Context(), w)
@@ -134,9 +134,9 @@ func responseHead(h http.Header) []byte {
 	return fmt.Append(head.Bytes(), "\r\n")
 }
 
-// unwrap returns the TCP connection under a plain HTTP server's wrappers, which would turn one
+// unwrapConn returns the TCP connection under a plain HTTP server's wrappers, which would turn one
 // vectored write into several.
-func unwrap(conn net.Conn) net.Conn {
+func unwrapConn(conn net.Conn) net.Conn {
 	for {
 		wrapper, ok := conn.(interface{ NetConn() net.Conn })
 		if _, encrypted := conn.(*tls.Conn); !ok || encrypted {
@@ -177,13 +177,13 @@ func (l *listener) run(cancel <-chan struct{}, write func(*net.Buffers) (int64, 
 	if s.opts.Source.OnViewer != nil && l.request.Transport != "" {
 		defer s.opts.Source.OnViewer(l.request)()
 	}
-	if err := l.copy(cancel, write); errors.Is(err, errSlow) || errors.Is(err, os.ErrDeadlineExceeded) {
+	if err := l.copyBlocks(cancel, write); errors.Is(err, errSlow) || errors.Is(err, os.ErrDeadlineExceeded) {
 		s.metrics.slow.Inc()
 	}
 }
 
 // copyBlocks writes the feed's blocks as they appear. It checks access before each write.
-func (l *listener) copy(cancel <-chan struct{}, write func(*net.Buffers) (int64, error)) error {
+func (l *listener) copyBlocks(cancel <-chan struct{}, write func(*net.Buffers) (int64, error)) error {
 	var scratch, bufs net.Buffers
 	for {
 		blocks, changed, end := l.feed.ring.read(l.position)

@@ -61,7 +61,7 @@ func (r *ring) publish(blocks []block, err error) {
 
 // burstStart returns the position at which a new listener starts, and the bit rate from there on in
 // kbit/s, or 0.
-func (r *ring) burst() (position uint64, kbps int, err error) {
+func (r *ring) burstStart() (position uint64, kbps int, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	i, size, duration := len(r.blocks), 0, time.Duration(0)

@@ -53,12 +53,12 @@ func newClient(sw *swarm, conn socket, loc location, stun string) *client {
 
 func (c *client) run() {
 	var writer sync.WaitGroup
-	writer.Go(c.write)
+	writer.Go(c.writeLoop)
 	c.swarm.do(func() { c.swarm.join(c) })
 	if s, ok := c.conn.(webSocket); ok {
 		c.measureRTT(s.conn)
 	}
-	c.stop(c.read())
+	c.stop(c.readLoop())
 	c.swarm.do(func() { c.swarm.removeClient(c) })
 	writer.Wait()
 }
@@ -87,7 +87,7 @@ func (c *client) measureRTT(conn *websocket.Conn) {
 
 // readLoop passes the peer's requests to the swarm. It returns the close reason to send to the
 // peer, or nil if the connection is gone.
-func (c *client) read() error {
+func (c *client) readLoop() error {
 	limit, parse := rate.NewLimiter(requestRate, requestBurst), wire.ParseRequest
 	if c.relay {
 		limit, parse = rate.NewLimiter(requestRate*relayScale, requestBurst*relayScale), wire.ParseRelayRequest
@@ -109,7 +109,7 @@ func (c *client) read() error {
 	}
 }
 
-func (c *client) write() {
+func (c *client) writeLoop() {
 	for c.ctx.Err() == nil {
 		select {
 		case message := <-c.queue:

@@ -43,7 +43,7 @@ type location struct {
 	lan          bool
 	relay        bool   // the peer is a relay instead of a viewer
 	network      string // only peers of the same network are linked
-	isolationKey string // see tree.Planner.Join
+	exclusionKey string // see tree.Planner.Join
 	nearby       string // see tree.Planner.SetNetwork
 }
 
@@ -64,7 +64,7 @@ func locate(r *http.Request, scope Scope) (location, bool) {
 		loc.nearby = network
 	case loc.lan:
 		// Viewers with the same private address may be strangers behind a proxy.
-		loc.network, loc.isolationKey = "lan", addr.String()
+		loc.network, loc.exclusionKey = "lan", addr.String()
 	default:
 		loc.network = network
 	}

@@ -64,7 +64,7 @@ func (sw *swarm) run() {
 			sw.refresh()
 		case <-plan:
 			sw.refresh()
-			sw.plan()
+			sw.sendRoutes()
 			sw.reviewRelays()
 		case <-measure:
 			sw.savedBitrate.Store(sw.saved * 8 / int64(rateInterval/time.Second))
@@ -93,7 +93,7 @@ func (sw *swarm) refresh() {
 }
 
 // sendRoutes replans the trees, and sends each peer whose place has changed its new route.
-func (sw *swarm) plan() {
+func (sw *swarm) sendRoutes() {
 	for _, planner := range sw.planners {
 		for _, change := range planner.Plan(time.Since(sw.started)) {
 			c, maySignal := sw.clients[change.Peer], map[wire.PeerID]bool{}
@@ -114,7 +114,7 @@ func (sw *swarm) join(c *client) {
 	if sw.planners[c.network] == nil {
 		sw.planners[c.network] = &tree.Planner{}
 	}
-	sw.planners[c.network].Join(c.id, c.isolationKey)
+	sw.planners[c.network].Join(c.id, c.exclusionKey)
 	sw.planners[c.network].SetNetwork(c.id, c.nearby)
 	if c.relay {
 		c.usedAt = time.Now()

@@ -79,7 +79,7 @@ func (b *broadcast) runTimers() {
 		case <-b.ctx.Done():
 			return
 		case <-b.pacer.timer.C:
-			b.pacer.timeout()
+			b.pacer.tickOnTimer()
 		case <-check.C:
 			public := b.isPublic()
 			for _, s := range b.pacer.sessions() {
@@ -217,7 +217,7 @@ func (b *broadcast) addMedia(ctx context.Context, t *track) {
 				return
 			}
 			if inGroup = false; isAlternate(t.key.rendition) {
-				offset, placed = b.timeline.follow(ctx, item.Init)
+				offset, placed = b.timeline.alternateOffset(ctx, item.Init)
 			}
 		}
 		c := item.Chunk
@@ -239,9 +239,9 @@ func (b *broadcast) addMedia(ctx context.Context, t *track) {
 		case !b.server.crowded():
 			b.pacer.notifyAll()
 		case source.Kind() == media.Audio:
-			b.pacer.hold(offset + c.Start() + c.Length())
+			b.pacer.deferFrame(offset + c.Start() + c.Length())
 		default:
-			b.pacer.hold(0)
+			b.pacer.deferFrame(0)
 		}
 	}
 }

@@ -74,19 +74,19 @@ func TestAlternateFollowsTimeline(t *testing.T) {
 		}
 		line, chunk := newTimeline(init(2, 10, 0)), &media.Chunk{Timescale: 1, Duration: 5}
 		line.place(live.Item{Init: init(2, 10, 0), Chunk: chunk})
-		if _, ok := line.follow(t.Context(), init(1, 4, 0)); ok {
+		if _, ok := line.alternateOffset(t.Context(), init(1, 4, 0)); ok {
 			t.Error("an alternate from before the timeline was placed")
 		}
 		early := make(chan time.Duration)
 		go func() {
-			offset, _ := line.follow(t.Context(), init(2, 20, 9))
+			offset, _ := line.alternateOffset(t.Context(), init(2, 20, 9))
 			early <- offset
 		}()
 		synctest.Wait()
 		if want, got := line.place(live.Item{Init: init(2, 20, 1), Chunk: chunk}), <-early; got != want || got == 0 {
 			t.Errorf("an alternate that restarted first has the offset %v, want %v", got, want)
 		}
-		if offset, ok := line.follow(t.Context(), init(2, 15, 0)); offset != 0 || !ok {
+		if offset, ok := line.alternateOffset(t.Context(), init(2, 15, 0)); offset != 0 || !ok {
 			t.Errorf("a late alternate has the offset %v, %v", offset, ok)
 		}
 	})

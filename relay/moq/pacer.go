@@ -84,7 +84,7 @@ func (p *pacer) notifyAll() {
 
 // deferFrame records that a new frame waits for the next ticks. audioEnd is where the frame ends on
 // the broadcast's timeline, or 0 if it is not audio.
-func (p *pacer) hold(audioEnd time.Duration) {
+func (p *pacer) deferFrame(audioEnd time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.pending = [cohorts]bool{true, true, true}
@@ -97,7 +97,7 @@ func (p *pacer) hold(audioEnd time.Duration) {
 }
 
 // tickOnTimer supplies a tick when no audio chunk has caused one in time.
-func (p *pacer) timeout() {
+func (p *pacer) tickOnTimer() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.timer.Reset(shortInterval)

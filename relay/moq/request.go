@@ -26,7 +26,7 @@ func (s *session) start(ctx context.Context) {
 	if s.conn.Protocol() == lite05 {
 		// A failure here also fails AcceptStream.
 		if stream, err := s.conn.OpenUniStream(ctx); err == nil {
-			s.reply(stream, setup())
+			s.reply(stream, setupMessage())
 		}
 	}
 	s.acceptNext(ctx)
@@ -62,7 +62,7 @@ func (s *session) serve(ctx context.Context, stream Stream) error {
 	if err != nil {
 		return fmt.Errorf("read request: %w", err)
 	}
-	s.idle.Stop()
+	s.requestTimer.Stop()
 	if q.kind == streamAnnounce {
 		return s.announce(stream, q.path)
 	}
@@ -129,7 +129,7 @@ func (s *session) subscribe(ctx context.Context, stream Stream, id uint64, key t
 	sub := &subscription{session: s, request: stream, id: id, sequence: s.groups.Load(), track: s.broadcast.openTrack(key)}
 	sub.ctx, sub.cancel = context.WithCancel(ctx)
 	sub.cursor = sub.track.start(s.broadcast.admits)
-	_, err := stream.Write(subscribed(s.conn.Protocol(), sub.sequence))
+	_, err := stream.Write(subscribeReply(s.conn.Protocol(), sub.sequence))
 	if err == nil {
 		err = s.add(sub)
 	}

@@ -185,8 +185,8 @@ func (n *testNode) join(query string) *testViewer {
 }
 
 func (v *testViewer) subscribe(n *testNode, id uint64, name string) {
-	request := sized(numbers(id), sized([]byte(broadcastName)), sized([]byte(name)), make([]byte, 5))
-	n.ok(v.ws.WriteMessage(websocket.BinaryMessage, append(numbers(0x08, 4*id, streamSubscribe), request...)))
+	request := lengthPrefixed(encodeVarints(id), lengthPrefixed([]byte(broadcastName)), lengthPrefixed([]byte(name)), make([]byte, 5))
+	n.ok(v.ws.WriteMessage(websocket.BinaryMessage, append(encodeVarints(0x08, 4*id, streamSubscribe), request...)))
 	synctest.Wait()
 }
 

@@ -62,9 +62,9 @@ type session struct {
 	// carries in shortInterval, so that audio, which is sent whole, does not wait behind video.
 	videoLimit int
 
-	fail    context.CancelCauseFunc // ends the session
-	idle    *time.Timer             // ends the session if no request arrives
-	running sync.WaitGroup
+	fail         context.CancelCauseFunc // ends the session
+	requestTimer *time.Timer             // ends the session if no request arrives
+	running      sync.WaitGroup
 	// sending is 0 between batches. During one it starts at 1, and checkStall increments it.
 	sending atomic.Int32
 	// groups counts the groups of all tracks. A subscription numbers its own from there, so that
@@ -79,8 +79,8 @@ type session struct {
 func (s *session) run() error {
 	b := s.broadcast
 	ctx, fail := context.WithCancelCause(b.ctx)
-	s.fail, s.idle = fail, time.AfterFunc(requestTimeout, func() { fail(errIdle) })
-	defer s.idle.Stop()
+	s.fail, s.requestTimer = fail, time.AfterFunc(requestTimeout, func() { fail(errIdle) })
+	defer s.requestTimer.Stop()
 	b.pacer.add(s)
 	defer b.pacer.remove(s)
 	s.authorize() // the broadcast may have checked its viewers since this one was admitted

@@ -60,7 +60,7 @@ func (t *timeline) place(item live.Item) time.Duration {
 // alternateOffset returns what to add to the timestamps of an alternate, which are those of the
 // main rendition. It waits if the alternate has passed a discontinuity first, and fails if the
 // alternate is behind the start of the timeline.
-func (t *timeline) follow(ctx context.Context, alternate *media.Init) (offset time.Duration, ok bool) {
+func (t *timeline) alternateOffset(ctx context.Context, alternate *media.Init) (offset time.Duration, ok bool) {
 	for {
 		t.mu.Lock()
 		runs, changed := t.runs, t.changed

@@ -77,7 +77,7 @@ func readRequest(r quicvarint.Reader, protocol string) (q request, err error) {
 		d.number() // first group
 		d.number() // last group
 	}
-	if d.short || len(d.rest) > 0 {
+	if d.truncated || len(d.rest) > 0 {
 		return q, fmt.Errorf("%w: its fields do not match its length", errMalformed)
 	}
 	return q, nil
@@ -100,19 +100,19 @@ func readMessage(r quicvarint.Reader) ([]byte, error) {
 }
 
 type decoder struct {
-	rest  []byte
-	short bool
+	rest      []byte
+	truncated bool
 }
 
 func (d *decoder) number() uint64 {
 	v, n, err := quicvarint.Parse(d.rest)
-	d.rest, d.short = d.rest[n:], d.short || err != nil
+	d.rest, d.truncated = d.rest[n:], d.truncated || err != nil
 	return v
 }
 
 func (d *decoder) bytes(n uint64) (b []byte) {
 	if n > uint64(len(d.rest)) {
-		d.short = true
+		d.truncated = true
 		return nil
 	}
 	b, d.rest = d.rest[:n], d.rest[n:]
@@ -123,7 +123,7 @@ func (d *decoder) string() string { return string(d.bytes(d.number())) }
 
 // encodeVarints encodes varints. It also serves for one-byte fields, whose values here are below
 // 64.
-func numbers(values ...uint64) (b []byte) {
+func encodeVarints(values ...uint64) (b []byte) {
 	for _, v := range values {
 		b = quicvarint.Append(b, v)
 	}
@@ -131,50 +131,54 @@ func numbers(values ...uint64) (b []byte) {
 }
 
 // lengthPrefixed encodes a message or a string: its length, then its fields.
-func sized(fields ...[]byte) []byte {
+func lengthPrefixed(fields ...[]byte) []byte {
 	body := bytes.Join(fields, nil)
-	return append(numbers(uint64(len(body))), body...)
+	return append(encodeVarints(uint64(len(body))), body...)
 }
 
 // setupMessage returns the setup stream's content, which has no parameters.
-func setup() []byte { return append(numbers(streamSetup), sized(numbers(0))...) }
+func setupMessage() []byte {
+	return append(encodeVarints(streamSetup), lengthPrefixed(encodeVarints(0))...)
+}
 
 // announcement lists active broadcasts by what follows the requested prefix in their names.
 func announcement(protocol string, origin uint64, suffixes ...string) (b []byte) {
 	const active = 1
-	hops := numbers(1)
+	hops := encodeVarints(1)
 	switch protocol {
 	case lite04:
-		hops = numbers(1, origin)
+		hops = encodeVarints(1, origin)
 	case lite05:
-		b, hops = sized(numbers(origin, uint64(len(suffixes)))), numbers(0)
+		b, hops = lengthPrefixed(encodeVarints(origin, uint64(len(suffixes)))), encodeVarints(0)
 	}
 	for _, suffix := range suffixes {
-		b = append(b, sized(numbers(active), sized([]byte(suffix)), hops)...)
+		b = append(b, lengthPrefixed(encodeVarints(active), lengthPrefixed([]byte(suffix)), hops)...)
 	}
 	return b
 }
 
 // trackInfo returns the reply to a request on a streamTrack stream.
-func trackInfo() []byte { return sized(numbers(0, 0, uint64(maxLag.Milliseconds()), timescale)) }
+func trackInfo() []byte {
+	return lengthPrefixed(encodeVarints(0, 0, uint64(maxLag.Milliseconds()), timescale))
+}
 
 // subscribeReply returns SUBSCRIBE_START, or SUBSCRIBE_OK before version 05.
-func subscribed(protocol string, firstGroup uint64) []byte {
-	body := numbers(firstGroup)
+func subscribeReply(protocol string, firstGroup uint64) []byte {
+	body := encodeVarints(firstGroup)
 	if protocol != lite05 {
-		body = numbers(0, 0, uint64(maxLag.Milliseconds()), 0, 0)
+		body = encodeVarints(0, 0, uint64(maxLag.Milliseconds()), 0, 0)
 	}
-	return append(numbers(0), sized(body)...)
+	return append(encodeVarints(0), lengthPrefixed(body)...)
 }
 
 func groupHeader(subscription, sequence uint64) []byte {
-	return append(numbers(streamGroup), sized(numbers(subscription, sequence))...)
+	return append(encodeVarints(streamGroup), lengthPrefixed(encodeVarints(subscription, sequence))...)
 }
 
 // frameHeader returns the header for a frame of size bytes that is delta microseconds after the
 // previous frame in their group. Versions before 05 have no timestamp, and use the short form.
 func frameHeader(delta int64, size int) (header, short []byte) {
 	timestamp := uint64(delta<<1 ^ delta>>63)
-	header = numbers(timestamp, uint64(size))
+	header = encodeVarints(timestamp, uint64(size))
 	return header, header[quicvarint.Len(timestamp):]
 }

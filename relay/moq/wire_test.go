@@ -39,8 +39,8 @@ func TestEncoding(t *testing.T) {
 		"\x03\x01\x00\x01":                 announcement(lite03, 7, ""),
 		"\x05\x01\x01a\x01\x07":            announcement(lite04, 7, "a"),
 		"\x02\x07\x01\x03\x01\x00\x00":     announcement(lite05, 7, ""),
-		"\x00\x06\x00\x00\x47\xd0\x00\x00": subscribed(lite04, 5),
-		"\x00\x01\x05":                     subscribed(lite05, 5),
+		"\x00\x06\x00\x00\x47\xd0\x00\x00": subscribeReply(lite04, 5),
+		"\x00\x01\x05":                     subscribeReply(lite05, 5),
 		"\x01":                             short,
 		"\x05\x01":                         header,
 	} {

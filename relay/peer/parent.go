@@ -110,7 +110,7 @@ func (f *followedStream) useParents(ctx context.Context, conn *upstreamConn, ren
 
 // readSource reads and acknowledges the source's frames. It runs ahead of next, so that a parent's
 // delays cannot add up unnoticed.
-func (o *offload) readSource(conn *upstreamConn) {
+func (o *digestResolver) readSource(conn *upstreamConn) {
 	var acked uint64
 	for asked := false; ; {
 		kind, body, err := conn.read()
@@ -136,7 +136,7 @@ func (o *offload) readSource(conn *upstreamConn) {
 }
 
 // next returns the source's next frame.
-func (o *offload) next() (kind byte, body []byte, err error) {
+func (o *digestResolver) next() (kind byte, body []byte, err error) {
 	var f arrivedFrame
 	select {
 	case f = <-o.frames:
@@ -169,7 +169,7 @@ func (o *offload) next() (kind byte, body []byte, err error) {
 }
 
 // readParents waits for a parent that has the stream, and collects its chunks.
-func (o *offload) readParents(dial func(id string) (*upstreamConn, error)) {
+func (o *digestResolver) readParents(dial func(id string) (*upstreamConn, error)) {
 	failures, last := 0, ""
 	for range retry.Poll(o.ctx, sourceCheckInterval) {
 		parent, ok := o.parents.Parent(o.live)

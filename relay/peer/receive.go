@@ -40,8 +40,8 @@ type upstreamConn struct {
 }
 
 func (c *upstreamConn) next() (kind byte, body []byte, err error) {
-	if c.offload != nil {
-		return c.offload.next()
+	if c.resolver != nil {
+		return c.resolver.next()
 	}
 	return c.read()
 }
@@ -199,7 +199,7 @@ func (f *followedStream) receiveFrames(conn *upstreamConn, source string, from *
 
 // acknowledge tells the source how much has arrived, if that is due.
 func (c *upstreamConn) acknowledge() error {
-	if c.offload != nil {
+	if c.resolver != nil {
 		return nil
 	}
 	return c.sendAck()

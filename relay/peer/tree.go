@@ -77,14 +77,14 @@ func (g graph) members(shadow string) []fanout.Member {
 	if g[0].Connectivity != nil {
 		bitRate = g[0].Ingest
 	}
-	members, hidden := make([]fanout.Member, len(g)), make([]bool, len(g))
+	members, behindNAT := make([]fanout.Member, len(g)), make([]bool, len(g))
 	for i, v := range g {
-		hidden[i] = g.behindNAT(v.ID)
+		behindNAT[i] = g.behindNAT(v.ID)
 	}
 	for i, v := range g {
 		m := fanout.Member{Network: v.Site, Spare: fanout.MaxChildren, Early: v.ID == shadow}
-		if hidden[i] {
-			m.Network = cmp.Or(v.Site, g.privateNetwork(i, hidden))
+		if behindNAT[i] {
+			m.Network = cmp.Or(v.Site, g.privateNetwork(i, behindNAT))
 		} else if v.Connectivity != nil && (i == 0 || !v.Draining) {
 			m.Slots = fanout.Slots(v.Uplink/2, bitRate) // the other half is for its viewers
 		}
@@ -106,12 +106,12 @@ func (g graph) behindNAT(id string) bool {
 
 // privateNetwork returns a name for the local network of node at, which is behind NAT: a site that
 // one of that network's nodes has configured, or else their lowest ID.
-func (g graph) privateNetwork(at int, hidden []bool) string {
+func (g graph) privateNetwork(at int, behindNAT []bool) string {
 	site, id := "", g[at].ID
 	for i, v := range g {
 		out, linked := g[at].Neighbor(v.ID)
 		back, _ := v.Neighbor(g[at].ID)
-		if hidden[i] && linked && !out.BehindNAT && !back.BehindNAT && max(out.RTT, back.RTT) <= maxLocalRTT {
+		if behindNAT[i] && linked && !out.BehindNAT && !back.BehindNAT && max(out.RTT, back.RTT) <= maxLocalRTT {
 			site, id = max(site, v.Site), min(id, v.ID)
 		}
 	}
@@ -120,9 +120,9 @@ func (g graph) privateNetwork(at int, hidden []bool) string {
 
 // rtt implements fanout.RTT. Two nodes are linked if each lists the other as a neighbor. A node
 // that has not reported its connectivity need not.
-func (g graph) rtt(req, b int) (time.Duration, bool) {
-	out, hasOut := g[req].Neighbor(g[b].ID)
-	back, hasBack := g[b].Neighbor(g[req].ID)
-	agreed := (hasOut || g[req].Connectivity == nil) && (hasBack || g[b].Connectivity == nil)
+func (g graph) rtt(parent, child int) (time.Duration, bool) {
+	out, hasOut := g[parent].Neighbor(g[child].ID)
+	back, hasBack := g[child].Neighbor(g[parent].ID)
+	agreed := (hasOut || g[parent].Connectivity == nil) && (hasBack || g[child].Connectivity == nil)
 	return max(out.RTT, back.RTT), agreed && (hasOut || hasBack)
 }

@@ -134,8 +134,8 @@ func (unknownCodec) Kind() media.Kind { return 0 }
 // Flags of a chunk.
 const (
 	flagIndependent = 1 << iota
-	endsPart
-	endsSegment
+	flagEndsPart
+	flagEndsSegment
 	flagNoData // the chunk's size is sent instead of its bytes
 )
 
@@ -178,7 +178,7 @@ func readChunk(id media.LiveID, e media.Epoch, b []byte) (*media.Chunk, error) {
 func (r *reader) chunk(id media.LiveID, e media.Epoch) *media.Chunk {
 	flags := r.byte()
 	c := &media.Chunk{
-		Live: id, Epoch: e, Independent: flags&flagIndependent != 0, EndsPart: flags&endsPart != 0, EndsSegment: flags&endsSegment != 0,
+		Live: id, Epoch: e, Independent: flags&flagIndependent != 0, EndsPart: flags&flagEndsPart != 0, EndsSegment: flags&flagEndsSegment != 0,
 		Seq: r.number(math.MaxInt64), Track: uint32(r.number(math.MaxUint32)),
 		DTS: int64(r.number(math.MaxInt64 / 4)), Duration: int64(r.number(math.MaxUint32)), Timescale: uint32(r.number(math.MaxUint32)),
 		Segment: r.number(math.MaxInt64), Part: uint32(r.number(math.MaxInt32)),
@@ -292,7 +292,7 @@ func readSnapshot(id media.LiveID, b []byte) (*live.Snapshot, error) {
 		n.Init = r.initRef(inits)
 	}
 	for range r.count(maxRenditions) {
-		o := r.renditionOf(n, inits)
+		o := r.renditionSnapshot(n, inits)
 		if slices.ContainsFunc(n.Renditions, func(seen live.RenditionSnapshot) bool { return seen.ID == o.ID }) {
 			r.fail()
 		}
@@ -314,7 +314,7 @@ func (r *reader) initRef(inits []*media.Init) *media.Init {
 	return inits[n]
 }
 
-func (r *reader) renditionOf(n *live.Snapshot, inits []*media.Init) live.RenditionSnapshot {
+func (r *reader) renditionSnapshot(n *live.Snapshot, inits []*media.Init) live.RenditionSnapshot {
 	o := live.RenditionSnapshot{
 		ID: r.rendition(), PartTarget: r.duration(maxPartTarget), Fed: r.flag(), Fresh: r.flag(), Discontinuity: r.number(math.MaxInt64),
 		End: r.duration(maxTime), First: r.number(math.MaxInt64), Peak: int(r.number(math.MaxInt32)), Bytes: int64(r.number(math.MaxInt64)),

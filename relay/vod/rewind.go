@@ -24,10 +24,10 @@ func (s *Server) rewindPlaylist(stream *live.Stream, w *live.Window, l Live) *m3
 	oldest := all[0]
 	// The oldest group may start, and depend on a keyframe, well before the rewind window does.
 	span := l.Back + 3*live.MaxGroup*live.TargetDuration
-	main := s.history(stream, media.Main, l, oldest.Segment, span)
+	main := s.earlierSegments(stream, media.Main, l, oldest.Segment, span)
 	own := main
 	if w.Rendition != media.Main {
-		own = s.history(stream, w.Rendition, l, oldest.Segment, span)
+		own = s.earlierSegments(stream, w.Rendition, l, oldest.Segment, span)
 	}
 	slices.Reverse(all)
 	for _, g := range slices.Backward(regroup(main)) {
@@ -69,7 +69,7 @@ func regroup(segments []*media.Segment) []live.Group {
 // earlierSegments returns up to span of a rendition's segments before next, oldest first, from
 // memory and the recording. It stops at the first number that neither has, because a playlist
 // cannot skip numbers.
-func (s *Server) history(stream *live.Stream, r media.RenditionID, l Live, next *media.Segment, span time.Duration) []*media.Segment {
+func (s *Server) earlierSegments(stream *live.Stream, r media.RenditionID, l Live, next *media.Segment, span time.Duration) []*media.Segment {
 	_, first := relay.FirstSegment(s.gate, stream.ID())
 	b := backwardCollector{remaining: span, oldest: next, first: first}
 	w := relay.AdmittedWindow(s.gate, stream, r)

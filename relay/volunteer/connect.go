@@ -56,7 +56,7 @@ func (r *Relay) node(id string) *node {
 
 // maintainNodes dials until ctx ends: any node while the relay has none, and then each of the
 // others.
-func (r *Relay) maintain(ctx context.Context, config *tls.Config) {
+func (r *Relay) maintainNodes(ctx context.Context, config *tls.Config) {
 	backoff, dialed := retry.Backoff{Min: minRetryDelay, Max: maxRetryDelay}, map[string]time.Time{}
 	var lastAttempt time.Time
 	for range retry.Poll(ctx, checkInterval) {

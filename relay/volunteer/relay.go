@@ -110,7 +110,7 @@ func (r *Relay) Run(ctx context.Context) error {
 	}
 	r.tasks.Go(func() { r.acceptChildren(ctx, listener) })
 	r.tasks.Go(func() { r.maintainTree(ctx) })
-	r.maintain(ctx, config)
+	r.maintainNodes(ctx, config)
 	r.tasks.Wait()
 	r.Streams.Close()
 	return r.transport.Close()

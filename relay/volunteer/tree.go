@@ -136,7 +136,7 @@ func (r *Relay) maintainTree(ctx context.Context) {
 			}
 			for _, child := range s.Children {
 				if _, connected := r.children.Load(child.ID); !connected {
-					r.openRouter(child)
+					r.punchHole(child)
 				}
 			}
 		}
@@ -145,7 +145,7 @@ func (r *Relay) maintainTree(ctx context.Context) {
 
 // punchHole sends a child a packet that QUIC ignores, so that a home router lets the child's
 // packets in.
-func (r *Relay) openRouter(child link.Peer) {
+func (r *Relay) punchHole(child link.Peer) {
 	for _, address := range child.Addresses {
 		if to, err := netip.ParseAddrPort(address); err == nil {
 			_, _ = r.transport.WriteTo([]byte{0}, net.UDPAddrFromAddrPort(to)) // it is sent again shortly

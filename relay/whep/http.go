@@ -41,7 +41,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case isSession:
 		err = s.delete(id, session)
 	default:
-		if err = s.post(w, r, id); err != nil {
+		if err = s.createSession(w, r, id); err != nil {
 			s.metrics.refused.Inc()
 		}
 	}
@@ -50,7 +50,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (s *Server) post(w http.ResponseWriter, r *http.Request, id media.LiveID) error {
+func (s *Server) createSession(w http.ResponseWriter, r *http.Request, id media.LiveID) error {
 	request := viewerRequest(r, id)
 	if err := s.opts.Source.Authorize(request); err != nil {
 		return err

@@ -46,8 +46,8 @@ type session struct {
 
 	// Owned by run. When playback started, its first frame had the time startPTS and the live edge
 	// was at startEdge.
-	started    time.Time
-	from, edge time.Duration
+	started             time.Time
+	startPTS, startEdge time.Duration
 }
 
 func (v *session) negotiate(ctx context.Context, offer *sdp.SessionDescription) (answer []byte, err error) {
@@ -105,7 +105,7 @@ func (v *session) run() {
 	defer v.feed.removeSession(v)
 	// The buffered video may belong to an earlier, private broadcast.
 	if len(gop) > 0 && v.server.opts.Source.Gate.AdmitEpoch(v.request.Stream, gop[0].epoch, false) {
-		v.started, v.from, v.edge = time.Now(), gop[0].pts, gop[len(gop)-1].pts
+		v.started, v.startPTS, v.startEdge = time.Now(), gop[0].pts, gop[len(gop)-1].pts
 		for _, f := range gop {
 			v.send(f)
 		}
@@ -137,14 +137,14 @@ func (v *session) active() bool {
 // both on the wire and in its timestamps, so that the receiver sees no jitter to buffer for.
 func (v *session) send(f *frame) {
 	if v.started.IsZero() {
-		v.started, v.from, v.edge = time.Now(), f.pts, f.pts
+		v.started, v.startPTS, v.startEdge = time.Now(), f.pts, f.pts
 	}
 	at := f.pts
-	if elapsed := (f.pts - v.from) / catchUpSpeed; v.edge+elapsed > at {
+	if elapsed := (f.pts - v.startPTS) / catchUpSpeed; v.startEdge+elapsed > at {
 		if f.kind == media.Audio {
 			return
 		}
-		at = v.edge + elapsed
+		at = v.startEdge + elapsed
 		_ = retry.Sleep(v.ctx, time.Until(v.started.Add(elapsed)))
 	}
 	if v.active() {
@@ -161,7 +161,7 @@ func (v *session) sendReports() {
 	elapsed := time.Since(v.started) // unaffected if the system clock is stepped
 	for _, t := range []*track{v.video, v.audio} {
 		if t != nil {
-			report := t.senderReport(v.started.Add(elapsed), v.edge+elapsed)
+			report := t.senderReport(v.started.Add(elapsed), v.startEdge+elapsed)
 			_ = v.pc.WriteRTCP([]rtcp.Packet{report, rtcp.NewCNAMESourceDescription(report.SSRC, streamID)})
 		}
 	}

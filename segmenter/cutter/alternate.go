@@ -59,31 +59,31 @@ type mainPart struct {
 
 	// The frames that the encoder sent, excluding repeated ones. Times are on the encoder's clock,
 	// in video ticks.
-	frames           int
-	key              bool // the first frame is a keyframe
-	firstDTS, endDTS int64
-	firstPTS, maxPTS int64
+	frames             int
+	startsWithKeyframe bool // the first frame is a keyframe
+	firstDTS, endDTS   int64
+	firstPTS, maxPTS   int64
 }
 
 // startsGroup reports whether players can switch renditions at the part.
-func (p *mainPart) startsGroup() bool { return p.number == 0 && p.key }
+func (p *mainPart) startsGroup() bool { return p.number == 0 && p.startsWithKeyframe }
 
 // history holds the recent parts of the main rendition.
 type history struct {
-	parts []mainPart // closed parts, oldest first
-	first int        // index of parts[0] among all parts of the epoch
-	open  mainPart   // the unfinished part; its init is nil if there is none
+	parts      []mainPart // closed parts, oldest first
+	firstIndex int        // index of parts[0] among all parts of the epoch
+	open       mainPart   // the unfinished part; its init is nil if there is none
 }
 
-// next returns the index that the next closed part will have.
-func (h *history) next() int { return h.first + len(h.parts) }
+// nextIndex returns the index that the next closed part will have.
+func (h *history) nextIndex() int { return h.firstIndex + len(h.parts) }
 
 // alternate is an additional video track, such as a lower quality. It becomes a rendition with the
 // same part and segment boundaries as the main one.
 type alternate struct {
-	track *media.Track
-	queue []media.Unit // frames that have not been emitted
-	bytes int          // payload size of the queue
+	track       *media.Track
+	queue       []media.Unit // frames that have not been emitted
+	queuedBytes int          // payload size of the queue
 
 	id         media.RenditionID // empty while it waits for a keyframe to start at
 	init       *media.Init       // of the main rendition, at the last part
@@ -109,11 +109,11 @@ func (c *Cutter) Alternate(t *media.Track, u media.Unit) {
 		i, c.alternates = len(c.alternates), append(c.alternates, &alternate{track: t})
 	}
 	a := c.alternates[i]
-	if a.track != t || len(a.queue) >= maxQueuedFrames || a.bytes+len(u.Payload) > maxQueuedBytes {
+	if a.track != t || len(a.queue) >= maxQueuedFrames || a.queuedBytes+len(u.Payload) > maxQueuedBytes {
 		c.dropAlternate(a)
 		*a = alternate{track: t}
 	}
-	a.queue, a.bytes = append(a.queue, u), a.bytes+len(u.Payload)
+	a.queue, a.queuedBytes = append(a.queue, u), a.queuedBytes+len(u.Payload)
 	c.advanceAlternate(a)
 }
 
@@ -162,7 +162,7 @@ func (c *Cutter) addToHistory(chunk *media.Chunk, u *media.Unit) {
 		p.end = chunk.DTS + chunk.Duration
 		if !u.Repeat {
 			if p.frames++; p.frames == 1 {
-				p.key, p.firstDTS, p.firstPTS, p.maxPTS = u.Independent(), origin+u.DTS, origin+u.PTS, origin+u.PTS
+				p.startsWithKeyframe, p.firstDTS, p.firstPTS, p.maxPTS = u.Independent(), origin+u.DTS, origin+u.PTS, origin+u.PTS
 			}
 			p.endDTS, p.maxPTS = origin+u.DTS+c.video.frameTicks, max(p.maxPTS, origin+u.PTS)
 		}
@@ -179,7 +179,7 @@ func (c *Cutter) closeHistoryPart(endsSegment bool) {
 	}
 	h.open.endsSegment = endsSegment
 	if len(h.parts) > int(historySpan/c.partTarget) {
-		h.parts, h.first = slices.Delete(h.parts, 0, 1), h.first+1
+		h.parts, h.firstIndex = slices.Delete(h.parts, 0, 1), h.firstIndex+1
 	}
 	h.parts, h.open = append(h.parts, h.open), mainPart{}
 	for _, a := range c.alternates {
@@ -190,11 +190,11 @@ func (c *Cutter) closeHistoryPart(endsSegment bool) {
 // advanceAlternate emits the parts for which an alternate has all frames.
 func (c *Cutter) advanceAlternate(a *alternate) {
 	h := &c.history
-	if a.position < h.first {
+	if a.position < h.firstIndex {
 		c.dropAlternate(a)
 	}
-	for (a.id != "" || c.startAlternate(a)) && a.position < h.next() {
-		p := &h.parts[a.position-h.first]
+	for (a.id != "" || c.startAlternate(a)) && a.position < h.nextIndex() {
+		p := &h.parts[a.position-h.firstIndex]
 		if p.startsGroup() {
 			if k := a.alignedKey(p); k >= 0 {
 				a.discard(k)
@@ -232,7 +232,7 @@ func (c *Cutter) startAlternate(a *alternate) bool {
 		for i := range h.parts {
 			// A segment's name must never be used for other bytes.
 			if p := &h.parts[i]; p.startsGroup() && p.segment >= c.nextAlternate[c.alternateID(a)] && a.alignedKey(p) >= 0 {
-				a.id, a.position, a.emptyParts, a.missedKeys = c.alternateID(a), h.first+i, 0, 0
+				a.id, a.position, a.emptyParts, a.missedKeys = c.alternateID(a), h.firstIndex+i, 0, 0
 				return true
 			}
 		}
@@ -301,7 +301,7 @@ func (a *alternate) framesFor(p *mainPart) (n int, complete bool) {
 // discard removes the first n queued frames.
 func (a *alternate) discard(n int) {
 	for i := range n {
-		a.bytes -= len(a.queue[i].Payload)
+		a.queuedBytes -= len(a.queue[i].Payload)
 	}
 	a.queue = slices.Delete(a.queue, 0, n)
 }
@@ -357,8 +357,8 @@ func (c *Cutter) emitAlternate(a *alternate, p *mainPart, frames []media.Unit) e
 // players can switch without a new source buffer.
 func (c *Cutter) beginAlternate(a *alternate, p *mainPart) error {
 	i := *p.init
-	i.Index, i.Segment, i.Tracks = c.alternateInits, p.segment, slices.Clone(i.Tracks)
-	c.alternateInits++
+	i.Index, i.Segment, i.Tracks = c.alternateInitCount, p.segment, slices.Clone(i.Tracks)
+	c.alternateInitCount++
 	video := i.Track(media.Video)
 	id := video.ID
 	*video = *a.track

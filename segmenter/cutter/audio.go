@@ -59,17 +59,17 @@ func (c *Cutter) writeAudio(u *media.Unit) error {
 // it. Audio that is only catching up with the video does not count.
 func (c *Cutter) videoIsPaused() bool {
 	a, v := c.audio, c.video
-	ahead := a.written - a.ticks(v.time(v.written))
+	ahead := a.written - a.ticks(v.duration(v.written))
 	return min(c.audioSinceVideo, ahead) > a.ticks(pauseAfter+c.partTarget)
 }
 
 // planAudio chooses the number of audio frames per chunk from the frame duration.
 func (c *Cutter) planAudio() {
-	if c.plannedFrame == c.audio.frameTicks {
+	if c.plannedFrameTicks == c.audio.frameTicks {
 		return
 	}
-	c.plannedFrame = c.audio.frameTicks
-	frame := c.audio.time(c.audio.frameTicks)
+	c.plannedFrameTicks = c.audio.frameTicks
+	frame := c.audio.duration(c.audio.frameTicks)
 	c.framesPerAudioOnlyChunk = audioFramesPerChunk(frame, c.partTarget)
 	if c.video == nil && !c.targetsFixed {
 		c.partTarget = adjustTarget(c.partTarget, time.Duration(c.framesPerAudioOnlyChunk)*frame)
@@ -99,14 +99,14 @@ func (c *Cutter) emitAudioOnly(u *media.Unit, length, target int64) error {
 	if len(c.audioQueue.samples) < c.framesPerAudioOnlyChunk && !full {
 		return nil
 	}
-	ends := full || isLongEnough(filled, target) && filled+int64(c.framesPerAudioOnlyChunk)*a.frameTicks > target
-	return c.emitAudio(len(c.audioQueue.samples), c.framesPerAudioOnlyChunk, endFlags{part: ends, segment: ends && c.segmentEnds(a.time(filled))})
+	endsPart := full || isLongEnough(filled, target) && filled+int64(c.framesPerAudioOnlyChunk)*a.frameTicks > target
+	return c.emitAudio(len(c.audioQueue.samples), c.framesPerAudioOnlyChunk, endFlags{part: endsPart, segment: endsPart && c.segmentEnds(a.duration(filled))})
 }
 
 // endAudioOnly closes the open part of a run without video. If final is set, it also ends the
 // segment.
 func (c *Cutter) endAudioOnly(final bool) error {
-	length := c.audio.time(c.part.audioTicks + c.audioQueue.length)
+	length := c.audio.duration(c.part.audioTicks + c.audioQueue.length)
 	err := c.emitAudio(len(c.audioQueue.samples), c.framesPerAudioOnlyChunk, endFlags{part: true, segment: final || c.segmentEnds(length)})
 	c.closePart()
 	return err
@@ -114,12 +114,12 @@ func (c *Cutter) endAudioOnly(final bool) error {
 
 // addAudio adds the audio that is due to the open part. It emits only whole chunks unless endsPart
 // is set, which means that the part is about to close.
-func (c *Cutter) addAudio(ends bool) error {
+func (c *Cutter) addAudio(endsPart bool) error {
 	if len(c.audioQueue.samples) == 0 || c.part.videoTicks == 0 {
 		return nil
 	}
 	n := c.dueAudioFrames(c.video.written)
-	if !ends {
+	if !endsPart {
 		n -= n % c.framesPerChunk
 	}
 	return c.emitAudio(n, c.framesPerChunk, endFlags{})
@@ -130,7 +130,7 @@ func (c *Cutter) addAudio(ends bool) error {
 // has no room for them all, it stops early and marks the segment as full.
 func (c *Cutter) dueAudioFrames(video int64) int {
 	a := c.audio
-	until, limit, queued := a.ticks(c.video.time(video)), a.ticks(maxQueuedAudio), c.audioQueue.length
+	until, limit, queued := a.ticks(c.video.duration(video)), a.ticks(maxQueuedAudio), c.audioQueue.length
 	room := a.ticks(segmentLimit) - c.segment.audioTicks
 	for i := range c.audioQueue.samples {
 		if a.written-queued >= until && queued <= limit {
@@ -155,7 +155,7 @@ func (c *Cutter) emitAudioParts(final bool) error {
 	if c.part.videoTicks > 0 {
 		// Include the audio that would have fitted in a full part, to avoid a tiny extra part for
 		// the last frame or two.
-		end := a.ticks(c.video.time(c.video.written-c.part.videoTicks)) + target
+		end := a.ticks(c.video.duration(c.video.written-c.part.videoTicks)) + target
 		if final && a.written <= end && c.segment.audioTicks+c.audioQueue.length < a.ticks(segmentLimit) {
 			return c.emitAudio(len(c.audioQueue.samples), c.framesPerChunk, endFlags{part: true, segment: true})
 		}
@@ -193,11 +193,11 @@ func (c *Cutter) emitAudioParts(final bool) error {
 // audio in ticks. If the run has video, the part is measured from the end of the previous part,
 // wherever its own first frame starts.
 func (c *Cutter) audioLength(audio, end int64) time.Duration {
-	length := c.audio.time(audio)
+	length := c.audio.duration(audio)
 	if c.video == nil {
 		return length
 	}
-	if n := c.audio.time(end) - c.lastPartEnd; n > 0 && n <= c.partTarget {
+	if n := c.audio.duration(end) - c.lastPartEnd; n > 0 && n <= c.partTarget {
 		return n
 	}
 	return min(length, c.partTarget)

@@ -44,7 +44,7 @@ type Cutter struct {
 	// hasEarlierMedia is set if the stream has earlier media, so that a new run starts a
 	// discontinuity.
 	hasEarlierMedia bool
-	inits           uint32 // number of inits emitted
+	initCount       uint32 // number of inits emitted
 	seq             uint64 // sequence number of the next chunk
 	closed          bool
 
@@ -54,7 +54,7 @@ type Cutter struct {
 	initSent                                bool          // init was emitted
 	runStart                                time.Duration // the run's time zero on the written clocks
 	video, audio                            *track        // nil if the run has none
-	plannedFrame                            int64         // audio frame duration that the chunk sizes assume; 0 until planned
+	plannedFrameTicks                       int64         // audio frame duration that the chunk sizes assume; 0 until planned
 	framesPerChunk, framesPerAudioOnlyChunk int           // audio frames per chunk, with and without video
 	hadKey                                  bool          // the run has had a keyframe
 	lastKey                                 int64         // DTS of the last keyframe, as given by its unit
@@ -66,12 +66,12 @@ type Cutter struct {
 	part       part
 	audioQueue sampleQueue
 
-	origin         time.Duration // the run's time zero on the encoder's clock
-	history        history
-	alternates     []*alternate
-	alternateOut   AlternateOutput              // nil if out takes no alternates
-	alternateInits uint32                       // number of inits emitted for alternates
-	nextAlternate  map[media.RenditionID]uint64 // first unused segment number of each alternate
+	origin             time.Duration // the run's time zero on the encoder's clock
+	history            history
+	alternates         []*alternate
+	alternateOut       AlternateOutput              // nil if out takes no alternates
+	alternateInitCount uint32                       // number of inits emitted for alternates
+	nextAlternate      map[media.RenditionID]uint64 // first unused segment number of each alternate
 }
 
 // New returns a Cutter that continues a stream from position at. Zero fields of cfg take their
@@ -115,13 +115,13 @@ func (c *Cutter) Begin(b media.Begin) error {
 	c.video, c.audio = nil, nil
 	if audio != nil {
 		c.audio = newTrack(*audio, c.runStart)
-		c.runStart = c.audio.time(c.audio.base) // rounding must not put video before audio
+		c.runStart = c.audio.duration(c.audio.base) // rounding must not put video before audio
 	}
 	if video != nil {
 		c.video = newTrack(*video, c.runStart)
 		c.video.padded = bframes.IsPadded(video.Codec)
 	}
-	c.plannedFrame = 0
+	c.plannedFrameTicks = 0
 	c.hadKey, c.keyframeInterval, c.audioSinceVideo = false, 0, 0
 	c.init = &media.Init{Live: c.live, Epoch: c.epoch, Tracks: slices.Clone(b.Tracks), Reason: b.Reason, Data: data}
 	c.hasDate, c.initSent = false, false
@@ -175,7 +175,7 @@ func (c *Cutter) latestTime() time.Duration {
 			continue
 		}
 		end := max(t.written, t.presented)
-		w := t.time(end)
+		w := t.duration(end)
 		if t.ticks(w) < end {
 			w++ // it was rounded down
 		}
@@ -237,7 +237,7 @@ func (c *Cutter) recordArrival(t *track, u *media.Unit) {
 	t.recordArrival(u)
 	if !c.hasDate {
 		c.hasDate = true
-		c.init.Date, c.init.Start = u.Arrival, t.time(t.written)
+		c.init.Date, c.init.Start = u.Arrival, t.duration(t.written)
 		c.lastPartEnd = c.init.Start
 	}
 }
@@ -279,11 +279,11 @@ func (c *Cutter) emit(t *track, dts int64, samples []cmaf.Sample, u *media.Unit,
 // emitInit emits the run's init segment, which fixes the part targets.
 func (c *Cutter) emitInit() error {
 	i := c.init
-	i.Index = c.inits
+	i.Index = c.initCount
 	i.Segment = c.segment.number
 	i.Discontinuity = c.hasEarlierMedia
 	i.PartTarget, i.AudioPartTarget = c.partTarget, c.audioPartTarget
-	c.inits++
+	c.initCount++
 	c.hasEarlierMedia, c.targetsFixed, c.initSent = true, true, true
 	if err := c.out.Begin(i); err != nil {
 		return fmt.Errorf("begin init %d: %w", i.Index, err)

@@ -36,7 +36,7 @@ func (p part) open() bool { return p.videoTicks > 0 || p.audioTicks > 0 }
 func (c *Cutter) partLength() time.Duration {
 	switch {
 	case c.part.videoTicks > 0:
-		return c.video.time(c.part.videoTicks)
+		return c.video.duration(c.part.videoTicks)
 	case c.part.audioTicks > 0:
 		return c.audioLength(c.part.audioTicks, c.part.end)
 	}
@@ -57,9 +57,9 @@ func (c *Cutter) closePart() {
 	length := c.partLength()
 	ends := c.segmentEnds(length)
 	if c.part.videoTicks > 0 {
-		c.lastPartEnd = max(c.lastPartEnd, c.video.time(c.video.written))
+		c.lastPartEnd = max(c.lastPartEnd, c.video.duration(c.video.written))
 	} else {
-		c.lastPartEnd = max(c.lastPartEnd, c.audio.time(c.part.end))
+		c.lastPartEnd = max(c.lastPartEnd, c.audio.duration(c.part.end))
 	}
 	c.part = part{}
 	c.segment.part++
@@ -88,7 +88,7 @@ func (c *Cutter) keyframeEndsSegment() bool {
 		return false // the keyframe starts this empty segment
 	case !c.segment.startsWithKeyframe:
 		return true
-	case length+c.video.time(c.video.frameTicks)/2 >= targetDuration:
+	case length+c.video.duration(c.video.frameTicks)/2 >= targetDuration:
 		return true
 	}
 	return c.keyframeInterval > 0 && length+c.keyframeInterval >= segmentLimit

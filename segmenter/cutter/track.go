@@ -59,8 +59,8 @@ func newTrack(t media.Track, zero time.Duration) *track {
 // ticks converts a duration to the track's timescale, rounding down.
 func (t *track) ticks(d time.Duration) int64 { return ticks(d, t.Timescale) }
 
-// time is the inverse of ticks.
-func (t *track) time(n int64) time.Duration { return media.Ticks(n, t.Timescale) }
+// duration converts ticks of the track's timescale to a duration.
+func (t *track) duration(n int64) time.Duration { return media.Ticks(n, t.Timescale) }
 
 // recordArrival updates the track for a new unit. The track's first unit in a run starts its clock,
 // because one track may start later than the other.
@@ -118,12 +118,12 @@ func (t *track) gapBefore(late, limit int64) int64 {
 	return max(0, min(gap, late))
 }
 
-// offset returns the composition offset (presentation minus decode time) of the next sample.
-// Reordered frames keep the encoder's exact presentation time, because a lagging written clock
-// could otherwise change their order. Other frames are presented at their decode time, which leaves
-// no gaps. An offset that is negative only through rounding becomes 0, because ffmpeg shifts a
-// whole track for a single negative offset.
-func (t *track) offset(u *media.Unit) int64 {
+// compositionOffset returns the composition offset (presentation minus decode time) of the next
+// sample. Reordered frames keep the encoder's exact presentation time, because a lagging written
+// clock could otherwise change their order. Other frames are presented at their decode time, which
+// leaves no gaps. An offset that is negative only through rounding becomes 0, because ffmpeg shifts
+// a whole track for a single negative offset.
+func (t *track) compositionOffset(u *media.Unit) int64 {
 	if !t.reordered {
 		return 0
 	}

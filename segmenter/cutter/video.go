@@ -11,7 +11,7 @@ func (c *Cutter) writeVideo(u *media.Unit) error {
 	c.recordArrival(v, u)
 	c.audioSinceVideo = 0
 	if !c.targetsFixed {
-		c.partTarget = adjustTarget(c.partTarget, v.time(v.frameTicks))
+		c.partTarget = adjustTarget(c.partTarget, v.duration(v.frameTicks))
 	}
 	target := v.ticks(c.partTarget)
 	length := v.nominalDuration(u, target)
@@ -35,24 +35,24 @@ func (c *Cutter) writeVideo(u *media.Unit) error {
 	}
 
 	length = min(length, target-c.part.videoTicks)
-	sample := [1]cmaf.Sample{{Duration: length, Offset: v.offset(u), Sync: key, Payload: u.Payload}}
+	sample := [1]cmaf.Sample{{Duration: length, Offset: v.compositionOffset(u), Sync: key, Payload: u.Payload}}
 	dts := v.written
 	v.advance(length)
 	if !v.padded {
 		v.presented = max(v.presented, v.written+sample[0].Offset)
 	}
 	c.part.videoTicks += length
-	ends := isLongEnough(c.part.videoTicks, target) && c.part.videoTicks+v.frameTicks > target
-	if err := c.addAudio(ends); err != nil {
+	endsPart := isLongEnough(c.part.videoTicks, target) && c.part.videoTicks+v.frameTicks > target
+	if err := c.addAudio(endsPart); err != nil {
 		return err
 	}
-	return c.emit(v, dts, sample[:], u, endFlags{part: ends, segment: ends && c.segmentEnds(c.partLength())})
+	return c.emit(v, dts, sample[:], u, endFlags{part: endsPart, segment: endsPart && c.segmentEnds(c.partLength())})
 }
 
 // measureKeyframes records the interval since the previous keyframe.
 func (c *Cutter) measureKeyframes(dts int64) {
 	if c.hadKey {
-		c.keyframeInterval = c.video.time(dts - c.lastKey)
+		c.keyframeInterval = c.video.duration(dts - c.lastKey)
 	}
 	c.lastKey, c.hadKey = dts, true
 }

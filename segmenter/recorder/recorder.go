@@ -42,8 +42,8 @@ type Recorder struct {
 	stopping sync.Once
 	done     chan struct{} // closed when the goroutine has ended
 
-	maxEpoch atomic.Pointer[uint64] // set by LimitEpoch; nil means no limit
-	backlog  atomic.Uint64          // the first segment that has yet to be written
+	maxEpoch       atomic.Pointer[uint64] // set by LimitEpoch; nil means no limit
+	firstUnwritten atomic.Uint64          // the first segment that has yet to be written
 
 	// Owned by the run goroutine.
 	writers   []*renditionWriter  // in the order of Stream.Renditions
@@ -80,7 +80,7 @@ func Record(stream *live.Stream, dir string, cfg Config, onFault func(error)) (*
 	r.addWriters()
 	r.updateProgress()
 	cfg.Metrics.addRunning(1)
-	go r.run(stream.Retain(&r.backlog))
+	go r.run(stream.Retain(&r.firstUnwritten))
 	return r, nil
 }
 
@@ -93,14 +93,14 @@ func (r *Recorder) run(release func()) {
 	defer timer.Stop()
 	// Start in fast mode, which polls on every change: an encoder may start or resume by sending a
 	// file as fast as it can.
-	fast, quiet, since, newMedia := true, true, time.Now(), time.Duration(0)
+	fast, wasIdle, since, newMedia := true, true, time.Now(), time.Duration(0)
 	for {
 		changed := r.stream.Changed()
 		now := time.Now()
 		newMedia += r.poll(now, false)
 		if now.Sub(since) >= pollInterval-pollInterval/10 {
 			// After a pause, measure the rate from when media resumes, not across the pause.
-			fast, quiet = quiet || newMedia == 0 || newMedia >= fastPollThreshold, newMedia == 0
+			fast, wasIdle = wasIdle || newMedia == 0 || newMedia >= fastPollThreshold, newMedia == 0
 			since, newMedia = now, 0
 		}
 		if !fast {
@@ -159,9 +159,9 @@ func (r *Recorder) updateProgress() {
 		}
 	}
 	if p.Err = fault; fault == nil {
-		r.backlog.Store(max(r.writers[0].next, r.cfg.From))
+		r.firstUnwritten.Store(max(r.writers[0].nextSegment, r.cfg.From))
 	} else {
-		r.backlog.Store(math.MaxUint64) // a full or failed disk must not tie up scarce memory
+		r.firstUnwritten.Store(math.MaxUint64) // a full or failed disk must not tie up scarce memory
 	}
 	r.mu.Lock()
 	r.progress = p

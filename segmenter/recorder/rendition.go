@@ -25,17 +25,17 @@ type renditionWriter struct {
 	init   *media.Init       // init segment of w's run
 	window *live.Window      // window at the last poll
 
-	started bool   // the first segment to record has been found
-	next    uint64 // number of the open segment, or of the next one
-	parts   int    // how many of its parts were passed to w
+	started      bool   // the first segment to record has been found
+	nextSegment  uint64 // number of the open segment, or of the next one
+	partsWritten int    // how many of its parts were passed to w
 	// gap is set if the next segment is not contiguous with what was recorded.
 	gap bool
 	// recordedEnd is the end time of the last segment that was recorded or skipped, and seenEnd
 	// that of the last segment seen. Times are comparable only between segments that share an init
 	// segment, and timeline is the one that these two belong to.
-	timeline  *media.Init
-	end, tail time.Duration
-	lost      time.Duration
+	timeline             *media.Init
+	recordedEnd, seenEnd time.Duration
+	lost                 time.Duration
 
 	fault     error     // why recording is paused, if it is
 	retryAt   time.Time // time of the next attempt
@@ -54,7 +54,7 @@ func (rw *renditionWriter) poll(w *live.Window, now time.Time, final bool) (newM
 	changed := w != rw.window
 	rw.window = w
 	if changed {
-		rw.follow(w)
+		rw.seekStart(w)
 	}
 	if rw.fault != nil && now.Before(rw.retryAt) && !final {
 		return 0
@@ -74,7 +74,7 @@ func (rw *renditionWriter) poll(w *live.Window, now time.Time, final bool) (newM
 
 // seekStart finds the starting segment on first use. Later, it skips segments that left the window
 // before they could be recorded.
-func (rw *renditionWriter) follow(w *live.Window) {
+func (rw *renditionWriter) seekStart(w *live.Window) {
 	newest := w.Last()
 	if !rw.started && newest.Number < rw.cfg.From {
 		return
@@ -82,7 +82,7 @@ func (rw *renditionWriter) follow(w *live.Window) {
 	oldest := w.First()
 	for {
 		before := w.Segment(oldest.Number - 1)
-		if before == nil || before.Number < max(rw.next, rw.cfg.From) {
+		if before == nil || before.Number < max(rw.nextSegment, rw.cfg.From) {
 			break
 		}
 		oldest = before
@@ -90,10 +90,10 @@ func (rw *renditionWriter) follow(w *live.Window) {
 	switch {
 	case !rw.started:
 		rw.started = true
-		rw.next = max(oldest.Number, rw.cfg.From)
-		s := w.Segment(rw.next)
-		rw.timeline, rw.end, rw.tail = s.Init, s.Start, s.Start
-	case oldest.Number > rw.next:
+		rw.nextSegment = max(oldest.Number, rw.cfg.From)
+		s := w.Segment(rw.nextSegment)
+		rw.timeline, rw.recordedEnd, rw.seenEnd = s.Init, s.Start, s.Start
+	case oldest.Number > rw.nextSegment:
 		rw.skip(oldest)
 	}
 	s := newest
@@ -101,24 +101,24 @@ func (rw *renditionWriter) follow(w *live.Window) {
 		s = w.Segment(s.Init.Segment - 1)
 	}
 	if s != nil && s.Init == rw.timeline {
-		rw.tail = max(rw.tail, s.Start+s.Duration)
+		rw.seenEnd = max(rw.seenEnd, s.Start+s.Duration)
 	}
 }
 
 // skip continues recording at s, and counts the unrecorded media before it as lost.
 func (rw *renditionWriter) skip(s *media.Segment) {
-	lost := max(0, s.Start-rw.end)
+	lost := max(0, s.Start-rw.recordedEnd)
 	if rw.timeline != s.Init {
-		lost = max(0, rw.tail-rw.end) + max(0, s.Start-s.Init.Start)
+		lost = max(0, rw.seenEnd-rw.recordedEnd) + max(0, s.Start-s.Init.Start)
 	}
-	rw.next, rw.timeline, rw.end, rw.tail = s.Number, s.Init, s.Start, s.Start
-	if rw.parts > 0 && rw.w != nil {
+	rw.nextSegment, rw.timeline, rw.recordedEnd, rw.seenEnd = s.Number, s.Init, s.Start, s.Start
+	if rw.partsWritten > 0 && rw.w != nil {
 		// A partial segment is useless, so discard it. The loss counts from its start.
 		if err := rw.w.Rollback(); err != nil {
 			rw.abandon()
 		}
 	}
-	rw.parts, rw.gap = 0, true
+	rw.partsWritten, rw.gap = 0, true
 	rw.addLost(lost)
 }
 
@@ -131,8 +131,8 @@ func (rw *renditionWriter) addLost(d time.Duration) {
 
 // writeParts passes new parts to the writer and finishes the segments that are complete.
 func (rw *renditionWriter) writeParts(w *live.Window, final bool) (newMedia time.Duration, err error) {
-	for s := w.Segment(rw.next); s != nil && rw.started; s = w.Segment(rw.next) {
-		if s = rw.localSegment(w, s, final); s == nil || rw.parts == len(s.Parts) && !s.Complete {
+	for s := w.Segment(rw.nextSegment); s != nil && rw.started; s = w.Segment(rw.nextSegment) {
+		if s = rw.localSegment(w, s, final); s == nil || rw.partsWritten == len(s.Parts) && !s.Complete {
 			return newMedia, nil
 		}
 		if rw.cfg.Room != nil && !rw.cfg.Room() {
@@ -182,15 +182,15 @@ func (rw *renditionWriter) finishSegment(s *media.Segment) error {
 	}
 	rw.flushedAt = time.Now()
 	rw.cfg.Metrics.observeWrite(rw.w.Bytes()-before, rw.flushedAt.Sub(start))
-	rw.next, rw.parts = s.Number+1, 0
-	rw.timeline, rw.end = s.Init, s.Start+s.Duration
-	rw.tail, rw.fault = rw.end, nil
+	rw.nextSegment, rw.partsWritten = s.Number+1, 0
+	rw.timeline, rw.recordedEnd = s.Init, s.Start+s.Duration
+	rw.seenEnd, rw.fault = rw.recordedEnd, nil
 	return nil
 }
 
 // ensureRun starts a new run for a segment, unless the segment continues the open run.
 func (rw *renditionWriter) ensureRun(s *media.Segment) error {
-	if rw.parts > 0 && rw.w != nil {
+	if rw.partsWritten > 0 && rw.w != nil {
 		return nil
 	}
 	if runDuration := rw.cfg.runDuration(); rw.w != nil {
@@ -254,7 +254,7 @@ func (rw *renditionWriter) fail(err error, now time.Time) {
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 		err = fmt.Errorf("%w: %w", ErrNoRoom, err)
 	}
-	rw.fault, rw.retryAt, rw.parts = fmt.Errorf("%s: %w", rw.id, err), now.Add(retryDelay), 0
+	rw.fault, rw.retryAt, rw.partsWritten = fmt.Errorf("%s: %w", rw.id, err), now.Add(retryDelay), 0
 	if rw.w != nil && rw.w.Rollback() != nil {
 		rw.abandon()
 	}
@@ -279,7 +279,7 @@ func (rw *renditionWriter) close() error {
 func (rw *renditionWriter) finish() error {
 	if rw.window != nil && rw.started {
 		var rest time.Duration
-		for s := rw.window.Segment(rw.next); s != nil; s = rw.window.Segment(s.Number + 1) {
+		for s := rw.window.Segment(rw.nextSegment); s != nil; s = rw.window.Segment(s.Number + 1) {
 			rest += s.Duration
 		}
 		rw.addLost(rest)

@@ -23,8 +23,9 @@ type Tape struct {
 	lastSegment uint64 // media sequence number of the last chunk
 }
 
-// tapeBytes limits the size of a segment, and therefore memory use. It fits 2.5 s at 100 Mbit/s.
-const tapeBytes = 32 << 20
+// maxTapeSegmentBytes limits the size of a segment, and therefore memory use. It fits 2.5 s at 100
+// Mbit/s.
+const maxTapeSegmentBytes = 32 << 20
 
 // errLost means that a segment left memory before it was written, which is a bug.
 var errLost = errors.New("a segment was lost")
@@ -36,7 +37,7 @@ func NewTape(dir string, epoch media.Epoch, cfg Config) (*Tape, error) {
 	}
 	t := &Tape{epoch: epoch, dir: dir, cfg: cfg}
 	liveConfig := live.DefaultConfig()
-	liveConfig.Bytes = tapeBytes
+	liveConfig.Bytes = maxTapeSegmentBytes
 	t.stream = live.NewHub(liveConfig).Open(media.NewLiveID(), media.Position{Segment: 1})
 	return t, nil
 }

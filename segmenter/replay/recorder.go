@@ -50,8 +50,8 @@ func (r Recorder) Catch(ctx context.Context, session, node string, before uint64
 
 // Join merges the recording of session src into that of session dst. It implements
 // broadcast.Joiner.
-func (r Recorder) Join(ctx context.Context, from, dst string) error {
-	return r.Replicas.Join(ctx, from, dst)
+func (r Recorder) Join(ctx context.Context, src, dst string) error {
+	return r.Replicas.Join(ctx, src, dst)
 }
 
 // Record starts or resumes recording a session at the segment numbered from. It implements
@@ -248,11 +248,11 @@ func (a *activeRecording) FinishBefore(ctx context.Context, n uint64) (*broadcas
 		return nil, err
 	}
 	summary, cutErr := recording.Truncate(dir, n)
-	whole, err := a.Finish(ctx)
+	untruncated, err := a.Finish(ctx)
 	r := toRecorded(summary)
-	if r == nil || whole == nil {
-		return whole, errors.Join(cutErr, err)
+	if r == nil || untruncated == nil {
+		return untruncated, errors.Join(cutErr, err)
 	}
-	r.Lost = whole.Lost
+	r.Lost = untruncated.Lost
 	return r, err
 }

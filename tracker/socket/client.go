@@ -70,8 +70,8 @@ type client struct {
 	closed  bool
 }
 
-// read handles the player's messages until the connection ends.
-func (c *client) read() {
+// readLoop handles the player's messages until the connection ends.
+func (c *client) readLoop() {
 	defer func() {
 		c.mu.Lock()
 		c.closed = true
@@ -114,10 +114,10 @@ func (c *client) readMessage() ([]byte, error) {
 	if err != nil || len(text) < typicalMessageSize {
 		return text, err
 	}
-	if !c.server.longBudget.reserve(wire.MaxMessage) {
+	if !c.server.largeMessageBudget.reserve(wire.MaxMessage) {
 		return nil, errTooManyLarge
 	}
-	defer c.server.longBudget.release(wire.MaxMessage)
+	defer c.server.largeMessageBudget.release(wire.MaxMessage)
 	rest, err := io.ReadAll(r)
 	return append(text, rest...), err
 }
@@ -132,25 +132,25 @@ func (c *client) send(text []byte) {
 	case c.closed || len(c.queue) >= maxClientQueue:
 	case !c.writing:
 		c.writing = true
-		c.server.wg.Go(func() { c.write(text) }) // safe: the reader still holds the WaitGroup
+		c.server.wg.Go(func() { c.writeLoop(text) }) // safe: the reader still holds the WaitGroup
 	case c.server.queueBudget.reserve(len(text)):
 		c.queue = append(c.queue, text)
 	}
 }
 
-// write sends text and then drains the queue.
-func (c *client) write(text []byte) {
+// writeLoop sends text and then drains the queue.
+func (c *client) writeLoop(text []byte) {
 	for text != nil {
 		_ = c.conn.SetWriteDeadline(time.Now().Add(writeTimeout))
 		if c.conn.WriteMessage(websocket.TextMessage, text) != nil {
 			_ = c.conn.Close() // the reader cleans up
 		}
-		text = c.next()
+		text = c.dequeue()
 	}
 }
 
-// next dequeues a message. If the queue is empty, it returns nil and the writer must exit.
-func (c *client) next() (text []byte) {
+// dequeue returns the next message. If the queue is empty, it returns nil and the writer must exit.
+func (c *client) dequeue() (text []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(c.queue) == 0 {

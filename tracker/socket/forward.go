@@ -172,13 +172,13 @@ func (h *hostLink) run() {
 	var node string
 	var c net.Conn
 	var lastAttempt time.Time
-	hangUp := func() {
+	disconnect := func() {
 		if c != nil {
 			_ = c.Close()
 			c = nil
 		}
 	}
-	defer hangUp()
+	defer disconnect()
 	t := time.NewTicker(maintenanceInterval)
 	defer t.Stop()
 	for {
@@ -190,11 +190,11 @@ func (h *hostLink) run() {
 			return
 		}
 		if !s.isHostedRemotely() {
-			hangUp()
+			disconnect()
 			continue
 		}
 		if home := s.Home(); home != node {
-			hangUp()
+			disconnect()
 			node, lastAttempt = home, time.Time{}
 		}
 		if f.number == 0 { // woken by the ticker, with nothing to send
@@ -205,7 +205,7 @@ func (h *hostLink) run() {
 			c = h.open(node)
 		}
 		if c != nil && writeFrame(c, &f) != nil {
-			hangUp()
+			disconnect()
 		}
 	}
 }

@@ -37,8 +37,8 @@ const (
 	maxSockets = 4000
 	// maxQueuedBytes limits all send queues together, and maxLargeMessageBytes the memory reserved
 	// for large incoming messages.
-	maxQueued = 16 << 20
-	maxLong   = 16 << 20
+	maxQueuedBytes       = 16 << 20
+	maxLargeMessageBytes = 16 << 20
 )
 
 // maintenanceInterval is the interval for expiring peers and checking the mode.
@@ -63,7 +63,7 @@ type Server struct {
 	refused   prometheus.Counter
 	host      *hostLink
 
-	queueBudget, longBudget byteBudget
+	queueBudget, largeMessageBudget byteBudget
 
 	stopping context.Context
 	stop     context.CancelFunc
@@ -83,7 +83,7 @@ type Server struct {
 // registered.
 func New(o Options) (*Server, error) {
 	s := &Server{Options: o, clients: map[uint64]*client{}, inbound: map[string]*nodeConn{}, swarms: swarm.New()}
-	s.queueBudget.size, s.longBudget.size = maxQueued, maxLong
+	s.queueBudget.size, s.largeMessageBudget.size = maxQueuedBytes, maxLargeMessageBytes
 	s.stopping, s.stop = context.WithCancel(context.Background())
 	s.host = &hostLink{queue: make(chan frame, maxNodeQueue), server: s}
 	s.upgrader = websocket.Upgrader{
@@ -99,7 +99,7 @@ func New(o Options) (*Server, error) {
 	s.forwarded = f.Counter("shoal_tracker_passed_total", "WebRTC offers and answers relayed between viewers.")
 	s.refused = f.Counter("shoal_tracker_refused_total", "Connections and messages rejected as invalid or over a limit.")
 	f.GaugeFunc("shoal_tracker_sockets", "Players connected to this node's tracker.",
-		func() float64 { return float64(s.sockets()) })
+		func() float64 { return float64(s.clientCount()) })
 	f.GaugeFunc("shoal_tracker_peers", "Peers in all swarms hosted on this node.", func() float64 {
 		s.swarmsMu.Lock()
 		defer s.swarmsMu.Unlock()
@@ -109,7 +109,7 @@ func New(o Options) (*Server, error) {
 	return s, f.Err()
 }
 
-func (s *Server) sockets() int {
+func (s *Server) clientCount() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.clients)
@@ -126,7 +126,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case s.Mode() == Off:
 		httpd.WriteError(w, errDisabled)
 		return
-	case s.sockets() >= maxSockets:
+	case s.clientCount() >= maxSockets:
 		s.refused.Inc()
 		httpd.WriteError(w, errTooManyPlayers)
 		return
@@ -145,7 +145,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.lastNumber++
 	c.number = s.lastNumber
 	s.clients[c.number] = c
-	s.wg.Go(c.read)
+	s.wg.Go(c.readLoop)
 }
 
 // hijacker makes Hijack available through middleware that wraps the ResponseWriter.

@@ -291,8 +291,8 @@ func TestQueueLimits(t *testing.T) {
 		}
 		total += len(c.queue) * len(message)
 	}
-	if total != maxQueued {
-		t.Errorf("%d bytes are queued, want %d", total, maxQueued)
+	if total != maxQueuedBytes {
+		t.Errorf("%d bytes are queued, want %d", total, maxQueuedBytes)
 	}
 }
 
@@ -340,7 +340,7 @@ func TestFlood(t *testing.T) {
 	s.stop()
 	floods.Wait()
 	srv := s.nodes["a"]
-	if n, m := srv.queueBudget.used.Load(), srv.longBudget.used.Load(); n != 0 || m != 0 {
+	if n, m := srv.queueBudget.used.Load(), srv.largeMessageBudget.used.Load(); n != 0 || m != 0 {
 		t.Errorf("%d and %d bytes are never given back", n, m)
 	}
 }

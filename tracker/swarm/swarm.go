@@ -48,13 +48,13 @@ type Letter struct {
 
 // Swarms is the set of all swarms.
 type Swarms struct {
-	all     map[wire.ID]*swarm
-	sockets map[Socket][]*peer
-	peers   int
+	byID      map[wire.ID]*swarm
+	bySocket  map[Socket][]*peer
+	peerCount int
 }
 
 // New returns an empty set of swarms.
-func New() *Swarms { return &Swarms{all: map[wire.ID]*swarm{}, sockets: map[Socket][]*peer{}} }
+func New() *Swarms { return &Swarms{byID: map[wire.ID]*swarm{}, bySocket: map[Socket][]*peer{}} }
 
 type swarm struct {
 	id      wire.ID
@@ -84,17 +84,17 @@ type pendingOffer struct {
 }
 
 // Len returns the number of swarms and peers.
-func (s *Swarms) Len() (swarms, peers int) { return len(s.all), s.peers }
+func (s *Swarms) Len() (swarms, peers int) { return len(s.byID), s.peerCount }
 
 // Hear handles a peer's message and returns the messages to send. If localOnly is set, only peers
 // on the same network are matched.
-func (s *Swarms) Hear(now time.Time, from Socket, place Place, m *wire.Message, local bool) []Letter {
+func (s *Swarms) Hear(now time.Time, from Socket, place Place, m *wire.Message, localOnly bool) []Letter {
 	if m.Scrape != nil {
 		return []Letter{{from, wire.AppendScraped(nil, m.Scrape, s.count(m.Scrape))}}
 	}
-	p, refused := s.findOrAddPeer(now, from, place, m)
-	if refused != "" {
-		return []Letter{{from, wire.AppendFailure(nil, &m.Swarm, refused)}}
+	p, refusal := s.findOrAddPeer(now, from, place, m)
+	if refusal != "" {
+		return []Letter{{from, wire.AppendFailure(nil, &m.Swarm, refusal)}}
 	}
 	switch {
 	case p == nil:
@@ -115,7 +115,7 @@ func (s *Swarms) Hear(now time.Time, from Socket, place Place, m *wire.Message, 
 		interval = smallInterval
 	}
 	messages := []Letter{{from, wire.AppendAnnounced(nil, sw.id, interval, wire.Count{Whole: sw.seeders, Partial: len(sw.list) - sw.seeders})}}
-	for i, q := range sw.chooseRecipients(now, p, len(m.Offers), local) {
+	for i, q := range sw.chooseRecipients(now, p, len(m.Offers), localOnly) {
 		q.addPending(pendingOffer{p, m.Offers[i].ID})
 		messages = append(messages, Letter{q.socket, wire.AppendOffer(nil, sw.id, p.id, &m.Offers[i])})
 	}
@@ -125,7 +125,7 @@ func (s *Swarms) Hear(now time.Time, from Socket, place Place, m *wire.Message, 
 func (s *Swarms) count(ids []wire.ID) []wire.Count {
 	counts := make([]wire.Count, len(ids))
 	for i, id := range ids {
-		if sw := s.all[id]; sw != nil {
+		if sw := s.byID[id]; sw != nil {
 			counts[i] = wire.Count{Whole: sw.seeders, Partial: len(sw.list) - sw.seeders}
 		}
 	}
@@ -134,8 +134,8 @@ func (s *Swarms) count(ids []wire.ID) []wire.Count {
 
 // findOrAddPeer finds or creates the sender of m. It returns nil for an unknown sender that is only
 // leaving or answering.
-func (s *Swarms) findOrAddPeer(now time.Time, from Socket, place Place, m *wire.Message) (p *peer, refused string) {
-	sw := s.all[m.Swarm]
+func (s *Swarms) findOrAddPeer(now time.Time, from Socket, place Place, m *wire.Message) (p *peer, refusal string) {
+	sw := s.byID[m.Swarm]
 	if sw != nil {
 		p = sw.peers[m.Peer]
 	}
@@ -148,20 +148,20 @@ func (s *Swarms) findOrAddPeer(now time.Time, from Socket, place Place, m *wire.
 		return p, ""
 	case m.Gone || m.Answer != nil:
 		return nil, ""
-	case s.peers >= maxPeers || len(s.sockets[from]) >= maxPerSocket:
+	case s.peerCount >= maxPeers || len(s.bySocket[from]) >= maxPerSocket:
 		return nil, "too many peers: try again in a minute"
 	}
 	if sw == nil {
-		if len(s.all) >= maxSwarms {
+		if len(s.byID) >= maxSwarms {
 			s.evictSmallSwarm()
 		}
 		sw = &swarm{id: m.Swarm, peers: map[wire.ID]*peer{}}
-		s.all[m.Swarm] = sw
+		s.byID[m.Swarm] = sw
 	}
 	p = &peer{swarm: sw, index: len(sw.list), id: m.Peer, socket: from, place: place, lastSeen: now, halvedAt: now}
 	sw.peers[p.id], sw.list = p, append(sw.list, p)
-	s.sockets[from] = append(s.sockets[from], p)
-	s.peers++
+	s.bySocket[from] = append(s.bySocket[from], p)
+	s.peerCount++
 	return p, ""
 }
 
@@ -170,7 +170,7 @@ func (s *Swarms) findOrAddPeer(now time.Time, from Socket, place Place, m *wire.
 func (s *Swarms) evictSmallSwarm() {
 	var smallest *swarm
 	seen := 0
-	for _, sw := range s.all { // map order is random
+	for _, sw := range s.byID { // map order is random
 		if smallest == nil || len(sw.list) < len(smallest.list) {
 			smallest = sw
 		}
@@ -197,26 +197,26 @@ func (s *Swarms) remove(p *peer) {
 	if p.seeder {
 		sw.seeders--
 	}
-	if s.peers--; len(sw.list) == 0 {
-		delete(s.all, sw.id)
+	if s.peerCount--; len(sw.list) == 0 {
+		delete(s.byID, sw.id)
 	}
-	rest := slices.DeleteFunc(s.sockets[p.socket], func(o *peer) bool { return o == p })
-	if s.sockets[p.socket] = rest; len(rest) == 0 {
-		delete(s.sockets, p.socket)
+	rest := slices.DeleteFunc(s.bySocket[p.socket], func(o *peer) bool { return o == p })
+	if s.bySocket[p.socket] = rest; len(rest) == 0 {
+		delete(s.bySocket, p.socket)
 	}
 	p.pending = nil
 }
 
 // Leave removes the peers of a closed connection.
 func (s *Swarms) Leave(from Socket) {
-	for _, p := range slices.Clone(s.sockets[from]) {
+	for _, p := range slices.Clone(s.bySocket[from]) {
 		s.remove(p)
 	}
 }
 
 // LeaveAll removes all peers that are connected through node.
 func (s *Swarms) LeaveAll(node string) {
-	for from := range s.sockets {
+	for from := range s.bySocket {
 		if from.Node == node {
 			s.Leave(from)
 		}
@@ -225,7 +225,7 @@ func (s *Swarms) LeaveAll(node string) {
 
 // Expire removes peers that have stopped announcing.
 func (s *Swarms) Expire(now time.Time) {
-	for _, sw := range s.all {
+	for _, sw := range s.byID {
 		for _, p := range slices.Clone(sw.list) {
 			if now.Sub(p.lastSeen) > peerTimeout {
 				s.remove(p)
@@ -274,14 +274,14 @@ func (p *peer) forwardAnswer(now time.Time, m *wire.Message) []Letter {
 
 // chooseRecipients selects up to n recipients for p's offers: two in five at random, and the rest
 // nearest first.
-func (sw *swarm) chooseRecipients(now time.Time, p *peer, n int, local bool) []*peer {
+func (sw *swarm) chooseRecipients(now time.Time, p *peer, n int, localOnly bool) []*peer {
 	n = min(n, len(sw.list)-1)
 	if n <= 0 || p.atLinkLimit(now) {
 		return nil
 	}
 	chosen := make([]*peer, 0, n)
 	eligible := func(q *peer) bool {
-		return q.socket != p.socket && !q.atLinkLimit(now) && (!local || sameNetwork(&p.place, &q.place)) && !slices.Contains(chosen, q)
+		return q.socket != p.socket && !q.atLinkLimit(now) && (!localOnly || sameNetwork(&p.place, &q.place)) && !slices.Contains(chosen, q)
 	}
 	random := (2*n + 2) / 5
 	for range 4 * random {

@@ -194,7 +194,7 @@ func TestWhoIsGoneIsForgotten(t *testing.T) {
 		t.Errorf("%d peers", peers)
 	}
 	c.all.LeaveAll("a")
-	if swarms, peers := c.all.Len(); swarms != 0 || peers != 0 || len(c.all.sockets) != 0 {
+	if swarms, peers := c.all.Len(); swarms != 0 || peers != 0 || len(c.all.bySocket) != 0 {
 		t.Errorf("%d swarms, %d peers", swarms, peers)
 	}
 }
@@ -207,7 +207,7 @@ func TestBounds(t *testing.T) {
 	if swarms, _ := all.Len(); swarms != maxSwarms {
 		t.Errorf("%d swarms", swarms)
 	}
-	if all.all[id("%d", 3*maxSwarms-1)] != nil {
+	if all.byID[id("%d", 3*maxSwarms-1)] != nil {
 		t.Error("a connection is in more swarms than it may")
 	}
 	for n := range maxPeers + 100 {

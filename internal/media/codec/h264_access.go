@@ -49,7 +49,7 @@ func nalType(nal []byte) byte {
 func (c *H264) Access(data []byte) (media.Access, error) {
 	var (
 		a          media.Access
-		sets       newSets
+		sets       h264Sets
 		from, to   int  // range of the kept units, while contiguous
 		needsCopy  bool // the kept units are not contiguous
 		size       int  // bytes kept, including length prefixes

@@ -60,7 +60,7 @@ func (f *framing) reframe(data []byte, isNAL func([]byte) bool) []byte {
 // Parameters collects the parameter sets of a reframed access unit, for a stream that has no
 // sequence header. It returns nil until it has seen a usable SPS and PPS, which may arrive apart.
 func (f *H264Framer) Parameters(data []byte) *H264 {
-	var found newSets
+	var found h264Sets
 	for nal := range nalUnits(data) {
 		switch t := nalType(nal); {
 		case t == nalSPS && len(found.sps) < maxSPS && !containsSet(found.sps, nal):

@@ -2,15 +2,15 @@ package codec
 
 import "fmt"
 
-// newSets holds the new parameter sets found in an access unit.
-type newSets struct{ sps, pps [][]byte }
+// h264Sets holds the new parameter sets found in an access unit.
+type h264Sets struct{ sps, pps [][]byte }
 
 // withNewSets returns the parameters that apply from an access unit with new parameter sets.
 //
 // A new SPS starts a new coded video sequence. Only the SPSs in this unit remain, the first of
 // which goes into the init segment, along with the earlier PPSs that refer to their IDs. A unit
 // with only new PPSs replaces or adds them by ID.
-func (c *H264) withNewSets(data []byte, changed newSets) (*H264, error) {
+func (c *H264) withNewSets(data []byte, changed h264Sets) (*H264, error) {
 	sps := c.sps
 	if len(changed.sps) > 0 {
 		sps = inBandSPS(data)

@@ -59,7 +59,7 @@ func (c *H265) Access(data []byte) (media.Access, error) {
 	if size != len(data) {
 		return media.Access{}, fmt.Errorf("%w: truncated NAL unit", ErrH265Unit)
 	}
-	if sets, changed := c.merge(inBand); changed {
+	if sets, changed := c.mergeSets(inBand); changed {
 		next, err := newH265(sets)
 		if err != nil {
 			return media.Access{}, err
@@ -81,9 +81,9 @@ func (c *H265) Access(data []byte) (media.Access, error) {
 	return a, nil
 }
 
-// merge applies in-band parameter sets to the active ones. A new VPS or SPS replaces all of its
+// mergeSets applies in-band parameter sets to the active ones. A new VPS or SPS replaces all of its
 // type. A new PPS replaces the one with the same identifier.
-func (c *H265) merge(inBand h265Sets) (sets h265Sets, changed bool) {
+func (c *H265) mergeSets(inBand h265Sets) (sets h265Sets, changed bool) {
 	sets = c.sets
 	for i, list := range inBand {
 		for _, nal := range list {

@@ -30,11 +30,11 @@ var titleSizes = []struct {
 
 // Card draws placeholder thumbnails that show a video's name and channel. If the font lacks the
 // name's script, it draws a disc with initials or a play icon instead. The result is deterministic.
-func Card(name, channel string) (Set, error) { return CardIn(accent, name, channel) }
+func Card(name, channel string) (Set, error) { return CardWithAccent(colorAccent, name, channel) }
 
 // CardWithAccent is like Card with another accent colour, which must be light. The colour also
 // tints the background.
-func CardIn(accent color.RGBA, name, channel string) (Set, error) {
+func CardWithAccent(accent color.RGBA, name, channel string) (Set, error) {
 	fonts, err := loadFonts()
 	if err != nil {
 		return Set{}, err
@@ -51,13 +51,13 @@ func CardIn(accent color.RGBA, name, channel string) (Set, error) {
 func drawCard(accent color.RGBA, fonts *fonts, name, channel string) (_ *image.RGBA, err error) {
 	c := &card{accent: accent, fonts: fonts, image: image.NewRGBA(image.Rect(0, 0, PreviewWidth, PreviewHeight))}
 	c.drawBackground(name + "\n" + channel)
-	channel, channelWhole := fonts.filterSupported(channel)
-	if title, whole := fonts.filterSupported(name); whole {
+	channel, channelLegible := fonts.filterSupported(channel)
+	if title, legible := fonts.filterSupported(name); legible {
 		err = c.drawTitle(title)
 	} else {
 		err = c.drawInitials(initials(title, channel))
 	}
-	if err == nil && channelWhole {
+	if err == nil && channelLegible {
 		err = c.drawChannel(channel)
 	}
 	return c.image, err

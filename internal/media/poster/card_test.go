@@ -45,14 +45,14 @@ func TestCard(t *testing.T) {
 		{"", "", false, true},
 		{"\x00\xff\u202e", "\n", false, true},
 	} {
-		p, err := drawCard(accent, fonts, tt.name, tt.channel)
+		p, err := drawCard(colorAccent, fonts, tt.name, tt.channel)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if n := light(p, names); (n > 200) != tt.text {
 			t.Errorf("%.40q: %d pixels of letters", tt.name, n)
 		}
-		if near(p.At(disc.Min.X+20, disc.Min.Y+100), accent) != tt.sign {
+		if near(p.At(disc.Min.X+20, disc.Min.Y+100), colorAccent) != tt.sign {
 			t.Errorf("%.40q: a sign was expected: %v", tt.name, tt.sign)
 		}
 		if light(p, image.Rect(textRight+20, 0, PreviewWidth, PreviewHeight)) > 0 {

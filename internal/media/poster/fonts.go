@@ -38,7 +38,7 @@ func (f *fonts) face(typeface *sfnt.Font, points float64) (font.Face, error) {
 
 // filterSupported removes the characters that the fonts lack. legible reports whether the result is
 // still legible: some letters or digits remain, and fewer than one in five were removed.
-func (f *fonts) filterSupported(s string) (left string, whole bool) {
+func (f *fonts) filterSupported(s string) (filtered string, legible bool) {
 	var b strings.Builder
 	var buf sfnt.Buffer
 	var supported, missing, n int

@@ -65,16 +65,16 @@ func cropOrLetterbox(src, frame image.Rectangle) (from, to image.Rectangle) {
 	w, h := float64(src.Dx()), float64(src.Dy())
 	fw, fh := float64(frame.Dx()), float64(frame.Dy())
 	wide := w*fh > h*fw
-	fills, cropped := fw/w, 1-w*fh/(h*fw) // when scaled to the frame's width
-	fits := fh / h
+	fillScale, cropped := fw/w, 1-w*fh/(h*fw) // when scaled to the frame's width
+	fitScale := fh / h
 	if wide {
-		fills, cropped = fh/h, 1-h*fw/(w*fh)
-		fits = fw / w
+		fillScale, cropped = fh/h, 1-h*fw/(w*fh)
+		fitScale = fw / w
 	}
 	if cropped <= maxCropped {
-		return centred(src, fw/fills, fh/fills), frame
+		return centred(src, fw/fillScale, fh/fillScale), frame
 	}
-	return src, centred(frame, w*fits, h*fits)
+	return src, centred(frame, w*fitScale, h*fitScale)
 }
 
 // centred returns a w by h rectangle centered within in.
@@ -89,7 +89,7 @@ func centred(in image.Rectangle, w, h float64) image.Rectangle {
 var (
 	colorBackground = color.RGBA{0x05, 0x14, 0x1a, 0xff}
 	colorRaised     = color.RGBA{0x12, 0x30, 0x3a, 0xff}
-	accent          = color.RGBA{0x63, 0xe2, 0xd2, 0xff}
+	colorAccent     = color.RGBA{0x63, 0xe2, 0xd2, 0xff}
 	colorText       = color.RGBA{0xe8, 0xf3, 0xf4, 0xff}
 	colorMuted      = color.RGBA{0x9d, 0xba, 0xc1, 0xff}
 )

@@ -325,7 +325,7 @@ func (g *Gallery) titleCard(name, channel string) (poster.Set, error) {
 	key, render := name+"\x00"+channel, poster.Card
 	if accent, ok := g.accent(); ok {
 		key += fmt.Sprint("\x00", accent)
-		render = func(name, channel string) (poster.Set, error) { return poster.CardIn(accent, name, channel) }
+		render = func(name, channel string) (poster.Set, error) { return poster.CardWithAccent(accent, name, channel) }
 	}
 	g.mu.Lock()
 	set, ok := g.cardCache[key]

@@ -72,7 +72,7 @@ func (v *vertex) trimChildren(keep int) {
 
 // mayHaveParent reports whether v may become a child of parent. That must not form a cycle, restore
 // a dropped link or join peers with the same exclusion key.
-func (v *vertex) mayFollow(parent *vertex) bool {
+func (v *vertex) mayHaveParent(parent *vertex) bool {
 	for ancestor := parent; ancestor != nil; ancestor = ancestor.parent {
 		if ancestor == v {
 			return false
@@ -83,7 +83,7 @@ func (v *vertex) mayFollow(parent *vertex) bool {
 }
 
 // isChildOf reports whether m is a child of parent in any tree.
-func (m *member) follows(parent *member) bool {
+func (m *member) isChildOf(parent *member) bool {
 	for tree := range m.vertices {
 		if m.vertices[tree].parent == &parent.vertices[tree] {
 			return true
@@ -201,8 +201,8 @@ func chooseParent(list *[]*vertex, v *vertex, valid func(*vertex) bool) (found *
 			*list = (*list)[1:]
 			continue
 		}
-		follows := v.follows(p.member)
-		if (found == nil || repeated && !follows || repeated == follows && p.rtt < found.rtt) && v.mayFollow(p) {
+		follows := v.isChildOf(p.member)
+		if (found == nil || repeated && !follows || repeated == follows && p.rtt < found.rtt) && v.mayHaveParent(p) {
 			found, repeated = p, follows
 		}
 		i++

@@ -39,10 +39,10 @@ var ErrProtocol = errors.New("QMux protocol error")
 
 // Conn is the server's side of a connection. It is safe for concurrent use.
 type Conn struct {
-	ws      *websocket.Conn
-	reading sync.WaitGroup
-	turn    chan struct{} // held while a goroutine uses queue or writes to ws
-	queue   *queue        // nil if empty
+	ws        *websocket.Conn
+	reading   sync.WaitGroup
+	writeLock chan struct{} // held while a goroutine uses queue or writes to ws
+	queue     *queue        // nil if empty
 
 	mu       sync.Mutex
 	changed  sync.Cond
@@ -77,7 +77,7 @@ func Serve(ws *websocket.Conn) *Conn {
 }
 
 func newConn(ws *websocket.Conn) *Conn {
-	c := &Conn{ws: ws, turn: make(chan struct{}, 1), streams: map[uint64]*Stream{}, maxAccepted: maxStreams}
+	c := &Conn{ws: ws, writeLock: make(chan struct{}, 1), streams: map[uint64]*Stream{}, maxAccepted: maxStreams}
 	c.changed.L = &c.mu
 	return c
 }

@@ -65,8 +65,8 @@ func (c *Conn) Flush() { c.commit(true, func() {}) }
 // Both locks are held so that frames are queued in the order of the state changes they describe.
 // Nothing can be queued while a write is blocked, which bounds the queue.
 func (c *Conn) commit(flush bool, change func()) {
-	c.turn <- struct{}{}
-	defer func() { <-c.turn }()
+	c.writeLock <- struct{}{}
+	defer func() { <-c.writeLock }()
 	c.mu.Lock()
 	change()
 	c.mu.Unlock()

@@ -139,7 +139,7 @@ func (p *Pool) review(ctx context.Context, sessions []*session) {
 		if err == nil && !invited.has(s.id) {
 			s.conn.Close(link.CodeRevoked, revoked)
 		}
-		s.direct(p.trees.directiveFor(s.id, *directive))
+		s.queueDirective(p.trees.directiveFor(s.id, *directive))
 	}
 	p.recruit(sessions)
 }

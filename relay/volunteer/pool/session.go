@@ -141,7 +141,7 @@ func (s *session) acceptRequests(tasks *sync.WaitGroup) {
 }
 
 // queueDirective queues a directive in place of an unsent one. Only Run calls it.
-func (s *session) direct(d *link.Directive) {
+func (s *session) queueDirective(d *link.Directive) {
 	select {
 	case <-s.directives:
 	default:

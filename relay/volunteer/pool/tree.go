@@ -35,7 +35,7 @@ func (c *candidate) peer() link.Peer {
 }
 
 // reportsFailure reports whether c lists another relay as a failed parent.
-func (c *candidate) reports(other string) bool { return slices.Contains(c.report.Failed, other) }
+func (c *candidate) reportsFailure(other string) bool { return slices.Contains(c.report.Failed, other) }
 
 // canFeed reports whether a relay can be the parent of another.
 func (c *candidate) canFeed(child *candidate) bool {
@@ -102,8 +102,8 @@ func planTree(stream media.LiveID, all []candidate, before map[string]position) 
 		} else if placed && index[p.parent.ID] != 0 {
 			previous[i] = index[p.parent.ID]
 		}
-		content := func(child link.Peer) bool { return index[child.ID] != 0 && !relays[index[child.ID]].reports(id) }
-		if complaints[id] >= maxComplaints && !slices.ContainsFunc(p.children, content) {
+		satisfied := func(child link.Peer) bool { return index[child.ID] != 0 && !relays[index[child.ID]].reportsFailure(id) }
+		if complaints[id] >= maxComplaints && !slices.ContainsFunc(p.children, satisfied) {
 			members[i].Slots = 0
 		}
 	}

@@ -26,7 +26,7 @@ func (n *Normalizer) reframe(p ingest.Packet, t int64) error {
 	case p.Kind == media.Video && declared == nil:
 		p.Data = n.framer.Reframe(p.Data)
 		if c := n.framer.Parameters(p.Data); c != nil {
-			n.declare(c)
+			n.setCodec(c)
 		} else if n.video.awaitingKeySince.IsZero() {
 			n.video.awaitingKeySince = p.Arrival // delay the start until a keyframe brings parameters
 		}
@@ -42,7 +42,7 @@ func (n *Normalizer) splitADTS(p ingest.Packet, t int64) error {
 		if p.Data, rest, err = codec.CutADTS(rest); err != nil {
 			break
 		}
-		n.declare(c)
+		n.setCodec(c)
 		if err := n.handleAccessUnit(p, t+(micros+500)/1000); err != nil {
 			return err
 		}
