@@ -150,10 +150,10 @@ func (t *raftTransport) AppendEntriesPipeline(id raft.ServerID, to raft.ServerAd
 // then never stop, and Raft could not shut down.
 type pipeline struct {
 	raft.AppendPipeline
-	pacer     *pacer
-	responses chan raft.AppendFuture // buffered for the final closedPipelineFuture
-	end       func()
-	ended     chan struct{}
+	pacer        *pacer
+	responses    chan raft.AppendFuture // buffered for the final closedPipelineFuture
+	signalClosed func()
+	closed       chan struct{}
 
 	// The latest request without entries. Only Raft's sending goroutine uses these.
 	idle   idleRequest
@@ -187,8 +187,8 @@ func (p *pipeline) awaitRepetition() bool {
 }
 
 func newPipeline(inner raft.AppendPipeline, pacer *pacer) *pipeline {
-	p := &pipeline{AppendPipeline: inner, pacer: pacer, responses: make(chan raft.AppendFuture, 1), ended: make(chan struct{})}
-	p.end = sync.OnceFunc(func() { close(p.ended) })
+	p := &pipeline{AppendPipeline: inner, pacer: pacer, responses: make(chan raft.AppendFuture, 1), closed: make(chan struct{})}
+	p.signalClosed = sync.OnceFunc(func() { close(p.closed) })
 	go p.forward()
 	return p
 }

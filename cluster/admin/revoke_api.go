@@ -50,7 +50,7 @@ func (r *Revoker) get(*api.Call, *api.None, *api.None) (revocationReply, error) 
 	if r.last == nil {
 		return revocationReply{}, nil
 	}
-	reply := replyOf(r.last.Result)
+	reply := newRevocationReply(r.last.Result)
 	reply.Revocation.Problem = r.problem
 	return reply, nil
 }

@@ -63,7 +63,7 @@ func (r *Routes) download(c *api.Call) error {
 			c.Server.Log.WarnContext(c.Context(), "failed to record a backup in the audit log", "error", err)
 		}
 	}
-	w := &attachment{call: c, check: q.Check}
+	w := &downloadWriter{call: c, checkOnly: q.Check}
 	switch err := r.Write(c.Context(), w, q.Recordings); {
 	case err == nil:
 		return nil

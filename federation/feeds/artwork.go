@@ -88,7 +88,7 @@ func (h *Handler) serveArtwork(w http.ResponseWriter, r *http.Request) error {
 func (h *Handler) renderArtwork(ctx context.Context, c *catalog.Channel, avatar avatars.Image) ([]byte, error) {
 	if avatar.Name == "" || h.FaceFile == nil {
 		if accent, ok := h.Accent(); ok {
-			return poster.ArtworkCardIn(accent, c.DisplayName)
+			return poster.ArtworkCardWithAccent(accent, c.DisplayName)
 		}
 		return poster.ArtworkCard(c.DisplayName)
 	}

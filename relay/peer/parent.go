@@ -68,8 +68,8 @@ func (f *followedStream) forgive(parent string, rendition media.RenditionID) boo
 	return f.faults[rendition].tolerance.Allow()
 }
 
-// offload reads a source's frames, and replaces each digest with the chunk from a parent.
-type offload struct {
+// digestResolver reads a source's frames, and replaces each digest with the chunk from a parent.
+type digestResolver struct {
 	parents Parents
 	forgive func(parent string) bool
 	live    media.LiveID
@@ -93,9 +93,9 @@ func (f *followedStream) useParents(ctx context.Context, conn *upstreamConn, ren
 		return func() {}
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	o := &offload{parents: r.Parents, live: f.id, ctx: ctx, frames: make(chan arrivedFrame, 256)}
+	o := &digestResolver{parents: r.Parents, live: f.id, ctx: ctx, frames: make(chan arrivedFrame, 256)}
 	o.forgive = func(parent string) bool { return f.forgive(parent, rendition) }
-	conn.offload = o
+	conn.resolver = o
 	var tasks sync.WaitGroup
 	tasks.Go(func() { o.readSource(conn) })
 	tasks.Go(func() {

@@ -35,8 +35,8 @@ type upstreamConn struct {
 	w        *writer
 	received uint64 // total frame bytes received
 	acked    time.Time
-	timeout  time.Duration // if set, the connection is to a parent, and this replaces readTimeout
-	offload  *offload      // if set, it reads and acknowledges
+	timeout  time.Duration   // if set, the connection is to a parent, and this replaces readTimeout
+	resolver *digestResolver // if set, it reads and acknowledges
 }
 
 func (c *upstreamConn) next() (kind byte, body []byte, err error) {

@@ -141,9 +141,9 @@ func (rw *renditionWriter) writeParts(w *live.Window, final bool) (newMedia time
 		if err := rw.ensureRun(s); err != nil {
 			return newMedia, err
 		}
-		for ; rw.parts < len(s.Parts); rw.parts++ {
-			rw.w.AddPart(s.Parts[rw.parts])
-			newMedia += s.Parts[rw.parts].Duration
+		for ; rw.partsWritten < len(s.Parts); rw.partsWritten++ {
+			rw.w.AddPart(s.Parts[rw.partsWritten])
+			newMedia += s.Parts[rw.partsWritten].Duration
 		}
 		if !s.Complete {
 			return newMedia, nil

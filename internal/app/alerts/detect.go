@@ -36,7 +36,7 @@ func (d Detector) Detect(ctx context.Context) []Problem {
 
 func (d Detector) streamProblems() (all []Problem) {
 	add := func(kind Kind, id media.LiveID) {
-		if v, ok := d.Library.Video(string(id)); ok && !d.Lives.Paused(id) {
+		if v, ok := d.Library.Video(string(id)); ok && !d.Lives.IsPaused(id) {
 			all = append(all, Problem{Kind: kind, Subject: v.UUID, Name: v.Name})
 		}
 	}

@@ -29,10 +29,10 @@ func Artwork(r io.Reader) ([]byte, error) {
 }
 
 // ArtworkCard draws artwork that shows a name, or its initials if the font lacks its script.
-func ArtworkCard(name string) ([]byte, error) { return ArtworkCardIn(accent, name) }
+func ArtworkCard(name string) ([]byte, error) { return ArtworkCardWithAccent(colorAccent, name) }
 
-// ArtworkCardIn is like ArtworkCard with another accent colour, as for CardIn.
-func ArtworkCardIn(accent color.RGBA, name string) ([]byte, error) {
+// ArtworkCardWithAccent is like ArtworkCard with another accent colour, as for CardWithAccent.
+func ArtworkCardWithAccent(accent color.RGBA, name string) ([]byte, error) {
 	const points, maxLines, inset = 150, 6, 120
 	fonts, err := loadFonts()
 	if err != nil {

@@ -73,7 +73,7 @@ type card struct {
 // drawGradient fills dst with a dark gradient that suits the accent colour tint.
 func drawGradient(dst *image.RGBA, tint color.RGBA) {
 	top, bottom := colorRaised, colorBackground
-	if tint != accent { // a branded site
+	if tint != colorAccent { // a branded site
 		top, bottom = mixColors(color.RGBA{0x20, 0x20, 0x20, 0xff}, tint, 0.12), mixColors(color.RGBA{}, tint, 0.1)
 	}
 	size := dst.Bounds().Size()

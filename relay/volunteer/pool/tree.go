@@ -41,7 +41,7 @@ func (c *candidate) reportsFailure(other string) bool { return slices.Contains(c
 func (c *candidate) canFeed(child *candidate) bool {
 	a, b := c.address.Addr(), child.address.Addr()
 	sameScope := a.Is4() == b.Is4() && a.IsPrivate() == b.IsPrivate() && a.IsLoopback() == b.IsLoopback()
-	return sameScope && !child.reports(c.id)
+	return sameScope && !child.reportsFailure(c.id)
 }
 
 // position is a relay's place in a stream's tree.
