@@ -14,9 +14,9 @@ import (
 	"shoal/internal/network/control"
 )
 
-// onNode calls do with the ID of the node that the argument names, and then prints the message
-// done.
-func (c *invocation) onNode(ctx context.Context, do func(context.Context, string) error, done string) error {
+// runOnNamedNode calls do with the ID of the node that the argument names, and then prints the
+// message done.
+func (c *invocation) runOnNamedNode(ctx context.Context, do func(context.Context, string) error, done string) error {
 	if len(c.args) != 1 {
 		return fmt.Errorf("%w: expected one node name or ID prefix; \"shoal cluster status\" lists them", errUsage)
 	}
@@ -206,19 +206,19 @@ func clusterPromote(ctx context.Context, c *invocation) error {
 		_, err := fmt.Fprintln(c.out, "The node is restarting as the only voter. To add the old nodes back, empty their data directories and join them again.")
 		return err
 	}
-	return c.onNode(ctx, c.node.Promote, "promoted to voter")
+	return c.runOnNamedNode(ctx, c.node.Promote, "promoted to voter")
 }
 
 func clusterDrain(ctx context.Context, c *invocation) error {
-	return c.onNode(ctx, c.drain(true), "drained")
+	return c.runOnNamedNode(ctx, c.drain(true), "drained")
 }
 
 func clusterUndrain(ctx context.Context, c *invocation) error {
-	return c.onNode(ctx, c.drain(false), "accepting streams again")
+	return c.runOnNamedNode(ctx, c.drain(false), "accepting streams again")
 }
 
 func clusterRemove(ctx context.Context, c *invocation) error {
-	return c.onNode(ctx, c.node.Remove, "removed from the cluster")
+	return c.runOnNamedNode(ctx, c.node.Remove, "removed from the cluster")
 }
 
 func clusterRevoke(ctx context.Context, c *invocation) error {

@@ -74,7 +74,7 @@ func demo(ctx context.Context, c *invocation) error {
 		n.Close()
 		return fmt.Errorf("load the demo clip: %w", err)
 	}
-	server := "rtmp://" + listen.Usable(n.Addr("rtmp")) + "/live"
+	server := "rtmp://" + listen.Dialable(n.Addr("rtmp")) + "/live"
 	p := &encoder.Publisher{URL: server + "/" + keys[demoStream], Source: clip.Loop()}
 	p.Accepted = func() { printURLs(stdout, n, server, keys[userStream], password) }
 
@@ -135,11 +135,11 @@ func keepPublishing(ctx context.Context, p *encoder.Publisher, log *slog.Logger)
 // printURLs prints the URLs for watching and publishing.
 func printURLs(w io.Writer, n *app.Node, server, key, password string) {
 	at := n.Addr("http")
-	fmt.Fprintf(w, "\nDemo stream:   http://%s/w/%s\n", listen.Usable(at), demoStream)
-	if from := displayAddress(at); from != listen.Usable(at) {
+	fmt.Fprintf(w, "\nDemo stream:   http://%s/w/%s\n", listen.Dialable(at), demoStream)
+	if from := displayAddress(at); from != listen.Dialable(at) {
 		fmt.Fprintf(w, "From a phone:  http://%s/w/%s\n", from, demoStream)
 	}
 	fmt.Fprintf(w, "\nYour own encoder (OBS: Settings > Stream > Service \"Custom\"):\n  Server      %s\n  Stream key  %s\n  Watch at    http://%s/w/%s\n",
-		server, key, listen.Usable(at), userStream)
-	fmt.Fprintf(w, "\nStudio:        http://%s/login\n  User        root\n  Password    %s\n\nPress Ctrl-C to stop the demo.\n", listen.Usable(at), password)
+		server, key, listen.Dialable(at), userStream)
+	fmt.Fprintf(w, "\nStudio:        http://%s/login\n  User        root\n  Password    %s\n\nPress Ctrl-C to stop the demo.\n", listen.Dialable(at), password)
 }

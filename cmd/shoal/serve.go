@@ -46,7 +46,7 @@ func displayAddress(at net.Addr) string {
 	if all := listen.Reachable(tcp.IP, tcp.Port); len(all) > 0 {
 		return all[0]
 	}
-	return listen.Usable(at)
+	return listen.Dialable(at)
 }
 
 // serve runs a node until ctx ends.
@@ -64,7 +64,7 @@ func serve(ctx context.Context, c *invocation) error {
 	if settings, err := (&volunteer.Store{Dir: cfg.Data}).Load(); err != nil {
 		log.Error("ignoring damaged relay settings; starting as a node", "error", err) // its admin pages can replace them
 	} else if settings != nil {
-		return restartOn(log, runRelay(ctx, c, app.RelayOptions{Settings: *settings, Stored: true, Log: log}, wd))
+		return restartIfRequested(log, runRelay(ctx, c, app.RelayOptions{Settings: *settings, Stored: true, Log: log}, wd))
 	}
 	n, err := newNode(ctx, cfg, app.Options{Log: log, OnProgress: wd.Progress, OnRootCreated: func(http net.Addr, password string) {
 		// Keep the password out of the log, which is stored and may be read by others.
@@ -78,11 +78,11 @@ func serve(ctx context.Context, c *invocation) error {
 		return err
 	}
 	wd.Ready(n.CheckLiveness)
-	return restartOn(log, n.Run(ctx))
+	return restartIfRequested(log, n.Run(ctx))
 }
 
-// restartOn starts the program again if err is app.ErrRestart, and otherwise returns err.
-func restartOn(log *slog.Logger, err error) error {
+// restartIfRequested starts the program again if err is app.ErrRestart, and otherwise returns err.
+func restartIfRequested(log *slog.Logger, err error) error {
 	if !errors.Is(err, app.ErrRestart) {
 		return err
 	}

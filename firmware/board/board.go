@@ -29,7 +29,7 @@ const piThrottleCelsius = 80
 func Read(root fs.FS) Status {
 	s := Status{Undervoltage: Undervoltage(root), WrittenBytes: writtenBytes(root)}
 	for _, zone := range glob(root, "sys/class/thermal/thermal_zone*") {
-		milli, err := strconv.Atoi(text(root, zone, "temp"))
+		milli, err := strconv.Atoi(readAttribute(root, zone, "temp"))
 		if c := float64(milli) / 1000; err == nil && (s.Celsius == nil || c > *s.Celsius) {
 			s.Celsius = &c
 		}
@@ -41,8 +41,8 @@ func Read(root fs.FS) Status {
 // Undervoltage reads only Status.Undervoltage.
 func Undervoltage(root fs.FS) *bool {
 	for _, sensor := range glob(root, "sys/class/hwmon/*") {
-		if text(root, sensor, "name") == "rpi_volt" {
-			return new(text(root, sensor, "in0_lcrit_alarm") == "1")
+		if readAttribute(root, sensor, "name") == "rpi_volt" {
+			return new(readAttribute(root, sensor, "in0_lcrit_alarm") == "1")
 		}
 	}
 	return nil
@@ -53,7 +53,7 @@ func Undervoltage(root fs.FS) *bool {
 // Other boards throttle through the kernel's cpufreq cooling devices.
 func throttled(root fs.FS, s Status) *bool {
 	for _, firmware := range glob(root, "sys/devices/platform/soc*/*firmware") {
-		if flags, err := strconv.ParseUint(text(root, firmware, "get_throttled"), 16, 32); err == nil {
+		if flags, err := strconv.ParseUint(readAttribute(root, firmware, "get_throttled"), 16, 32); err == nil {
 			return new(flags&throttledNow != 0)
 		}
 	}
@@ -62,8 +62,8 @@ func throttled(root fs.FS, s Status) *bool {
 	}
 	var result *bool
 	for _, device := range glob(root, "sys/class/thermal/cooling_device*") {
-		state, err := strconv.Atoi(text(root, device, "cur_state"))
-		if err == nil && strings.Contains(text(root, device, "type"), "cpufreq") {
+		state, err := strconv.Atoi(readAttribute(root, device, "cur_state"))
+		if err == nil && strings.Contains(readAttribute(root, device, "type"), "cpufreq") {
 			if result = new(state > 0); *result {
 				break
 			}
@@ -79,7 +79,7 @@ func writtenBytes(root fs.FS) map[string]int64 {
 	// Loop, RAM and mapped devices have no "device" link.
 	for _, link := range glob(root, "sys/block/*/device") {
 		disk := path.Dir(link)
-		if fields := strings.Fields(text(root, disk, "stat")); len(fields) > sectorsWritten {
+		if fields := strings.Fields(readAttribute(root, disk, "stat")); len(fields) > sectorsWritten {
 			if n, err := strconv.ParseInt(fields[sectorsWritten], 10, 64); err == nil {
 				written[path.Base(disk)] = n * sectorSize
 			}
@@ -89,7 +89,7 @@ func writtenBytes(root fs.FS) map[string]int64 {
 }
 
 func model(root fs.FS) string {
-	return strings.TrimRight(text(root, "sys/firmware/devicetree/base", "model"), "\x00")
+	return strings.TrimRight(readAttribute(root, "sys/firmware/devicetree/base", "model"), "\x00")
 }
 
 func glob(root fs.FS, pattern string) []string {
@@ -97,8 +97,8 @@ func glob(root fs.FS, pattern string) []string {
 	return names
 }
 
-// text returns the value of a sysfs attribute, or "" if it cannot be read.
-func text(root fs.FS, dir, name string) string {
+// readAttribute returns the value of a sysfs attribute, or "" if it cannot be read.
+func readAttribute(root fs.FS, dir, name string) string {
 	b, _ := fs.ReadFile(root, path.Join(dir, name))
 	return strings.TrimSpace(string(b))
 }

@@ -27,14 +27,14 @@ type Machine struct {
 // Report reads the sensors and versions.
 func (m Machine) Report() Report {
 	release := osRelease(m.Root)
-	uptime, _, _ := strings.Cut(text(m.Root, "proc", "uptime"), ".")
+	uptime, _, _ := strings.Cut(readAttribute(m.Root, "proc", "uptime"), ".")
 	seconds, _ := strconv.ParseInt(uptime, 10, 64)
 	return Report{
 		Status:       Read(m.Root),
 		Model:        model(m.Root),
 		System:       release["PRETTY_NAME"],
 		Image:        strings.TrimSpace(release["IMAGE_ID"] + " " + release["IMAGE_VERSION"]),
-		Kernel:       text(m.Root, "proc/sys/kernel", "osrelease"),
+		Kernel:       readAttribute(m.Root, "proc/sys/kernel", "osrelease"),
 		Uptime:       time.Duration(seconds) * time.Second,
 		Synchronized: m.Synchronized(),
 	}
@@ -43,7 +43,7 @@ func (m Machine) Report() Report {
 // osRelease reads os-release(5) for display, so it leaves escape sequences as they are.
 func osRelease(root fs.FS) map[string]string {
 	values := map[string]string{}
-	for line := range strings.Lines(text(root, "etc", "os-release")) {
+	for line := range strings.Lines(readAttribute(root, "etc", "os-release")) {
 		key, value, _ := strings.Cut(strings.TrimSpace(line), "=")
 		values[key] = strings.Trim(value, `"'`)
 	}

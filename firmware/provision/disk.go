@@ -61,7 +61,7 @@ func (s *System) MountDisk(ctx context.Context, wait time.Duration) error {
 		err = s.mountDisk(ctx, device)
 	}
 	if err != nil {
-		s.note("The USB disk is not in use, so new recordings go to the card: %v", err)
+		s.logToCard("The USB disk is not in use, so new recordings go to the card: %v", err)
 	}
 	return err
 }
@@ -69,7 +69,7 @@ func (s *System) MountDisk(ctx context.Context, wait time.Duration) error {
 // usbDisks lists the USB disks that have a medium and are not mounted, which excludes the boot
 // disk.
 func (s *System) usbDisks(ctx context.Context) ([]blockDevice, error) {
-	out, err := s.command(ctx, "lsblk", "--json", "--bytes", "--tree", "--output", "PATH,TRAN,SIZE,LABEL,MOUNTPOINT")
+	out, err := s.runWithTimeout(ctx, "lsblk", "--json", "--bytes", "--tree", "--output", "PATH,TRAN,SIZE,LABEL,MOUNTPOINT")
 	if err != nil {
 		return nil, err
 	}
@@ -123,14 +123,14 @@ func (s *System) formatDisk(ctx context.Context, wait time.Duration) (string, er
 		return "", fmt.Errorf(`found %d USB disks, so nothing was formatted; connect exactly one and enter "usb_disk: format" again`, len(disks))
 	}
 	device := disks[0].Path
-	if _, err := s.command(ctx, "wipefs", "--all", device); err != nil {
+	if _, err := s.runWithTimeout(ctx, "wipefs", "--all", device); err != nil {
 		return "", err
 	}
 	// Recordings are large files, so few inodes suffice and formatting is faster.
 	if _, err := s.Run(ctx, "mkfs.ext4", "-F", "-q", "-L", diskLabel, "-m", "0", "-i", "262144", device); err != nil {
 		return "", err
 	}
-	s.note("Formatted the USB disk (%d GB) for recordings.", disks[0].Size/1e9)
+	s.logToCard("Formatted the USB disk (%d GB) for recordings.", disks[0].Size/1e9)
 	return device, nil
 }
 
@@ -146,12 +146,12 @@ func (s *System) mountDisk(ctx context.Context, device string) (err error) {
 	if err := os.MkdirAll(s.path(diskMount), 0o700); err != nil {
 		return err
 	}
-	if _, err := s.command(ctx, "mount", "-t", "ext4", "-o", "noatime,nodev,nosuid,noexec", device, s.path(diskMount)); err != nil {
+	if _, err := s.runWithTimeout(ctx, "mount", "-t", "ext4", "-o", "noatime,nodev,nosuid,noexec", device, s.path(diskMount)); err != nil {
 		return err
 	}
 	// The bind mount keeps the file system mounted.
 	defer func() {
-		if _, err := s.command(ctx, "umount", s.path(diskMount)); err != nil {
+		if _, err := s.runWithTimeout(ctx, "umount", s.path(diskMount)); err != nil {
 			s.Log.Warn("failed to unmount the USB disk's root", "error", err)
 		}
 	}()
@@ -165,7 +165,7 @@ func (s *System) mountDisk(ctx context.Context, device string) (err error) {
 			return errors.Join(fmt.Errorf("%s is not a directory", dir), err)
 		}
 	}
-	if _, err := s.command(ctx, "chown", "shoal:shoal", onCard); err != nil {
+	if _, err := s.runWithTimeout(ctx, "chown", "shoal:shoal", onCard); err != nil {
 		return err
 	}
 	// The disk may come from a board on which the user has another ID.
@@ -175,7 +175,7 @@ func (s *System) mountDisk(ctx context.Context, device string) (err error) {
 	if err := s.moveRecordings(ctx, onCard, onDisk); err != nil {
 		return fmt.Errorf("move the card's recordings to the disk (if it is full, delete some replays): %w", err)
 	}
-	_, err = s.command(ctx, "mount", "--bind", onDisk, onCard)
+	_, err = s.runWithTimeout(ctx, "mount", "--bind", onDisk, onCard)
 	return err
 }
 
@@ -205,7 +205,7 @@ func (s *System) moveRecordings(ctx context.Context, from, to string) error {
 			s.Log.Warn("failed to remove a moved recording from the card", "error", err)
 		}
 	}
-	s.note("Moved the recordings from the card to the USB disk.")
+	s.logToCard("Moved the recordings from the card to the USB disk.")
 	return nil
 }
 
@@ -222,7 +222,7 @@ func (s *System) copyRecording(ctx context.Context, from, to string) error {
 			return err
 		}
 		to = dir + to[strings.LastIndexByte(to, '/'):]
-		s.note("A recording differs between the card and the USB disk. The card's version is in %s on the disk.", strings.TrimPrefix(to, s.path(diskMount)))
+		s.logToCard("A recording differs between the card and the USB disk. The card's version is in %s on the disk.", strings.TrimPrefix(to, s.path(diskMount)))
 	}
 	staging := s.path(diskMount, ".incoming")
 	defer os.RemoveAll(staging)

@@ -100,8 +100,8 @@ func (d document) lines() (lines [][]char) {
 	return append(lines, d.chars[start:])
 }
 
-// blank returns the file with the given characters replaced by spaces. Its length is unchanged.
-func (d document) blank(chars []char) []byte {
+// blankOut returns the file with the given characters replaced by spaces. Its length is unchanged.
+func (d document) blankOut(chars []char) []byte {
 	out := bytes.Clone(d.raw)
 	for _, c := range chars {
 		copy(out[c.start:c.end], bytes.Repeat(d.space, c.end-c.start))
@@ -109,8 +109,8 @@ func (d document) blank(chars []char) []byte {
 	return out
 }
 
-// text converts chars to a string, with ordinary spaces for no-break spaces.
-func text(chars []char) string {
+// charsToString converts chars to a string, with ordinary spaces for no-break spaces.
+func charsToString(chars []char) string {
 	runes := make([]rune, len(chars))
 	for i, c := range chars {
 		if runes[i] = c.r; c.r == '\u00a0' || c.r == '\u202f' {

@@ -63,20 +63,20 @@ func (s *System) applyImagerFiles(st *state) error {
 	if digest := fmt.Sprintf("%x", sum.Sum(nil)); len(parsed) > 0 && trial {
 		// This is the first boot of an update, so the files are left from a release that ignored them.
 		// Applying them now would replace newer settings and could enable SSH.
-		s.note("Ignored the settings from Raspberry Pi Imager, because they are older than this update.")
+		s.logToCard("Ignored the settings from Raspberry Pi Imager, because they are older than this update.")
 	} else if len(parsed) > 0 && digest != st.UnerasedImager {
-		next, applied, mistakes := settings.apply(*st)
+		next, applied, lineErrors := settings.apply(*st)
 		next.UnerasedImager = digest
 		if err := s.saveState(next); err != nil {
 			return errors.Join(append(errs, fmt.Errorf("the settings from Raspberry Pi Imager were not applied: %w", err))...)
 		}
 		*st = next
 		if len(applied) > 0 {
-			s.noteApplied("the settings from Raspberry Pi Imager", applied)
+			s.logApplied("the settings from Raspberry Pi Imager", applied)
 		}
-		for _, m := range mistakes {
+		for _, m := range lineErrors {
 			err := fmt.Errorf("a setting from Raspberry Pi Imager was not applied: %s; enter it in shoal-setup.yaml", m.text)
-			s.note("Warning: %v.", err) // the errors file lasts only until the next boot
+			s.logToCard("Warning: %v.", err) // the errors file lasts only until the next boot
 			errs = append(errs, err)
 		}
 	}
@@ -101,13 +101,13 @@ func (s *System) markImagerErased(st *state) error {
 // apply validates the settings as it would those of a setup file, and returns st with the valid
 // ones. An invalid one does not block the others, because the user cannot be expected to edit
 // Imager's files.
-func (in imagerSettings) apply(st state) (_ state, applied []entry, mistakes []mistake) {
+func (in imagerSettings) apply(st state) (_ state, applied []entry, lineErrors []lineError) {
 	try := func(entries ...entry) {
 		if len(entries) == 0 || entries[0].value == "" {
 			return
 		}
 		next, invalid := applyEntries(st, entries)
-		if mistakes = append(mistakes, invalid...); len(invalid) == 0 {
+		if lineErrors = append(lineErrors, invalid...); len(invalid) == 0 {
 			st, applied = next.state, append(applied, entries...)
 		}
 	}
@@ -118,11 +118,11 @@ func (in imagerSettings) apply(st state) (_ state, applied []entry, mistakes []m
 	for _, key := range in.sshKeys {
 		e := entry{key: "ssh_key", value: key}
 		if _, invalid := applyEntries(state{}, []entry{e}); len(invalid) > 0 {
-			mistakes = append(mistakes, invalid...)
+			lineErrors = append(lineErrors, invalid...)
 		} else if key != "" {
 			keys = append(keys, e)
 		}
 	}
 	try(keys...)
-	return st, applied, mistakes
+	return st, applied, lineErrors
 }

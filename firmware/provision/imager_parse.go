@@ -99,12 +99,12 @@ func (in *imagerSettings) setCountry(country string) {
 // older versions, in the list "users".
 func (in *imagerSettings) parseUserData(data []byte) error {
 	root, err := parseYAML(data)
-	if name := field(root, "hostname").Value; name != "" {
+	if name := yamlField(root, "hostname").Value; name != "" {
 		in.name = name
 	}
 	var keys []string
-	for _, account := range slices.Concat([]*yaml.Node{root, field(root, "user")}, field(root, "users").Content) {
-		for _, key := range field(account, "ssh_authorized_keys").Content {
+	for _, account := range slices.Concat([]*yaml.Node{root, yamlField(root, "user")}, yamlField(root, "users").Content) {
+		for _, key := range yamlField(account, "ssh_authorized_keys").Content {
 			keys = append(keys, key.Value)
 		}
 	}
@@ -118,8 +118,8 @@ func (in *imagerSettings) parseUserData(data []byte) error {
 func (in *imagerSettings) parseNetworkConfig(data []byte) error {
 	root, err := parseYAML(data)
 	// Version 1 of Imager omits the key "network".
-	for _, device := range slices.Concat(field(root, "wifis").Content, field(field(root, "network"), "wifis").Content) {
-		networks := field(device, "access-points")
+	for _, device := range slices.Concat(yamlField(root, "wifis").Content, yamlField(yamlField(root, "network"), "wifis").Content) {
+		networks := yamlField(device, "access-points")
 		if networks.Kind != yaml.MappingNode || len(networks.Content) < 2 {
 			continue
 		}
@@ -128,11 +128,11 @@ func (in *imagerSettings) parseNetworkConfig(data []byte) error {
 		if raw, err := charmap.ISO8859_1.NewEncoder().String(name); err == nil && utf8.ValidString(raw) {
 			name = raw
 		}
-		in.wifi.Name, in.wifi.Password = name, field(settings, "password").Value
+		in.wifi.Name, in.wifi.Password = name, yamlField(settings, "password").Value
 		if in.wifi.Password == "" {
-			in.wifi.Password = field(field(settings, "auth"), "password").Value
+			in.wifi.Password = yamlField(yamlField(settings, "auth"), "password").Value
 		}
-		in.setCountry(field(device, "regulatory-domain").Value)
+		in.setCountry(yamlField(device, "regulatory-domain").Value)
 		break
 	}
 	return err
@@ -150,8 +150,8 @@ func parseYAML(data []byte) (*yaml.Node, error) {
 	return doc.Content[0], nil
 }
 
-// field returns the value of a key in a mapping, or an empty node.
-func field(mapping *yaml.Node, key string) *yaml.Node {
+// yamlField returns the value of a key in a mapping, or an empty node.
+func yamlField(mapping *yaml.Node, key string) *yaml.Node {
 	for i := 0; mapping.Kind == yaml.MappingNode && i+1 < len(mapping.Content); i += 2 {
 		if mapping.Content[i].Value == key {
 			return mapping.Content[i+1]

@@ -31,7 +31,7 @@ func (s *System) importNodeConfig(ctx context.Context) error {
 	}
 	var lines []string
 	for _, line := range doc.lines() {
-		lines = append(lines, strings.NewReplacer("“", `"`, "”", `"`).Replace(text(line)))
+		lines = append(lines, strings.NewReplacer("“", `"`, "”", `"`).Replace(charsToString(line)))
 	}
 	content := strings.Join(lines, "\n")
 	// A blank file is what a power cut leaves between overwriting and removing it.
@@ -40,9 +40,9 @@ func (s *System) importNodeConfig(ctx context.Context) error {
 			return fmt.Errorf("%s was not applied: %w", name, err)
 		}
 		if !httpKeyPattern.MatchString(content) {
-			s.note(`%s does not set http, so Shoal listens on port 8080. Add http: ":80" for the usual address.`, name)
+			s.logToCard(`%s does not set http, so Shoal listens on port 8080. Add http: ":80" for the usual address.`, name)
 		}
-		s.note("Installed %s as the configuration and removed it from the card.", name)
+		s.logToCard("Installed %s as the configuration and removed it from the card.", name)
 	}
 	// The file may hold stream keys and S3 credentials.
 	if err := s.eraseCardFile(name); err != nil {
@@ -58,7 +58,7 @@ func (s *System) installNodeConfig(ctx context.Context, content []byte, check bo
 			return err
 		}
 		defer os.Remove(s.path(stagedConfig))
-		if _, err := s.command(ctx, "shoal", "config", "check", "--config", s.path(stagedConfig)); err != nil {
+		if _, err := s.runWithTimeout(ctx, "shoal", "config", "check", "--config", s.path(stagedConfig)); err != nil {
 			return err
 		}
 	}
@@ -67,7 +67,7 @@ func (s *System) installNodeConfig(ctx context.Context, content []byte, check bo
 	if _, err := s.writeFile(next, content, 0o640); err != nil {
 		return err
 	}
-	if _, err := s.command(ctx, "chgrp", "shoal", s.path(next)); err != nil {
+	if _, err := s.runWithTimeout(ctx, "chgrp", "shoal", s.path(next)); err != nil {
 		return err
 	}
 	if err := os.Rename(s.path(next), s.path(configFile)); err != nil {

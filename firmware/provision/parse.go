@@ -21,19 +21,19 @@ import (
 type valueKind int
 
 const (
-	word     valueKind = iota // ends at a comment
-	list                      // words, separated by commas or spaces or given as "- item" lines
-	freeText                  // may contain "#"
-	secret                    // like freeText, and cleared to the end of the line
+	wordValue   valueKind = iota // ends at a comment
+	listValue                    // words, separated by commas or spaces or given as "- item" lines
+	textValue                    // may contain "#"
+	secretValue                  // like textValue, and cleared to the end of the line
 )
 
 var setupKeys = map[string]valueKind{
-	"name": word, "wifi_name": freeText, "wifi_password": secret, "wifi_country": word,
-	"address": word, "gateway": word, "dns": list,
-	"access_point": word, "access_point_name": freeText, "access_point_password": secret,
-	"admin_password": secret, "join_token": secret, "join_address": list,
-	"relay_invitation": secret, "relay_upload_limit": word,
-	"ssh_key": list, "usb_disk": word, "factory_reset": word,
+	"name": wordValue, "wifi_name": textValue, "wifi_password": secretValue, "wifi_country": wordValue,
+	"address": wordValue, "gateway": wordValue, "dns": listValue,
+	"access_point": wordValue, "access_point_name": textValue, "access_point_password": secretValue,
+	"admin_password": secretValue, "join_token": secretValue, "join_address": listValue,
+	"relay_invitation": secretValue, "relay_upload_limit": wordValue,
+	"ssh_key": listValue, "usb_disk": wordValue, "factory_reset": wordValue,
 }
 
 var keyAliases = map[string]string{
@@ -51,8 +51,8 @@ type entry struct {
 	truncated bool
 }
 
-// mistake is an error in the setup file. Its text never quotes a value, which may be a secret.
-type mistake struct {
+// lineError is an error in the setup file. Its text never quotes a value, which may be a secret.
+type lineError struct {
 	line int
 	text string
 }
@@ -69,12 +69,12 @@ var (
 )
 
 // parse returns the entries of a setup file and its syntax errors.
-func parse(d document) (entries []entry, mistakes []mistake) {
+func parse(d document) (entries []entry, lineErrors []lineError) {
 	var section string // the last key without a value, which indented lines and list items belong to
 	var sectionIndent int
 	for i, line := range d.lines() {
 		indent := slices.IndexFunc(line, func(c char) bool { return !unicode.IsSpace(c.r) })
-		content := strings.TrimSpace(text(line))
+		content := strings.TrimSpace(charsToString(line))
 		if indent < 0 || content[0] == '#' || content == "---" || content == "..." || strings.HasPrefix(content, "```") {
 			continue
 		}
@@ -82,15 +82,15 @@ func parse(d document) (entries []entry, mistakes []mistake) {
 		var rest []char
 		colon := slices.IndexFunc(line, func(c char) bool { return c.r == ':' })
 		switch {
-		case content[0] == '-' && setupKeys[section] == list:
+		case content[0] == '-' && setupKeys[section] == listValue:
 			key, rest = section, line[indent:]
 			content = content[1:]
 		case colon < 0:
-			mistakes = append(mistakes, mistake{i + 1, `expected a setting, a colon and a value on one line, such as "name: studio"; start comments with #`})
+			lineErrors = append(lineErrors, lineError{i + 1, `expected a setting, a colon and a value on one line, such as "name: studio"; start comments with #`})
 			continue
 		default:
-			key, rest = canonicalKey(text(line[:colon])), line[colon+1:]
-			content = text(rest)
+			key, rest = canonicalKey(charsToString(line[:colon])), line[colon+1:]
+			content = charsToString(rest)
 			if nested := canonicalKey(section + "_" + key); indent > sectionIndent && section != "" && isKey(nested) {
 				key = nested
 			} else if section, sectionIndent = "", indent; textComment.ReplaceAllString(strings.TrimSpace(content), "") == "" {
@@ -104,16 +104,16 @@ func parse(d document) (entries []entry, mistakes []mistake) {
 		first := slices.IndexFunc(entries, func(other entry) bool { return other.key == key })
 		switch {
 		case err != nil:
-			mistakes = append(mistakes, mistake{i + 1, err.Error()})
+			lineErrors = append(lineErrors, lineError{i + 1, err.Error()})
 		case e.source == nil:
-		case first >= 0 && setupKeys[key] != list:
-			mistakes = append(mistakes, mistake{i + 1, fmt.Sprintf("%s is already set on line %d; remove one of the two", key, entries[first].line)})
+		case first >= 0 && setupKeys[key] != listValue:
+			lineErrors = append(lineErrors, lineError{i + 1, fmt.Sprintf("%s is already set on line %d; remove one of the two", key, entries[first].line)})
 		default:
 			e.line = i + 1
 			entries = append(entries, e)
 		}
 	}
-	return entries, mistakes
+	return entries, lineErrors
 }
 
 func canonicalKey(s string) string {
@@ -147,7 +147,7 @@ func parseValue(key, value string, source []char) (entry, error) {
 		return e, fmt.Errorf("%s has no closing quote; if the quote is part of the value, put another pair of quotes around it", key)
 	} else {
 		pattern := wordComment
-		if kind == freeText || kind == secret {
+		if kind == textValue || kind == secretValue {
 			pattern = textComment
 		}
 		comment = pattern.FindString(value)
@@ -159,11 +159,11 @@ func parseValue(key, value string, source []char) (entry, error) {
 			e.value = ""
 		}
 	}
-	if kind == secret {
+	if kind == secretValue {
 		e.value, e.source = plainPunctuation.Replace(e.value), source
 		return e, nil
 	}
-	trimmed := strings.TrimRightFunc(text(source), unicode.IsSpace)
+	trimmed := strings.TrimRightFunc(charsToString(source), unicode.IsSpace)
 	e.source = source[:utf8.RuneCountInString(strings.TrimSuffix(trimmed, comment))]
 	return e, nil
 }

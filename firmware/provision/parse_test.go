@@ -13,7 +13,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 )
 
-func load(file string) (setup, []mistake) {
+func load(file string) (setup, []lineError) {
 	entries, mistakes := parse(decode([]byte(file)))
 	s, invalid := applyEntries(state{}, entries)
 	return s, append(mistakes, invalid...)
@@ -68,7 +68,7 @@ func TestSavedForms(t *testing.T) {
 			}
 			b.wantMissing(errorsPath)
 			cleared := b.read(setupPath)
-			left := text(decode([]byte(cleared)).chars)
+			left := charsToString(decode([]byte(cleared)).chars)
 			if len(cleared) != len(file) || strings.Contains(left, "sec") || strings.Contains(left, "Caf") || !strings.Contains(strings.ToLower(left), "password") {
 				t.Errorf("cleared file: %q", cleared)
 			}
@@ -162,7 +162,7 @@ func FuzzSetupFile(f *testing.F) {
 		for _, e := range entries {
 			values = append(values, e.source...)
 		}
-		cleared := d.blank(values)
+		cleared := d.blankOut(values)
 		if len(cleared) != len(raw) || len(entries) > 0 && bytes.Equal(cleared, raw) {
 			t.Fatalf("cleared file: %q", cleared)
 		}

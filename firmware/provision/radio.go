@@ -19,12 +19,12 @@ type radio struct {
 	sys    *System
 	timing Timing
 
-	iface    string    // "" if the board has none
-	fallback bool      // the access point is open because there was no network
-	lastSeen time.Time // when the board last had a network or began to look for one
-	retryAt  time.Time // when to try the configured Wi-Fi again
-	busyTill time.Time // a client was using the access point; do not ask again before this time
-	applied  *radioConfig
+	iface     string    // "" if the board has none
+	fallback  bool      // the access point is open because there was no network
+	lastSeen  time.Time // when the board last had a network or began to look for one
+	retryAt   time.Time // when to try the configured Wi-Fi again
+	busyUntil time.Time // a client was using the access point; do not ask again before this time
+	applied   *radioConfig
 }
 
 // radioConfig is the input of the generated files. It is comparable, so an idle board renders nothing.
@@ -33,20 +33,20 @@ type radioConfig struct {
 	revision    int // of the settings
 }
 
-// restart makes the radio look for a network again.
-func (r *radio) restart() { r.fallback, r.lastSeen = false, time.Now() }
+// restartSearch makes the radio look for a network again.
+func (r *radio) restartSearch() { r.fallback, r.lastSeen = false, time.Now() }
 
 // offlineTooLong reports whether the board has had no network for the whole fallback delay.
 func (r *radio) offlineTooLong() bool { return time.Since(r.lastSeen) >= r.timing.AccessPointDelay }
 
-// step decides what the radio should do now and configures it.
-func (r *radio) step(ctx context.Context, n Network, revision int, all []Interface) (WiFiState, error) {
+// reconcile decides what the radio should do now and configures it.
+func (r *radio) reconcile(ctx context.Context, n Network, revision int, all []Interface) (WiFiState, error) {
 	i := slices.IndexFunc(all, func(i Interface) bool { return i.Wireless && i.Name == r.iface })
 	if i < 0 {
 		r.iface = ""
 		if i = slices.IndexFunc(all, func(i Interface) bool { return i.Wireless }); i >= 0 {
 			r.iface = all[i].Name
-			r.restart()
+			r.restartSearch()
 		}
 	}
 	online := slices.ContainsFunc(all, Interface.online)
@@ -90,13 +90,13 @@ func (r *radio) updateFallback(ctx context.Context, n Network, online bool) {
 		r.fallback = false
 	case !r.fallback:
 		r.fallback, r.retryAt = r.offlineTooLong(), now.Add(r.timing.WiFiRetryInterval)
-	case now.Before(r.busyTill):
+	case now.Before(r.busyUntil):
 	case online || n.joinsWiFi() && !now.Before(r.retryAt):
-		stations, err := r.sys.command(ctx, "iw", "dev", r.iface, "station", "dump")
+		stations, err := r.sys.runWithTimeout(ctx, "iw", "dev", r.iface, "station", "dump")
 		if err == nil && bytes.Contains(stations, []byte("Station ")) {
-			r.busyTill = now.Add(r.timing.AccessPointDelay)
+			r.busyUntil = now.Add(r.timing.AccessPointDelay)
 		} else {
-			r.restart()
+			r.restartSearch()
 		}
 	}
 }
@@ -104,7 +104,7 @@ func (r *radio) updateFallback(ctx context.Context, n Network, online bool) {
 // apply stops the unit that is not wanted, rewrites the files and starts the other one.
 func (r *radio) apply(ctx context.Context, n Network, want radioConfig) error {
 	unwanted := slices.DeleteFunc([]string{supplicantUnit, hostapdUnit}, func(u string) bool { return u == want.unit })
-	if _, err := r.sys.command(ctx, "systemctl", append([]string{"stop"}, unwanted...)...); err != nil {
+	if _, err := r.sys.runWithTimeout(ctx, "systemctl", append([]string{"stop"}, unwanted...)...); err != nil {
 		return err
 	}
 	var network string
@@ -132,9 +132,9 @@ func (r *radio) apply(ctx context.Context, n Network, want radioConfig) error {
 	if err := errors.Join(errs...); err != nil {
 		return err
 	}
-	_, err := r.sys.command(ctx, "networkctl", "reload")
+	_, err := r.sys.runWithTimeout(ctx, "networkctl", "reload")
 	if err == nil && want.unit != "" {
-		_, err = r.sys.command(ctx, "systemctl", verb, want.unit)
+		_, err = r.sys.runWithTimeout(ctx, "systemctl", verb, want.unit)
 	}
 	return err
 }

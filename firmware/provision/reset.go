@@ -42,7 +42,7 @@ func (s *System) factoryReset(ctx context.Context, st state) error {
 	if err := errors.Join(append(errs, err, s.saveState(st))...); err != nil {
 		return fmt.Errorf("the factory reset is incomplete; request it again or flash the card: %w", err)
 	}
-	s.note("Factory reset completed.")
+	s.logToCard("Factory reset completed.")
 	return nil
 }
 

@@ -16,7 +16,7 @@ func TestFactoryResetDuringTrial(t *testing.T) {
 		b.write(data, "new schema")
 		_, err := s.finishTask(taskResult{Task: taskPassword})
 		b.ok(err)
-		s.step(t.Context())
+		s.reconcile(t.Context())
 		return b, s
 	}
 	bootSlot := func(b *board, cmdline string) state {
@@ -44,7 +44,7 @@ func TestFactoryResetDuringTrial(t *testing.T) {
 	t.Run("commit", func(t *testing.T) {
 		b, s := reset(t)
 		b.write(trialCommittedFile, "")
-		s.step(t.Context())
+		s.reconcile(t.Context())
 		if st := bootSlot(b, "rauc.slot=A shoal.trial=1"); st.Tasks.AdminPassword != "" {
 			t.Errorf("the password is still stored: %+v", st)
 		}
@@ -53,7 +53,7 @@ func TestFactoryResetDuringTrial(t *testing.T) {
 	t.Run("power cut at the commit", func(t *testing.T) {
 		b, s := reset(t)
 		s.state = bootSlot(b, "rauc.slot=B")
-		s.step(t.Context())
+		s.reconcile(t.Context())
 		bootSlot(b, "rauc.slot=A shoal.trial=1")
 		b.wantFile(data, "new schema")
 	})

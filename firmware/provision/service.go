@@ -83,8 +83,8 @@ func (s *Service) Run(ctx context.Context) error {
 		s.sys.Log.Error("using the default network settings", "error", err)
 	}
 	defer s.stopDNS()
-	s.radio.restart()
-	s.step(ctx)
+	s.radio.restartSearch()
+	s.reconcile(ctx)
 	timer := time.NewTimer(pollInterval)
 	defer timer.Stop()
 	for {
@@ -97,25 +97,26 @@ func (s *Service) Run(ctx context.Context) error {
 				timer.Reset(applyDelay)
 			}
 		case <-timer.C:
-			s.step(ctx)
+			s.reconcile(ctx)
 			timer.Reset(pollInterval)
 		}
 	}
 }
 
-// step brings the system in line with the settings. It logs an error once and retries at each call.
-func (s *Service) step(ctx context.Context) {
+// reconcile brings the system in line with the settings. It logs an error once and retries at each
+// call.
+func (s *Service) reconcile(ctx context.Context) {
 	changed := s.applied != s.revision
 	err := errors.Join(s.finishReset(), s.applyHost(ctx))
 	all, listErr := s.sys.Interfaces()
 	if err = errors.Join(err, listErr); listErr == nil {
 		before := s.wifiState
 		var radioErr error
-		s.wifiState, radioErr = s.radio.step(ctx, s.state.Network, s.revision, all)
+		s.wifiState, radioErr = s.radio.reconcile(ctx, s.state.Network, s.revision, all)
 		if err = errors.Join(err, radioErr, s.updateDNS(ctx)); s.wifiState != before {
 			s.sys.Log.Info("Wi-Fi state changed", "state", s.wifiState, "interface", s.radio.iface)
 			if before == WiFiConnecting && s.radio.fallback {
-				s.sys.note("Could not join the Wi-Fi network %q. Check its name, password and country. The board opened the access point %q instead.",
+				s.sys.logToCard("Could not join the Wi-Fi network %q. Check its name, password and country. The board opened the access point %q instead.",
 					s.state.Network.WiFi.Name, s.state.Network.accessPointName())
 			}
 		}
@@ -164,7 +165,7 @@ func (s *Service) applyHost(ctx context.Context) error {
 	}
 	changed, err := s.sys.configureHost(s.state.Network)
 	if s.reload = s.reload || changed; err == nil && s.reload {
-		_, err = s.sys.command(ctx, "networkctl", "reload")
+		_, err = s.sys.runWithTimeout(ctx, "networkctl", "reload")
 	}
 	if err == nil {
 		s.applied, s.reload = s.revision, false
@@ -183,7 +184,7 @@ func (s *Service) confirmOrRevert(all []Interface) error {
 			return err
 		}
 		s.previous = nil
-		s.sys.note("The new network settings did not connect, so the previous ones were restored.")
+		s.sys.logToCard("The new network settings did not connect, so the previous ones were restored.")
 	}
 	return nil
 }
@@ -195,7 +196,7 @@ func (s *Service) storeNetwork(n Network) error {
 		return err
 	}
 	if n.WiFi != s.state.Network.WiFi || !s.radio.fallback || n.accessPointMode() != AccessPointAuto {
-		s.radio.restart()
+		s.radio.restartSearch()
 	}
 	s.state = next
 	s.revision++

@@ -39,12 +39,12 @@ type setup struct {
 }
 
 // applyEntries returns the state that results from the entries, and the mistakes in their values.
-func applyEntries(old state, entries []entry) (setup, []mistake) {
+func applyEntries(old state, entries []entry) (setup, []lineError) {
 	values, lines := map[string][]string{}, map[string]int{}
 	for _, e := range entries {
 		values[e.key], lines[e.key] = append(values[e.key], e.value), cmp.Or(lines[e.key], e.line)
 	}
-	var mistakes []mistake
+	var lineErrors []lineError
 	s := setup{state: old}
 	if v := values["factory_reset"]; v != nil {
 		switch strings.ToLower(v[0]) {
@@ -52,7 +52,7 @@ func applyEntries(old state, entries []entry) (setup, []mistake) {
 			s.state = state{Resetting: true}
 		case "no", "false", "":
 		default:
-			mistakes = append(mistakes, mistake{lines["factory_reset"], "factory_reset must be yes or no"})
+			lineErrors = append(lineErrors, lineError{lines["factory_reset"], "factory_reset must be yes or no"})
 		}
 	}
 	// Replacing a value also clears the values that depend on it, and a new list replaces the old
@@ -74,22 +74,22 @@ func applyEntries(old state, entries []entry) (setup, []mistake) {
 	}
 	for _, e := range entries {
 		if err := s.set(e.key, e.value); err != nil {
-			mistakes = append(mistakes, mistake{e.line, e.key + " " + err.Error()})
+			lineErrors = append(lineErrors, lineError{e.line, e.key + " " + err.Error()})
 		}
 	}
 	if values["join_token"] == nil && slices.ContainsFunc(values["join_address"], func(v string) bool { return v != "" }) {
-		mistakes = append(mistakes, mistake{lines["join_address"], "join_address requires a join_token in the same file"})
+		lineErrors = append(lineErrors, lineError{lines["join_address"], "join_address requires a join_token in the same file"})
 	}
 	if s.Tasks.JoinToken != "" && s.Tasks.Relay != nil && !s.Tasks.Relay.Stop {
-		mistakes = append(mistakes, mistake{cmp.Or(lines["join_token"], lines["relay_invitation"], lines["relay_upload_limit"]), "a board cannot both join a cluster and be a relay; set join_token or relay_invitation to none"})
+		lineErrors = append(lineErrors, lineError{cmp.Or(lines["join_token"], lines["relay_invitation"], lines["relay_upload_limit"]), "a board cannot both join a cluster and be a relay; set join_token or relay_invitation to none"})
 	}
 	// A stored value can become invalid through a change to another key.
 	causes := map[string]string{"wifi_name": "wifi_password", "gateway": "address"}
 	for _, e := range s.Network.FieldErrors() {
 		key := fieldKeys.Replace(e.Field)
-		mistakes = append(mistakes, mistake{cmp.Or(lines[key], lines[causes[key]]), key + " " + e.Problem})
+		lineErrors = append(lineErrors, lineError{cmp.Or(lines[key], lines[causes[key]]), key + " " + e.Problem})
 	}
-	return s, mistakes
+	return s, lineErrors
 }
 
 // set stores one value. Network values are validated later, together.

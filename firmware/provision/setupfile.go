@@ -9,15 +9,15 @@ import (
 	"strings"
 )
 
-// maxMistakes limits the report for a file that is not a setup file at all.
-const maxMistakes = 20
+// maxLineErrors limits the report for a file that is not a setup file at all.
+const maxLineErrors = 20
 
 // setupFile is a setup file that contains values or mistakes.
 type setupFile struct {
-	name     string
-	doc      document
-	entries  []entry
-	mistakes []mistake
+	name       string
+	doc        document
+	entries    []entry
+	lineErrors []lineError
 }
 
 // findSetupFile returns nil if no setup file on the card has anything filled in.
@@ -32,7 +32,7 @@ func (s *System) findSetupFile() (*setupFile, error) {
 		if f.doc, err = s.readCardFile(name); err != nil {
 			return nil, err
 		}
-		if f.entries, f.mistakes = parse(f.doc); f.entries == nil && f.mistakes == nil {
+		if f.entries, f.lineErrors = parse(f.doc); f.entries == nil && f.lineErrors == nil {
 			continue
 		}
 		if found != nil {
@@ -54,26 +54,26 @@ func (s *System) applySetupFile(old state) (setup, error) {
 	if f == nil {
 		return current, s.markCleared(&current.state)
 	}
-	next, entries, mistakes := f.plan(old)
+	next, entries, lineErrors := f.plan(old)
 	if len(entries) == 0 {
-		return current, mistakes
+		return current, lineErrors
 	}
 	if sum := fmt.Sprintf("%x", sha256.Sum256(f.doc.raw)); sum != old.Uncleared {
 		next.Uncleared = sum
 		if err := s.saveState(next.state); err != nil {
-			return current, errors.Join(mistakes, fmt.Errorf("%s was not applied: %w", f.name, err))
+			return current, errors.Join(lineErrors, fmt.Errorf("%s was not applied: %w", f.name, err))
 		}
 		current = next
-		s.noteApplied(f.name, entries)
+		s.logApplied(f.name, entries)
 	}
 	var values []char
 	for _, e := range entries {
 		values = append(values, e.source...)
 	}
-	if err := s.writeCardFile(f.name, f.doc.blank(values), 0); err != nil {
-		return current, errors.Join(mistakes, fmt.Errorf("%s was applied, but its secrets are still on the card: %w", f.name, err))
+	if err := s.writeCardFile(f.name, f.doc.blankOut(values), 0); err != nil {
+		return current, errors.Join(lineErrors, fmt.Errorf("%s was applied, but its secrets are still on the card: %w", f.name, err))
 	}
-	return current, errors.Join(mistakes, s.markCleared(&current.state))
+	return current, errors.Join(lineErrors, s.markCleared(&current.state))
 }
 
 // markCleared forgets the checksum of the last setup file once its values are erased, so that the
@@ -93,13 +93,13 @@ func (s *System) markCleared(st *state) error {
 // in a file that asks for one.
 func (f *setupFile) plan(old state) (setup, []entry, error) {
 	next, invalid := applyEntries(old, f.entries)
-	mistakes := slices.Concat(f.mistakes, invalid)
-	if len(mistakes) == 0 {
+	lineErrors := slices.Concat(f.lineErrors, invalid)
+	if len(lineErrors) == 0 {
 		return next, f.entries, nil
 	}
-	slices.SortStableFunc(mistakes, func(a, b mistake) int { return cmp.Compare(a.line, b.line) })
+	slices.SortStableFunc(lineErrors, func(a, b lineError) int { return cmp.Compare(a.line, b.line) })
 	var report strings.Builder
-	for _, m := range mistakes[:min(len(mistakes), maxMistakes)] {
+	for _, m := range lineErrors[:min(len(lineErrors), maxLineErrors)] {
 		fmt.Fprintf(&report, "%s, line %d: %s\n", f.name, m.line, m.text)
 	}
 	report.WriteString("\nThe values that are still in the file, including any passwords, were not applied.")
@@ -112,18 +112,18 @@ func (f *setupFile) plan(old state) (setup, []entry, error) {
 	return partial, entries, errors.New(report.String())
 }
 
-// noteApplied lists the applied settings in the card's log, without the values of secrets.
-func (s *System) noteApplied(name string, entries []entry) {
+// logApplied lists the applied settings in the card's log, without the values of secrets.
+func (s *System) logApplied(name string, entries []entry) {
 	var settings []string
 	for _, e := range entries {
-		if setupKeys[e.key] == secret || e.key == "ssh_key" && e.value != "" {
+		if setupKeys[e.key] == secretValue || e.key == "ssh_key" && e.value != "" {
 			settings = append(settings, e.key)
 		} else {
 			settings = append(settings, e.key+": "+cmp.Or(e.value, "none"))
 		}
 		if e.truncated {
-			s.note(`Line %d: the text from " # " on was read as a comment. If it is part of %s, enter the value again in quotes.`, e.line, e.key)
+			s.logToCard(`Line %d: the text from " # " on was read as a comment. If it is part of %s, enter the value again in quotes.`, e.line, e.key)
 		}
 	}
-	s.note("Applied %s (%s).", name, strings.Join(settings, "; "))
+	s.logToCard("Applied %s (%s).", name, strings.Join(settings, "; "))
 }

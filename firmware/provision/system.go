@@ -45,8 +45,8 @@ func (s *System) path(parts ...string) string {
 	return filepath.Join(s.Root, filepath.Join(parts...))
 }
 
-// command runs a program with commandTimeout.
-func (s *System) command(ctx context.Context, name string, args ...string) ([]byte, error) {
+// runWithTimeout runs a program with commandTimeout.
+func (s *System) runWithTimeout(ctx context.Context, name string, args ...string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
 	return s.Run(ctx, name, args...)

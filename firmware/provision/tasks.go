@@ -72,9 +72,9 @@ func (s *Service) finishTask(r taskResult) (struct{}, error) {
 		s.state = next
 	}
 	if r.Error == "" {
-		s.sys.note("%s", success)
+		s.sys.logToCard("%s", success)
 	} else {
-		s.sys.note("%s: %.*s", failure, maxResultLength, r.Error)
+		s.sys.logToCard("%s: %.*s", failure, maxResultLength, r.Error)
 	}
 	return struct{}{}, nil
 }

@@ -40,21 +40,22 @@ func parseBootState(sector []byte) bootState {
 	return strings.Split(string(text), "\x00")
 }
 
-// sector encodes the state with its checksum.
-func (s bootState) sector() []byte {
+// encode returns the state as a sector with its checksum.
+func (s bootState) encode() []byte {
 	sector := make([]byte, sectorSize)
 	copy(sector[4:], strings.Join(s, "\x00"))
 	binary.LittleEndian.PutUint32(sector, crc32.ChecksumIEEE(sector[4:]))
 	return sector
 }
 
-// left returns the number of boot attempts that a slot has left. goodSlot marks a committed slot.
-func (s bootState) left(slot string) string { return lookup(s, "BOOT_"+slot+"_LEFT") }
+// attemptsLeft returns the number of boot attempts that a slot has left. goodSlot marks a committed
+// slot.
+func (s bootState) attemptsLeft(slot string) string { return lookup(s, "BOOT_"+slot+"_LEFT") }
 
-// next returns the slot that the next boot tries first, or "" if there is none.
-func (s bootState) next() string {
+// nextSlot returns the slot that the next boot tries first, or "" if there is none.
+func (s bootState) nextSlot() string {
 	for slot := range strings.FieldsSeq(lookup(s, "BOOT_ORDER")) {
-		if s.left(slot) != badSlot {
+		if s.attemptsLeft(slot) != badSlot {
 			return slot
 		}
 	}
@@ -100,7 +101,7 @@ func (in *Installer) writeBootState(s bootState, offset int64) error {
 	if err != nil {
 		return err
 	}
-	_, err = disk.WriteAt(s.sector(), offset)
+	_, err = disk.WriteAt(s.encode(), offset)
 	return errors.Join(err, disk.Sync(), disk.Close())
 }
 
@@ -115,7 +116,7 @@ func (in *Installer) syncBootState() {
 		} else if backup == nil {
 			backup = in.newBootState(in.system.slot, goodSlot, badSlot)
 		}
-		in.o.Log.Warn("the boot state is unreadable; rewriting it", "next", backup.next())
+		in.o.Log.Warn("the boot state is unreadable; rewriting it", "next", backup.nextSlot())
 		err = in.writeBootState(backup, stateOffset)
 	case backup != nil && !slices.Equal(state, backup):
 		err = in.writeBootState(state, copyOffset)
@@ -125,8 +126,8 @@ func (in *Installer) syncBootState() {
 	}
 }
 
-// mark runs "rauc status" with args, such as "mark-good".
-func (in *Installer) mark(ctx context.Context, args ...string) error {
+// markSlot runs "rauc status" with args, such as "mark-good".
+func (in *Installer) markSlot(ctx context.Context, args ...string) error {
 	in.syncBootState()
 	defer in.syncBootState()
 	_, err := in.o.Run(ctx, "rauc", append([]string{"status"}, args...)...)
@@ -163,7 +164,7 @@ func (in *Installer) leaveWrongSlot() error {
 // leaveWrongSlot would stay there, unable to open the migrated data. The next update rewrites A.
 func (in *Installer) protectSlotB() {
 	state, backup := in.readBootState()
-	if backup != nil || in.system.slot != "B" || in.status().Trial || state.next() != "B" || state.left("B") != goodSlot {
+	if backup != nil || in.system.slot != "B" || in.status().Trial || state.nextSlot() != "B" || state.attemptsLeft("B") != goodSlot {
 		return
 	}
 	if err := eraseExt4Magic(filepath.Join(in.o.Root, slotADevice)); err != nil {

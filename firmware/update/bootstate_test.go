@@ -15,10 +15,10 @@ func TestBootStateFormat(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := bootState{"BOOT_ORDER=A B", "BOOT_A_LEFT=0", "BOOT_B_LEFT=9"}
-	if got := parseBootState(sector); !slices.Equal(got, want) || got.next() != "B" {
-		t.Errorf("state is %q and starts %q, want %q and B", got, got.next(), want)
+	if got := parseBootState(sector); !slices.Equal(got, want) || got.nextSlot() != "B" {
+		t.Errorf("state is %q and starts %q, want %q and B", got, got.nextSlot(), want)
 	}
-	if got := want.sector(); !bytes.Equal(got, sector) {
+	if got := want.encode(); !bytes.Equal(got, sector) {
 		t.Errorf("sector is %q, want %q", got, sector)
 	}
 }
@@ -26,9 +26,9 @@ func TestBootStateFormat(t *testing.T) {
 func FuzzBootState(f *testing.F) {
 	f.Add("BOOT_ORDER=B A\x00BOOT_B_LEFT=2")
 	f.Fuzz(func(t *testing.T, text string) {
-		parseBootState([]byte(text)).next()
-		s := parseBootState(bootState(strings.Split(text, "\x00")).sector())
-		if again := parseBootState(s.sector()); s == nil || again.next() != s.next() {
+		parseBootState([]byte(text)).nextSlot()
+		s := parseBootState(bootState(strings.Split(text, "\x00")).encode())
+		if again := parseBootState(s.encode()); s == nil || again.nextSlot() != s.nextSlot() {
 			t.Errorf("%q became %q", s, again)
 		}
 	})

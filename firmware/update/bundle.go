@@ -18,16 +18,16 @@ import (
 )
 
 const (
-	// magic starts a SquashFS image, and therefore a bundle.
-	magic = "hsqs"
+	// bundleMagic starts a SquashFS image, and therefore a bundle.
+	bundleMagic = "hsqs"
 	// spaceReserve stays free for the node's database, which shares the partition.
 	spaceReserve = 64 << 20
 )
 
 func (in *Installer) bundlePath() string { return filepath.Join(in.o.Dir, "bundle.raucb") }
 
-// check reports whether a transfer would be accepted now.
-func (in *Installer) check(r checkRequest) error {
+// checkTransfer reports whether a transfer would be accepted now.
+func (in *Installer) checkTransfer(r checkRequest) error {
 	in.mu.Lock()
 	s, reserved := in.statusLocked(), in.reserved
 	in.mu.Unlock()
@@ -39,7 +39,7 @@ func (in *Installer) check(r checkRequest) error {
 
 // checkFile checks a bundle's first bytes and size, and that the disk has room for it.
 func (in *Installer) checkFile(r checkRequest) error {
-	if r.Size < int64(len(magic)) || string(r.Head) != magic {
+	if r.Size < int64(len(bundleMagic)) || string(r.Head) != bundleMagic {
 		return Errorf(CodeNotBundle, "This file is not an update bundle. Choose the .raucb file, not the card image.")
 	}
 	if r.Size > MaxBundleSize {
@@ -98,7 +98,7 @@ func (in *Installer) receive(ctx context.Context, r io.Reader, w io.Writer) erro
 		return Errorf(helper.CodeInvalid, "read bundle size: %v", err)
 	}
 	body := bufio.NewReader(r)
-	head, _ := body.Peek(len(magic)) // checkFile refuses a short head
+	head, _ := body.Peek(len(bundleMagic)) // checkFile refuses a short head
 	stored, err := in.reserve()
 	if err != nil {
 		return err

@@ -50,7 +50,7 @@ func (c Client) Status(ctx context.Context) (s Status, err error) {
 func (c Client) Receive(ctx context.Context, size int64, r io.Reader) (b Bundle, err error) {
 	// An early refusal of a large request can be lost when its connection is reset, so ask first.
 	body := bufio.NewReader(r)
-	head, err := body.Peek(len(magic))
+	head, err := body.Peek(len(bundleMagic))
 	if err != nil && !errors.Is(err, io.EOF) {
 		return b, fmt.Errorf("read bundle: %w", err)
 	}

@@ -64,7 +64,7 @@ func New(o Options) (*Installer, error) {
 	if err := os.MkdirAll(o.Dir, 0o700); err != nil {
 		return nil, err
 	}
-	in.load()
+	in.loadRecord()
 	if err := in.leaveWrongSlot(); err != nil {
 		return nil, err
 	}
@@ -78,7 +78,7 @@ func New(o Options) (*Installer, error) {
 	}
 	in.removeLeftovers()
 	in.syncBootState()
-	in.recover()
+	in.recoverAttempt()
 	in.protectSlotB()
 	return in, nil
 }
@@ -87,13 +87,13 @@ func New(o Options) (*Installer, error) {
 func (in *Installer) Register(mux *http.ServeMux) {
 	type none struct{}
 	helper.Handle(mux, callStatus, func(context.Context, none) (Status, error) { return in.status(), nil })
-	helper.Handle(mux, callCheck, func(_ context.Context, r checkRequest) (none, error) { return none{}, in.check(r) })
+	helper.Handle(mux, callCheck, func(_ context.Context, r checkRequest) (none, error) { return none{}, in.checkTransfer(r) })
 	helper.HandleStream(mux, callReceive, in.receive)
 	helper.HandleStream(mux, callExport, in.export)
 	helper.Handle(mux, callDiscard, func(context.Context, none) (none, error) { return none{}, in.discard() })
 	helper.Handle(mux, callInstall, func(_ context.Context, r installRequest) (none, error) { return none{}, in.startInstall(r) })
-	helper.Handle(mux, callReboot, func(context.Context, none) (none, error) { return none{}, in.afterInstall(in.reboot) })
-	helper.Handle(mux, callCancel, func(context.Context, none) (none, error) { return none{}, in.afterInstall(in.cancel) })
+	helper.Handle(mux, callReboot, func(context.Context, none) (none, error) { return none{}, in.queueIfInstalled(in.reboot) })
+	helper.Handle(mux, callCancel, func(context.Context, none) (none, error) { return none{}, in.queueIfInstalled(in.cancel) })
 	helper.Handle(mux, callHealth, func(_ context.Context, h Health) (none, error) {
 		select {
 		case in.health <- h:
@@ -162,7 +162,7 @@ func (in *Installer) startInstall(r installRequest) error {
 
 func (in *Installer) install(ctx context.Context) {
 	// Without the record, a rollback could not be told from an update that never started.
-	err := in.save(*in.current())
+	err := in.saveRecord(*in.lastRecord())
 	if err == nil {
 		in.syncBootState()
 		err = raucInstall(ctx, in.o.Follow, in.bundlePath(), func(percent int) {
@@ -188,7 +188,7 @@ func (in *Installer) endInstall(ctx context.Context, state State, cause *helper.
 			in.o.Log.Error("failed to query RAUC", "error", err)
 		}
 		other := otherSlot(in.system.slot)
-		if boot, _ := in.readBootState(); boot.next() == other && boot.left(other) != goodSlot {
+		if boot, _ := in.readBootState(); boot.nextSlot() == other && boot.attemptsLeft(other) != goodSlot {
 			state, cause = Installed, nil
 		}
 	}
@@ -197,11 +197,11 @@ func (in *Installer) endInstall(ctx context.Context, state State, cause *helper.
 	}
 	in.removeLeftovers()
 	in.syncBootState()
-	in.enter(state, cause)
+	in.setState(state, cause)
 }
 
-// afterInstall queues a job that applies only to an installed slot that has not been booted.
-func (in *Installer) afterInstall(job func(context.Context)) error {
+// queueIfInstalled queues a job that applies only to an installed slot that has not been booted.
+func (in *Installer) queueIfInstalled(job func(context.Context)) error {
 	in.mu.Lock()
 	installed, reserved := in.last != nil && in.last.State == Installed, in.reserved
 	in.reserved = reserved || installed
@@ -217,21 +217,21 @@ func (in *Installer) afterInstall(job func(context.Context)) error {
 }
 
 func (in *Installer) reboot(ctx context.Context) {
-	in.enter(Rebooting, nil)
+	in.setState(Rebooting, nil)
 	_, err := in.o.Run(ctx, "systemctl", "reboot")
 	if err == nil {
 		return
 	}
 	if retry.Sleep(ctx, rebootTimeout) == nil {
-		in.enter(Failed, Errorf(CodeInstallFailed, "The board could not reboot: %v", errors.Join(err, in.mark(ctx, "mark-bad", "other"))))
+		in.setState(Failed, Errorf(CodeInstallFailed, "The board could not reboot: %v", errors.Join(err, in.markSlot(ctx, "mark-bad", "other"))))
 	}
 }
 
 // cancel marks the installed slot bad, so that it never boots.
 func (in *Installer) cancel(ctx context.Context) {
-	if err := in.mark(ctx, "mark-bad", "other"); err != nil {
-		in.enter(Failed, Errorf(CodeInstallFailed, "The update could not be canceled and will start at the next boot: %v", err))
+	if err := in.markSlot(ctx, "mark-bad", "other"); err != nil {
+		in.setState(Failed, Errorf(CodeInstallFailed, "The update could not be canceled and will start at the next boot: %v", err))
 		return
 	}
-	in.enter(Canceled, nil)
+	in.setState(Canceled, nil)
 }

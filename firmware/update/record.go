@@ -21,13 +21,13 @@ type record struct {
 	Boot string `json:"boot"` // the boot in which State was entered
 }
 
-func (in *Installer) current() *record {
+func (in *Installer) lastRecord() *record {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	return in.last
 }
 
-func (in *Installer) save(r record) error {
+func (in *Installer) saveRecord(r record) error {
 	text, err := json.Marshal(r)
 	if err != nil {
 		return err
@@ -35,12 +35,12 @@ func (in *Installer) save(r record) error {
 	return atomicfile.Write(filepath.Join(in.o.Dir, recordFile), text, 0o600)
 }
 
-// enter moves the last attempt to a state and ends the reservation. A full disk must not prevent a
-// commit or a rollback, so a failure to store the state is only logged.
-func (in *Installer) enter(state State, cause *helper.Error) {
-	r := *in.current()
+// setState moves the last attempt to a state and ends the reservation. A full disk must not prevent
+// a commit or a rollback, so a failure to store the state is only logged.
+func (in *Installer) setState(state State, cause *helper.Error) {
+	r := *in.lastRecord()
 	r.State, r.Error, r.Time, r.Boot = state, cause, time.Now(), in.system.boot
-	if err := in.save(r); err != nil {
+	if err := in.saveRecord(r); err != nil {
 		in.o.Log.Error("failed to record update state", "error", err)
 	}
 	in.protectSlotB()
@@ -54,8 +54,8 @@ func (in *Installer) enter(state State, cause *helper.Error) {
 	in.o.Log.Info("update state changed", "version", r.Version, "state", state)
 }
 
-// load reads the last attempt, if there is one.
-func (in *Installer) load() {
+// loadRecord reads the last attempt, if there is one.
+func (in *Installer) loadRecord() {
 	var r record
 	text, err := os.ReadFile(filepath.Join(in.o.Dir, recordFile))
 	if err == nil {
@@ -68,9 +68,9 @@ func (in *Installer) load() {
 	}
 }
 
-// recover determines the state of the last attempt after a reboot or a restart of the helper, from
-// its record and the slot that is running.
-func (in *Installer) recover() {
+// recoverAttempt determines the state of the last attempt after a reboot or a restart of the
+// helper, from its record and the slot that is running.
+func (in *Installer) recoverAttempt() {
 	var r record
 	if in.last != nil {
 		r = *in.last
@@ -83,20 +83,20 @@ func (in *Installer) recover() {
 			// The slot was installed without the helper, for example with rauc over SSH.
 			in.last = &record{Attempt: Attempt{Version: sys.version}}
 		}
-		in.enter(Trial, nil)
+		in.setState(Trial, nil)
 	case !r.State.Active():
 	case r.Slot != sys.slot && (r.Slot != "" || r.Version == sys.version):
-		in.enter(Committed, nil) // power was lost just after the slot was marked good
+		in.setState(Committed, nil) // power was lost just after the slot was marked good
 	case r.State == Installing:
-		in.enter(Interrupted, Errorf(CodeInterrupted,
+		in.setState(Interrupted, Errorf(CodeInterrupted,
 			"The installation was interrupted by a power cut or a restart. The previous version is unchanged."))
 	case r.State == Trial:
-		in.enter(RolledBack, Errorf(CodeTrialInterrupted,
+		in.setState(RolledBack, Errorf(CodeTrialInterrupted,
 			"The board restarted before the new version was confirmed, and returned to the previous version."))
 	case r.Boot == sys.boot:
-		in.enter(Installed, nil) // only the helper has restarted
+		in.setState(Installed, nil) // only the helper has restarted
 	default:
-		in.enter(RolledBack, Errorf(CodeBootFailed,
+		in.setState(RolledBack, Errorf(CodeBootFailed,
 			"The new version did not start, and the board returned to the previous version."))
 	}
 }

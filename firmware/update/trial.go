@@ -11,39 +11,39 @@ import (
 // maxReportGap is the longest silence that does not interrupt a healthy period.
 const maxReportGap = 30 * time.Second
 
-// gate decides from the node's reports whether it has been healthy for long enough.
-type gate struct {
-	settle       time.Duration
-	instance     string
-	since, heard time.Time // since is zero while the node is unhealthy
-	problem      string    // why the gate has not opened
+// healthGate decides from the node's reports whether it has been healthy for long enough.
+type healthGate struct {
+	settle            time.Duration
+	instance          string
+	since, lastReport time.Time // since is zero while the node is unhealthy
+	problem           string    // why the gate has not opened
 }
 
-// report records the node's health and reports whether the slot can be committed.
-func (g *gate) report(h Health, now time.Time) bool {
+// observe records the node's health and reports whether the slot can be committed.
+func (g *healthGate) observe(h Health, now time.Time) bool {
 	const maxProblem = 500
 	switch {
 	case h.Problem != "":
 		g.since, g.problem = time.Time{}, h.Problem[:min(len(h.Problem), maxProblem)]
-	case g.since.IsZero() || h.Instance != g.instance || now.Sub(g.heard) > maxReportGap:
+	case g.since.IsZero() || h.Instance != g.instance || now.Sub(g.lastReport) > maxReportGap:
 		g.since, g.problem = now, fmt.Sprintf("Shoal did not stay healthy for %v", g.settle)
 	}
-	g.instance, g.heard = h.Instance, now
+	g.instance, g.lastReport = h.Instance, now
 	return !g.since.IsZero() && now.Sub(g.since) >= g.settle
 }
 
 // runTrial commits the running slot, or marks it bad and reboots.
 func (in *Installer) runTrial(ctx context.Context) error {
-	if in.current().State == RolledBack {
+	if in.lastRecord().State == RolledBack {
 		return in.rollBack(ctx) // the slot may be marked bad already, so it must not be committed
 	}
 	deadline := time.NewTimer(in.o.TrialTimeout)
 	defer deadline.Stop()
-	g := gate{settle: in.o.TrialSettle, problem: "Shoal did not start"}
+	g := healthGate{settle: in.o.TrialSettle, problem: "Shoal did not start"}
 	for {
 		select {
 		case h := <-in.health:
-			if !g.report(h, time.Now()) {
+			if !g.observe(h, time.Now()) {
 				continue
 			}
 			err := in.commit(ctx)
@@ -53,7 +53,7 @@ func (in *Installer) runTrial(ctx context.Context) error {
 			in.o.Log.Error("failed to mark the slot good; retrying", "error", err)
 			g.problem = err.Error()
 		case <-deadline.C:
-			in.enter(RolledBack, Errorf(CodeUnhealthy,
+			in.setState(RolledBack, Errorf(CodeUnhealthy,
 				"The new version was not healthy within %v, and the board returned to the previous version: %s", in.o.TrialTimeout, g.problem))
 			return in.rollBack(ctx)
 		case <-ctx.Done():
@@ -65,7 +65,7 @@ func (in *Installer) runTrial(ctx context.Context) error {
 // commit ends the trial. The node migrates its data as soon as it sees that, so everything that
 // could still roll the slot back is disabled first.
 func (in *Installer) commit(ctx context.Context) error {
-	if err := in.mark(ctx, "mark-good"); err != nil {
+	if err := in.markSlot(ctx, "mark-good"); err != nil {
 		return err
 	}
 	if err := os.WriteFile(filepath.Join(in.o.Root, committedMarker), nil, 0o644); err != nil {
@@ -74,12 +74,12 @@ func (in *Installer) commit(ctx context.Context) error {
 	in.mu.Lock()
 	in.trial = false
 	in.mu.Unlock()
-	in.enter(Committed, nil)
+	in.setState(Committed, nil)
 	return nil
 }
 
 func (in *Installer) rollBack(ctx context.Context) error {
-	if err := in.mark(ctx, "mark-bad"); err != nil {
+	if err := in.markSlot(ctx, "mark-bad"); err != nil {
 		// Rebooting still uses up the slot's boot attempts.
 		in.o.Log.Error("failed to mark the slot bad", "error", err)
 	}

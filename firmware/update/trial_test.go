@@ -24,9 +24,9 @@ func TestGate(t *testing.T) {
 		{"crash loop", []report{{0, "a", ""}, {20, "b", ""}, {40, "c", ""}}, "did not stay healthy"},
 		{"hang", []report{{0, "a", ""}, {45, "a", ""}}, "did not stay healthy"},
 	} {
-		g, start := gate{settle: 40 * time.Second}, time.Now()
+		g, start := healthGate{settle: 40 * time.Second}, time.Now()
 		for i, r := range tc.reports {
-			open := g.report(Health{r.instance, r.problem}, start.Add(time.Duration(r.second)*time.Second))
+			open := g.observe(Health{r.instance, r.problem}, start.Add(time.Duration(r.second)*time.Second))
 			if want := tc.problem == "" && i == len(tc.reports)-1; open != want {
 				t.Errorf("%s: report %d returned %t", tc.name, i, open)
 			}

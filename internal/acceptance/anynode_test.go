@@ -147,7 +147,7 @@ func TestAnyNodeGivesTheSameAnswer(t *testing.T) {
 			_, err := empty.Shoal(soon(t), "backup", file, "--recordings")
 			return err
 		})
-		restored := node.Unborn(t)
+		restored := node.NeverStarted(t)
 		_, err := restored.Shoal(soon(t), "restore", file)
 		fatalIf(t, err)
 		if status, _, got := download(t, node.Start(t, node.Options{Data: restored.Data}), replay.DownloadURL); !bytes.Equal(got, want) {

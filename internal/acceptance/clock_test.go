@@ -69,6 +69,6 @@ func withoutClock(t *testing.T) (path string) {
 	original := filepath.Join(strings.TrimSpace(string(root)), "src", "time", "time.go")
 	const now = "sec, nsec, mono := runtimeNow()\n"
 	return node.Variant(t, "development", map[string]node.Edit{
-		original: node.Instead(now, now+"\tsec %= 365 * 24 * 60 * 60\n"),
+		original: node.ReplaceOnce(now, now+"\tsec %= 365 * 24 * 60 * 60\n"),
 	})
 }

@@ -198,7 +198,7 @@ func TestBackup(t *testing.T) {
 	if err := os.WriteFile(file+".bad", bad, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	fresh := node.Unborn(t)
+	fresh := node.NeverStarted(t)
 	if _, err := fresh.Shoal(ctx, "restore", file+".bad"); err == nil || !strings.Contains(err.Error(), "corrupt") {
 		t.Errorf("a damaged backup: %v", err)
 	}

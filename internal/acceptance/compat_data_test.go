@@ -64,7 +64,7 @@ func TestCompatBackup(t *testing.T) {
 	parallel(t, 5*time.Second)
 	forEachRelease(t, func(t *testing.T, r release) {
 		dir, manifest := unpackFixture(t, r)
-		restored := node.Unborn(t)
+		restored := node.NeverStarted(t)
 		_, err := restored.Shoal(soon(t), "restore", filepath.Join(dir, "backup"))
 		fatalIf(t, err)
 		startFixture(t, "", restored.Data, manifest.IDs).verify(manifest)

@@ -31,7 +31,7 @@ type meeting struct {
 func newMeeting(t *testing.T, lives ...string) *meeting {
 	t.Helper()
 	cert, key, client := certificate(t)
-	far, at := tube.New(t, cert), foreign.Free(t)
+	far, at := tube.New(t, cert), foreign.FreeAddress(t)
 	return &meeting{&instance{newHouse(t, node.Options{Lives: lives, HTTP: client, Replay: true, Args: []string{
 		"--https", at, "--tls.cert", cert, "--tls.key", key, "--public-url", "https://" + at,
 		"--federation.private", "127.0.0.1/32", "--federation.roots", tube.Roots(t),
@@ -96,7 +96,7 @@ func (s *meeting) hears(what, kind, object string, is func(tube.Heard) bool) (h 
 // says sends the instance an activity of the other one, and wants an answer.
 func (s *meeting) says(actor string, activity any, want int) {
 	s.Helper()
-	if got := s.far.Says(s.base+"/inbox", actor, activity); got != want {
+	if got := s.far.PostActivity(s.base+"/inbox", actor, activity); got != want {
 		s.Errorf("status %d, want %d: %+v", got, want, activity)
 	}
 }
@@ -470,12 +470,12 @@ func (s *meeting) befriends() {
 func (s *meeting) followsOthers() {
 	s.befriends()
 	by := s.far.Instance.Instance
-	film := s.far.Film("A film")
+	film := s.far.PublishVideo("A film")
 	share := s.far.Announce(by.ID, film.UUID, "1")
 	s.says(by.ID, share, http.StatusNoContent)
 	s.knows(film.UUID, "the film is known", func(v video) bool { return v.Name == film.Name })
 
-	other := tube.Beside(s.far)
+	other := tube.NewSender(s.far)
 	forged := *film
 	forged.Name = "A forged name"
 	lie, err := other.Update(other.Account.ID, &forged, time.Now())
@@ -485,7 +485,7 @@ func (s *meeting) followsOthers() {
 	s.says(other.Account.ID, lie, http.StatusNoContent)
 	s.says(other.Account.ID, other.Delete(other.Account.ID, film.ID), http.StatusNoContent)
 	s.says(s.far.Channel.ID, s.far.Delete(s.far.Channel.ID, film.ID), http.StatusNoContent) // only the account owns it
-	if status := s.far.Sends(s.far.Signed(s.base+"/inbox", s.far.URL+"/accounts/nobody", s.far.Delete(s.far.URL+"/accounts/nobody", s.far.URL+"/accounts/nobody"), tube.Forged)); status != http.StatusNoContent {
+	if status := s.far.Send(s.far.Signed(s.base+"/inbox", s.far.URL+"/accounts/nobody", s.far.Delete(s.far.URL+"/accounts/nobody", s.far.URL+"/accounts/nobody"), tube.Forged)); status != http.StatusNoContent {
 		s.Errorf("the farewell of somebody unknown: status %d", status)
 	}
 	if v := s.video(film.UUID); v.Name != film.Name {
@@ -514,12 +514,12 @@ func (s *meeting) wantsSignatures() {
 	} {
 		r := s.far.Signed(s.base+"/inbox", alice, note(), tube.Proper)
 		change(r)
-		if status := s.far.Sends(r); status < 400 || status > 499 {
+		if status := s.far.Send(r); status < 400 || status > 499 {
 			s.Errorf("%s: status %d", what, status)
 		}
 	}
-	for what, how := range map[string]tube.How{"another key": tube.Forged, "31 minutes ago": tube.Late, "in 31 minutes": tube.Early} {
-		if status := s.far.Sends(s.far.Signed(s.base+"/inbox", alice, note(), how)); status < 400 || status > 499 {
+	for what, how := range map[string]tube.SignMode{"another key": tube.Forged, "31 minutes ago": tube.Late, "in 31 minutes": tube.Early} {
+		if status := s.far.Send(s.far.Signed(s.base+"/inbox", alice, note(), how)); status < 400 || status > 499 {
 			s.Errorf("%s: status %d", what, status)
 		}
 	}
@@ -541,7 +541,7 @@ func (s *meeting) bearsMuch() {
 		"nothing":                {},
 		"a follow of no account": []byte(`{"type":"Follow","id":"` + alice + `/f","actor":"` + alice + `","object":{"id":[]}}`),
 	} {
-		if status := s.far.Says(s.base+"/inbox", alice, body); status != http.StatusNoContent && (status < 400 || status > 499) {
+		if status := s.far.PostActivity(s.base+"/inbox", alice, body); status != http.StatusNoContent && (status < 400 || status > 499) {
 			s.Errorf("%s: status %d", what, status)
 		}
 	}
@@ -574,13 +574,13 @@ func (s *meeting) takesReports() {
 // mutes is that a host that is blocked is told so, and not listened to.
 func (s *meeting) mutes() {
 	by := s.far.Instance.Instance
-	before := s.far.Film("Seen before")
+	before := s.far.PublishVideo("Seen before")
 	s.says(by.ID, s.far.Announce(by.ID, before.UUID, "1"), http.StatusNoContent)
 	s.knows(before.UUID, "a film is known", func(video) bool { return true })
 	s.does(http.MethodPost, "/api/v1/server/blocklist/servers", map[string]any{"host": s.far.Host()}, nil)
 	s.hears("its follow is rejected", "Reject", "", func(h tube.Heard) bool { return h.Inbox == "/accounts/peertube/inbox" })
 	s.forgets(before.UUID)
-	after := s.far.Film("Never seen")
+	after := s.far.PublishVideo("Never seen")
 	s.says(by.ID, s.far.Announce(by.ID, after.UUID, "1"), http.StatusNoContent)
 	if n := s.far.Asked(strings.TrimPrefix(after.ID, s.far.URL)); n > 0 {
 		s.Errorf("it was asked for a film %d times", n)

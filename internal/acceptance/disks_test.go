@@ -85,7 +85,7 @@ func TestFaultsDisks(t *testing.T) {
 		}
 		r.next(time.Now(), 5*time.Second, 0, 1, 2) // changes to a user may use the reserve
 		c.awaitProgress("the stream continues while the disk is full", all...)
-		disks[sick].Relieve()
+		disks[sick].Unfill()
 		t.Logf("it has room again: the next change by way of the node after %v", r.next(time.Now(), 10*time.Second, sick))
 		r.stalled("disk full", 4*time.Second, all...)
 		r.same()

@@ -76,7 +76,7 @@ func instances(t *testing.T) (a, b *instance) {
 // newInstance starts one with a certificate that is also the authority that it believes.
 func newInstance(t *testing.T, cert, key string, client *http.Client) *instance {
 	t.Helper()
-	at := foreign.Free(t)
+	at := foreign.FreeAddress(t)
 	i := &instance{newHouse(t, node.Options{HTTP: client, Replay: true, Args: []string{
 		"--https", at, "--tls.cert", cert, "--tls.key", key, "--public-url", "https://" + at,
 		"--federation.private", "127.0.0.0/8", "--federation.roots", cert,

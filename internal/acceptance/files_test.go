@@ -215,7 +215,7 @@ func TestTakenOver(t *testing.T) {
 	_, text := h.continues(h.begins("A long film", len(file)), file, 0, len(file))
 	made := h.created(text)
 	h.works(made.UUID)
-	if err := h.node.Hold(); err != nil {
+	if err := h.node.SuspendChildren(); err != nil {
 		t.Fatal(err)
 	}
 	within := func(d time.Duration) context.Context {

@@ -54,9 +54,9 @@ func (s *meeting) helps() {
 	for range 2 {
 		tells("/live/master.m3u8")
 		made := s.hears("it is offered a copy", "Create", "", func(h tube.Heard) bool {
-			file := h.Copy(live)
+			file := h.CacheFile(live)
 			return file != nil && !seen[path.Dir(file.ID)]
-		}).Copy(live)
+		}).CacheFile(live)
 		seen[path.Dir(made.ID)] = true // there are several for a broadcast
 		answer("/live/0.m3u8", "#EXTM3U\n#EXTINF:2,\n0-1.ts\n#EXTINF:2,\n0-2.ts\n", time.Now().Add(time.Second))
 		for name, want := range map[string]string{"/0-1.ts": first, "/0-2.ts": second} {
@@ -66,7 +66,7 @@ func (s *meeting) helps() {
 		}
 		tells("")
 		s.hears("the offer is taken back", "Undo", "", func(h tube.Heard) bool {
-			file := h.Copy(live)
+			file := h.CacheFile(live)
 			return file != nil && file.ID == made.ID
 		})
 		s.until("nothing is served of it any more", func() bool {

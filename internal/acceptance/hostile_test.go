@@ -36,7 +36,7 @@ func TestHostilePeers(t *testing.T) {
 	if grown := memory(t, s.node) - before; grown > 96<<20 {
 		t.Errorf("the node has %.0f MB more than before", mb(grown))
 	}
-	film := s.far.Film("All is well")
+	film := s.far.PublishVideo("All is well")
 	s.says(s.far.Channel.ID, s.far.Announce(s.far.Channel.ID, film.UUID, "1"), http.StatusNoContent)
 	s.knows(film.UUID, "a film is known", func(v video) bool { return v.Name == film.Name })
 	us := s.base + "/accounts/peertube"
@@ -68,7 +68,7 @@ func trap(t *testing.T) (url string, caught *atomic.Int32) {
 // isToldLies has the instance fetch what is not what it should be.
 func (s *meeting) isToldLies() {
 	inside, caught := trap(s.T)
-	other := tube.Beside(s.far)
+	other := tube.NewSender(s.far)
 	redirect := func(to string) http.HandlerFunc {
 		return func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, to, http.StatusFound) }
 	}
@@ -90,7 +90,7 @@ func (s *meeting) isToldLies() {
 			_, _ = io.WriteString(w, `{"type":"Video","x":`+strings.Repeat(`{"x":`, 150_000)+"1"+strings.Repeat("}", 150_001))
 		},
 	} {
-		film := s.far.Film("It leads to " + what)
+		film := s.far.PublishVideo("It leads to " + what)
 		s.far.Handle(strings.TrimPrefix(film.ID, s.far.URL), func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Content-Type", "application/activity+json; charset=utf-8")
 			answer(w, r)
@@ -99,12 +99,12 @@ func (s *meeting) isToldLies() {
 	}
 
 	// What has the id of another host, or a channel there, is not what this one says.
-	film := s.far.Film("It is somebody else's")
+	film := s.far.PublishVideo("It is somebody else's")
 	forged := *film
 	forged.ID = strings.Replace(film.ID, s.far.URL, other.URL, 1)
 	s.far.Give(film.ID, &forged)
 	s.lies("a foreign id", film.ID, film.UUID)
-	film = s.far.Film("It is in somebody else's channel") // the same one would not be asked for again so soon
+	film = s.far.PublishVideo("It is in somebody else's channel") // the same one would not be asked for again so soon
 	forged = *film
 	forged.AttributedTo = slices.Clone(film.AttributedTo)
 	for i := range forged.AttributedTo {
@@ -131,7 +131,7 @@ func pour(to io.Writer) {
 func (s *meeting) lies(what, id, uuid string) {
 	s.Helper()
 	before := s.far.Asked(strings.TrimPrefix(id, s.far.URL))
-	status := s.far.Says(s.base+"/inbox", s.far.Channel.ID, s.far.Announce(s.far.Channel.ID, uuid, "1"))
+	status := s.far.PostActivity(s.base+"/inbox", s.far.Channel.ID, s.far.Announce(s.far.Channel.ID, uuid, "1"))
 	if status != http.StatusNoContent && status != http.StatusServiceUnavailable {
 		s.Errorf("%s: status %d", what, status)
 	}
@@ -155,7 +155,7 @@ func (s *meeting) hearsItAgain() {
 			if err != nil {
 				s.Fatal(err)
 			}
-			if again.Body = body; s.far.Sends(again) != want {
+			if again.Body = body; s.far.Send(again) != want {
 				s.Errorf("a request that was recorded is not answered with %d", want)
 			}
 		}
@@ -169,7 +169,7 @@ func (s *meeting) hearsItAgain() {
 		s.Errorf("who follows no more is made to follow: %+v", all)
 	}
 
-	film := s.far.Film("The name at first")
+	film := s.far.PublishVideo("The name at first")
 	s.says(s.far.Channel.ID, s.far.Announce(s.far.Channel.ID, film.UUID, "1"), http.StatusNoContent)
 	s.knows(film.UUID, "the film is known", func(video) bool { return true })
 	var old func(int)
@@ -195,10 +195,10 @@ func (s *meeting) hearsItAgain() {
 // hearsForgeries is that nobody reports or deletes in the name of another.
 func (s *meeting) hearsForgeries() {
 	v, _ := s.makes("Nobody minds", nil)
-	alice, other := s.far.Account.ID, tube.Beside(s.far)
+	alice, other := s.far.Account.ID, tube.NewSender(s.far)
 	report := s.far.Report("1", alice, s.base+"/videos/watch/"+v.UUID, s.base+"/accounts/root", "It is forged", nil, nil, nil)
 	s.says(other.Account.ID, report, http.StatusForbidden)
-	if status := s.far.Sends(s.far.Signed(s.base+"/inbox", alice, report, tube.Forged)); status != http.StatusForbidden {
+	if status := s.far.Send(s.far.Signed(s.base+"/inbox", alice, report, tube.Forged)); status != http.StatusForbidden {
 		s.Errorf("a forged report: status %d", status)
 	}
 	var all struct {
@@ -210,7 +210,7 @@ func (s *meeting) hearsForgeries() {
 
 	// The end of an actor may be told by anybody, since its key is gone with it. But this one is there.
 	us := s.far.Instance.Instance.ID
-	if status := s.far.Sends(s.far.Signed(s.base+"/inbox", us, s.far.Delete(us, us), tube.Forged)); status != http.StatusNoContent {
+	if status := s.far.Send(s.far.Signed(s.base+"/inbox", us, s.far.Delete(us, us), tube.Forged)); status != http.StatusNoContent {
 		s.Errorf("a forged farewell: status %d", status)
 	}
 	s.says(other.Account.ID, s.far.Delete(other.Account.ID, s.base+"/videos/watch/"+v.UUID), http.StatusNoContent)
@@ -252,7 +252,7 @@ func (s *meeting) isFlooded() {
 					again.Body, _ = r.GetBody() // it has one
 					// They come from everywhere.
 					again.Header.Set("X-Forwarded-For", "198.51."+strconv.Itoa(i)+"."+strconv.Itoa(int(sent.Load()%250)))
-					if status := s.far.Sends(again); status >= 400 {
+					if status := s.far.Send(again); status >= 400 {
 						answered.Add(1)
 					} else if status != 0 {
 						s.Errorf("a forged activity is answered with %d", status)

@@ -340,12 +340,12 @@ func (h *house) replay(v video) replay {
 			h.Errorf("the playlist of a replay:\n%s", text)
 		}
 	}
-	verdicts, err := judges.Ask(ctx, lists, nil)
+	verdicts, err := judges.Parse(ctx, lists, nil)
 	if err != nil {
 		h.Fatal(err)
 	}
 	for i := range lists {
-		for who, got := range map[string]judges.Reading{"hls-parser": verdicts.HLSParser[i], "m3u8-parser": verdicts.M3U8Parser[i]} {
+		for who, got := range map[string]judges.PlaylistResult{"hls-parser": verdicts.HLSParser[i], "m3u8-parser": verdicts.M3U8Parser[i]} {
 			if len(got.Complaints) > 0 {
 				h.Errorf("%s does not like %s: %v\n%s", who, lists[i].Name, got.Complaints, lists[i].Text)
 			}
@@ -398,7 +398,7 @@ func (h *house) lasts(v video, r replay, want, tolerance time.Duration) {
 }
 
 // boxed has mp4box read a download.
-func (h *house) boxed(r replay) judges.Footage {
+func (h *house) boxed(r replay) judges.MP4Result {
 	h.Helper()
 	ctx := soon(h.T)
 	body := h.fetches(ctx, r.file)
@@ -409,7 +409,7 @@ func (h *house) boxed(r replay) judges.Footage {
 	if at < 4 {
 		h.Fatal("the download has no moof")
 	}
-	verdicts, err := judges.Ask(ctx, nil, []judges.Movie{{Name: "download", Init: body[:at-4], Media: body[at-4:]}})
+	verdicts, err := judges.Parse(ctx, nil, []judges.FragmentedMP4{{Name: "download", Init: body[:at-4], Media: body[at-4:]}})
 	if err != nil {
 		h.Fatal(err)
 	}

@@ -20,7 +20,7 @@ import (
 type evidence struct {
 	in        input
 	playlists []judges.Playlist
-	movie     judges.Movie
+	movie     judges.FragmentedMP4
 }
 
 // judge has other people's programs look at lives that run.
@@ -28,7 +28,7 @@ func judge(t *testing.T, n *node.Node, all []input) {
 	ctx := t.Context()
 	var cases []evidence
 	var playlists []judges.Playlist
-	var movies []judges.Movie
+	var movies []judges.FragmentedMP4
 	for _, in := range all {
 		e, err := collect(ctx, n, in)
 		if err != nil {
@@ -38,7 +38,7 @@ func judge(t *testing.T, n *node.Node, all []input) {
 		cases = append(cases, e)
 		playlists, movies = append(playlists, e.playlists...), append(movies, e.movie)
 	}
-	v, err := judges.Ask(ctx, playlists, movies)
+	v, err := judges.Parse(ctx, playlists, movies)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -101,8 +101,8 @@ func collect(ctx context.Context, n *node.Node, in input) (evidence, error) {
 }
 
 // footageOf gets the last run of at least one and at most two complete segments under one init.
-func footageOf(media string, get func(string) ([]byte, error)) (judges.Movie, error) {
-	var m judges.Movie
+func footageOf(media string, get func(string) ([]byte, error)) (judges.FragmentedMP4, error) {
+	var m judges.FragmentedMP4
 	var init string
 	last := map[string][]string{}
 	var order []string
@@ -145,9 +145,9 @@ func footageOf(media string, get func(string) ([]byte, error)) (judges.Movie, er
 }
 
 // readings holds what two parsers read in a playlist.
-func readings(t *testing.T, p judges.Playlist, hls, m3u8 judges.Reading) {
+func readings(t *testing.T, p judges.Playlist, hls, m3u8 judges.PlaylistResult) {
 	t.Helper()
-	for who, r := range map[string]judges.Reading{"hls-parser": hls, "m3u8-parser": m3u8} {
+	for who, r := range map[string]judges.PlaylistResult{"hls-parser": hls, "m3u8-parser": m3u8} {
 		if len(r.Complaints) > 0 {
 			t.Errorf("%s does not accept %s: %s\n%s", who, p.Name, r.Complaints, p.Text)
 			return
@@ -162,7 +162,7 @@ func readings(t *testing.T, p judges.Playlist, hls, m3u8 judges.Reading) {
 }
 
 // footage holds what mp4box found in segments.
-func footage(t *testing.T, in input, m judges.Movie, f judges.Footage) {
+func footage(t *testing.T, in input, m judges.FragmentedMP4, f judges.MP4Result) {
 	t.Helper()
 	if len(f.Complaints) > 0 {
 		t.Errorf("mp4box does not accept %s: %s", m.Name, f.Complaints)

@@ -48,12 +48,12 @@ func TestMastodon(t *testing.T) {
 		} `json:"accounts"`
 	}
 	channel := first.Channel.Name + "@" + a.host
-	fan.Does(http.MethodGet, "/api/v2/search?resolve=true&type=accounts&q="+url.QueryEscape("@"+channel), nil, &found)
+	fan.MustCall(http.MethodGet, "/api/v2/search?resolve=true&type=accounts&q="+url.QueryEscape("@"+channel), nil, &found)
 	if len(found.Accounts) != 1 || found.Accounts[0].Acct != channel {
 		t.Fatalf("%s is found as %+v\n%s", channel, found, a.node.Log())
 	}
 	who := "/api/v1/accounts/" + found.Accounts[0].ID
-	fan.Does(http.MethodPost, who+"/follow", nil, nil)
+	fan.MustCall(http.MethodPost, who+"/follow", nil, nil)
 	fails(node.Await(long(t), "the follow is accepted", func() error {
 		var is []struct {
 			Following bool `json:"following"`
@@ -98,7 +98,7 @@ func TestMastodon(t *testing.T) {
 	}
 
 	status := "/api/v1/statuses/" + live.ID
-	fan.Does(http.MethodPost, status+"/favourite", nil, nil)
+	fan.MustCall(http.MethodPost, status+"/favourite", nil, nil)
 	fails(node.Await(long(t), "it is liked", func() error {
 		var of struct{ Likes int }
 		if a.does(http.MethodGet, "/api/v1/videos/"+v.UUID, nil, &of); of.Likes != 1 {
@@ -107,7 +107,7 @@ func TestMastodon(t *testing.T) {
 		return nil
 	}))
 	var said post // programs put whom one answers in front
-	fan.Does(http.MethodPost, "/api/v1/statuses", map[string]any{"status": "@" + channel + " Good evening!", "in_reply_to_id": live.ID, "visibility": "public"}, &said)
+	fan.MustCall(http.MethodPost, "/api/v1/statuses", map[string]any{"status": "@" + channel + " Good evening!", "in_reply_to_id": live.ID, "visibility": "public"}, &said)
 	from := "fan@" + there.Host
 	threads := a.reads(v.UUID, "the reply is a comment", from+": Good evening!", a)
 	a.does(http.MethodPost, fmt.Sprintf("/api/v1/videos/%s/comments/%d", v.UUID, threads[0].Comment.ID), map[string]any{"text": "Welcome"}, nil)
@@ -124,13 +124,13 @@ func TestMastodon(t *testing.T) {
 		}
 		return nil
 	}))
-	fan.Does(http.MethodDelete, "/api/v1/statuses/"+said.ID, nil, nil)
+	fan.MustCall(http.MethodDelete, "/api/v1/statuses/"+said.ID, nil, nil)
 	a.reads(v.UUID, "the reply is taken back", "nobody:  [root@"+a.host+": Welcome]", a)
 
 	a.over(p)
 	a.does(http.MethodDelete, "/api/v1/videos/"+v.UUID, nil, nil)
 	sees("a deleted live leaves the timeline", func() bool { return len(news) == 0 })
-	fan.Does(http.MethodPost, who+"/unfollow", nil, nil)
+	fan.MustCall(http.MethodPost, who+"/unfollow", nil, nil)
 	fails(node.Await(long(t), "nobody follows any more", func() error {
 		if all := a.follows("followers"); len(all) > 0 {
 			return fmt.Errorf("the followers are %+v", all)

@@ -16,8 +16,8 @@ func TestNameOfTheInstance(t *testing.T) {
 	parallel(t, 10*time.Second)
 	c := &cluster{t: t}
 	ctx := c.within(60 * time.Second)
-	at := []string{"--cluster.listen", foreign.Free(t)} // where the other finds it again
-	a, b := node.Start(t, node.Options{Args: at}), node.Start(t, node.Options{Args: []string{"--http", foreign.Free(t)}})
+	at := []string{"--cluster.listen", foreign.FreeAddress(t)} // where the other finds it again
+	a, b := node.Start(t, node.Options{Args: at}), node.Start(t, node.Options{Args: []string{"--http", foreign.FreeAddress(t)}})
 	b.Joins(ctx, a, "media")
 	a.Stop()
 	node.Start(t, node.Options{Data: a.Data, Args: append(at, "--public-url", "https://live.example.org")})

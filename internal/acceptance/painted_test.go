@@ -61,7 +61,7 @@ func TestPainted(t *testing.T) {
 	p50, p95 := paint.Percentile(delays, 50), paint.Percentile(delays, 95)
 	longest, frozen := gaps(seen.Frames)
 	t.Logf("%d frames painted, %d unreadable; delay p50 %v p95 %v p99 %v; %d stalls, %d times still for more than %v (longest %v)",
-		len(delays), seen.Wrong, ms(p50), ms(p95), ms(paint.Percentile(delays, 99)), seen.Stalls, frozen, frozenBeyond, ms(longest))
+		len(delays), seen.Unreadable, ms(p50), ms(p95), ms(paint.Percentile(delays, 99)), seen.Stalls, frozen, frozenBeyond, ms(longest))
 	t.Logf("the player: %s", summary(spent))
 	if len(delays) == 0 {
 		t.Fatal("no frames were painted")
@@ -90,7 +90,7 @@ func TestFirstViewer(t *testing.T) {
 	s.reaches(2)
 	awaitPainted(p, 2*rate)
 	if seen := paint.Read(p); len(seen.Frames) < rate {
-		t.Errorf("%d painted frames were readable and %d were not", len(seen.Frames), seen.Wrong)
+		t.Errorf("%d painted frames were readable and %d were not", len(seen.Frames), seen.Unreadable)
 	}
 	for _, c := range p.Complaints() {
 		t.Errorf("the page complains: %s", c)

@@ -66,7 +66,7 @@ func TestPeerTubeClients(t *testing.T) {
 	aria2 := testenv.Program(t, "aria2c")
 	parallel(t, 30*time.Second)
 	cert, key, _ := certificate(t)
-	https := foreign.Free(t)
+	https := foreign.FreeAddress(t)
 	h := newHouse(t, node.Options{Args: []string{"--https", https, "--tls.cert", cert, "--tls.key", key}})
 	const password = "password-of-the-uploader"
 	h.does(http.MethodPost, "/api/v1/users",

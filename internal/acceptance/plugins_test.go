@@ -31,7 +31,7 @@ func TestPluginReachesNewNodesAndBackups(t *testing.T) {
 		t.Errorf("oversized data: %v", err)
 	}
 
-	backup, restored := filepath.Join(t.TempDir(), "backup"), node.Unborn(t)
+	backup, restored := filepath.Join(t.TempDir(), "backup"), node.NeverStarted(t)
 	_, err = first.Shoal(soon(t), "backup", backup)
 	fatalIf(t, err)
 	_, err = restored.Shoal(soon(t), "restore", backup)

@@ -61,7 +61,7 @@ type privacyRun struct {
 func newPrivacyRun(t *testing.T, seed uint64) *privacyRun {
 	r := &privacyRun{
 		t: t, rand: rand.New(rand.NewPCG(seed, 0)), cluster: &cluster{t: t},
-		origin: "https://" + foreign.Free(t), observed: map[probeOutcome]int{},
+		origin: "https://" + foreign.FreeAddress(t), observed: map[probeOutcome]int{},
 	}
 	for i := range 3 { // ingest node, backup node and plain relay
 		n := node.Start(t, node.Options{Args: append(r.nodeArgs(), "--cluster.name", fmt.Sprint("n", i))})
@@ -70,7 +70,7 @@ func newPrivacyRun(t *testing.T, seed uint64) *privacyRun {
 	r.cluster.unite()
 	r.owner = enter(t, r.cluster.nodes[0])
 	r.owner.viewersShare()
-	r.owner.does(http.MethodPut, "/api/v1/shoal/settings/cdn", map[string]any{"url": "http://" + foreign.Free(t)}, nil) // opens /cdn/
+	r.owner.does(http.MethodPut, "/api/v1/shoal/settings/cdn", map[string]any{"url": "http://" + foreign.FreeAddress(t)}, nil) // opens /cdn/
 	r.cluster.same()
 	return r
 }

@@ -46,7 +46,7 @@ func nginx(t *testing.T, at, to, cert, key string) {
 func TestBehindNginx(t *testing.T) {
 	parallel(t, 10*time.Second)
 	cert, key, client := certificate(t)
-	at := foreign.Free(t)
+	at := foreign.FreeAddress(t)
 	a := &instance{newHouse(t, node.Options{Args: []string{"--public-url", "https://" + at, "--federation.private", "127.0.0.0/8", "--federation.roots", cert}}), at}
 	a.createSigningKey()
 	nginx(t, at, a.node.HTTP, cert, key)

@@ -32,7 +32,7 @@ func TestQueuedDeliveries(t *testing.T) {
 	all := hosts * each
 	reached := func(kind string, want int) func() error {
 		return func() error {
-			if got, _ := crowd.Got(kind); got < want {
+			if got, _ := crowd.Delivered(kind); got < want {
 				return fmt.Errorf("%d of %d", got, want)
 			}
 			return nil
@@ -47,12 +47,12 @@ func TestQueuedDeliveries(t *testing.T) {
 	}
 	c.await(c.within(within), "some are told", reached("Announce", all*lives/20))
 	c.kill(leads)
-	before, _ := crowd.Got("Announce")
+	before, _ := crowd.Delivered("Announce")
 	if before == all*lives {
 		t.Fatal("no deliveries were pending when the leader was killed")
 	}
 	crowd.Resume()
 	c.await(c.within(within), "everybody has been told of everything", reached("Announce", all*lives))
-	_, repeats := crowd.Got("Announce")
+	_, repeats := crowd.Delivered("Announce")
 	t.Logf("%d of %d deliveries had been made when the leader was killed; all have arrived, and %d came again", before, all*lives, repeats)
 }

@@ -56,7 +56,7 @@ func TestRadioCost(t *testing.T) {
 
 // startIcecast changes only the address, the client limit and the paths from Icecast's defaults.
 func startIcecast(t *testing.T) (address string, pid int) {
-	address = foreign.Free(t)
+	address = foreign.FreeAddress(t)
 	host, port, _ := net.SplitHostPort(address)
 	config := filepath.Join(t.TempDir(), "icecast.xml")
 	if err := os.WriteFile(config, fmt.Appendf(nil, `<icecast>

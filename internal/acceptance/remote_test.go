@@ -65,7 +65,7 @@ func TestPlaysWhatPeerTubeMakes(t *testing.T) {
 	p.Wait(patience, seenAndHeard)
 
 	t.Log("a video in fragmented MP4, with captions")
-	v := s.far.Film("A film")
+	v := s.far.PublishVideo("A film")
 	s.far.Caption(v, "fr", "Bonjour")
 	tells(v, apart("film", "", "-hls_playlist_type vod -hls_segment_type fmp4 -hls_flags single_file"))
 	p.Goto(s.node.URL("/w/" + v.UUID))
@@ -75,7 +75,7 @@ func TestPlaysWhatPeerTubeMakes(t *testing.T) {
 	keepScreenshot(t, "remote-captions.png", p)
 
 	t.Log("a video that is not transcoded, as PeerTube 8 may tell of it")
-	v = s.far.Film("A file")
+	v = s.far.PublishVideo("A file")
 	v.AttributedTo, v.Icon[0].MediaType = v.AttributedTo[:1], "image/webp"
 	tells(v, tube.File(bucket.URL+"/huge.mp4", 2160), tube.File(bucket.URL+"/whole.mp4", 720), tube.File(bucket.URL+"/sound.mp4", 0))
 	p.Goto(s.node.URL("/videos/embed/" + v.UUID + "?autoplay=1&start=2"))

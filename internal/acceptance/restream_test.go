@@ -105,7 +105,7 @@ func TestRestream(t *testing.T) {
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	fatalIf(t, err)
 	defer silent.Close()
-	addr, clip := foreign.Free(t), pulseClip(t, "", "", false)
+	addr, clip := foreign.FreeAddress(t), pulseClip(t, "", "", false)
 	r := newRestreamer(h,
 		restreamTarget{URL: "rtmp://" + addr + "/live/s3cret-key"},
 		restreamTarget{URL: h.node.Server(), Key: "s3cret-wrong"},
@@ -147,7 +147,7 @@ func TestRestreamToMediaMTX(t *testing.T) {
 	testenv.SoakOnly(t)
 	parallel(t, 30*time.Second)
 	cert, key, _ := certificate(t)
-	plain, secure, config := foreign.Free(t), foreign.Free(t), filepath.Join(t.TempDir(), "mediamtx.yml")
+	plain, secure, config := foreign.FreeAddress(t), foreign.FreeAddress(t), filepath.Join(t.TempDir(), "mediamtx.yml")
 	fatalIf(t, os.WriteFile(config, fmt.Appendf(nil, `{
 rtsp: no, hls: no, webrtc: no, srt: no,
 rtmpEncryption: optional, rtmpAddress: %q, rtmpsAddress: %q, rtmpServerCert: %q, rtmpServerKey: %q,
@@ -192,7 +192,7 @@ paths: {all_others: {}}}`, plain, secure, cert, key), 0o600))
 func TestRestreamSlowTarget(t *testing.T) {
 	testenv.SoakOnly(t)
 	parallel(t, time.Minute)
-	stalledAddr, healthyAddr := foreign.Free(t), foreign.Free(t)
+	stalledAddr, healthyAddr := foreign.FreeAddress(t), foreign.FreeAddress(t)
 	stalled, _ := listenWithFFmpeg(t, stalledAddr)
 	healthy, received := listenWithFFmpeg(t, healthyAddr)
 	// Losslessly coded noise raises the bit rate enough to fill the socket buffers within seconds.
@@ -217,7 +217,7 @@ func TestRestreamCodecs(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			h := newHouse(t, node.Options{})
 			copied, in := h.makes("Copy", nil)
-			addr := foreign.Free(t)
+			addr := foreign.FreeAddress(t)
 			_, err := start(t, nil, "ffmpeg", "-v", "error", "-nostdin", "-analyzeduration", "1M", "-listen", "1", "-i", "rtmp://"+addr+"/live/key",
 				"-c", "copy", "-bsf:v", "h264_mp4toannexb", "-f", "null", "-")
 			fatalIf(t, err)

@@ -23,7 +23,7 @@ func addressed(t *testing.T, lives ...string) *cluster {
 	t.Helper()
 	c := &cluster{t: t, ids: map[string]string{}, keys: map[string]string{}}
 	for i := range 3 {
-		at := foreign.Free(t)
+		at := foreign.FreeAddress(t)
 		o := node.Options{Replay: true, Args: []string{
 			"--cluster.name", fmt.Sprint("n", i), "--http", at, "--cluster.url", "http://" + at, "--ingest.max-bit-rate", "100000000",
 		}}

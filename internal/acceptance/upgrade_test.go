@@ -27,9 +27,9 @@ func nextProgram(t *testing.T) string {
 	}
 	binary := node.Variant(t, nextVersion, map[string]node.Edit{
 		"internal/app/trial.go":        func(testing.TB, string) string { return string(more) },
-		"internal/app/commands.go":     node.Instead("\treturn reg\n", "\tregisterTrial(reg)\n\treturn reg\n"),
-		"internal/app/protocol.go":     node.Instead("\tlistenRTMP,\n", "\twithoutSocket(attachTrial),\n\tlistenRTMP,\n"),
-		"cluster/transport/options.go": node.Instead("\tWireMax = 2\n", "\tWireMax = 3\n"),
+		"internal/app/commands.go":     node.ReplaceOnce("\treturn reg\n", "\tregisterTrial(reg)\n\treturn reg\n"),
+		"internal/app/protocol.go":     node.ReplaceOnce("\tlistenRTMP,\n", "\twithoutSocket(attachTrial),\n\tlistenRTMP,\n"),
+		"cluster/transport/options.go": node.ReplaceOnce("\tWireMax = 2\n", "\tWireMax = 3\n"),
 	})
 	t.Logf("the next version is built in %v", time.Since(began).Round(100*time.Millisecond))
 	return binary

@@ -142,8 +142,8 @@ func (s *relaySite) survive(fault func()) {
 			longest = max(longest, seen.Frames[n].At.Sub(seen.Frames[n-1].At))
 		}
 		testenv.Within(s.t, fmt.Sprint("the longest frame of viewer ", i), longest, time.Second)
-		if len(seen.Frames) == 0 || seen.Wrong > 0 || browser.Eval[bool](p, `!!document.querySelector('video').error`) {
-			s.t.Errorf("viewer %d showed %d frames and %d wrong ones, or could not decode", i, len(seen.Frames), seen.Wrong)
+		if len(seen.Frames) == 0 || seen.Unreadable > 0 || browser.Eval[bool](p, `!!document.querySelector('video').error`) {
+			s.t.Errorf("viewer %d showed %d frames and %d wrong ones, or could not decode", i, len(seen.Frames), seen.Unreadable)
 		}
 	}
 }

@@ -160,7 +160,7 @@ func startMediaMTX(t *testing.T, source string) mediaMTX {
 	if err != nil {
 		t.Skip("mediamtx is not in PATH")
 	}
-	m, config := mediaMTX{rtmp: foreign.Free(t), rtsp: foreign.Free(t), http: foreign.Free(t)}, filepath.Join(t.TempDir(), "mediamtx.yml")
+	m, config := mediaMTX{rtmp: foreign.FreeAddress(t), rtsp: foreign.FreeAddress(t), http: foreign.FreeAddress(t)}, filepath.Join(t.TempDir(), "mediamtx.yml")
 	err = os.WriteFile(config, fmt.Appendf(nil, `hls: false
 srt: false
 rtmpAddress: %s

@@ -93,7 +93,7 @@ func (m ErrorMap) Convert(err error) *Error {
 		field    *FieldError
 		refusal  *state.Refusal
 		tooLarge *http.MaxBytesError
-		known    *httpd.Error
+		httpErr  *httpd.Error
 		throttle *auth.ErrThrottled
 	)
 	switch {
@@ -137,8 +137,8 @@ func (m ErrorMap) Convert(err error) *Error {
 		}
 	case errors.As(err, &tooLarge):
 		return Errorf(http.StatusRequestEntityTooLarge, "The request body is too large. The limit is %d bytes.", tooLarge.Limit)
-	case errors.As(err, &known):
-		return &Error{Status: known.Status, Detail: known.Message, Cause: known.Cause}
+	case errors.As(err, &httpErr):
+		return &Error{Status: httpErr.Status, Detail: httpErr.Message, Cause: httpErr.Cause}
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		return &Error{Status: http.StatusServiceUnavailable, Detail: "The request was canceled or timed out.", Cause: err}
 	}

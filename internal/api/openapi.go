@@ -15,7 +15,7 @@ import (
 
 // Describe returns the OpenAPI 3.1 document for ops. The output is deterministic.
 func Describe(ops []Operation, version string) ([]byte, error) {
-	gen := schema.Generator{At: "#/components/schemas/"}
+	gen := schema.Generator{RefPrefix: "#/components/schemas/"}
 	problem := gen.Reply(reflect.TypeFor[Problem]())
 	paths := schema.Object{}
 	for i := range ops {

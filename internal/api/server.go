@@ -139,15 +139,15 @@ func (s *Server) handler(op *Operation) http.HandlerFunc {
 // writeError writes an error response and logs server errors. Of the 503s, it logs only changes
 // with an unknown outcome: the others are routine, or are logged where they arise.
 func (s *Server) writeError(w http.ResponseWriter, r *http.Request, id string, err error) {
-	f := s.Errors.Convert(err)
+	apiErr := s.Errors.Convert(err)
 	switch {
-	case f.Status < http.StatusInternalServerError:
-	case f.Status != http.StatusServiceUnavailable:
-		s.Log.ErrorContext(r.Context(), "API request failed", "call", id, "status", f.Status, "error", cmp.Or(f.Cause, err))
-	case f.Code == CodeUnknownOutcome && r.Context().Err() == nil:
+	case apiErr.Status < http.StatusInternalServerError:
+	case apiErr.Status != http.StatusServiceUnavailable:
+		s.Log.ErrorContext(r.Context(), "API request failed", "call", id, "status", apiErr.Status, "error", cmp.Or(apiErr.Cause, err))
+	case apiErr.Code == CodeUnknownOutcome && r.Context().Err() == nil:
 		s.Log.WarnContext(r.Context(), "change was not confirmed", "call", id, "error", err)
 	}
-	f.write(w)
+	apiErr.write(w)
 }
 
 // allowOrigins lets any origin read the response. Cross-origin requests carry no cookies, so they

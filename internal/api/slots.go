@@ -33,12 +33,12 @@ func (s *Slots) Acquire(ctx context.Context, user int64) (done func(), err error
 	timeout := time.NewTimer(10 * time.Second)
 	defer timeout.Stop()
 	for {
-		ok, change := s.tryAcquire(user)
+		ok, released := s.tryAcquire(user)
 		if ok {
 			return func() { s.release(user) }, nil
 		}
 		select {
-		case <-change:
+		case <-released:
 		case <-ctx.Done():
 			return func() {}, ctx.Err()
 		case <-timeout.C:
@@ -51,7 +51,7 @@ func (s *Slots) Acquire(ctx context.Context, user int64) (done func(), err error
 }
 
 // tryAcquire acquires a slot for user if possible. Otherwise change is closed when it is worth retrying.
-func (s *Slots) tryAcquire(user int64) (ok bool, change <-chan struct{}) {
+func (s *Slots) tryAcquire(user int64) (ok bool, released <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.held[user] || len(s.held) >= s.size {

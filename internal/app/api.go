@@ -35,15 +35,15 @@ func (n *features) mountAPI() (*rest.API, error) {
 		Posters: n.gallery, Storage: clusterStore{n.store, n.replicas}, Uploads: n.uploads, Trims: n.trims,
 		Downloads: federation.Downloads{Movies: replica.NewMovies(n.replicas)},
 
-		Node: nodeStatus{n.cluster, n.started}, Isolated: n.cluster.Isolated, Nodes: n.board, Ways: ingestRoutes(n.board),
+		Node: nodeStatus{n.cluster, n.started}, Isolated: n.cluster.Isolated, Nodes: n.statusBoard, Ways: ingestRoutes(n.statusBoard),
 		FloatingIP: n.floating.Held, Hosts: listen.Hosts,
 
 		Lives: n.controller, Jobs: n.jobs, CaptureDevices: n.capture.Devices,
 		RTMPAddr: n.addrPort("rtmp").Addr(), RTMPPort: int(n.port("rtmp")), RTMPSPort: int(n.port("rtmps")),
 		Endpoints: func() []rest.Endpoint { return n.endpoints },
 
-		Audience: n.audience, Full: n.fullFor, Mesh: n.mesh, WHEP: n.whepEndpoint, MoQ: n.moqEndpoint,
-		Delivery: func(id media.LiveID) nodes.Delivery { return n.board.Delivery(string(id), n.delivery(id)) },
+		Audience: n.audience, Full: n.isFullFor, Mesh: n.mesh, WHEP: n.whepEndpoint, MoQ: n.moqEndpoint,
+		Delivery: func(id media.LiveID) nodes.Delivery { return n.statusBoard.Delivery(string(id), n.delivery(id)) },
 	}
 	for _, l := range n.cfg.Lives {
 		o.Declared = append(o.Declared, l.ID())
@@ -53,7 +53,7 @@ func (n *features) mountAPI() (*rest.API, error) {
 	}
 	if !n.agent.Standalone() {
 		o.Cluster = admin.API{Service: n.admin()}
-		o.Servers = &clusterapi.Balancer{Board: n.board, Holders: n.replicas.VideoHolders}
+		o.Servers = &clusterapi.Balancer{Board: n.statusBoard, Holders: n.replicas.VideoHolders}
 	}
 	if n.firstBoot != nil {
 		o.FirstAdmin = n.firstBoot
@@ -123,8 +123,8 @@ func ingestRoutes(board *nodes.Board) func() []rest.Way {
 	}
 }
 
-// fullFor reports whether the node lacks the capacity for one more viewer of v.
-func (n *outputs) fullFor(v *catalog.Video) bool {
+// isFullFor reports whether the node lacks the capacity for one more viewer of v.
+func (n *outputs) isFullFor(v *catalog.Video) bool {
 	if s := n.capacity.Status(); s.UplinkBudget == 0 {
 		return s.Full // without an uplink limit, the video's bit rate is not needed
 	}

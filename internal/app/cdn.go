@@ -18,7 +18,7 @@ func (n *outputs) attachCDN() (servers func(*http.Request) []string) {
 		return n.source.Gate.Admit(media.LiveID(uuid), "") == relay.Open
 	}))
 	return func(r *http.Request) []string {
-		all := n.board.URLsFor(r)
+		all := n.statusBoard.URLsFor(r)
 		if url := proxy.Reachable(r); url != "" {
 			all = append(all, url)
 		}

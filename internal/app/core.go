@@ -36,11 +36,11 @@ type core struct {
 	restart chan struct{}  // see requestRestart
 	helper  *helper.Client // nil unless this is an appliance
 
-	mux           routes
+	mux           recordingMux
 	apiRoutes     []api.Routes        // see mount
 	endpoints     []rest.Endpoint     // see advertise
 	addrs         map[string]net.Addr // by listener name
-	previousPorts map[string]uint16   // see reopen
+	previousPorts map[string]uint16   // see openPreferringLastPort
 	urlOnTrial    bool                // the public URL is undone unless an administrator confirms it
 	tcpListeners  map[string]*listen.TCP
 	listenMetrics *listen.Metrics
@@ -100,13 +100,14 @@ func (n *core) serve(a actor) { n.servers = append(n.servers, a) }
 // mount adds a feature's routes to the REST API.
 func (n *core) mount(r api.Routes) { n.apiRoutes = append(n.apiRoutes, r) }
 
-// routes is a ServeMux that remembers its patterns, so that a test can check that none disappears.
-type routes struct {
+// recordingMux is a ServeMux that remembers its patterns, so that a test can check that none
+// disappears.
+type recordingMux struct {
 	handler  http.ServeMux
 	patterns []string
 }
 
-func (r *routes) Handle(pattern string, h http.Handler) {
+func (r *recordingMux) Handle(pattern string, h http.Handler) {
 	r.patterns = append(r.patterns, pattern)
 	r.handler.Handle(pattern, h)
 }

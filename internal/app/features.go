@@ -34,7 +34,7 @@ func newFeatures(o *outputs) *features {
 	n := &features{outputs: o}
 	n.mount(replay.Routes)
 	n.mount(capacity.Routes{Limiter: n.capacity, NodeName: n.nameInCluster, UplinkConfigured: n.cfg.Limits.Uplink > 0})
-	n.mount(floating.API{Manager: n.floating, Board: n.board})
+	n.mount(floating.API{Manager: n.floating, Board: n.statusBoard})
 	n.mount(restream.Register(n.jobs, n.hub, n.source.Capacity, n.metrics))
 	n.mount(pull.Register(n.jobs, n.limiter(pull.Name), n.converter))
 	n.mount(n.ladder.Register(n.jobs, n.metrics, n.notifyDroppedRung))
@@ -60,7 +60,7 @@ func (n *services) nameInCluster() string {
 	if !n.agent.Several() {
 		return ""
 	}
-	return n.board.NameOf(n.agent.ID())
+	return n.statusBoard.NameOf(n.agent.ID())
 }
 
 // notifyDroppedRung notifies a stream's owner that a transcoded rendition was stopped.

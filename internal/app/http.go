@@ -69,7 +69,7 @@ func (s httpSockets) offerHTTP3(o *transport.Options) {
 func (n *outputs) serveHTTP() {
 	n.mux.Handle("/healthz", http.HandlerFunc(n.health.HandleAlive))
 	n.mux.Handle("/readyz", http.HandlerFunc(n.health.HandleReady))
-	n.mux.Handle("/metrics", httpd.Private(n.cfg.Metrics.Allow, obs.MetricsHandler(n.metrics, n.log)))
+	n.mux.Handle("/metrics", httpd.RestrictToNetworks(n.cfg.Metrics.Allow, obs.MetricsHandler(n.metrics, n.log)))
 	s := n.http
 	if s.quic != nil {
 		n.serve(untilCanceled("http3 socket", s.quic.Run))
@@ -79,7 +79,7 @@ func (n *outputs) serveHTTP() {
 	server := httpd.New(httpd.Options{
 		Handler: n.handler(), Log: n.log, Metrics: n.metrics, Direct: n.hls, DirectPrefix: hls.Prefix,
 		MoreDirect: map[string]httpd.Direct{edge.ProxyPrefix: n.edge},
-		MaxBody:    rest.MaxBody, Long: isUpload, HTTP3Port: n.port("http3"), Proxies: n.cfg.Listen.Proxies,
+		MaxBody:    rest.MaxBody, IsLongRequest: isUpload, HTTP3Port: n.port("http3"), Proxies: n.cfg.Listen.Proxies,
 		Sent: &n.capacity.Sent,
 	})
 	shutdown := func(ctx context.Context) error {

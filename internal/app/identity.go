@@ -37,8 +37,8 @@ func newIdentity(ctx context.Context, db *database) (_ *identity, err error) {
 // has always been standalone does not inherit the domain. Neither does a restored backup, which may
 // be a test copy and must not federate as the instance.
 func (n *identity) inheritDomain(ctx context.Context) error {
-	host, doubtful, err := follows.New(n.cluster, n.cluster).Domain(ctx)
-	inherits := !n.ownDomain && host != "" && !doubtful && (n.agent.Joined() || n.agent.Several())
+	host, unconfirmed, err := follows.New(n.cluster, n.cluster).Domain(ctx)
+	inherits := !n.ownDomain && host != "" && !unconfirmed && (n.agent.Joined() || n.agent.Several())
 	if inherits || n.cfg.IsLegacyDomain(host) {
 		n.cfg.PublicURL = "https://" + host
 	}
@@ -56,9 +56,9 @@ func (n *identity) warnIfNotFederating(ctx context.Context) error {
 	return err
 }
 
-// followDomain restarts a node that inherits its domain when the cluster's domain changes. It waits
-// until the node has no streams.
-func (n *storage) followDomain(ctx context.Context) error {
+// restartOnDomainChange restarts a node that inherits its domain when the cluster's domain changes.
+// It waits until the node has no streams.
+func (n *storage) restartOnDomainChange(ctx context.Context) error {
 	store := follows.New(n.cluster, n.cluster)
 	seen := uint64(0)
 	for range retry.Every(ctx, time.Second) {
@@ -67,8 +67,8 @@ func (n *storage) followDomain(ctx context.Context) error {
 			continue
 		}
 		seen = now
-		host, doubtful, err := store.Domain(ctx)
-		if err == nil && host != "" && !doubtful && "https://"+host != n.cfg.PublicURL && n.agent.Several() {
+		host, unconfirmed, err := store.Domain(ctx)
+		if err == nil && host != "" && !unconfirmed && "https://"+host != n.cfg.PublicURL && n.agent.Several() {
 			n.log.Info("instance domain changed; restarting", "name", host)
 			return ErrRestart
 		}

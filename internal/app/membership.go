@@ -68,8 +68,8 @@ func (n *database) announcedSite() discover.Site {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	settings, err := n.catalog.Settings(ctx)
-	untouched, _ := n.catalog.IsPristine(ctx)
-	if err != nil || untouched && !settings.SetUp && !n.agent.Several() {
+	pristine, _ := n.catalog.IsPristine(ctx)
+	if err != nil || pristine && !settings.SetUp && !n.agent.Several() {
 		return discover.Site{}
 	}
 	return discover.Site{Name: settings.Name, HTTPPort: int(n.port("http"))}

@@ -60,14 +60,14 @@ func newOutputs(s *services) (_ *outputs, err error) {
 	}
 	n.moq, n.webtransport = s.attachMoQ()
 	n.radio = s.attachRadio()
-	n.board.Held = n.heldStreams
+	n.statusBoard.Held = n.heldStreams
 	return n, nil
 }
 
 // attachHLS serves live streams, replays and downloads.
 func (n *services) attachHLS() (*vod.Server, *hls.Server, error) {
-	recorded := lookup.Recordings{Self: n.agent.ID(), Library: n.library, Catalog: n.catalog, Lives: n.lives, Replicas: n.replicas}
-	replays, err := vod.New(recorded, n.source.Lives, n.source.Gate, n.log, n.metrics)
+	recordings := lookup.Recordings{Self: n.agent.ID(), Library: n.library, Catalog: n.catalog, Lives: n.lives, Replicas: n.replicas}
+	replays, err := vod.New(recordings, n.source.Lives, n.source.Gate, n.log, n.metrics)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -76,8 +76,8 @@ func (n *services) attachHLS() (*vod.Server, *hls.Server, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	server.Steer(lookup.Pathways(n.board, n.cfg.PublicURL))
-	replays.Steer(lookup.Pathways(n.board, n.cfg.PublicURL))
+	server.Steer(lookup.Pathways(n.statusBoard, n.cfg.PublicURL))
+	replays.Steer(lookup.Pathways(n.statusBoard, n.cfg.PublicURL))
 	server.Limit(n.source.Capacity)
 	replays.Limit(n.source.Capacity, min(n.cfg.Limits.MemoryBytes()/64, 64<<20))
 	n.mux.Handle(hls.Prefix, server)

@@ -16,7 +16,7 @@ import (
 func (n *services) attachP2P() (*mesh.Server, error) {
 	modes := map[catalog.Sharing]socket.Mode{catalog.SharingLocal: socket.Local, catalog.SharingOn: socket.On}
 	tracker, err := socket.New(socket.Options{
-		Self: n.agent.ID(), Mode: func() socket.Mode { return modes[n.sharing()] }, Home: n.trackerNode, Network: n.agent, Metrics: n.metrics,
+		Self: n.agent.ID(), Mode: func() socket.Mode { return modes[n.sharingSetting()] }, Home: n.trackerNode, Network: n.agent, Metrics: n.metrics,
 	})
 	if err != nil {
 		return nil, err
@@ -27,7 +27,7 @@ func (n *services) attachP2P() (*mesh.Server, error) {
 
 	scopes := map[catalog.Sharing]mesh.Scope{catalog.SharingLocal: mesh.SameNetwork, catalog.SharingOn: mesh.Everybody}
 	server := mesh.New(mesh.Options{
-		Source: &n.source, Scope: func() mesh.Scope { return scopes[n.sharing()] }, Busy: n.board.Overloaded,
+		Source: &n.source, Scope: func() mesh.Scope { return scopes[n.sharingSetting()] }, Busy: n.statusBoard.Overloaded,
 		STUN: n.webrtc.STUNURI, PartHoldBack: n.cfg.HLS.PartHoldBack, Metrics: n.metrics,
 	})
 	n.mux.Handle(mesh.Pattern, server)
@@ -35,8 +35,8 @@ func (n *services) attachP2P() (*mesh.Server, error) {
 	return server, nil
 }
 
-// sharing returns the instance's P2P sharing setting, or SharingOff if it cannot be read.
-func (n *database) sharing() catalog.Sharing {
+// sharingSetting returns the instance's P2P sharing setting, or SharingOff if it cannot be read.
+func (n *database) sharingSetting() catalog.Sharing {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	s, err := n.catalog.Settings(ctx)

@@ -77,7 +77,7 @@ func (n *database) relayObstacle() string {
 	switch {
 	case n.agent.Standalone():
 		return "standalone"
-	case n.sharing() != catalog.SharingOn:
+	case n.sharingSetting() != catalog.SharingOn:
 		return "sharing"
 	case n.webrtc == nil:
 		return "stun"
@@ -88,8 +88,8 @@ func (n *database) relayObstacle() string {
 // relayStore returns the store of the settings that turn this node into a relay.
 func (n *database) relayStore() *volunteer.Store {
 	return &volunteer.Store{Dir: n.cfg.Data, Restart: n.requestRestart, Unused: func(ctx context.Context) (bool, error) {
-		untouched, err := n.catalog.IsPristine(ctx)
-		return untouched && !n.agent.Several(), err
+		pristine, err := n.catalog.IsPristine(ctx)
+		return pristine && !n.agent.Several(), err
 	}}
 }
 

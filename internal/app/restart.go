@@ -48,8 +48,9 @@ type listenError struct {
 
 func (e listenError) Unwrap() error { return e.error }
 
-// reopen calls open with address. For port 0, it first tries the port from before a restart.
-func reopen[T any](n *core, name, address string, open func(address string) (T, error)) (T, error) {
+// openPreferringLastPort calls open with address. For port 0, it first tries the port from before a
+// restart.
+func openPreferringLastPort[T any](n *core, name, address string, open func(address string) (T, error)) (T, error) {
 	if host, port, _ := net.SplitHostPort(address); port == "0" && n.previousPorts[name] != 0 {
 		previous := net.JoinHostPort(host, strconv.Itoa(int(n.previousPorts[name])))
 		delete(n.previousPorts, name)

@@ -37,8 +37,8 @@ func (n *services) backupRoutes() *backup.Routes {
 		Write: n.admin().Backup, Target: restoreTarget(n.cfg, n.opts.Version), Restart: n.requestRestart,
 		IsNew: func(ctx context.Context) (bool, error) {
 			settings, settingsErr := n.catalog.Settings(ctx)
-			untouched, err := n.catalog.IsPristine(ctx)
-			return untouched && !settings.SetUp && !n.agent.Joined() && !n.agent.Several(), errors.Join(settingsErr, err)
+			pristine, err := n.catalog.IsPristine(ctx)
+			return pristine && !settings.SetUp && !n.agent.Joined() && !n.agent.Several(), errors.Join(settingsErr, err)
 		},
 	}
 }

@@ -40,11 +40,11 @@ func (n *Node) Run(ctx context.Context) error {
 	}})
 	g.add(untilCanceled("restart", n.awaitRestart))
 	if !n.agent.Standalone() && !n.ownDomain {
-		g.add(untilCanceled("domain", n.followDomain))
+		g.add(untilCanceled("domain", n.restartOnDomainChange))
 	}
 	g.add(untilCanceled("stream ownership", func(ctx context.Context) error { return n.claims.Run(ctx, n.log) }))
 	g.add(untilCanceled("node status", func(ctx context.Context) error {
-		_ = n.board.Run(ctx) // returns only the context's error
+		_ = n.statusBoard.Run(ctx) // returns only the context's error
 		return nil
 	}))
 	g.add(untilCanceled("recording replication", n.replicas.Run))
@@ -92,16 +92,16 @@ func (n *Node) Run(ctx context.Context) error {
 		g.add(task("update trial", func(ctx context.Context) { n.updateTrial.Run(ctx, healthy, n.agent.MigrateAlone) }))
 	}
 	g.add(task("network settings", n.network.Run))
-	g.add(n.announcer())
+	g.add(n.readinessActor())
 	if err = g.run(ctx, stopTimeout); errors.Is(err, ErrRestart) {
 		n.savePorts()
 	}
 	return err
 }
 
-// announcer returns the actor that marks the node ready and writes addresses.json. It removes the
-// file when the node stops accepting clients.
-func (n *Node) announcer() actor {
+// readinessActor returns the actor that marks the node ready and writes addresses.json. It removes
+// the file when the node stops accepting clients.
+func (n *Node) readinessActor() actor {
 	var ready atomic.Bool
 	n.health.Ready("listeners", func(context.Context) error {
 		if !ready.Load() {

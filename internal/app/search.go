@@ -52,7 +52,7 @@ func (n *services) searchNodes(ctx context.Context) (nodes []search.Node, err er
 	all, err := n.agent.Members(ctx)
 	for _, m := range all {
 		if !m.Expected && m.Role != members.Witness {
-			nodes = append(nodes, search.Node{ID: m.ID, Name: n.board.NameOf(m.ID)})
+			nodes = append(nodes, search.Node{ID: m.ID, Name: n.statusBoard.NameOf(m.ID)})
 		}
 	}
 	return nodes, err

@@ -38,7 +38,7 @@ func newServices(ctx context.Context, s *streams) (_ *services, err error) {
 		return nil, err
 	}
 	n.onClose(n.federation.Close)
-	n.board.Told = n.federation.RemoteViewers
+	n.statusBoard.Told = n.federation.RemoteViewers
 	if n.uploads, err = n.newUploads(); err != nil {
 		return nil, err
 	}
@@ -64,8 +64,8 @@ func newServices(ctx context.Context, s *streams) (_ *services, err error) {
 	return n, n.metrics.Register(metrics.Collector{Root: os.DirFS("/")})
 }
 
-// newBoard returns the table of all nodes' statuses, which also samples this node's.
-func (n *streams) newBoard() *nodes.Board {
+// newStatusBoard returns the table of all nodes' statuses, which also samples this node's.
+func (n *streams) newStatusBoard() *nodes.Board {
 	o := nodes.Options{
 		Version: n.opts.Version, Started: n.started, RTMPPort: n.port("rtmp"), HTTPPort: n.port("http"), HTTPSPort: n.port("https"),
 		Disk:    func() (free, total int64, low bool) { d := n.store.Disk(); return d.Free, d.Total, d.Low },
@@ -94,15 +94,15 @@ func (n *streams) newBoard() *nodes.Board {
 
 // viewerCount returns a stream's viewer count over all nodes and remote instances.
 func (n *services) viewerCount(live string) int {
-	return n.board.Watching(live, n.audience.Count(live, time.Now()))
+	return n.statusBoard.Watching(live, n.audience.Count(live, time.Now()))
 }
 
 // admin returns the operations of the command line and the admin pages.
 func (n *services) admin() *admin.Service {
 	return &admin.Service{
 		Agent: n.agent, Data: n.cfg.Data, Version: n.opts.Version, Catalog: n.catalog, Auth: n.auth, Store: n.store,
-		Replicas: n.replicas, Broadcasts: n.controller, Board: n.board, Restart: n.requestRestart, Revoker: n.revoker,
-		FloatingIP: floating.API{Manager: n.floating, Board: n.board}.ControlStatus,
+		Replicas: n.replicas, Broadcasts: n.controller, Board: n.statusBoard, Restart: n.requestRestart, Revoker: n.revoker,
+		FloatingIP: floating.API{Manager: n.floating, Board: n.statusBoard}.ControlStatus,
 	}
 }
 

@@ -33,7 +33,7 @@ func newSite(n *features) (*site, error) {
 	if err != nil {
 		return nil, err
 	}
-	pages.AllowMediaFrom(nodeURLs(n.board))
+	pages.AllowMediaFrom(nodeURLs(n.statusBoard))
 	pages.AllowServers(n.attachCDN())
 	if n.webtransport != nil {
 		pages.AllowWebTransport(n.webtransport.Origin)

@@ -92,7 +92,7 @@ func (n *core) listenWebTransport(ctx context.Context) (*net.UDPConn, error) {
 // listenTCP opens a listener with a connection limit and metrics. It appears in addresses.json
 // under name and is closed with the node.
 func (n *core) listenTCP(ctx context.Context, name, address string, limit int) (*listen.TCP, error) {
-	l, err := reopen(n, name, address, func(address string) (*listen.TCP, error) {
+	l, err := openPreferringLastPort(n, name, address, func(address string) (*listen.TCP, error) {
 		return listen.ListenTCP(ctx, name, address, limit, n.listenMetrics)
 	})
 	if err != nil {
@@ -105,7 +105,7 @@ func (n *core) listenTCP(ctx context.Context, name, address string, limit int) (
 
 // listenUDP opens a socket that appears in addresses.json under name and is closed with the node.
 func (n *core) listenUDP(ctx context.Context, name, address string) (*net.UDPConn, error) {
-	c, err := reopen(n, name, address, func(address string) (*net.UDPConn, error) { return listen.ListenUDP(ctx, name, address) })
+	c, err := openPreferringLastPort(n, name, address, func(address string) (*net.UDPConn, error) { return listen.ListenUDP(ctx, name, address) })
 	if err != nil {
 		return nil, err
 	}

@@ -45,7 +45,7 @@ type streams struct {
 	library         *library.Library
 	recorder        replay.Recorder
 	relay           *peer.Relay  // nil on a standalone node
-	board           *nodes.Board // all nodes' load and health
+	statusBoard     *nodes.Board // all nodes' load and health
 	lives           *broadcast.Lives
 	closeBroadcasts func() // idempotent
 	controller      *remote.Controller
@@ -60,7 +60,7 @@ type streams struct {
 // newStreams builds the live path, and recovers the broadcasts that were running when the node last
 // stopped.
 func newStreams(ctx context.Context, s *storage) (*streams, error) {
-	recorded, err := recorder.NewMetrics(s.metrics)
+	recorderMetrics, err := recorder.NewMetrics(s.metrics)
 	if err != nil {
 		return nil, err
 	}
@@ -68,11 +68,11 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 		storage: s, audience: audience.New(audience.DefaultConfig(), s.metrics), library: library.New(s.catalog, s.auth, s.log),
 		converter: convert.New(s.sandbox), encoders: ffmpeg.NewEncoders(s.sandbox, s.log),
 		recorder: replay.Recorder{
-			Store: s.store, Replicas: s.replicas, Catalog: s.catalog, Metrics: recorded, Log: s.log,
+			Store: s.store, Replicas: s.replicas, Catalog: s.catalog, Metrics: recorderMetrics, Log: s.log,
 			NodeOffline: func() bool { _, offline := s.agent.MediaNodes(); return len(offline) > 0 },
 		},
 	}
-	n.board = n.newBoard()
+	n.statusBoard = n.newStatusBoard()
 	n.buildBroadcasts()
 	n.source = relay.Source{
 		Lives: n.hub, Gate: lookup.Gate{Library: n.library},
@@ -185,7 +185,7 @@ var _ hls.Follower = (*peer.Relay)(nil)
 func (n *streams) newRelay() *peer.Relay {
 	var shadows map[media.LiveID]string // standby nodes; set by Owners, and read under the same router lock
 	router := &peer.Router{
-		Self: n.agent.ID(), Index: n.cluster.Index, Topology: n.board.Topology,
+		Self: n.agent.ID(), Index: n.cluster.Index, Topology: n.statusBoard.Topology,
 		Shadow: func(id media.LiveID) string { return shadows[id] },
 		Owners: func() map[media.LiveID]string {
 			owners := map[media.LiveID]string{}

@@ -47,9 +47,9 @@ func (n *identity) setUpTLS() (err error) {
 func (n *identity) redirectToHTTPS(next http.Handler) http.Handler {
 	switch {
 	case n.acme != nil:
-		return httpd.Secure(n.cfg.PublicURL, n.acme.Has, next)
+		return httpd.RedirectToHTTPS(n.cfg.PublicURL, n.acme.Has, next)
 	case n.tls != nil:
-		return httpd.Secure(n.cfg.PublicURL, nil, next)
+		return httpd.RedirectToHTTPS(n.cfg.PublicURL, nil, next)
 	}
 	return next
 }

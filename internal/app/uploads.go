@@ -24,14 +24,14 @@ func (n *services) newUploads() (*uploads.Uploads, error) {
 		Folder: filepath.Join(n.cfg.Data, "uploads"), Self: n.agent.ID(), Catalog: n.catalog, Store: n.store, Sandbox: n.sandbox,
 		Record:     packageUpload(func() bool { _, ok := n.store.Free(); return ok }),
 		Alive:      n.agent.Alive,
-		NameOf:     n.board.NameOf,
-		Busy:       func() bool { return len(n.hub.Streams()) > 0 && n.board.Overloaded() },
-		FreeMemory: n.board.Memory,
+		NameOf:     n.statusBoard.NameOf,
+		Busy:       func() bool { return len(n.hub.Streams()) > 0 && n.statusBoard.Overloaded() },
+		FreeMemory: n.statusBoard.Memory,
 		ReplicaCandidates: func() []string {
 			if n.cfg.Copies.Copies < 2 {
 				return nil
 			}
-			return n.board.PeersByLoad()
+			return n.statusBoard.PeersByLoad()
 		},
 		Open: func(ctx context.Context, node string) (net.Conn, error) {
 			return n.agent.Open(ctx, node, uploads.Service)

@@ -69,7 +69,7 @@ func NewRelay(ctx context.Context, cfg *config.Config, o RelayOptions) (_ *Relay
 		return nil, err
 	}
 	if store != nil {
-		n.attachStored(store)
+		n.attachServeTasks(store)
 	}
 	return n, nil
 }
@@ -97,7 +97,7 @@ func (n *Relay) serveHTTP(ctx context.Context, relay *volunteer.Relay, store *vo
 	n.mux.Handle("/", localOnly(local))
 	n.mux.Handle("/healthz", http.HandlerFunc(n.health.HandleAlive))
 	n.mux.Handle("/readyz", http.HandlerFunc(n.health.HandleReady))
-	n.mux.Handle("/metrics", httpd.Private(n.cfg.Metrics.Allow, obs.MetricsHandler(n.metrics, n.log)))
+	n.mux.Handle("/metrics", httpd.RestrictToNetworks(n.cfg.Metrics.Allow, obs.MetricsHandler(n.metrics, n.log)))
 	server := httpd.New(httpd.Options{Handler: &n.mux.handler, Log: n.log, Metrics: n.metrics, Sent: &relay.LocalBytes})
 	n.serve(actor{"http", func() error { return server.Serve(listener) }, func(ctx context.Context) error {
 		streams.Close() // releases blocked playlist requests
@@ -120,9 +120,9 @@ func localOnly(h http.Handler) http.Handler {
 	})
 }
 
-// attachStored adds what a relay run by "shoal serve" shares with a node: addresses.json, restarts
-// and, on an appliance, the setup file and the health check after an update.
-func (n *Relay) attachStored(store *volunteer.Store) {
+// attachServeTasks adds what a relay run by "shoal serve" shares with a node: addresses.json,
+// restarts and, on an appliance, the setup file and the health check after an update.
+func (n *Relay) attachServeTasks(store *volunteer.Store) {
 	n.serve(untilCanceled("addresses", func(ctx context.Context) error {
 		if err := listen.WriteAddresses(n.cfg.Data, n.addrs); err != nil {
 			n.log.Warn("starting without addresses.json", "error", err)

@@ -21,7 +21,7 @@ type figure struct {
 	Note    string  `json:"note,omitempty"`
 }
 
-// zeroTarget is the Promise for a target of zero.
+// zeroTarget is the value of Target for a limit of zero.
 const zeroTarget = math.SmallestNonzeroFloat64
 
 // verdict returns "ok", "miss", or "" if there is no target.

@@ -41,8 +41,8 @@ func (m Problems) Error() string {
 // origins records the source of each key that was set.
 type origins map[string]string
 
-// of returns the source of key or of its nearest parent: lives[0].key, lives[0], lives.
-func (o origins) of(key string) string {
+// sourceOf returns the source of key or of its nearest parent: lives[0].key, lives[0], lives.
+func (o origins) sourceOf(key string) string {
 	for key != "" {
 		if source, ok := o[key]; ok {
 			return source

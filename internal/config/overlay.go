@@ -13,9 +13,9 @@ import (
 // The marker is a comment rather than a key, so that earlier releases can read the file.
 const installerComment = "# Admin can change this while it is "
 
-// sampleKeys is the number of keys from which a file counts as a copy of the sample file. Every
+// minSampleKeys is the number of keys from which a file counts as a copy of the sample file. Every
 // release's sample sets more, and a file written from scratch sets fewer.
-const sampleKeys = 40
+const minSampleKeys = 40
 
 // LockedBy returns the flag, environment variable or file line that decides a key, or "" if With may
 // set it. Lines that the operator did not write lock nothing: those of the installer, and the default
@@ -46,7 +46,7 @@ func (c *Config) Installed(path string) string {
 func (c *Config) inFile(path string) bool { return strings.Contains(c.origins[path], ":") }
 
 func (c *Config) isSampleCopy() bool {
-	return len(slices.DeleteFunc(c.keys(), func(k key) bool { return !c.inFile(k.path) })) >= sampleKeys
+	return len(slices.DeleteFunc(c.keys(), func(k key) bool { return !c.inFile(k.path) })) >= minSampleKeys
 }
 
 // value returns a key's value, or nil if there is no such key.

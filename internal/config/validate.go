@@ -27,7 +27,7 @@ func (c *Config) check(known Problems) (found Problems) {
 		if slices.ContainsFunc(known, func(m Problem) bool { return m.Key == key }) {
 			return
 		}
-		found = append(found, Problem{c.origins.of(key), key, fmt.Sprintf(format, args...)})
+		found = append(found, Problem{c.origins.sourceOf(key), key, fmt.Sprintf(format, args...)})
 	}
 
 	if c.Data == "" {

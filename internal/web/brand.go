@@ -95,7 +95,7 @@ func htmlLine(format string, values ...string) string {
 func (c *customization) apply(page []byte) []byte {
 	replace := func(part *regexp.Regexp, with string) { page = part.ReplaceAllLiteral(page, []byte(with)) }
 	if c.Name != "" {
-		replace(brandLink, c.link())
+		replace(brandLink, c.homeLink())
 		replace(heroSection, `<section class="hero own">`+htmlLine(`<h1>%s</h1><p id="intro">%s</p>`, c.Name, c.Tagline)+"</section>")
 	}
 	if c.Icon != "" {
@@ -116,8 +116,8 @@ func (c *customization) apply(page []byte) []byte {
 	return bytes.Replace(page, []byte("</head>"), []byte(c.stylesheets+"</head>"), 1)
 }
 
-// link returns the header's link to the front page, with the instance's name and logo.
-func (c *customization) link() string {
+// homeLink returns the header's link to the front page, with the instance's name and logo.
+func (c *customization) homeLink() string {
 	if c.Logo == "" {
 		return htmlLine(`<a class="brand own" href="/"><span>%s</span></a>`, c.Name)
 	}

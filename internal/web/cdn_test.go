@@ -24,7 +24,7 @@ func startCDN(t *testing.T, origin string) (url string, nginx *foreign.Program) 
 	manual := readFile(t, "../../docs/playback.md")
 	conf := string(regexp.MustCompile(`(?s)proxy_cache_path .*?\n    }\n`).Find(manual))
 	conf = regexp.MustCompile(`.*ssl_.*\n`).ReplaceAllString(conf, "")
-	dir, address := t.TempDir(), foreign.Free(t)
+	dir, address := t.TempDir(), foreign.FreeAddress(t)
 	conf = strings.NewReplacer("443 ssl", address, "https://live.example.org", origin, "/var/cache/nginx/shoal", "cache").Replace(conf)
 	conf = `daemon off; master_process off; pid nginx.pid; error_log stderr; events {} http { access_log off;
 		client_body_temp_path body; proxy_temp_path proxy; fastcgi_temp_path fastcgi; uwsgi_temp_path uwsgi; scgi_temp_path scgi;

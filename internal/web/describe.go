@@ -16,7 +16,7 @@ import (
 // head returns HTML elements for the page's head, title first, or "" to keep the default. It must
 // escape user content and be as cheap as Pages. Call DescribeWith before the first request.
 func (h *Handler) DescribeWith(head func(r *http.Request, kind Kind, ref string) string) {
-	h.describe = head
+	h.describeHead = head
 }
 
 // sendCustomized sends a page with c applied. The ETag depends on both, and on the policy, which a

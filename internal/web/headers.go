@@ -51,11 +51,11 @@ func (h *Handler) AllowWebTransport(origin func(*http.Request) string) { h.webTr
 
 // policy returns the Content-Security-Policy for a request. It also allows media from the origins
 // of the URLs in more.
-func (h *Handler) policy(r *http.Request, more []string) string {
+func (h *Handler) policy(r *http.Request, mediaURLs []string) string {
 	webTransport := ""
 	if h.webTransport != nil {
 		webTransport = h.webTransport(r)
-		more = append(more, webTransport)
+		mediaURLs = append(mediaURLs, webTransport)
 	}
 	var sockets []string
 	for _, text := range h.serverURLs(r) {
@@ -63,17 +63,17 @@ func (h *Handler) policy(r *http.Request, more []string) string {
 		if err != nil || !httpd.IsHost(u.Host) {
 			continue
 		}
-		more = append(more, text)
+		mediaURLs = append(mediaURLs, text)
 		sockets = append(sockets, strings.Replace(u.Scheme, "http", "ws", 1)+"://"+u.Host)
 		if webTransport != "" && !strings.Contains(u.Hostname(), ":") {
 			sockets = append(sockets, "https://"+u.Hostname()+":*") // only that node knows its port
 		}
 	}
 	if h.mediaOrigins != nil {
-		more = append(more, h.mediaOrigins()...)
+		mediaURLs = append(mediaURLs, h.mediaOrigins()...)
 	}
 	var origins []string
-	for _, text := range more {
+	for _, text := range mediaURLs {
 		u, err := url.Parse(text)
 		if err == nil && (u.Scheme == "http" || u.Scheme == "https") && httpd.IsHost(u.Host) {
 			origins = append(origins, u.Scheme+"://"+u.Host)

@@ -24,8 +24,8 @@ func (h *Handler) resourcePage(name string, kind Kind) http.HandlerFunc {
 		if name == "watch" || name == "embed" {
 			h.allowMedia(w, r, r.PathValue("ref"))
 		}
-		if h.describe != nil && (name == "watch" || name == "embed" || name == "channel") {
-			if head := h.describe(r, kind, r.PathValue("ref")); head != "" {
+		if h.describeHead != nil && (name == "watch" || name == "embed" || name == "channel") {
+			if head := h.describeHead(r, kind, r.PathValue("ref")); head != "" {
 				h.sendCustomized(w, r, h.localizedPage(w, r, name), h.customize(r, head), http.StatusOK)
 				return
 			}

@@ -32,8 +32,8 @@ func (h *Handler) playlistPage(name string) http.HandlerFunc {
 			start := (max(position, 1) - 1) / playlistBlock * playlistBlock
 			h.allowMedia(w, r, h.playlistVideos(r.Context(), ref, start, playlistBlock)...)
 		}
-		if h.describe != nil {
-			if head := h.describe(r, Playlist, ref); head != "" {
+		if h.describeHead != nil {
+			if head := h.describeHead(r, Playlist, ref); head != "" {
 				h.sendCustomized(w, r, h.localizedPage(w, r, name), h.customize(r, head), http.StatusOK)
 				return
 			}

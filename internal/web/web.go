@@ -43,8 +43,8 @@ type Handler struct {
 	// webTransport may be nil: see AllowWebTransport.
 	webTransport func(*http.Request) string
 	servers      func(*http.Request) []string // may be nil
-	// describe is nil for none: see DescribeWith.
-	describe func(r *http.Request, kind Kind, ref string) string
+	// describeHead is nil for none: see DescribeWith.
+	describeHead func(r *http.Request, kind Kind, ref string) string
 	// playlistVideos may be nil: see ListPlaylistsWith.
 	playlistVideos func(ctx context.Context, ref string, start, count int) []string
 	// brand and origin are nil or both set: see UseBrand.

@@ -132,7 +132,7 @@ func followPast(t *testing.T, interval int, back time.Duration) {
 	if before[0].first < uint64(40/interval) {
 		t.Errorf("nothing has left the list: it begins at %d", before[0].first)
 	}
-	v, err := judges.Ask(t.Context(), texts, nil)
+	v, err := judges.Parse(t.Context(), texts, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

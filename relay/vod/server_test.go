@@ -33,11 +33,11 @@ func TestReplay(t *testing.T) {
 		}
 		lists = append(lists, judges.Playlist{Name: file, Text: w.Body.String()})
 	}
-	v, err := judges.Ask(t.Context(), lists, nil)
+	v, err := judges.Parse(t.Context(), lists, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for who, all := range map[string][]judges.Reading{"hls-parser": v.HLSParser, "m3u8-parser": v.M3U8Parser} {
+	for who, all := range map[string][]judges.PlaylistResult{"hls-parser": v.HLSParser, "m3u8-parser": v.M3U8Parser} {
 		for i, r := range all {
 			if len(r.Complaints) > 0 {
 				t.Errorf("%s on %s: %v", who, lists[i].Name, r.Complaints)
@@ -205,7 +205,7 @@ func TestSeveralBroadcasts(t *testing.T) {
 	f.takeover().seconds(3).end()
 	s := newServer(t, f.replay(session, second), f.hub, nil)
 	text := get(s, base+liveID+"-main.m3u8").Body.String()
-	v, err := judges.Ask(t.Context(), []judges.Playlist{{Name: "main", Text: text}}, nil)
+	v, err := judges.Parse(t.Context(), []judges.Playlist{{Name: "main", Text: text}}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

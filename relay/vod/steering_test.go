@@ -333,11 +333,11 @@ func TestPlayersThatAreNotSteered(t *testing.T) {
 		{Name: "a replay's", Text: get(s, base+MasterFile(liveID)).Body.String()},
 		{Name: "a past's", Text: get(past, base+PastFile).Body.String()},
 	}
-	v, err := judges.Ask(t.Context(), lists, nil)
+	v, err := judges.Parse(t.Context(), lists, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for who, readings := range map[string][]judges.Reading{"hls-parser": v.HLSParser, "m3u8-parser": v.M3U8Parser} {
+	for who, readings := range map[string][]judges.PlaylistResult{"hls-parser": v.HLSParser, "m3u8-parser": v.M3U8Parser} {
 		for i, r := range readings {
 			if len(r.Complaints) > 0 || r.Variants != 2*len(all) {
 				t.Errorf("%s on %s playlist: %+v\n%s", who, lists[i].Name, r, lists[i].Text)

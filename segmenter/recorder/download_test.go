@@ -148,7 +148,7 @@ func TestDownload(t *testing.T) {
 		t.Fatal(err)
 	}
 	at := bytes.Index(b, []byte("moof")) - 4
-	v, err := judges.Ask(t.Context(), nil, []judges.Movie{{Name: "download", Init: b[:at], Media: b[at:]}})
+	v, err := judges.Parse(t.Context(), nil, []judges.FragmentedMP4{{Name: "download", Init: b[:at], Media: b[at:]}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,23 +14,25 @@ import (
 const (
 	activePollInterval = 500 * time.Millisecond
 	idlePollInterval   = 2 * time.Second
-	// lostTimeout is how long the current node or its helper may be unreachable before the rollout
-	// fails. It covers two boot attempts that each end at the deadline of shoal-trial.timer.
-	lostTimeout = 40 * time.Minute
-	// A copy of the bundle is tried maxCopies times. The pause grows by copyBackoff after each failure.
-	maxCopies   = 5
-	copyBackoff = 15 * time.Second
+	// nodeLostTimeout is how long the current node or its helper may be unreachable before the
+	// rollout fails. It covers two boot attempts that each end at the deadline of
+	// shoal-trial.timer.
+	nodeLostTimeout = 40 * time.Minute
+	// A copy of the bundle is tried maxCopyAttempts times. The pause grows by copyBackoff after
+	// each failure.
+	maxCopyAttempts = 5
+	copyBackoff     = 15 * time.Second
 )
 
 // driver performs this node's steps. It keeps nothing that a reboot could lose: what to do next
 // follows from the plan and the helper's status.
 type driver struct {
 	*Service
-	plan        Plan
-	index       uint64    // of the state from which plan was read
-	watchHelper bool      // the helper may have an unfinished attempt
-	reached     time.Time // when the current step's node last responded
-	lastError   string
+	plan         Plan
+	index        uint64    // of the state from which plan was read
+	watchHelper  bool      // the helper may have an unfinished attempt
+	lastResponse time.Time // when the current step's node last responded
+	lastError    string
 
 	failedCopies int
 	nextCopy     time.Time
@@ -57,28 +59,28 @@ func (d *driver) run(ctx context.Context) {
 }
 
 // poll reloads the plan and advances this node's step if it is its turn. Otherwise it fails the
-// rollout if the current node has been unreachable for lostTimeout.
+// rollout if the current node has been unreachable for nodeLostTimeout.
 func (d *driver) poll(ctx context.Context) error {
 	if index := d.o.State.Index(); index != d.index {
-		plan, err := d.load(ctx)
+		plan, err := d.loadPlan(ctx)
 		if err != nil {
 			return err
 		}
 		if plan.revision != d.plan.revision {
-			d.reached, d.failedCopies, d.nextCopy = time.Now(), 0, time.Time{}
+			d.lastResponse, d.failedCopies, d.nextCopy = time.Now(), 0, time.Time{}
 		}
 		d.plan, d.index = plan, index
 		d.metrics.setRollout(plan.State)
 	}
-	step := d.plan.current()
+	step := d.plan.currentStep()
 	if step != nil && step.Node == d.o.Self {
 		return d.advance(ctx)
 	}
 	d.setWaiting("")
 	if step != nil && d.o.Alive(step.Node) {
-		d.reached = time.Now()
-	} else if step != nil && time.Since(d.reached) > lostTimeout {
-		return d.finish(ctx, update.Errorf(CodeNodeLost, "The node did not come back. Check its power and network."))
+		d.lastResponse = time.Now()
+	} else if step != nil && time.Since(d.lastResponse) > nodeLostTimeout {
+		return d.recordOutcome(ctx, update.Errorf(CodeNodeLost, "The node did not come back. Check its power and network."))
 	}
 	if d.watchHelper {
 		return d.cancelAbandoned(ctx)
@@ -104,38 +106,38 @@ func (d *driver) helperStatus(ctx context.Context) (update.Status, error) {
 func (d *driver) advance(ctx context.Context) error {
 	s, err := d.helperStatus(ctx)
 	if err != nil {
-		if time.Since(d.reached) > lostTimeout {
-			return d.finish(ctx, update.Errorf(CodeNodeLost, "The node's helper did not respond: %v", err))
+		if time.Since(d.lastResponse) > nodeLostTimeout {
+			return d.recordOutcome(ctx, update.Errorf(CodeNodeLost, "The node's helper did not respond: %v", err))
 		}
 		return err
 	}
-	d.reached = time.Now()
+	d.lastResponse = time.Now()
 	switch last := s.Last; {
 	case last == nil || last.ID != d.plan.ID:
-		return d.begin(ctx, s.Bundle)
+		return d.beginStep(ctx, s.Bundle)
 	case last.State == update.Installed:
-		return d.whenClear(ctx, d.helper.Reboot)
+		return d.runIfUnblocked(ctx, d.helper.Reboot)
 	case last.State.Active():
 		return nil
 	case last.State == update.Committed:
-		return d.finish(ctx, nil)
+		return d.recordOutcome(ctx, nil)
 	case last.Error != nil:
-		return d.finish(ctx, last.Error)
+		return d.recordOutcome(ctx, last.Error)
 	default:
-		return d.finish(ctx, update.Errorf(update.CodeInstallFailed, "The update ended in the state %q.", last.State))
+		return d.recordOutcome(ctx, update.Errorf(update.CodeInstallFailed, "The update ended in the state %q.", last.State))
 	}
 }
 
-// begin copies the bundle to this node if necessary, and otherwise starts to install it.
-func (d *driver) begin(ctx context.Context, stored *update.Bundle) error {
-	return d.whenClear(ctx, func(short context.Context) error {
+// beginStep copies the bundle to this node if necessary, and otherwise starts to install it.
+func (d *driver) beginStep(ctx context.Context, stored *update.Bundle) error {
+	return d.runIfUnblocked(ctx, func(callCtx context.Context) error {
 		want := d.plan.Bundle
 		if stored != nil && stored.SHA256 == want.SHA256 {
 			d.watchHelper = true
-			return d.helper.Install(short, d.plan.ID, want.SHA256)
+			return d.helper.Install(callCtx, d.plan.ID, want.SHA256)
 		}
 		if d.plan.Source == d.o.Self {
-			return d.finish(ctx, update.ErrNoBundle)
+			return d.recordOutcome(ctx, update.ErrNoBundle)
 		}
 		return d.copyBundle(ctx)
 	})
@@ -152,16 +154,16 @@ func (d *driver) copyBundle(ctx context.Context) error {
 	}
 	d.failedCopies++
 	permanent := []string{update.CodeNoBundle, update.CodeNoSpace, update.CodeBadSignature, update.CodeWrongBoard}
-	if cause := toError(err); d.failedCopies >= maxCopies || slices.Contains(permanent, cause.Code) {
-		return d.finish(ctx, cause)
+	if cause := toError(err); d.failedCopies >= maxCopyAttempts || slices.Contains(permanent, cause.Code) {
+		return d.recordOutcome(ctx, cause)
 	}
 	d.nextCopy = time.Now().Add(time.Duration(d.failedCopies) * copyBackoff)
 	return fmt.Errorf("copy bundle: %w", err)
 }
 
-// whenClear calls act, with callTimeout, unless a node is offline, a stream is live and the rollout
-// is not forced, or the plan has changed since it was read.
-func (d *driver) whenClear(ctx context.Context, act func(context.Context) error) error {
+// runIfUnblocked calls act, with callTimeout, unless a node is offline, a stream is live and the
+// rollout is not forced, or the plan has changed since it was read.
+func (d *driver) runIfUnblocked(ctx context.Context, act func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	members, err := d.o.Members(ctx)
@@ -176,7 +178,7 @@ func (d *driver) whenClear(ctx context.Context, act func(context.Context) error)
 		return nil
 	}
 	d.setWaiting("")
-	if latest, err := d.loadLatest(ctx); err != nil || latest.revision != d.plan.revision {
+	if latest, err := d.loadLatestPlan(ctx); err != nil || latest.revision != d.plan.revision {
 		return err
 	}
 	return act(ctx)
@@ -191,17 +193,18 @@ func (d *driver) cancelAbandoned(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	if latest, err := d.loadLatest(ctx); err != nil || latest.ID == s.Last.ID && latest.State == Running {
+	if latest, err := d.loadLatestPlan(ctx); err != nil || latest.ID == s.Last.ID && latest.State == Running {
 		return err
 	}
 	return d.helper.Cancel(ctx)
 }
 
-// finish records the outcome of the current step. If the plan has changed, the next poll decides again.
-func (d *driver) finish(ctx context.Context, cause *helper.Error) error {
+// recordOutcome records the outcome of the current step. If the plan has changed, the next poll
+// decides again.
+func (d *driver) recordOutcome(ctx context.Context, cause *helper.Error) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	if err := d.store(ctx, d.plan.finishStep(cause)); !errors.Is(err, errConflict) {
+	if err := d.storePlan(ctx, d.plan.finishStep(cause)); !errors.Is(err, errConflict) {
 		return err
 	}
 	return nil

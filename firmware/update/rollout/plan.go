@@ -50,8 +50,8 @@ type Step struct {
 	Error *helper.Error `json:"error,omitempty"`
 }
 
-// current returns the step whose turn it is, or nil if the rollout is not running.
-func (p *Plan) current() *Step {
+// currentStep returns the step whose turn it is, or nil if the rollout is not running.
+func (p *Plan) currentStep() *Step {
 	i := slices.IndexFunc(p.Steps, func(s Step) bool { return s.State == Pending })
 	if p.State != Running || i < 0 {
 		return nil
@@ -62,10 +62,10 @@ func (p *Plan) current() *Step {
 // finishStep returns the plan after its current step has succeeded, or has failed with cause.
 func (p Plan) finishStep(cause *helper.Error) Plan {
 	p.Steps = slices.Clone(p.Steps)
-	step := p.current()
+	step := p.currentStep()
 	if cause != nil {
 		step.State, step.Error, p.State = Failed, cause, Failed
-	} else if step.State = Updated; p.current() == nil {
+	} else if step.State = Updated; p.currentStep() == nil {
 		p.State = Succeeded
 	}
 	return p
@@ -109,8 +109,8 @@ func (c putPlan) Apply(tx *state.Tx) (any, error) {
 	return nil, err
 }
 
-// load returns the latest plan that this node has applied. Its ID is empty if there is none.
-func (s *Service) load(ctx context.Context) (p Plan, err error) {
+// loadPlan returns the latest plan that this node has applied. Its ID is empty if there is none.
+func (s *Service) loadPlan(ctx context.Context) (p Plan, err error) {
 	err = state.TableReader(s.o.State, "rollout").Read(ctx, func(q state.Querier) error {
 		var text []byte
 		if err := q.QueryRowContext(ctx, `SELECT revision, plan FROM rollout`).Scan(&p.revision, &text); err != nil {
@@ -121,15 +121,15 @@ func (s *Service) load(ctx context.Context) (p Plan, err error) {
 	return p, state.RowError(err, "rollout", nil)
 }
 
-// loadLatest is load with a linearizable read. It fails without a quorum.
-func (s *Service) loadLatest(ctx context.Context) (Plan, error) {
+// loadLatestPlan is like loadPlan, but uses a linearizable read. It fails without a quorum.
+func (s *Service) loadLatestPlan(ctx context.Context) (Plan, error) {
 	if err := s.o.State.Consistent(ctx); err != nil {
 		return Plan{}, err
 	}
-	return s.load(ctx)
+	return s.loadPlan(ctx)
 }
 
-func (s *Service) store(ctx context.Context, p Plan) error {
+func (s *Service) storePlan(ctx context.Context, p Plan) error {
 	text, err := json.Marshal(p)
 	if err != nil {
 		return err

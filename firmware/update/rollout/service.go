@@ -136,7 +136,7 @@ func (s *Service) Run(ctx context.Context) error {
 
 // Overview asks every node for its status.
 func (s *Service) Overview(ctx context.Context) (Overview, error) {
-	plan, err := s.load(ctx)
+	plan, err := s.loadPlan(ctx)
 	if err != nil {
 		return Overview{}, err
 	}
@@ -193,7 +193,7 @@ func (s *Service) Discard(ctx context.Context, node string) error {
 
 // changeBundle sends a request that changes a node's stored bundle, unless a rollout is running.
 func (s *Service) changeBundle(ctx context.Context, node string, q request, body io.Reader) (response, error) {
-	switch plan, err := s.load(ctx); {
+	switch plan, err := s.loadPlan(ctx); {
 	case err != nil:
 		return response{}, err
 	case plan.State == Running:
@@ -211,7 +211,7 @@ type Request struct {
 
 // Start starts a rollout on every node that the bundle fits.
 func (s *Service) Start(ctx context.Context, r Request) error {
-	previous, err := s.loadLatest(ctx)
+	previous, err := s.loadLatestPlan(ctx)
 	switch {
 	case err != nil:
 		return err
@@ -229,7 +229,7 @@ func (s *Service) Start(ctx context.Context, r Request) error {
 		return err
 	}
 	plan.revision = previous.revision
-	return s.store(ctx, plan)
+	return s.storePlan(ctx, plan)
 }
 
 // newPlan returns a plan with a step for each node, or an error if a rollout cannot start now.
@@ -268,7 +268,7 @@ func newPlan(nodes []Node, r Request) (Plan, error) {
 		}
 	}
 	p.Steps = append(p.Steps, source) // last, because installing removes the bundle
-	if p.current() == nil {
+	if p.currentStep() == nil {
 		return p, update.Errorf(CodeUpToDate, "Every node with this board already runs version %s.", p.Bundle.Version)
 	}
 	return p, nil
@@ -276,16 +276,16 @@ func newPlan(nodes []Node, r Request) (Plan, error) {
 
 // Force makes the running rollout continue during streams.
 func (s *Service) Force(ctx context.Context) error {
-	return s.amend(ctx, func(p *Plan) { p.Force = true })
+	return s.updateRunningPlan(ctx, func(p *Plan) { p.Force = true })
 }
 
 // Cancel stops the running rollout. A node that has already rebooted finishes its trial.
 func (s *Service) Cancel(ctx context.Context) error {
-	return s.amend(ctx, func(p *Plan) { p.State = Canceled })
+	return s.updateRunningPlan(ctx, func(p *Plan) { p.State = Canceled })
 }
 
-func (s *Service) amend(ctx context.Context, change func(*Plan)) error {
-	plan, err := s.loadLatest(ctx)
+func (s *Service) updateRunningPlan(ctx context.Context, change func(*Plan)) error {
+	plan, err := s.loadLatestPlan(ctx)
 	if err != nil {
 		return err
 	}
@@ -293,5 +293,5 @@ func (s *Service) amend(ctx context.Context, change func(*Plan)) error {
 		return update.Errorf(CodeNotRunning, "No update is in progress.")
 	}
 	change(&plan)
-	return s.store(ctx, plan)
+	return s.storePlan(ctx, plan)
 }

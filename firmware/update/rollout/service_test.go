@@ -82,7 +82,7 @@ func (f *fixture) store() Request {
 func (f *fixture) step() (Node, Plan) {
 	f.Helper()
 	f.must(f.poll(f.Context()))
-	plan, err := f.load(f.Context())
+	plan, err := f.loadPlan(f.Context())
 	f.must(err)
 	return f.status(f.Context()), plan
 }
@@ -142,11 +142,11 @@ func TestRestartLosesTheBundle(t *testing.T) {
 
 func TestLostNodeFailsTheRollout(t *testing.T) {
 	f := newFixture(t)
-	f.must(f.Service.store(t.Context(), Plan{ID: "x", State: Running, Steps: []Step{{Node: "other", State: Pending}, {Node: "self", State: Pending}}}))
+	f.must(f.Service.storePlan(t.Context(), Plan{ID: "x", State: Running, Steps: []Step{{Node: "other", State: Pending}, {Node: "self", State: Pending}}}))
 	if _, plan := f.step(); plan.State != Running {
 		t.Fatalf("the rollout ended at once: %+v", plan)
 	}
-	f.reached = f.reached.Add(-lostTimeout)
+	f.lastResponse = f.lastResponse.Add(-nodeLostTimeout)
 	n, plan := f.step()
 	f.wantCode(plan.Steps[0].Error, CodeNodeLost)
 	if plan.State != Failed || n.System.Last != nil {
@@ -189,15 +189,15 @@ func TestFailedCopyIsRetried(t *testing.T) {
 		code         string
 	}{
 		{"no longer stored", 0, 1, update.CodeNoBundle},
-		{bundle.SHA256, maxCopies, maxCopies, update.CodeTruncated},
+		{bundle.SHA256, maxCopyAttempts, maxCopyAttempts, update.CodeTruncated},
 		{bundle.SHA256, 1, 2, ""},
 	} {
 		copies, cuts = 0, tc.cuts
-		plan, err := f.load(t.Context())
+		plan, err := f.loadPlan(t.Context())
 		f.must(err)
 		plan.ID, plan.State, plan.Source, plan.Steps = "x", Running, "source", []Step{{Node: "self", State: Pending}}
 		plan.Bundle, plan.Bundle.SHA256 = bundle, tc.sha256
-		f.must(f.Service.store(t.Context(), plan))
+		f.must(f.Service.storePlan(t.Context(), plan))
 		for range tc.copies {
 			f.board.StartHelper() // waits until the helper has noticed the end of the last transfer
 			f.nextCopy = time.Time{}

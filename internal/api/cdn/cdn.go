@@ -29,11 +29,11 @@ type Setting struct {
 
 // Routes are the API routes that read and change the Setting.
 var Routes api.Routes = api.SiteSetting[Setting, Setting, Setting]{
-	Name: settingName, Summary: "caching proxy or CDN for public HLS", Save: save,
+	Name: settingName, Summary: "caching proxy or CDN for public HLS", Save: validateSetting,
 }
 
-// save validates the proxy's URL and returns it in canonical form.
-func save(_ context.Context, in Setting, _ *Setting) (Setting, error) {
+// validateSetting validates the proxy's URL and returns it in canonical form.
+func validateSetting(_ context.Context, in Setting, _ *Setting) (Setting, error) {
 	text := strings.TrimSuffix(strings.TrimSpace(in.URL), "/")
 	u, err := url.Parse(text)
 	// A Content-Security-Policy cannot name an IPv6 address.

@@ -26,7 +26,7 @@ func TestSave(t *testing.T) {
 		"cdn.example.org": "", "ftp://cdn.example.org": "", "https://cdn.example.org/hls": "", "https://user@cdn.example.org": "",
 		"https://cdn.example.org?a": "", "https://[2001:db8::1]": "", "https://a;script-src": "", "https://": "",
 	} {
-		if got, err := save(t.Context(), Setting{in}, nil); got.URL != want || (err == nil) != (want != "") {
+		if got, err := validateSetting(t.Context(), Setting{in}, nil); got.URL != want || (err == nil) != (want != "") {
 			t.Errorf("%q: got %q, %v; want %q", in, got.URL, err, want)
 		}
 	}

@@ -77,7 +77,7 @@ func (r Routes) getNodes(c *api.Call, _ *api.None, _ *api.None) (Nodes, error) {
 		Nodes: []NodeState{}, Links: []NodeLink{}, Lives: []NodeLive{}, Tokens: []JoinToken{},
 	}
 	for i := range p.Nodes {
-		reply.Nodes = append(reply.Nodes, nodeOf(&p.Nodes[i]))
+		reply.Nodes = append(reply.Nodes, toNodeState(&p.Nodes[i]))
 	}
 	for i := range p.Links {
 		l := &p.Links[i]
@@ -87,7 +87,7 @@ func (r Routes) getNodes(c *api.Call, _ *api.None, _ *api.None) (Nodes, error) {
 		})
 	}
 	for i := range p.Lives {
-		l, err := nodeLive(c, &p.Lives[i])
+		l, err := toNodeLive(c, &p.Lives[i])
 		if err != nil {
 			return reply, err
 		}
@@ -98,12 +98,12 @@ func (r Routes) getNodes(c *api.Call, _ *api.None, _ *api.None) (Nodes, error) {
 	}
 	tokens, err := r.Manager.Tokens(c.Context())
 	for i := range tokens {
-		reply.Tokens = append(reply.Tokens, tokenOf(&tokens[i]))
+		reply.Tokens = append(reply.Tokens, toJoinToken(&tokens[i]))
 	}
 	return reply, err
 }
 
-func nodeOf(n *nodes.Node) NodeState {
+func toNodeState(n *nodes.Node) NodeState {
 	s := NodeState{
 		ID: n.ID, Name: n.Name, Role: n.Role, Vote: string(n.Vote), Leader: n.Leader, Alive: n.Alive, LastHeard: api.OptionalTime(n.Heard),
 		Draining: n.Draining, Joined: api.OptionalTime(n.Joined), Site: n.Site, URL: n.URL, RTMP: api.NotNil(n.RTMP), Addresses: api.NotNil(n.Addresses),
@@ -135,8 +135,8 @@ func nodeOf(n *nodes.Node) NodeState {
 	return s
 }
 
-// nodeLive converts a stream for the reply, and adds its title from the catalog.
-func nodeLive(c *api.Call, l *nodes.Live) (NodeLive, error) {
+// toNodeLive converts a stream for the reply, and adds its title from the catalog.
+func toNodeLive(c *api.Call, l *nodes.Live) (NodeLive, error) {
 	s := NodeLive{UUID: l.ID, Owner: l.Owner, Shadow: l.Shadow, Followers: []string{}, Viewers: l.Viewers, Holders: []NodeHolder{}}
 	for _, h := range l.Holders {
 		s.Holders = append(s.Holders, NodeHolder{Node: h.Node, From: h.From, Viewers: h.Viewers})
@@ -149,7 +149,7 @@ func nodeLive(c *api.Call, l *nodes.Live) (NodeLive, error) {
 	return s, catalog.IgnoreNotFound(err) // deleted, or not yet replicated to this node
 }
 
-func tokenOf(t *nodes.JoinToken) JoinToken {
+func toJoinToken(t *nodes.JoinToken) JoinToken {
 	return JoinToken{ID: t.ID, Role: t.Role, Expires: t.Expires, Uses: t.Uses}
 }
 
@@ -169,7 +169,7 @@ func (r Routes) postJoinToken(c *api.Call, _ *api.None, b *NewJoinToken) (Create
 		return CreatedJoinToken{}, fmt.Errorf("encode join token as QR code: %w", err)
 	}
 	return CreatedJoinToken{
-		JoinToken: tokenOf(&t), Token: t.Text, QR: "data:" + api.TypePNG + ";base64," + base64.StdEncoding.EncodeToString(code),
+		JoinToken: toJoinToken(&t), Token: t.Text, QR: "data:" + api.TypePNG + ";base64," + base64.StdEncoding.EncodeToString(code),
 	}, nil
 }
 

@@ -57,10 +57,10 @@ func fieldsOf(t reflect.Type) []field {
 
 // flatten appends the fields of t, whose index path is at. Like encoding/json, it promotes the
 // fields of embedded structs that have no JSON name.
-func flatten(all []field, t reflect.Type, at []int) []field {
+func flatten(all []field, t reflect.Type, parentIndex []int) []field {
 	for i := range t.NumField() {
 		sf := t.Field(i)
-		index := append(slices.Clone(at), i)
+		index := append(slices.Clone(parentIndex), i)
 		name, options, _ := strings.Cut(sf.Tag.Get("json"), ",")
 		switch {
 		case sf.Anonymous && name == "":

@@ -15,8 +15,8 @@ type Object = map[string]any
 // Generator generates JSON schemas from Go types and collects those of named structs. It is not safe for
 // concurrent use.
 type Generator struct {
-	// At is the prefix of references, such as "#/components/schemas/".
-	At string
+	// RefPrefix is the prefix of references, such as "#/components/schemas/".
+	RefPrefix string
 	// Inline writes structs in place instead of adding entries for them.
 	Inline bool
 
@@ -117,7 +117,7 @@ func nullable(s Object) Object {
 // reference returns a $ref to a struct's entry, creating the entry if needed.
 func (g *Generator) reference(t reflect.Type, body bool) Object {
 	name := Name(t)
-	ref := Object{"$ref": g.At + name}
+	ref := Object{"$ref": g.RefPrefix + name}
 	if e, ok := g.entries[name]; ok {
 		if e.typ != t {
 			panic(fmt.Sprintf("schema: %s and %s have the same name", e.typ, t))

@@ -33,7 +33,7 @@ func text(t *testing.T, v any) string {
 }
 
 func TestReplies(t *testing.T) {
-	b := Generator{At: "#/s/"}
+	b := Generator{RefPrefix: "#/s/"}
 	if got := text(t, b.Reply(reflect.TypeFor[listOf[answer]]())); got != `{"$ref":"#/s/AnswerListOf"}` {
 		t.Errorf("a list: %s", got)
 	}
@@ -47,7 +47,7 @@ func TestReplies(t *testing.T) {
 }
 
 func TestBodies(t *testing.T) {
-	b := Generator{At: "#/s/"}
+	b := Generator{RefPrefix: "#/s/"}
 	if got := text(t, b.Body(reflect.TypeFor[sample]())); got != `{"$ref":"#/s/Sample"}` {
 		t.Errorf("a body: %s", got)
 	}
@@ -86,7 +86,7 @@ func TestOneTypeTwoSchemas(t *testing.T) {
 					t.Errorf("%s: no panic", name)
 				}
 			}()
-			f(&Generator{At: "#/s/"})
+			f(&Generator{RefPrefix: "#/s/"})
 		}()
 	}
 	b := Generator{}

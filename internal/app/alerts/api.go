@@ -10,21 +10,21 @@ import (
 func (m *Monitor) Operations() []api.Operation {
 	setting := api.SiteSetting[Setting, Setting, EmailSettings]{
 		Name: SettingName, Summary: "SMTP server and recipients of alerts",
-		Save: complete, Show: func(s Setting) EmailSettings { return s.EmailSettings },
+		Save: validateSetting, Show: func(s Setting) EmailSettings { return s.EmailSettings },
 	}
 	return append(setting.Operations(),
 		api.Handle(api.Operation{
 			ID: "testEmail", Method: "POST", Path: "/settings/" + SettingName + "/test", Access: api.Admin, Inline: true,
 			Summary: "Send a test email with the given settings, without saving them.",
-		}, m.test),
+		}, m.sendTestEmail),
 		api.Handle(api.Operation{
 			ID: "listProblems", Method: "GET", Path: "/problems", Access: api.Admin, Inline: true,
 			Summary: "List what needs attention on all reachable nodes, failures first.",
-		}, m.list(query{Findings: true})),
+		}, m.listHandler(query{Findings: true})),
 		api.Handle(api.Operation{
 			ID: "checkNodes", Method: "POST", Path: "/problems/check", Access: api.Admin, Inline: true,
 			Summary: "Start the doctor's checks on all reachable nodes, including a test of the disk's speed.",
-		}, m.list(query{Findings: true, Recheck: true})),
+		}, m.listHandler(query{Findings: true, Recheck: true})),
 	)
 }
 
@@ -34,8 +34,8 @@ type problemList struct {
 	Email    bool      `json:"email" doc:"Alerts by email are on."`
 }
 
-// list returns a handler that sends q to all nodes and replies with their problems.
-func (m *Monitor) list(q query) func(*api.Call, *api.None, *api.None) (problemList, error) {
+// listHandler returns a handler that sends q to all nodes and replies with their problems.
+func (m *Monitor) listHandler(q query) func(*api.Call, *api.None, *api.None) (problemList, error) {
 	return func(c *api.Call, _, _ *api.None) (problemList, error) {
 		r := m.collect(c.Context(), q)
 		setting, _ := m.o.Setting(c.Context()) // the list matters most when the database fails
@@ -48,15 +48,15 @@ type emailTestResult struct {
 	Field string `json:"field" doc:"The setting that probably caused the error, or empty."`
 }
 
-// test sends a test email with settings that are not saved yet. A failure to send is part of the
-// reply, not an error.
-func (m *Monitor) test(c *api.Call, _ *api.None, in *Setting) (emailTestResult, error) {
+// sendTestEmail sends a test email with settings that are not saved yet. A failure to send is part
+// of the reply, not an error.
+func (m *Monitor) sendTestEmail(c *api.Call, _ *api.None, in *Setting) (emailTestResult, error) {
 	ctx := c.Context()
 	old, err := m.o.Setting(ctx)
 	if err != nil {
 		return emailTestResult{}, err
 	}
-	s, err := complete(ctx, *in, old)
+	s, err := validateSetting(ctx, *in, old)
 	if err != nil {
 		return emailTestResult{}, err
 	}

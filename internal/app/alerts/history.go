@@ -48,8 +48,8 @@ func (h *history) ages() map[string]int64 {
 	return ages
 }
 
-// adopt merges the result of ages on another node, keeping the later time for each problem.
-func (h *history) adopt(ages map[string]int64) {
+// mergeAges merges the result of ages on another node, keeping the later time for each problem.
+func (h *history) mergeAges(ages map[string]int64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for key, seconds := range ages {

@@ -43,7 +43,7 @@ func (m message) encode(s *Setting) []byte {
 	header("To", strings.Join(s.To, ",\r\n "))
 	header("Subject", mime.QEncoding.Encode("utf-8", m.subject))
 	header("Date", time.Now().Format(time.RFC1123Z))
-	header("Message-ID", "<"+rand.Text()+"@"+s.domain()+">")
+	header("Message-ID", "<"+rand.Text()+"@"+s.senderDomain()+">")
 	header("Auto-Submitted", "auto-generated") // RFC 3834: no out-of-office replies
 	header("MIME-Version", "1.0")
 	header("Content-Type", "text/plain; charset=utf-8")
@@ -64,9 +64,9 @@ type sendError struct {
 
 func (e *sendError) Error() string { return e.text }
 
-// failure describes err. Some servers repeat the command that they reject, so it removes the
+// newSendError describes err. Some servers repeat the command that they reject, so it removes the
 // password in the forms in which it was sent.
-func (s *Setting) failure(field, action string, err error) *sendError {
+func (s *Setting) newSendError(field, action string, err error) *sendError {
 	text := err.Error()
 	if s.Password != "" {
 		encode := func(s string) string { return base64.StdEncoding.EncodeToString([]byte(s)) }
@@ -87,25 +87,25 @@ func (m *mailer) send(ctx context.Context, s *Setting, msg message) error {
 	// Only administrators choose the server, so it may be on the local network.
 	conn, err := new(net.Dialer).DialContext(ctx, "tcp", net.JoinHostPort(s.Host, strconv.Itoa(s.Port)))
 	if err != nil {
-		return s.failure("host", "connect", err)
+		return s.newSendError("host", "connect", err)
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
-	failure := m.converse(conn, s, msg)
+	failure := m.runSession(conn, s, msg)
 	if failure == nil {
 		return nil
 	}
 	if ctx.Err() != nil {
-		return s.failure(failure.field, "wait for the server", ctx.Err())
+		return s.newSendError(failure.field, "wait for the server", ctx.Err())
 	}
 	return failure
 }
 
-// converse runs the SMTP dialog on conn. It returns nil if all recipients were accepted.
-func (m *mailer) converse(conn net.Conn, s *Setting, msg message) *sendError {
-	c, err := m.greet(conn, s)
+// runSession runs the SMTP dialog on conn. It returns nil if all recipients were accepted.
+func (m *mailer) runSession(conn net.Conn, s *Setting, msg message) *sendError {
+	c, err := m.startSession(conn, s)
 	if err != nil {
-		return s.failure("security", "start session", err)
+		return s.newSendError("security", "start session", err)
 	}
 	if s.Username != "" {
 		auth := sasl.NewPlainClient("", s.Username, s.Password)
@@ -113,18 +113,18 @@ func (m *mailer) converse(conn net.Conn, s *Setting, msg message) *sendError {
 			auth = &loginAuth{s.Username, s.Password}
 		}
 		if err := c.Auth(auth); err != nil {
-			return s.failure("password", "log in", err)
+			return s.newSendError("password", "log in", err)
 		}
 	}
 	if err := c.Mail(s.From, nil); err != nil {
-		return s.failure("from", "set sender", err)
+		return s.newSendError("from", "set sender", err)
 	}
 	// One wrong address must not keep an alert from the others.
 	var rejected *sendError
 	accepted := false
 	for _, to := range s.To {
 		if err := c.Rcpt(to, nil); err != nil {
-			rejected = s.failure("to", "add recipient "+to, err)
+			rejected = s.newSendError("to", "add recipient "+to, err)
 		} else {
 			accepted = true
 		}
@@ -138,7 +138,7 @@ func (m *mailer) converse(conn net.Conn, s *Setting, msg message) *sendError {
 		err = errors.Join(err, w.Close())
 	}
 	if err != nil {
-		return s.failure("", "send message", err)
+		return s.newSendError("", "send message", err)
 	}
 	_ = c.Quit() // the message has been accepted
 	if rejected != nil {
@@ -162,8 +162,8 @@ func (a *loginAuth) Next([]byte) ([]byte, error) {
 	return []byte(answer), nil
 }
 
-// greet starts the session. It never falls back to plain text.
-func (m *mailer) greet(conn net.Conn, s *Setting) (c *smtp.Client, err error) {
+// startSession starts the session. It never falls back to plain text.
+func (m *mailer) startSession(conn net.Conn, s *Setting) (c *smtp.Client, err error) {
 	config := &tls.Config{ServerName: s.Host, RootCAs: m.roots}
 	switch s.Security {
 	case securityNone:
@@ -176,5 +176,5 @@ func (m *mailer) greet(conn net.Conn, s *Setting) (c *smtp.Client, err error) {
 		}
 	}
 	// Servers often reject a name without a domain, which is all that a board has.
-	return c, c.Hello(s.domain())
+	return c, c.Hello(s.senderDomain())
 }

@@ -96,7 +96,7 @@ func TestComplete(t *testing.T) {
 		in := validSetting()
 		in.Password = ""
 		tt.change(&in)
-		got, err := complete(t.Context(), in, &old)
+		got, err := validateSetting(t.Context(), in, &old)
 		if e, failed := errors.AsType[*api.FieldError](err); failed != (tt.field != "") || failed && e.Field != tt.field || !failed && got.Password != tt.password {
 			t.Errorf("%+v: got password %q, error %v; want %q or an error in %q", in, got.Password, err, tt.password, tt.field)
 		}

@@ -49,29 +49,29 @@ type Options struct {
 
 // Monitor tracks problems and sends alerts.
 type Monitor struct {
-	o        Options
-	history  *history
-	send     func(context.Context, *Setting, message) error
-	diagnose chan bool // requests a run of the doctor, thorough or not
+	o              Options
+	history        *history
+	send           func(context.Context, *Setting, message) error
+	doctorRequests chan bool // requests a run of the doctor, thorough or not
 
-	mu        sync.Mutex
-	active    map[string]sighting
-	findings  []Problem
-	diagnosed time.Time
-	checking  bool
-	failure   *sighting // of the last email, if it failed
-	failedFor *Setting  // the setting that it failed with
+	mu          sync.Mutex
+	active      map[string]trackedProblem
+	findings    []Problem
+	diagnosedAt time.Time
+	checking    bool
+	failure     *trackedProblem // of the last email, if it failed
+	failedFor   *Setting        // the setting that it failed with
 }
 
-// sighting is a problem with the times at which it was first and last detected.
-type sighting struct {
+// trackedProblem is a problem with the times at which it was first and last detected.
+type trackedProblem struct {
 	Problem
 	first, last time.Time
 }
 
 // New returns a Monitor.
 func New(o Options) *Monitor {
-	return &Monitor{o: o, history: loadHistory(o.HistoryFile), send: new(mailer).send, diagnose: make(chan bool, 1), active: map[string]sighting{}}
+	return &Monitor{o: o, history: loadHistory(o.HistoryFile), send: new(mailer).send, doctorRequests: make(chan bool, 1), active: map[string]trackedProblem{}}
 }
 
 // Run monitors until ctx ends.
@@ -86,8 +86,8 @@ func (m *Monitor) Run(ctx context.Context) error {
 	return nil
 }
 
-// named sets p's subject and name to this node's, unless p has either.
-func (m *Monitor) named(p Problem) Problem {
+// withDefaultSubject sets p's subject and name to this node's, unless p has either.
+func (m *Monitor) withDefaultSubject(p Problem) Problem {
 	if p.Name == "" && p.Subject == "" {
 		p.Subject, p.Name = m.o.Self, m.o.Name()
 	}
@@ -98,7 +98,7 @@ func (m *Monitor) named(p Problem) Problem {
 func (m *Monitor) detect(ctx context.Context) {
 	found, now := m.o.Detect(ctx), time.Now()
 	for i, p := range found {
-		found[i] = m.named(p)
+		found[i] = m.withDefaultSubject(p)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -107,7 +107,7 @@ func (m *Monitor) detect(ctx context.Context) {
 		if !ok {
 			s.first = now
 		}
-		m.active[p.key()] = sighting{p, s.first, now}
+		m.active[p.key()] = trackedProblem{p, s.first, now}
 	}
 	for key, s := range m.active {
 		if now.Sub(s.last) > policies[s.Kind].hold {
@@ -121,13 +121,13 @@ func (m *Monitor) runDoctor(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case thorough := <-m.diagnose:
+		case thorough := <-m.doctorRequests:
 			findings := m.o.Doctor(ctx, thorough)
 			for i, p := range findings {
-				findings[i] = m.named(p)
+				findings[i] = m.withDefaultSubject(p)
 			}
 			m.mu.Lock()
-			m.findings, m.diagnosed, m.checking = findings, time.Now(), false
+			m.findings, m.diagnosedAt, m.checking = findings, time.Now(), false
 			m.mu.Unlock()
 		}
 	}
@@ -154,7 +154,7 @@ func (r report) cannotSend() bool {
 // report returns this node's problems, and starts the doctor if q requires it.
 func (m *Monitor) report(q query) report {
 	r := report{Problems: []Problem{}, Sent: m.history.ages()}
-	add := func(s sighting) {
+	add := func(s trackedProblem) {
 		s.Seconds = int64(time.Since(s.first) / time.Second)
 		r.Problems = append(r.Problems, s.Problem)
 	}
@@ -165,13 +165,13 @@ func (m *Monitor) report(q query) report {
 	if m.failure != nil {
 		add(*m.failure)
 	}
-	start := q.Findings && m.o.Doctor != nil && !m.checking && (q.Recheck || time.Since(m.diagnosed) > findingsLifetime)
+	start := q.Findings && m.o.Doctor != nil && !m.checking && (q.Recheck || time.Since(m.diagnosedAt) > findingsLifetime)
 	if m.checking = m.checking || start; q.Findings {
 		r.Problems, r.Checking = append(r.Problems, m.findings...), m.checking
 	}
 	m.mu.Unlock()
 	if start {
-		m.diagnose <- q.Recheck // never blocks, because checking was false
+		m.doctorRequests <- q.Recheck // never blocks, because checking was false
 	}
 	return r
 }
@@ -181,13 +181,13 @@ func (m *Monitor) Handle(_ string, c net.Conn) {
 	rpc.Serve(peerService, c, func(q query) any { return m.report(q) })
 }
 
-// ask returns a node's report, and merges its history of sent alerts. ok is false if the node does
-// not answer, as those of earlier releases do not.
-func (m *Monitor) ask(ctx context.Context, node string, q query) (r report, ok bool) {
+// queryPeer returns a node's report, and merges its history of sent alerts. ok is false if the node
+// does not answer, as those of earlier releases do not.
+func (m *Monitor) queryPeer(ctx context.Context, node string, q query) (r report, ok bool) {
 	if peerService.Call(ctx, m.o.Open, node, q, &r) != nil {
 		return report{}, false
 	}
-	m.history.adopt(r.Sent)
+	m.history.mergeAges(r.Sent)
 	r.Problems = slices.DeleteFunc(r.Problems, func(p Problem) bool { return policies[p.Kind].ownView })
 	return r, true
 }
@@ -198,7 +198,7 @@ func (m *Monitor) collect(ctx context.Context, q query) report {
 	reports := make([]report, len(peers))
 	var wg sync.WaitGroup
 	for i, node := range peers {
-		wg.Go(func() { reports[i], _ = m.ask(ctx, node, q) })
+		wg.Go(func() { reports[i], _ = m.queryPeer(ctx, node, q) })
 	}
 	wg.Wait()
 	all := m.report(q)

@@ -207,7 +207,7 @@ func TestReminder(t *testing.T) {
 		for _, want := range []int{0, 1} {
 			time.Sleep(13 * time.Hour)
 			p.Seconds += 13 * 3600
-			if due := m.due([]Problem{p}, &Setting{}); len(due) != want {
+			if due := m.dueProblems([]Problem{p}, &Setting{}); len(due) != want {
 				t.Errorf("after %v, %d problems are due, want %d", p.age(), len(due), want)
 			}
 		}
@@ -267,7 +267,7 @@ func TestList(t *testing.T) {
 func TestWireFormat(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := New(Options{Detect: func(context.Context) []Problem { return []Problem{silence} }})
-		m.history.adopt(map[string]int64{silence.key(): 7})
+		m.history.mergeAges(map[string]int64{silence.key(): 7})
 		m.detect(t.Context())
 		rpctest.Ask(t, m.Handle, `{"findings":true}`+"\n",
 			`{"problems":[{"kind":"dead_air","warning":false,"subject":"1","name":"Night","seconds":0}],"sent":{"dead_air/1/":7}}`+"\n")

@@ -37,7 +37,7 @@ func (m *Monitor) runSender(ctx context.Context) {
 		if setting == nil || !m.isSender(ctx) {
 			continue
 		}
-		due := m.due(m.collect(ctx, query{}).Problems, setting)
+		due := m.dueProblems(m.collect(ctx, query{}).Problems, setting)
 		// Wait one more interval, so that problems with one cause, such as a lost node and lost
 		// quorum, share an email.
 		if len(due) == 0 || !waited || time.Now().Before(notBefore) {
@@ -61,16 +61,16 @@ func (m *Monitor) isSender(ctx context.Context) bool {
 		if node > m.o.Self && !failed {
 			break
 		}
-		if r, ok := m.ask(ctx, node, query{}); ok && !r.cannotSend() {
+		if r, ok := m.queryPeer(ctx, node, query{}); ok && !r.cannotSend() {
 			return false
 		}
 	}
 	return true
 }
 
-// due returns the problems to send: new ones, those that have returned after the repeat interval,
-// and those that need a reminder.
-func (m *Monitor) due(problems []Problem, s *Setting) []Problem {
+// dueProblems returns the problems to send: new ones, those that have returned after the repeat
+// interval, and those that need a reminder.
+func (m *Monitor) dueProblems(problems []Problem, s *Setting) []Problem {
 	ages := m.history.ages()
 	return slices.DeleteFunc(problems, func(p Problem) bool {
 		if policy := policies[p.Kind]; !policy.email || p.age() < policy.delay {
@@ -95,10 +95,10 @@ func (m *Monitor) sendAlert(ctx context.Context, s *Setting, problems []Problem)
 			m.o.Log.Warn("failed to save the alert history", "error", err)
 		}
 	}
-	var failed *sighting
+	var failed *trackedProblem
 	if err != nil {
 		m.o.Log.Warn("failed to send alert email", "error", err)
-		failed = &sighting{Problem: m.named(Problem{Kind: EmailFailed, Warning: delivered, Detail: err.Error()}), first: time.Now()}
+		failed = &trackedProblem{Problem: m.withDefaultSubject(Problem{Kind: EmailFailed, Warning: delivered, Detail: err.Error()}), first: time.Now()}
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()

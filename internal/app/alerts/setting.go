@@ -37,7 +37,7 @@ type Setting struct {
 	Password string `json:"password" rule:"line,max=1000" doc:"Never returned. If it is empty, the saved one is kept, unless the host, port, security or username changes."`
 }
 
-func (s *Setting) domain() string { return s.From[strings.LastIndex(s.From, "@")+1:] }
+func (s *Setting) senderDomain() string { return s.From[strings.LastIndex(s.From, "@")+1:] }
 
 var hostname = regexp.MustCompile(`^[a-zA-Z0-9_-]+(\.[a-zA-Z0-9_-]+)*\.?$`)
 
@@ -47,8 +47,8 @@ func isAddress(s string) bool {
 	return err == nil && a.Address == s && !strings.ContainsFunc(s, func(r rune) bool { return r > unicode.MaxASCII })
 }
 
-// complete validates a request and adds the saved password. old may be nil.
-func complete(_ context.Context, s Setting, old *Setting) (Setting, error) {
+// validateSetting validates a request and adds the saved password. old may be nil.
+func validateSetting(_ context.Context, s Setting, old *Setting) (Setting, error) {
 	ip, err := netip.ParseAddr(s.Host)
 	if err != nil && !hostname.MatchString(s.Host) {
 		return s, api.Invalid("host", "must be a hostname or an IP address, without a port")

@@ -33,8 +33,8 @@ const (
 	maxStalled = 0.005
 )
 
-// step is the measurement of one audience.
-type step struct {
+// measurement is the result for one audience size.
+type measurement struct {
 	viewers int
 	cores   float64 // used by the node
 	mbits   float64 // sent per second
@@ -58,7 +58,7 @@ func (c Capacity) Run(ctx context.Context, w io.Writer) error {
 	fmt.Fprintln(w, "Viewers  Mbit/s  CPU cores  Memory  Playback")
 	budget := cpuBudget * float64(runtime.GOMAXPROCS(0))
 	var counters viewer.Counters
-	var best, last step
+	var best, last measurement
 	// The simulated viewers cost more than the node, so stop while a doubling still fits.
 	for size := min(firstAudience, c.MaxViewers); size <= c.MaxViewers && last.cores < budget/3; size *= 2 {
 		joining := size - last.viewers
@@ -81,17 +81,17 @@ func (c Capacity) Run(ctx context.Context, w io.Writer) error {
 		}
 		best = last
 	}
-	return conclude(w, best, last, budget)
+	return printConclusion(w, best, last, budget)
 }
 
 // measure samples the node's CPU and memory use and the viewers' playback for c.Step.
-func (c Capacity) measure(ctx context.Context, pid, viewers int, counters *viewer.Counters) step {
+func (c Capacity) measure(ctx context.Context, pid, viewers int, counters *viewer.Counters) measurement {
 	sampler := proc.Start(pid)
 	counters.On()
 	_ = retry.Sleep(ctx, c.Step)
 	counters.Off()
 	usage := sampler.Stop()
-	s := step{viewers: viewers, cores: usage.Cores(), memory: usage.AnonPeak}
+	s := measurement{viewers: viewers, cores: usage.Cores(), memory: usage.AnonPeak}
 	s.mbits = float64(counters.Bytes.Swap(0)) * 8 / 1e6 / usage.Wall.Seconds()
 	faults := counters.Errors.Swap(0)
 	stalled := float64(counters.Stalled.Swap(0)) / float64(usage.Wall) / float64(viewers)
@@ -100,7 +100,7 @@ func (c Capacity) measure(ctx context.Context, pid, viewers int, counters *viewe
 	return s
 }
 
-func (s step) print(w io.Writer) {
+func (s measurement) print(w io.Writer) {
 	playback := "stalls"
 	if s.smooth {
 		playback = "smooth"
@@ -116,8 +116,8 @@ func (s step) print(w io.Writer) {
 
 var errOverloaded = errors.New("playback stalled with the smallest audience; stop other programs and try again")
 
-// conclude reports the best audience, and extrapolates from it unless a larger one stalled.
-func conclude(w io.Writer, best, last step, budget float64) error {
+// printConclusion reports the best audience, and extrapolates from it unless a larger one stalled.
+func printConclusion(w io.Writer, best, last measurement, budget float64) error {
 	if best.viewers == 0 {
 		return errOverloaded
 	}

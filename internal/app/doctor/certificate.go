@@ -7,34 +7,34 @@ import (
 	"time"
 )
 
-func (c *checker) certificates(ctx context.Context) (results []result) {
+func (c *checker) checkCertificates(ctx context.Context) (results []result) {
 	if c.cfg.HTTPS == "" {
-		return []result{report(levelSkipped, "https is off")}
+		return []result{newResult(levelSkipped, "https is off")}
 	}
 	if c.cfg.TLS.Cert != "" {
-		return []result{c.certificateFiles()}
+		return []result{c.checkCertificateFiles()}
 	}
 	if c.addrs["https"] == "" {
-		return []result{report(levelSkipped, "start the node to check its automatic certificates")}
+		return []result{newResult(levelSkipped, "start the node to check its automatic certificates")}
 	}
 	hosts := hostnames(c.cfg.TLS.Hosts)
 	if len(hosts) == 0 {
 		hosts = []string{"localhost"}
 	}
 	for _, host := range hosts {
-		results = append(results, c.servedCertificate(ctx, host))
+		results = append(results, c.checkServedCertificate(ctx, host))
 	}
 	return results
 }
 
-func (c *checker) certificateFiles() result {
+func (c *checker) checkCertificateFiles() result {
 	pair, err := tls.LoadX509KeyPair(c.cfg.TLS.Cert, c.cfg.TLS.Key)
 	if err != nil {
-		return report(levelFailure, "%v", err).fix("Set tls.cert and tls.key to a matching pair of PEM files.")
+		return newResult(levelFailure, "%v", err).withAdvice("Set tls.cert and tls.key to a matching pair of PEM files.")
 	}
-	r := c.validity(c.cfg.TLS.Cert, pair.Leaf, hostnames(nil, c.cfg.PublicURL)...)
+	r := c.checkValidity(c.cfg.TLS.Cert, pair.Leaf, hostnames(nil, c.cfg.PublicURL)...)
 	if r.level != levelOK {
-		return r.fix("Check the clock, then replace the files. Shoal reloads them without a restart.")
+		return r.withAdvice("Check the clock, then replace the files. Shoal reloads them without a restart.")
 	}
 	intermediates := x509.NewCertPool()
 	for _, der := range pair.Certificate[1:] {
@@ -43,14 +43,14 @@ func (c *checker) certificateFiles() result {
 		}
 	}
 	if _, err := pair.Leaf.Verify(x509.VerifyOptions{Intermediates: intermediates, CurrentTime: c.now}); err != nil {
-		return report(levelWarning, "%s is not trusted here: %v", c.cfg.TLS.Cert, err).
-			fix("Use the full chain (fullchain.pem), or install your certificate authority on viewers' devices.")
+		return newResult(levelWarning, "%s is not trusted here: %v", c.cfg.TLS.Cert, err).
+			withAdvice("Use the full chain (fullchain.pem), or install your certificate authority on viewers' devices.")
 	}
 	return r
 }
 
-// servedCertificate checks the certificate that the running node presents for host.
-func (c *checker) servedCertificate(ctx context.Context, host string) result {
+// checkServedCertificate checks the certificate that the running node presents for host.
+func (c *checker) checkServedCertificate(ctx context.Context, host string) result {
 	advice := "Check the clock and tls.hosts, then restart the node."
 	if c.cfg.TLS.ACME {
 		advice = "Make port 80 or 443 of this name reach the node. Its log has the ACME server's reply."
@@ -61,32 +61,32 @@ func (c *checker) servedCertificate(ctx context.Context, host string) result {
 	dialer := tls.Dialer{Config: &tls.Config{ServerName: host, InsecureSkipVerify: true}}
 	conn, err := dialer.DialContext(ctx, "tcp", c.addrs["https"])
 	if err != nil {
-		return report(levelFailure, "no certificate for %s: %v", host, err).fix("%s", advice)
+		return newResult(levelFailure, "no certificate for %s: %v", host, err).withAdvice("%s", advice)
 	}
 	defer conn.Close()
-	r := c.validity(host, conn.(*tls.Conn).ConnectionState().PeerCertificates[0], host)
+	r := c.checkValidity(host, conn.(*tls.Conn).ConnectionState().PeerCertificates[0], host)
 	if r.level != levelOK {
 		r.advice = advice
 	}
 	return r
 }
 
-// validity checks a certificate's names and dates. It warns in the last tenth of the lifetime, when
-// renewal is overdue.
-func (c *checker) validity(name string, cert *x509.Certificate, hosts ...string) result {
+// checkValidity checks a certificate's names and dates. It warns in the last tenth of the lifetime,
+// when renewal is overdue.
+func (c *checker) checkValidity(name string, cert *x509.Certificate, hosts ...string) result {
 	for _, host := range hosts {
 		if err := cert.VerifyHostname(host); err != nil {
-			return report(levelFailure, "%s: %v", name, err)
+			return newResult(levelFailure, "%s: %v", name, err)
 		}
 	}
 	expiry := cert.NotAfter.Format(time.DateOnly)
 	switch remaining := cert.NotAfter.Sub(c.now); {
 	case c.now.Before(cert.NotBefore):
-		return report(levelFailure, "%s is not valid before %s", name, cert.NotBefore.Format(time.RFC3339))
+		return newResult(levelFailure, "%s is not valid before %s", name, cert.NotBefore.Format(time.RFC3339))
 	case remaining < 0:
-		return report(levelFailure, "%s expired on %s", name, expiry)
+		return newResult(levelFailure, "%s expired on %s", name, expiry)
 	case remaining < cert.NotAfter.Sub(cert.NotBefore)/10:
-		return report(levelWarning, "%s expires on %s", name, expiry)
+		return newResult(levelWarning, "%s expires on %s", name, expiry)
 	}
-	return report(levelOK, "%s is valid until %s", name, expiry)
+	return newResult(levelOK, "%s is valid until %s", name, expiry)
 }

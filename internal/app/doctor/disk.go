@@ -14,9 +14,9 @@ import (
 
 const (
 	// The speed test is small, to spare SD cards and a running stream.
-	blockSize  = 1 << 20
-	blockCount = 16
-	diskBudget = 5 * time.Second
+	blockSize        = 1 << 20
+	blockCount       = 16
+	speedTestTimeout = 5 * time.Second
 
 	// minWriteSpeed, in bytes/s, is about twice a stream at the default bit rate limit.
 	minWriteSpeed = 2_500_000
@@ -24,9 +24,9 @@ const (
 	bytesPerHour = 900_000_000
 )
 
-// disk checks the file system that holds the recordings, or that will hold them.
-func (c *checker) disk() []result {
-	if c.spareDisk {
+// checkDisk checks the file system that holds the recordings, or that will hold them.
+func (c *checker) checkDisk() []result {
+	if c.skipSpeedTest {
 		return nil
 	}
 	dir := filepath.Join(c.cfg.Data, "recordings")
@@ -46,24 +46,24 @@ func (c *checker) disk() []result {
 	case c.inNode && usable <= 0:
 		return nil
 	case c.inNode:
-		return []result{writeSpeed(dir)}
+		return []result{checkWriteSpeed(dir)}
 	case usable <= 0:
-		return []result{report(levelFailure, "%.1f GB free is below the reserve; nothing is recorded", free/1e9).fix(advice)}
+		return []result{newResult(levelFailure, "%.1f GB free is below the reserve; nothing is recorded", free/1e9).withAdvice(advice)}
 	}
-	space := report(levelOK, "%.1f GB free, for %.1f hours at 2 Mbit/s", free/1e9, usable/bytesPerHour)
+	space := newResult(levelOK, "%.1f GB free, for %.1f hours at 2 Mbit/s", free/1e9, usable/bytesPerHour)
 	if usable < 3*bytesPerHour {
 		space.level, space.advice = levelWarning, advice
 	}
-	return []result{space, writeSpeed(dir)}
+	return []result{space, checkWriteSpeed(dir)}
 }
 
 func unwritable(dir string, err error) result {
-	return report(levelFailure, "cannot write to %s: %v", dir, err).
-		fix("Check that data names a writable directory, and run this command as root or as its owner.")
+	return newResult(levelFailure, "cannot write to %s: %v", dir, err).
+		withAdvice("Check that data names a writable directory, and run this command as root or as its owner.")
 }
 
-// writeSpeed times synced appends, which is how the recorder writes.
-func writeSpeed(dir string) result {
+// checkWriteSpeed times synced appends, which is how the recorder writes.
+func checkWriteSpeed(dir string) result {
 	f, err := os.CreateTemp(dir, ".doctor-")
 	if err != nil {
 		return unwritable(dir, err)
@@ -74,7 +74,7 @@ func writeSpeed(dir string) result {
 	rand.Read(block) // some file systems compress
 	var times []time.Duration
 	start := time.Now()
-	for len(times) < blockCount && time.Since(start) < diskBudget {
+	for len(times) < blockCount && time.Since(start) < speedTestTimeout {
 		before := time.Now()
 		_, err := f.Write(block)
 		if err = errors.Join(err, f.Sync()); err != nil {
@@ -83,7 +83,7 @@ func writeSpeed(dir string) result {
 		times = append(times, time.Since(before))
 	}
 	speed, slowest := float64(len(times)*blockSize)/time.Since(start).Seconds(), slices.Max(times)
-	r := report(levelOK, "writes %.1f MB/s; the slowest sync took %v", speed/1e6, slowest.Round(time.Millisecond))
+	r := newResult(levelOK, "writes %.1f MB/s; the slowest sync took %v", speed/1e6, slowest.Round(time.Millisecond))
 	if speed < minWriteSpeed || slowest > 2*time.Second {
 		r.level, r.advice = levelWarning, "Recordings may have gaps. Use an A1 or A2 card, or a USB SSD."
 	}

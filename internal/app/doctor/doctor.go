@@ -34,12 +34,12 @@ type result struct {
 	advice  string
 }
 
-func report(l level, format string, args ...any) result {
+func newResult(l level, format string, args ...any) result {
 	return result{level: l, message: fmt.Sprintf(format, args...)}
 }
 
-// fix returns r with advice on how to correct it.
-func (r result) fix(format string, args ...any) result {
+// withAdvice returns r with advice on how to correct it.
+func (r result) withAdvice(format string, args ...any) result {
 	r.advice = fmt.Sprintf(format, args...)
 	return r
 }
@@ -58,15 +58,15 @@ type checker struct {
 
 	floating *control.FloatingIP // of the running node; may be nil
 
-	inNode    bool // the checks run inside the node
-	spareDisk bool // skip the speed test
+	inNode        bool // the checks run inside the node
+	skipSpeedTest bool // skip the speed test
 }
 
 // Run prints the result of every check. It returns an error if a check failed; warnings do not
 // count as failures.
 func Run(ctx context.Context, w io.Writer, cfg *config.Config) error {
 	failures := 0
-	newChecker(cfg).all(ctx, func(name string, results ...result) {
+	newChecker(cfg).runAll(ctx, func(name string, results ...result) {
 		for _, r := range results {
 			printResult(w, name, r)
 			if r.level == levelFailure {
@@ -85,8 +85,8 @@ func Run(ctx context.Context, w io.Writer, cfg *config.Config) error {
 // disk's speed only if thorough is set.
 func Findings(ctx context.Context, cfg *config.Config, thorough bool) (problems []alerts.Problem) {
 	c := newChecker(cfg)
-	c.inNode, c.spareDisk = true, !thorough
-	c.all(ctx, func(name string, results ...result) {
+	c.inNode, c.skipSpeedTest = true, !thorough
+	c.runAll(ctx, func(name string, results ...result) {
 		var messages []string
 		failed := false
 		for _, r := range results {
@@ -105,19 +105,19 @@ func newChecker(cfg *config.Config) *checker {
 	return &checker{cfg: cfg, root: os.DirFS("/"), resolver: net.DefaultResolver, now: time.Now()}
 }
 
-// all runs the checks and passes each one's results to show.
-func (c *checker) all(ctx context.Context, show func(name string, results ...result)) {
-	show("config", c.config()...)
-	show("node", c.node(ctx))
+// runAll runs the checks and passes each one's results to show.
+func (c *checker) runAll(ctx context.Context, show func(name string, results ...result)) {
+	show("config", c.checkConfig()...)
+	show("node", c.checkNode(ctx))
 	if !c.inNode { // a node does not start without its ports
-		show("ports", c.ports()...)
+		show("ports", c.checkPorts()...)
 	}
-	show("floating IP", c.floatingIP()...)
-	show("clock", c.clock())
-	show("DNS", c.dns(ctx)...)
-	show("certificate", c.certificates(ctx)...)
-	show("disk", c.disk()...)
-	show("UDP buffers", c.udpBuffers())
+	show("floating IP", c.checkFloatingIP()...)
+	show("clock", c.checkClock())
+	show("DNS", c.checkDNS(ctx)...)
+	show("certificate", c.checkCertificates(ctx)...)
+	show("disk", c.checkDisk()...)
+	show("UDP buffers", c.checkUDPBuffers())
 	show("ffmpeg", checkFFmpeg(ctx))
 	show("sandbox", checkSandbox(ctx, c.cfg.Data))
 	show("power", checkPower(c.root))
@@ -131,24 +131,24 @@ func printResult(w io.Writer, name string, r result) {
 	}
 }
 
-func (c *checker) config() []result {
-	results := []result{report(levelOK, "%s is valid", c.cfg.File())}
+func (c *checker) checkConfig() []result {
+	results := []result{newResult(levelOK, "%s is valid", c.cfg.File())}
 	if c.cfg.File() == "" {
-		results[0] = report(levelOK, "no file was read; use --config to check one")
+		results[0] = newResult(levelOK, "no file was read; use --config to check one")
 	}
 	for _, warning := range c.cfg.Warnings() {
-		results = append(results, report(levelWarning, "%s", warning))
+		results = append(results, newResult(levelWarning, "%s", warning))
 	}
-	return append(results, c.oldLimits()...)
+	return append(results, c.checkOldLimits()...)
 }
 
-// oldLimits warns about low viewer limits that come from release 9f09750f's sample configuration.
-// An upgrade keeps that file.
-func (c *checker) oldLimits() (results []result) {
+// checkOldLimits warns about low viewer limits that come from release 9f09750f's sample
+// configuration. An upgrade keeps that file.
+func (c *checker) checkOldLimits() (results []result) {
 	check := func(key string, value, old int, transport string) {
 		if value == old && c.cfg.File() != "" {
-			results = append(results, report(levelWarning, "%s is %d, as in the old sample configuration, so only %[2]d viewers can use %s", key, value, transport).
-				fix("Remove the line from %s and restart, so that the node's load sets the limit. To keep a limit, choose another number.", c.cfg.File()))
+			results = append(results, newResult(levelWarning, "%s is %d, as in the old sample configuration, so only %[2]d viewers can use %s", key, value, transport).
+				withAdvice("Remove the line from %s and restart, so that the node's load sets the limit. To keep a limit, choose another number.", c.cfg.File()))
 		}
 	}
 	check("whep.max_connections", c.cfg.WHEP.MaxConnections, 20, "WebRTC")
@@ -156,8 +156,8 @@ func (c *checker) oldLimits() (results []result) {
 	return results
 }
 
-// node checks whether a node is running and healthy, and records its state for later checks.
-func (c *checker) node(ctx context.Context) result {
+// checkNode checks whether a node is running and healthy, and records its state for later checks.
+func (c *checker) checkNode(ctx context.Context) result {
 	ctx, cancel := context.WithTimeout(ctx, networkTimeout)
 	defer cancel()
 	status, err := control.Dial(c.cfg.Data).Status(ctx, false)
@@ -167,15 +167,15 @@ func (c *checker) node(ctx context.Context) result {
 	}
 	switch {
 	case errors.Is(err, control.ErrNoNode):
-		return report(levelSkipped, "not running in %s", c.cfg.Data)
+		return newResult(levelSkipped, "not running in %s", c.cfg.Data)
 	case errors.Is(err, fs.ErrPermission):
-		return report(levelFailure, "%v", err).fix("Run this command as root or as the node's user.")
+		return newResult(levelFailure, "%v", err).withAdvice("Run this command as root or as the node's user.")
 	case err != nil:
-		return report(levelFailure, "%v", err).fix("If the node is starting, try again. Otherwise read its log.")
+		return newResult(levelFailure, "%v", err).withAdvice("If the node is starting, try again. Otherwise read its log.")
 	case status.Error != "":
-		return report(levelFailure, "%s", status.Error).fix("Read the node's log.")
+		return newResult(levelFailure, "%s", status.Error).withAdvice("Read the node's log.")
 	case !status.Quorum:
-		return report(levelFailure, "the cluster has no quorum").fix(`Start the nodes that "shoal cluster status" lists as down.`)
+		return newResult(levelFailure, "the cluster has no quorum").withAdvice(`Start the nodes that "shoal cluster status" lists as down.`)
 	}
-	return report(levelOK, "running in %s", c.cfg.Data)
+	return newResult(levelOK, "running in %s", c.cfg.Data)
 }

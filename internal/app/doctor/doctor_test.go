@@ -90,7 +90,7 @@ func TestOldLimits(t *testing.T) {
 	check := func(text string) []result {
 		file := filepath.Join(t.TempDir(), "shoal.yaml")
 		must(t, os.WriteFile(file, []byte(text), 0o600))
-		return newChecker(apptest.Config(t, "--config", file)).config()[1:]
+		return newChecker(apptest.Config(t, "--config", file)).checkConfig()[1:]
 	}
 	results := check("whep: {max_connections: 20}\nmoq: {max_connections: 50}")
 	if len(results) != 2 {
@@ -107,7 +107,7 @@ func TestCertificateFiles(t *testing.T) {
 	c := &checker{cfg: apptest.Config(t)}
 	c.cfg.TLS.Cert = filepath.Join(t.TempDir(), "both.pem")
 	c.cfg.TLS.Key = c.cfg.TLS.Cert
-	expect(t, c.certificateFiles(), levelFailure, "no such file")
+	expect(t, c.checkCertificateFiles(), levelFailure, "no such file")
 
 	start := time.Now()
 	public, private, _ := ed25519.GenerateKey(nil)
@@ -131,7 +131,7 @@ func TestCertificateFiles(t *testing.T) {
 		{91, "live.test", levelFailure, "expired on"},
 	} {
 		c.now, c.cfg.PublicURL = start.AddDate(0, 0, tc.day), "https://"+tc.host
-		expect(t, c.certificateFiles(), tc.want, tc.text)
+		expect(t, c.checkCertificateFiles(), tc.want, tc.text)
 	}
 }
 
@@ -157,7 +157,7 @@ func TestDNS(t *testing.T) {
 		},
 	}}
 	c.cfg.PublicURL, c.cfg.TLS.Hosts = "https://live.test", []string{"typo.test", "live.test", "pi.local", "127.0.0.1"}
-	results := c.dns(t.Context())
+	results := c.checkDNS(t.Context())
 	if len(results) != 3 {
 		t.Fatalf("got %+v; want one result per name", results)
 	}
@@ -175,8 +175,8 @@ func TestStrugglingBoard(t *testing.T) {
 		"sys/class/thermal/thermal_zone0/temp":   {Data: []byte("83000\n")},
 	}
 	c := &checker{root: root, now: time.Unix(1e6, 0)}
-	expect(t, c.clock(), levelFailure, "1970")
-	expect(t, c.udpBuffers(), levelWarning, "wmem_max is 212992")
+	expect(t, c.checkClock(), levelFailure, "1970")
+	expect(t, c.checkUDPBuffers(), levelWarning, "wmem_max is 212992")
 	expect(t, checkPower(root), levelFailure, "too low")
 	expect(t, checkTemperature(root), levelWarning, "83 °C")
 	t.Setenv("PATH", t.TempDir())
@@ -212,12 +212,12 @@ func TestCapacity(t *testing.T) {
 }
 
 func TestConclusion(t *testing.T) {
-	best := step{viewers: 200, cores: 0.5, smooth: true}
+	best := measurement{viewers: 200, cores: 0.5, smooth: true}
 	var out strings.Builder
-	must(t, conclude(&out, best, best, 2))
+	must(t, printConclusion(&out, best, best, 2))
 	expectLines(t, out.String(), `Estimated: 800 viewers`)
 	out.Reset()
-	must(t, conclude(&out, best, step{viewers: 400}, 2))
+	must(t, printConclusion(&out, best, measurement{viewers: 400}, 2))
 	if strings.Contains(out.String(), "Estimated") {
 		t.Errorf("extrapolated past an audience that stalled:\n%s", &out)
 	}

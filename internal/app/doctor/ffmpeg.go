@@ -16,14 +16,14 @@ func checkFFmpeg(ctx context.Context) result {
 	const advice = `Install ffmpeg 4.4 or later ("apt install ffmpeg") and restart the node.`
 	for _, name := range []string{"ffmpeg", "ffprobe"} {
 		if _, err := exec.LookPath(name); err != nil {
-			return report(levelWarning, "%s is missing; uploads, thumbnails, capture, transcoding and audio conversion need ffmpeg", name).fix(advice)
+			return newResult(levelWarning, "%s is missing; uploads, thumbnails, capture, transcoding and audio conversion need ffmpeg", name).withAdvice(advice)
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	out, err := exec.CommandContext(ctx, "ffmpeg", "-encoders").CombinedOutput()
 	if err != nil {
-		return report(levelFailure, "ffmpeg does not run: %v", err).fix(advice)
+		return newResult(levelFailure, "ffmpeg does not run: %v", err).withAdvice(advice)
 	}
 	var version string
 	var major, minor int
@@ -31,14 +31,14 @@ func checkFFmpeg(ctx context.Context) result {
 	// Development builds have no version number, and pass.
 	_, err = fmt.Sscanf(strings.TrimPrefix(version, "n"), "%d.%d", &major, &minor)
 	if err == nil && (major < 4 || major == 4 && minor < 4) {
-		return report(levelWarning, "version %s is too old", version).fix(advice)
+		return newResult(levelWarning, "version %s is too old", version).withAdvice(advice)
 	}
 	for _, encoder := range []string{"libx264", "aac", "libopus", "libmp3lame"} {
 		if !strings.Contains(string(out), " "+encoder+" ") {
-			return report(levelWarning, "version %s lacks the %s encoder", version, encoder).fix("Install a build that has it, such as Debian's.")
+			return newResult(levelWarning, "version %s lacks the %s encoder", version, encoder).withAdvice("Install a build that has it, such as Debian's.")
 		}
 	}
-	return report(levelOK, "version %s", version)
+	return newResult(levelOK, "version %s", version)
 }
 
 // checkSandbox reports what applies to the calling user. A service's own restrictions can differ,
@@ -47,16 +47,16 @@ func checkSandbox(ctx context.Context, data string) result {
 	r, err := sandbox.New(slog.New(slog.DiscardHandler), data).Protections(ctx, "ffmpeg")
 	switch {
 	case errors.Is(err, exec.ErrNotFound):
-		return report(levelSkipped, "ffmpeg is missing")
+		return newResult(levelSkipped, "ffmpeg is missing")
 	case err != nil:
 		if exec.CommandContext(ctx, "ffmpeg", "-version").Run() != nil {
-			return report(levelSkipped, "ffmpeg does not run") // checkFFmpeg has the remedy
+			return newResult(levelSkipped, "ffmpeg does not run") // checkFFmpeg has the remedy
 		}
-		return report(levelFailure, "ffmpeg runs, but not in the sandbox: %v", err).
-			fix("Allow the system calls setpriority, prctl and capset in the container's or service's seccomp profile.")
+		return newResult(levelFailure, "ffmpeg runs, but not in the sandbox: %v", err).
+			withAdvice("Allow the system calls setpriority, prctl and capset in the container's or service's seccomp profile.")
 	case !r.DataProtected:
-		return report(levelWarning, "ffmpeg can reach the data directory (%s)", strings.Join(r.Missing, "; ")).
-			fix("Enable Landlock or unprivileged user namespaces. Until then, let only trusted users upload.")
+		return newResult(levelWarning, "ffmpeg can reach the data directory (%s)", strings.Join(r.Missing, "; ")).
+			withAdvice("Enable Landlock or unprivileged user namespaces. Until then, let only trusted users upload.")
 	}
-	return report(levelOK, "for this user: %s", strings.Join(r.Active, ", "))
+	return newResult(levelOK, "for this user: %s", strings.Join(r.Active, ", "))
 }

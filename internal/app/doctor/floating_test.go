@@ -27,7 +27,7 @@ func TestFloatingIP(t *testing.T) {
 	} {
 		c := &checker{cfg: &config.Config{Cluster: config.Cluster{VirtualIP: test.configured}}, floating: test.running}
 		var out strings.Builder
-		for _, r := range c.floatingIP() {
+		for _, r := range c.checkFloatingIP() {
 			printResult(&out, "floating IP", r)
 		}
 		for _, want := range test.want {

@@ -10,29 +10,29 @@ import (
 // earliestYear precedes every release. A board without a battery-backed clock starts long before.
 const earliestYear = 2026
 
-func (c *checker) clock() result {
+func (c *checker) checkClock() result {
 	const advice = `Run "timedatectl set-ntp true", or "timedatectl set-time" without Internet access.`
 	now := c.now.Format(time.RFC3339)
 	switch synced := board.ClockSynchronized(); {
 	case c.now.Year() < earliestYear:
-		return report(levelFailure, "%s is in the past", now).fix(advice)
+		return newResult(levelFailure, "%s is in the past", now).withAdvice(advice)
 	case synced == nil:
-		return report(levelSkipped, "%s; cannot tell whether it is synchronized", now)
+		return newResult(levelSkipped, "%s; cannot tell whether it is synchronized", now)
 	case !*synced:
-		return report(levelWarning, "%s is not synchronized; HTTPS and federation need the right time", now).fix(advice)
+		return newResult(levelWarning, "%s is not synchronized; HTTPS and federation need the right time", now).withAdvice(advice)
 	}
-	return report(levelOK, "%s is synchronized", now)
+	return newResult(levelOK, "%s is synchronized", now)
 }
 
 func checkPower(root fs.FS) result {
 	switch low := board.Read(root).Undervoltage; {
 	case low == nil:
-		return report(levelSkipped, "no voltage sensor")
+		return newResult(levelSkipped, "no voltage sensor")
 	case *low:
-		return report(levelFailure, "the supply voltage is too low, which slows the board and can corrupt the card").
-			fix("Use the board's official power supply, and a powered hub for USB disks.")
+		return newResult(levelFailure, "the supply voltage is too low, which slows the board and can corrupt the card").
+			withAdvice("Use the board's official power supply, and a powered hub for USB disks.")
 	}
-	return report(levelOK, "the supply voltage is sufficient")
+	return newResult(levelOK, "the supply voltage is sufficient")
 }
 
 // hotCelsius is where a Raspberry Pi starts to throttle.
@@ -42,12 +42,12 @@ func checkTemperature(root fs.FS) result {
 	const advice = "Add a heat sink or a fan, or open the case."
 	switch s := board.Read(root); {
 	case s.Celsius == nil:
-		return report(levelSkipped, "no temperature sensor")
+		return newResult(levelSkipped, "no temperature sensor")
 	case s.Throttled != nil && *s.Throttled:
-		return report(levelWarning, "%.0f °C; the CPU is throttled", *s.Celsius).fix("Check the power supply. " + advice)
+		return newResult(levelWarning, "%.0f °C; the CPU is throttled", *s.Celsius).withAdvice("Check the power supply. " + advice)
 	case *s.Celsius >= hotCelsius:
-		return report(levelWarning, "%.0f °C", *s.Celsius).fix(advice)
+		return newResult(levelWarning, "%.0f °C", *s.Celsius).withAdvice(advice)
 	default:
-		return report(levelOK, "%.0f °C", *s.Celsius)
+		return newResult(levelOK, "%.0f °C", *s.Celsius)
 	}
 }

@@ -29,8 +29,8 @@ func readAddresses(data string) (addrs map[string]string, err error) {
 // listener is a socket that the configuration asks for.
 type listener struct{ key, network, address string }
 
-// ports checks that each configured port is free, or is held by the running node.
-func (c *checker) ports() (results []result) {
+// checkPorts checks that each configured port is free, or is held by the running node.
+func (c *checker) checkPorts() (results []result) {
 	all := []listener{
 		{"http", "tcp", c.cfg.HTTP},
 		{"https", "tcp", c.cfg.HTTPS},
@@ -57,32 +57,32 @@ func (c *checker) ports() (results []result) {
 	}
 	for _, l := range all {
 		if l.address != "" {
-			results = append(results, c.port(l))
+			results = append(results, c.checkPort(l))
 		}
 	}
 	return results
 }
 
-func (c *checker) port(l listener) result {
+func (c *checker) checkPort(l listener) result {
 	name := l.key + " " + l.address + "/" + l.network
 	_, want, _ := net.SplitHostPort(l.address)
 	_, open, _ := net.SplitHostPort(c.addrs[strings.TrimSuffix(l.key, ".listen")])
 	if open != "" && (open == want || want == "0") {
-		return report(levelOK, "%s: the node is listening", name)
+		return newResult(levelOK, "%s: the node is listening", name)
 	}
 	switch err := l.bind(); {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return report(levelFailure, "%s is used by another program", name).
-			fix(`Find it with "ss -lnp --%s sport = :%s" and stop it, or change %s.`, l.network, want, l.key)
+		return newResult(levelFailure, "%s is used by another program", name).
+			withAdvice(`Find it with "ss -lnp --%s sport = :%s" and stop it, or change %s.`, l.network, want, l.key)
 	case errors.Is(err, fs.ErrPermission):
-		return report(levelWarning, "%s needs privileges", name).fix("Run Shoal as the systemd service, or use a port above 1023.")
+		return newResult(levelWarning, "%s needs privileges", name).withAdvice("Run Shoal as the systemd service, or use a port above 1023.")
 	case err != nil:
-		return report(levelFailure, "%s: %v", name, err).fix("Set %s to an address of this machine, or to :%s.", l.key, want)
+		return newResult(levelFailure, "%s: %v", name, err).withAdvice("Set %s to an address of this machine, or to :%s.", l.key, want)
 	case c.running:
-		return report(levelWarning, "%s: the running node does not listen here", name).
-			fix("Restart the node, or pass this command the node's configuration.")
+		return newResult(levelWarning, "%s: the running node does not listen here", name).
+			withAdvice("Restart the node, or pass this command the node's configuration.")
 	}
-	return report(levelOK, "%s is free", name)
+	return newResult(levelOK, "%s is free", name)
 }
 
 // bind opens the socket and closes it again.
@@ -111,47 +111,47 @@ func hostnames(hosts []string, urls ...string) []string {
 	return slices.DeleteFunc(slices.Compact(hosts), func(h string) bool { return h == "" || net.ParseIP(h) != nil })
 }
 
-// dns resolves only the names in the configuration: a node needs no other.
-func (c *checker) dns(ctx context.Context) (results []result) {
+// checkDNS resolves only the names in the configuration: a node needs no other.
+func (c *checker) checkDNS(ctx context.Context) (results []result) {
 	for _, host := range hostnames(c.cfg.TLS.Hosts, c.cfg.PublicURL, c.cfg.Cluster.URL, c.cfg.S3.Endpoint) {
-		results = append(results, c.resolve(ctx, host))
+		results = append(results, c.checkHostname(ctx, host))
 	}
 	if results == nil {
-		return []result{report(levelSkipped, "no hostname is configured")}
+		return []result{newResult(levelSkipped, "no hostname is configured")}
 	}
 	return results
 }
 
-func (c *checker) resolve(ctx context.Context, host string) result {
+func (c *checker) checkHostname(ctx context.Context, host string) result {
 	if strings.HasSuffix(host, ".local") {
-		return report(levelSkipped, "%s uses multicast DNS; try it from a viewer's device", host)
+		return newResult(levelSkipped, "%s uses multicast DNS; try it from a viewer's device", host)
 	}
 	ctx, cancel := context.WithTimeout(ctx, networkTimeout)
 	defer cancel()
 	addrs, err := c.resolver.LookupHost(ctx, host)
 	if dnsErr, ok := errors.AsType[*net.DNSError](err); ok && dnsErr.IsNotFound {
-		return report(levelFailure, "%s does not exist", host).fix("Correct the name, or add an A or AAAA record for it.")
+		return newResult(levelFailure, "%s does not exist", host).withAdvice("Correct the name, or add an A or AAAA record for it.")
 	}
 	if err != nil {
-		return report(levelFailure, "%v", err).fix("Check the network connection and the servers in /etc/resolv.conf.")
+		return newResult(levelFailure, "%v", err).withAdvice("Check the network connection and the servers in /etc/resolv.conf.")
 	}
-	return report(levelOK, "%s is %s", host, strings.Join(addrs, ", "))
+	return newResult(levelOK, "%s is %s", host, strings.Join(addrs, ", "))
 }
 
 // udpBufferSize is what quic-go requests for each direction.
 const udpBufferSize = 7 << 20
 
-func (c *checker) udpBuffers() result {
+func (c *checker) checkUDPBuffers() result {
 	for _, name := range []string{"rmem_max", "wmem_max"} {
 		text, _ := fs.ReadFile(c.root, "proc/sys/net/core/"+name)
 		size, err := strconv.Atoi(strings.TrimSpace(string(text)))
 		if err != nil {
-			return report(levelSkipped, "cannot read net.core.%s", name)
+			return newResult(levelSkipped, "cannot read net.core.%s", name)
 		}
 		if size < udpBufferSize {
-			return report(levelWarning, "net.core.%s is %d; QUIC and WebRTC may lose packets under load", name, size).
-				fix(`Set net.core.rmem_max and net.core.wmem_max to %d in /etc/sysctl.d and run "sysctl --system".`, udpBufferSize)
+			return newResult(levelWarning, "net.core.%s is %d; QUIC and WebRTC may lose packets under load", name, size).
+				withAdvice(`Set net.core.rmem_max and net.core.wmem_max to %d in /etc/sysctl.d and run "sysctl --system".`, udpBufferSize)
 		}
 	}
-	return report(levelOK, "at least %d MiB", udpBufferSize>>20)
+	return newResult(levelOK, "at least %d MiB", udpBufferSize>>20)
 }

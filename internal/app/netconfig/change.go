@@ -84,12 +84,12 @@ func (s *Service) merge(c Change) (next settings, err error) {
 	}
 	setPort := func(l listener, on bool, port *int) {
 		requireUnlocked(l.name, l.name)
-		switch _, was := next.Ports[l.name]; {
+		switch _, wasOn := next.Ports[l.name]; {
 		case !on:
 			delete(next.Ports, l.name)
 		case port != nil:
 			next.Ports[l.name] = *port
-		case !was:
+		case !wasOn:
 			next.Ports[l.name] = l.defaultPort(s.store.base)
 		}
 	}

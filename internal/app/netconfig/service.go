@@ -43,19 +43,19 @@ type Service struct {
 	node     Node
 	deadline time.Time // for confirming the change on trial
 
-	turn       chan struct{} // locks the fields below; not a mutex, because it is held during disk writes
+	sem        chan struct{} // locks the fields below; not a mutex, because it is held during disk writes
 	store      *Store
 	restarting bool
 }
 
 // NewService returns the Service of a node that has started with store's configuration.
 func NewService(store *Store, node Node) *Service {
-	return &Service{node: node, deadline: time.Now().Add(confirmTimeout), turn: make(chan struct{}, 1), store: store}
+	return &Service{node: node, deadline: time.Now().Add(confirmTimeout), sem: make(chan struct{}, 1), store: store}
 }
 
 func (s *Service) lock() (unlock func()) {
-	s.turn <- struct{}{}
-	return func() { <-s.turn }
+	s.sem <- struct{}{}
+	return func() { <-s.sem }
 }
 
 // Run decides the outcome of a change on trial, and returns once it has or ctx ends. A change that
@@ -63,20 +63,20 @@ func (s *Service) lock() (unlock func()) {
 // unless it is confirmed in time.
 func (s *Service) Run(ctx context.Context) {
 	for range retry.Poll(ctx, time.Second) {
-		if s.settle() {
+		if s.resolveTrial() {
 			return
 		}
 	}
 }
 
-// settle keeps or undoes the change on trial. It returns false if the decision must wait.
-func (s *Service) settle() (done bool) {
+// resolveTrial keeps or undoes the change on trial. It returns false if the decision must wait.
+func (s *Service) resolveTrial() (done bool) {
 	defer s.lock()()
 	t := s.store.trial
 	switch {
 	case t == nil || s.restarting:
 	case !s.needsConfirmation():
-		if err := s.keep(); err != nil {
+		if err := s.confirmSettings(); err != nil {
 			s.store.log.Error("the network change will last only until the next start", "error", err)
 		}
 	case time.Now().Before(s.deadline), !t.Interrupt && s.node.Streams() > 0:
@@ -92,9 +92,9 @@ func (s *Service) needsConfirmation() bool {
 	return s.store.trial != nil && !s.store.trial.sameWebAddress(s.store.saved.Settings)
 }
 
-// keep stores this run's settings as the confirmed ones.
-func (s *Service) keep() error {
-	if err := s.store.save(file{Settings: s.store.wanted()}); err != nil {
+// confirmSettings stores this run's settings as the confirmed ones.
+func (s *Service) confirmSettings() error {
+	if err := s.store.save(settingsFile{Settings: s.store.wanted()}); err != nil {
 		return err
 	}
 	s.store.trial = nil
@@ -114,7 +114,7 @@ func (s *Service) Confirm() error {
 	if s.restarting {
 		return errRestarting
 	}
-	return s.keep()
+	return s.confirmSettings()
 }
 
 // Change checks a change and restarts the node with it, unless it changes nothing.
@@ -138,7 +138,7 @@ func (s *Service) Change(c Change) (restarts bool, err error) {
 	if !s.needsConfirmation() {
 		kept = s.store.wanted() // Run may not have kept it yet
 	}
-	if err := s.store.save(file{Settings: kept, Trial: &trial{next, c.Interrupt}}); err != nil {
+	if err := s.store.save(settingsFile{Settings: kept, Trial: &trial{next, c.Interrupt}}); err != nil {
 		return false, err
 	}
 	s.restart()

@@ -174,11 +174,11 @@ func httpsLockedBy(base *config.Config) string {
 // address returns where the listener is opened. A node that is confined to one interface stays so.
 // Protocols follow RTMP, because HTTP may be on loopback behind a proxy.
 func (l listener) address(base *config.Config, port int) string {
-	like := cmp.Or(base.Installed(l.name), base.RTMP)
+	reference := cmp.Or(base.Installed(l.name), base.RTMP)
 	if l == https {
-		like = base.HTTP
+		reference = base.HTTP
 	}
-	host, _, _ := net.SplitHostPort(like)
+	host, _, _ := net.SplitHostPort(reference)
 	return net.JoinHostPort(host, strconv.Itoa(port))
 }
 

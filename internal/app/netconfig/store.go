@@ -16,19 +16,19 @@ import (
 // fileName is the file in the data directory.
 const fileName = "network.json"
 
-// file is the content of fileName.
+// settingsFile is the content of fileName.
 //
 // A change is first stored as Trial. The next start replaces Trial with Undone before it uses the
 // change, and only a confirmation moves it to Settings. Whatever ends that run, including a power
 // cut, therefore brings back the settings that last worked.
-type file struct {
+type settingsFile struct {
 	Settings settings `json:"settings"`
 	Trial    *trial   `json:"trial,omitempty"`
 	Undone   *Undone  `json:"undone,omitempty"`
 }
 
 // convert returns the file with a conversion applied to all its settings.
-func (f file) convert(to func(settings, *config.Config) settings, base *config.Config) file {
+func (f settingsFile) convert(to func(settings, *config.Config) settings, base *config.Config) settingsFile {
 	f.Settings = to(f.Settings, base)
 	if f.Trial != nil {
 		f.Trial = &trial{to(f.Trial.settings, base), f.Trial.Interrupt}
@@ -53,7 +53,7 @@ type Undone struct {
 type Store struct {
 	base  *config.Config
 	log   *slog.Logger
-	saved file
+	saved settingsFile
 	trial *trial // the change that this run is trying, or nil
 	// failed holds the errors of the saved settings that this run does without, by key.
 	failed map[string]string
@@ -64,13 +64,13 @@ type Store struct {
 func Open(base *config.Config, log *slog.Logger) *Store {
 	s := &Store{base: base, log: log, failed: map[string]string{}}
 	var err error
-	if s.saved, err = read(base); err != nil {
+	if s.saved, err = readSettings(base); err != nil {
 		log.Error("ignoring the network settings", "error", err)
 	}
 	if t := s.saved.Trial; t != nil {
 		s.trial = t
-		if err := s.save(file{Settings: s.saved.Settings, Undone: &Undone{Reason: "unconfirmed"}}); err != nil {
-			s.undo(err)
+		if err := s.save(settingsFile{Settings: s.saved.Settings, Undone: &Undone{Reason: "unconfirmed"}}); err != nil {
+			s.undoTrial(err)
 		}
 	}
 	return s
@@ -78,14 +78,14 @@ func Open(base *config.Config, log *slog.Logger) *Store {
 
 // Saved returns a configuration with its node's confirmed settings. The node may be running.
 func Saved(base *config.Config) *config.Config {
-	f, _ := read(base)
+	f, _ := readSettings(base)
 	cfg, _ := f.Settings.applyValid(base)
 	return cfg
 }
 
-// read returns the stored settings. If the file is missing or unreadable, it returns the
+// readSettings returns the stored settings. If the file is missing or unreadable, it returns the
 // installation's initial settings, in the second case together with an error.
-func read(base *config.Config) (f file, err error) {
+func readSettings(base *config.Config) (f settingsFile, err error) {
 	text, err := os.ReadFile(filepath.Join(base.Data, fileName))
 	if err == nil {
 		err = json.Unmarshal(text, &f)
@@ -93,12 +93,12 @@ func read(base *config.Config) (f file, err error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		err = nil
 	} else if err != nil {
-		f, err = file{}, fmt.Errorf("read %s: %w", fileName, err)
+		f, err = settingsFile{}, fmt.Errorf("read %s: %w", fileName, err)
 	}
 	return f.convert(settings.withInstalled, base), err
 }
 
-func (s *Store) save(f file) error {
+func (s *Store) save(f settingsFile) error {
 	text, err := json.Marshal(f.convert(settings.withoutInstalled, s.base))
 	if err == nil {
 		err = atomicfile.Write(filepath.Join(s.base.Data, fileName), append(text, '\n'), 0o600)
@@ -126,7 +126,7 @@ func (s *Store) Config() *config.Config {
 	}
 	cfg, invalid := use.applyValid(s.base)
 	for key, err := range invalid {
-		s.fail(key, err)
+		s.skipSetting(key, err)
 	}
 	return cfg
 }
@@ -138,26 +138,26 @@ func (s *Store) Recover(key string, cause error) bool {
 	port, kept := s.saved.Settings.Ports[key]
 	switch {
 	case kept && port == s.wanted().Ports[key] && s.failed[key] == "" && s.base.LockedBy(key) == "":
-		s.fail(key, cause)
+		s.skipSetting(key, cause)
 	case s.trial != nil:
-		s.undo(cause)
+		s.undoTrial(cause)
 	default:
 		return false
 	}
 	return true
 }
 
-// fail leaves a setting out of this run.
-func (s *Store) fail(key string, cause error) {
+// skipSetting leaves a setting out of this run.
+func (s *Store) skipSetting(key string, cause error) {
 	s.log.Error("starting without a network setting", "key", key, "error", cause)
 	s.failed[key] = cause.Error()
 }
 
-// undo abandons the change on trial and records the cause for the admin page.
-func (s *Store) undo(cause error) {
+// undoTrial abandons the change on trial and records the cause for the admin page.
+func (s *Store) undoTrial(cause error) {
 	s.log.Error("network change undone", "error", cause)
 	s.trial = nil
-	f := file{Settings: s.saved.Settings, Undone: &Undone{Reason: "failed", Detail: cause.Error()}}
+	f := settingsFile{Settings: s.saved.Settings, Undone: &Undone{Reason: "failed", Detail: cause.Error()}}
 	if err := s.save(f); err != nil {
 		s.log.Warn("failed to record the undone change", "error", err)
 		s.saved = f

@@ -82,7 +82,7 @@ func authority(t *testing.T, httpPort, tlsPort int) (directory, roots string) {
 		return path
 	}
 	roots = file("cert.pem", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
-	at := foreign.Free(t)
+	at := foreign.FreeAddress(t)
 	config, err := json.Marshal(map[string]any{"pebble": map[string]any{
 		"listenAddress": at, "certificate": roots, "privateKey": file("key.pem", pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: raw})),
 		"httpPort": httpPort, "tlsPort": tlsPort, "profiles": map[string]any{"default": map[string]any{"description": "d", "validityPeriod": 7776000}},

@@ -47,9 +47,9 @@ type Options struct {
 	WriteTimeout time.Duration // per 256 KiB of a response; 0 means 30 s
 	BodyTimeout  time.Duration // for sending a body and handling its request; 0 means 30 s
 	MaxBody      int64         // maximum request body in bytes; 0 means 64 KiB
-	// Long, if set, reports whether the handler limits a request's body itself. BodyTimeout then
-	// applies to each read.
-	Long func(*http.Request) bool
+	// IsLongRequest, if set, reports whether the handler limits a request's body itself.
+	// BodyTimeout then applies to each read.
+	IsLongRequest func(*http.Request) bool
 
 	// Proxies are the networks of trusted reverse proxies. For their requests, RemoteAddr is set to
 	// the last untrusted address in X-Forwarded-For.
@@ -122,7 +122,7 @@ func New(o Options) *Server {
 		MaxHeaderBytes:    maxHeaderBytes,
 		BaseContext:       func(net.Listener) context.Context { return base },
 		ConnContext:       connContext,
-		ConnState:         s.track,
+		ConnState:         s.trackConnState,
 		ErrorLog:          log.New(&errorLog{log: o.Log, faults: faults}, "", 0),
 		HTTP2: &http.HTTP2Config{
 			MaxConcurrentStreams: maxStreams,
@@ -184,9 +184,9 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	return errors.Join(fmt.Errorf("wait for HTTP requests to finish: %w", err), s.http.Close())
 }
 
-// track records the connections that have not sent a request yet. Browsers open some in advance,
-// and net/http's Shutdown would wait five seconds for them.
-func (s *Server) track(c net.Conn, state http.ConnState) {
+// trackConnState records the connections that have not sent a request yet. Browsers open some in
+// advance, and net/http's Shutdown would wait five seconds for them.
+func (s *Server) trackConnState(c net.Conn, state http.ConnState) {
 	if state == http.StateHijacked {
 		activityOf(c).AddBusy(1) // WebSockets and radio listeners have their own limits
 	}

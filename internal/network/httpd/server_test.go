@@ -154,7 +154,7 @@ func TestSlowBody(t *testing.T) {
 				_, ln, stop := start(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 					b, _ := io.ReadAll(r.Body)
 					came <- len(b)
-				}), slog.New(slog.DiscardHandler), Options{Long: func(r *http.Request) bool { return r.URL.Path == "/file" }})
+				}), slog.New(slog.DiscardHandler), Options{IsLongRequest: func(r *http.Request) bool { return r.URL.Path == "/file" }})
 				c := ln.dial()
 				defer c.Close()
 				go func() { _, _ = io.Copy(io.Discard, c) }()
@@ -426,7 +426,7 @@ func TestHTTP2OverTLS(t *testing.T) {
 
 func TestPrivate(t *testing.T) {
 	nets := []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("fe80::/10")}
-	h := Private(nets, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	h := RestrictToNetworks(nets, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	for _, tc := range []struct {
 		remote, header string
 		want           int

@@ -20,7 +20,7 @@ const AddressesFile = "addresses.json"
 func WriteAddresses(data string, listeners map[string]net.Addr) error {
 	named := make(map[string]string, len(listeners))
 	for name, addr := range listeners {
-		named[name] = Usable(addr)
+		named[name] = Dialable(addr)
 	}
 	text, err := json.Marshal(named)
 	if err != nil {
@@ -41,8 +41,9 @@ func RemoveAddresses(data string) error {
 	return nil
 }
 
-// Usable returns addr in a form that local programs can dial. A wildcard address becomes loopback.
-func Usable(addr net.Addr) string {
+// Dialable returns addr in a form that local programs can dial. A wildcard address becomes
+// loopback.
+func Dialable(addr net.Addr) string {
 	var ip net.IP
 	var port int
 	switch a := addr.(type) {

@@ -14,10 +14,10 @@ func TestListenUDP(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	if u := Usable(c.LocalAddr()); u != c.LocalAddr().String() {
+	if u := Dialable(c.LocalAddr()); u != c.LocalAddr().String() {
 		t.Errorf("usable is %s", u)
 	}
-	if u := Usable(&net.UDPAddr{IP: net.IPv6unspecified, Port: 7}); u != "127.0.0.1:7" {
+	if u := Dialable(&net.UDPAddr{IP: net.IPv6unspecified, Port: 7}); u != "127.0.0.1:7" {
 		t.Errorf("usable is %s", u)
 	}
 	_, err = ListenUDP(t.Context(), "nodes", c.LocalAddr().String())

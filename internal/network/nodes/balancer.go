@@ -14,9 +14,10 @@ const (
 	arrivalTimeout = 10 * time.Second
 	maxArrivals    = 4096 // per node
 
-	// A node is overloaded from overloadedAt on, if another has less load by at least loadMargin.
-	overloadedAt = 0.9
-	loadMargin   = 0.5
+	// A node is overloaded from overloadThreshold on, if another has less load by at least
+	// loadMargin.
+	overloadThreshold = 0.9
+	loadMargin        = 0.5
 	// One in shedOneIn viewers leaves an overloaded node each time they ask. Load is a one-minute
 	// average, so if all left at once, all would come back.
 	shedOneIn = 4
@@ -69,7 +70,7 @@ func (b *Balancer) Assign(a Assignment) string {
 		return ""
 	}
 	leastLoad := slices.MinFunc(routes, func(x, y Route) int { return cmp.Compare(x.Load, y.Load) }).Load
-	overloaded := func(route Route) bool { return route.Load >= overloadedAt && route.Load >= leastLoad+loadMargin }
+	overloaded := func(route Route) bool { return route.Load >= overloadThreshold && route.Load >= leastLoad+loadMargin }
 	// penalty has one bit for each drawback, with the most serious as the highest.
 	penalty := func(route Route) (p int) {
 		for _, bad := range []bool{route.Full, route.Draining, overloaded(route), !slices.Contains(a.Holders, route.Node), route.Site != a.Site} {
@@ -87,15 +88,15 @@ func (b *Balancer) Assign(a Assignment) string {
 	for _, route := range routes {
 		pending := b.pending(route, now)
 		density[route.Node] = float64(route.Viewers+pending+1) / float64(max(1, route.Cores))
-		room[route.Node] = swarmSize - route.stream(a.Swarm).Viewers - pending
+		room[route.Node] = swarmSize - route.heldStream(a.Swarm).Viewers - pending
 	}
-	order := swarmOrder(a.Swarm, routes, room)
+	swarmRank := swarmOrder(a.Swarm, routes, room)
 	best := slices.MinFunc(routes, func(x, y Route) int {
-		return cmp.Or(cmp.Compare(penalty(x), penalty(y)), cmp.Compare(order[y.Node], order[x.Node]), cmp.Compare(density[x.Node], density[y.Node]))
+		return cmp.Or(cmp.Compare(penalty(x), penalty(y)), cmp.Compare(swarmRank[y.Node], swarmRank[x.Node]), cmp.Compare(density[x.Node], density[y.Node]))
 	})
 	if i := slices.IndexFunc(routes, func(route Route) bool { return route.Node == a.Current }); i >= 0 {
-		own, other := routes[i].stream(a.Swarm), best.stream(a.Swarm)
-		merges := order[best.Node] > order[a.Current] && other.Delivery.Mesh > 0 && own.Viewers+other.Viewers <= swarmSize
+		own, other := routes[i].heldStream(a.Swarm), best.heldStream(a.Swarm)
+		merges := swarmRank[best.Node] > swarmRank[a.Current] && other.Delivery.Mesh > 0 && own.Viewers+other.Viewers <= swarmSize
 		leaves := routes[i].Draining || merges
 		if overloaded(routes[i]) {
 			b.overloadedRequests++
@@ -121,7 +122,7 @@ func swarmOrder(stream string, routes []Route, room map[string]int) map[string]i
 	peers := map[string]int{}
 	for _, route := range routes {
 		if room[route.Node] > 0 {
-			open, peers[route.Node] = append(open, route.Node), route.stream(stream).Delivery.Mesh
+			open, peers[route.Node] = append(open, route.Node), route.heldStream(stream).Delivery.Mesh
 		}
 	}
 	open = rendezvous.Rank(stream, open)

@@ -56,10 +56,10 @@ func scopeOfHost(host string) scope {
 // Viewer describes where on the network the sender of a request is. That determines which node
 // addresses it can reach and may be given.
 type Viewer struct {
-	scope   scope
-	proxied bool
-	tls     bool
-	near    netip.Addr // addresses that resemble this one are preferred
+	scope         scope
+	proxied       bool
+	tls           bool
+	preferredAddr netip.Addr // addresses that resemble this one are preferred
 }
 
 var proxyHeaders = []string{"Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-Ip"}
@@ -70,9 +70,9 @@ func ViewerOf(r *http.Request) Viewer {
 	host := (&url.URL{Host: r.Host}).Hostname()
 	remote, _ := netip.ParseAddrPort(r.RemoteAddr)
 	from := remote.Addr().Unmap()
-	v := Viewer{scope: scopeOfHost(host), tls: r.TLS != nil, near: from}
+	v := Viewer{scope: scopeOfHost(host), tls: r.TLS != nil, preferredAddr: from}
 	if ip, err := netip.ParseAddr(host); err == nil {
-		v.near = ip.Unmap()
+		v.preferredAddr = ip.Unmap()
 	}
 	// Older nginx forwards as HTTP/1.0 and adds no headers unless it is told to.
 	v.proxied = !r.ProtoAtLeast(1, 1) || slices.ContainsFunc(proxyHeaders, func(h string) bool { return r.Header.Get(h) != "" })
@@ -125,10 +125,10 @@ func (v Viewer) URL(route *Route) string {
 
 // distance is smaller for an IPv4 address that shares a longer prefix with the viewer's.
 func (v Viewer) distance(ip netip.Addr) uint32 {
-	if !v.near.Is4() {
+	if !v.preferredAddr.Is4() {
 		return 0
 	}
-	return binary.BigEndian.Uint32(ip.AsSlice()) ^ binary.BigEndian.Uint32(v.near.AsSlice())
+	return binary.BigEndian.Uint32(ip.AsSlice()) ^ binary.BigEndian.Uint32(v.preferredAddr.AsSlice())
 }
 
 // httpAddresses returns the IPv4 addresses on which a node serves HTTP.

@@ -126,7 +126,7 @@ func (c *Conn) Send(message any) (err error) {
 
 // Receive reads a message into the value that message points to.
 func (c *Conn) Receive(message any) error {
-	c.extend(c.stream.SetReadDeadline)
+	c.extendDeadline(c.stream.SetReadDeadline)
 	if c.service.NoNewline {
 		limited := &io.LimitedReader{R: c.r, N: int64(c.service.MaxSize)}
 		decoder := json.NewDecoder(limited)
@@ -163,17 +163,17 @@ func (c *Conn) readLine() (line []byte, _ error) {
 }
 
 func (c *Conn) Read(p []byte) (int, error) {
-	c.extend(c.stream.SetReadDeadline)
+	c.extendDeadline(c.stream.SetReadDeadline)
 	return c.r.Read(p)
 }
 
 func (c *Conn) Write(p []byte) (int, error) {
-	c.extend(c.stream.SetWriteDeadline)
+	c.extendDeadline(c.stream.SetWriteDeadline)
 	return c.stream.Write(p)
 }
 
-// extend restarts the timeout of a streaming service.
-func (c *Conn) extend(setDeadline func(time.Time) error) {
+// extendDeadline restarts the timeout of a streaming service.
+func (c *Conn) extendDeadline(setDeadline func(time.Time) error) {
 	if c.service.Streaming {
 		_ = setDeadline(time.Now().Add(c.service.Timeout))
 	}

@@ -25,7 +25,7 @@ type queue struct {
 
 // Acquire waits for one of key's slots. On success the caller must call release.
 func (s *Semaphore[K]) Acquire(ctx context.Context, key K) (release func(), _ error) {
-	q := s.join(key)
+	q := s.enqueue(key)
 	if q == nil {
 		return nil, ErrQueueFull
 	}
@@ -38,8 +38,8 @@ func (s *Semaphore[K]) Acquire(ctx context.Context, key K) (release func(), _ er
 	}
 }
 
-// join counts the caller in key's queue and returns the queue, or nil if it is full.
-func (s *Semaphore[K]) join(key K) *queue {
+// enqueue counts the caller in key's queue and returns the queue, or nil if it is full.
+func (s *Semaphore[K]) enqueue(key K) *queue {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.queues == nil {

@@ -65,15 +65,15 @@ func (s *Sandbox) probe(ctx context.Context, path string) (Report, error) {
 	}
 	active := wanted
 	if landlockSuffices {
-		active &^= mounts
+		active &^= mountNamespace
 	}
 	if s.runVersion(ctx, path, active) != nil {
 		if err := s.runVersion(ctx, path, 0); err != nil {
 			return Report{}, fmt.Errorf("start %s: %w", path, errors.Join(ctx.Err(), err))
 		}
 		active = 0
-		for bit := protection(1); bit < 1<<all; bit <<= 1 {
-			if wanted&bit == 0 || bit == mounts && landlockSuffices && active&landlock != 0 {
+		for bit := protection(1); bit < 1<<numProtections; bit <<= 1 {
+			if wanted&bit == 0 || bit == mountNamespace && landlockSuffices && active&landlock != 0 {
 				continue
 			}
 			if causes[bit] = s.runVersion(ctx, path, active|bit); causes[bit] == nil {
@@ -85,8 +85,8 @@ func (s *Sandbox) probe(ctx context.Context, path string) (Report, error) {
 		}
 	}
 	otherUser := active&separateUser != 0 && os.Geteuid() == 0
-	r := Report{active: active, DataProtected: active&mounts != 0 || active&landlock != 0 && landlockSuffices || otherUser}
-	for bit := protection(1); bit < 1<<all; bit <<= 1 {
+	r := Report{active: active, DataProtected: active&mountNamespace != 0 || active&landlock != 0 && landlockSuffices || otherUser}
+	for bit := protection(1); bit < 1<<numProtections; bit <<= 1 {
 		if active&bit != 0 {
 			r.Active = append(r.Active, bit.String())
 		} else if causes[bit] != nil {

@@ -49,21 +49,21 @@ func (s *Sandbox) Logger() *slog.Logger { return s.log }
 type protection uint8
 
 const (
-	separateUser protection = 1 << iota // another user, or a user namespace
-	namespaces                          // network, PID and IPC namespaces
-	landlock                            // file access rules
-	filter                              // seccomp: no sockets or access to other processes
-	rlimits                             // resource limits set before the program starts
-	mounts                              // a root directory with only libraries and input files
-	all          = iota
+	separateUser   protection = 1 << iota // another user, or a user namespace
+	namespaces                            // network, PID and IPC namespaces
+	landlock                              // file access rules
+	seccomp                               // seccomp: no sockets or access to other processes
+	rlimits                               // resource limits set before the program starts
+	mountNamespace                        // a root directory with only libraries and input files
+	numProtections = iota
 )
 
-// names holds the name of each protection, in bit order, for the log.
-var names = [all]string{"user isolation", "network namespace", "Landlock", "seccomp filter", "resource limits at startup", "mount namespace"}
+// protectionNames holds the name of each protection, in bit order, for the log.
+var protectionNames = [numProtections]string{"user isolation", "network namespace", "Landlock", "seccomp filter", "resource limits at startup", "mount namespace"}
 
 func (p protection) String() string {
 	var s []string
-	for i, name := range names {
+	for i, name := range protectionNames {
 		if p&(1<<i) != 0 {
 			s = append(s, name)
 		}

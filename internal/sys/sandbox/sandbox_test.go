@@ -43,7 +43,7 @@ func walls(t *testing.T) protection {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if missing := protection(1<<all-1) &^ (got | mounts); missing != 0 {
+	if missing := protection(1<<numProtections-1) &^ (got | mountNamespace); missing != 0 {
 		t.Logf("this system has not: %v", missing)
 	}
 	return got
@@ -91,7 +91,7 @@ func TestNetwork(t *testing.T) {
 		t.Fatal("without walls it reaches nobody, either")
 	}
 	have := walls(t)
-	for _, one := range []protection{have, have & namespaces, have & filter} {
+	for _, one := range []protection{have, have & namespaces, have & seccomp} {
 		if one == 0 {
 			t.Log("one wall is not there, and not checked")
 		} else if asks(one) {
@@ -161,7 +161,7 @@ func TestFiles(t *testing.T) {
 func TestLimits(t *testing.T) {
 	t.Parallel()
 	for _, have := range []protection{walls(t), 0} {
-		out, err := says(t, have&^(landlock|mounts), nil, "cat", "/proc/self/limits", "/proc/self/status", "/proc/self/stat")
+		out, err := says(t, have&^(landlock|mountNamespace), nil, "cat", "/proc/self/limits", "/proc/self/status", "/proc/self/stat")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -235,7 +235,7 @@ func TestStrange(t *testing.T) {
 	}
 	s := New(slog.New(slog.DiscardHandler))
 	got, err := s.Protections(t.Context(), script("needs", ": < "+dir+"/table\n"))
-	if err != nil || got.active != walls(t)&^(landlock|mounts) {
+	if err != nil || got.active != walls(t)&^(landlock|mountNamespace) {
 		t.Errorf("%v, %v", got, err)
 	}
 	if _, err := s.Protections(t.Context(), script("broken", "exit 1\n")); err == nil {

@@ -14,7 +14,7 @@ import (
 )
 
 // supported is the set of mechanisms that this OS may support.
-const supported = protection(1<<all - 1)
+const supported = protection(1<<numProtections - 1)
 
 const (
 	// nobody is the unprivileged user for programs that a root node starts.
@@ -92,7 +92,7 @@ func (p *Process) restrictAndStart(l Limits, protections protection, private []s
 	if err := dropInheritedCapabilities(); err != nil {
 		return fmt.Errorf("drop capabilities: %w", err)
 	}
-	if protections&mounts != 0 {
+	if protections&mountNamespace != 0 {
 		err = launcher{Protections: protections, Limits: l, Inputs: len(cmd.ExtraFiles), Private: private}.wrap(cmd)
 	} else {
 		err = restrict(cmd, l, protections)
@@ -133,7 +133,7 @@ func restrict(cmd *exec.Cmd, l Limits, protections protection) (err error) {
 	if protections&landlock != 0 {
 		err = applyLandlock(cmd, l.Devices)
 	}
-	if err == nil && protections&filter != 0 {
+	if err == nil && protections&seccomp != 0 {
 		err = installSeccomp()
 	}
 	if err == nil && protections&rlimits != 0 {

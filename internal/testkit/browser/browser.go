@@ -21,8 +21,8 @@ import (
 	"shoal/internal/testkit/testenv"
 )
 
-// startLimit is generous: a cold start on a busy board takes seconds.
-const startLimit = 60 * time.Second
+// startTimeout is generous: a cold start on a busy board takes seconds.
+const startTimeout = 60 * time.Second
 
 // disabledFeatures are parts of Chromium that pages do not need. Those on the second and third
 // lines would start extra renderer processes for every window or navigation.
@@ -112,7 +112,7 @@ func launch(path string, flags []string, extra ...chromedp.ExecAllocatorOption) 
 	options := []chromedp.ExecAllocatorOption{
 		chromedp.ExecPath(path),
 		chromedp.Flag("no-sandbox", os.Geteuid() == 0), // Chromium's sandbox does not run as root.
-		chromedp.WSURLReadTimeout(startLimit),
+		chromedp.WSURLReadTimeout(startTimeout),
 	}
 	for _, f := range append([]string{
 		"headless", "disable-gpu", "no-first-run", "disable-background-networking",
@@ -124,14 +124,14 @@ func launch(path string, flags []string, extra ...chromedp.ExecAllocatorOption) 
 		// Treat every page as being in the foreground.
 		"disable-background-timer-throttling", "disable-backgrounding-occluded-windows", "disable-renderer-backgrounding",
 	}, flags...) {
-		options = append(options, flag(f))
+		options = append(options, allocatorFlag(f))
 	}
 	allocated, free := chromedp.NewExecAllocator(context.Background(), append(options, extra...)...)
-	ctx, cancel := chromedp.NewContext(allocated, chromedp.WithErrorf(discard))
+	ctx, cancel := chromedp.NewContext(allocated, chromedp.WithErrorf(discardLog))
 	stop := func() {
-		polite, done := context.WithTimeout(ctx, 5*time.Second)
+		closeCtx, done := context.WithTimeout(ctx, 5*time.Second)
 		defer done()
-		_ = chromedp.Cancel(polite) // if this fails, cancel and free kill it
+		_ = chromedp.Cancel(closeCtx) // if this fails, cancel and free kill it
 		cancel()
 		free()
 		chromedp.FromContext(allocated).Allocator.Wait()
@@ -143,7 +143,7 @@ func launch(path string, flags []string, extra ...chromedp.ExecAllocatorOption) 
 	return &Browser{ctx: ctx, close: stop}, nil
 }
 
-func flag(s string) chromedp.ExecAllocatorOption {
+func allocatorFlag(s string) chromedp.ExecAllocatorOption {
 	if name, value, ok := strings.Cut(s, "="); ok {
 		if name == "disable-features" && value != disabledFeatures {
 			value += "," + disabledFeatures // Chromium reads only one such flag
@@ -153,5 +153,5 @@ func flag(s string) chromedp.ExecAllocatorOption {
 	return chromedp.Flag(s, true)
 }
 
-// discard drops chromedp's errors about events that newer Chromium versions add.
-func discard(string, ...any) {}
+// discardLog drops chromedp's errors about events that newer Chromium versions add.
+func discardLog(string, ...any) {}

@@ -31,12 +31,12 @@ var firefoxPreferences = []string{
 // exceptions and console errors. Only the soak suite installs Firefox.
 func Firefox(tb testing.TB, preferences ...string) *Page {
 	tb.Helper()
-	f := &firefox{conn: startFirefox(tb, preferences)}
-	f.page = &Page{tb: tb, ctx: tb.Context(), firefox: f}
-	f.must("session.new", object{"capabilities": object{"alwaysMatch": object{"acceptInsecureCerts": true}}}, nil)
-	f.must("session.subscribe", object{"events": []string{"log.entryAdded"}}, nil)
+	f := &bidiTab{conn: startFirefox(tb, preferences)}
+	f.page = &Page{tb: tb, ctx: tb.Context(), bidi: f}
+	f.mustCall("session.new", object{"capabilities": object{"alwaysMatch": object{"acceptInsecureCerts": true}}}, nil)
+	f.mustCall("session.subscribe", object{"events": []string{"log.entryAdded"}}, nil)
 	var tab struct{ Context string }
-	f.must("browsingContext.create", object{"type": "tab"}, &tab)
+	f.mustCall("browsingContext.create", object{"type": "tab"}, &tab)
 	f.tab = tab.Context
 	return f.page
 }
@@ -65,7 +65,7 @@ func startFirefox(tb testing.TB, preferences []string) *websocket.Conn {
 	var server struct {
 		Port int `json:"ws_port"`
 	}
-	for deadline := time.Now().Add(2 * startLimit); ; time.Sleep(100 * time.Millisecond) {
+	for deadline := time.Now().Add(2 * startTimeout); ; time.Sleep(100 * time.Millisecond) {
 		data, err := os.ReadFile(filepath.Join(profile, "WebDriverBiDiServer.json"))
 		if err == nil && json.Unmarshal(data, &server) == nil {
 			break
@@ -84,9 +84,9 @@ func startFirefox(tb testing.TB, preferences []string) *websocket.Conn {
 
 type object = map[string]any
 
-// firefox drives a tab over WebDriver BiDi, one command at a time. It serves both Firefox and
+// bidiTab drives a tab over WebDriver BiDi, one command at a time. It serves both Firefox and
 // WebKit.
-type firefox struct {
+type bidiTab struct {
 	page *Page
 	conn interface {
 		WriteJSON(any) error
@@ -96,7 +96,7 @@ type firefox struct {
 }
 
 // call sends a command and decodes its result, recording the events that arrive meanwhile.
-func (f *firefox) call(method string, params object, result any) error {
+func (f *bidiTab) call(method string, params object, result any) error {
 	if err := f.conn.WriteJSON(object{"id": 1, "method": method, "params": params}); err != nil {
 		return err
 	}
@@ -112,13 +112,13 @@ func (f *firefox) call(method string, params object, result any) error {
 		case reply.Type == "error":
 			return errors.New(reply.Message)
 		case reply.Params.Level == "error":
-			f.page.complain("console: " + reply.Params.Text)
+			f.page.recordError("console: " + reply.Params.Text)
 		}
 	}
 }
 
-// must is like call, but fails the test on an error.
-func (f *firefox) must(method string, params object, result any) {
+// mustCall is like call, but fails the test on an error.
+func (f *bidiTab) mustCall(method string, params object, result any) {
 	f.page.tb.Helper()
 	if err := f.call(method, params, result); err != nil {
 		f.page.tb.Fatalf("%s %v: %v", method, params, err)
@@ -126,7 +126,7 @@ func (f *firefox) must(method string, params object, result any) {
 }
 
 // run evaluates a script, awaits its value and returns it if it is a string.
-func (f *firefox) run(script string) (string, error) {
+func (f *bidiTab) run(script string) (string, error) {
 	var r struct {
 		Result           struct{ Value any }
 		ExceptionDetails *struct{ Text string }
@@ -139,7 +139,7 @@ func (f *firefox) run(script string) (string, error) {
 	return text, err
 }
 
-func (f *firefox) eval(expression string, value any) error {
+func (f *bidiTab) eval(expression string, value any) error {
 	text, err := f.run("Promise.resolve(" + expression + ").then((v) => JSON.stringify(v ?? null))")
 	if err != nil {
 		return err
@@ -147,7 +147,7 @@ func (f *firefox) eval(expression string, value any) error {
 	return json.Unmarshal([]byte(text), value)
 }
 
-func (f *firefox) click(selector string) {
+func (f *bidiTab) click(selector string) {
 	f.page.tb.Helper()
 	element := fmt.Sprintf("document.querySelector(%q)", selector)
 	f.page.Wait(time.Minute, element+".checkVisibility()")
@@ -158,5 +158,5 @@ func (f *firefox) click(selector string) {
 		{"type": "pointerDown", "button": 0},
 		{"type": "pointerUp", "button": 0},
 	}}
-	f.must("input.performActions", object{"context": f.tab, "actions": []object{mouse}}, nil)
+	f.mustCall("input.performActions", object{"context": f.tab, "actions": []object{mouse}}, nil)
 }

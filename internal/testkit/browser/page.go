@@ -32,12 +32,12 @@ type Look struct {
 
 // Page is one tab, with storage of its own. Its methods fail the test that it was opened for.
 type Page struct {
-	tb      testing.TB
-	ctx     context.Context
-	firefox *firefox // nil in Chromium
+	tb   testing.TB
+	ctx  context.Context
+	bidi *bidiTab // nil in Chromium
 
 	mu         sync.Mutex
-	complaints []string
+	pageErrors []string
 	requests   []string
 }
 
@@ -45,7 +45,7 @@ type Page struct {
 func (b *Browser) Open(tb testing.TB, look Look) *Page {
 	tb.Helper()
 	p := &Page{tb: tb}
-	ctx, cancel := chromedp.NewContext(b.ctx, chromedp.WithNewBrowserContext(), chromedp.WithListener(p.heard))
+	ctx, cancel := chromedp.NewContext(b.ctx, chromedp.WithNewBrowserContext(), chromedp.WithListener(p.handleEvent))
 	tb.Cleanup(cancel)
 	p.ctx = ctx
 	p.do("open a tab", look.apply)
@@ -102,8 +102,8 @@ func call[P any](ctx context.Context, t *chromedp.Target, c cdp.Command[P, cdp.E
 // Goto navigates to url and waits for the page to load.
 func (p *Page) Goto(url string) {
 	p.tb.Helper()
-	if f := p.firefox; f != nil {
-		f.must("browsingContext.navigate", object{"context": f.tab, "url": url, "wait": "complete"}, nil)
+	if f := p.bidi; f != nil {
+		f.mustCall("browsingContext.navigate", object{"context": f.tab, "url": url, "wait": "complete"}, nil)
 		return
 	}
 	p.do("open "+url, chromedp.Navigate(url))
@@ -112,8 +112,8 @@ func (p *Page) Goto(url string) {
 // Reload reloads the page.
 func (p *Page) Reload() {
 	p.tb.Helper()
-	if f := p.firefox; f != nil {
-		f.must("browsingContext.reload", object{"context": f.tab, "wait": "complete"}, nil)
+	if f := p.bidi; f != nil {
+		f.mustCall("browsingContext.reload", object{"context": f.tab, "wait": "complete"}, nil)
 		return
 	}
 	p.do("reload", chromedp.Reload())
@@ -130,8 +130,8 @@ func Eval[T any](p *Page, expression string) T {
 }
 
 func evaluate[T any](p *Page, expression string) (v T, err error) {
-	if p.firefox != nil {
-		err = p.firefox.eval(expression, &v)
+	if p.bidi != nil {
+		err = p.bidi.eval(expression, &v)
 		return v, err
 	}
 	return chromedp.Run(p.ctx, chromedp.Evaluate[T](expression, chromedp.EvalAwaitPromise))
@@ -140,8 +140,8 @@ func evaluate[T any](p *Page, expression string) (v T, err error) {
 // Do evaluates a JavaScript expression and discards its value.
 func (p *Page) Do(expression string) {
 	p.tb.Helper()
-	if p.firefox != nil {
-		if _, err := p.firefox.run(expression); err != nil {
+	if p.bidi != nil {
+		if _, err := p.bidi.run(expression); err != nil {
 			p.tb.Fatalf("evaluate %s: %v", expression, err)
 		}
 		return
@@ -154,13 +154,13 @@ func (p *Page) Do(expression string) {
 // count as a user gesture, which would allow audio to play.
 func (p *Page) Wait(limit time.Duration, condition string) {
 	p.tb.Helper()
-	late := time.Now().Add(limit)
+	deadline := time.Now().Add(limit)
 	for {
-		failure, err := p.await(time.Until(late), condition)
+		failure, err := p.await(time.Until(deadline), condition)
 		switch {
 		case err == nil && failure == "":
 			return
-		case err != nil && p.ctx.Err() == nil && time.Now().Before(late):
+		case err != nil && p.ctx.Err() == nil && time.Now().Before(deadline):
 			select { // a navigation is in progress
 			case <-time.After(50 * time.Millisecond):
 			case <-p.ctx.Done():
@@ -208,8 +208,8 @@ func (p *Page) Press(keys string) {
 // retries if a layout shift makes the click miss.
 func (p *Page) Click(selector string) {
 	p.tb.Helper()
-	if p.firefox != nil {
-		p.firefox.click(selector)
+	if p.bidi != nil {
+		p.bidi.click(selector)
 		return
 	}
 	ctx, cancel := context.WithTimeout(p.ctx, time.Minute)
@@ -233,9 +233,9 @@ func (p *Page) Click(selector string) {
 // Screenshot returns the visible part of the page as a PNG.
 func (p *Page) Screenshot() []byte {
 	p.tb.Helper()
-	if f := p.firefox; f != nil {
+	if f := p.bidi; f != nil {
 		var shot struct{ Data []byte }
-		f.must("browsingContext.captureScreenshot", object{"context": f.tab}, &shot)
+		f.mustCall("browsingContext.captureScreenshot", object{"context": f.tab}, &shot)
 		return shot.Data
 	}
 	shot, err := chromedp.Run(p.ctx, chromedp.CaptureScreenshot())
@@ -250,7 +250,7 @@ func (p *Page) Screenshot() []byte {
 func (p *Page) Complaints() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return slices.Clone(p.complaints)
+	return slices.Clone(p.pageErrors)
 }
 
 // Requests lists the URLs that the page has requested, in order.
@@ -260,18 +260,18 @@ func (p *Page) Requests() []string {
 	return slices.Clone(p.requests)
 }
 
-// heard records the errors and requests among Chromium's DevTools events.
-func (p *Page) heard(event any) {
+// handleEvent records the errors and requests among Chromium's DevTools events.
+func (p *Page) handleEvent(event any) {
 	switch e := event.(type) {
 	case *runtime.EventExceptionThrown:
-		p.complain("exception: " + thrown(e.ExceptionDetails))
+		p.recordError("exception: " + exceptionText(e.ExceptionDetails))
 	case *runtime.EventConsoleAPICalled:
 		if e.Type == runtime.ConsoleAPICalledTypeError || e.Type == runtime.ConsoleAPICalledTypeAssert {
-			p.complain("console: " + arguments(e.Args))
+			p.recordError("console: " + formatArguments(e.Args))
 		}
 	case *log.EventEntryAdded:
 		if e.Entry.Level == log.EntryLevelError {
-			p.complain(fmt.Sprintf("log: %s %s", e.Entry.Text, e.Entry.URL))
+			p.recordError(fmt.Sprintf("log: %s %s", e.Entry.Text, e.Entry.URL))
 		}
 	case *network.EventRequestWillBeSent:
 		p.mu.Lock()
@@ -279,15 +279,15 @@ func (p *Page) heard(event any) {
 		p.mu.Unlock()
 	case *network.EventLoadingFailed:
 		if !e.Canceled {
-			p.complain("request: " + e.ErrorText)
+			p.recordError("request: " + e.ErrorText)
 		}
 	}
 }
 
-func (p *Page) complain(s string) {
+func (p *Page) recordError(s string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.complaints = append(p.complaints, s)
+	p.pageErrors = append(p.pageErrors, s)
 }
 
 func (p *Page) do(what string, action chromedp.Action[chromedp.Void]) {
@@ -297,7 +297,7 @@ func (p *Page) do(what string, action chromedp.Action[chromedp.Void]) {
 	}
 }
 
-func arguments(args []*runtime.RemoteObject) string {
+func formatArguments(args []*runtime.RemoteObject) string {
 	var s []string
 	for _, a := range args {
 		if a.Value != nil {
@@ -309,7 +309,7 @@ func arguments(args []*runtime.RemoteObject) string {
 	return strings.Join(s, " ")
 }
 
-func thrown(d *runtime.ExceptionDetails) string {
+func exceptionText(d *runtime.ExceptionDetails) string {
 	if d.Exception != nil && d.Exception.Description != "" {
 		return d.Exception.Description
 	}

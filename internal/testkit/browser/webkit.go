@@ -41,8 +41,8 @@ func WebKit(tb testing.TB) *Page {
 		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) // lets Xvfb remove its lock file
 		_ = cmd.Wait()
 	})
-	f := &firefox{conn: jsonLines{json.NewEncoder(in), json.NewDecoder(out)}}
-	f.page = &Page{tb: tb, ctx: tb.Context(), firefox: f}
+	f := &bidiTab{conn: jsonLines{json.NewEncoder(in), json.NewDecoder(out)}}
+	f.page = &Page{tb: tb, ctx: tb.Context(), bidi: f}
 	return f.page
 }
 

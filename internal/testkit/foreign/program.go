@@ -17,21 +17,21 @@ import (
 	"shoal/internal/testkit/testenv"
 )
 
-// tools is where make puts programs.
-const tools = "build/tools/"
+// toolsDir is where make puts programs.
+const toolsDir = "build/tools/"
 
 // Tool returns the path of a program or directory that make has installed.
 func Tool(tb testing.TB, name string) string {
 	tb.Helper()
-	path := testenv.Path(tools + name)
+	path := testenv.Path(toolsDir + name)
 	if _, err := os.Stat(path); err != nil {
 		testenv.Missing(tb, "%v; run make deps, or make soak for a soak test", err)
 	}
 	return path
 }
 
-// Free returns an unused loopback address, for programs that need one before they start.
-func Free(tb testing.TB) string {
+// FreeAddress returns an unused loopback address, for programs that need one before they start.
+func FreeAddress(tb testing.TB) string {
 	tb.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -62,7 +62,7 @@ type Program struct {
 }
 
 // Start starts c and waits until up returns true. It fails the test after within.
-func Start(tb testing.TB, c *exec.Cmd, up func() bool, within time.Duration) *Program {
+func Start(tb testing.TB, c *exec.Cmd, ready func() bool, timeout time.Duration) *Program {
 	tb.Helper()
 	p := &Program{ended: make(chan struct{})}
 	c.Stdout, c.Stderr = p, p
@@ -87,16 +87,16 @@ func Start(tb testing.TB, c *exec.Cmd, up func() bool, within time.Duration) *Pr
 			tb.Logf("output of %s:\n%s", filepath.Base(c.Path), p.Log())
 		}
 	})
-	look := time.NewTicker(20 * time.Millisecond)
-	defer look.Stop()
-	late := time.After(within)
-	for !up() {
+	ticker := time.NewTicker(20 * time.Millisecond)
+	defer ticker.Stop()
+	deadline := time.After(timeout)
+	for !ready() {
 		select {
-		case <-look.C:
+		case <-ticker.C:
 		case <-p.ended:
 			tb.Fatalf("%s exited during start-up", filepath.Base(c.Path))
-		case <-late:
-			tb.Fatalf("%s is not ready after %v", filepath.Base(c.Path), within)
+		case <-deadline:
+			tb.Fatalf("%s is not ready after %v", filepath.Base(c.Path), timeout)
 		}
 	}
 	return p

@@ -28,17 +28,17 @@ func Lines(t testing.TB, name string, lines []string, advice string) {
 	if string(want) == text {
 		return
 	}
-	had := map[string]bool{}
+	recorded := map[string]bool{}
 	for line := range strings.Lines(string(want)) {
-		had[strings.TrimSpace(line)] = true
+		recorded[strings.TrimSpace(line)] = true
 	}
 	for _, line := range lines {
-		if !had[line] {
+		if !recorded[line] {
 			t.Errorf("added: %s", line)
 		}
-		delete(had, line)
+		delete(recorded, line)
 	}
-	for line := range had {
+	for line := range recorded {
 		t.Errorf("removed: %s", line)
 	}
 	t.Errorf("%s is out of date: %s", path, advice)

@@ -14,11 +14,11 @@ import (
 	"shoal/internal/testkit/foreign"
 )
 
-// folder is the tool directory with the server and its web assets.
-const folder = "gotosocial@v0.18.3"
+// toolName is the tool directory with the server and its web assets.
+const toolName = "gotosocial@v0.18.3"
 
-// startsWithin is the start-up timeout. It allows for creating the database on a busy machine.
-const startsWithin = 2 * time.Minute
+// startTimeout is the start-up timeout. It allows for creating the database on a busy machine.
+const startTimeout = 2 * time.Minute
 
 // Options configures a Server.
 type Options struct {
@@ -42,19 +42,19 @@ type Server struct {
 // Start runs a server without users until the test ends.
 func Start(tb testing.TB, o Options) *Server {
 	tb.Helper()
-	at := foreign.Tool(tb, folder)
-	s := &Server{tb: tb, o: o, program: filepath.Join(at, "gotosocial"), Host: foreign.Free(tb)}
+	toolDir := foreign.Tool(tb, toolName)
+	s := &Server{tb: tb, o: o, program: filepath.Join(toolDir, "gotosocial"), Host: foreign.FreeAddress(tb)}
 	_, port, _ := net.SplitHostPort(s.Host)
 	data := tb.TempDir()
-	near := filepath.Join(data, "config.yaml") // this setting has no environment variable
-	if err := os.WriteFile(near, []byte("http-client:\n  allow-ips: [127.0.0.1/32]\n"), 0o600); err != nil {
+	configFile := filepath.Join(data, "config.yaml") // this setting has no environment variable
+	if err := os.WriteFile(configFile, []byte("http-client:\n  allow-ips: [127.0.0.1/32]\n"), 0o600); err != nil {
 		tb.Fatal(err)
 	}
 	s.env = append(
-		os.Environ(), "SSL_CERT_FILE="+o.Certificate, "GTS_CONFIG_PATH="+near, "GTS_LOG_LEVEL=info", "GTS_HOST="+s.Host, "GTS_BIND_ADDRESS=127.0.0.1",
+		os.Environ(), "SSL_CERT_FILE="+o.Certificate, "GTS_CONFIG_PATH="+configFile, "GTS_LOG_LEVEL=info", "GTS_HOST="+s.Host, "GTS_BIND_ADDRESS=127.0.0.1",
 		"GTS_PORT="+port, "GTS_TLS_CERTIFICATE_CHAIN="+o.Certificate, "GTS_TLS_CERTIFICATE_KEY="+o.Key, "GTS_DB_TYPE=sqlite",
 		"GTS_DB_ADDRESS="+filepath.Join(data, "db"), "GTS_STORAGE_LOCAL_BASE_PATH="+filepath.Join(data, "storage"),
-		"GTS_WEB_TEMPLATE_BASE_DIR="+filepath.Join(at, "web", "template"), "GTS_WEB_ASSET_BASE_DIR="+filepath.Join(at, "web", "assets"),
+		"GTS_WEB_TEMPLATE_BASE_DIR="+filepath.Join(toolDir, "web", "template"), "GTS_WEB_ASSET_BASE_DIR="+filepath.Join(toolDir, "web", "assets"),
 		"GTS_ADVANCED_RATE_LIMIT_REQUESTS=0",
 	)
 	c := exec.Command(s.program, "server", "start")
@@ -65,6 +65,6 @@ func Start(tb testing.TB, o Options) *Server {
 			_ = r.Body.Close()
 		}
 		return err == nil && r.StatusCode == http.StatusOK
-	}, startsWithin)
+	}, startTimeout)
 	return s
 }

@@ -21,8 +21,8 @@ type User struct {
 
 const (
 	password = "correct horse battery staple"
-	// nowhere is OAuth's out-of-band redirect URI.
-	nowhere = "urn:ietf:wg:oauth:2.0:oob"
+	// outOfBandURI is OAuth's out-of-band redirect URI.
+	outOfBandURI = "urn:ietf:wg:oauth:2.0:oob"
 )
 
 // NewUser creates a user and logs in.
@@ -41,20 +41,20 @@ func (s *Server) NewUser(name string) *User {
 		ID     string `json:"client_id"`
 		Secret string `json:"client_secret"`
 	}
-	u.Does(http.MethodPost, "/api/v1/apps", map[string]any{"client_name": "test", "redirect_uris": nowhere, "scopes": "read write"}, &app)
+	u.MustCall(http.MethodPost, "/api/v1/apps", map[string]any{"client_name": "test", "redirect_uris": outOfBandURI, "scopes": "read write"}, &app)
 	var token struct {
 		Token string `json:"access_token"`
 	}
-	u.Does(http.MethodPost, "/oauth/token", map[string]any{
-		"grant_type": "authorization_code", "client_id": app.ID, "client_secret": app.Secret, "redirect_uri": nowhere, "scope": "read write",
-		"code": u.consents(app.ID, mail),
+	u.MustCall(http.MethodPost, "/oauth/token", map[string]any{
+		"grant_type": "authorization_code", "client_id": app.ID, "client_secret": app.Secret, "redirect_uri": outOfBandURI, "scope": "read write",
+		"code": u.authorize(app.ID, mail),
 	}, &token)
 	u.token = token.Token
 	return u
 }
 
-// consents signs in through the web forms, authorizes app and returns the authorization code.
-func (u *User) consents(app, mail string) string {
+// authorize signs in through the web forms, authorizes app and returns the authorization code.
+func (u *User) authorize(app, mail string) string {
 	u.s.tb.Helper()
 	jar, _ := cookiejar.New(nil) // cannot fail without options
 	browser := *u.s.o.Client
@@ -66,18 +66,18 @@ func (u *User) consents(app, mail string) string {
 		}
 		return nil
 	}
-	at := "https://" + u.s.Host
-	ask := url.Values{"client_id": {app}, "redirect_uri": {nowhere}, "response_type": {"code"}, "scope": {"read write"}}
+	base := "https://" + u.s.Host
+	query := url.Values{"client_id": {app}, "redirect_uri": {outOfBandURI}, "response_type": {"code"}, "scope": {"read write"}}
 	for _, step := range []struct {
 		path string
 		form url.Values
-	}{{"/oauth/authorize?" + ask.Encode(), nil}, {"/auth/sign_in", url.Values{"username": {mail}, "password": {password}}}, {"/oauth/authorize", url.Values{}}} {
-		r, err := browser.Get(at + step.path)
+	}{{"/oauth/authorize?" + query.Encode(), nil}, {"/auth/sign_in", url.Values{"username": {mail}, "password": {password}}}, {"/oauth/authorize", url.Values{}}} {
+		r, err := browser.Get(base + step.path)
 		if step.form != nil {
 			if err == nil {
 				_ = r.Body.Close()
 			}
-			r, err = browser.PostForm(at+step.path, step.form)
+			r, err = browser.PostForm(base+step.path, step.form)
 		}
 		if err != nil {
 			u.s.tb.Fatalf("%s: %v", step.path, err)
@@ -126,8 +126,8 @@ func (u *User) Call(method, path string, body, reply any) error {
 	return nil
 }
 
-// Does is like Call, but fails the test on error.
-func (u *User) Does(method, path string, body, reply any) {
+// MustCall is like Call, but fails the test on error.
+func (u *User) MustCall(method, path string, body, reply any) {
 	u.s.tb.Helper()
 	if err := u.Call(method, path, body, reply); err != nil {
 		u.s.tb.Fatal(err)

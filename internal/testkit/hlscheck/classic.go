@@ -14,30 +14,30 @@ import (
 
 const classicFile = "classic.m3u8"
 
-// classic tracks a media playlist for players without low-latency support.
-type classic struct {
+// classicFollower tracks a media playlist for players without low-latency support.
+type classicFollower struct {
 	checker
 	url      string
-	now      *playlist
+	latest   *playlist
 	segments map[uint64]segment // all that were listed
 }
 
 // followClassic reloads the classic playlists once a second, faster than players do, until done is
 // closed.
-func (w *watch) followClassic(ctx context.Context, done <-chan struct{}) error {
-	u := w.beside(classicFile)
+func (w *session) followClassic(ctx context.Context, done <-chan struct{}) error {
+	u := w.siblingURL(classicFile)
 	variants, err := w.loadMaster(ctx, u)
 	if err != nil {
 		return err
 	}
-	w.sameVariants(variants)
+	w.checkSameVariants(variants)
 	for _, v := range variants {
 		file, err := resolve(u, v.uri)
 		if err != nil {
 			return fmt.Errorf("variant %q: %w", v.uri, err)
 		}
-		c := &classic{url: file, segments: map[uint64]segment{}}
-		c.checker = checker{rec: w.rec, file: name(file), classic: true}
+		c := &classicFollower{url: file, segments: map[uint64]segment{}}
+		c.checker = checker{rec: w.rec, file: fileName(file), classic: true}
 		c.rendition = renditionOf(strings.TrimPrefix(c.file, "classic-"))
 		w.classics = append(w.classics, c)
 	}
@@ -57,8 +57,8 @@ func (w *watch) followClassic(ctx context.Context, done <-chan struct{}) error {
 	}
 }
 
-// sameVariants compares the classic multivariant playlist with the low-latency one.
-func (w *watch) sameVariants(classics []variant) {
+// checkSameVariants compares the classic multivariant playlist with the low-latency one.
+func (w *session) checkSameVariants(classics []variant) {
 	if len(classics) != len(w.variants) {
 		w.rec.fault(ruleMaster, classicFile, "%d variants, the low-latency one has %d", len(classics), len(w.variants))
 		return
@@ -71,12 +71,12 @@ func (w *watch) sameVariants(classics []variant) {
 	}
 }
 
-func (c *classic) reload(ctx context.Context, cl *client) error {
+func (c *classicFollower) reload(ctx context.Context, cl *client) error {
 	res, err := cl.get(ctx, c.url, true)
 	if err != nil {
 		return err
 	}
-	if c.now == nil && (res.status == http.StatusNotFound || res.status == http.StatusServiceUnavailable) {
+	if c.latest == nil && (res.status == http.StatusNotFound || res.status == http.StatusServiceUnavailable) {
 		return nil // no segment is complete yet, or the wait for one timed out
 	}
 	if res.status != http.StatusOK {
@@ -88,23 +88,23 @@ func (c *classic) reload(ctx context.Context, cl *client) error {
 		c.fault(ruleParse, "", "%v", err)
 		return nil
 	}
-	cl.playlistHeaders(res, false, false, true)
-	c.whole(p)
-	if c.now != nil {
-		c.progress(c.now, p)
+	cl.checkPlaylistHeaders(res, false, false, true)
+	c.checkPlaylist(p)
+	if c.latest != nil {
+		c.checkUpdate(c.latest, p)
 	}
-	c.now = p
+	c.latest = p
 	for _, s := range p.segments {
 		c.segments[s.number] = s
 	}
 	return nil
 }
 
-// against compares the listed segments with those of the low-latency playlist.
-func (c *classic) against(f, main *follower) {
-	byURI := map[string]*taken{}
-	for i := range f.taker.segments {
-		byURI[f.taker.segments[i].uri] = &f.taker.segments[i]
+// compareWith compares the listed segments with those of the low-latency playlist.
+func (c *classicFollower) compareWith(f, main *follower) {
+	byURI := map[string]*fetchedSegment{}
+	for i := range f.fetcher.segments {
+		byURI[f.fetcher.segments[i].uri] = &f.fetcher.segments[i]
 	}
 	common, longest := 0, 1
 	for _, s := range c.segments {
@@ -126,19 +126,19 @@ func (c *classic) against(f, main *follower) {
 		want.number, want.uri, want.parts = s.number, s.uri, nil
 		// It omits discontinuities across which the media continues.
 		want.disc, want.discSeq = want.disc && s.disc, min(want.discSeq, s.discSeq)
-		if !s.same(&want) {
-			c.fault(ruleClassic, at(&s), "it is %v; in %s it is %v", &s, f.file, &want)
+		if !s.equal(&want) {
+			c.fault(ruleClassic, segmentLabel(&s), "it is %v; in %s it is %v", &s, f.file, &want)
 		}
-		if previous, ok := c.segments[s.number-1]; ok && !f.opts.Pauses && !s.disc && !first.keyframe() {
-			if names := previous.split(); len(names) < live.MaxGroup && byURI[names[0].String()].keyframe() {
-				c.fault(ruleClassic, at(&s), "it does not start with a keyframe")
+		if previous, ok := c.segments[s.number-1]; ok && !f.opts.Pauses && !s.disc && !first.startsWithKeyframe() {
+			if names := previous.split(); len(names) < live.MaxGroup && byURI[names[0].String()].startsWithKeyframe() {
+				c.fault(ruleClassic, segmentLabel(&s), "it does not start with a keyframe")
 			}
 		}
 	}
-	if slices.ContainsFunc(main.taker.segments, func(t taken) bool { return !t.keyframe() }) {
+	if slices.ContainsFunc(main.fetcher.segments, func(t fetchedSegment) bool { return !t.startsWithKeyframe() }) {
 		longest = live.MaxGroup
 	}
-	if n := len(f.taker.segments); common == 0 && n >= 2*longest {
+	if n := len(f.fetcher.segments); common == 0 && n >= 2*longest {
 		c.fault(ruleClassic, "", "it lists none of the %d segments of %s", n, f.file)
 	}
 }
@@ -149,13 +149,15 @@ func (s *segment) split() []m3u8.Name {
 	return n.Split()
 }
 
-// merges reports whether a playlist has a merged segment, and so follows the keyframe interval.
-func (p *playlist) merges() bool {
+// hasMergedSegments reports whether a playlist has a merged segment, and so follows the keyframe
+// interval.
+func (p *playlist) hasMergedSegments() bool {
 	return slices.ContainsFunc(p.segments, func(s segment) bool { return len(s.split()) > 1 })
 }
 
-// keyframe reports whether a segment was fetched, and starts with a keyframe or has no video.
-func (t *taken) keyframe() bool {
+// startsWithKeyframe reports whether a segment was fetched, and starts with a keyframe or has no
+// video.
+func (t *fetchedSegment) startsWithKeyframe() bool {
 	if t == nil {
 		return false
 	}

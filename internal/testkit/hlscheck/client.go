@@ -26,7 +26,7 @@ type response struct {
 	answered time.Time // when the header arrived
 }
 
-func (r *response) took() time.Duration { return r.answered.Sub(r.began) }
+func (r *response) elapsed() time.Duration { return r.answered.Sub(r.began) }
 
 // client sends requests and remembers file hashes, to check that files never change.
 type client struct {
@@ -34,24 +34,24 @@ type client struct {
 	rec       *recorder
 	tolerance time.Duration
 
-	mu   sync.Mutex
-	sums map[string][sha256.Size]byte // of immutable files, by URL
+	mu        sync.Mutex
+	checksums map[string][sha256.Size]byte // of immutable files, by URL
 }
 
 var gzipReaders = sync.Pool{New: func() any { return new(gzip.Reader) }}
 
 // get fetches a URL. It returns an error only if there is no readable response.
-func (c *client) get(ctx context.Context, u string, zip bool, header ...string) (*response, error) {
-	return c.do(ctx, http.MethodGet, u, zip, header...)
+func (c *client) get(ctx context.Context, u string, useGzip bool, header ...string) (*response, error) {
+	return c.do(ctx, http.MethodGet, u, useGzip, header...)
 }
 
-func (c *client) do(ctx context.Context, method, u string, zip bool, header ...string) (*response, error) {
+func (c *client) do(ctx context.Context, method, u string, useGzip bool, header ...string) (*response, error) {
 	q, err := http.NewRequestWithContext(ctx, method, u, nil)
 	if err != nil {
 		return nil, err
 	}
 	q.Header.Set("Accept-Encoding", "identity")
-	if zip {
+	if useGzip {
 		q.Header.Set("Accept-Encoding", "gzip")
 	}
 	for i := 0; i < len(header); i += 2 {
@@ -80,30 +80,30 @@ func (c *client) do(ctx context.Context, method, u string, zip bool, header ...s
 		if r.body, err = io.ReadAll(z); err != nil {
 			return nil, fmt.Errorf("unpack %s: %w", u, err)
 		}
-		if !zip {
-			c.rec.fault(ruleHeaders, name(u), "compressed, which was not asked for")
+		if !useGzip {
+			c.rec.fault(ruleHeaders, fileName(u), "compressed, which was not asked for")
 		}
 	}
 	if method == http.MethodGet {
-		c.general(r, len(raw))
+		c.checkCommonHeaders(r, len(raw))
 	}
 	return r, nil
 }
 
-// general checks the headers that all responses must have.
-func (c *client) general(r *response, length int) {
+// checkCommonHeaders checks the headers that all responses must have.
+func (c *client) checkCommonHeaders(r *response, length int) {
 	if r.header.Get("Access-Control-Allow-Origin") != "*" {
-		c.rec.fault(ruleHeaders, name(r.url), "Access-Control-Allow-Origin is %q", r.header.Get("Access-Control-Allow-Origin"))
+		c.rec.fault(ruleHeaders, fileName(r.url), "Access-Control-Allow-Origin is %q", r.header.Get("Access-Control-Allow-Origin"))
 	}
 	if got := r.header.Get("Content-Length"); got != strconv.Itoa(length) {
-		c.rec.fault(ruleHeaders, name(r.url), "Content-Length is %q for %d bytes", got, length)
+		c.rec.fault(ruleHeaders, fileName(r.url), "Content-Length is %q for %d bytes", got, length)
 	}
 	if r.status >= 400 {
 		if age, ok := maxAge(r.header.Get("Cache-Control")); !ok || age > 1 {
-			c.rec.fault(ruleHeaders, name(r.url), "an error (%d) may be cached: %q", r.status, r.header.Get("Cache-Control"))
+			c.rec.fault(ruleHeaders, fileName(r.url), "an error (%d) may be cached: %q", r.status, r.header.Get("Cache-Control"))
 		}
 		if len(r.body) == 0 {
-			c.rec.fault(ruleHeaders, name(r.url), "an error (%d) without a reason", r.status)
+			c.rec.fault(ruleHeaders, fileName(r.url), "an error (%d) without a reason", r.status)
 		}
 	}
 }
@@ -123,63 +123,63 @@ func maxAge(cacheControl string) (seconds int, ok bool) {
 	return 0, false
 }
 
-// playlistHeaders checks a playlist response's headers. The response to a blocking reload (named)
-// may be cached for 12 s, and others not at all.
-func (c *client) playlistHeaders(r *response, named, ended bool, zip bool) {
+// checkPlaylistHeaders checks a playlist response's headers. The response to a blocking reload may
+// be cached for 12 s, and others not at all.
+func (c *client) checkPlaylistHeaders(r *response, blocking, ended bool, useGzip bool) {
 	h := r.header
 	if ct := h.Get("Content-Type"); ct != "application/vnd.apple.mpegurl" {
-		c.rec.fault(ruleHeaders, name(r.url), "Content-Type is %q", ct)
+		c.rec.fault(ruleHeaders, fileName(r.url), "Content-Type is %q", ct)
 	}
-	if zip && h.Get("Content-Encoding") != "gzip" {
-		c.rec.fault(ruleHeaders, name(r.url), "not compressed, which was asked for")
+	if useGzip && h.Get("Content-Encoding") != "gzip" {
+		c.rec.fault(ruleHeaders, fileName(r.url), "not compressed, which was asked for")
 	}
 	if !strings.Contains(h.Get("Vary"), "Accept-Encoding") {
-		c.rec.fault(ruleHeaders, name(r.url), "Vary is %q", h.Get("Vary"))
+		c.rec.fault(ruleHeaders, fileName(r.url), "Vary is %q", h.Get("Vary"))
 	}
 	age, ok := maxAge(h.Get("Cache-Control"))
 	switch {
-	case !ok, !named && age != 0, age > 12:
-		c.rec.fault(ruleHeaders, name(r.url), "Cache-Control is %q", h.Get("Cache-Control"))
-	case named && !ended && age != 12:
-		c.rec.fault(ruleHeaders, name(r.url), "Cache-Control is %q: it could be cached for 12 s", h.Get("Cache-Control"))
+	case !ok, !blocking && age != 0, age > 12:
+		c.rec.fault(ruleHeaders, fileName(r.url), "Cache-Control is %q", h.Get("Cache-Control"))
+	case blocking && !ended && age != 12:
+		c.rec.fault(ruleHeaders, fileName(r.url), "Cache-Control is %q: it could be cached for 12 s", h.Get("Cache-Control"))
 	}
 }
 
-// media fetches an immutable file and records its hash.
-func (c *client) media(ctx context.Context, u string) (*response, error) {
+// getMedia fetches an immutable file and records its hash.
+func (c *client) getMedia(ctx context.Context, u string) (*response, error) {
 	r, err := c.get(ctx, u, false)
 	if err == nil && r.status == http.StatusOK {
-		c.mediaAnswer(r)
+		c.checkMediaResponse(r)
 	}
 	return r, err
 }
 
-// mediaAnswer checks an immutable file's headers, and compares its content with any earlier
+// checkMediaResponse checks an immutable file's headers, and compares its content with any earlier
 // response.
-func (c *client) mediaAnswer(r *response) {
+func (c *client) checkMediaResponse(r *response) {
 	if cc := r.header.Get("Cache-Control"); !strings.Contains(cc, "immutable") || !strings.Contains(cc, "public") {
-		c.rec.fault(ruleHeaders, name(r.url), "Cache-Control is %q for what never changes", cc)
+		c.rec.fault(ruleHeaders, fileName(r.url), "Cache-Control is %q for what never changes", cc)
 	}
 	if r.header.Get("Accept-Ranges") != "bytes" {
-		c.rec.fault(ruleHeaders, name(r.url), "Accept-Ranges is %q", r.header.Get("Accept-Ranges"))
+		c.rec.fault(ruleHeaders, fileName(r.url), "Accept-Ranges is %q", r.header.Get("Accept-Ranges"))
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	sum := sha256.Sum256(r.body)
-	if old, ok := c.sums[r.url]; ok && old != sum {
-		c.rec.fault(ruleImmutable, name(r.url), "other bytes than before")
+	if old, ok := c.checksums[r.url]; ok && old != sum {
+		c.rec.fault(ruleImmutable, fileName(r.url), "other bytes than before")
 	}
-	c.sums[r.url] = sum
+	c.checksums[r.url] = sum
 }
 
-// contentType checks a media file's Content-Type.
-func (c *client) contentType(r *response, video bool) {
+// checkContentType checks a media file's Content-Type.
+func (c *client) checkContentType(r *response, video bool) {
 	want := "audio/mp4"
 	if video {
 		want = "video/mp4"
 	}
 	if ct := r.header.Get("Content-Type"); ct != want {
-		c.rec.fault(ruleHeaders, name(r.url), "Content-Type is %q, not %q", ct, want)
+		c.rec.fault(ruleHeaders, fileName(r.url), "Content-Type is %q, not %q", ct, want)
 	}
 }
 
@@ -196,8 +196,8 @@ func resolve(base, ref string) (string, error) {
 	return u.String(), nil
 }
 
-// name is the last element of a URL's path, with the query.
-func name(u string) string {
+// fileName is the last element of a URL's path, with the query.
+func fileName(u string) string {
 	p, err := url.Parse(u)
 	if err != nil {
 		return u

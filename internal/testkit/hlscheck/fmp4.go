@@ -87,7 +87,7 @@ type chunk struct {
 	timescale   uint32
 	key         bool // a sample is an IDR picture, or marked as sync
 	independent bool // that, or a recovery point
-	sum         [sha256.Size]byte
+	checksum    [sha256.Size]byte
 }
 
 func (c *chunk) length() time.Duration { return ticks(c.duration, c.timescale) }
@@ -121,7 +121,7 @@ func parseChunks(init *initSegment, data []byte) ([]chunk, error) {
 		if err != nil {
 			return nil, fmt.Errorf("chunk at %d: %w", from, err)
 		}
-		c.sum = sha256.Sum256(data[from : len(data)-r.Len()])
+		c.checksum = sha256.Sum256(data[from : len(data)-r.Len()])
 		all = append(all, c)
 	}
 	if len(all) == 0 {
@@ -160,7 +160,7 @@ func parseChunk(init *initSegment, f *mp4.Fragment) (c chunk, err error) {
 		key, recovery := !mp4.DecodeSampleFlags(s.Flags).SampleIsNonSync, false
 		if t.avc {
 			idr := false
-			if idr, recovery, err = accessUnit(s.Data); err != nil {
+			if idr, recovery, err = scanAccessUnit(s.Data); err != nil {
 				return c, fmt.Errorf("sample %d: %w", i, err)
 			}
 			if idr && !key || key && !idr && !recovery {
@@ -174,9 +174,9 @@ func parseChunk(init *initSegment, f *mp4.Fragment) (c chunk, err error) {
 	return c, nil
 }
 
-// accessUnit looks for an IDR picture and for a recovery point SEI in H.264 NAL units with lengths
-// of four bytes (ISO/IEC 14496-10, sections 7.3.1 and D.1.8).
-func accessUnit(b []byte) (idr, recovery bool, err error) {
+// scanAccessUnit looks for an IDR picture and for a recovery point SEI in H.264 NAL units with
+// lengths of four bytes (ISO/IEC 14496-10, sections 7.3.1 and D.1.8).
+func scanAccessUnit(b []byte) (idr, recovery bool, err error) {
 	for len(b) > 0 {
 		if len(b) < 5 {
 			return false, false, errors.New("a NAL unit is cut off")
@@ -218,8 +218,8 @@ func hasRecoveryPoint(sei []byte) bool {
 	return false
 }
 
-// ordered reports whether chunks are sorted by start time, audio first on a tie.
-func ordered(chunks []chunk) bool {
+// isOrdered reports whether chunks are sorted by start time, audio first on a tie.
+func isOrdered(chunks []chunk) bool {
 	return slices.IsSortedFunc(chunks, func(a, b chunk) int {
 		// Starts are compared as fractions: rounding must not make or break a tie.
 		x, y := a.dts*uint64(b.timescale), b.dts*uint64(a.timescale)

@@ -24,7 +24,7 @@ func TestAccessUnit(t *testing.T) {
 		"three bytes":                 {data: []byte{0, 0, 0}, bad: true},
 	}
 	for name, tt := range tests {
-		idr, recovery, err := accessUnit(tt.data)
+		idr, recovery, err := scanAccessUnit(tt.data)
 		if (err != nil) != tt.bad || err == nil && (idr != tt.idr || recovery != tt.recovery) {
 			t.Errorf("%s: got %v, %v, %v", name, idr, recovery, err)
 		}
@@ -33,7 +33,7 @@ func TestAccessUnit(t *testing.T) {
 
 func FuzzAccessUnit(f *testing.F) {
 	f.Add(append(nal(0x06, 1, 2, 0, 0, 6, 1, 0xc4, 0x80), nal(0x41, 1)...))
-	f.Fuzz(func(_ *testing.T, b []byte) { _, _, _ = accessUnit(b) })
+	f.Fuzz(func(_ *testing.T, b []byte) { _, _, _ = scanAccessUnit(b) })
 }
 
 func TestOrdered(t *testing.T) {
@@ -49,7 +49,7 @@ func TestOrdered(t *testing.T) {
 		"a tie at 1/15 s":      {[]chunk{video(6000), audio(3200)}, false},
 		"less than a tick":     {[]chunk{video(5999), audio(3200)}, true},
 	} {
-		if got := ordered(tt.chunks); got != tt.want {
+		if got := isOrdered(tt.chunks); got != tt.want {
 			t.Errorf("%s: got %v", name, got)
 		}
 	}

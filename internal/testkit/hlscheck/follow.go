@@ -46,39 +46,39 @@ func Follow(ctx context.Context, master string, opts Options) (*Report, error) {
 		opts.Client = &http.Client{Transport: tr, Timeout: 30 * time.Second}
 	}
 	rec := newRecorder()
-	w := &watch{
-		opts: &opts, rec: rec, master: master,
-		client: &client{http: opts.Client, rec: rec, tolerance: opts.Tolerance, sums: map[string][32]byte{}},
+	w := &session{
+		opts: &opts, rec: rec, masterURL: master,
+		client: &client{http: opts.Client, rec: rec, tolerance: opts.Tolerance, checksums: map[string][32]byte{}},
 	}
 	err := w.run(ctx)
 	r := &Report{Renditions: map[string]*Stats{}}
 	for _, f := range w.followers {
 		r.Renditions[f.file] = &f.stats
-		r.Ended = r.Ended || f.now != nil && f.now.ended
+		r.Ended = r.Ended || f.latest != nil && f.latest.ended
 	}
 	r.Violations, r.Counts = rec.violations()
 	return r, err
 }
 
-// watch holds the state of one call to Follow.
-type watch struct {
-	opts   *Options
-	rec    *recorder
-	client *client
-	master string
+// session holds the state of one call to Follow.
+type session struct {
+	opts      *Options
+	rec       *recorder
+	client    *client
+	masterURL string
 
 	variants  []variant
 	followers []*follower
-	classics  []*classic
+	classics  []*classicFollower
 }
 
-func (w *watch) run(ctx context.Context) error {
+func (w *session) run(ctx context.Context) error {
 	var err error
-	if w.variants, err = w.loadMaster(ctx, w.master); err != nil {
+	if w.variants, err = w.loadMaster(ctx, w.masterURL); err != nil {
 		return err
 	}
 	for _, v := range w.variants {
-		u, err := resolve(w.master, v.uri)
+		u, err := resolve(w.masterURL, v.uri)
 		if err != nil {
 			return fmt.Errorf("variant %q: %w", v.uri, err)
 		}
@@ -98,7 +98,7 @@ func (w *watch) run(ctx context.Context) error {
 	for i, f := range w.followers {
 		all.Go(func() {
 			if i > 0 {
-				w.awaitFirst(ctx, f)
+				w.awaitPlaylist(ctx, f)
 			}
 			if errs[i] = f.run(ctx, deadline); errs[i] != nil {
 				cancel() // stop the other followers
@@ -106,12 +106,12 @@ func (w *watch) run(ctx context.Context) error {
 		})
 	}
 	done := make(chan struct{})
-	var beside sync.WaitGroup
-	beside.Go(func() { errs[len(errs)-2] = w.followClassic(ctx, done) })
-	beside.Go(func() { errs[len(errs)-1] = w.probe(ctx) })
+	var auxiliary sync.WaitGroup
+	auxiliary.Go(func() { errs[len(errs)-2] = w.followClassic(ctx, done) })
+	auxiliary.Go(func() { errs[len(errs)-1] = w.probe(ctx) })
 	all.Wait()
 	close(done)
-	beside.Wait()
+	auxiliary.Wait()
 	for i, err := range errs {
 		if errors.Is(err, context.Canceled) {
 			errs[i] = nil // caused by another error or by the caller
@@ -127,8 +127,8 @@ func (w *watch) run(ctx context.Context) error {
 	return nil
 }
 
-// awaitFirst waits up to a target duration for a secondary rendition's playlist to appear.
-func (w *watch) awaitFirst(ctx context.Context, f *follower) {
+// awaitPlaylist waits up to a target duration for a secondary rendition's playlist to appear.
+func (w *session) awaitPlaylist(ctx context.Context, f *follower) {
 	until := time.Now().Add(targetDuration)
 	for time.Now().Before(until) {
 		if res, err := w.client.get(ctx, f.url, false); err != nil || res.status != http.StatusNotFound {
@@ -141,24 +141,24 @@ func (w *watch) awaitFirst(ctx context.Context, f *follower) {
 }
 
 // loadMaster fetches and parses a multivariant playlist.
-func (w *watch) loadMaster(ctx context.Context, u string) ([]variant, error) {
+func (w *session) loadMaster(ctx context.Context, u string) ([]variant, error) {
 	res, err := w.client.get(ctx, u, true)
 	if err != nil {
 		return nil, err
 	}
 	if res.status != http.StatusOK {
-		return nil, fmt.Errorf("%s answers with status %d: %s", name(u), res.status, res.body)
+		return nil, fmt.Errorf("%s answers with status %d: %s", fileName(u), res.status, res.body)
 	}
-	w.client.playlistHeaders(res, false, false, true)
+	w.client.checkPlaylistHeaders(res, false, false, true)
 	all, err := parseMaster(string(res.body))
 	if err != nil {
-		w.rec.fault(ruleMaster, name(u), "%v", err)
-		return nil, fmt.Errorf("%s does not parse: %w", name(u), err)
+		w.rec.fault(ruleMaster, fileName(u), "%v", err)
+		return nil, fmt.Errorf("%s does not parse: %w", fileName(u), err)
 	}
 	return all, nil
 }
 
-// beside returns the URL of a file in the multivariant playlist's directory.
-func (w *watch) beside(file string) string {
-	return w.master[:strings.LastIndexByte(w.master, '/')+1] + file
+// siblingURL returns the URL of a file in the multivariant playlist's directory.
+func (w *session) siblingURL(file string) string {
+	return w.masterURL[:strings.LastIndexByte(w.masterURL, '/')+1] + file
 }

@@ -24,40 +24,40 @@ type follower struct {
 	others []string
 
 	// Owned by the reloading goroutine until following ends.
-	now      *playlist // latest version, with deltas merged
+	latest   *playlist // latest version, with deltas merged
 	requests int       // count, used to vary the requests
 	stats    Stats
 	delays   []time.Duration
-	seen     []sighting
+	seen     []partSighting
 	parts    map[uint64]int // part counts of the complete segments that were listed with parts
-	reported []reported
+	reported []receivedReport
 
-	taker taker // owned by the fetching goroutine until following ends
+	fetcher fetcher // owned by the fetching goroutine until following ends
 }
 
-// sighting is when a part was first known to be listed.
-type sighting struct {
+// partSighting is when a part was first known to be listed.
+type partSighting struct {
 	segment uint64
 	part    int
 	at      time.Time
 }
 
-// reported is a rendition report, and when it was read.
-type reported struct {
+// receivedReport is a rendition report, and when it was read.
+type receivedReport struct {
 	report
 	at   time.Time
 	slow time.Duration // part target of the playlist that contained it
 }
 
-// version is a playlist version, as passed to the fetching goroutine.
-type version struct {
+// playlistVersion is a playlist version, as passed to the fetching goroutine.
+type playlistVersion struct {
 	p    *playlist
-	hint *hint // preload hint that this version confirms or refutes
+	hint *hintRequest // preload hint that this version confirms or refutes
 	at   time.Time
 }
 
-// hint is a request for a preload hint's part.
-type hint struct {
+// hintRequest is a request for a preload hint's part.
+type hintRequest struct {
 	uri  string
 	done chan struct{}
 	res  *response
@@ -65,27 +65,27 @@ type hint struct {
 }
 
 func newFollower(rec *recorder, opts *Options, c *client, url string) *follower {
-	file := name(url)
+	file := fileName(url)
 	f := &follower{
 		checker: checker{rec: rec, file: file, rendition: media.RenditionID(file[:max(0, len(file)-len(".m3u8"))])},
 		opts:    opts, client: c, url: url, parts: map[uint64]int{},
 	}
-	f.taker = taker{checker: &f.checker, client: c, base: url, pauses: opts.Pauses, inits: map[string]*initSegment{}, next: map[uint32]uint64{}}
+	f.fetcher = fetcher{checker: &f.checker, client: c, base: url, pauses: opts.Pauses, inits: map[string]*initSegment{}, nextDTS: map[uint32]uint64{}}
 	return f
 }
 
-// errOver signals the normal end of following.
-var errOver = errors.New("the live has ended, or the time is over")
+// errDone signals the normal end of following.
+var errDone = errors.New("the live has ended, or the time is over")
 
 // run follows until the deadline or the end of the stream. It returns an error if it cannot
 // continue.
 func (f *follower) run(ctx context.Context, deadline time.Time) error {
 	// a minute of parts, so that fetching does not delay reloading
-	versions := make(chan version, 256)
+	versions := make(chan playlistVersion, 256)
 	var fetching sync.WaitGroup
 	fetching.Go(func() {
 		for v := range versions {
-			f.taker.take(ctx, v)
+			f.fetcher.fetchNew(ctx, v)
 		}
 	})
 	var hinting sync.WaitGroup
@@ -93,9 +93,9 @@ func (f *follower) run(ctx context.Context, deadline time.Time) error {
 	close(versions)
 	hinting.Wait()
 	fetching.Wait()
-	f.stats.add(&f.taker.stats)
+	f.stats.add(&f.fetcher.stats)
 	f.stats.Delay = delayOf(f.delays)
-	if errors.Is(err, errOver) {
+	if errors.Is(err, errDone) {
 		err = nil
 	}
 	return err
@@ -103,7 +103,7 @@ func (f *follower) run(ctx context.Context, deadline time.Time) error {
 
 // reload reloads the playlist part by part, and sends each version to the fetching goroutine. It
 // also requests the preload hints, on goroutines that hinting tracks.
-func (f *follower) reload(ctx context.Context, deadline time.Time, versions chan<- version, hinting *sync.WaitGroup) error {
+func (f *follower) reload(ctx context.Context, deadline time.Time, versions chan<- playlistVersion, hinting *sync.WaitGroup) error {
 	p, res, err := f.load(ctx, "", false)
 	if err != nil {
 		return err
@@ -111,25 +111,25 @@ func (f *follower) reload(ctx context.Context, deadline time.Time, versions chan
 	if p == nil {
 		return fmt.Errorf("%s answers with status %d", f.file, res.status)
 	}
-	var pending *hint
+	var pending *hintRequest
 	for {
 		f.accept(p, res)
-		v := version{p: p, at: res.answered}
+		v := playlistVersion{p: p, at: res.answered}
 		if pending != nil && (pending.uri != p.hint || p.ended) {
 			v.hint, pending = pending, nil // the hint's outcome is now known
 		}
 		versions <- v
 		if p.ended {
-			f.afterEnd(ctx)
-			return errOver
+			f.checkEnded(ctx)
+			return errDone
 		}
 		if f.expired(deadline) {
 			return nil
 		}
 		if p.hint != "" && pending == nil {
-			pending = f.ask(ctx, p.hint, hinting)
+			pending = f.requestHint(ctx, p.hint, hinting)
 		}
-		if p, res, err = f.next(ctx, deadline); err != nil {
+		if p, res, err = f.awaitNext(ctx, deadline); err != nil {
 			return err
 		}
 	}
@@ -145,9 +145,9 @@ func (f *follower) expired(deadline time.Time) bool {
 	}
 }
 
-// ask starts a request for a preload hint's part.
-func (f *follower) ask(ctx context.Context, uri string, hinting *sync.WaitGroup) *hint {
-	h := &hint{uri: uri, done: make(chan struct{})}
+// requestHint starts a request for a preload hint's part.
+func (f *follower) requestHint(ctx context.Context, uri string, hinting *sync.WaitGroup) *hintRequest {
+	h := &hintRequest{uri: uri, done: make(chan struct{})}
 	hinting.Go(func() {
 		defer close(h.done)
 		u, err := resolve(f.url, uri)
@@ -160,13 +160,13 @@ func (f *follower) ask(ctx context.Context, uri string, hinting *sync.WaitGroup)
 	return h
 }
 
-// next repeats a blocking reload for the next part until it gets a playlist.
-func (f *follower) next(ctx context.Context, deadline time.Time) (*playlist, *response, error) {
+// awaitNext repeats a blocking reload for the next part until it gets a playlist.
+func (f *follower) awaitNext(ctx context.Context, deadline time.Time) (*playlist, *response, error) {
 	for {
 		if err := ctx.Err(); err != nil {
 			return nil, nil, err
 		}
-		segment, part := f.now.next()
+		segment, part := f.latest.next()
 		f.requests++
 		query := fmt.Sprintf("?_HLS_msn=%d&_HLS_part=%d", segment, part)
 		skip := f.requests%2 == 0
@@ -179,54 +179,54 @@ func (f *follower) next(ctx context.Context, deadline time.Time) (*playlist, *re
 		}
 		switch {
 		case res.status == http.StatusServiceUnavailable:
-			f.pause(res)
+			f.checkTimeout(res)
 			if f.expired(deadline) {
-				return nil, nil, errOver
+				return nil, nil, errDone
 			}
-			f.breathe(ctx)
+			f.backOff(ctx)
 			continue
 		case p == nil:
 			return nil, nil, fmt.Errorf("%s answers with status %d: %s", f.file+query, res.status, res.body)
 		case !p.lists(segment, part) && !p.ended:
 			f.fault(ruleBlocking, query, "the answer does not list what was named")
-			f.breathe(ctx)
+			f.backOff(ctx)
 		}
-		if took := res.took(); !p.ended {
+		if took := res.elapsed(); !p.ended {
 			f.delays = append(f.delays, took)
 			if took > p.partTarget+f.opts.Tolerance && !f.opts.Pauses {
 				f.fault(ruleLate, query, "the answer took %v of %v", took, p.partTarget)
 			}
 		}
 		if skip {
-			f.delta(ctx, query[:len(query)-len("&_HLS_skip=YES")], p)
+			f.checkDelta(ctx, query[:len(query)-len("&_HLS_skip=YES")], p)
 		}
 		return p, res, nil
 	}
 }
 
-// breathe pauses briefly, to avoid a busy loop if the server responds at once with nothing new.
-func (f *follower) breathe(ctx context.Context) {
+// backOff pauses briefly, to avoid a busy loop if the server responds at once with nothing new.
+func (f *follower) backOff(ctx context.Context) {
 	_ = retry.Sleep(ctx, 50*time.Millisecond)
 }
 
-// pause checks a blocking reload that timed out with status 503.
-func (f *follower) pause(res *response) {
+// checkTimeout checks a blocking reload that timed out with status 503.
+func (f *follower) checkTimeout(res *response) {
 	f.stats.Pauses++
 	// A busy machine cannot make an answer early, so a large tolerance applies only to lateness.
 	earliest := 3*targetDuration - min(f.opts.Tolerance, time.Second)
-	if took := res.took(); took < earliest || took > 3*targetDuration+f.opts.Tolerance {
+	if took := res.elapsed(); took < earliest || took > 3*targetDuration+f.opts.Tolerance {
 		f.fault(ruleBlocking, "", "given up after %v, not after three target durations", took)
 	}
 	if !f.opts.Pauses {
-		f.fault(rulePaused, "", "after segment %d", f.now.last().number)
+		f.fault(rulePaused, "", "after segment %d", f.latest.last().number)
 	}
 }
 
 // load fetches the playlist and merges any delta update. The playlist is nil unless the status is
-// 200. named is set for a blocking reload.
-func (f *follower) load(ctx context.Context, query string, named bool) (*playlist, *response, error) {
-	zip := f.requests%3 != 0
-	res, err := f.client.get(ctx, f.url+query, zip)
+// 200.
+func (f *follower) load(ctx context.Context, query string, blocking bool) (*playlist, *response, error) {
+	useGzip := f.requests%3 != 0
+	res, err := f.client.get(ctx, f.url+query, useGzip)
 	if err != nil || res.status != http.StatusOK {
 		return nil, res, err
 	}
@@ -235,11 +235,11 @@ func (f *follower) load(ctx context.Context, query string, named bool) (*playlis
 		f.fault(ruleParse, query, "%v", err)
 		return nil, res, fmt.Errorf("%s does not parse: %w", f.file+query, err)
 	}
-	f.client.playlistHeaders(res, named, p.ended, zip)
+	f.client.checkPlaylistHeaders(res, blocking, p.ended, useGzip)
 	if p.skipped == 0 {
 		return p, res, nil
 	}
-	whole, err := f.merged(p)
+	whole, err := f.mergeDelta(p)
 	if err != nil {
 		f.fault(ruleDelta, query, "%v", err)
 		return nil, res, fmt.Errorf("%s cannot be merged: %w", f.file+query, err)
@@ -247,8 +247,8 @@ func (f *follower) load(ctx context.Context, query string, named bool) (*playlis
 	return whole, res, nil
 }
 
-// merged checks which segments a delta update skips, and merges it.
-func (f *follower) merged(p *playlist) (*playlist, error) {
+// mergeDelta checks which segments a delta update skips, and merges it.
+func (f *follower) mergeDelta(p *playlist) (*playlist, error) {
 	f.stats.Deltas++
 	if p.ended {
 		f.fault(ruleDelta, "", "a playlist that has ended skips segments")
@@ -262,11 +262,12 @@ func (f *follower) merged(p *playlist) (*playlist, error) {
 	if left <= skipUntil {
 		f.fault(ruleDelta, "", "segments are skipped that are only %v from the end of the last complete one", left)
 	}
-	return merge(f.now, p)
+	return merge(f.latest, p)
 }
 
-// delta compares a merged delta update with the full playlist, if that is still the same version.
-func (f *follower) delta(ctx context.Context, query string, p *playlist) {
+// checkDelta compares a merged delta update with the full playlist, if that is still the same
+// version.
+func (f *follower) checkDelta(ctx context.Context, query string, p *playlist) {
 	res, err := f.client.get(ctx, f.url+query, true)
 	if err != nil || res.status != http.StatusOK {
 		f.fault(ruleDelta, query, "cannot fetch the full playlist: %v", err)
@@ -282,18 +283,18 @@ func (f *follower) delta(ctx context.Context, query string, p *playlist) {
 		return
 	}
 	f.stats.DeltasCompared++
-	if !p.same(whole) {
+	if !p.equal(whole) {
 		f.fault(ruleDelta, query, "merged, it is not the whole playlist")
 	}
 }
 
 // accept checks and records a new version.
 func (f *follower) accept(p *playlist, res *response) {
-	f.whole(p)
-	if f.now != nil {
-		f.progress(f.now, p)
+	f.checkPlaylist(p)
+	if f.latest != nil {
+		f.checkUpdate(f.latest, p)
 	}
-	f.now = p
+	f.latest = p
 	f.stats.Playlists++
 	for i := range p.segments {
 		s := &p.segments[i]
@@ -302,18 +303,18 @@ func (f *follower) accept(p *playlist, res *response) {
 		}
 		for n := range s.parts {
 			if k := len(f.seen); k == 0 || f.seen[k-1].segment < s.number || f.seen[k-1].segment == s.number && f.seen[k-1].part < n {
-				f.seen = append(f.seen, sighting{s.number, n, res.answered})
+				f.seen = append(f.seen, partSighting{s.number, n, res.answered})
 			}
 		}
 	}
 	for _, r := range p.reports {
-		f.reported = append(f.reported, reported{r, res.answered, p.partTarget})
+		f.reported = append(f.reported, receivedReport{r, res.answered, p.partTarget})
 	}
-	f.reports(p)
+	f.checkReportList(p)
 }
 
-// reports checks that there is one rendition report for each other rendition.
-func (f *follower) reports(p *playlist) {
+// checkReportList checks that there is one rendition report for each other rendition.
+func (f *follower) checkReportList(p *playlist) {
 	if p.ended {
 		return
 	}
@@ -332,9 +333,9 @@ func (f *follower) reports(p *playlist) {
 	}
 }
 
-// afterEnd checks the responses for a stream that has ended.
-func (f *follower) afterEnd(ctx context.Context) {
-	segment, _ := f.now.next()
+// checkEnded checks the responses for a stream that has ended.
+func (f *follower) checkEnded(ctx context.Context) {
+	segment, _ := f.latest.next()
 	for _, query := range []string{"", "?_HLS_skip=YES", "?_HLS_msn=" + strconv.FormatUint(segment, 10) + "&_HLS_part=0"} {
 		p, res, err := f.load(ctx, query, query != "" && query != "?_HLS_skip=YES")
 		switch {
@@ -344,8 +345,8 @@ func (f *follower) afterEnd(ctx context.Context) {
 			f.fault(ruleEnd, query, "status %d", res.status)
 		case !p.ended:
 			f.fault(ruleEnd, query, "it has no EXT-X-ENDLIST any more")
-		case res.took() > f.opts.Tolerance:
-			f.fault(ruleEnd, query, "it took %v", res.took())
+		case res.elapsed() > f.opts.Tolerance:
+			f.fault(ruleEnd, query, "it took %v", res.elapsed())
 		}
 	}
 }

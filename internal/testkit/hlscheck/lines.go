@@ -74,7 +74,7 @@ func parseAttributes(s string, quoted, plain []string) (attributes, error) {
 		if !slices.Contains(list, name) {
 			return nil, fmt.Errorf("unexpected attribute %s=%s", name, raw)
 		}
-		if _, twice := a[name]; twice {
+		if _, duplicate := a[name]; duplicate {
 			return nil, fmt.Errorf("duplicate attribute %s", name)
 		}
 		a[name] = value
@@ -83,7 +83,7 @@ func parseAttributes(s string, quoted, plain []string) (attributes, error) {
 	return a, nil
 }
 
-func (a attributes) need(names ...string) error {
+func (a attributes) require(names ...string) error {
 	for _, n := range names {
 		if a[n] == "" {
 			return fmt.Errorf("attribute %s is missing", n)

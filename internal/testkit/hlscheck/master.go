@@ -22,7 +22,7 @@ type variant struct {
 	frameRate          string
 }
 
-func (v *variant) video() bool {
+func (v *variant) hasVideo() bool {
 	return slices.ContainsFunc(v.codecs, func(c string) bool { return !strings.HasPrefix(c, "mp4a.") && c != "opus" })
 }
 
@@ -74,7 +74,7 @@ func parseVariant(value string) (*variant, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := a.need("BANDWIDTH", "CODECS"); err != nil {
+	if err := a.require("BANDWIDTH", "CODECS"); err != nil {
 		return nil, err
 	}
 	v := &variant{codecs: strings.Split(a["CODECS"], ","), resolution: a["RESOLUTION"], frameRate: a["FRAME-RATE"]}

@@ -92,7 +92,7 @@ func parsePlaylist(text string) (*playlist, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := reader{p: &playlist{}, once: map[string]bool{}}
+	r := playlistParser{p: &playlist{}, once: map[string]bool{}}
 	for n, l := range lines {
 		if r.p.ended {
 			return nil, fmt.Errorf("line %d follows EXT-X-ENDLIST", n+2)
@@ -104,8 +104,8 @@ func parsePlaylist(text string) (*playlist, error) {
 	return r.finish()
 }
 
-// reader reads the lines of a media playlist.
-type reader struct {
+// playlistParser reads the lines of a media playlist.
+type playlistParser struct {
 	p    *playlist
 	once map[string]bool // single-use tags seen so far
 
@@ -117,7 +117,7 @@ type reader struct {
 	tail       bool // a tag that must follow all segments was seen
 }
 
-func (r *reader) line(l string) error {
+func (r *playlistParser) line(l string) error {
 	if !strings.HasPrefix(l, "#") {
 		return r.uri(l)
 	}
@@ -144,7 +144,7 @@ func (r *reader) line(l string) error {
 	return r.media(tag, value)
 }
 
-func (r *reader) header(tag, value string) (err error) {
+func (r *playlistParser) header(tag, value string) (err error) {
 	p := r.p
 	switch tag {
 	case "#EXT-X-VERSION":
@@ -182,12 +182,12 @@ func (r *reader) header(tag, value string) (err error) {
 	return err
 }
 
-func (r *reader) control(value string) error {
+func (r *playlistParser) control(value string) error {
 	a, err := parseAttributes(value, nil, []string{"CAN-BLOCK-RELOAD", "PART-HOLD-BACK", "HOLD-BACK", "CAN-SKIP-UNTIL"})
 	if err != nil {
 		return err
 	}
-	if err := a.need("CAN-BLOCK-RELOAD", "PART-HOLD-BACK", "HOLD-BACK", "CAN-SKIP-UNTIL"); err != nil {
+	if err := a.require("CAN-BLOCK-RELOAD", "PART-HOLD-BACK", "HOLD-BACK", "CAN-SKIP-UNTIL"); err != nil {
 		return err
 	}
 	p := r.p
@@ -199,7 +199,7 @@ func (r *reader) control(value string) error {
 	return errors.Join(errs[:]...)
 }
 
-func (r *reader) media(tag, value string) (err error) {
+func (r *playlistParser) media(tag, value string) (err error) {
 	s := &r.open
 	if len(s.parts) > 0 && tag != "#EXT-X-PART" && tag != "#EXTINF" {
 		return errors.New("the tag follows a part of its segment")
@@ -215,7 +215,7 @@ func (r *reader) media(tag, value string) (err error) {
 		if err != nil {
 			return err
 		}
-		if err := a.need("URI"); err != nil {
+		if err := a.require("URI"); err != nil {
 			return err
 		}
 		if a["URI"] == r.currentMap {
@@ -248,12 +248,12 @@ func (r *reader) media(tag, value string) (err error) {
 	return err
 }
 
-func (r *reader) part(value string) error {
+func (r *playlistParser) part(value string) error {
 	a, err := parseAttributes(value, []string{"URI"}, []string{"DURATION", "INDEPENDENT"})
 	if err != nil {
 		return err
 	}
-	if err := a.need("URI", "DURATION"); err != nil {
+	if err := a.require("URI", "DURATION"); err != nil {
 		return err
 	}
 	if r.hasExtinf {
@@ -270,7 +270,7 @@ func (r *reader) part(value string) error {
 	return nil
 }
 
-func (r *reader) uri(l string) error {
+func (r *playlistParser) uri(l string) error {
 	if r.tail {
 		return errors.New("a segment behind the tags of the end")
 	}
@@ -283,7 +283,7 @@ func (r *reader) uri(l string) error {
 }
 
 // close completes the segment being parsed.
-func (r *reader) close() {
+func (r *playlistParser) close() {
 	s := r.open
 	if s.disc {
 		r.discs++
@@ -294,7 +294,7 @@ func (r *reader) close() {
 	r.open, r.begun, r.hasExtinf = segment{}, false, false
 }
 
-func (r *reader) trailer(tag, value string) error {
+func (r *playlistParser) trailer(tag, value string) error {
 	p := r.p
 	switch tag {
 	case "#EXT-X-ENDLIST":
@@ -318,7 +318,7 @@ func (r *reader) trailer(tag, value string) error {
 		if err != nil {
 			return err
 		}
-		if err := a.need("URI", "LAST-MSN"); err != nil {
+		if err := a.require("URI", "LAST-MSN"); err != nil {
 			return err
 		}
 		rep := report{uri: strings.TrimSuffix(a["URI"], withoutParts), part: -1}
@@ -337,7 +337,7 @@ func (r *reader) trailer(tag, value string) error {
 	return nil
 }
 
-func (r *reader) finish() (*playlist, error) {
+func (r *playlistParser) finish() (*playlist, error) {
 	p := r.p
 	switch {
 	case r.hasExtinf:

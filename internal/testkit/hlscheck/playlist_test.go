@@ -53,7 +53,7 @@ func TestParsePlaylist(t *testing.T) {
 	}
 	for i := range want {
 		want[i].date = p.segments[i].date
-		if !p.segments[i].same(&want[i]) {
+		if !p.segments[i].equal(&want[i]) {
 			t.Errorf("got %v, want %v", &p.segments[i], &want[i])
 		}
 	}
@@ -138,7 +138,7 @@ func TestMerge(t *testing.T) {
 	want := *old
 	want.segments = append([]segment(nil), old.segments...)
 	want.segments[1].parts = nil // of what is skipped, no parts are listed
-	if !got.same(&want) {
+	if !got.equal(&want) {
 		t.Errorf("got %v, want %v", got.segments, want.segments)
 	}
 	delta.sequence--
@@ -161,8 +161,8 @@ func FuzzParsePlaylist(f *testing.F) {
 			return
 		}
 		c := checker{rec: newRecorder(), file: "main.m3u8", rendition: "main"}
-		c.whole(p)
-		c.progress(p, p)
+		c.checkPlaylist(p)
+		c.checkUpdate(p, p)
 		if whole, err := merge(p, p); err == nil && whole.skipped != 0 {
 			t.Error("merged, it still skips")
 		}
@@ -179,7 +179,7 @@ audio.m3u8
 
 func TestParseMaster(t *testing.T) {
 	all, err := parseMaster(master)
-	if err != nil || len(all) != 2 || all[0].bandwidth != 2812345 || all[0].uri != "main.m3u8" || !all[0].video() || all[1].video() {
+	if err != nil || len(all) != 2 || all[0].bandwidth != 2812345 || all[0].uri != "main.m3u8" || !all[0].hasVideo() || all[1].hasVideo() {
 		t.Errorf("got %+v, %v", all, err)
 	}
 	for _, change := range [][2]string{

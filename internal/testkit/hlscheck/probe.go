@@ -8,8 +8,8 @@ import (
 )
 
 // probe sends invalid requests, and others that must be answered without blocking.
-func (w *watch) probe(ctx context.Context) error {
-	u, err := resolve(w.master, w.variants[0].uri)
+func (w *session) probe(ctx context.Context) error {
+	u, err := resolve(w.masterURL, w.variants[0].uri)
 	if err != nil {
 		return err
 	}
@@ -23,7 +23,7 @@ func (w *watch) probe(ctx context.Context) error {
 	}
 	far := p.last().number + 50
 	epoch := p.last().epoch().String()
-	part := func(n uint64, part int) string { return w.beside(fmt.Sprintf("main-%s-%d.%d.mp4", epoch, n, part)) }
+	part := func(n uint64, part int) string { return w.siblingURL(fmt.Sprintf("main-%s-%d.%d.mp4", epoch, n, part)) }
 	for _, t := range []struct {
 		method, url string
 		status      int
@@ -33,11 +33,11 @@ func (w *watch) probe(ctx context.Context) error {
 		{"GET", u + "?_HLS_msn=-1", 400},
 		{"GET", u + "?_HLS_msn=nothing", 400},
 		{"GET", u + fmt.Sprintf("?_HLS_msn=%d&_HLS_part=x", p.last().number), 400},
-		{"GET", w.beside("nothing.m3u8"), 404},
-		{"GET", w.beside("main-nothing.mp4"), 404},
+		{"GET", w.siblingURL("nothing.m3u8"), 404},
+		{"GET", w.siblingURL("main-nothing.mp4"), 404},
 		{"GET", part(far, 0), 404},
 		{"GET", part(p.last().number, 999), 404},
-		{"GET", w.beside(fmt.Sprintf("main-999999-%d.0.mp4", p.last().number)), 404},
+		{"GET", w.siblingURL(fmt.Sprintf("main-999999-%d.0.mp4", p.last().number)), 404},
 		{"POST", u, 405},
 		{"HEAD", u, 200},
 		{"OPTIONS", u, 204},
@@ -46,12 +46,12 @@ func (w *watch) probe(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		where := t.method + " " + name(t.url)
+		where := t.method + " " + fileName(t.url)
 		if res.status != t.status {
 			w.rec.fault(ruleErrors, where, "status %d, not %d", res.status, t.status)
 		}
-		if res.took() > w.opts.Tolerance {
-			w.rec.fault(ruleErrors, where, "it took %v", res.took())
+		if res.elapsed() > w.opts.Tolerance {
+			w.rec.fault(ruleErrors, where, "it took %v", res.elapsed())
 		}
 		switch {
 		case t.method == "POST" && res.header.Get("Allow") == "":
@@ -67,7 +67,7 @@ func (w *watch) probe(ctx context.Context) error {
 }
 
 // probeRollOver checks that a part beyond the end of a complete segment means part 0 of the next.
-func (w *watch) probeRollOver(ctx context.Context, u string, p *playlist) error {
+func (w *session) probeRollOver(ctx context.Context, u string, p *playlist) error {
 	n := len(p.segments) - 1
 	if !p.segments[n].complete() {
 		n--

@@ -39,29 +39,29 @@ func TestParsers(t *testing.T) {
 	tests := []struct {
 		name      string
 		text      string
-		want      judges.Reading // what both read
-		partsLeft int            // that hls-parser read, if it set its complaint aside
-		hls, m3u8 string         // complaints, by what is in them; "" for none
+		want      judges.PlaylistResult // what both read
+		partsLeft int                   // that hls-parser read, if it set its complaint aside
+		hls, m3u8 string                // complaints, by what is in them; "" for none
 	}{
-		{"multivariant", master, judges.Reading{Variants: 1}, 0, "", ""},
-		{"live", media(2), judges.Reading{Segments: 3, Parts: 5, PartTarget: 0.21, Target: 2, LowLatency: true}, 0, "", ""},
-		{"many short segments", media(6), judges.Reading{Segments: 7, Parts: 13, PartTarget: 0.21, Target: 2, LowLatency: true}, 5, "", ""},
+		{"multivariant", master, judges.PlaylistResult{Variants: 1}, 0, "", ""},
+		{"live", media(2), judges.PlaylistResult{Segments: 3, Parts: 5, PartTarget: 0.21, Target: 2, LowLatency: true}, 0, "", ""},
+		{"many short segments", media(6), judges.PlaylistResult{Segments: 7, Parts: 13, PartTarget: 0.21, Target: 2, LowLatency: true}, 5, "", ""},
 		{
 			"many short segments and another mistake", strings.Replace(media(6), "DURATION=0.2,URI=\"5.1", "DURATION=0.3,URI=\"5.1", 1),
-			judges.Reading{},
+			judges.PlaylistResult{},
 			0, "maximum duration of any Partial Segment", "",
 		},
-		{"nothing", "", judges.Reading{}, 0, "EXTM3U", ""},
-		{"no target", strings.Replace(media(1), "#EXT-X-TARGETDURATION:2\n", "", 1), judges.Reading{}, 0, "TARGETDURATION", ""},
-		{"no address", strings.Replace(media(1), ",URI=\"0.1.mp4\"", "", 1), judges.Reading{}, 0, "URI attribute is mandatory", "lacks required attribute(s): URI"},
-		{"no hint", strings.Split(media(1), "#EXT-X-PRELOAD")[0], judges.Reading{}, 0, "EXT-X-PRELOAD-HINT", ""},
-		{"no hold-back", strings.Replace(media(1), "PART-HOLD-BACK=0.63,", "", 1), judges.Reading{}, 0, "PART-HOLD-BACK", "PART-HOLD-BACK"},
+		{"nothing", "", judges.PlaylistResult{}, 0, "EXTM3U", ""},
+		{"no target", strings.Replace(media(1), "#EXT-X-TARGETDURATION:2\n", "", 1), judges.PlaylistResult{}, 0, "TARGETDURATION", ""},
+		{"no address", strings.Replace(media(1), ",URI=\"0.1.mp4\"", "", 1), judges.PlaylistResult{}, 0, "URI attribute is mandatory", "lacks required attribute(s): URI"},
+		{"no hint", strings.Split(media(1), "#EXT-X-PRELOAD")[0], judges.PlaylistResult{}, 0, "EXT-X-PRELOAD-HINT", ""},
+		{"no hold-back", strings.Replace(media(1), "PART-HOLD-BACK=0.63,", "", 1), judges.PlaylistResult{}, 0, "PART-HOLD-BACK", "PART-HOLD-BACK"},
 	}
 	var all []judges.Playlist
 	for _, tt := range tests {
 		all = append(all, judges.Playlist{Name: tt.name, Text: tt.text})
 	}
-	v, err := judges.Ask(t.Context(), all, nil)
+	v, err := judges.Parse(t.Context(), all, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -76,7 +76,7 @@ func TestParsers(t *testing.T) {
 	}
 }
 
-func judged(t *testing.T, who string, got judges.Reading, complaint string, want judges.Reading) {
+func judged(t *testing.T, who string, got judges.PlaylistResult, complaint string, want judges.PlaylistResult) {
 	t.Helper()
 	switch said := strings.Join(got.Complaints, "; "); {
 	case complaint != "" && !strings.Contains(said, complaint):
@@ -92,7 +92,7 @@ func judged(t *testing.T, who string, got judges.Reading, complaint string, want
 }
 
 // movie makes a second of fragmented MP4, and takes it apart.
-func movie(t *testing.T) judges.Movie {
+func movie(t *testing.T) judges.FragmentedMP4 {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "movie.mp4")
 	cmd := exec.CommandContext(t.Context(), "ffmpeg", "-v", "error", "-f", "lavfi", "-i", "testsrc2=size=160x90:rate=25", "-f", "lavfi", "-i", "sine=r=48000",
@@ -106,15 +106,15 @@ func movie(t *testing.T) judges.Movie {
 		t.Fatal(err)
 	}
 	at := bytes.Index(b, []byte("moof")) - 4
-	return judges.Movie{Name: "movie", Init: b[:at], Media: b[at:]}
+	return judges.FragmentedMP4{Name: "movie", Init: b[:at], Media: b[at:]}
 }
 
 func TestMP4Box(t *testing.T) {
 	good := movie(t)
 	// The media behind itself: decode times go back.
-	twice := judges.Movie{Name: "twice", Init: good.Init, Media: append(bytes.Clone(good.Media), good.Media...)}
-	noInit := judges.Movie{Name: "no init", Init: good.Init[:24], Media: good.Media}
-	v, err := judges.Ask(t.Context(), nil, []judges.Movie{good, twice, noInit})
+	twice := judges.FragmentedMP4{Name: "twice", Init: good.Init, Media: append(bytes.Clone(good.Media), good.Media...)}
+	noInit := judges.FragmentedMP4{Name: "no init", Init: good.Init[:24], Media: good.Media}
+	v, err := judges.Parse(t.Context(), nil, []judges.FragmentedMP4{good, twice, noInit})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -20,15 +20,15 @@ type Playlist struct {
 	Text string `json:"text"`
 }
 
-// Movie is an init segment and the media that follows it.
-type Movie struct {
+// FragmentedMP4 is an init segment and the media that follows it.
+type FragmentedMP4 struct {
 	Name  string `json:"name"`
 	Init  []byte `json:"init"`
 	Media []byte `json:"media"`
 }
 
-// Reading is one parser's result for a playlist.
-type Reading struct {
+// PlaylistResult is one parser's result for a playlist.
+type PlaylistResult struct {
 	// Complaints lists the parser's errors. If there are any, the other fields are meaningless.
 	Complaints []string `json:"complaints"`
 
@@ -48,14 +48,14 @@ type Reading struct {
 	SetAside bool `json:"setAside"`
 }
 
-// Footage is what mp4box found in a Movie.
-type Footage struct {
+// MP4Result is what mp4box found in a FragmentedMP4.
+type MP4Result struct {
 	Complaints []string `json:"complaints"` // includes gaps and overlaps in decode times
 	Fragments  int      `json:"fragments"`
 	Tracks     []Track  `json:"tracks"`
 }
 
-// Track is a track of a Movie.
+// Track is a track of a FragmentedMP4.
 type Track struct {
 	ID        uint32 `json:"id"`
 	Codec     string `json:"codec"`
@@ -69,19 +69,19 @@ type Track struct {
 	Duration  int64  `json:"duration"` // of all samples, in the timescale
 }
 
-// Verdicts holds the parsers' results, in the order of the inputs.
-type Verdicts struct {
-	HLSParser  []Reading `json:"hlsParser"`  // of the playlists, in strict mode
-	M3U8Parser []Reading `json:"m3u8Parser"` // of the playlists
-	MP4Box     []Footage `json:"mp4Box"`     // of the movies
+// Results holds the parsers' results, in the order of the inputs.
+type Results struct {
+	HLSParser  []PlaylistResult `json:"hlsParser"`  // of the playlists, in strict mode
+	M3U8Parser []PlaylistResult `json:"m3u8Parser"` // of the playlists
+	MP4Box     []MP4Result      `json:"mp4Box"`     // of the movies
 }
 
 // ErrNotInstalled reports that the Node.js parsers are not installed.
 var ErrNotInstalled = errors.New("the judges are not installed: run npm ci in internal/testkit/judges (make test does)")
 
-// Ask runs all parsers on playlists and movies in one Node.js process.
-func Ask(ctx context.Context, playlists []Playlist, movies []Movie) (*Verdicts, error) {
-	dir := home()
+// Parse runs all parsers on playlists and movies in one Node.js process.
+func Parse(ctx context.Context, playlists []Playlist, movies []FragmentedMP4) (*Results, error) {
+	dir := sourceDir()
 	if _, err := os.Stat(filepath.Join(dir, "node_modules")); errors.Is(err, fs.ErrNotExist) {
 		return nil, ErrNotInstalled
 	}
@@ -89,34 +89,34 @@ func Ask(ctx context.Context, playlists []Playlist, movies []Movie) (*Verdicts, 
 		playlists = []Playlist{}
 	}
 	if movies == nil {
-		movies = []Movie{}
+		movies = []FragmentedMP4{}
 	}
-	question, err := json.Marshal(struct {
-		Playlists []Playlist `json:"playlists"`
-		Movies    []Movie    `json:"movies"`
+	request, err := json.Marshal(struct {
+		Playlists []Playlist      `json:"playlists"`
+		Movies    []FragmentedMP4 `json:"movies"`
 	}{playlists, movies})
 	if err != nil {
 		return nil, fmt.Errorf("write the judges' question: %w", err)
 	}
 	cmd := exec.CommandContext(ctx, "node", filepath.Join(dir, "judge.mjs"))
 	cmd.Env = append(os.Environ(), "NODE_EXTRA_CA_CERTS=") // loading them doubles the start-up time
-	cmd.Stdin = bytes.NewReader(question)
-	var answer, complaint bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &answer, &complaint
+	cmd.Stdin = bytes.NewReader(request)
+	var stdout, complaint bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &stdout, &complaint
 	if err := cmd.Run(); err != nil {
 		return nil, fmt.Errorf("ask the judges (Node.js is needed): %w: %s", err, complaint.Bytes())
 	}
-	var v Verdicts
-	if err := json.Unmarshal(answer.Bytes(), &v); err != nil {
+	var v Results
+	if err := json.Unmarshal(stdout.Bytes(), &v); err != nil {
 		return nil, fmt.Errorf("read the judges' answer: %w", err)
 	}
 	if len(v.HLSParser) != len(playlists) || len(v.M3U8Parser) != len(playlists) || len(v.MP4Box) != len(movies) {
-		return nil, fmt.Errorf("the judges did not answer everything: %s", answer.Bytes())
+		return nil, fmt.Errorf("the judges did not answer everything: %s", stdout.Bytes())
 	}
 	return &v, nil
 }
 
-// home returns this package's source directory.
-func home() string {
+// sourceDir returns this package's source directory.
+func sourceDir() string {
 	return testenv.Path("internal/testkit/judges")
 }

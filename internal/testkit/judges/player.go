@@ -15,7 +15,7 @@ var playerPage []byte
 // Players serves a page that imitates another instance's player and shares media over P2P with
 // PeerTube's loaders. The query selects what to play, and the variable seen holds the results.
 func Players() (http.Handler, error) {
-	modules := filepath.Join(home(), "node_modules")
+	modules := filepath.Join(sourceDir(), "node_modules")
 	if _, err := os.Stat(filepath.Join(modules, "p2p-media-loader-core")); errors.Is(err, fs.ErrNotExist) {
 		return nil, ErrNotInstalled
 	}

@@ -70,12 +70,12 @@ func (c *Client) Groups(track string) (groups [][][]byte) {
 	defer c.mu.Unlock()
 	for _, id := range slices.Sorted(maps.Keys(c.streams)) {
 		r := bytes.NewBuffer(c.streams[id])
-		if kind, _, subscription, _ := number(r), number(r), number(r), number(r); kind != 0 || c.tracks[subscription] != track {
+		if kind, _, subscription, _ := readVarint(r), readVarint(r), readVarint(r), readVarint(r); kind != 0 || c.tracks[subscription] != track {
 			continue
 		}
 		var frames [][]byte
 		for {
-			_, size := number(r), int(number(r))
+			_, size := readVarint(r), int(readVarint(r))
 			if size == 0 || size > r.Len() {
 				break
 			}
@@ -113,7 +113,7 @@ func (c *Client) Reason() string {
 	return c.reason
 }
 
-func (c *Client) closed(reason error) {
+func (c *Client) setCloseReason(reason error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.reason = reason.Error()
@@ -127,8 +127,8 @@ func (c *Client) record(stream uint64, data []byte) {
 	c.streams[stream] = append(c.streams[stream], data...)
 }
 
-// number reads a QUIC variable-length integer. It returns 0 at the end of the input.
-func number(r io.ByteReader) uint64 {
+// readVarint reads a QUIC variable-length integer. It returns 0 at the end of the input.
+func readVarint(r io.ByteReader) uint64 {
 	n, _ := quicvarint.Read(r)
 	return n
 }

@@ -37,7 +37,7 @@ func (c *Client) dialWebTransport(ctx context.Context, url string) (*http.Respon
 		for {
 			stream, err := session.AcceptUniStream(context.Background())
 			if err != nil {
-				c.closed(err)
+				c.setCloseReason(err)
 				return
 			}
 			go func() {
@@ -71,7 +71,7 @@ func (c *Client) dialWebSocket(ctx context.Context, url string) (*http.Response,
 	}
 	go func() {
 		defer c.Close()
-		c.closed(c.readWebSocket(ws))
+		c.setCloseReason(c.readWebSocket(ws))
 	}()
 	return res, ws.WriteMessage(websocket.BinaryMessage, parameters)
 }
@@ -82,13 +82,13 @@ func (c *Client) readWebSocket(ws *websocket.Conn) error {
 		if err != nil {
 			return err
 		}
-		switch r := bytes.NewBuffer(message); number(r) {
+		switch r := bytes.NewBuffer(message); readVarint(r) {
 		case 0x0e:
-			if id, _, size := number(r), number(r), number(r); id&3 == 3 {
+			if id, _, size := readVarint(r), readVarint(r), readVarint(r); id&3 == 3 {
 				c.record(id, r.Next(int(size)))
 			}
 		case 0x1d:
-			code, _ := number(r), number(r)
+			code, _ := readVarint(r), readVarint(r)
 			return fmt.Errorf("code %d: %s", code, r)
 		}
 	}

@@ -23,14 +23,14 @@ type Host struct {
 	Addr    netip.Addr // interface address
 	Outside netip.Addr // address that others see; differs from Addr behind a NAT
 
-	number int
-	nat    *nat      // guarded by the network's mu; nil without a NAT
-	uplink direction // shared by all that the host sends; under the network's mu
-	noUDP  bool      // under the network's mu
-	tun    *os.File
-	net    *os.File // keeps the namespace alive, and is used with setns
-	rooms  chan func()
-	gone   chan struct{} // closed when the thread that starts programs has ended
+	number     int
+	nat        *nat      // guarded by the network's mu; nil without a NAT
+	uplink     direction // shared by all that the host sends; under the network's mu
+	noUDP      bool      // under the network's mu
+	tun        *os.File
+	nsFile     *os.File // keeps the namespace alive, and is used with setns
+	tasks      chan func()
+	threadDone chan struct{} // closed when the thread that starts programs has ended
 
 	mu      sync.Mutex
 	started []*os.Process
@@ -39,29 +39,29 @@ type Host struct {
 
 // open creates the namespace.
 func (h *Host) open() error {
-	h.rooms, h.gone = make(chan func()), make(chan struct{})
+	h.tasks, h.threadDone = make(chan func()), make(chan struct{})
 	opened := make(chan error, 1)
-	onThread(func() { h.live(opened) })
+	onThread(func() { h.runThread(opened) })
 	return <-opened
 }
 
-// live creates the namespace and starts programs in it. It runs on a dedicated thread that ends
-// with the host, at which point the kernel kills those programs.
-func (h *Host) live(opened chan<- error) {
-	defer close(h.gone)
+// runThread creates the namespace and starts programs in it. It runs on a dedicated thread that
+// ends with the host, at which point the kernel kills those programs.
+func (h *Host) runThread(opened chan<- error) {
+	defer close(h.threadDone)
 	err := unix.Unshare(unix.CLONE_NEWNET)
 	if err != nil {
 		err = fmt.Errorf("make a network namespace: %w", err)
-	} else if h.net, err = os.Open("/proc/thread-self/ns/net"); err == nil {
+	} else if h.nsFile, err = os.Open("/proc/thread-self/ns/net"); err == nil {
 		if h.tun, err = openTUN(h.Addr); err != nil {
-			err = errors.Join(err, h.net.Close())
+			err = errors.Join(err, h.nsFile.Close())
 		}
 	}
 	opened <- err
 	if err != nil {
 		return
 	}
-	for f := range h.rooms {
+	for f := range h.tasks {
 		f()
 	}
 }
@@ -78,9 +78,9 @@ func (h *Host) close() error {
 		_ = p.Kill() // it may have ended
 	}
 	h.mu.Unlock()
-	close(h.rooms)
-	<-h.gone
-	return errors.Join(h.tun.Close(), h.net.Close())
+	close(h.tasks)
+	<-h.threadDone
+	return errors.Join(h.tun.Close(), h.nsFile.Close())
 }
 
 // errClosed reports that a host is closed.
@@ -100,7 +100,7 @@ func (h *Host) Start(cmd *exec.Cmd) error {
 	}
 	cmd.SysProcAttr.Pdeathsig = syscall.SIGKILL
 	started := make(chan error)
-	h.rooms <- func() { started <- cmd.Start() } // a child inherits the thread's namespace
+	h.tasks <- func() { started <- cmd.Start() } // a child inherits the thread's namespace
 	if err := <-started; err != nil {
 		return fmt.Errorf("start a program on %s: %w", h.Name, err)
 	}
@@ -124,11 +124,11 @@ func (h *Host) Do(f func()) error {
 }
 
 // Namespace returns a path to the host's network namespace, for nsenter.
-func (h *Host) Namespace() string { return fmt.Sprintf("/proc/%d/fd/%d", os.Getpid(), h.net.Fd()) }
+func (h *Host) Namespace() string { return fmt.Sprintf("/proc/%d/fd/%d", os.Getpid(), h.nsFile.Fd()) }
 
 // enter moves the calling thread into the namespace.
 func (h *Host) enter() error {
-	raw, err := h.net.SyscallConn()
+	raw, err := h.nsFile.SyscallConn()
 	if err != nil {
 		return err
 	}

@@ -122,19 +122,19 @@ func portName(h *Host) string { return fmt.Sprint("port", h.number) }
 // namespace creates a host without interfaces.
 func (l *LAN) namespace(name string) *Host {
 	l.tb.Helper()
-	h := &Host{Name: name, rooms: make(chan func()), gone: make(chan struct{})}
+	h := &Host{Name: name, tasks: make(chan func()), threadDone: make(chan struct{})}
 	opened := make(chan error)
 	onThread(func() {
-		defer close(h.gone)
+		defer close(h.threadDone)
 		err := unix.Unshare(unix.CLONE_NEWNET)
 		if err == nil {
-			h.net, err = os.Open("/proc/thread-self/ns/net")
+			h.nsFile, err = os.Open("/proc/thread-self/ns/net")
 		}
 		opened <- err
 		if err != nil {
 			return
 		}
-		for f := range h.rooms {
+		for f := range h.tasks {
 			f()
 		}
 	})
@@ -145,9 +145,9 @@ func (l *LAN) namespace(name string) *Host {
 		h.mu.Lock()
 		h.closed = true
 		h.mu.Unlock()
-		close(h.rooms) // ends the thread, and with it the programs that it started
-		<-h.gone
-		_ = h.net.Close()
+		close(h.tasks) // ends the thread, and with it the programs that it started
+		<-h.threadDone
+		_ = h.nsFile.Close()
 	})
 	return h
 }

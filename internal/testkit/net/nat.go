@@ -44,14 +44,14 @@ func newNAT(inside, outside [4]byte) *nat {
 	return &nat{inside: inside, outside: outside, byInside: map[port]*mapping{}, byOutside: map[port]*mapping{}, lastPort: 40000}
 }
 
-// forget drops all mappings, like a router that restarts.
-func (n *nat) forget() {
+// clearMappings drops all mappings, like a router that restarts.
+func (n *nat) clearMappings() {
 	clear(n.byInside)
 	clear(n.byOutside)
 }
 
-// ports returns the offset of a packet's two ports, or false if it cannot be translated.
-func ports(p []byte) (at int, ok bool) {
+// portsOffset returns the offset of a packet's two ports, or false if it cannot be translated.
+func portsOffset(p []byte) (at int, ok bool) {
 	at = int(p[0]&0xf) * 4
 	fragment := binary.BigEndian.Uint16(p[6:]) & 0x1fff // only the first fragment has ports
 	if at < 20 || fragment != 0 {
@@ -66,9 +66,9 @@ func ports(p []byte) (at int, ok bool) {
 	return 0, false
 }
 
-// out translates an outbound packet and reports whether it could.
-func (n *nat) out(p []byte, now time.Time) bool {
-	at, ok := ports(p)
+// translateOut translates an outbound packet and reports whether it could.
+func (n *nat) translateOut(p []byte, now time.Time) bool {
+	at, ok := portsOffset(p)
 	if !ok || [4]byte(p[12:16]) != n.inside {
 		return false
 	}
@@ -91,9 +91,9 @@ func (n *nat) out(p []byte, now time.Time) bool {
 	return true
 }
 
-// in translates an inbound packet. It returns false if no mapping allows it.
-func (n *nat) in(p []byte, now time.Time) bool {
-	at, ok := ports(p)
+// translateIn translates an inbound packet. It returns false if no mapping allows it.
+func (n *nat) translateIn(p []byte, now time.Time) bool {
+	at, ok := portsOffset(p)
 	if !ok {
 		return false
 	}
@@ -121,10 +121,10 @@ func rewrite(p []byte, header, addrOffset, portOffset int, to [4]byte, number ui
 		for i := 0; i < len(replacement); i += 2 {
 			old := p[at+i : at+i+2]
 			if at < header {
-				adjust(p[10:12], old, replacement[i:i+2])
+				adjustChecksum(p[10:12], old, replacement[i:i+2])
 			}
 			if !none {
-				adjust(p[sum:sum+2], old, replacement[i:i+2])
+				adjustChecksum(p[sum:sum+2], old, replacement[i:i+2])
 			}
 			copy(old, replacement[i:i+2])
 		}
@@ -136,8 +136,8 @@ func rewrite(p []byte, header, addrOffset, portOffset int, to [4]byte, number ui
 	}
 }
 
-// adjust corrects a checksum for a word that changes (RFC 1624, 3).
-func adjust(sum, old, replacement []byte) {
+// adjustChecksum corrects a checksum for a word that changes (RFC 1624, 3).
+func adjustChecksum(sum, old, replacement []byte) {
 	s := uint32(^binary.BigEndian.Uint16(sum)) + uint32(^binary.BigEndian.Uint16(old)) + uint32(binary.BigEndian.Uint16(replacement))
 	for s>>16 != 0 {
 		s = s&0xffff + s>>16

@@ -65,7 +65,7 @@ func TestNATTranslates(t *testing.T) {
 			outward := func(port uint16, content string) uint16 {
 				t.Helper()
 				p := datagram(protocol, insider, known, port, 443, content)
-				if !n.out(p, now) {
+				if !n.translateOut(p, now) {
 					t.Fatal("it does not go out")
 				}
 				if [4]byte(p[12:16]) != router || [4]byte(p[16:20]) != known || words(0, p[:20]) != 0xffff || total(p) != 0xffff {
@@ -76,7 +76,7 @@ func TestNATTranslates(t *testing.T) {
 			inward := func(from [4]byte, fromPort, port uint16) bool {
 				t.Helper()
 				p := datagram(protocol, from, router, fromPort, port, "answer")
-				if !n.in(p, now) {
+				if !n.translateIn(p, now) {
 					return false
 				}
 				if [4]byte(p[16:20]) != insider || words(0, p[:20]) != 0xffff || total(p) != 0xffff {
@@ -108,7 +108,7 @@ func TestNATTranslates(t *testing.T) {
 			if next := outward(5000, ""); next == at || !inward(known, 443, next) {
 				t.Error("it does not begin anew")
 			}
-			n.forget()
+			n.clearMappings()
 			if inward(known, 443, at+2) || outward(5000, "") <= at+2 {
 				t.Error("it remembers what it was to forget")
 			}
@@ -120,7 +120,7 @@ func TestNATTranslates(t *testing.T) {
 func TestNATWithoutChecksum(t *testing.T) {
 	p := datagram(udp, insider, known, 5000, 443, "x")
 	p[26], p[27] = 0, 0
-	if n := newNAT(insider, router); !n.out(p, begun) || p[26] != 0 || p[27] != 0 {
+	if n := newNAT(insider, router); !n.translateOut(p, begun) || p[26] != 0 || p[27] != 0 {
 		t.Errorf("% x", p)
 	}
 }
@@ -134,8 +134,8 @@ func FuzzNAT(f *testing.F) {
 		}
 		n := newNAT(insider, router)
 		length := len(p)
-		n.out(p, begun)
-		n.in(p, begun)
+		n.translateOut(p, begun)
+		n.translateIn(p, begun)
 		if len(p) != length {
 			t.Error("the length has changed")
 		}

@@ -24,7 +24,7 @@ type Network struct {
 
 	mu         sync.Mutex
 	hosts      []*Host
-	at         map[[4]byte]*Host // by Host.Outside
+	byAddr     map[[4]byte]*Host // by Host.Outside
 	directions map[[2]int]*direction
 	queue      queue
 	sequence   uint64
@@ -42,7 +42,7 @@ func New(tb testing.TB, seed uint64) *Network {
 	}
 	n := &Network{
 		seed: seed, stop: make(chan struct{}), wake: make(chan struct{}, 1),
-		at: map[[4]byte]*Host{}, directions: map[[2]int]*direction{},
+		byAddr: map[[4]byte]*Host{}, directions: map[[2]int]*direction{},
 	}
 	n.wg.Go(n.deliver)
 	tb.Cleanup(func() {
@@ -60,7 +60,7 @@ func (n *Network) Host(tb testing.TB, name string) *Host { return n.add(tb, name
 // Outside, with translated ports. Only UDP and TCP pass, not ICMP errors.
 func (n *Network) NAT(tb testing.TB, name string) *Host { return n.add(tb, name, true) }
 
-func (n *Network) add(tb testing.TB, name string, behind bool) *Host {
+func (n *Network) add(tb testing.TB, name string, behindNAT bool) *Host {
 	tb.Helper()
 	n.mu.Lock()
 	number := len(n.hosts) + 1
@@ -70,7 +70,7 @@ func (n *Network) add(tb testing.TB, name string, behind bool) *Host {
 	}
 	h := &Host{Name: name, number: number, Addr: netip.AddrFrom4([4]byte{10, 99, 0, byte(number)})}
 	h.Outside, h.uplink = h.Addr, *newDirection(n.seed, number, 0)
-	if behind {
+	if behindNAT {
 		h.Addr = netip.AddrFrom4([4]byte{192, 168, byte(number), 2})
 		h.nat = newNAT(h.Addr.As4(), h.Outside.As4())
 	}
@@ -81,7 +81,7 @@ func (n *Network) add(tb testing.TB, name string, behind bool) *Host {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.at[h.Outside.As4()] = h
+	n.byAddr[h.Outside.As4()] = h
 	n.wg.Go(func() { n.read(h) })
 	return h
 }
@@ -119,12 +119,12 @@ func (n *Network) BlockUDP(h *Host) {
 }
 
 // Cut drops all further packets in one direction.
-func (n *Network) Cut(from, to *Host) { n.set(from, to, true) }
+func (n *Network) Cut(from, to *Host) { n.setCut(from, to, true) }
 
 // Mend undoes Cut.
-func (n *Network) Mend(from, to *Host) { n.set(from, to, false) }
+func (n *Network) Mend(from, to *Host) { n.setCut(from, to, false) }
 
-func (n *Network) set(from, to *Host, cut bool) {
+func (n *Network) setCut(from, to *Host, cut bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.direction(from, to).cut = cut
@@ -159,7 +159,7 @@ func (n *Network) Rebind(h *Host) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if h.nat != nil {
-		h.nat.forget()
+		h.nat.clearMappings()
 	}
 }
 
@@ -191,11 +191,11 @@ func (n *Network) direction(from, to *Host) *direction {
 // for their programs.
 func (n *Network) Close() error {
 	n.mu.Lock()
-	again := n.closed
+	wasClosed := n.closed
 	n.closed = true
 	hosts := n.hosts
 	n.mu.Unlock()
-	if again {
+	if wasClosed {
 		return nil
 	}
 	close(n.stop)
@@ -209,12 +209,12 @@ func (n *Network) Close() error {
 	return errors.Join(all...)
 }
 
-// longest is the read buffer size, which exceeds the MTU.
-const longest = 2 << 10
+// readBufferSize is the read buffer size, which exceeds the MTU.
+const readBufferSize = 2 << 10
 
 // read forwards a host's packets until the host is closed.
 func (n *Network) read(h *Host) {
-	b := make([]byte, longest)
+	b := make([]byte, readBufferSize)
 	for {
 		k, err := h.tun.Read(b)
 		if err != nil {
@@ -230,38 +230,39 @@ func (n *Network) read(h *Host) {
 func (n *Network) send(from *Host, p []byte, now time.Time) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	departures := from.uplink.pass(now, len(p))
+	departures := from.uplink.arrivalTimes(now, len(p))
 	if len(departures) == 0 || from.noUDP && p[9] == udp {
 		return
 	}
 	now = departures[0]
 	to := [4]byte(p[16:20])
-	many := netip.AddrFrom4(to).IsMulticast()
-	if from.nat != nil && (many || !from.nat.out(p, now)) {
+	multicast := netip.AddrFrom4(to).IsMulticast()
+	if from.nat != nil && (multicast || !from.nat.translateOut(p, now)) {
 		n.refused++
 		return
 	}
-	if many {
+	if multicast {
 		for _, h := range n.hosts {
-			if h != from && h.nat == nil && n.at[h.Outside.As4()] == h {
-				n.carry(from, h, p, now)
+			if h != from && h.nat == nil && n.byAddr[h.Outside.As4()] == h {
+				n.schedule(from, h, p, now)
 			}
 		}
 		return
 	}
-	h := n.at[to]
+	h := n.byAddr[to]
 	switch {
 	case h == nil || h == from:
-	case h.nat != nil && !h.nat.in(p, now):
+	case h.nat != nil && !h.nat.translateIn(p, now):
 		n.refused++
 	default:
-		n.carry(from, h, p, now)
+		n.schedule(from, h, p, now)
 	}
 }
 
-// carry schedules p, which must not be modified afterwards, for delivery. The caller must hold mu.
-func (n *Network) carry(from, to *Host, p []byte, now time.Time) {
-	for _, at := range n.direction(from, to).pass(now, len(p)) {
+// schedule schedules p, which must not be modified afterwards, for delivery. The caller must hold
+// mu.
+func (n *Network) schedule(from, to *Host, p []byte, now time.Time) {
+	for _, at := range n.direction(from, to).arrivalTimes(now, len(p)) {
 		n.sequence++
 		heap.Push(&n.queue, packet{at, n.sequence, to, p})
 		if n.queue[0].sequence == n.sequence {

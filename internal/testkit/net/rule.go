@@ -24,55 +24,57 @@ type Traffic struct {
 	Duplicated int64
 }
 
-// queueing is the default Rule.Queue, typical of a home router.
-const queueing = 200 * time.Millisecond
+// defaultQueueDelay is the default Rule.Queue, typical of a home router.
+const defaultQueueDelay = 200 * time.Millisecond
 
 // direction is a one-way link between two hosts. It has its own random source, so that its behavior
 // depends only on the seed and its own packets.
 type direction struct {
 	rule    Rule
 	cut     bool
-	dice    *rand.Rand
-	free    time.Time // when the queued packets will have been sent
+	random  *rand.Rand
+	idleAt  time.Time // when the queued packets will have been sent
 	traffic Traffic
 }
 
 func newDirection(seed uint64, from, to int) *direction {
-	return &direction{dice: rand.New(rand.NewPCG(seed, uint64(from)<<32|uint64(to)))}
+	return &direction{random: rand.New(rand.NewPCG(seed, uint64(from)<<32|uint64(to)))}
 }
 
-// pass returns the zero, one or two arrival times of a packet of size bytes sent at now.
-func (d *direction) pass(now time.Time, size int) (arrivals []time.Time) {
+// arrivalTimes returns the zero, one or two arrival times of a packet of size bytes sent at now.
+func (d *direction) arrivalTimes(now time.Time, size int) (arrivals []time.Time) {
 	// Always draw four numbers, so that changing a rule does not shift the random sequence.
-	lost, twice := d.dice.Float64() < d.rule.Loss, d.dice.Float64() < d.rule.Duplicate
-	late, later := d.dice.Float64(), d.dice.Float64()
+	lost, duplicated := d.random.Float64() < d.rule.Loss, d.random.Float64() < d.rule.Duplicate
+	jitter, duplicateJitter := d.random.Float64(), d.random.Float64()
 	d.traffic.Packets++
 	d.traffic.Bytes += int64(size)
 	at := now
 	if d.rule.Rate > 0 && !d.cut {
 		queue := d.rule.Queue
 		if queue == 0 {
-			queue = queueing
+			queue = defaultQueueDelay
 		}
-		if d.free.Before(now) {
-			d.free = now
+		if d.idleAt.Before(now) {
+			d.idleAt = now
 		}
-		if d.free.Sub(now) > queue {
+		if d.idleAt.Sub(now) > queue {
 			d.traffic.Lost++
 			return nil
 		}
-		d.free = d.free.Add(time.Duration(int64(size) * 8 * int64(time.Second) / d.rule.Rate))
-		at = d.free
+		d.idleAt = d.idleAt.Add(time.Duration(int64(size) * 8 * int64(time.Second) / d.rule.Rate))
+		at = d.idleAt
 	}
 	if d.cut || lost {
 		d.traffic.Lost++
 		return nil
 	}
-	arrive := func(luck float64) time.Time { return at.Add(d.rule.Delay + time.Duration(luck*float64(d.rule.Jitter))) }
-	arrivals = append(arrivals, arrive(late))
-	if twice {
+	arrive := func(fraction float64) time.Time {
+		return at.Add(d.rule.Delay + time.Duration(fraction*float64(d.rule.Jitter)))
+	}
+	arrivals = append(arrivals, arrive(jitter))
+	if duplicated {
 		d.traffic.Duplicated++
-		arrivals = append(arrivals, arrive(later))
+		arrivals = append(arrivals, arrive(duplicateJitter))
 	}
 	return arrivals
 }

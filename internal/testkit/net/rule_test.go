@@ -13,7 +13,7 @@ var begun = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 func sent(d *direction, packets int) (delays []time.Duration) {
 	for i := range packets {
 		now := begun.Add(time.Duration(i) * time.Millisecond)
-		for _, at := range d.pass(now, 1250) {
+		for _, at := range d.arrivalTimes(now, 1250) {
 			delays = append(delays, at.Sub(now))
 		}
 	}

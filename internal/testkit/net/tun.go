@@ -85,14 +85,14 @@ func configure(a netip.Addr) error {
 	if err != nil {
 		return err
 	}
-	if err := routeAll(q.Uint32()); err != nil {
+	if err := addDefaultRoute(q.Uint32()); err != nil {
 		return fmt.Errorf("route to tun0: %w", err)
 	}
 	return nil
 }
 
-// routeAll adds a default route through an interface (rtnetlink(7), RTM_NEWROUTE).
-func routeAll(index uint32) error {
+// addDefaultRoute adds a default route through an interface (rtnetlink(7), RTM_NEWROUTE).
+func addDefaultRoute(index uint32) error {
 	s, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC, unix.NETLINK_ROUTE)
 	if err != nil {
 		return err
@@ -121,8 +121,8 @@ func routeAll(index uint32) error {
 	case n < 20 || order.Uint16(answer[4:]) != unix.NLMSG_ERROR:
 		return errors.New("unexpected netlink reply")
 	}
-	if no := int32(order.Uint32(answer[16:])); no != 0 {
-		return unix.Errno(-no)
+	if errno := int32(order.Uint32(answer[16:])); errno != 0 {
+		return unix.Errno(-errno)
 	}
 	return nil
 }

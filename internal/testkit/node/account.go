@@ -79,7 +79,7 @@ type Files map[string][]byte
 // JSON, and the JSON response is decoded into reply. Both may be nil. For a non-2xx response the
 // error wraps a *StatusError.
 func (a *Account) Call(ctx context.Context, method, path string, body, reply any) error {
-	status, text, err := a.ask(ctx, method, path, body)
+	status, text, err := a.roundTrip(ctx, method, path, body)
 	switch {
 	case err != nil:
 		return fmt.Errorf("%s %s: %w", method, path, err)
@@ -94,7 +94,7 @@ func (a *Account) Call(ctx context.Context, method, path string, body, reply any
 	return nil
 }
 
-func (a *Account) ask(ctx context.Context, method, path string, body any) (int, []byte, error) {
+func (a *Account) roundTrip(ctx context.Context, method, path string, body any) (int, []byte, error) {
 	var content io.Reader
 	kind := ""
 	switch b := body.(type) {

@@ -13,9 +13,9 @@ import (
 	"shoal/internal/testkit/testenv"
 )
 
-// raced builds the node with the race detector, which multiplies its CPU and memory use and makes
+// useRace builds the node with the race detector, which multiplies its CPU and memory use and makes
 // measurements meaningless.
-var raced = flag.Bool("node.race", false, "build the node under test with the race detector")
+var useRace = flag.Bool("node.race", false, "build the node under test with the race detector")
 
 // raceFlags must match the flags that the Makefile gives the package tests, or every package is
 // compiled a second time.
@@ -49,7 +49,7 @@ func Main(m *testing.M) int {
 // first use. The package's TestMain must call Main.
 func Binary(tb testing.TB) string {
 	tb.Helper()
-	if *raced {
+	if *useRace {
 		return RaceBinary(tb)
 	}
 	if path := os.Getenv("TEST_BINARY"); path != "" {

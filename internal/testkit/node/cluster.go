@@ -46,16 +46,16 @@ func (n *Node) Joins(ctx context.Context, other *Node, role string) {
 	if _, err := n.Shoal(ctx, "cluster", "join", strings.TrimSpace(token), other.Cluster); err != nil {
 		n.tb.Fatal(err)
 	}
-	n.again(began)
+	n.awaitRestart(began)
 }
 
-// again waits until a restarting node listens.
-func (n *Node) again(began time.Time) {
+// awaitRestart waits until a restarting node listens.
+func (n *Node) awaitRestart(began time.Time) {
 	n.tb.Helper()
-	for time.Since(began) < startLimit {
+	for time.Since(began) < startTimeout {
 		if file, err := os.Stat(filepath.Join(n.Data, listen.AddressesFile)); err == nil && file.ModTime().After(began) {
-			at := n.awaitAddresses(began)
-			n.HTTP, n.RTMP, n.Cluster = at["http"], at["rtmp"], at["cluster"]
+			addrs := n.awaitAddresses(began)
+			n.HTTP, n.RTMP, n.Cluster = addrs["http"], addrs["rtmp"], addrs["cluster"]
 			return
 		}
 		time.Sleep(5 * time.Millisecond) // the addresses file is still the old one
@@ -64,10 +64,10 @@ func (n *Node) again(began time.Time) {
 }
 
 // Await polls holds until it returns nil or ctx ends.
-func Await(ctx context.Context, what string, holds func() error) error {
+func Await(ctx context.Context, what string, check func() error) error {
 	var last error
 	for delay := 20 * time.Millisecond; ; delay = min(delay*3/2, 250*time.Millisecond) {
-		if last = holds(); last == nil {
+		if last = check(); last == nil {
 			return nil
 		}
 		if err := retry.Sleep(ctx, delay); err != nil {
@@ -83,12 +83,12 @@ func (n *Node) PromoteAlone(ctx context.Context) error {
 	if _, err := n.Shoal(ctx, "cluster", "promote", "--force"); err != nil {
 		return err
 	}
-	n.again(began)
+	n.awaitRestart(began)
 	return nil
 }
 
-// Unborn returns a Node that has never run, for running commands on a new data directory.
-func Unborn(tb testing.TB) *Node {
+// NeverStarted returns a Node that has never run, for running commands on a new data directory.
+func NeverStarted(tb testing.TB) *Node {
 	tb.Helper()
 	return &Node{tb: tb, Data: filepath.Join(tb.TempDir(), "data")}
 }

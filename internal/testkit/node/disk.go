@@ -26,10 +26,10 @@ type Disk struct {
 	frozen atomic.Bool
 }
 
-// guard is a shell script that thaws and unmounts the disk when its input closes, even if the test
-// process is killed. Without it, the mount would outlive the test, and processes blocked on a
-// frozen disk could not be killed.
-const guard = `cat; fsfreeze -u "$1"; umount "$1" || umount -l "$1"`
+// cleanupScript is a shell script that thaws and unmounts the disk when its input closes, even if
+// the test process is killed. Without it, the mount would outlive the test, and processes blocked
+// on a frozen disk could not be killed.
+const cleanupScript = `cat; fsfreeze -u "$1"; umount "$1" || umount -l "$1"`
 
 // NewDisk creates a disk of the given size, at least about 30 MB, until the test ends. Start nodes
 // afterwards, so that they stop before it is removed. It requires root.
@@ -49,7 +49,7 @@ func NewDisk(tb testing.TB, bytes int64) *Disk {
 		tb.Fatalf("make a disk: %v", err)
 	}
 	d.run("mkfs.ext4", "-q", "-F", "-m", "0", image)
-	d.watch()
+	d.startCleanupScript()
 	d.run("mount", "-o", "loop", image, d.root)
 	if err := os.Mkdir(d.Data, 0o700); err != nil {
 		tb.Fatalf("make a data folder on the disk: %v", err)
@@ -57,10 +57,10 @@ func NewDisk(tb testing.TB, bytes int64) *Disk {
 	return d
 }
 
-// watch starts the guard.
-func (d *Disk) watch() {
+// startCleanupScript runs cleanupScript until the test ends.
+func (d *Disk) startCleanupScript() {
 	d.tb.Helper()
-	c := exec.Command("sh", "-c", guard, "guard", d.root)
+	c := exec.Command("sh", "-c", cleanupScript, "guard", d.root)
 	c.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // keep Ctrl-C from reaching it
 	in, err := c.StdinPipe()
 	if err == nil {
@@ -126,8 +126,8 @@ func (d *Disk) Fill() {
 	}
 }
 
-// Relieve undoes Fill.
-func (d *Disk) Relieve() {
+// Unfill undoes Fill.
+func (d *Disk) Unfill() {
 	d.tb.Helper()
 	if err := os.Remove(filepath.Join(d.root, filler)); err != nil {
 		d.tb.Fatalf("make room on the disk: %v", err)

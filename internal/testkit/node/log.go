@@ -61,7 +61,7 @@ func (n *Node) AwaitLog(ctx context.Context, words ...string) (string, error) {
 	for {
 		text, grown := n.log.state()
 		for line := range strings.Lines(text) {
-			if all(line, words) {
+			if containsAll(line, words) {
 				return line, nil
 			}
 		}
@@ -73,7 +73,7 @@ func (n *Node) AwaitLog(ctx context.Context, words ...string) (string, error) {
 	}
 }
 
-func all(line string, words []string) bool {
+func containsAll(line string, words []string) bool {
 	for _, w := range words {
 		if !strings.Contains(line, w) {
 			return false

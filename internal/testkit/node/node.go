@@ -21,10 +21,10 @@ import (
 )
 
 const (
-	// startLimit is the start-up timeout. A benchmark checks the 300 ms target.
-	startLimit = 30 * time.Second
-	// stopLimit is the shutdown timeout. It allows three components 5 s each, one after another.
-	stopLimit = 20 * time.Second
+	// startTimeout is the start-up timeout. A benchmark checks the 300 ms target.
+	startTimeout = 30 * time.Second
+	// stopTimeout is the shutdown timeout. It allows three components 5 s each, one after another.
+	stopTimeout = 20 * time.Second
 )
 
 // Options configures a node. The zero value is a node without streams.
@@ -48,15 +48,15 @@ type Node struct {
 	Data       string
 	Listening  time.Duration // time from process start until the addresses file appeared
 
-	tb    testing.TB
-	cmd   *exec.Cmd
-	log   *log
-	http  *http.Client
-	lives map[string]config.Live
-	began time.Time     // when the process was started
-	ended chan struct{} // closed when the process has ended
-	err   error         // result of Wait; valid once ended is closed
-	over  bool          // the exit has been handled
+	tb          testing.TB
+	cmd         *exec.Cmd
+	log         *log
+	http        *http.Client
+	lives       map[string]config.Live
+	began       time.Time     // when the process was started
+	ended       chan struct{} // closed when the process has ended
+	err         error         // result of Wait; valid once ended is closed
+	exitHandled bool          // the exit has been handled
 
 	mayDropRequests bool
 }
@@ -65,26 +65,26 @@ type Node struct {
 func Start(tb testing.TB, o Options) *Node {
 	tb.Helper()
 	n := launch(tb, o)
-	at := n.awaitAddresses(n.began)
-	n.HTTP, n.RTMP, n.Cluster = at["http"], at["rtmp"], at["cluster"]
+	addrs := n.awaitAddresses(n.began)
+	n.HTTP, n.RTMP, n.Cluster = addrs["http"], addrs["rtmp"], addrs["cluster"]
 	return n
 }
 
 // Refused starts a node that is expected to fail, waits for it to exit and returns its output. It
 // fails the test if the node keeps running or exits successfully.
-func Refused(tb testing.TB, o Options) (said string) {
+func Refused(tb testing.TB, o Options) (output string) {
 	tb.Helper()
 	n := launch(tb, o)
 	select {
 	case <-n.ended:
-	case <-time.After(startLimit):
+	case <-time.After(startTimeout):
 		tb.Fatalf("the node is still running\n%s", n.log)
 	}
-	n.over = true
+	n.exitHandled = true
 	if n.err == nil {
 		tb.Errorf("the node exited successfully\n%s", n.log)
 	}
-	n.noPanics()
+	n.checkNoPanics()
 	return n.Log()
 }
 
@@ -151,24 +151,24 @@ func (n *Node) configure(names []string, replay bool) string {
 // awaitAddresses waits for the node's addresses file and returns its addresses by listener name.
 func (n *Node) awaitAddresses(began time.Time) map[string]string {
 	n.tb.Helper()
-	look := time.NewTicker(2 * time.Millisecond)
-	defer look.Stop()
-	late := time.After(startLimit)
+	ticker := time.NewTicker(2 * time.Millisecond)
+	defer ticker.Stop()
+	deadline := time.After(startTimeout)
 	for {
 		if text, err := os.ReadFile(filepath.Join(n.Data, listen.AddressesFile)); err == nil {
 			n.Listening = time.Since(began)
-			var at map[string]string
-			if err := json.Unmarshal(text, &at); err != nil {
+			var addrs map[string]string
+			if err := json.Unmarshal(text, &addrs); err != nil {
 				n.tb.Fatalf("%s: %v", listen.AddressesFile, err)
 			}
-			return at
+			return addrs
 		}
 		select {
-		case <-look.C:
+		case <-ticker.C:
 		case <-n.ended:
 			n.tb.Fatalf("the node exited during start-up: %v\n%s", n.err, n.log)
-		case <-late:
-			n.tb.Fatalf("the node did not listen within %v\n%s", startLimit, n.log)
+		case <-deadline:
+			n.tb.Fatalf("the node did not listen within %v\n%s", startTimeout, n.log)
 		}
 	}
 }
@@ -186,19 +186,19 @@ func (n *Node) Signal(s os.Signal) {
 // its outcome, and a request that outlasts SIGTERM by five seconds makes the exit status 1.
 func (n *Node) AllowDroppedRequests() { n.mayDropRequests = true }
 
-// Stop sends SIGTERM and checks that the node exits within stopLimit, with status 0, and removes
+// Stop sends SIGTERM and checks that the node exits within stopTimeout, with status 0, and removes
 // its addresses file. It returns how long that took.
 func (n *Node) Stop() time.Duration {
 	n.tb.Helper()
-	n.over = true
+	n.exitHandled = true
 	began := time.Now()
 	_ = n.cmd.Process.Signal(syscall.SIGTERM) // an earlier exit is checked below
 	select {
 	case <-n.ended:
-	case <-time.After(stopLimit):
+	case <-time.After(stopTimeout):
 		_ = n.cmd.Process.Signal(syscall.SIGQUIT) // dump the goroutine stacks
 		<-n.ended
-		n.tb.Fatalf("the node did not end within %v of SIGTERM\n%s", stopLimit, n.log)
+		n.tb.Fatalf("the node did not end within %v of SIGTERM\n%s", stopTimeout, n.log)
 	}
 	took := time.Since(began)
 	if n.err != nil && !(n.mayDropRequests && strings.Contains(n.Log(), "shoal: stop http: wait for HTTP requests")) {
@@ -207,16 +207,16 @@ func (n *Node) Stop() time.Duration {
 	if _, err := os.Stat(filepath.Join(n.Data, listen.AddressesFile)); !os.IsNotExist(err) {
 		n.tb.Errorf("%s is still there after the node has ended", listen.AddressesFile)
 	}
-	n.noPanics()
+	n.checkNoPanics()
 	return took
 }
 
 // Kill ends the node with SIGKILL.
 func (n *Node) Kill() {
-	n.over = true
+	n.exitHandled = true
 	_ = n.cmd.Process.Kill()
 	<-n.ended
-	n.noPanics()
+	n.checkNoPanics()
 }
 
 // finish stops the node if the test has not.
@@ -226,15 +226,15 @@ func (n *Node) finish() {
 	if n.tb.Failed() {
 		n.logWarnings()
 	}
-	if n.over {
+	if n.exitHandled {
 		return
 	}
 	_ = n.cmd.Process.Signal(syscall.SIGCONT) // a suspended process would not handle SIGTERM
 	n.Stop()
 }
 
-// noPanics checks the log for panics, including recovered ones, data races and fatal errors.
-func (n *Node) noPanics() {
+// checkNoPanics checks the log for panics, including recovered ones, data races and fatal errors.
+func (n *Node) checkNoPanics() {
 	n.tb.Helper()
 	text := n.log.String()
 	for _, sign := range []string{"panic", "DATA RACE", "fatal error"} {
@@ -276,15 +276,15 @@ func (n *Node) HLS(name, file string) string {
 
 // AwaitFile waits until a stream's file is available, and returns it.
 func (n *Node) AwaitFile(ctx context.Context, name, file string) ([]byte, error) {
-	look := time.NewTicker(20 * time.Millisecond)
-	defer look.Stop()
+	ticker := time.NewTicker(20 * time.Millisecond)
+	defer ticker.Stop()
 	for {
 		status, body, err := n.Get(ctx, n.HLS(name, file))
 		if err == nil && status == http.StatusOK {
 			return body, nil
 		}
 		select {
-		case <-look.C:
+		case <-ticker.C:
 		case <-ctx.Done():
 			return nil, fmt.Errorf("wait for %s of %s (status %d): %w", file, name, status, ctx.Err())
 		case <-n.ended:

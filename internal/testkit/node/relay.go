@@ -12,7 +12,7 @@ func StartRelay(tb testing.TB, invitation string, o Options) *Node {
 	tb.Helper()
 	o.invitation = invitation
 	n := launch(tb, o)
-	ctx, cancel := context.WithTimeout(tb.Context(), startLimit)
+	ctx, cancel := context.WithTimeout(tb.Context(), startTimeout)
 	defer cancel()
 	line, err := n.AwaitLog(ctx, "Status page:")
 	if err != nil {

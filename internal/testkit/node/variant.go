@@ -14,14 +14,14 @@ import (
 // slash-separated paths in the module, or by absolute paths.
 type Edit func(tb testing.TB, source string) string
 
-// Instead returns an Edit that replaces old, which must occur exactly once.
-func Instead(old, by string) Edit {
+// ReplaceOnce returns an Edit that replaces old, which must occur exactly once.
+func ReplaceOnce(old, replacement string) Edit {
 	return func(tb testing.TB, source string) string {
 		tb.Helper()
 		if n := strings.Count(source, old); n != 1 {
 			tb.Fatalf("%q occurs %d times in the source, not once; update the edit", old, n)
 		}
-		return strings.Replace(source, old, by, 1)
+		return strings.Replace(source, old, replacement, 1)
 	}
 }
 
@@ -32,16 +32,16 @@ func Variant(tb testing.TB, version string, edits map[string]Edit) string {
 	folder := tb.TempDir()
 	replace := map[string]string{}
 	for path, edit := range edits {
-		at := path
+		absPath := path
 		if !filepath.IsAbs(path) {
-			at = testenv.Path(path)
+			absPath = testenv.Path(path)
 		}
-		source, err := os.ReadFile(at)
+		source, err := os.ReadFile(absPath)
 		if err != nil && !os.IsNotExist(err) {
 			tb.Fatal(err)
 		}
-		replace[at] = filepath.Join(folder, strings.ReplaceAll(path, "/", "-"))
-		if err := os.WriteFile(replace[at], []byte(edit(tb, string(source))), 0o600); err != nil {
+		replace[absPath] = filepath.Join(folder, strings.ReplaceAll(path, "/", "-"))
+		if err := os.WriteFile(replace[absPath], []byte(edit(tb, string(source))), 0o600); err != nil {
 			tb.Fatal(err)
 		}
 	}
@@ -54,7 +54,7 @@ func Variant(tb testing.TB, version string, edits map[string]Edit) string {
 		tb.Fatal(err)
 	}
 	binary := filepath.Join(folder, "shoal")
-	if err := build(binary, *raced, "-X main.version="+version, "-overlay", list); err != nil {
+	if err := build(binary, *useRace, "-X main.version="+version, "-overlay", list); err != nil {
 		tb.Fatalf("build version %s of the node: %v", version, err)
 	}
 	return binary

@@ -18,8 +18,8 @@ import (
 // program is the server's name among the installed tools.
 const program = "versitygw@v1.8.0"
 
-// startsWithin is the start-up timeout, sized for a busy machine.
-const startsWithin = time.Minute
+// startTimeout is the start-up timeout, sized for a busy machine.
+const startTimeout = time.Minute
 
 // Credentials, bucket and region of every test server.
 const (
@@ -36,13 +36,13 @@ type Server struct {
 	folder  string
 	address string
 
-	runs *foreign.Program // nil while stopped
+	process *foreign.Program // nil while stopped
 }
 
 // Start runs a server with an empty bucket until the test ends.
 func Start(tb testing.TB) *Server {
 	tb.Helper()
-	s := &Server{tb: tb, program: foreign.Tool(tb, program), folder: tb.TempDir(), address: foreign.Free(tb)}
+	s := &Server{tb: tb, program: foreign.Tool(tb, program), folder: tb.TempDir(), address: foreign.FreeAddress(tb)}
 	for _, dir := range []string{s.Folder(), filepath.Join(s.folder, "notes"), filepath.Join(s.folder, "versions")} {
 		if err := os.MkdirAll(dir, 0o750); err != nil {
 			tb.Fatal(err)
@@ -72,9 +72,9 @@ func (s *Server) Folder() string { return filepath.Join(s.folder, "buckets", Buc
 
 // Kill kills the server if it is running.
 func (s *Server) Kill() {
-	if s.runs != nil {
-		s.runs.Kill()
-		s.runs = nil
+	if s.process != nil {
+		s.process.Kill()
+		s.process = nil
 	}
 }
 
@@ -87,5 +87,5 @@ func (s *Server) Restart() {
 		"--versioning-dir", filepath.Join(s.folder, "versions"),
 		"--sidecar", filepath.Join(s.folder, "notes"), filepath.Join(s.folder, "buckets"))
 	c.Env = append(os.Environ(), "ROOT_ACCESS_KEY="+AccessKey, "ROOT_SECRET_KEY="+SecretKey)
-	s.runs = foreign.Start(s.tb, c, foreign.Listens(s.address), startsWithin)
+	s.process = foreign.Start(s.tb, c, foreign.Listens(s.address), startTimeout)
 }

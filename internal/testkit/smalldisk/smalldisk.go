@@ -18,15 +18,15 @@ import (
 	"shoal/internal/testkit/testenv"
 )
 
-// variable names the test that a child process runs.
-const variable = "SHOAL_SMALL_DISK_TEST"
+// childEnv names the test that a child process runs.
+const childEnv = "SHOAL_SMALL_DISK_TEST"
 
 // Run calls test in a child process, with a directory on which a file system of the given size is
 // mounted. It must be called from a top-level test, not a subtest. It calls testenv.Missing if
 // mounting is not permitted.
 func Run(t *testing.T, bytes int64, test func(t *testing.T, folder string)) {
 	t.Helper()
-	if os.Getenv(variable) == t.Name() {
+	if os.Getenv(childEnv) == t.Name() {
 		folder := t.TempDir()
 		if err := unix.Mount("shoal-test", folder, "tmpfs", 0, fmt.Sprintf("size=%d,mode=0700", bytes)); err != nil {
 			t.Fatalf("mount a small disk: %v", err)
@@ -36,7 +36,7 @@ func Run(t *testing.T, bytes int64, test func(t *testing.T, folder string)) {
 		return
 	}
 	c := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v")
-	c.Env = append(os.Environ(), variable+"="+t.Name())
+	c.Env = append(os.Environ(), childEnv+"="+t.Name())
 	c.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS, Pdeathsig: syscall.SIGKILL}
 	if os.Geteuid() != 0 {
 		c.SysProcAttr.Cloneflags = syscall.CLONE_NEWUSER
@@ -57,8 +57,8 @@ func Run(t *testing.T, bytes int64, test func(t *testing.T, folder string)) {
 	t.Logf("%s", out)
 }
 
-// Fill uses up all free space on folder's file system. relief frees it again.
-func Fill(t *testing.T, folder string) (relief func()) {
+// Fill uses up all free space on folder's file system. The returned function releases it.
+func Fill(t *testing.T, folder string) (free func()) {
 	t.Helper()
 	path := filepath.Join(folder, "filler")
 	f, err := os.Create(path)

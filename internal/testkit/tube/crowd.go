@@ -16,38 +16,38 @@ import (
 // Crowd is a set of accounts on several instances, each with its own inbox. The inboxes accept and
 // count all deliveries. It is safe for concurrent use.
 type Crowd struct {
-	tb   testing.TB
-	fans []fan
+	tb        testing.TB
+	followers []follower
 
-	mu    sync.Mutex
-	got   map[string]map[string]int // counts by inbox, then by activity type and object
-	quota int                       // deliveries still to be accepted; negative means unlimited
+	mu        sync.Mutex
+	delivered map[string]map[string]int // counts by inbox, then by activity type and object
+	quota     int                       // deliveries still to be accepted; negative means unlimited
 }
 
-type fan struct {
+type follower struct {
 	*activitypub.Actor
-	of *actorstest.Instance
+	instance *actorstest.Instance
 }
 
 // NewCrowd starts the given number of instances, each with the given number of accounts.
-func NewCrowd(tb testing.TB, hosts, each int) *Crowd {
+func NewCrowd(tb testing.TB, hosts, accountsPerHost int) *Crowd {
 	tb.Helper()
-	c := &Crowd{tb: tb, quota: -1, got: map[string]map[string]int{}}
+	c := &Crowd{tb: tb, quota: -1, delivered: map[string]map[string]int{}}
 	for range hosts {
-		of := actorstest.New(tb)
-		for i := range each {
-			a := of.Person(activitypub.ActorFacts{Name: fmt.Sprint("fan", i), PublicKey: of.Account.PublicKey.PEM})
+		instance := actorstest.New(tb)
+		for i := range accountsPerHost {
+			a := instance.Person(activitypub.ActorFacts{Name: fmt.Sprint("fan", i), PublicKey: instance.Account.PublicKey.PEM})
 			a.Endpoints = nil
-			c.fans = append(c.fans, fan{a, of})
-			c.got[a.Inbox] = map[string]int{}
-			of.Give(a.ID, a)
-			of.Handle(strings.TrimPrefix(a.Inbox, of.URL), func(w http.ResponseWriter, r *http.Request) { c.take(w, r, a.Inbox) })
+			c.followers = append(c.followers, follower{a, instance})
+			c.delivered[a.Inbox] = map[string]int{}
+			instance.Give(a.ID, a)
+			instance.Handle(strings.TrimPrefix(a.Inbox, instance.URL), func(w http.ResponseWriter, r *http.Request) { c.serveInbox(w, r, a.Inbox) })
 		}
 	}
 	return c
 }
 
-func (c *Crowd) take(w http.ResponseWriter, r *http.Request, inbox string) {
+func (c *Crowd) serveInbox(w http.ResponseWriter, r *http.Request, inbox string) {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
 		return // the node is gone
@@ -72,7 +72,7 @@ func (c *Crowd) record(inbox string, a *activitypub.Activity) bool {
 		return false
 	}
 	c.quota--
-	c.got[inbox][a.Type+" "+a.Object.ID()]++
+	c.delivered[inbox][a.Type+" "+a.Object.ID()]++
 	return true
 }
 
@@ -91,8 +91,8 @@ func (c *Crowd) Resume() { c.StallAfter(-1) }
 func (c *Crowd) Follow(node, actor string) {
 	c.tb.Helper()
 	host := activitypub.HostOf(actor)
-	for i, f := range c.fans {
-		r := actorstest.Signed(c.tb, "https://"+host+"/inbox", f.ID, f.of.Follow(f.ID, actor, "1"), actorstest.Key(), time.Now())
+	for i, f := range c.followers {
+		r := actorstest.Signed(c.tb, "https://"+host+"/inbox", f.ID, f.instance.Follow(f.ID, actor, "1"), actorstest.Key(), time.Now())
 		r.Host, r.URL.Scheme, r.URL.Host = host, "http", node
 		// avoid the per-address rate limit
 		r.Header.Set("X-Forwarded-For", fmt.Sprintf("198.51.%d.%d", i/250, i%250))
@@ -107,12 +107,12 @@ func (c *Crowd) Follow(node, actor string) {
 	}
 }
 
-// Got counts the distinct (inbox, object) pairs that received an activity of the given type, and
-// the duplicate deliveries.
-func (c *Crowd) Got(kind string) (subjects, repeats int) {
+// Delivered counts the distinct (inbox, object) pairs that received an activity of the given type,
+// and the duplicate deliveries.
+func (c *Crowd) Delivered(kind string) (subjects, repeats int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, all := range c.got {
+	for _, all := range c.delivered {
 		for what, n := range all {
 			if strings.HasPrefix(what, kind+" ") {
 				subjects, repeats = subjects+1, repeats+n-1

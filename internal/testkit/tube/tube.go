@@ -36,11 +36,11 @@ import (
 	"shoal/internal/network/fetch"
 )
 
-// picture is the path of every video's thumbnail, and jpeg is the JPEG signature.
-const picture, jpeg = "/film.jpg", "\xff\xd8\xff"
+// thumbnailPath is the path of every video's thumbnail, and jpegMagic is the JPEG signature.
+const thumbnailPath, jpegMagic = "/film.jpg", "\xff\xd8\xff"
 
-// patience is the request timeout. It is longer than PeerTube's, to allow for a busy machine.
-const patience = 30 * time.Second
+// requestTimeout is longer than PeerTube's, to allow for a busy machine.
+const requestTimeout = 30 * time.Second
 
 // Heard is a received activity with a valid signature.
 type Heard struct {
@@ -50,9 +50,9 @@ type Heard struct {
 	Video *activitypub.Video // the video that it concerns, as of that time, or nil
 }
 
-// Copy returns the CacheFile (a mirror announcement) for video that the activity creates or undoes,
-// or nil.
-func (h Heard) Copy(video string) *activitypub.CacheFile {
+// CacheFile returns the CacheFile (a mirror announcement) for video that the activity creates or
+// undoes, or nil.
+func (h Heard) CacheFile(video string) *activitypub.CacheFile {
 	object := h.Object.Object
 	if undone, ok := object.(*activitypub.Activity); ok {
 		object = undone.Object.Object
@@ -97,11 +97,11 @@ func New(tb testing.TB, roots string) *Tube {
 	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: pool}, MaxIdleConnsPerHost: 64}
 	tb.Cleanup(transport.CloseIdleConnections)
 	t.web = &http.Client{Transport: transport}
-	tb.Cleanup(t.rest)
-	t.Handle("/inbox", t.take)
-	t.Handle(picture, func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, jpeg) })
+	tb.Cleanup(t.awaitProcessed)
+	t.Handle("/inbox", t.serveInbox)
+	t.Handle(thumbnailPath, func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, jpegMagic) })
 	for _, a := range []*activitypub.Actor{t.Instance.Instance, t.Account, t.Channel} {
-		t.Handle(strings.TrimPrefix(a.Inbox, t.URL), t.take)
+		t.Handle(strings.TrimPrefix(a.Inbox, t.URL), t.serveInbox)
 	}
 	return t
 }
@@ -129,8 +129,8 @@ func (t *Tube) Heard(kind, object string) (all []Heard) {
 	return all
 }
 
-// rest waits until all received activities are processed.
-func (t *Tube) rest() {
+// awaitProcessed waits until all received activities are processed.
+func (t *Tube) awaitProcessed() {
 	t.mu.Lock()
 	last := t.last
 	t.mu.Unlock()
@@ -139,25 +139,25 @@ func (t *Tube) rest() {
 
 // Faults lists everything received that PeerTube would have rejected.
 func (t *Tube) Faults() []string {
-	t.rest()
+	t.awaitProcessed()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return slices.Clone(t.faults)
 }
 
-// How selects the way in which a request is signed.
-type How int
+// SignMode selects the way in which a request is signed.
+type SignMode int
 
 // Signature variants: valid, with the wrong key, and with excessive clock skew in either direction.
 const (
-	Proper How = iota
+	Proper SignMode = iota
 	Forged
 	Late
 	Early
 )
 
 // Signed builds an inbox request signed as an actor of this instance. doc may be a string.
-func (t *Tube) Signed(inbox, actor string, doc any, how How) *http.Request {
+func (t *Tube) Signed(inbox, actor string, doc any, how SignMode) *http.Request {
 	t.tb.Helper()
 	key, now := actorstest.Key(), time.Now()
 	switch how {
@@ -171,21 +171,21 @@ func (t *Tube) Signed(inbox, actor string, doc any, how How) *http.Request {
 	return actorstest.Signed(t.tb, inbox, actor, doc, key, now)
 }
 
-// Beside starts another instance that only sends activities.
-func Beside(t *Tube) *actorstest.Instance {
+// NewSender starts another instance that only sends activities.
+func NewSender(t *Tube) *actorstest.Instance {
 	t.tb.Helper()
 	return actorstest.New(t.tb)
 }
 
-// Says sends an activity to an inbox, signed as an actor of this instance, and returns the response
-// status.
-func (t *Tube) Says(inbox, actor string, doc any) int {
+// PostActivity sends an activity to an inbox, signed as an actor of this instance, and returns the
+// response status.
+func (t *Tube) PostActivity(inbox, actor string, doc any) int {
 	t.tb.Helper()
-	return t.Sends(t.Signed(inbox, actor, doc, Proper))
+	return t.Send(t.Signed(inbox, actor, doc, Proper))
 }
 
-// Sends sends r unchanged and returns the response status, or 0 if there is no response.
-func (t *Tube) Sends(r *http.Request) int {
+// Send sends r unchanged and returns the response status, or 0 if there is no response.
+func (t *Tube) Send(r *http.Request) int {
 	res, err := t.web.Do(r)
 	if err != nil {
 		return 0
@@ -195,15 +195,15 @@ func (t *Tube) Sends(r *http.Request) int {
 	return res.StatusCode
 }
 
-// Film publishes a public video in the channel.
-func (t *Tube) Film(name string) *activitypub.Video {
-	return t.film(name, func(*activitypub.VideoFacts) {})
+// PublishVideo publishes a public video in the channel.
+func (t *Tube) PublishVideo(name string) *activitypub.Video {
+	return t.publish(name, func(*activitypub.VideoFacts) {})
 }
 
 // Live publishes the current state of a permanent stream in the channel. playlist is its path, or
 // "" if the stream is off the air.
 func (t *Tube) Live(id, name, playlist string) *activitypub.Video {
-	return t.film(name, func(f *activitypub.VideoFacts) {
+	return t.publish(name, func(f *activitypub.VideoFacts) {
 		f.UUID, f.Seconds, f.HLS, f.Live = id, 0, nil, &activitypub.LiveFacts{Phase: activitypub.Waiting, Permanent: true}
 		if playlist != "" {
 			f.HLS, f.Live.Phase = &activitypub.HLSFacts{Playlist: t.URL + playlist}, activitypub.Running
@@ -211,12 +211,12 @@ func (t *Tube) Live(id, name, playlist string) *activitypub.Video {
 	})
 }
 
-func (t *Tube) film(name string, change func(*activitypub.VideoFacts)) *activitypub.Video {
+func (t *Tube) publish(name string, change func(*activitypub.VideoFacts)) *activitypub.Video {
 	t.tb.Helper()
 	now := time.Now()
 	facts := activitypub.VideoFacts{
 		UUID: uuid.NewString(), Account: t.Account.PreferredUsername, Channel: t.Channel.PreferredUsername, Name: name, Comments: activitypub.CommentsOn,
-		Published: now, Updated: now, Seconds: 60, Pictures: []activitypub.Image{{URL: t.URL + picture, Width: 850, Height: 480}},
+		Published: now, Updated: now, Seconds: 60, Pictures: []activitypub.Image{{URL: t.URL + thumbnailPath, Width: 850, Height: 480}},
 		HLS: &activitypub.HLSFacts{Playlist: t.URL + "/film.m3u8"},
 	}
 	change(&facts)
@@ -241,9 +241,9 @@ func (t *Tube) Key(ctx context.Context, name string, _ bool) (owner string, key 
 	return a.ID, key, err
 }
 
-// take handles an inbox request.
-func (t *Tube) take(w http.ResponseWriter, r *http.Request) {
-	h, err := t.hear(r)
+// serveInbox handles an inbox request.
+func (t *Tube) serveInbox(w http.ResponseWriter, r *http.Request) {
+	h, err := t.verify(r)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if err != nil {
@@ -256,15 +256,15 @@ func (t *Tube) take(w http.ResponseWriter, r *http.Request) {
 	go func() {
 		defer close(done)
 		<-before
-		t.work(h)
+		t.process(h)
 	}()
 	w.WriteHeader(http.StatusNoContent)
 }
 
-// work processes an activity like PeerTube's job queue.
-func (t *Tube) work(h Heard) {
+// process processes an activity like PeerTube's job queue.
+func (t *Tube) process(h Heard) {
 	var err error
-	h.Video, err = t.does(t.tb.Context(), h.Activity, h.Inbox)
+	h.Video, err = t.checkActivity(t.tb.Context(), h.Activity, h.Inbox)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if err != nil {
@@ -274,11 +274,11 @@ func (t *Tube) work(h Heard) {
 	t.heard = append(t.heard, h)
 }
 
-// signed lists the headers that PeerTube signs and requires to be signed.
-var signed = []string{"(request-target)", "host", "date", "digest"}
+// signedHeaders lists the headers that PeerTube signs and requires to be signed.
+var signedHeaders = []string{"(request-target)", "host", "date", "digest"}
 
-// hear verifies an inbox request's signatures as PeerTube does, and decodes its activity.
-func (t *Tube) hear(r *http.Request) (h Heard, _ error) {
+// verify verifies an inbox request's signatures as PeerTube does, and decodes its activity.
+func (t *Tube) verify(r *http.Request) (h Heard, _ error) {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
 		return h, err
@@ -288,7 +288,7 @@ func (t *Tube) hear(r *http.Request) (h Heard, _ error) {
 	if err != nil {
 		return h, fmt.Errorf("invalid signature on a request to %s: %w", r.URL.Path, err)
 	}
-	if s, err := httpsig.ParseHeader(r.Header.Get("Signature")); err != nil || s.Algorithm != "rsa-sha256" || !slices.Equal(s.Names, signed) {
+	if s, err := httpsig.ParseHeader(r.Header.Get("Signature")); err != nil || s.Algorithm != "rsa-sha256" || !slices.Equal(s.Names, signedHeaders) {
 		return h, fmt.Errorf("the signature's algorithm or headers differ from PeerTube's: %s", r.Header.Get("Signature"))
 	}
 	a, err := activitypub.DecodeActivity(body)
@@ -301,7 +301,7 @@ func (t *Tube) hear(r *http.Request) (h Heard, _ error) {
 	if a.Actor != signer.Owner {
 		return h, fmt.Errorf("%s of %s is signed by %s", a.Type, a.Actor, signer.Owner)
 	}
-	if passedOn(a) {
+	if isForwarded(a) {
 		_, key, err := t.Key(r.Context(), signer.Owner, false)
 		var doc *ldsig.Document
 		if err == nil {
@@ -317,17 +317,18 @@ func (t *Tube) hear(r *http.Request) (h Heard, _ error) {
 	return Heard{Activity: a, Inbox: r.URL.Path, At: time.Now()}, nil
 }
 
-// passedOn reports whether PeerTube forwards a to its followers unchanged, as it does when a
+// isForwarded reports whether PeerTube forwards a to its followers unchanged, as it does when a
 // CacheFile is created or undone.
-func passedOn(a *activitypub.Activity) bool {
+func isForwarded(a *activitypub.Activity) bool {
 	if undone, ok := a.Object.Object.(*activitypub.Activity); ok {
 		a = undone
 	}
 	return a.Object.Type() == activitypub.TypeCacheFile
 }
 
-// does applies PeerTube's checks to an activity and returns the video that it concerns, if any.
-func (t *Tube) does(ctx context.Context, a *activitypub.Activity, inbox string) (*activitypub.Video, error) {
+// checkActivity applies PeerTube's checks to an activity and returns the video that it concerns, if
+// any.
+func (t *Tube) checkActivity(ctx context.Context, a *activitypub.Activity, inbox string) (*activitypub.Video, error) {
 	switch a.Type {
 	case activitypub.TypeAccept, activitypub.TypeReject:
 		if inbox == "/inbox" {
@@ -346,10 +347,10 @@ func (t *Tube) does(ctx context.Context, a *activitypub.Activity, inbox string) 
 		if !ok {
 			return nil, fmt.Errorf("a %s is announced", o.ObjectType())
 		}
-		return v, t.video(ctx, v)
+		return v, t.checkVideo(ctx, v)
 	case activitypub.TypeCreate, activitypub.TypeUpdate:
 		if v, ok := a.Object.Object.(*activitypub.Video); ok {
-			return v, t.video(ctx, v)
+			return v, t.checkVideo(ctx, v)
 		}
 	case activitypub.TypeDelete:
 		t.mu.Lock()
@@ -361,8 +362,8 @@ func (t *Tube) does(ctx context.Context, a *activitypub.Activity, inbox string) 
 	return nil, nil
 }
 
-// video validates a video and everything that PeerTube fetches with it.
-func (t *Tube) video(ctx context.Context, v *activitypub.Video) error {
+// checkVideo validates a video and everything that PeerTube fetches with it.
+func (t *Tube) checkVideo(ctx context.Context, v *activitypub.Video) error {
 	if err := t.rules.Video(v, v.ID); err != nil {
 		return err
 	}
@@ -390,8 +391,8 @@ func (t *Tube) video(ctx context.Context, v *activitypub.Video) error {
 		}
 	}
 	for _, p := range v.Icon {
-		got, err := t.client.Do(ctx, fetch.Request{URL: p.URL, Timeout: patience})
-		if err != nil || p.MediaType != activitypub.MediaJPEG || !bytes.HasPrefix(got.Body, []byte(jpeg)) {
+		got, err := t.client.Do(ctx, fetch.Request{URL: p.URL, Timeout: requestTimeout})
+		if err != nil || p.MediaType != activitypub.MediaJPEG || !bytes.HasPrefix(got.Body, []byte(jpegMagic)) {
 			return fmt.Errorf("%s is not a JPEG: %w", p.URL, err)
 		}
 	}
@@ -441,7 +442,7 @@ func (t *Tube) collection(ctx context.Context, id string) (*activitypub.Collecti
 
 // get fetches an object like PeerTube: with a signature, and accepting only ActivityPub types.
 func (t *Tube) get(ctx context.Context, id string) (activitypub.Object, error) {
-	got, err := t.client.Do(ctx, fetch.Request{URL: id, Accept: activitypub.Accept, Timeout: patience, Sign: func(r *http.Request) error {
+	got, err := t.client.Do(ctx, fetch.Request{URL: id, Accept: activitypub.Accept, Timeout: requestTimeout, Sign: func(r *http.Request) error {
 		return httpsig.Sign(r, nil, t.Instance.Instance.ID, actorstest.Key(), time.Now())
 	}})
 	if err != nil {

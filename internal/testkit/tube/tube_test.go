@@ -14,7 +14,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 func TestTube(t *testing.T) {
 	roots := Roots(t)
 	a, b := New(t, roots), New(t, roots)
-	film, bare := a.Film("A film"), a.Film("No picture")
+	film, bare := a.PublishVideo("A film"), a.PublishVideo("No picture")
 	other := *bare
 	other.Icon = nil
 	a.Give(bare.ID, &other)
@@ -33,7 +33,7 @@ func TestTube(t *testing.T) {
 		{a.Account.ID, "/accounts/alice/inbox", a.Accept(b.Follow(b.Account.ID, a.Account.ID, "1"), "1"), ""},
 	} {
 		before := b.Faults()
-		status := a.Says(b.URL+tc.inbox, tc.actor, tc.said)
+		status := a.PostActivity(b.URL+tc.inbox, tc.actor, tc.said)
 		faults := b.Faults()[len(before):]
 		if tc.wrong == "" && (status != http.StatusNoContent || len(faults) > 0) {
 			t.Errorf("status %d, %v: %+v", status, faults, tc.said)

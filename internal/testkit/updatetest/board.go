@@ -202,7 +202,7 @@ func (b *Board) run(ctx context.Context, name string, args ...string) ([]byte, e
 	case "rauc status mark-bad":
 		return nil, b.mark(b.booted, "0")
 	case "rauc status mark-bad other":
-		return nil, b.mark(other[b.booted], "0")
+		return nil, b.mark(otherSlot[b.booted], "0")
 	case "busctl get-property de.pengutronix.rauc / de.pengutronix.rauc.Installer Operation":
 		if b.installing.Load() {
 			return []byte(`s "installing"`), nil
@@ -248,7 +248,7 @@ func (b *Board) install(ctx context.Context, w io.Writer, _ string, args ...stri
 
 // serveInstall is the part of an installation that RAUC's service performs.
 func (b *Board) serveInstall(version string) error {
-	slot := other[b.booted]
+	slot := otherSlot[b.booted]
 	if err := b.mark(slot, "0"); err != nil {
 		return err
 	}

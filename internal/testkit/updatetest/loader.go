@@ -22,7 +22,7 @@ const (
 )
 
 var (
-	other      = map[string]string{"A": "B", "B": "A"}
+	otherSlot  = map[string]string{"A": "B", "B": "A"}
 	partitions = map[string]string{"A": "dev/disk/by-partuuid/5348414c-02", "B": "dev/disk/by-partuuid/5348414c-03"}
 	superblock = append(make([]byte, 0x438), 0x53, 0xef) // up to ext4's magic number
 )

@@ -66,7 +66,7 @@ The binary ` + "`shoal`" + ` contains the following works of others, under their
 
 ## Go modules and the Go standard library
 `)
-	for _, group := range group(mods) {
+	for _, group := range groupByLicence(mods) {
 		b.WriteString("\n### " + strings.Join(group.names, ", ") + "\n")
 		for _, text := range group.texts {
 			fmt.Fprintf(&b, "\n```text\n%s\n```\n", text)
@@ -164,7 +164,7 @@ type licenceGroup struct {
 // runtime.
 const goAuthors = "golang.org/x/"
 
-func group(mods []licensedModule) []licenceGroup {
+func groupByLicence(mods []licensedModule) []licenceGroup {
 	var groups []licenceGroup
 	for _, w := range mods {
 		names := []string{w.name}

@@ -53,7 +53,7 @@ func TestLicences(t *testing.T) {
 }
 
 func TestGroup(t *testing.T) {
-	got := group([]licensedModule{{"a v1", []string{"mit"}}, {"golang.org/x/net v1", []string{"bsd"}}, {"b v1", []string{"mit"}}, {"golang.org/x/sys v1", []string{"bsd"}}})
+	got := groupByLicence([]licensedModule{{"a v1", []string{"mit"}}, {"golang.org/x/net v1", []string{"bsd"}}, {"b v1", []string{"mit"}}, {"golang.org/x/sys v1", []string{"bsd"}}})
 	var names []string
 	for _, g := range got {
 		names = append(names, strings.Join(g.names, ", "))

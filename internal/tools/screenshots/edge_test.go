@@ -29,7 +29,7 @@ http {
 // TestEdge follows docs/edge.md, with the local CA instead of ACME and nginx instead of PeerTube.
 func TestEdge(t *testing.T) {
 	s := startSite(t)
-	https, origin := foreign.Free(t), foreign.Free(t)
+	https, origin := foreign.FreeAddress(t), foreign.FreeAddress(t)
 	url := "https://" + https
 	s.shown = [][2]string{{"http://" + origin, "https://tube.example.org"}, {origin, "tube.example.org"}, {https, "live.example.org"}}
 	p := s.setUp("Events", "Example Edge")

@@ -9,7 +9,7 @@ import (
 
 // TestRelay follows docs/relay.md, as the instance's administrator and as the volunteer.
 func TestRelay(t *testing.T) {
-	instance := startSite(t, "--webrtc", foreign.Free(t))
+	instance := startSite(t, "--webrtc", foreign.FreeAddress(t))
 	admin := instance.setUp("Events", "Town Hall")
 	admin.fill("Title", "Spring concert")
 	admin.click("Rehearse before going live", "Create")

@@ -39,7 +39,7 @@ func startSite(t *testing.T, flags ...string) *site {
 	if *out == "" {
 		t.Skip(`run "make screenshots"`)
 	}
-	addr := foreign.Free(t)
+	addr := foreign.FreeAddress(t)
 	s := &site{t: t, url: "http://" + addr, options: node.Options{Data: t.TempDir(), Args: append(flags, "--http", addr)}}
 	s.node = node.Start(t, s.options)
 	s.browser = browser.Start(t, "ignore-certificate-errors")

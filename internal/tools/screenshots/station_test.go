@@ -18,7 +18,7 @@ import (
 
 // TestStation follows docs/station.md, with ffmpeg as a presenter's software.
 func TestStation(t *testing.T) {
-	icecast := foreign.Free(t)
+	icecast := foreign.FreeAddress(t)
 	s := startSite(t, "--icecast", icecast)
 	s.showPort(icecast, "8000")
 	s.showPort(s.node.HTTP, "80")

@@ -27,21 +27,21 @@ const (
 	block         = width / bits
 )
 
-// Most is the number of distinct frame numbers.
-const Most = 1 << (bits - checkBits)
+// MaxFrames is the number of distinct frame numbers.
+const MaxFrames = 1 << (bits - checkBits)
 
 const checkBits = 4
 
-// code appends a checksum to a frame number, so that misread frames can be discarded.
-func code(n int) int { return n<<checkBits | (n^n>>4^n>>8)&(1<<checkBits-1) }
+// withChecksum appends a checksum to a frame number, so that misread frames can be discarded.
+func withChecksum(n int) int { return n<<checkBits | (n^n>>4^n>>8)&(1<<checkBits-1) }
 
 // Clip uses ffmpeg to create a clip with H.264 video, without B-frames, and AAC audio. options are
 // extra ffmpeg output options.
 func Clip(tb testing.TB, length time.Duration, rate, keyframeDistance int, options ...string) *encoder.Clip {
 	tb.Helper()
 	frames := int(length.Seconds() * float64(rate))
-	if frames >= Most {
-		tb.Fatalf("a clip has at most %d frames, not %d", Most-1, frames)
+	if frames >= MaxFrames {
+		tb.Fatalf("a clip has at most %d frames, not %d", MaxFrames-1, frames)
 	}
 	cmd := exec.CommandContext(tb.Context(), testenv.Program(tb, "ffmpeg"), "-v", "error",
 		"-f", "rawvideo", "-pix_fmt", "gray", "-s", fmt.Sprintf("%dx%d", width, height), "-r", strconv.Itoa(rate), "-i", "-",
@@ -49,7 +49,7 @@ func Clip(tb testing.TB, length time.Duration, rate, keyframeDistance int, optio
 		"-c:v", "libx264", "-preset", "ultrafast", "-tune", "zerolatency", "-pix_fmt", "yuv420p", "-b:v", "1200k",
 		"-g", strconv.Itoa(keyframeDistance), "-c:a", "aac", "-b:a", "96k")
 	cmd.Args = slices.Concat(cmd.Args, options, []string{"-f", "flv", "-"})
-	cmd.Stdin = &pictures{frames: frames}
+	cmd.Stdin = &frameSource{frames: frames}
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, tb.Output()
 	if err := cmd.Run(); err != nil {
@@ -62,14 +62,14 @@ func Clip(tb testing.TB, length time.Duration, rate, keyframeDistance int, optio
 	return clip
 }
 
-// pictures generates the raw frames that ffmpeg reads.
-type pictures struct {
+// frameSource generates the raw frames that ffmpeg reads.
+type frameSource struct {
 	frames, next int
 	rest         []byte
 	buf          [width * height]byte
 }
 
-func (p *pictures) Read(b []byte) (int, error) {
+func (p *frameSource) Read(b []byte) (int, error) {
 	if len(p.rest) == 0 {
 		if p.next == p.frames {
 			return 0, io.EOF
@@ -84,13 +84,13 @@ func (p *pictures) Read(b []byte) (int, error) {
 }
 
 // draw paints the number, and a bar that moves so that frames are not all alike.
-func (p *pictures) draw(n int) {
+func (p *frameSource) draw(n int) {
 	for i := range p.buf {
 		p.buf[i] = byte(60 + (i%width)/8)
 	}
 	for bit := range bits {
 		shade := byte(16)
-		if code(n)>>(bits-1-bit)&1 == 1 {
+		if withChecksum(n)>>(bits-1-bit)&1 == 1 {
 			shade = 235
 		}
 		for y := range block {
@@ -108,9 +108,9 @@ func (p *pictures) draw(n int) {
 	}
 }
 
-// probe reads the numbers off the page's video element. It draws each frame, scaled down to one
-// pixel per block.
-var probe = fmt.Sprintf(`(() => {
+// readerScript reads the numbers off the page's video element. It draws each frame, scaled down to
+// one pixel per block.
+var readerScript = fmt.Sprintf(`(() => {
 	const video = document.querySelector('video');
 	const canvas = new OffscreenCanvas(%[1]d, 1);
 	const pen = canvas.getContext('2d', { willReadFrequently: true });
@@ -138,13 +138,13 @@ type Frame struct {
 
 // Seen is what a page has painted since Watch.
 type Seen struct {
-	Frames []Frame
-	Wrong  int // frames whose number was unreadable
-	Stalls int // times that the element waited for data
+	Frames     []Frame
+	Unreadable int // frames whose number was unreadable
+	Stalls     int // times that the element waited for data
 }
 
 // Watch starts reading frame numbers from the page's first video element.
-func Watch(p *browser.Page) { p.Do(probe) }
+func Watch(p *browser.Page) { p.Do(readerScript) }
 
 // Read returns the frames displayed so far.
 func Read(p *browser.Page) Seen {
@@ -155,8 +155,8 @@ func Read(p *browser.Page) Seen {
 	s := Seen{Stalls: raw.Stalls}
 	for _, f := range raw.Frames {
 		n := int(f[0]) >> checkBits
-		if code(n) != int(f[0]) {
-			s.Wrong++
+		if withChecksum(n) != int(f[0]) {
+			s.Unreadable++
 			continue
 		}
 		s.Frames = append(s.Frames, Frame{n, time.UnixMicro(int64(f[1] * 1000))})
@@ -176,8 +176,8 @@ func (s Seen) Delays(sent map[int]time.Time) []time.Duration {
 	return all
 }
 
-// Course yields the offset and median latency of each interval since the first frame.
-func (s Seen) Course(sent map[int]time.Time, interval time.Duration) iter.Seq2[time.Duration, time.Duration] {
+// LatencyOverTime yields the offset and median latency of each interval since the first frame.
+func (s Seen) LatencyOverTime(sent map[int]time.Time, interval time.Duration) iter.Seq2[time.Duration, time.Duration] {
 	return func(yield func(time.Duration, time.Duration) bool) {
 		for i := 0; i < len(s.Frames); {
 			from := s.Frames[i].At

@@ -9,7 +9,7 @@ import (
 
 // TestPictures reads the numbers off the raw pictures, as the page does.
 func TestPictures(t *testing.T) {
-	src := &pictures{frames: 300}
+	src := &frameSource{frames: 300}
 	buf := make([]byte, width*height)
 	seen := map[int]bool{}
 	for n := range 300 {
@@ -23,7 +23,7 @@ func TestPictures(t *testing.T) {
 				got |= 1
 			}
 		}
-		if got>>checkBits != n || got != code(n) || seen[got] {
+		if got>>checkBits != n || got != withChecksum(n) || seen[got] {
 			t.Errorf("picture %d says %d", n, got>>checkBits)
 		}
 		seen[got] = true
@@ -35,10 +35,10 @@ func TestPictures(t *testing.T) {
 
 // TestOneWrongBlock shows that a picture of which one block is read wrongly is not taken for another.
 func TestOneWrongBlock(t *testing.T) {
-	for n := range Most {
+	for n := range MaxFrames {
 		for bit := range bits {
-			wrong := code(n) ^ 1<<bit
-			if code(wrong>>checkBits) == wrong {
+			wrong := withChecksum(n) ^ 1<<bit
+			if withChecksum(wrong>>checkBits) == wrong {
 				t.Fatalf("picture %d is read as %d", n, wrong>>checkBits)
 			}
 		}
@@ -65,7 +65,7 @@ func TestSeen(t *testing.T) {
 		t.Errorf("of nothing: %v", p)
 	}
 	var course []time.Duration
-	for _, d := range s.Course(sent, time.Second) {
+	for _, d := range s.LatencyOverTime(sent, time.Second) {
 		course = append(course, d)
 	}
 	if !slices.Equal(course, []time.Duration{500 * time.Millisecond, 2400 * time.Millisecond}) {

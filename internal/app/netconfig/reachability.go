@@ -49,7 +49,7 @@ func (s *Service) CheckURL(ctx context.Context) (Reachability, error) {
 	}
 	res, err := client.Do(req)
 	if err != nil {
-		return Reachability{Result: classify(err), Detail: errors.Unwrap(err).Error()}, nil
+		return Reachability{Result: failureResult(err), Detail: errors.Unwrap(err).Error()}, nil
 	}
 	defer res.Body.Close()
 	var reply struct {
@@ -61,8 +61,8 @@ func (s *Service) CheckURL(ctx context.Context) (Reachability, error) {
 	return Reachability{Result: "ok"}, nil
 }
 
-// classify returns the Reachability.Result for a failed request.
-func classify(err error) string {
+// failureResult returns the Reachability.Result for a failed request.
+func failureResult(err error) string {
 	if _, ok := errors.AsType[*net.DNSError](err); ok {
 		return "dns"
 	}

@@ -11,8 +11,8 @@ import (
 	"shoal/internal/live/m3u8"
 )
 
-// taker fetches what a rendition lists, in order, and checks the media. One goroutine uses it.
-type taker struct {
+// fetcher fetches what a rendition lists, in order, and checks the media. One goroutine uses it.
+type fetcher struct {
 	checker *checker
 	client  *client
 	base    string // URL of the playlist
@@ -21,35 +21,35 @@ type taker struct {
 	inits   map[string]*initSegment
 
 	// The position in the stream, and what has been fetched of the current segment.
-	started bool
-	segment uint64 // the segment that the next part belongs to
-	part    int
-	begun   bool
-	lost    bool   // one of its parts could not be fetched
-	bytes   []byte // of its parts so far
-	chunks  []chunk
-	next    map[uint32]uint64 // expected next decode time of each track
-	reached time.Duration     // end of the previous part; 0 if it was not seen
+	started     bool
+	segment     uint64 // the segment that the next part belongs to
+	part        int
+	begun       bool
+	partMissing bool   // one of its parts could not be fetched
+	bytes       []byte // of its parts so far
+	chunks      []chunk
+	nextDTS     map[uint32]uint64 // expected next decode time of each track
+	reached     time.Duration     // end of the previous part; 0 if it was not seen
 
-	segments []taken
-	spans    []rate
+	segments []fetchedSegment
+	rates    []segmentRate
 }
 
-// taken is a segment whose parts were all checked.
-type taken struct {
+// fetchedSegment is a segment whose parts were all checked.
+type fetchedSegment struct {
 	segment
 	chunks []chunk
 }
 
-// rate is a segment's size and duration.
-type rate struct {
+// segmentRate is a segment's size and duration.
+type segmentRate struct {
 	bytes    int
 	duration time.Duration
 }
 
-// take fetches what v lists beyond the previous version.
-func (t *taker) take(ctx context.Context, v version) {
-	t.hint(v)
+// fetchNew fetches what v lists beyond the previous version.
+func (t *fetcher) fetchNew(ctx context.Context, v playlistVersion) {
+	t.checkHint(v)
 	for i := range v.p.segments {
 		s := &v.p.segments[i]
 		if !t.started && len(s.parts) > 0 {
@@ -61,40 +61,40 @@ func (t *taker) take(ctx context.Context, v version) {
 		if t.pauses && (s.number > t.segment || s.complete() && len(s.parts) == 0 && !s.gap) {
 			// A resuming encoder can send more at once than the playlist lists parts for.
 			// Resynchronize at the next part.
-			t.jump()
+			t.resetTimeline()
 			t.reset(s.number)
 		}
 		if s.number > t.segment {
-			t.checker.fault(ruleFetch, at(s), "its parts were never seen after segment %d", t.segment)
+			t.checker.fault(ruleFetch, segmentLabel(s), "its parts were never seen after segment %d", t.segment)
 			t.reset(s.number)
 		}
 		if !t.begun {
 			t.begun = true
-			t.begin(ctx, s)
+			t.beginSegment(ctx, s)
 		}
 		for n := t.part; n < len(s.parts); n++ {
-			t.take1(ctx, v, s, n)
+			t.fetchPart(ctx, v, s, n)
 			t.part = n + 1
 		}
 		if s.complete() {
-			t.end(ctx, s, v.p)
+			t.endSegment(ctx, s, v.p)
 			t.reset(s.number + 1)
 		}
 	}
 }
 
-func (t *taker) reset(segment uint64) {
-	t.segment, t.part, t.begun, t.lost = segment, 0, false, false
+func (t *fetcher) reset(segment uint64) {
+	t.segment, t.part, t.begun, t.partMissing = segment, 0, false, false
 	t.bytes, t.chunks = nil, nil
 }
 
-// jump resets the expected decode times.
-func (t *taker) jump() { t.next, t.reached = map[uint32]uint64{}, 0 }
+// resetTimeline resets the expected decode times.
+func (t *fetcher) resetTimeline() { t.nextDTS, t.reached = map[uint32]uint64{}, 0 }
 
-// begin fetches and checks a segment's init segment, if it is new.
-func (t *taker) begin(ctx context.Context, s *segment) {
+// beginSegment fetches and checks a segment's init segment, if it is new.
+func (t *fetcher) beginSegment(ctx context.Context, s *segment) {
 	if s.disc {
-		t.jump()
+		t.resetTimeline()
 		t.stats.Discontinuities++
 	}
 	if _, ok := t.inits[s.init]; ok {
@@ -114,17 +114,17 @@ func (t *taker) begin(ctx context.Context, s *segment) {
 		t.checker.fault(ruleInit, s.init, "its brands are %v, without iso6", init.brands)
 	}
 	t.inits[s.init] = init
-	t.client.contentType(res, init.video() != nil)
+	t.client.checkContentType(res, init.video() != nil)
 }
 
 // fetch returns a file, or records a violation and returns nil.
-func (t *taker) fetch(ctx context.Context, uri string) *response {
+func (t *fetcher) fetch(ctx context.Context, uri string) *response {
 	u, err := resolve(t.base, uri)
 	if err != nil {
 		t.checker.fault(ruleFetch, uri, "%v", err)
 		return nil
 	}
-	res, err := t.client.media(ctx, u)
+	res, err := t.client.getMedia(ctx, u)
 	switch {
 	case err != nil:
 		t.checker.fault(ruleFetch, uri, "%v", err)
@@ -137,8 +137,8 @@ func (t *taker) fetch(ctx context.Context, uri string) *response {
 	return nil
 }
 
-// hint checks the response to a preload hint once its outcome is known.
-func (t *taker) hint(v version) {
+// checkHint checks the response to a preload hint once its outcome is known.
+func (t *fetcher) checkHint(v playlistVersion) {
 	h := v.hint
 	if h == nil {
 		return
@@ -155,7 +155,7 @@ func (t *taker) hint(v version) {
 		t.checker.fault(ruleHint, h.uri, "%v", h.err)
 	case listed && h.res.status == http.StatusOK:
 		t.stats.HintsTrue++
-		t.client.mediaAnswer(h.res)
+		t.client.checkMediaResponse(h.res)
 	case !listed && h.res.status == http.StatusNotFound:
 		t.stats.HintsFalse++
 	case t.pauses && (h.res.status == http.StatusServiceUnavailable || h.res.status == http.StatusOK):
@@ -169,8 +169,8 @@ func (t *taker) hint(v version) {
 	}
 }
 
-// take1 fetches and checks a part.
-func (t *taker) take1(ctx context.Context, v version, s *segment, n int) {
+// fetchPart fetches and checks a part.
+func (t *fetcher) fetchPart(ctx context.Context, v playlistVersion, s *segment, n int) {
 	q := &s.parts[n]
 	var res *response
 	if h := v.hint; h != nil && h.uri == q.uri && h.res != nil && h.res.status == http.StatusOK {
@@ -180,7 +180,7 @@ func (t *taker) take1(ctx context.Context, v version, s *segment, n int) {
 		res = t.fetch(ctx, q.uri)
 	}
 	if res == nil {
-		t.lost = true
+		t.partMissing = true
 		return
 	}
 	t.stats.Parts++
@@ -195,30 +195,30 @@ func (t *taker) take1(ctx context.Context, v version, s *segment, n int) {
 	if init == nil {
 		return
 	}
-	t.client.contentType(res, init.video() != nil)
+	t.client.checkContentType(res, init.video() != nil)
 	chunks, err := parseChunks(init, res.body)
 	if err != nil {
-		t.checker.fault(ruleChunk, atPart(s, n), "%v", err)
+		t.checker.fault(ruleChunk, partLabel(s, n), "%v", err)
 		return
 	}
 	t.chunks = append(t.chunks, chunks...)
-	t.media(init, chunks, s, n, v.p.partTarget)
+	t.checkChunks(init, chunks, s, n, v.p.partTarget)
 }
 
-// media checks the chunks of a part; target is the longest that it may be.
-func (t *taker) media(init *initSegment, chunks []chunk, s *segment, n int, target time.Duration) {
-	where, q := atPart(s, n), &s.parts[n]
-	if !ordered(chunks) {
+// checkChunks checks the chunks of a part; target is the longest that it may be.
+func (t *fetcher) checkChunks(init *initSegment, chunks []chunk, s *segment, n int, target time.Duration) {
+	where, q := partLabel(s, n), &s.parts[n]
+	if !isOrdered(chunks) {
 		t.checker.fault(ruleOrder, where, "chunks are not sorted by start time, audio first")
 	}
 	var video, audio, videoEnd, audioEnd time.Duration
 	key, independent := false, false
 	for i := range chunks {
 		c := &chunks[i]
-		if due, ok := t.next[c.track]; ok && due != c.dts {
+		if due, ok := t.nextDTS[c.track]; ok && due != c.dts {
 			t.checker.fault(ruleTime, where, "track %d goes on at %d, not at %d", c.track, c.dts, due)
 		}
-		t.next[c.track] = c.dts + c.duration
+		t.nextDTS[c.track] = c.dts + c.duration
 		if c.video {
 			video += c.length()
 			videoEnd = ticks(c.dts+c.duration, c.timescale)
@@ -228,20 +228,20 @@ func (t *taker) media(init *initSegment, chunks []chunk, s *segment, n int, targ
 			audioEnd = ticks(c.dts+c.duration, c.timescale)
 		}
 	}
-	lasts, reached := video, videoEnd
+	duration, reached := video, videoEnd
 	if video == 0 {
-		lasts, reached = audio, audioEnd
+		duration, reached = audio, audioEnd
 		// In a stream with video, count only the audio beyond the end of the previous part.
 		if n := audioEnd - t.reached; init.video() != nil && t.reached > 0 && n > 0 && n <= target {
-			lasts = n
+			duration = n
 		}
 		// Audio is independent only in an audio-only stream.
 		key = init.video() == nil
 		independent = key
 	}
 	t.reached = max(t.reached, reached)
-	if (lasts - q.duration).Abs() > time.Millisecond {
-		t.checker.fault(ruleDuration, where, "listed with %v, it holds %v", q.duration, lasts)
+	if (duration - q.duration).Abs() > time.Millisecond {
+		t.checker.fault(ruleDuration, where, "listed with %v, it holds %v", q.duration, duration)
 	}
 	switch {
 	case q.independent && !independent:
@@ -251,18 +251,18 @@ func (t *taker) media(init *initSegment, chunks []chunk, s *segment, n int, targ
 	}
 }
 
-// end checks a segment that is complete.
-func (t *taker) end(ctx context.Context, s *segment, p *playlist) {
+// endSegment checks a segment that is complete.
+func (t *fetcher) endSegment(ctx context.Context, s *segment, p *playlist) {
 	if s.gap {
 		if u, err := resolve(t.base, s.uri); err == nil {
 			if res, err := t.client.get(ctx, u, false); err == nil && res.status == http.StatusOK {
 				t.checker.fault(ruleFetch, s.uri, "a gap has media")
 			}
 		}
-		t.jump()
+		t.resetTimeline()
 		return
 	}
-	if t.lost || t.part == 0 || t.part != len(s.parts) {
+	if t.partMissing || t.part == 0 || t.part != len(s.parts) {
 		return
 	}
 	res := t.fetch(ctx, s.uri)
@@ -271,13 +271,13 @@ func (t *taker) end(ctx context.Context, s *segment, p *playlist) {
 	}
 	t.stats.Segments++
 	if !bytes.Equal(res.body, t.bytes) {
-		t.checker.fault(ruleSegmentBytes, at(s), "its %d bytes differ from the %d bytes of its parts", len(res.body), len(t.bytes))
+		t.checker.fault(ruleSegmentBytes, segmentLabel(s), "its %d bytes differ from the %d bytes of its parts", len(res.body), len(t.bytes))
 	}
 	if t.stats.Segments == 1 {
-		t.ranges(ctx, s.uri, res.body)
+		t.checkRanges(ctx, s.uri, res.body)
 	}
-	t.segments = append(t.segments, taken{*s, t.chunks})
-	t.spans = append(t.spans, rate{len(res.body), s.duration})
+	t.segments = append(t.segments, fetchedSegment{*s, t.chunks})
+	t.rates = append(t.rates, segmentRate{len(res.body), s.duration})
 	// A part must remain for three target durations after its tag is removed (the draft, section
 	// 6.2.2). The newest segment without parts lost them only just now.
 	for i := len(p.segments) - 1; i >= 0; i-- {
@@ -303,8 +303,8 @@ func firstPart(segment string) string {
 	return n.String()
 }
 
-// ranges checks range requests for a file.
-func (t *taker) ranges(ctx context.Context, uri string, whole []byte) {
+// checkRanges checks range requests for a file.
+func (t *fetcher) checkRanges(ctx context.Context, uri string, whole []byte) {
 	u, err := resolve(t.base, uri)
 	if err != nil {
 		return

@@ -28,7 +28,7 @@ func TestSecure(t *testing.T) {
 				r.Header.Set("X-Forwarded-For", tc.forwarded)
 			}
 			w := httptest.NewRecorder()
-			Secure(tc.base, func(name string) bool { return name == "live.example.org" }, pages).ServeHTTP(w, r)
+			RedirectToHTTPS(tc.base, func(name string) bool { return name == "live.example.org" }, pages).ServeHTTP(w, r)
 			if got := w.Header().Get("Location"); got != tc.want || (w.Code != http.StatusOK) != (tc.want != "") {
 				t.Errorf("%d, to %q; want %q", w.Code, got, tc.want)
 			}

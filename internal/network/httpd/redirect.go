@@ -8,11 +8,11 @@ import (
 	"strings"
 )
 
-// Secure wraps pages to redirect plain HTTP requests to HTTPS if they are for the host of base,
-// such as https://live.example.org. It does not redirect requests for an IP address or another
-// name, or those from a proxy, which may terminate TLS. If ready is not nil, it redirects only
-// while ready reports a certificate for the name.
-func Secure(base string, ready func(name string) bool, pages http.Handler) http.Handler {
+// RedirectToHTTPS wraps pages to redirect plain HTTP requests to HTTPS if they are for the host of
+// base, such as https://live.example.org. It does not redirect requests for an IP address or
+// another name, or those from a proxy, which may terminate TLS. If ready is not nil, it redirects
+// only while ready reports a certificate for the name.
+func RedirectToHTTPS(base string, ready func(name string) bool, pages http.Handler) http.Handler {
 	u, err := url.Parse(base)
 	if err != nil || u.Scheme != "https" {
 		return pages

@@ -9,7 +9,7 @@ import (
 func TestReported(t *testing.T) {
 	start := time.Now()
 	// Segment 1 has two parts and was seen whole; 2 came and went unseen; of 3, one part was seen.
-	seen := []sighting{{1, 0, start}, {1, 1, start.Add(time.Second)}, {3, 0, start.Add(2 * time.Second)}}
+	seen := []partSighting{{1, 0, start}, {1, 1, start.Add(time.Second)}, {3, 0, start.Add(2 * time.Second)}}
 	for name, tt := range map[string]struct {
 		segment uint64
 		part    int
@@ -27,13 +27,13 @@ func TestReported(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			opts := &Options{Tolerance: 50 * time.Millisecond}
-			w := &watch{opts: opts, rec: newRecorder()}
+			w := &session{opts: opts, rec: newRecorder()}
 			audio := newFollower(w.rec, opts, nil, "audio.m3u8")
 			audio.seen, audio.parts[1] = seen, 2
 			main := newFollower(w.rec, opts, nil, "main.m3u8")
-			main.reported = []reported{{report{"audio.m3u8", tt.segment, tt.part}, start.Add(tt.after), 200 * time.Millisecond}}
+			main.reported = []receivedReport{{report{"audio.m3u8", tt.segment, tt.part}, start.Add(tt.after), 200 * time.Millisecond}}
 			w.followers = []*follower{main, audio}
-			w.reported(main)
+			w.checkRenditionReports(main)
 			if all, _ := w.rec.violations(); len(all) > 0 != tt.wrong {
 				t.Errorf("violations: %v", all)
 			}

@@ -5,9 +5,9 @@ import (
 	"net/netip"
 )
 
-// Private restricts h to the given networks and responds 403 to others. It also rejects proxied
-// requests, which all appear to come from the proxy's address.
-func Private(networks []netip.Prefix, h http.Handler) http.Handler {
+// RestrictToNetworks restricts h to the given networks and responds 403 to others. It also rejects
+// proxied requests, which all appear to come from the proxy's address.
+func RestrictToNetworks(networks []netip.Prefix, h http.Handler) http.Handler {
 	return HandlerFunc(func(w http.ResponseWriter, r *http.Request) error {
 		if !containsAddr(networks, r.RemoteAddr) || isProxied(r.Header) {
 			return &Error{

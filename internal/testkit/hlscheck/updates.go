@@ -2,8 +2,8 @@ package hlscheck
 
 import "time"
 
-// progress checks what changed from one version of a playlist to the next.
-func (c *checker) progress(a, b *playlist) {
+// checkUpdate checks what changed from one version of a playlist to the next.
+func (c *checker) checkUpdate(a, b *playlist) {
 	if b.sequence < a.sequence {
 		c.fault(ruleBackwards, "", "MEDIA-SEQUENCE went from %d to %d", a.sequence, b.sequence)
 	}
@@ -14,7 +14,7 @@ func (c *checker) progress(a, b *playlist) {
 		bn, bp := b.position()
 		c.fault(ruleBackwards, "the end", "it ended with segment %d part %d, then with %d part %d", an, ap, bn, bp)
 	}
-	if a.target != b.target && !(c.classic && (a.merges() || b.merges())) || a.partTarget != b.partTarget {
+	if a.target != b.target && !(c.classic && (a.hasMergedSegments() || b.hasMergedSegments())) || a.partTarget != b.partTarget {
 		c.fault(ruleTarget, "", "they went from %d and %v to %d and %v", a.target, a.partTarget, b.target, b.partTarget)
 	}
 	if a.partHoldBack != b.partHoldBack || a.holdBack != b.holdBack || a.skipUntil != b.skipUntil || a.canBlock != b.canBlock {
@@ -31,31 +31,32 @@ func (c *checker) progress(a, b *playlist) {
 	}
 	for i := range a.segments {
 		if s, t := &a.segments[i], b.find(a.segments[i].number); t != nil {
-			c.kept(s, t, b)
+			c.checkUnchanged(s, t, b)
 		}
 	}
 }
 
-// kept checks that a segment is unchanged from one version (s) to the next (t, in playlist b).
-func (c *checker) kept(s, t *segment, b *playlist) {
+// checkUnchanged checks that a segment is unchanged from one version (s) to the next (t, in
+// playlist b).
+func (c *checker) checkUnchanged(s, t *segment, b *playlist) {
 	switch {
 	case s.discSeq != t.discSeq || s.disc != t.disc:
-		c.fault(ruleDiscontinue, at(s), "its number went from %d to %d, its tag from %v to %v", s.discSeq, t.discSeq, s.disc, t.disc)
+		c.fault(ruleDiscontinue, segmentLabel(s), "its number went from %d to %d, its tag from %v to %v", s.discSeq, t.discSeq, s.disc, t.disc)
 	case s.init != t.init || !s.date.Equal(t.date) || s.gap != t.gap && s.complete():
-		c.fault(ruleChanged, at(s), "it was %v; it is %v", s, t)
+		c.fault(ruleChanged, segmentLabel(s), "it was %v; it is %v", s, t)
 	case s.complete() && (s.uri != t.uri || s.duration != t.duration):
-		c.fault(ruleChanged, at(s), "it was %v; it is %v", s, t)
+		c.fault(ruleChanged, segmentLabel(s), "it was %v; it is %v", s, t)
 	}
 	if len(t.parts) == 0 {
-		return // listedParts checks this
+		return // checkListedParts checks this
 	}
 	if len(t.parts) < len(s.parts) || s.complete() && len(s.parts) > 0 && len(t.parts) != len(s.parts) {
-		c.fault(ruleChanged, at(s), "it had %d parts and has %d", len(s.parts), len(t.parts))
+		c.fault(ruleChanged, segmentLabel(s), "it had %d parts and has %d", len(s.parts), len(t.parts))
 		return
 	}
 	for n := range s.parts {
 		if s.parts[n] != t.parts[n] {
-			c.fault(ruleChanged, atPart(s, n), "it was %v, it is %v", s.parts[n], t.parts[n])
+			c.fault(ruleChanged, partLabel(s, n), "it was %v, it is %v", s.parts[n], t.parts[n])
 		}
 	}
 }
@@ -81,23 +82,23 @@ func (p *playlist) next() (segment uint64, part int) {
 	return n, last + 1
 }
 
-// same reports whether a merged delta update matches the full playlist. It ignores rendition
+// equal reports whether a merged delta update matches the full playlist. It ignores rendition
 // reports, which depend on when each playlist was written.
-func (p *playlist) same(o *playlist) bool {
+func (p *playlist) equal(o *playlist) bool {
 	if p.sequence != o.sequence || p.discontinuities != o.discontinuities || p.hint != o.hint || p.ended != o.ended ||
 		p.version != o.version || p.target != o.target || p.partTarget != o.partTarget || p.partHoldBack != o.partHoldBack ||
 		len(p.segments) != len(o.segments) {
 		return false
 	}
 	for i := range p.segments {
-		if !p.segments[i].same(&o.segments[i]) {
+		if !p.segments[i].equal(&o.segments[i]) {
 			return false
 		}
 	}
 	return true
 }
 
-func (s *segment) same(o *segment) bool {
+func (s *segment) equal(o *segment) bool {
 	if s.number != o.number || s.disc != o.disc || s.discSeq != o.discSeq || s.init != o.init || !s.date.Equal(o.date) ||
 		s.gap != o.gap || s.duration != o.duration || s.uri != o.uri || len(s.parts) != len(o.parts) {
 		return false

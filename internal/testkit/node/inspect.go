@@ -140,8 +140,8 @@ func (n *Node) CPU() (time.Duration, error) { return proc.ReadCPU(n.PID()) }
 // Written returns how many bytes the node has written to storage.
 func (n *Node) Written() (int64, error) { return proc.ReadWritten(n.PID()) }
 
-// Hold suspends the node's child processes.
-func (n *Node) Hold() error {
+// SuspendChildren suspends the node's child processes.
+func (n *Node) SuspendChildren() error {
 	lists, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", n.cmd.Process.Pid))
 	for _, path := range lists {
 		text, readErr := os.ReadFile(path)

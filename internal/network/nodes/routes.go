@@ -26,8 +26,9 @@ type Route struct {
 	Held           []HeldStream     // see SoftState; must not be modified
 }
 
-// stream returns the node's figures for a stream, which are zero if it does not hold the stream.
-func (w *Route) stream(id string) HeldStream {
+// heldStream returns the node's figures for a stream, which are zero if it does not hold the
+// stream.
+func (w *Route) heldStream(id string) HeldStream {
 	if i := slices.IndexFunc(w.Held, func(h HeldStream) bool { return h.Live == id }); i >= 0 {
 		return w.Held[i]
 	}

@@ -15,33 +15,33 @@ import (
 )
 
 // crossChecks compares the renditions with each other once following has ended.
-func (w *watch) crossChecks(ctx context.Context) {
+func (w *session) crossChecks(ctx context.Context) {
 	for _, f := range w.followers {
-		w.reported(f)
+		w.checkRenditionReports(f)
 		for _, c := range w.classics {
 			if c.rendition == f.rendition {
-				c.against(f, w.followers[0])
+				c.compareWith(f, w.followers[0])
 			}
 		}
 	}
 	for i := 1; i < len(w.followers); i++ {
-		if !w.variants[i].video() {
-			w.audio(w.followers[0], w.followers[i])
+		if !w.variants[i].hasVideo() {
+			w.checkAudioRendition(w.followers[0], w.followers[i])
 		}
 	}
-	w.variantsAreTrue(ctx)
-	w.sameControl(ctx)
-	w.immutable(ctx)
+	w.checkVariants(ctx)
+	w.checkSameControl(ctx)
+	w.checkImmutable(ctx)
 }
 
 var serverControl = regexp.MustCompile(`#EXT-X-SERVER-CONTROL.*`)
 
-// sameControl checks that all variants have the same EXT-X-SERVER-CONTROL (the draft, section
+// checkSameControl checks that all variants have the same EXT-X-SERVER-CONTROL (the draft, section
 // 6.2.4).
-func (w *watch) sameControl(ctx context.Context) {
+func (w *session) checkSameControl(ctx context.Context) {
 	var first string
 	for _, v := range w.variants {
-		res, err := w.client.get(ctx, w.beside(v.listed), false)
+		res, err := w.client.get(ctx, w.siblingURL(v.listed), false)
 		if err != nil || res.status != http.StatusOK {
 			w.rec.fault(ruleMaster, v.listed, "it cannot be loaded (%v)", err)
 			continue
@@ -57,8 +57,8 @@ func renditionOf(file string) media.RenditionID {
 	return media.RenditionID(strings.TrimSuffix(file, ".m3u8"))
 }
 
-// reported checks that rendition reports named parts that existed and were current.
-func (w *watch) reported(f *follower) {
+// checkRenditionReports checks that rendition reports named parts that existed and were current.
+func (w *session) checkRenditionReports(f *follower) {
 	for _, r := range f.reported {
 		i := slices.IndexFunc(w.followers, func(o *follower) bool { return o.file == r.uri })
 		if i < 0 || len(w.followers[i].seen) == 0 {
@@ -67,7 +67,7 @@ func (w *watch) reported(f *follower) {
 		seen := w.followers[i].seen
 		if r.part < 0 {
 			// The report has the last complete segment, and stays current while the next one grows.
-			if n := slices.IndexFunc(seen, func(s sighting) bool { return s.segment > r.segment+1 }); n >= 0 {
+			if n := slices.IndexFunc(seen, func(s partSighting) bool { return s.segment > r.segment+1 }); n >= 0 {
 				if late := r.at.Sub(seen[n].at); late > r.slow+w.opts.Tolerance && !w.opts.Pauses {
 					w.rec.fault(ruleReport, r.uri, "segment %d was complete %v before", r.segment+1, late)
 				}
@@ -111,54 +111,54 @@ func (w *watch) reported(f *follower) {
 	}
 }
 
-// audio checks that the audio-only rendition has the main rendition's audio chunks and segment
-// boundaries.
-func (w *watch) audio(main, audio *follower) {
-	const apart = 150 * time.Millisecond // a chunk of audio is 60 to 100 ms long
-	byNumber := map[uint64]*taken{}
-	for i := range audio.taker.segments {
-		byNumber[audio.taker.segments[i].number] = &audio.taker.segments[i]
+// checkAudioRendition checks that the audio-only rendition has the main rendition's audio chunks
+// and segment boundaries.
+func (w *session) checkAudioRendition(main, audio *follower) {
+	const maxOffset = 150 * time.Millisecond // a chunk of audio is 60 to 100 ms long
+	byNumber := map[uint64]*fetchedSegment{}
+	for i := range audio.fetcher.segments {
+		byNumber[audio.fetcher.segments[i].number] = &audio.fetcher.segments[i]
 	}
 	common := 0
-	for i := range main.taker.segments {
-		m := &main.taker.segments[i]
+	for i := range main.fetcher.segments {
+		m := &main.fetcher.segments[i]
 		a, ok := byNumber[m.number]
 		if !ok {
 			continue
 		}
 		common++
-		fault := func(format string, args ...any) { w.rec.fault(ruleAudio, at(&m.segment), format, args...) }
+		fault := func(format string, args ...any) { w.rec.fault(ruleAudio, segmentLabel(&m.segment), format, args...) }
 		if a.disc != m.disc || a.discSeq != m.discSeq {
 			fault("discontinuity sequence %d, of the main one %d", a.discSeq, m.discSeq)
 		}
-		if d := a.date.Sub(m.date).Abs(); d > apart {
+		if d := a.date.Sub(m.date).Abs(); d > maxOffset {
 			fault("it begins %v apart", d)
 		}
-		if d := a.date.Add(a.duration).Sub(m.date.Add(m.duration)).Abs(); d > apart && !w.opts.Pauses {
+		if d := a.date.Add(a.duration).Sub(m.date.Add(m.duration)).Abs(); d > maxOffset && !w.opts.Pauses {
 			fault("it ends %v apart", d)
 		}
-		sound := slices.DeleteFunc(slices.Clone(m.chunks), func(c chunk) bool { return c.video })
-		if !slices.EqualFunc(sound, a.chunks, func(x, y chunk) bool { return x.sum == y.sum }) {
-			fault("its %d chunks are not the %d of the main one", len(a.chunks), len(sound))
+		audioChunks := slices.DeleteFunc(slices.Clone(m.chunks), func(c chunk) bool { return c.video })
+		if !slices.EqualFunc(audioChunks, a.chunks, func(x, y chunk) bool { return x.checksum == y.checksum }) {
+			fault("its %d chunks are not the %d of the main one", len(a.chunks), len(audioChunks))
 		}
 	}
-	if common == 0 && len(main.taker.segments) > 2 {
+	if common == 0 && len(main.fetcher.segments) > 2 {
 		w.rec.fault(ruleAudio, audio.file, "it has none of the main rendition's segment numbers")
 	}
 }
 
-// variantsAreTrue checks the multivariant playlist against the media.
-func (w *watch) variantsAreTrue(ctx context.Context) {
-	now, err := w.loadMaster(ctx, w.master)
+// checkVariants checks the multivariant playlist against the media.
+func (w *session) checkVariants(ctx context.Context) {
+	now, err := w.loadMaster(ctx, w.masterURL)
 	if err != nil {
-		w.rec.fault(ruleMaster, name(w.master), "at the end: %v", err)
+		w.rec.fault(ruleMaster, fileName(w.masterURL), "at the end: %v", err)
 		return
 	}
 	if len(now) != len(w.variants) && !w.opts.Changes {
-		w.rec.fault(ruleMaster, name(w.master), "%d variants became %d", len(w.variants), len(now))
+		w.rec.fault(ruleMaster, fileName(w.masterURL), "%d variants became %d", len(w.variants), len(now))
 	}
 	if main := w.followers[0]; main.rendition != media.Main {
-		w.rec.fault(ruleMaster, name(w.master), "%q is first", main.file)
+		w.rec.fault(ruleMaster, fileName(w.masterURL), "%q is first", main.file)
 	}
 	for i := range now {
 		v := &now[i]
@@ -166,32 +166,32 @@ func (w *watch) variantsAreTrue(ctx context.Context) {
 		if n < 0 {
 			continue
 		}
-		w.variantIsTrue(v, w.followers[n])
+		w.checkVariant(v, w.followers[n])
 	}
 	if init := w.followers[0].lastInit(); init != nil {
 		both := init.video() != nil && len(init.tracks) > 1
 		audioOnly := 0
 		for i := 1; i < len(now); i++ {
-			if !now[i].video() {
+			if !now[i].hasVideo() {
 				audioOnly++
 			}
 		}
 		if audioOnly > 1 || both != (audioOnly == 1) {
-			w.rec.fault(ruleMaster, name(w.master), "%d additional audio-only variants, video and audio: %v", audioOnly, both)
+			w.rec.fault(ruleMaster, fileName(w.masterURL), "%d additional audio-only variants, video and audio: %v", audioOnly, both)
 		}
 	}
 }
 
 func (f *follower) lastInit() *initSegment {
-	if f.now == nil {
+	if f.latest == nil {
 		return nil
 	}
-	return f.taker.inits[f.now.last().init]
+	return f.fetcher.inits[f.latest.last().init]
 }
 
-// variantIsTrue checks one variant's BANDWIDTH, CODECS and RESOLUTION against its media.
-func (w *watch) variantIsTrue(v *variant, f *follower) {
-	for _, r := range f.taker.spans {
+// checkVariant checks one variant's BANDWIDTH, CODECS and RESOLUTION against its media.
+func (w *session) checkVariant(v *variant, f *follower) {
+	for _, r := range f.fetcher.rates {
 		// Skip short segments, where a single keyframe looks like a peak. The 0.1% margin covers
 		// the rounding of EXTINF and BANDWIDTH.
 		if peak := float64(r.bytes) * 8 / r.duration.Seconds(); r.duration >= time.Second && peak > float64(v.bandwidth)*1.001 {
@@ -213,34 +213,34 @@ func (w *watch) variantIsTrue(v *variant, f *follower) {
 			w.rec.fault(ruleMaster, v.uri, "RESOLUTION is %s for %dx%d", v.resolution, t.width, t.height)
 		}
 	}
-	if v.video() != (init.video() != nil) {
+	if v.hasVideo() != (init.video() != nil) {
 		w.rec.fault(ruleMaster, v.uri, "CODECS %v, video: %v", v.codecs, init.video() != nil)
 	}
 }
 
-// immutable refetches some of each rendition's files to check that they are unchanged.
-func (w *watch) immutable(ctx context.Context) {
+// checkImmutable refetches some of each rendition's files to check that they are unchanged.
+func (w *session) checkImmutable(ctx context.Context) {
 	for _, f := range w.followers {
-		if f.now == nil {
+		if f.latest == nil {
 			continue
 		}
-		again := map[string]bool{}
-		for i := max(0, len(f.now.segments)-4); i < len(f.now.segments); i++ {
-			s := &f.now.segments[i]
-			again[s.init] = true
+		refetch := map[string]bool{}
+		for i := max(0, len(f.latest.segments)-4); i < len(f.latest.segments); i++ {
+			s := &f.latest.segments[i]
+			refetch[s.init] = true
 			if s.complete() && !s.gap {
-				again[s.uri] = true
+				refetch[s.uri] = true
 			}
 			for n := range s.parts {
-				again[s.parts[n].uri] = true
+				refetch[s.parts[n].uri] = true
 			}
 		}
-		for uri := range again {
+		for uri := range refetch {
 			u, err := resolve(f.url, uri)
 			if err != nil {
 				continue
 			}
-			res, err := w.client.media(ctx, u)
+			res, err := w.client.getMedia(ctx, u)
 			if err != nil || res.status != http.StatusOK {
 				w.rec.fault(ruleImmutable, uri, "it cannot be had again (%v)", err)
 			}

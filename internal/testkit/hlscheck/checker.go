@@ -13,10 +13,10 @@ const (
 	targetDuration = 2 * time.Second
 	holdBack       = 6 * time.Second
 	skipUntil      = 12 * time.Second
-	partsFor       = 6 * time.Second
-	// drift is how far a date may differ from the previous date plus its segment's duration. Both
-	// dates and RTMP timestamps are rounded to milliseconds.
-	drift = 20 * time.Millisecond
+	partsWindow    = 6 * time.Second
+	// maxDateDrift is how far a date may differ from the previous date plus its segment's duration.
+	// Both dates and RTMP timestamps are rounded to milliseconds.
+	maxDateDrift = 20 * time.Millisecond
 )
 
 // checker checks one rendition's playlists against the rules.
@@ -36,49 +36,49 @@ func (c *checker) fault(rule, where, format string, args ...any) {
 	c.rec.fault(rule, where, format, args...)
 }
 
-func at(s *segment) string { return fmt.Sprintf("segment %d", s.number) }
+func segmentLabel(s *segment) string { return fmt.Sprintf("segment %d", s.number) }
 
-func atPart(s *segment, n int) string { return fmt.Sprintf("segment %d part %d", s.number, n) }
+func partLabel(s *segment, n int) string { return fmt.Sprintf("segment %d part %d", s.number, n) }
 
-// whole checks a playlist (not a delta update) by itself.
-func (c *checker) whole(p *playlist) {
+// checkPlaylist checks a playlist (not a delta update) by itself.
+func (c *checker) checkPlaylist(p *playlist) {
 	if c.classic {
 		if p.lowLatency {
 			c.fault(ruleClassic, "", "it has tags of low latency")
 		}
 	} else {
-		c.control(p)
+		c.checkControl(p)
 	}
 	if want := uint64(targetDuration / time.Second); p.target < want || p.target > want && !c.classic {
 		c.fault(ruleTarget, "", "TARGETDURATION is %d", p.target)
 	}
-	least := uint64(6) // EXT-X-MAP
+	minVersion := uint64(6) // EXT-X-MAP
 	for i := range p.segments {
 		if p.segments[i].gap {
-			least = 8
+			minVersion = 8
 		}
 	}
-	if p.version < least {
-		c.fault(ruleVersion, "", "EXT-X-VERSION is %d, but %d is needed", p.version, least)
+	if p.version < minVersion {
+		c.fault(ruleVersion, "", "EXT-X-VERSION is %d, but %d is needed", p.version, minVersion)
 	}
 	for i := range p.segments {
 		s := &p.segments[i]
-		c.segment(p, s)
+		c.checkSegment(p, s)
 		if i > 0 {
-			c.succession(&p.segments[i-1], s)
+			c.checkAdjacent(&p.segments[i-1], s)
 		}
 		if !s.complete() && i < len(p.segments)-1 {
-			c.fault(ruleParse, at(s), "it is not complete, but not the last")
+			c.fault(ruleParse, segmentLabel(s), "it is not complete, but not the last")
 		}
 	}
 	if !c.classic {
-		c.listedParts(p)
-		c.hint(p)
+		c.checkListedParts(p)
+		c.checkHint(p)
 	}
 }
 
-// control checks the EXT-X-SERVER-CONTROL tag of a low-latency playlist.
-func (c *checker) control(p *playlist) {
+// checkControl checks the EXT-X-SERVER-CONTROL tag of a low-latency playlist.
+func (c *checker) checkControl(p *playlist) {
 	switch {
 	case !p.lowLatency || p.partTarget == 0:
 		c.fault(ruleControl, "", "it is not a low-latency playlist")
@@ -94,18 +94,18 @@ func (c *checker) control(p *playlist) {
 	}
 }
 
-// segment checks the names and durations of a segment and its parts.
-func (c *checker) segment(p *playlist, s *segment) {
+// checkSegment checks the names and durations of a segment and its parts.
+func (c *checker) checkSegment(p *playlist, s *segment) {
 	if !s.complete() && c.classic {
-		c.fault(ruleClassic, at(s), "it is not complete")
+		c.fault(ruleClassic, segmentLabel(s), "it is not complete")
 	}
 	if s.duration.Round(time.Second) > time.Duration(p.target)*time.Second {
-		c.fault(ruleExtinf, at(s), "EXTINF is %v", s.duration)
+		c.fault(ruleExtinf, segmentLabel(s), "EXTINF is %v", s.duration)
 	}
-	c.names(s)
+	c.checkNames(s)
 	if s.gap {
 		if len(s.parts) > 0 {
-			c.fault(ruleListedParts, at(s), "a gap has parts")
+			c.fault(ruleListedParts, segmentLabel(s), "a gap has parts")
 		}
 		return
 	}
@@ -113,27 +113,27 @@ func (c *checker) segment(p *playlist, s *segment) {
 	for n, q := range s.parts {
 		sum += q.duration
 		if q.duration > p.partTarget || q.duration == 0 {
-			c.fault(ruleLongPart, atPart(s, n), "it lasts %v of %v", q.duration, p.partTarget)
+			c.fault(ruleLongPart, partLabel(s, n), "it lasts %v of %v", q.duration, p.partTarget)
 		}
 		if n < len(s.parts)-1 && q.duration < p.partTarget*85/100 {
-			c.fault(ruleShortPart, atPart(s, n), "it lasts %v of %v and is not the last of its segment", q.duration, p.partTarget)
+			c.fault(ruleShortPart, partLabel(s, n), "it lasts %v of %v and is not the last of its segment", q.duration, p.partTarget)
 		}
 	}
 	if s.complete() && len(s.parts) > 0 && (sum-s.duration).Abs() > time.Millisecond {
-		c.fault(rulePartSum, at(s), "the parts last %v, EXTINF is %v", sum, s.duration)
+		c.fault(rulePartSum, segmentLabel(s), "the parts last %v, EXTINF is %v", sum, s.duration)
 	}
 }
 
-// names checks that file names consist of rendition, epoch and number, without a directory.
-func (c *checker) names(s *segment) {
+// checkNames checks that file names consist of rendition, epoch and number, without a directory.
+func (c *checker) checkNames(s *segment) {
 	i, ok := m3u8.ParseName(s.init)
 	if !ok || i.Sort != m3u8.InitFile || i.Rendition != c.rendition {
-		c.fault(ruleNames, at(s), "its init is %q", s.init)
+		c.fault(ruleNames, segmentLabel(s), "its init is %q", s.init)
 		return
 	}
 	epoch := s.epoch()
 	if epoch.Compare(i.Epoch) < 0 { // a later epoch may share the init
-		c.fault(ruleNames, at(s), "%q has the init %q of a later epoch", s.uri, s.init)
+		c.fault(ruleNames, segmentLabel(s), "%q has the init %q of a later epoch", s.uri, s.init)
 	}
 	if s.complete() {
 		n, ok := m3u8.ParseName(s.uri)
@@ -142,14 +142,14 @@ func (c *checker) names(s *segment) {
 			want = m3u8.SegmentName(c.rendition, epoch, max(n.Number, s.number), n.Part)
 		}
 		if !ok || n != want {
-			c.fault(ruleNames, at(s), "it is %q, not %q", s.uri, want)
+			c.fault(ruleNames, segmentLabel(s), "it is %q, not %q", s.uri, want)
 		}
 	}
 	for k, q := range s.parts {
 		n, ok := m3u8.ParseName(q.uri)
 		want := m3u8.Name{Sort: m3u8.PartFile, Rendition: c.rendition, Epoch: epoch, Number: s.number, Part: uint32(k)}
 		if !ok || n != want {
-			c.fault(ruleNames, atPart(s, k), "it is %q, not %q", q.uri, want)
+			c.fault(ruleNames, partLabel(s, k), "it is %q, not %q", q.uri, want)
 		}
 	}
 }
@@ -164,48 +164,48 @@ func (s *segment) epoch() media.Epoch {
 	return n.Epoch
 }
 
-// succession checks two segments that follow each other.
-func (c *checker) succession(a, b *segment) {
+// checkAdjacent checks two segments that follow each other.
+func (c *checker) checkAdjacent(a, b *segment) {
 	end := a.date.Add(a.length())
 	switch {
 	case b.disc && b.date.Before(end.Add(-time.Second)):
 		// After a discontinuity, dates may overlap by less than a second (the draft, section
 		// 6.2.1).
-		c.fault(ruleDate, at(b), "it begins %v before the end of the one before", end.Sub(b.date))
-	case c.classic: // it omits some discontinuities; against compares its dates
-	case !b.disc && b.date.Sub(end).Abs() > drift:
-		c.fault(ruleDate, at(b), "it begins %v beside the end of the one before", b.date.Sub(end))
+		c.fault(ruleDate, segmentLabel(b), "it begins %v before the end of the one before", end.Sub(b.date))
+	case c.classic: // it omits some discontinuities; compareWith checks its dates
+	case !b.disc && b.date.Sub(end).Abs() > maxDateDrift:
+		c.fault(ruleDate, segmentLabel(b), "it begins %v beside the end of the one before", b.date.Sub(end))
 	}
 	if !b.disc && a.init != b.init {
-		c.fault(ruleDiscontinue, at(b), "another init (%q) without a discontinuity", b.init)
+		c.fault(ruleDiscontinue, segmentLabel(b), "another init (%q) without a discontinuity", b.init)
 	}
 	switch x, y := a.epoch(), b.epoch(); {
 	case y.Compare(x) < 0:
-		c.fault(ruleBackwards, at(b), "epoch %v follows epoch %v", y, x)
+		c.fault(ruleBackwards, segmentLabel(b), "epoch %v follows epoch %v", y, x)
 	case y != x && !b.disc && !c.classic:
-		c.fault(ruleDiscontinue, at(b), "epoch %v starts without a discontinuity", y)
+		c.fault(ruleDiscontinue, segmentLabel(b), "epoch %v starts without a discontinuity", y)
 	}
 }
 
-// listedParts checks that parts are listed for exactly the segments that overlap the last three
-// target durations.
-func (c *checker) listedParts(p *playlist) {
+// checkListedParts checks that parts are listed for exactly the segments that overlap the last
+// three target durations.
+func (c *checker) checkListedParts(p *playlist) {
 	var after time.Duration
 	for i := len(p.segments) - 1; i >= 0; i-- {
 		s := &p.segments[i]
-		switch near := after < partsFor; {
+		switch near := after < partsWindow; {
 		case s.gap:
 		case near && len(s.parts) == 0:
-			c.fault(ruleListedParts, at(s), "it has none, but ends %v before the end", after)
+			c.fault(ruleListedParts, segmentLabel(s), "it has none, but ends %v before the end", after)
 		case !near && len(s.parts) > 0:
-			c.fault(ruleListedParts, at(s), "it has some, but ends %v before the end", after)
+			c.fault(ruleListedParts, segmentLabel(s), "it has some, but ends %v before the end", after)
 		}
 		after += s.length()
 	}
 }
 
-// hint checks that the preload hint names a possible next part.
-func (c *checker) hint(p *playlist) {
+// checkHint checks that the preload hint names a possible next part.
+func (c *checker) checkHint(p *playlist) {
 	if p.ended {
 		if p.hint != "" {
 			c.fault(ruleHint, "", "%q after the end", p.hint)
