@@ -78,8 +78,8 @@ func (v *vertex) mayHaveParent(parent *vertex) bool {
 			return false
 		}
 	}
-	_, dropped := v.drops[parent.id]
-	return !dropped && (v.exclusionKey == "" || v.exclusionKey != parent.exclusionKey)
+	d, dropped := v.drops[parent.id]
+	return (!dropped || d.expired) && (v.exclusionKey == "" || v.exclusionKey != parent.exclusionKey)
 }
 
 // isChildOf reports whether m is a child of parent in any tree.

@@ -16,9 +16,12 @@ const (
 	// PlanInterval is how often the owner calls Plan.
 	PlanInterval = 500 * time.Millisecond
 
-	dropMemory    = time.Minute // how long a dropped link counts
-	maxFailures   = 6           // parents that a peer may lose before it gets no new links
-	maxChildDrops = 3           // children that may drop a peer before it loses the others
+	dropMemory = time.Minute // how long a dropped link counts
+	// A viewer may have no parent but a relay, so their first drop counts only briefly. Each further
+	// one counts twice as long.
+	relayDropMemory = 4 * time.Second
+	maxFailures     = 6 // parents that a peer may lose before it gets no new links
+	maxChildDrops   = 3 // children that may drop a peer before it loses the others
 )
 
 // Planner holds the trees of one swarm. It is not safe for concurrent use. The zero value is empty.
@@ -48,7 +51,8 @@ type member struct {
 
 // drop records that a link to another peer was closed.
 type drop struct {
-	at              time.Duration
+	at, memory      time.Duration
+	expired         bool // it no longer counts, except to lengthen the next one's memory
 	failure         bool // the other peer was a parent
 	reportedByChild bool // the other peer was a child, and reported the drop
 }
@@ -107,9 +111,13 @@ func (p *Planner) Drop(now time.Duration, reporter, other wire.PeerID) bool {
 	if !wasChild && !wasParent {
 		return false
 	}
-	a.drops[other] = drop{at: now, failure: wasChild}
+	memory := dropMemory
+	if a.relay || b.relay {
+		memory = min(max(2*a.drops[other].memory, relayDropMemory), dropMemory)
+	}
+	a.drops[other] = drop{at: now, memory: memory, failure: wasChild}
 	// A peer that can reach nobody is no evidence against its parent.
-	b.drops[reporter] = drop{at: now, failure: wasParent, reportedByChild: wasChild && a.hasReceived}
+	b.drops[reporter] = drop{at: now, memory: memory, failure: wasParent, reportedByChild: wasChild && a.hasReceived}
 	return true
 }
 
@@ -147,9 +155,13 @@ func (m *member) leaveParent(parent *member) (removed bool) {
 
 // applyDropLimits limits a peer according to its recently dropped links.
 func (m *member) applyDropLimits(now time.Duration) {
-	maps.DeleteFunc(m.drops, func(_ wire.PeerID, d drop) bool { return now-d.at >= dropMemory })
+	maps.DeleteFunc(m.drops, func(_ wire.PeerID, d drop) bool { return now-d.at >= d.memory+dropMemory })
 	failures, childDrops := 0, 0
-	for _, d := range m.drops {
+	for id, d := range m.drops {
+		if d.expired = now-d.at >= d.memory; d.expired {
+			m.drops[id] = d
+			continue
+		}
 		if d.failure {
 			failures++
 		}

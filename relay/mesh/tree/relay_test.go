@@ -2,6 +2,7 @@ package tree
 
 import (
 	"testing"
+	"time"
 
 	"shoal/relay/mesh/wire"
 )
@@ -42,5 +43,30 @@ func TestRelayIsARootForViewersWhoCannotUpload(t *testing.T) {
 	}
 	if p.byID[relay].slots != 0 {
 		t.Errorf("not demoted after %d complaints", dropped)
+	}
+}
+
+func TestViewersReturnToARelay(t *testing.T) {
+	const relay, viewers = 1, 6
+	var p Planner
+	for id := range wire.PeerID(viewers + 1) {
+		p.Join(id+1, "")
+		p.Report(id+1, wire.Report{Received: 1})
+	}
+	p.SetRelay(relay)
+	p.Report(relay, wire.Report{Slots: viewers * wire.Trees})
+	var now time.Duration
+	p.Plan(now)
+	for _, seconds := range []time.Duration{4, 8, 16, 32, 60, 60} {
+		for id := range wire.PeerID(viewers) {
+			p.Drop(now, id+2, relay)
+		}
+		dropped := now
+		for ; p.Unserved() > 0 && now-dropped < time.Hour; p.Plan(now) {
+			now += PlanInterval
+		}
+		if now-dropped != seconds*time.Second {
+			t.Fatalf("the viewers returned after %v, want %v", now-dropped, seconds*time.Second)
+		}
 	}
 }
