@@ -9,9 +9,14 @@ import (
 	"shoal/internal/media"
 )
 
-// digestInterval is how long digests may wait to share a packet. The one that ends a part never
-// waits, so viewers do not notice.
-const digestInterval = 100 * time.Millisecond
+const (
+	// digestInterval is how long digests may wait to share a packet. The one that ends a part never
+	// waits, so the follower's viewers do not notice.
+	digestInterval = 100 * time.Millisecond
+	// A follower cannot forward a chunk before its digest, and the bursts would cost its children a
+	// round trip. Its digests thus wait only if the chunk is smaller than minPromptChunk, as audio is.
+	minPromptChunk = 1000 // bytes
+)
 
 // digest is the start of the SHA-256 of a chunk frame's body.
 type digest [16]byte
@@ -41,8 +46,16 @@ func (d *digestCache) get(c *media.Chunk) digest {
 	return entry.sum
 }
 
+// requestDigests applies a digestsFrame, and reports whether it changed anything.
+func (v *sender) requestDigests(body []byte) bool {
+	prompt := len(body) > 0
+	changed := v.prompt.Swap(prompt) != prompt
+	return !v.digests.Swap(true) || changed
+}
+
 // sendDigest sends a chunk's digest instead of the chunk, which the follower gets from its parent.
 func (v *sender) sendDigest(c *media.Chunk) error {
+	v.urgent = v.urgent || c.EndsPart || v.prompt.Load() && len(c.Data) >= minPromptChunk
 	sum := v.relay.digests.get(c)
 	return v.w.frame(digestFrame, nil, sum[:])
 }

@@ -31,6 +31,8 @@ type Parent struct {
 	Timeout time.Duration
 	// RTT is the round-trip time to the parent.
 	RTT time.Duration
+	// Forwarded is set if the follower passes the chunks on to children of its own.
+	Forwarded bool
 }
 
 // maxSilence is how long a parent may send nothing: enough to repeat a lost heartbeat. It tells a
@@ -112,11 +114,20 @@ func (f *followedStream) useParents(ctx context.Context, conn *upstreamConn, ren
 // delays cannot add up unnoticed.
 func (o *digestResolver) readSource(conn *upstreamConn) {
 	var acked uint64
-	for asked := false; ; {
+	for asked, prompt := false, false; ; {
 		kind, body, err := conn.read()
-		if err == nil && !asked && o.feed.Load().isProven() {
-			asked, conn.acked = true, time.Time{}
-			_ = conn.w.frame(digestsFrame, nil, nil) // sent with the acknowledgement
+		forwarded := prompt
+		if kind == heartbeatFrame {
+			parent, _ := o.parents.Parent(o.live)
+			forwarded = parent.Forwarded
+		}
+		if err == nil && (!asked || forwarded != prompt) && o.feed.Load().isProven() {
+			asked, prompt, conn.acked = true, forwarded, time.Time{}
+			var request []byte
+			if prompt {
+				request = []byte{1}
+			}
+			_ = conn.w.frame(digestsFrame, nil, request) // sent with the acknowledgement
 			err = conn.sendAck()
 		} else if err == nil && (!asked || conn.received-acked > minWindow/4) { // digests need few acknowledgements
 			before := conn.acked

@@ -24,13 +24,14 @@ type family struct {
 	fromSource    atomic.Int64                 // bytes that the child has read
 	tamper        atomic.Pointer[func([]byte)] // with what the child reads from the parent
 	unassigned    atomic.Bool
+	forwarded     atomic.Bool
 
 	failureMu sync.Mutex
 	failure   error
 }
 
 func (f *family) Parent(media.LiveID) (Parent, bool) {
-	return Parent{ID: "parent", Timeout: testParentTimeout}, f.failed() == nil && !f.unassigned.Load()
+	return Parent{ID: "parent", Timeout: testParentTimeout, Forwarded: f.forwarded.Load()}, f.failed() == nil && !f.unassigned.Load()
 }
 
 func (f *family) Failed(_ string, reason error) {
@@ -154,6 +155,20 @@ func TestParentSuppliesChunks(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestDigestsWaitUnlessChunksAreForwarded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFamily(t)
+		defer f.close()
+		for _, forwarded := range []bool{false, true, false} {
+			f.forwarded.Store(forwarded)
+			f.play(2 * time.Second)
+			if lag, share := f.play(2 * time.Second); (lag == 0) != forwarded || share > 0.01 {
+				t.Errorf("forwarded %v: the child was %v behind, and got %.2f from the source", forwarded, lag, share)
+			}
+		}
+	})
 }
 
 func TestParentIsForgivenRareFaults(t *testing.T) {

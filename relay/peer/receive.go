@@ -26,6 +26,8 @@ const (
 	pauseGrace = 50 * time.Millisecond
 	// ackInterval is the interval between acknowledgements.
 	ackInterval = 50 * time.Millisecond
+	// parentAckInterval replaces it towards a parent, whose CPU pays for each packet of every child.
+	parentAckInterval = 150 * time.Millisecond
 )
 
 // upstreamConn is a connection to a source.
@@ -206,8 +208,11 @@ func (c *upstreamConn) acknowledge() error {
 }
 
 func (c *upstreamConn) sendAck() error {
-	now := time.Now()
-	if since := now.Sub(c.acked); since < ackInterval || c.r.Buffered() > 0 && since < 2*ackInterval {
+	now, interval := time.Now(), ackInterval
+	if c.timeout != 0 {
+		interval = parentAckInterval
+	}
+	if since := now.Sub(c.acked); since < interval || c.r.Buffered() > 0 && since < interval+ackInterval {
 		return nil
 	}
 	c.acked = now

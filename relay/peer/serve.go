@@ -214,6 +214,7 @@ type sender struct {
 	disconnected chan struct{} // closed when the follower disconnects
 
 	digests atomic.Bool // the follower gets its chunks from a parent
+	prompt  atomic.Bool // the follower forwards them to children
 	urgent  bool        // a buffered frame must not wait
 	flushed time.Time
 }
@@ -223,7 +224,7 @@ func (v *sender) readAcks(br *bufio.Reader) {
 	defer close(v.disconnected)
 	for {
 		kind, body, err := v.guest.readFrame(br)
-		if err == nil && kind == digestsFrame && !v.digests.Swap(true) {
+		if err == nil && kind == digestsFrame && v.requestDigests(body) {
 			continue
 		}
 		if err == nil && kind != ackFrame {
@@ -329,7 +330,6 @@ func (v *sender) send(e *live.Event) error {
 		return err // the follower's next request is refused
 	}
 	if c := e.Chunk; c != nil && len(c.Data) > 0 && v.digests.Load() {
-		v.urgent = v.urgent || c.EndsPart
 		return v.sendDigest(c)
 	}
 	v.urgent = true

@@ -35,7 +35,7 @@ const (
 	partFrame      byte = 'P' // a part's number, and how many chunks follow
 	heartbeatFrame byte = 'L' // heartbeat; before a snapshot, carries its groups
 	ackFrame       byte = 'A' // total bytes received
-	digestsFrame   byte = 'D' // from a follower with a parent: send digests instead of chunks from now on
+	digestsFrame   byte = 'D' // from a follower with a parent: send digests instead of chunks; promptly if the body is not empty
 	digestFrame    byte = 'H' // the digest of a chunk frame's body
 )
 

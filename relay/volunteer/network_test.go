@@ -42,7 +42,8 @@ func (n *internet) socket(t *testing.T) net.PacketConn {
 	n.mu.Lock()
 	address := &net.UDPAddr{IP: net.IPv4(192, 0, 2, byte(len(n.hosts)+1)), Port: 4433}
 	n.mu.Unlock()
-	conn := n.NewEndpoint(address, simnet.NodeBiDiLinkSettings{LatencyFunc: func(simnet.Packet) time.Duration {
+	uplink := simnet.LinkSettings{Bandwidth: 20e6}
+	conn := n.NewEndpoint(address, simnet.NodeBiDiLinkSettings{Uplink: uplink, LatencyFunc: func(simnet.Packet) time.Duration {
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		return max(linkDelay, time.Until(n.hosts[address.String()].busyUntil))

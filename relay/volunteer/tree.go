@@ -12,7 +12,6 @@ import (
 
 	"shoal/internal/media"
 	"shoal/internal/sys/retry"
-	"shoal/relay/fanout"
 	"shoal/relay/peer"
 	"shoal/relay/volunteer/link"
 )
@@ -45,7 +44,10 @@ func (p *parents) Parent(id media.LiveID) (peer.Parent, bool) {
 	if !connected {
 		return peer.Parent{}, false
 	}
-	return peer.Parent{ID: s.Parent.ID, Timeout: parentTimeout + time.Duration(s.Depth)*levelTimeout, RTT: conn.ConnectionStats().SmoothedRTT}, true
+	return peer.Parent{
+		ID: s.Parent.ID, Timeout: parentTimeout + time.Duration(s.Depth)*levelTimeout,
+		RTT: conn.ConnectionStats().SmoothedRTT, Forwarded: len(s.Children) > 0,
+	}, true
 }
 
 // Failed implements peer.Parents.
@@ -161,7 +163,7 @@ func (r *Relay) places() (all []link.Place) {
 	for _, id := range ids[:min(len(ids), link.MaxPlaces)] {
 		place := link.Place{Stream: id}
 		if rate := r.peakRate(id); rate > 0 {
-			place.Slots = fanout.Slots(r.o.UploadLimit/2/int64(len(ids)), rate)
+			place.Slots = link.ChildSlots(r.o.UploadLimit/2/int64(len(ids)), rate)
 		}
 		all = append(all, place)
 	}

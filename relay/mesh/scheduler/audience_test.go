@@ -40,10 +40,10 @@ type machine struct {
 }
 
 // arrangeMachines plans a tree below the first machine.
-func arrangeMachines(machines []*machine, rootSlots int) {
+func arrangeMachines(machines []*machine, rootSlots int, slots func(uplink, stream int64) int) {
 	members := make([]fanout.Member, len(machines))
 	for i, m := range machines {
-		members[i].Slots = fanout.Slots(m.uplink/2, bitRate)
+		members[i].Slots = slots(m.uplink/2, bitRate)
 	}
 	members[0].Slots = rootSlots
 	rtt := func(a, b int) (time.Duration, bool) { return 2 * (machines[a].delay + machines[b].delay), true }
@@ -139,8 +139,8 @@ func TestSimulatedAudience(t *testing.T) {
 	nodes := newMachines((viewers+viewersPerNode-1)/viewersPerNode, 1e9)
 	perSwarm := viewers / len(nodes) / viewersPerRelay
 	relays := newMachines(max(perSwarm, perSwarm*len(nodes)/swarmsPerRelay), 300e6, 500e6, 1e9)
-	arrangeMachines(nodes, fanout.MaxChildren)
-	arrangeMachines(append(nodes[:1:1], relays...), relayRootSlots)
+	arrangeMachines(nodes, fanout.MaxChildren, fanout.Slots)
+	arrangeMachines(append(nodes[:1:1], relays...), relayRootSlots, relaylink.ChildSlots)
 
 	var (
 		mu      sync.Mutex

@@ -26,6 +26,7 @@ const (
 	MaxSwarms    = 8 // that a relay is in at once
 	MaxPlaces    = 32
 	MaxFailed    = 32
+	MaxChildren  = 8 // relays that one feeds with a stream; each level of a tree adds latency
 
 	MinUploadLimit int64 = 1e6 // bit/s
 	MaxUploadLimit int64 = 1e10
@@ -114,7 +115,7 @@ func ParseReport(line []byte) (Report, error) {
 	case r.UploadLimit < MinUploadLimit || r.UploadLimit > MaxUploadLimit || !r.Usage.valid():
 		return Report{}, errors.New("report is out of range")
 	}
-	invalidPlace := func(p Place) bool { return !isStreamID(p.Stream) || p.Slots < 0 || p.Slots > fanout.MaxChildren }
+	invalidPlace := func(p Place) bool { return !isStreamID(p.Stream) || p.Slots < 0 || p.Slots > MaxChildren }
 	if len(r.Places) > MaxPlaces || slices.ContainsFunc(r.Places, invalidPlace) {
 		return Report{}, errors.New("report has an invalid stream")
 	}
@@ -162,6 +163,10 @@ func isStreamID(id media.LiveID) bool {
 	parsed, err := media.ParseLiveID(string(id))
 	return err == nil && parsed == id
 }
+
+// ChildSlots returns how many relays an upload of budget bit/s feeds at a stream's bit rate, which
+// must be positive.
+func ChildSlots(budget, bitRate int64) int { return int(min(budget/bitRate, MaxChildren)) }
 
 // overhead is what WebRTC and retransmissions add to a stream's bit rate.
 const overhead = 1.15
