@@ -8,7 +8,6 @@ import (
 	"io"
 	"net"
 	"regexp"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -52,6 +51,10 @@ func newRelaySite(t *testing.T, clip *encoder.Clip, viewers int, relayHost func(
 	network.All(testnet.Rule{Delay: 20 * time.Millisecond, Loss: 0.01})
 	host := s.server.Addr.String()
 	s.node, s.sent = shareFrom(t, s.server, clip, "--cluster.listen", host+":4433", "--https", host+":8443", "--tls.local-ca", "--tls.hosts", host)
+	t.Cleanup(func() {
+		_, metrics, _ := s.node.Get(context.Background(), s.node.URL("/metrics"))
+		t.Logf("dropped links: %s", regexp.MustCompile(`(?m)^shoal_mesh_dropped.*`).FindAll(metrics, -1))
+	})
 	_, s.invitation = enter(t, s.node).inviteRelay("Volunteer")
 	return s
 }
@@ -88,37 +91,50 @@ func TestMeshRelayBehindNAT(t *testing.T) {
 	s := newRelaySite(t, meshClip(t), 6, (*testnet.Network).NAT)
 	relay := s.startRelay()
 	s.watch()
-	nodeBytes := func() (total int64) {
-		for _, h := range append(slices.Clone(s.viewers), s.relayHost) {
-			total += s.network.Traffic(s.server, h).Bytes
-		}
-		return total
+	type sample struct {
+		at                 time.Time
+		toRelay, toViewers int64
 	}
+	var samples []sample
 	written, err := relay.Written()
 	fatalIf(t, err)
-	start, before := time.Now(), nodeBytes()
-	measureMesh(t, s.pages, s.sent, 75, nodeBytes)
+	measureMesh(t, s.pages, s.sent, 75, func() int64 {
+		now := sample{time.Now(), s.network.Traffic(s.server, s.relayHost).Bytes, bytesSent(s.network, []*testnet.Host{s.server}, s.viewers)}
+		samples = append(samples, now)
+		return now.toRelay + now.toViewers
+	})
+	first, last := samples[0], samples[len(samples)-1]
 	bitRate := browser.Eval[float64](s.pages[0], `fetch('/api/v1/shoal/lives/stage').then(r => r.json()).then(live => live.bitrate)`)
-	copies := float64(nodeBytes()-before) * 8 / time.Since(start).Seconds() / bitRate
+	oneCopy := bitRate / 8 * last.at.Sub(first.at).Seconds()
+	toRelay := float64(last.toRelay-first.toRelay) / oneCopy
+	copies := toRelay + float64(last.toViewers-first.toViewers)/oneCopy
 	memory, err := relay.Memory()
 	fatalIf(t, err)
 	writtenNow, err := relay.Written()
 	fatalIf(t, err)
-	t.Logf("the node sent %.2f copies; the relay uses %.1f MB and wrote %d bytes", copies, float64(memory)/1e6, writtenNow-written)
+	t.Logf("the node sent %.2f copies, %.2f of them to the relay, which uses %.1f MB and wrote %d bytes", copies, toRelay, float64(memory)/1e6, writtenNow-written)
 	if testenv.Bench() && copies > 1.5 || memory > 40e6 || writtenNow != written {
 		t.Error("want at most 1.5 copies, at most 40 MB and no writes")
 	}
 }
 
+// faultClip is short and loops, since no latency is measured with it.
+func faultClip(t *testing.T) *encoder.Clip {
+	if !testenv.Bench() {
+		testenv.SoakOnly(t)
+	}
+	return noisyClip(t, "900k")
+}
+
 func TestMeshRelayKilled(t *testing.T) {
-	s := newRelaySite(t, meshClip(t), 3, (*testnet.Network).NAT)
+	s := newRelaySite(t, faultClip(t), 3, (*testnet.Network).NAT)
 	relay := s.startRelay()
 	s.watch()
 	s.survive(relay.Kill)
 }
 
 func TestMeshRelayLies(t *testing.T) {
-	s := newRelaySite(t, meshClip(t), 3, (*testnet.Network).Host)
+	s := newRelaySite(t, faultClip(t), 3, (*testnet.Network).Host)
 	var lying atomic.Bool
 	s.startLiar(&lying)
 	s.watch()
@@ -135,8 +151,9 @@ func (s *relaySite) survive(fault func()) {
 	}
 	awaitProgress(s.pages[0], 2)
 	fault()
+	awaitProgress(s.pages[0], 10) // the node notices a dead relay after 6 s
 	for i, p := range s.pages {
-		awaitProgress(p, 5)
+		awaitProgress(p, 1)
 		seen, longest := paint.Read(p), time.Duration(0)
 		for n := 1; n < len(seen.Frames); n++ {
 			longest = max(longest, seen.Frames[n].At.Sub(seen.Frames[n-1].At))

@@ -63,6 +63,15 @@ func (p *partTimes) behind(source *partTimes, since time.Time) (delays []time.Du
 	return append(delays, max(0, time.Since(newest)-time.Second)) // a relay that has stopped has no late parts
 }
 
+func totalCPU(t *testing.T, servers []*node.Node) (total time.Duration) {
+	for _, n := range servers {
+		used, err := n.CPU()
+		fatalIf(t, err)
+		total += used
+	}
+	return total
+}
+
 var parentFailure = regexp.MustCompile(`.*stopped receiving from another relay.*`)
 
 // TestThirtyRelays runs relays with one local viewer each and uplinks of 20 Mbit/s. Every other one is
@@ -87,9 +96,9 @@ func TestThirtyRelays(t *testing.T) {
 	admin, servers := enter(t, origin), []*node.Node{origin}
 	for _, h := range hosts[1:] {
 		_, invitation := admin.inviteRelay(h.Name)
-		fatalIf(t, h.Do(func() {
-			servers = append(servers, node.StartRelay(t, invitation, node.Options{HTTP: h.HTTP(), Args: []string{"--upload-limit", "15"}}))
-		}))
+		// The idle threads of thirty processes would spin on the few cores that they share.
+		o := node.Options{HTTP: h.HTTP(), Args: []string{"--upload-limit", "15"}, Env: []string{"GOMAXPROCS=1"}}
+		fatalIf(t, h.Do(func() { servers = append(servers, node.StartRelay(t, invitation, o)) }))
 	}
 	playlist := fmt.Sprint("/static/streaming-playlists/hls/", origin.ID("stage"), "/main.m3u8")
 	var times []*partTimes
@@ -112,8 +121,10 @@ func TestThirtyRelays(t *testing.T) {
 	}
 	start := time.Now()
 	before, mediaBefore := sample()
+	cpuBefore := totalCPU(t, servers)
 	time.Sleep(20 * time.Second)
 	after, media := sample()
+	t.Logf("the node and the relays used %.2f cores", (totalCPU(t, servers)-cpuBefore).Seconds()/time.Since(start).Seconds())
 	var sent int64
 	parents := make([]int, len(hosts))
 	for to := 1; to < len(hosts); to++ {
