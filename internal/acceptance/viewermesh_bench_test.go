@@ -16,12 +16,17 @@ import (
 	"shoal/internal/testkit/testenv"
 )
 
-// meshClip is 360p at 25 fps, with enough noise to fill 1 Mbit/s.
-func meshClip(t *testing.T) *encoder.Clip {
+// lightRate is the frame rate for tests whose browsers and servers would saturate two cores at 25 fps.
+// The load on the network is the same.
+const lightRate = 10
+
+// meshClip is 360p, with enough noise to fill 1 Mbit/s. It is long, because players seek over the gap
+// that each loop leaves in the video.
+func meshClip(t *testing.T, fps int) *encoder.Clip {
 	if !testenv.Bench() && !testenv.Soak() {
 		t.Skip("runs in make bench and make soak; TestMeshTwoTabs is the short form")
 	}
-	return paint.Clip(t, 160*time.Second, rate, 2*rate, strings.Fields("-vf noise=c0s=6:c0f=t -b:v 900k -maxrate 900k -bufsize 900k -aac_coder fast")...)
+	return paint.Clip(t, 160*time.Second, fps, 2*fps, strings.Fields("-vf noise=c0s=6:c0f=t -b:v 900k -maxrate 900k -bufsize 900k -aac_coder fast")...)
 }
 
 // measureMesh watches pages for half a minute. nodeBytes returns all that the node has sent them.
@@ -68,7 +73,7 @@ func measureMesh(t *testing.T, pages []*browser.Page, sent *sendTimes, minOffloa
 
 // TestMeshBrowsers measures eight watch pages over loopback.
 func TestMeshBrowsers(t *testing.T) {
-	m := newMeshSite(t, meshClip(t))
+	m := newMeshSite(t, meshClip(t, rate))
 	var pages []*browser.Page
 	for range 8 {
 		pages = append(pages, m.watch(smallWindow))
@@ -80,7 +85,7 @@ func TestMeshBrowsers(t *testing.T) {
 // NAT, with a 40 ms round trip, 1% loss and a limited uplink. Then one of them loses UDP.
 // Eight separate browsers would saturate two cores.
 func TestMeshBrowsersBehindNAT(t *testing.T) {
-	clip, network := meshClip(t), testnet.New(t, testenv.Seed(t, 1))
+	clip, network := meshClip(t, rate), testnet.New(t, testenv.Seed(t, 1))
 	server, hosts := network.Host(t, "node"), make([]*testnet.Host, 5)
 	for i := range hosts {
 		hosts[i] = network.NAT(t, fmt.Sprint("viewer", i))
@@ -113,7 +118,7 @@ func TestMeshBrowsersBehindNAT(t *testing.T) {
 // TestMeshBrowsersOnThreeNodes measures six viewers behind three routers, first with one node and
 // then with three. Each viewer opens the page of a different node than the one before.
 func TestMeshBrowsersOnThreeNodes(t *testing.T) {
-	clip, offload := meshClip(t), map[int]float64{}
+	clip, offload := meshClip(t, lightRate), map[int]float64{}
 	for _, count := range []int{1, 3} {
 		t.Run(fmt.Sprint(count), func(t *testing.T) {
 			network := testnet.New(t, testenv.Seed(t, 1))
