@@ -35,6 +35,7 @@ type Audience struct {
 	cfg     Config
 	seed    maphash.Seed
 	refused prometheus.Counter
+	joined  joinedViewers
 
 	mu      sync.Mutex
 	now     time.Time // the latest time seen; calls can arrive out of order

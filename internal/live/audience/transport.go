@@ -1,9 +1,6 @@
 package audience
 
 import (
-	"crypto/rand"
-	"net/netip"
-	"sync"
 	"time"
 
 	"shoal/internal/network/nodes"
@@ -57,34 +54,6 @@ func (a *Audience) CountUsing(video string, t Transport, at time.Time) int {
 	defer a.mu.Unlock()
 	a.advance(at)
 	return a.viewers.perTransport[videoTransport{video, t}]
-}
-
-// Join counts a viewer whose player sends no heartbeats, until release is called.
-func (a *Audience) Join(video string, t Transport, from netip.Addr) (release func()) {
-	heartbeat, joined := Sign{Video: video, Session: rand.Text(), From: a.Address(from), Transport: t}, time.Now()
-	a.Watch(heartbeat, joined)
-	stop := make(chan struct{})
-	var beats sync.WaitGroup
-	beats.Go(func() {
-		for {
-			select {
-			case now := <-time.After(HeartbeatInterval):
-				heartbeat.Position = now.Sub(joined)
-				a.Watch(heartbeat, now)
-			case <-stop:
-				return
-			}
-		}
-	})
-	return func() {
-		close(stop)
-		beats.Wait()
-		a.mu.Lock()
-		defer a.mu.Unlock()
-		if v := a.viewers.find(a.key(heartbeat)); v != nil {
-			a.viewers.remove(v)
-		}
-	}
 }
 
 type videoTransport struct {

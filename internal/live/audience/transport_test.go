@@ -27,10 +27,18 @@ func TestTransports(t *testing.T) {
 		expect(1, 1)
 		time.Sleep(time.Minute)
 		expect(0, 1)
+		leaveSecond := a.Join("v", WHEP, netip.IPv6Loopback())
 		leave()
+		time.Sleep(time.Minute)
+		expect(0, 1)
+		leaveSecond()
 		expect(0, 0)
-		if views := a.TakeViews(time.Now())["v"]; views != 1 {
-			t.Errorf("%d views, want 1", views)
+		leave = a.Join("v", WHEP, netip.IPv6Loopback()) // restarts the heartbeats
+		time.Sleep(time.Minute)
+		expect(0, 1)
+		leave()
+		if views := a.TakeViews(time.Now())["v"]; views != 3 {
+			t.Errorf("%d views, want 3", views)
 		}
 	})
 }

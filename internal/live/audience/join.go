@@ -1,0 +1,69 @@
+package audience
+
+import (
+	"crypto/rand"
+	"net/netip"
+	"sync"
+	"time"
+
+	"shoal/internal/sys/retry"
+)
+
+// joinedViewers holds the viewers for whom the node generates heartbeats. One goroutine does that
+// for all of them, because a timer each would wake the process far more often.
+type joinedViewers struct {
+	mu      sync.Mutex          // acquired before Audience.mu
+	since   map[*Sign]time.Time // when each viewer joined
+	stop    chan struct{}       // ends the goroutine, which runs while there are viewers
+	stopped chan struct{}
+}
+
+// Join counts a viewer whose player sends no heartbeats, until release is called.
+func (a *Audience) Join(video string, t Transport, from netip.Addr) (release func()) {
+	heartbeat, now := &Sign{Video: video, Session: rand.Text(), From: a.Address(from), Transport: t}, time.Now()
+	a.Watch(*heartbeat, now)
+	j := &a.joined
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if len(j.since) == 0 {
+		j.since, j.stop, j.stopped = map[*Sign]time.Time{}, make(chan struct{}), make(chan struct{})
+		go a.generateHeartbeats(j.stop, j.stopped)
+	}
+	j.since[heartbeat] = now
+	return func() { a.leave(heartbeat) }
+}
+
+func (a *Audience) generateHeartbeats(stop <-chan struct{}, stopped chan<- struct{}) {
+	defer close(stopped)
+	for tick := retry.Tick(HeartbeatInterval); ; {
+		select {
+		case <-tick:
+		case <-stop:
+			return
+		}
+		a.joined.mu.Lock()
+		now := time.Now()
+		for heartbeat, since := range a.joined.since {
+			heartbeat.Position = now.Sub(since)
+			a.Watch(*heartbeat, now)
+		}
+		a.joined.mu.Unlock()
+	}
+}
+
+func (a *Audience) leave(heartbeat *Sign) {
+	j := &a.joined
+	j.mu.Lock()
+	delete(j.since, heartbeat)
+	last, stop, stopped := len(j.since) == 0, j.stop, j.stopped
+	j.mu.Unlock()
+	if last {
+		close(stop)
+		<-stopped
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if v := a.viewers.find(a.key(*heartbeat)); v != nil {
+		a.viewers.remove(v)
+	}
+}
