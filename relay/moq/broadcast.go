@@ -72,15 +72,14 @@ func (b *broadcast) watch() error {
 }
 
 func (b *broadcast) runTimers() {
-	check := time.NewTicker(checkInterval)
-	defer check.Stop()
+	check := retry.Tick(checkInterval)
 	for {
 		select {
 		case <-b.ctx.Done():
 			return
 		case <-b.pacer.timer.C:
 			b.pacer.tickOnTimer()
-		case <-check.C:
+		case <-check:
 			public := b.isPublic()
 			for _, s := range b.pacer.sessions() {
 				s.checkStall()
@@ -168,8 +167,7 @@ func (b *broadcast) addCatalogs(ctx context.Context, t *track) {
 		listed   []listing
 		previous []byte
 	)
-	alternates := time.NewTicker(checkInterval) // no event signals that one has started or ended
-	defer alternates.Stop()
+	alternates := retry.Tick(checkInterval) // no event signals that one has started or ended
 	for {
 		init, changed := b.timeline.current()
 		if tracks := listTracks(b.stream, init); !slices.Equal(tracks, listed) {
@@ -187,7 +185,7 @@ func (b *broadcast) addCatalogs(ctx context.Context, t *track) {
 		}
 		select {
 		case <-changed:
-		case <-alternates.C:
+		case <-alternates:
 		case <-ctx.Done():
 			return
 		}

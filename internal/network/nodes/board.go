@@ -16,6 +16,10 @@ import (
 // the changes.
 const SampleInterval = time.Second
 
+// systemSampleEvery is the number of samples that share one reading of /proc and /sys. Linux updates
+// the load average only every five seconds.
+const systemSampleEvery = 5
+
 // Member is a cluster node as recorded in the replicated state.
 type Member struct {
 	ID, Name  string
@@ -132,7 +136,10 @@ type Board struct {
 	rates         rates
 	parsed        statusCache
 
-	listErrorLogged bool // a failure to list members was logged; owned by Run
+	// Only Run uses these.
+	samples         uint
+	machine         SoftState // the latest load, temperature and memory
+	listErrorLogged bool      // a failure to list members was logged
 }
 
 // New returns a Board. It knows only this node until Run has taken its first sample.
@@ -181,8 +188,12 @@ func (b *Board) refresh(ctx context.Context) {
 }
 
 func (b *Board) sampleLocal() SoftState {
+	if b.samples%systemSampleEvery == 0 {
+		b.machine = SoftState{Load: b.system.load(), Temperature: b.system.temperature(), Memory: b.system.memory()}
+	}
+	b.samples++
 	s := SoftState{
-		Load: b.system.load(), Cores: b.system.cores, Temperature: b.system.temperature(), Memory: b.system.memory(),
+		Load: b.machine.Load, Cores: b.system.cores, Temperature: b.machine.Temperature, Memory: b.machine.Memory,
 		Started: b.o.Started, Version: b.o.Version,
 		RTMPPort: b.o.RTMPPort, HTTPPort: b.o.HTTPPort, HTTPSPort: b.o.HTTPSPort, HTTPAddr: b.o.HTTPAddr,
 		Connectivity: b.sampleConnectivity(),
