@@ -36,8 +36,12 @@ func (r *Revoker) Operations() []api.Operation {
 	}
 }
 
-func newRevocationReply(result control.Revoked) revocationReply {
+// reply adds the last problem to a pending result. The caller must hold r.mu.
+func (r *Revoker) reply(result control.Revoked) revocationReply {
 	s := &revocationState{Pending: result.Pending, Removed: result.Removed, Kept: result.Kept}
+	if result.Pending {
+		s.Problem = r.problem
+	}
 	for _, item := range result.Checklist {
 		s.Checklist = append(s.Checklist, item.Name)
 	}
@@ -50,15 +54,15 @@ func (r *Revoker) get(*api.Call, *api.None, *api.None) (revocationReply, error) 
 	if r.last == nil {
 		return revocationReply{}, nil
 	}
-	reply := newRevocationReply(r.last.Result)
-	reply.Revocation.Problem = r.problem
-	return reply, nil
+	return r.reply(r.last.Result), nil
 }
 
 func (r *Revoker) post(c *api.Call, _ *api.None, b *revokeRequest) (revocationReply, error) {
 	isSet := func(b *bool) bool { return b != nil && *b }
 	result, err := r.Revoke(c.Context(), control.Revoke{Nodes: b.Nodes, Force: isSet(b.Force), KeepStreamKeys: isSet(b.KeepStreamKeys)})
-	return newRevocationReply(result), asRefusal(err)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.reply(result), asRefusal(err)
 }
 
 func (r *Revoker) dismiss(*api.Call, *api.None, *api.None) (api.None, error) {

@@ -76,8 +76,8 @@ func showStuckRevocation(p adminTab, other lanNode) {
 	p.sees("#revoke-keys", "")
 	p.keep("revoke")
 	p.press("dialog[open] [type=submit]")
-	p.sees("#revocation .notice", "give node second new credentials")
 	p.Wait(restartPatience, `!document.querySelector("dialog[open]")`)
+	p.sees("#revocation .notice", "give node second new credentials")
 	p.keep("revoke-stuck")
 	if err := os.Remove(obstacle); err != nil {
 		p.t.Fatal(err)
