@@ -1,6 +1,7 @@
 package app_test
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -10,11 +11,14 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"shoal/internal/app/apptest"
 	"shoal/internal/app/netconfig"
+	"shoal/internal/live/encoder"
+	"shoal/internal/sys/retry"
 )
 
 // adminClient calls Shoal's API as root, across restarts.
@@ -85,14 +89,14 @@ func TestNetworkSettings(t *testing.T) {
 	n := apptest.Start(t, cfg)
 	c := logInAsRoot(t, n)
 	port := strconv.Itoa(20000 + os.Getpid()%10000) // below the ports that the system hands to other tests
-	c.restart("PUT", "/network", `{"protocols":[{"name":"srt","on":true},{"name":"icecast","on":true,"port":`+port+`}],"https":{"mode":"local"}}`)
+	c.restart("PUT", "/network", `{"protocols":[{"name":"srt","on":true},{"name":"icecast","on":true,"port":`+port+`}],"https":{"mode":"local"},"publicUrl":"https://kept.example"}`)
 	if s := c.network(); !s.Protocols[0].On || !s.HTTPS.Ready || s.ConfirmWithin == 0 || status(t, n.URL+"/ca.pem") != http.StatusOK {
 		t.Fatalf("after the change: %+v", s)
 	}
 	c.must("POST", "/network/confirm", "", nil)
 	c.restart("PUT", "/network", `{"publicUrl":"https://live.example"}`)
-	if s := c.network(); s.Federation.Status != "active" || s.Federation.Domain != "" {
-		t.Fatalf("with an unconfirmed public URL: %+v", s.Federation)
+	if s := c.network(); s.Federation.Status != "active" || s.Federation.Domain != "kept.example" {
+		t.Fatalf("want only the confirmed domain recorded; got %+v", s.Federation)
 	}
 
 	n.Stop() // without a confirmation
@@ -102,9 +106,33 @@ func TestNetworkSettings(t *testing.T) {
 	}
 	defer taken.Close()
 	s := logInAsRoot(t, apptest.Start(t, cfg)).network()
-	if s.PublicURL.Active != "" || s.Undone == nil || !s.HTTPS.Ready || s.Protocols[0].Error != "" || !strings.Contains(s.Protocols[2].Error, port) {
+	if s.PublicURL.Active != "https://kept.example" || s.Undone == nil || !s.HTTPS.Ready || s.Protocols[0].Error != "" || !strings.Contains(s.Protocols[2].Error, port) {
 		t.Errorf("want the URL undone, Icecast failed and the rest kept; got %+v", s)
 	}
+}
+
+// The overview lists only streams that have an owner.
+func TestOnlyNodeOwnsItsStream(t *testing.T) {
+	t.Parallel()
+	n := apptest.Start(t, apptest.Config(t, "--cluster.listen", "127.0.0.1:0", "--lives", "[{name: hall, key: secret}]"))
+	c := logInAsRoot(t, n)
+	clip, err := encoder.Demo()
+	if err != nil {
+		t.Fatal(err)
+	}
+	publisher := encoder.Publisher{URL: "rtmp://" + n.Addr("rtmp").String() + "/live/secret", Source: clip.Loop()}
+	var publishing sync.WaitGroup
+	publishing.Go(func() { _ = publisher.Run(t.Context()) })
+	t.Cleanup(publishing.Wait)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	var got struct{ Lives []struct{ Owner string } }
+	for range retry.Poll(ctx, 50*time.Millisecond) {
+		if c.must("GET", "/nodes", "", &got); len(got.Lives) == 1 && got.Lives[0].Owner != "" {
+			return
+		}
+	}
+	t.Errorf("want one stream with an owner, got %+v", got)
 }
 
 func TestRestoreDuringSetup(t *testing.T) {
