@@ -81,9 +81,12 @@ export function onSubmit(form: HTMLFormElement, { send, done, explain: special }
   });
 }
 
+/** The fields meant by the errors that name none. */
+const takenFields: Record<string, string> = { name_taken: "username", email_taken: "email" };
+
 /** Returns the visible field whose value the node rejected, if there is one. */
 function rejectedField(form: HTMLFormElement, error: unknown): HTMLElement | undefined {
-  const names = error instanceof Failure ? error.fields.map((path) => path.split(".").at(-1)) : [];
+  const names = error instanceof Failure ? [...error.fields.map((path) => path.split(".").at(-1)), takenFields[error.code]] : [];
   return [...form.querySelectorAll<HTMLInputElement>("[name]")].find((field) => names.includes(field.name) && !field.closest("[hidden]"));
 }
 
@@ -112,8 +115,9 @@ function checkFields(form: HTMLFormElement): void {
     const { min = "", max = "", minLength = 0 } = field as HTMLInputElement;
     // validity.tooShort is about what was typed only, not about what a password manager put in.
     if (value !== "" && value.length < minLength) throw new Mistake(field, "form.short", { n: String(minLength) });
+    const blank = field.required && field.type === "text" && value.trim() === "";
+    if (validity.valueMissing || blank) throw new Mistake(field, "form.missing");
     if (validity.valid) continue;
-    if (validity.valueMissing) throw new Mistake(field, "form.missing");
     if (validity.rangeUnderflow) throw new Mistake(field, "form.least", { n: min });
     if (validity.rangeOverflow) throw new Mistake(field, "form.most", { n: max });
     if (validity.patternMismatch) throw new Mistake(field, "form.name");

@@ -58,7 +58,7 @@ export function nodeCard(context: () => Acting): (first: NodeState) => Kept<Node
         node.classList.toggle("dead", !n.alive);
         refill(badges, badgesOf(n, context().self), () => badgesOf(n, context().self).map(([words, kind]) => badge(words, kind)));
         low.hidden = !n.load?.diskLow;
-        const list = figuresOf(n);
+        const list = figuresOf(n, context().self);
         refill(figures, [list, language()], () =>
           list.map(([words, value, kind]) => {
             const term = el("dt");
@@ -116,7 +116,7 @@ function space(free: number, total: number): string {
 const busy = 0.9;
 const hot = 80; // °C
 
-function figuresOf(n: NodeState): [Key, string, string?][] {
+function figuresOf(n: NodeState, self: string): [Key, string, string?][] {
   const l = n.load;
   const all: [Key, string, string?][] = [["nodes.version", n.version || unknown]];
   if (l) {
@@ -132,7 +132,8 @@ function figuresOf(n: NodeState): [Key, string, string?][] {
   }
   if (!n.alive) all.unshift(["nodes.heard", n.lastHeard ? time(new Date(n.lastHeard)) : unknown]);
   if (n.site) all.push(["nodes.site", n.site]);
-  const address = n.url || n.addresses[0]?.replace(/:\d+$/, "");
+  // A node records its addresses only once it starts a cluster.
+  const address = n.url || n.addresses[0]?.replace(/:\d+$/, "") || (n.id === self && location.hostname);
   if (address) all.push(["nodes.address", address, "wide"]);
   return all;
 }

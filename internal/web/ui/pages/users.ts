@@ -74,7 +74,7 @@ function editor(user: User): HTMLElement {
   const roleChoice = el("select", { id: `${id}-role`, name: "role", disabled: self });
   fillRoles(roleChoice, user.role.id);
   const amount = (name: string, value: number) => {
-    const node = el("input", { id: `${id}-${name}`, name, type: "number", min: "0", step: "any", inputmode: "decimal" });
+    const node = el("input", { id: `${id}-${name}`, name, type: "number", min: "0", max: "1000000", step: "any", inputmode: "decimal" });
     node.value = toField(value, giga, unlimited);
     return node;
   };
