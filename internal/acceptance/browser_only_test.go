@@ -1,6 +1,7 @@
 package acceptance
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -96,6 +97,8 @@ func newVenueLAN(t *testing.T) venueLAN {
 	parallelHeavy(t, time.Minute)
 	lan := testnet.NewLAN(t)
 	client := lan.Host("client")
+	// A link-local address becomes usable after a second or two, and Chromium then aborts its requests.
+	lan.IP(client, "link set eth0 addrgenmode none", "address flush dev eth0 scope link")
 	// The organizer accepts the certificate warning. The domain leads to the first node.
 	return venueLAN{lan, t, client, browser.StartIn(t, client.Namespace(), browser.WithoutMDNS, "no-proxy-server", "ignore-certificate-errors",
 		"host-resolver-rules=MAP live.example.org 10.98.0.2",
@@ -118,21 +121,45 @@ type lanNode struct {
 }
 
 func (v venueLAN) startNode(name string, flags ...string) lanNode {
+	return v.startWith(name, node.Options{Args: flags})
+}
+
+func (v venueLAN) startWith(name string, o node.Options) lanNode {
 	host := v.Host(name)
 	n := lanNode{host: host, origin: "http://" + host.Addr.String() + ":8080"}
-	o := node.Options{HTTP: host.HTTP(), Args: append(flags, "--cluster.name", name, "--http", ":8080", "--rtmp", ":1935", "--cluster.listen", ":4433")}
+	o.HTTP = host.HTTP()
+	o.Args = append(o.Args, "--cluster.name", name, "--http", ":8080", "--rtmp", ":1935", "--cluster.listen", ":4433")
 	if err := host.Do(func() { n.Node = node.Start(v.t, o) }); err != nil || n.Node == nil {
 		v.t.Fatalf("start %s: %v", name, err)
 	}
 	return n
 }
 
+// startUnconfigured starts a node without a password, and logs in with the one that it prints.
+func (v venueLAN) startUnconfigured(name string) (origin string, p adminTab) {
+	n := v.startWith(name, node.Options{Env: []string{"SHOAL_ROOT_PASSWORD="}})
+	ctx, cancel := context.WithTimeout(v.t.Context(), patience)
+	defer cancel()
+	line, err := n.AwaitLog(ctx, "  password  ")
+	if err != nil {
+		v.t.Fatal(err)
+	}
+	p = adminTab{v.chromium.Open(v.t, laptopWindow), v.t}
+	p.Goto(n.origin + "/login")
+	p.sees("#login-first", "")
+	p.keep("first-login")
+	p.enter("#username", "root")
+	p.enter("#password", strings.Fields(line)[1]+"\r")
+	return n.origin, p
+}
+
 // TestBrowserOnly sets up three new nodes on a LAN without editing a file or running a command.
 func TestBrowserOnly(t *testing.T) {
 	v := newVenueLAN(t)
-	first := v.startNode("first").origin
-	p := v.open(first, "/setup")
+	first, p := v.startUnconfigured("first")
 	p.enter("#instance-name", "Old Mill")
+	p.rejects("#new-password", "short", "at least 8")
+	p.enter("#new-password", node.RootPassword)
 	p.Wait(patience, `document.querySelector("#channel-name").value === "old_mill"`)
 	p.keep("setup")
 	p.press("#setup-form [type=submit]")
@@ -150,7 +177,7 @@ func TestBrowserOnly(t *testing.T) {
 	p.sees("#summary", "")
 	printPoster(p, first, watch)
 
-	second := v.open(v.startNode("second").origin, "/setup")
+	_, second := v.startUnconfigured("second")
 	second.press("#purpose-join")
 	second.sees("#join-instances a", "Old Mill")
 	second.keep("join")
@@ -173,8 +200,8 @@ func TestBrowserOnly(t *testing.T) {
 	p.keep("backup")
 	backup := browser.Eval[string](p.Page, `fetch("/api/v1/shoal/backup?recordings=true").then((r) => r.blob()).then((blob) =>
 		new Promise((done) => Object.assign(new FileReader(), { onload: (e) => done(e.target.result.split(",")[1]) }).readAsDataURL(blob)))`)
-	third := v.startNode("third").origin
-	restoreOnSetupPage(v.open(third, "/setup"), backup)
+	third, p := v.startUnconfigured("third")
+	restoreOnSetupPage(p, backup)
 	guest.Goto(strings.Replace(watch, first, third, 1))
 	guest.Wait(restartPatience, `document.querySelector("#name").textContent === "Spring concert" && document.querySelector("video").currentTime > 0`)
 }
