@@ -19,12 +19,13 @@ var doctorCommand = command{
 }
 
 func runDoctor(ctx context.Context, c *invocation) error {
+	cfg := netconfig.Saved(c.cfg)
 	if c.opts["capacity"] != "true" {
-		return doctor.Run(ctx, c.out, netconfig.Saved(c.cfg))
+		return doctor.Run(ctx, c.out, cfg)
 	}
 	self, err := os.Executable()
 	if err != nil {
 		return err
 	}
-	return doctor.Capacity{Program: self, MaxViewers: 800, Step: 10 * time.Second}.Run(ctx, c.out)
+	return doctor.Capacity{Program: self, MaxViewers: 800, Step: 10 * time.Second, HTTPS: cfg.HTTPS != ""}.Run(ctx, c.out)
 }

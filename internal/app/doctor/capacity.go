@@ -22,6 +22,7 @@ type Capacity struct {
 	Program    string        // path of the shoal binary
 	MaxViewers int           // the largest audience to try
 	Step       time.Duration // how long each audience is measured
+	HTTPS      bool          // encrypt the connections, as a node with HTTPS does
 }
 
 const (
@@ -44,7 +45,7 @@ type measurement struct {
 
 // Run prints each measurement, then the conclusion.
 func (c Capacity) Run(ctx context.Context, w io.Writer) error {
-	n, err := startScratchNode(ctx, c.Program)
+	n, err := startScratchNode(ctx, c.Program, c.HTTPS)
 	if err != nil {
 		return fmt.Errorf("start a temporary node: %w", err)
 	}
@@ -54,7 +55,11 @@ func (c Capacity) Run(ctx context.Context, w io.Writer) error {
 	defer wg.Wait()
 	defer cancel()
 
-	fmt.Fprintf(w, "Serving a %d Mbit/s stream over unencrypted WebSocket on loopback.\n\n", testBitRate/1_000_000)
+	encryption := "without TLS, because https is off"
+	if c.HTTPS {
+		encryption = "with TLS, because https is on"
+	}
+	fmt.Fprintf(w, "Serving a %d Mbit/s stream on loopback, over WebSocket %s.\n\n", testBitRate/1_000_000, encryption)
 	fmt.Fprintln(w, "Viewers  Mbit/s  CPU cores  Memory  Playback")
 	budget := cpuBudget * float64(runtime.GOMAXPROCS(0))
 	var counters viewer.Counters
@@ -63,7 +68,7 @@ func (c Capacity) Run(ctx context.Context, w io.Writer) error {
 	for size := min(firstAudience, c.MaxViewers); size <= c.MaxViewers && last.cores < budget/3; size *= 2 {
 		joining := size - last.viewers
 		for range joining {
-			v := &viewer.Push{URL: n.push, Counts: &counters}
+			v := &viewer.Push{URL: n.push, TLS: n.tls, Counts: &counters}
 			wg.Go(func() {
 				if v.Run(ctx) != nil {
 					counters.Errors.Add(1)
@@ -126,6 +131,6 @@ func printConclusion(w io.Writer, best, last measurement, budget float64) error 
 		estimate := int(float64(best.viewers)*budget/best.cores) / firstAudience * firstAudience
 		fmt.Fprintf(w, "Estimated: %d viewers at %.0f%% CPU load.\n", estimate, 100*cpuBudget)
 	}
-	_, err := fmt.Fprintln(w, "HTTPS costs more. The network may be the limit: 1 Gbit/s carries about 400 viewers.")
+	_, err := fmt.Fprintln(w, "The network may be the limit: 1 Gbit/s carries about 400 viewers.")
 	return err
 }

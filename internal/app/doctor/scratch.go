@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
+	"crypto/tls"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -32,16 +33,22 @@ log: {level: error}
 lives: [{name: capacity, uuid: %q, key: %q}]
 `
 
+const scratchHTTPS = `
+https: 127.0.0.1:0
+tls: {local_ca: true, hosts: [127.0.0.1]}
+`
+
 // scratchNode is a temporary node with one stream. It is a separate process, so that its CPU time
 // excludes that of the encoder and the viewers.
 type scratchNode struct {
 	pid  int
-	push string // WebSocket URL of the stream
+	push string      // WebSocket URL of the stream
+	tls  *tls.Config // for connecting to push
 	stop func()
 }
 
 // startScratchNode returns once the stream is playable.
-func startScratchNode(ctx context.Context, program string) (_ *scratchNode, err error) {
+func startScratchNode(ctx context.Context, program string, https bool) (_ *scratchNode, err error) {
 	clip, err := paddedClip()
 	if err != nil {
 		return nil, err
@@ -63,7 +70,11 @@ func startScratchNode(ctx context.Context, program string) (_ *scratchNode, err 
 		}
 	}()
 	id, key, file := media.NewLiveID(), rand.Text(), filepath.Join(dir, "shoal.yaml")
-	if err := os.WriteFile(file, fmt.Appendf(nil, scratchConfig, id, key), 0o600); err != nil {
+	config := fmt.Appendf(nil, scratchConfig, id, key)
+	if https {
+		config = append(config, scratchHTTPS...)
+	}
+	if err := os.WriteFile(file, config, 0o600); err != nil {
 		return nil, err
 	}
 	var log bytes.Buffer
@@ -90,7 +101,13 @@ func startScratchNode(ctx context.Context, program string) (_ *scratchNode, err 
 	if _, err := viewer.Await(ctx, addrs["http"], hls.Prefix+string(id)+"/master.m3u8"); err != nil {
 		return nil, errors.Join(err, context.Cause(ctx))
 	}
-	return &scratchNode{cmd.Process.Pid, "ws://" + addrs["http"] + moq.Prefix + string(id), stop}, nil
+	origin := "ws://" + addrs["http"]
+	if https {
+		origin = "wss://" + addrs["https"]
+	}
+	// The node has just created its certificate, and sends only the test clip.
+	unverified := &tls.Config{InsecureSkipVerify: true}
+	return &scratchNode{cmd.Process.Pid, origin + moq.Prefix + string(id), unverified, stop}, nil
 }
 
 // paddedClip returns the demo clip, raised to testBitRate with NAL units of an unspecified type
