@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
+import { M3U8Parser, PlaylistLevelType } from "hls.js";
 import { Playlist } from "./playlist.ts";
 import { Scheduler } from "./scheduler.ts";
 import { mayUpload } from "./sharing.ts";
@@ -169,4 +170,12 @@ test("possibly metered devices do not upload", () => {
       `${userAgent} ${JSON.stringify(connection)}`,
     );
   }
+});
+
+test("hls.js tells a segment that has just ended from the next one", () => {
+  const playlist = new Playlist();
+  const part = '#EXT-X-PART:DURATION=2,URI="main-1-0.0.mp4"';
+  playlist.update(0, ["#EXTM3U", "#EXT-X-TARGETDURATION:2", part, "#EXTINF:2,", "main-1-0.mp4"]);
+  const parsed = M3U8Parser.parseLevelPlaylist(playlist.text, "http://a/", 0, PlaylistLevelType.MAIN, 0, null);
+  assert.deepEqual([parsed.endSN, parsed.fragmentHint?.sn], [0, 1]);
 });

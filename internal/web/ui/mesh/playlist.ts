@@ -17,8 +17,12 @@ export class Playlist {
   private updated = -Infinity;
   private last = { segment: -1, part: -1 };
 
+  /**
+   * The node leaves out the preload hint, so a comment takes its place. If a segment's name came last, hls.js would give
+   * that segment's timestamps to the next one, and lose its position.
+   */
   get text(): string {
-    return `${this.lines.join("\n")}\n`;
+    return `${this.lines.join("\n")}\n# end\n`;
   }
 
   update(now: number, patch: Patch): void {
