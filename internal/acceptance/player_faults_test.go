@@ -13,17 +13,24 @@ import (
 	"shoal/internal/testkit/testenv"
 )
 
-// watchFreezes records each time that the video did not advance for 0.4 s, in ms since 1970, and the
-// player's messages.
+// logPlayer logs the player's messages and the video's events from now on, when the test ends.
+func logPlayer(t *testing.T, p *browser.Page) {
+	p.Do(`{
+		const video = document.querySelector('video'), began = Date.now();
+		window.messages = [];
+		console.info = (...words) => messages.push([Date.now() - began, 'ms:', ...words].join(' '));
+		for (const type of ['emptied', 'waiting', 'seeking', 'playing', 'resize']) {
+			video.addEventListener(type, () => console.info(type, 'at', video.currentTime.toFixed(2)));
+		}
+	}`)
+	t.Cleanup(func() { t.Log(browser.Eval[string](p, `window.messages?.join('\n') ?? 'the page was reloaded'`)) })
+}
+
+// watchFreezes records each time that the video did not advance for 0.4 s, in ms since 1970.
 const watchFreezes = `{
 	const video = document.querySelector('video');
 	let frames = -1, since = Date.now();
-	window.freezes = [], window.messages = [];
-	const began = since;
-	console.info = (...words) => messages.push([Date.now() - began, 'ms:', ...words].join(' '));
-	for (const type of ['emptied', 'waiting', 'seeking', 'playing', 'resize']) {
-		video.addEventListener(type, () => console.info(type, 'at', video.currentTime.toFixed(2)));
-	}
+	window.freezes = [];
 	setInterval(() => {
 		const now = Date.now(), total = video.getVideoPlaybackQuality().totalVideoFrames;
 		if (total === frames || total === 0) return;
@@ -51,6 +58,7 @@ func TestViewerNetworkFaults(t *testing.T) {
 	if err := server.Do(func() { n = node.Start(t, o) }); err != nil || n == nil {
 		t.Fatalf("start the node: %v", err)
 	}
+	enter(t, n).viewersShare()
 	source := withTrack(clip(t, "ladder 360").Loop(), clip(t, "ladder 90").Loop(), 1, 0)
 	publisher := encoder.Publisher{URL: n.Publish("stage"), Source: source}
 	var running sync.WaitGroup
@@ -65,9 +73,13 @@ func TestViewerNetworkFaults(t *testing.T) {
 		{"WebSocket", "https", secure}, // all requests share one HTTP/2 connection, which an outage blocks
 		{"HLS", "http", plain},
 		{"HLS", "https", secure},
+		{"P2P", "http", plain}, // the only viewer, who is a root
 	} {
 		name, over := tc.transport, tc.transport+" and "+tc.scheme
-		url := tc.scheme + "://" + tc.host + "/videos/embed/stage?autoplay=1&transport=" + strings.ToLower(name)
+		url := tc.scheme + "://" + tc.host + "/videos/embed/stage?autoplay=1"
+		if name != "P2P" {
+			url += "&transport=" + strings.ToLower(name)
+		}
 		open := func(t *testing.T) *browser.Page {
 			network.All(good)
 			p := b.Open(t, smallWindow)
@@ -77,7 +89,7 @@ func TestViewerNetworkFaults(t *testing.T) {
 			chooseQuality(p, 0)
 			awaitProgress(p, 3) // the player corrects its latency more freely in its first seconds
 			p.Do(watchFreezes)
-			t.Cleanup(func() { t.Log(browser.Eval[string](p, `messages.join('\n')`)) })
+			logPlayer(t, p)
 			return p
 		}
 		t.Run("outage over "+over, func(t *testing.T) {

@@ -158,6 +158,9 @@ func (tt failoverCase) run(t *testing.T, c *cluster, p *browser.Page) {
 	}
 
 	startMeter(p, !tt.replay)
+	if testenv.Bench() {
+		logPlayer(t, p)
+	}
 	if tt.kill {
 		c.kill(victim)
 	} else {

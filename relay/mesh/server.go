@@ -98,7 +98,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.release(swarm) // Upgrade has sent the response
 		return
 	}
-	c := newClient(swarm, webSocket{conn}, loc, s.opts.STUN(r))
+	c := newClient(swarm, newWebSocket(conn), loc, s.opts.STUN(r))
 	go func() {
 		defer s.release(swarm)
 		c.run()

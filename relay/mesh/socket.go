@@ -2,6 +2,7 @@ package mesh
 
 import (
 	"io"
+	"net"
 	"time"
 
 	"github.com/gorilla/websocket"
@@ -20,6 +21,31 @@ type socket interface {
 
 // webSocket is a viewer's socket.
 type webSocket struct{ conn *websocket.Conn }
+
+// newWebSocket returns a socket that discards unsent data when the viewer closes it. A viewer who
+// moves to a lower quality would otherwise share a slow link with the old quality's parts.
+func newWebSocket(conn *websocket.Conn) webSocket {
+	conn.SetCloseHandler(func(code int, _ string) error {
+		// The reply arrives only if nothing is queued before it.
+		_ = conn.WriteControl(websocket.CloseMessage, websocket.FormatCloseMessage(code, ""), time.Now().Add(closeReplyTimeout))
+		reset(conn.NetConn())
+		return nil
+	})
+	return webSocket{conn}
+}
+
+const closeReplyTimeout = 20 * time.Millisecond
+
+// reset closes a connection without sending what the kernel still holds.
+func reset(conn net.Conn) {
+	switch c := conn.(type) {
+	case interface{ SetLinger(seconds int) error }:
+		_ = c.SetLinger(0)
+		_ = conn.Close()
+	case interface{ NetConn() net.Conn }:
+		reset(c.NetConn())
+	}
+}
 
 func (s webSocket) read(deadline time.Time) ([]byte, error) {
 	_ = s.conn.SetReadDeadline(deadline)

@@ -56,6 +56,10 @@ export class Mesh implements Peers {
     this.traffic.loaded += bytes;
   }
 
+  shortfall(partDuration: number): number | undefined {
+    return this.session?.closed ? undefined : this.session?.arrivals.shortfall(1000 * partDuration);
+  }
+
   suspend(): void {
     this.close();
   }

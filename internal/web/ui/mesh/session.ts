@@ -1,4 +1,5 @@
 // One membership of a swarm: connects the scheduler to the node's WebSocket, to data channels and to HTTP.
+import { Arrivals } from "./arrivals.ts";
 import { Channel } from "./channel.ts";
 import type { Pace } from "./pace.ts";
 import { Playlist } from "./playlist.ts";
@@ -12,6 +13,7 @@ import { type Bytes, type Part, type Request, subprotocol, type Update, type Wel
 const maxClockStep = 300;
 
 export class Session implements Host {
+  readonly arrivals = new Arrivals();
   readonly playlist = new Playlist();
   readonly parts = new PartStore((entry) => this.downloaded(entry));
   readonly scheduler = new Scheduler(this);
@@ -53,6 +55,7 @@ export class Session implements Host {
     this.closed = true;
     clearInterval(this.timer);
     this.socket.close();
+    this.parts.abortDownloads();
     this.scheduler.setRoute(this.now(), []);
     this.traffic.peers = 0;
     this.changed();
@@ -92,6 +95,7 @@ export class Session implements Host {
     const entry = this.parts.entry(part.name);
     entry.data = data;
     entry.fromPeer = from !== 0 && !entry.download;
+    this.arrivals.add(this.now(), data.length);
     this.changed();
   }
 

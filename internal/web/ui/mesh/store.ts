@@ -23,6 +23,7 @@ export class PartStore {
   /** The URL that names are relative to. Content steering may change it. */
   base = "";
   private readonly entries = new Map<string, Entry>();
+  private readonly requests = new Set<AbortController>();
 
   /** @param downloaded is called when a download ends. If it failed, the entry has no data. */
   constructor(private readonly downloaded: (entry: Entry) => void) {}
@@ -42,15 +43,22 @@ export class PartStore {
   async download(entry: Entry): Promise<void> {
     if (entry.data || entry.download) return;
     entry.download = "started";
-    const data = await get(new URL(entry.name, this.base)).catch(() => undefined);
+    const request = new AbortController();
+    this.requests.add(request);
+    const data = await get(new URL(entry.name, this.base), request).catch(() => undefined);
+    this.requests.delete(request);
     entry.download = "ended";
     entry.data ??= data;
     this.downloaded(entry);
   }
+
+  /** Frees the link for whatever the player loads next. */
+  abortDownloads(): void {
+    for (const request of this.requests) request.abort();
+  }
 }
 
-async function get(url: URL): Promise<Bytes | undefined> {
-  const request = new AbortController();
+async function get(url: URL, request: AbortController): Promise<Bytes | undefined> {
   let timer = setTimeout(() => request.abort(), responseTimeout);
   try {
     const response = await fetch(url, { signal: request.signal });

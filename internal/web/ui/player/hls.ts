@@ -76,6 +76,8 @@ export interface Peers {
   attach?(hls: Hls): void;
   /** Receives the size of everything that hls.js has loaded. */
   loaded?(bytes: number): void;
+  /** Returns the rate in bit/s at which parts arrive, if they play faster than that. partDuration is in s. */
+  shortfall?(partDuration: number): number | undefined;
   suspend?(): void;
   close(): void;
 }
@@ -120,7 +122,7 @@ export class HlsSource implements Source {
     this.movable = failover && (!mesh || !!mesh.movable);
     this.hls = new HlsSource.build(Object.assign({}, configOf(mode), withoutText, { loader, fetchSetup }, mesh?.config));
     mesh?.attach?.(this.hls);
-    this.qualities = new Levels(this.hls, video, wish, () => listener.qualities());
+    this.qualities = new Levels(this.hls, video, wish, () => listener.qualities(), mesh?.shortfall?.bind(mesh));
     this.hls.on(Events.ERROR, (_, e) => {
       if (!e.fatal) return;
       const code = e.response?.code;

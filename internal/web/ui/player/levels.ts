@@ -10,6 +10,8 @@ const emptyBuffer = 0.25;
 const availableAhead = 0.5;
 /** A part is abandoned if the buffer is empty and it has taken this many times its duration. */
 const overdue = 1.5;
+/** A viewer who shares may step down with this much buffered, in s. Waiting for peers leaves more. */
+const lowMeshBuffer = 0.5;
 const overdueInterval = 50; // ms
 
 const now = () => performance.now() / 1000;
@@ -24,6 +26,7 @@ export class Levels implements Qualities {
     private readonly video: HTMLVideoElement,
     wish: QualityWish,
     changed: () => void,
+    private readonly meshShortfall?: (partDuration: number) => number | undefined,
   ) {
     this.chosen = wish.height;
     hls.on(Events.MANIFEST_PARSED, () => {
@@ -56,7 +59,10 @@ export class Levels implements Qualities {
     hls.on(Events.BUFFER_APPENDED, (_, { frag, part }) => {
       if (part && frag.type === "main") this.showNewLevel(frag.level, part);
     });
-    const timer = setInterval(() => this.checkPart(), overdueInterval);
+    const timer = setInterval(() => {
+      this.checkPart();
+      this.checkMesh();
+    }, overdueInterval);
     hls.on(Events.DESTROYING, () => clearInterval(timer));
     const stalled = () => {
       const details = hls.latestLevelDetails;
@@ -108,6 +114,14 @@ export class Levels implements Qualities {
     const elapsed = now() - stats.loading.start / 1000;
     if (elapsed < overdue * context.part.duration || video.played.length === 0) return;
     if ((hls.mainForwardBufferInfo?.len ?? 0) <= emptyBuffer) this.steer((8 * stats.loaded) / elapsed);
+  }
+
+  /** A root's playlist arrives behind its parts, so a stall on a slow link looks like the encoder's fault. */
+  private checkMesh(): void {
+    const { hls, video } = this;
+    const throughput = this.meshShortfall?.(hls.latestLevelDetails?.partTarget ?? 0);
+    if (throughput === undefined || video.seeking || video.played.length === 0) return;
+    if ((hls.mainForwardBufferInfo?.len ?? 0) <= lowMeshBuffer) this.steer(throughput);
   }
 
   private steer(throughput?: number): void {
