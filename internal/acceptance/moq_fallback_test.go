@@ -2,6 +2,7 @@ package acceptance
 
 import (
 	"bytes"
+	"context"
 	"io"
 	"net"
 	"net/http"
@@ -14,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	benchviewer "shoal/internal/bench/viewer"
 	"shoal/internal/live/encoder"
 	"shoal/internal/testkit/browser"
 	testnet "shoal/internal/testkit/net"
@@ -82,6 +84,52 @@ func TestMoQFallback(t *testing.T) {
 	blockWebSocket.Store(true)
 	p.Reload()
 	fallsBack("WHEP without video, and WebSocket blocked", "HLS")
+}
+
+// TestMoQBusyNode opens an HTTPS page before, while and after a crowd keeps the node busy.
+func TestMoQBusyNode(t *testing.T) {
+	testenv.SoakOnly(t)
+	o := moqOptions("--https", "127.0.0.1:0", "--tls.local-ca", "--tls.hosts", "127.0.0.1", "--webrtc", "127.0.0.1:0",
+		"--moq.max-connections", "1000")
+	o.Env = []string{"GOMAXPROCS=1"}
+	h := newHouse(t, o)
+	id := h.node.ID("stage")
+	runPublisher(t, &encoder.Publisher{URL: h.node.Publish("stage"), Source: clip(t, "ladder 360").Loop()})
+	h.watchable(id)
+	p := browser.Start(t, browser.WithoutMDNS, "no-proxy-server", "ignore-certificate-errors").Open(t, smallWindow)
+	page := "https://" + listenerAddress(t, h.node, "https") + "/w/stage"
+	openOver(t, p, page, "WebTransport")
+
+	offered := func() bool {
+		var live struct {
+			MoQ     struct{ WebTransportURL string }
+			WHEPURL string
+		}
+		h.does(http.MethodGet, "/api/v1/shoal/lives/"+id, nil, &live)
+		return live.MoQ.WebTransportURL != "" || live.WHEPURL != ""
+	}
+	ctx, leave := context.WithCancel(t.Context())
+	var viewers sync.WaitGroup
+	defer viewers.Wait()
+	defer leave()
+	url := "https://" + listenerAddress(t, h.node, "webtransport") + "/moq/" + id
+	const group = 25
+	for size, busy := 0, false; !busy; size += group {
+		if size >= 20*group {
+			t.Fatalf("the node still offers WebTransport or WHEP to viewer %d", size)
+		}
+		busy = !offered() // one more group keeps the load clear of the threshold
+		t.Logf("busy with %d WebTransport viewers: %t", size, busy)
+		for range group {
+			v := &benchviewer.Push{URL: url, Counts: &benchviewer.Counters{}}
+			viewers.Go(func() { _ = v.Run(ctx) }) // an overloaded node refuses it
+		}
+		time.Sleep(3 * time.Second) // arrivals withdraw the offer too, until the node has measured their cost
+	}
+	openOver(t, p, page, "WebSocket")
+	leave()
+	h.until("WebTransport is offered again", offered)
+	openOver(t, p, page, "WebTransport")
 }
 
 // TestMoQLossyNetwork plays an HTTPS page behind NAT, with a 40 ms round trip and 1% loss.
