@@ -98,8 +98,10 @@ func (m *middleware) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if h := w.Header(); r.Method == http.MethodHead && r.ProtoMajor == 3 && rw.bytes == 0 && len(h["Content-Length"]) == 0 {
 		h["Content-Length"] = nil // otherwise http3 reports an unknown length as 0
 	}
-	// A response without a body is written after this returns.
-	rw.extendDeadline()
+	// A response without a body is written after this returns. A hijacked connection has no timeout.
+	if rw.timeout > 0 {
+		rw.extendDeadline()
+	}
 }
 
 // longBody is a long request body whose read deadline restarts with each Read.
