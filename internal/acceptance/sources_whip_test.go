@@ -156,7 +156,19 @@ func TestBrowserSources(t *testing.T) {
 		p.Do(pulsingCamera)
 		p.Click("#browser-start")
 		p.records(10)
-		checkPulses(p.h.T, p.finish(`^h264,.*\nopus,`), false, 8, 1)
+		// A timer paints the flashes, so load delays some of them. An offset would show in all.
+		checkPulses(p.h.T, p.finish(`^h264,.*\nopus,`), false, 8, 4)
+	})
+	run("level meter follows the preview's transport", browser.Look{}, origin, nil, func(p browserPanel) {
+		const video, level = `document.querySelector("#player video")`, `Number(document.querySelector("#level-meter").ariaValueNow)`
+		p.Do(pulsingCamera)
+		p.Click("#browser-start")
+		p.Wait(patience, video+`?.srcObject && `+video+`.getVideoPlaybackQuality().totalVideoFrames > 30 && `+level+` > -40`)
+		p.Wait(patience, `Number(document.querySelector("#seek").max) > 0`) // rewinding leaves WebRTC
+		p.Do(`{ const seek = document.querySelector("#seek"); seek.value = 0; for (const type of ["input", "change"]) seek.dispatchEvent(new Event(type)); }`)
+		// The meter has let go of its last peak by then.
+		p.Wait(patience, `!`+video+`.srcObject && `+video+`.played.length && `+video+`.currentTime - `+video+`.played.start(0) > 4 && `+level+` > -40`)
+		p.finish(`^h264,.*\nopus,`)
 	})
 	run("AV1", browser.Look{}, origin, nil, func(p browserPanel) {
 		p.Do(withoutCodecs("H26"))

@@ -71,18 +71,23 @@ export class LevelMeter {
   /** Follows the audio track, which changes whenever the player loads a source. */
   private connect(context: AudioContext, input: AudioNode): void {
     const { video } = this;
-    if (video.readyState >= HTMLMediaElement.HAVE_CURRENT_DATA) this.captured ??= video.captureStream?.();
-    for (const track of this.captured?.getVideoTracks() ?? []) {
-      track.stop(); // copying frames is costly
-      this.captured?.removeTrack(track);
-    }
-    const stream = video.srcObject instanceof MediaStream ? video.srcObject : this.captured;
+    // Capturing WebRTC would return its own tracks, and stopping one would freeze the preview.
+    const stream = video.srcObject instanceof MediaStream ? video.srcObject : this.capture();
     const track = stream?.getAudioTracks().at(-1);
     if (track === this.track) return;
     this.track = track;
     this.source?.disconnect();
     this.source = track && context.createMediaStreamSource(new MediaStream([track]));
     this.source?.connect(input);
+  }
+
+  private capture(): MediaStream | undefined {
+    if (this.video.readyState >= HTMLMediaElement.HAVE_CURRENT_DATA) this.captured ??= this.video.captureStream?.();
+    for (const track of this.captured?.getVideoTracks() ?? []) {
+      track.stop(); // copying frames is costly
+      this.captured?.removeTrack(track);
+    }
+    return this.captured;
   }
 
   private tick(): void {
