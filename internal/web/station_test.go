@@ -1,6 +1,7 @@
 package web_test
 
 import (
+	"net/http"
 	"path/filepath"
 	"testing"
 	"time"
@@ -95,5 +96,9 @@ func TestStationPanels(t *testing.T) {
 	p.Wait(soon, contains("#program", "<b>Breakfast</b>")+` && `+contains("#program", "Pacific/Auckland")+` && `+contains("#program .badge", "Now"))
 	p.Wait(soon, contains(".radio-links", "/listen/"+name))
 	auditPage(t, p, "station-page")
+
+	me.call(http.MethodDelete, "/video-playlists/"+mornings, nil)
+	p.Goto(s.URL + "/studio/" + live.uuid)
+	p.Wait(soon, contains("#panel-schedule .feature-status .bad", " to play"))
 	me.post("/shoal/studio/"+live.uuid+"/end", nil)
 }

@@ -3,12 +3,12 @@ import { call, path } from "../api/call.ts";
 import { getPlaylistsOf, type Playlist } from "../api/playlists.ts";
 import { getMe } from "../api/session.ts";
 import type { Reply, SettingOf } from "../api/types.ts";
-import { el, find } from "../dom.ts";
+import { el, find, refill } from "../dom.ts";
 import { showFailure } from "../failure.ts";
 import { hush, language, say } from "../i18n.ts";
 import "../words/station.ts";
 import "../words/unattended.ts";
-import { type MakePanel, row, settingPanel, text } from "./panel.ts";
+import { describeJob, type MakePanel, row, settingPanel, text } from "./panel.ts";
 import { type Slot, SlotFields, weekdays } from "./schedule-slot.ts";
 import { offersStation } from "./station.ts";
 
@@ -113,6 +113,7 @@ const make: MakePanel = async (context) => {
     status: ({ status }) => {
       // The job also waits while a presenter is on the air.
       if (status[0]?.state === "waiting") say(find(".badge", element), "panel.fallback.standby");
+      refill(find(".feature-status", element), status, () => status.flatMap((job) => describeJob("schedule", job)));
     },
   });
   find(".feature-body", element).append(start);
