@@ -55,9 +55,10 @@ func TestPlayer(t *testing.T) {
 		p.Press("i")
 		p.Wait(soon, `document.querySelector('.panel').hidden`)
 		p.Press("l")
-		p.Wait(soon, `document.querySelector('.edge.at')`)
+		p.Wait(soon, `document.querySelector('.edge.at')?.checkVisibility() === false && `+visible("#badge.live"))
+		p.Do(`screen.orientation.lock = async (to) => { window.rotated = to }`) // a desktop cannot rotate
 		p.Press("f")
-		p.Wait(soon, `document.fullscreenElement?.id === 'player'`)
+		p.Wait(soon, `document.fullscreenElement?.id === 'player' && window.rotated === 'landscape'`)
 		p.Press("f")
 		p.Wait(soon, `!document.fullscreenElement`)
 	})
