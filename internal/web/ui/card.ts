@@ -74,7 +74,7 @@ function audience(live: Shown): HTMLElement | undefined {
     return node;
   }
   if (live.state !== "live" || !live.viewers) return undefined;
-  count(node, "viewers", live.viewers);
+  count(node, live.audioCodec && !live.videoCodec ? "listeners" : "viewers", live.viewers);
   return node;
 }
 

@@ -50,7 +50,7 @@ function show(): void {
   const replayed = live.state === "replay" && live.views !== undefined;
   viewers.hidden = !replayed && !live.viewers;
   if (replayed) count(viewers, "views", live.views ?? 0);
-  else count(viewers, "viewers", live.viewers ?? 0);
+  else count(viewers, isRadio(player) ? "listeners" : "viewers", live.viewers ?? 0);
   facts.hidden = false;
   void talk(live.uuid, live.state === "live");
   showAround();

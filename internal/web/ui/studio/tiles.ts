@@ -18,7 +18,7 @@ export class Tiles {
   constructor(private readonly admin: boolean) {}
 
   show(s: Studio, radio: boolean): void {
-    count(find("#viewers"), radio ? "room.listeners" : "viewers", s.viewers);
+    count(find("#viewers"), radio ? "listeners" : "viewers", s.viewers);
     const sending = (s.state === "live" || s.rehearsalRunning) && s.bitRate > 0;
     find("#incoming").textContent = sending ? bitRate(s.bitRate) : unknown;
     const format = radio
