@@ -11,6 +11,9 @@ const (
 	ackTimeout   = 400 * time.Millisecond // a slower transfer counts as late
 	minSamples   = 6
 	maxPulls     = 6 // served per report interval
+	// relayPatience is how many late report intervals in a row a relay ignores. It stays within a known
+	// limit, and each child that it gives up after a brief delay costs the node a copy of the stream.
+	relayPatience = 2
 
 	// Slots cannot grow for a while after they shrink. This delay doubles on each failure and halves
 	// on each success.
@@ -24,6 +27,8 @@ type upload struct {
 	allowed       bool
 	slots, limit  int           // the slots to offer, and their maximum; see wire.MaxSlots
 	samples, late int           // transfers since the last adjustment, and the late ones among them
+	lateIntervals int           // consecutive report intervals with too many late transfers
+	patience      int           // how many of those do not shrink the slots
 	pulls         int           // Pulls received in this report interval
 	probeAt       time.Duration // slots may not grow before this time
 	probeDelay    time.Duration
@@ -56,6 +61,11 @@ func (u *upload) adjust(now time.Duration, used int) int {
 	}
 	if u.samples >= minSamples || u.late >= minSamples/2 {
 		if u.late*5 > u.samples*2 {
+			u.lateIntervals++
+		} else {
+			u.lateIntervals = 0
+		}
+		if u.lateIntervals > u.patience {
 			u.probeDelay = min(max(2*u.probeDelay, minProbeDelay), maxProbeDelay)
 			u.slots, u.probeAt = min(u.slots, used)*2/3, now+u.probeDelay
 		} else if u.late*6 <= u.samples && now >= u.probeAt {

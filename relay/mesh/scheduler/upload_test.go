@@ -14,6 +14,10 @@ func TestRelaySlots(t *testing.T) {
 		{30, 30, 0, 30},  // another swarm takes half
 		{0, 30, 0, 0},    // the stream is too large
 		{60, 0, 0, 60},   // and small again
+		{60, 60, 10, 60}, // a brief delay
+		{60, 60, 0, 60},
+		{60, 60, 10, 60},
+		{60, 60, 10, 60},
 		{60, 60, 10, 40}, // the uplink is slower than its owner said
 		{60, 40, 0, 50},
 		{60, 50, 0, 60},
