@@ -192,10 +192,15 @@ func (n *network) join(b behavior) {
 	n.nodeBytes += joinSize
 }
 
-// leave removes the peer. Every other one vanishes silently, so the node has to time it out.
+// leave removes the peer. Relays and every other viewer vanish silently, so the node has to time them
+// out.
 func (p *simPeer) leave() {
 	p.gone = true
-	p.after(time.Duration(p.id%2)*20*time.Second, func() { p.planner.Leave(p.id) })
+	timeout := time.Duration(p.id%2) * 20 * time.Second
+	if p.relay != nil {
+		timeout = 6 * time.Second // the idle timeout of its QUIC connection
+	}
+	p.after(timeout, func() { p.planner.Leave(p.id) })
 }
 
 // play models a player that waits for a missing part and never catches up.
