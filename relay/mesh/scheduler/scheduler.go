@@ -92,7 +92,7 @@ func (s *Scheduler) LimitSlots(n int) {
 	if u.probeDelay == 0 || u.slots >= u.limit {
 		u.slots = n
 	}
-	u.slots, u.limit, u.patience = min(u.slots, n), n, relayPatience
+	u.slots, u.limit, u.relay = min(u.slots, n), n, true
 }
 
 // SetRoute applies a route from the node, opening and closing links to match it.

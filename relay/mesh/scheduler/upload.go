@@ -11,8 +11,8 @@ const (
 	ackTimeout   = 400 * time.Millisecond // a slower transfer counts as late
 	minSamples   = 6
 	maxPulls     = 6 // served per report interval
-	// relayPatience is how many late report intervals in a row a relay ignores. It stays within a known
-	// limit, and each child that it gives up after a brief delay costs the node a copy of the stream.
+	// relayPatience is how many late report intervals in a row a relay ignores, unless it has shrunk
+	// recently. Each child that it gives up after a brief delay costs the node a copy of the stream.
 	relayPatience = 2
 
 	// Slots cannot grow for a while after they shrink. This delay doubles on each failure and halves
@@ -28,7 +28,7 @@ type upload struct {
 	slots, limit  int           // the slots to offer, and their maximum; see wire.MaxSlots
 	samples, late int           // transfers since the last adjustment, and the late ones among them
 	lateIntervals int           // consecutive report intervals with too many late transfers
-	patience      int           // how many of those do not shrink the slots
+	relay         bool          // see LimitSlots
 	pulls         int           // Pulls received in this report interval
 	probeAt       time.Duration // slots may not grow before this time
 	probeDelay    time.Duration
@@ -61,15 +61,12 @@ func (u *upload) adjust(now time.Duration, used int) int {
 	}
 	if u.samples >= minSamples || u.late >= minSamples/2 {
 		if u.late*5 > u.samples*2 {
-			u.lateIntervals++
-		} else {
-			u.lateIntervals = 0
-		}
-		if u.lateIntervals > u.patience {
-			u.probeDelay = min(max(2*u.probeDelay, minProbeDelay), maxProbeDelay)
-			u.slots, u.probeAt = min(u.slots, used)*2/3, now+u.probeDelay
+			u.shrink(now, used)
 		} else if u.late*6 <= u.samples && now >= u.probeAt {
 			u.slots, u.probeDelay = min(max(u.slots, used+max(2, u.limit/6)), u.limit), u.probeDelay/2
+		}
+		if u.late*5 <= u.samples*2 {
+			u.lateIntervals = 0
 		}
 		u.samples, u.late = 0, 0
 	}
@@ -77,4 +74,15 @@ func (u *upload) adjust(now time.Duration, used int) int {
 		u.slots = max(u.slots, min(1, u.limit))
 	}
 	return u.slots
+}
+
+// shrink gives up a third of the slots after a late report interval.
+func (u *upload) shrink(now time.Duration, used int) {
+	if u.lateIntervals++; u.relay && u.probeDelay == 0 && u.lateIntervals <= relayPatience {
+		return
+	}
+	if !u.relay || now >= u.probeAt { // for a relay, one long delay counts as one failure
+		u.probeDelay = min(max(2*u.probeDelay, minProbeDelay), maxProbeDelay)
+	}
+	u.slots, u.probeAt = min(u.slots, used)*2/3, now+u.probeDelay
 }

@@ -29,3 +29,22 @@ func TestRelaySlots(t *testing.T) {
 		}
 	}
 }
+
+func TestRelayRecoversSoonAfterALongDelay(t *testing.T) {
+	s, _ := recorded(t)
+	s.LimitSlots(60)
+	var now time.Duration
+	slots := 60
+	run := func(length time.Duration, late int) {
+		for end := now + length; now < end; now += reportInterval {
+			s.upload.samples, s.upload.late = 10, late
+			slots = s.upload.adjust(now, slots)
+		}
+	}
+	if run(20*time.Second, 10); slots > 10 {
+		t.Errorf("%d slots during the delay", slots)
+	}
+	if run(20*time.Second, 0); slots != 60 {
+		t.Errorf("%d slots 20 s after the delay, want 60", slots)
+	}
+}
