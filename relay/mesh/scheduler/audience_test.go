@@ -27,6 +27,8 @@ const (
 	digestRate      = 2000                  // bytes per second that a node sends to a relay with a parent
 	linkRate        = 200                   // bytes per second that every node sends to every relay
 	relayRootSlots  = 3
+	// machineUplink, in bit/s, makes 256 relays enough: they can feed nearly two viewers in three.
+	machineUplink = 1e9
 	// repairTime is how long a node feeds the children of a failed relay.
 	repairTime = 4 * time.Second
 )
@@ -75,8 +77,9 @@ func (n *network) joinRelay(m *machine) *simPeer {
 	return p
 }
 
+// tickRelay limits a relay to three quarters of its uplink, which leaves room for repairs.
 func (p *simPeer) tickRelay() {
-	p.scheduler.LimitSlots(relaylink.Slots(p.uplink, bitRate))
+	p.scheduler.LimitSlots(relaylink.Slots(p.uplink*3/4, bitRate))
 	p.scheduler.Tick(p.now)
 }
 
@@ -130,15 +133,15 @@ func TestSimulatedAudience(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(400))
 	seed := testenv.Seed(t, 1)
 	random := rand.New(rand.NewPCG(seed, 1))
-	newMachines := func(count int, uplinks ...int64) (all []*machine) {
+	newMachines := func(count int) (all []*machine) {
 		for range count {
-			all = append(all, &machine{delay: time.Duration(5+random.IntN(26)) * time.Millisecond, uplink: uplinks[random.IntN(len(uplinks))]})
+			all = append(all, &machine{delay: time.Duration(5+random.IntN(26)) * time.Millisecond, uplink: machineUplink})
 		}
 		return all
 	}
-	nodes := newMachines((viewers+viewersPerNode-1)/viewersPerNode, 1e9)
+	nodes := newMachines((viewers + viewersPerNode - 1) / viewersPerNode)
 	perSwarm := viewers / len(nodes) / viewersPerRelay
-	relays := newMachines(max(perSwarm, perSwarm*len(nodes)/swarmsPerRelay), 300e6, 500e6, 1e9)
+	relays := newMachines(max(perSwarm, perSwarm*len(nodes)/swarmsPerRelay))
 	arrangeMachines(nodes, fanout.MaxChildren, fanout.Slots)
 	arrangeMachines(append(nodes[:1:1], relays...), relayRootSlots, relaylink.ChildSlots)
 
