@@ -12,7 +12,8 @@ import (
 	"shoal/internal/media"
 )
 
-// Packet carries one access unit, the codec parameters or the end of one track.
+// Packet carries one of three things for a track: an access unit (an encoded frame), the codec
+// parameters, or an end marker.
 type Packet struct {
 	Kind media.Kind
 	// Track is the index among the tracks of this Kind. Track 0 is the primary one.
@@ -27,9 +28,9 @@ type Packet struct {
 	Time uint32
 	// Offset is presentation time minus decode time, in milliseconds.
 	Offset int32
-	// Timescale, in ticks per second, selects DTS and PTS instead of Time and Offset if it is not
-	// 0. They start anywhere and do not wrap. All tracks of a session share one origin, but each
-	// may have its own timescale.
+	// Timescale is the number of ticks per second. If it is not 0, the packet's timestamps are in
+	// DTS and PTS, and Time and Offset are ignored. DTS and PTS may start at any value and do not
+	// wrap. All tracks of a session share one origin, but each track may have its own timescale.
 	Timescale uint32
 	DTS, PTS  int64
 	// Data is one access unit in the MP4 sample format of its codec: for H.264 and H.265, NAL units

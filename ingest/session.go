@@ -8,14 +8,15 @@ import (
 )
 
 // Open starts a session for an encoder that wants to publish. The encoder gets its reply when Open
-// returns. The context ends then, or earlier on the publish timeout or at shutdown. Errors from
-// internal/live/broadcast are reported to the encoder, and all others appear as a generic failure.
+// returns. The context is canceled when Open returns, or earlier on the publish timeout or at
+// shutdown. Errors from internal/live/broadcast are reported to the encoder, and all other errors
+// appear as a generic failure.
 //
 // Package ingest/pipeline implements Open.
 type Open func(ctx context.Context, r broadcast.Request) (Session, error)
 
 // Session receives an encoder's output. All methods except Done are called from the connection's
-// goroutine, and block its reading.
+// goroutine, so the connection is not read while a method runs.
 type Session interface {
 	// Announce receives the encoder's metadata. It may be called at any time, repeatedly or never.
 	Announce(Announcement)

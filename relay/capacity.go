@@ -16,20 +16,21 @@ var ErrFull = &httpd.Error{
 	Message: "the server is full: try again in a moment",
 }
 
-// resumeKey is the query parameter with which a player that is already watching through this node
-// opens the stream again, as after a change of quality. It is not verified: the budgets protect
-// viewers from a crowd, and a client could just as well request media playlists directly.
+// resumeKey is a query parameter that exempts a request from the budgets. A player sends it when it
+// is already watching through this node and opens the stream again, for example after a change of
+// quality. The claim is not verified: the budgets only protect viewers from overload, and a client
+// could just as well request media playlists directly.
 const resumeKey = "resume"
 
 // Capacity applies a node's budgets to viewers. The zero value admits everyone.
 type Capacity struct {
 	// Reserve reports whether there is room for a viewer who needs bitRate bit/s.
 	Reserve func(bitRate int64) bool
-	// Sent counts the bytes of outputs that do not write through package httpd, which counts its
-	// own.
+	// Sent counts the bytes sent by outputs that bypass package httpd. That package has its own
+	// counter.
 	Sent *atomic.Int64
-	// ReserveCPU admits a session of a costly transport, which calls release when it ends. optional is
-	// set if the client can use a cheaper one.
+	// ReserveCPU admits a session of a costly transport, which calls release when it ends. The
+	// optional argument is true if the client can fall back to a cheaper transport.
 	ReserveCPU func(optional bool) (release func(), ok bool)
 }
 
@@ -63,7 +64,7 @@ func (c Capacity) CountSent(n int) {
 	}
 }
 
-// BitRate returns what a viewer of the stream's main quality needs, in bit/s.
+// BitRate returns the bandwidth that a viewer of the stream's main quality needs, in bit/s.
 func BitRate(s *live.Stream) int64 {
 	if rate := s.Usage().MainBitRate; rate > 0 {
 		return rate

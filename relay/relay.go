@@ -9,7 +9,7 @@ import (
 	"shoal/internal/media"
 )
 
-// Lives finds the live streams that this node has in memory.
+// Lives is a registry of live streams. It finds the streams that this node has in memory.
 type Lives interface {
 	Stream(media.LiveID) (*live.Stream, bool)
 }
@@ -42,7 +42,8 @@ type SegmentGate interface {
 	FirstSegment(id media.LiveID) (buffered, recorded uint64)
 }
 
-// FirstSegment calls the method of a SegmentGate. It returns zeros for any other gate, and for nil.
+// FirstSegment returns gate.FirstSegment(id) if the gate is a SegmentGate. It returns zeros for any
+// other gate, and for nil.
 func FirstSegment(gate Gate, id media.LiveID) (buffered, recorded uint64) {
 	if g, ok := gate.(SegmentGate); ok {
 		return g.FirstSegment(id)

@@ -27,7 +27,7 @@ type Request struct {
 	Query  string // raw URL query, which carries the access token
 	// Transport names the protocol in viewer counts. Requests without it are not counted.
 	Transport string
-	From      netip.Addr
+	From      netip.Addr // the viewer's IP address
 }
 
 // Source gives push protocols access to live streams.
@@ -59,7 +59,7 @@ func (s *Source) Authorize(r Request) error {
 }
 
 // Find authorizes the viewer and returns the running stream, pulling it from another node if
-// necessary. Its Info has an Init.
+// necessary. The stream's Info().Init is never nil.
 func (s *Source) Find(ctx context.Context, r Request) (*live.Stream, error) {
 	if err := s.Authorize(r); err != nil {
 		return nil, err
@@ -78,8 +78,9 @@ func (s *Source) Find(ctx context.Context, r Request) (*live.Stream, error) {
 }
 
 // Admit is Find for a viewer who starts to watch: once the viewer has access, it also reserves
-// capacity, or returns ErrFull. need returns the viewer's bit rate in bit/s, or an error if the
-// output cannot serve the stream. If it is nil, the viewer needs the main quality.
+// capacity, or returns ErrFull. The need callback returns the viewer's bit rate in bit/s, or an
+// error if the output cannot serve the stream. If the callback is nil, Admit uses the bit rate of
+// the main quality.
 func (s *Source) Admit(ctx context.Context, r Request, need func(*live.Stream) (int64, error)) (*live.Stream, error) {
 	stream, err := s.Find(ctx, r)
 	if err != nil {

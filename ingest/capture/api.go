@@ -55,7 +55,7 @@ func (c *Service) Register() api.Routes {
 
 func (c *Service) run(ctx context.Context, job *jobs.Job, s Setting) error {
 	if job.Status().Reason == "not_connected" {
-		Wait(ctx, s) // notices a replug sooner than the retries would
+		Wait(ctx, s) // polling detects a reconnected device sooner than the job's retries
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

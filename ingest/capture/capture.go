@@ -29,8 +29,9 @@ const (
 	startTimeout = 2 * time.Minute
 	// stallTimeout is how long a track may deliver nothing.
 	stallTimeout = 15 * time.Second
-	// maxClockStep is the largest change of the system time that capture continues through. ffmpeg
-	// stamps audio with that clock, and a board without a battery sets it some time after booting.
+	// maxClockStep is the largest jump of the system time that capture tolerates without
+	// restarting. ffmpeg stamps audio with that clock, and a board without a battery sets it some
+	// time after booting.
 	maxClockStep = 500 * time.Millisecond
 )
 
@@ -110,7 +111,7 @@ func (c *Capturer) Run(ctx context.Context, s Setting, target Target) error {
 	return err
 }
 
-// runFFmpeg runs ffmpeg once. started reports whether it produced any media.
+// runFFmpeg runs ffmpeg once. The boolean result is true if ffmpeg produced any media.
 func (c *Capturer) runFFmpeg(ctx context.Context, p commandPlan, inputs func(origin time.Time) []string, target Target) (started bool, err error) {
 	running, stop := context.WithCancel(ctx)
 	tags, exited := make(chan encoder.Tag), make(chan error, 1)

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Errors of choosing a device. They are wrapped with its name.
+// Errors from looking up a device. They are wrapped with the device's name.
 var (
 	ErrNotConnected = errors.New("device is not connected")
 	ErrAmbiguous    = errors.New("several identical devices are connected; choose the device again")
@@ -68,8 +68,8 @@ func assignIDs(devices []Device) {
 	}
 }
 
-// find returns the device with an ID that was assigned at any earlier time. It never substitutes
-// an identical device on another port, which could be filming another room.
+// find returns the connected device that matches a saved ID. It never substitutes an identical
+// device on another port, which could be filming another room.
 func (all Devices) find(devices []Device, id string) (*Device, error) {
 	matches := slices.DeleteFunc(slices.Clone(devices), func(d Device) bool {
 		return id != d.model && id != d.model+portSeparator+d.port
@@ -92,8 +92,10 @@ type cameraMode struct {
 	frameRate     int // the highest, or 0 if unknown
 }
 
-// bestMode returns the largest mode up to a height, or else the smallest. It prefers modes that
-// reach the frame rate, then H.264, which needs no encoding, then formats that need no decoding.
+// bestMode returns the largest camera mode that does not exceed the given height. If all modes
+// exceed it, bestMode returns the smallest. It prefers modes that reach the frame rate. Among
+// formats, H.264 is best because it needs no encoding, followed by raw formats, which need no
+// decoding.
 func bestMode(modes []cameraMode, height, frameRate int) cameraMode {
 	rank := func(m cameraMode) []int {
 		size, rate, format := m.height, frameRate, 1

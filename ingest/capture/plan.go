@@ -86,8 +86,9 @@ func (p commandPlan) videoOutputArgs() []string {
 	if m.height > 0 {
 		height = min(height, m.height)
 	}
-	// Some cameras ignore the requested frame rate. This keeps one frame per interval, on a grid
-	// that is slightly finer, so that jitter drops no frames from a camera that obeys.
+	// Some cameras ignore the requested frame rate, so the filter keeps at most one frame per
+	// interval. The interval is slightly shorter than a frame, so that jitter does not drop frames
+	// from a camera that does use the requested rate.
 	grid := 1.1 * float64(p.FrameRate)
 	filter := fmt.Sprintf("select='isnan(prev_selected_t)+gt(floor(t*%.1f),floor(prev_selected_t*%.1f))',"+
 		"scale=-2:'2*floor(min(ih,%d)/2)':out_range=tv,%s", grid, grid, height, p.encoder.Filter)

@@ -8,8 +8,9 @@ import (
 const (
 	// maxJitter is how far a timestamp may be from the sample count before samples are added or cut.
 	maxJitter = 15 * time.Millisecond
-	// maxCorrection is the longest gap or overlap that is corrected in the samples. A longer one is
-	// passed on as a jump in the timestamps, which normalize fills without waiting for ffmpeg.
+	// maxCorrection is the longest gap or overlap that is corrected in the samples. A longer gap or
+	// overlap is passed on as a jump in the timestamps. Package normalize fills such a gap without
+	// waiting for ffmpeg.
 	maxCorrection = 250 * time.Millisecond
 	// maxAnchors bounds the memory that a source with random timestamps can take.
 	maxAnchors = 1024
@@ -20,8 +21,8 @@ var silentSamples = map[string][]byte{
 	"mulaw": {0xff}, "alaw": {0xd5}, "u8": {0x80}, "s16be": {0, 0}, "s16le": {0, 0}, "s24be": {0, 0, 0},
 }
 
-// sampleClock relates the samples that pass through ffmpeg, which sees no timestamps, to the
-// source's clock.
+// sampleClock maps sample positions to timestamps on the source's clock. It is needed because
+// ffmpeg receives the samples without timestamps.
 type sampleClock struct {
 	rate    int64
 	silence []byte   // one sample of every channel
@@ -58,8 +59,8 @@ func (c *sampleClock) align(pts int64, samples []byte) []byte {
 	return append(bytes.Repeat(c.silence, int(pad)), samples[cut*size:count*size]...)
 }
 
-// recordFrame records that count samples, which cannot be padded or cut, start at pts. It returns
-// false if they must be dropped.
+// recordFrame records the timestamp and sample count of a compressed frame, which cannot be padded
+// or cut. It returns false if the frame must be dropped.
 func (c *sampleClock) recordFrame(pts, count int64) bool {
 	if len(c.anchors) >= maxAnchors {
 		return false
@@ -80,8 +81,8 @@ func (c *sampleClock) gap(pts int64) int64 {
 	return pts - (last.pts + c.written - last.position)
 }
 
-// timestamp returns the time of the output sample at position, both at OutputRate. Positions must
-// not decrease.
+// timestamp returns the time of the output sample at the given position. Both values are in samples
+// at OutputRate. Positions must not decrease.
 func (c *sampleClock) timestamp(position int64) int64 {
 	if len(c.anchors) == 0 {
 		return position

@@ -3,7 +3,8 @@
 // A Stream hands over its output only while the source is calling one of its methods, on
 // the source's goroutine. The source can therefore pass it straight to its ingest.Session.
 //
-// If ffmpeg exits, the Stream starts another and loses the audio that was in between.
+// If ffmpeg exits, the Stream starts a new process. The audio that the old process had not
+// converted is lost.
 package convert
 
 import (
@@ -69,8 +70,8 @@ func New(box *sandbox.Sandbox) *Converter { return &Converter{box} }
 
 // Stream is one conversion. Its methods must not be called concurrently.
 type Stream struct {
-	// Header is what a restarted ffmpeg must read before the next Write, such as the header pages
-	// of the current logical stream in a chained Ogg stream.
+	// Header holds data that a restarted ffmpeg must read before the next Write. An example is the
+	// header pages of the current logical stream in a chained Ogg stream.
 	Header []byte
 
 	ctx            context.Context
@@ -81,7 +82,7 @@ type Stream struct {
 	emit           func(ingest.Packet)
 	codec          media.Codec // nil once it has been declared
 	clock          sampleClock
-	position       int64     // of the next output sample
+	position       int64     // index of the next output sample
 	lastInputPTS   int64     // timestamp of the last input, at OutputRate
 	queueFullSince time.Time // when the input queue became full, or zero
 	closed         bool
@@ -93,8 +94,8 @@ type Stream struct {
 	primed bool        // the first frame, which only primes the encoder, has been skipped
 }
 
-// Start begins a conversion without waiting for ffmpeg. The caller must close the Stream. emit
-// receives the codec parameters and then the frames. Without ffmpeg, the error wraps
+// Start begins a conversion without waiting for ffmpeg. The caller must close the Stream. The emit
+// function receives the codec parameters and then the frames. Without ffmpeg, the error wraps
 // ffmpeg.ErrNotInstalled.
 func (c *Converter) Start(ctx context.Context, in Input, emit func(ingest.Packet)) (*Stream, error) {
 	if in.Format == "ogg" {
@@ -229,7 +230,8 @@ func (s *Stream) WriteFrame(pts int64, samples int, frame []byte) error {
 	})
 }
 
-// enqueue queues the result of next for ffmpeg. It does not call next if limit packets are queued.
+// enqueue calls the given function and queues its result for ffmpeg. If the queue has already
+// reached the limit, the input is dropped and the function is not called.
 func (s *Stream) enqueue(pts int64, limit int, next func() []byte) error {
 	if s.closed {
 		return io.ErrClosedPipe

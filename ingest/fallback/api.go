@@ -22,7 +22,7 @@ type choice struct {
 	IncludePrivate bool   `json:"includePrivate" doc:"Also broadcast the selected videos that are not public. Only their owner can set this."`
 }
 
-// Options holds what the Players of a node share.
+// Options holds the dependencies that all Players on a node share.
 type Options struct {
 	// Player has the fields that do not depend on the stream: Library, Publish, Fragments, Sandbox
 	// and Log.
@@ -31,7 +31,7 @@ type Options struct {
 	Needed func(media.LiveID) bool
 	// Init returns the init segment of a stream's broadcast, or nil.
 	Init func(media.LiveID) []byte
-	// SetTitle sets the title of what a stream is playing.
+	// SetTitle sets a stream's "now playing" title.
 	SetTitle func(id media.LiveID, title string)
 
 	// The other fields are optional.
@@ -41,7 +41,7 @@ type Options struct {
 	Scheduled func(context.Context, media.LiveID) bool
 	// OnProgram is called when a video starts, with the name of its Program.
 	OnProgram func(id media.LiveID, name, title string)
-	// Station and Deficit are as in Player.
+	// Station and Deficit work like the Player fields of the same names, but also take a stream ID.
 	Station func(ctx context.Context, id media.LiveID, video int64) (mpegaudio.Format, float64)
 	Deficit func(media.LiveID) time.Duration
 }
@@ -78,7 +78,7 @@ func (o Options) run(ctx context.Context, job *jobs.Job, s Setting) error {
 	})
 }
 
-// Play runs a Player as a job. programs is as in Player.
+// Play runs a Player as a job. The function argument becomes Player.Programs.
 func (o Options) Play(ctx context.Context, job *jobs.Job, programs func(context.Context) ([]Program, error)) error {
 	p, id := o.Player, job.Stream
 	p.Stream, p.Key, p.Programs, p.OnIdle = id, job.Key, programs, job.Waiting

@@ -44,7 +44,7 @@ type audioFormat struct {
 	rate, channels int
 }
 
-// formatOf returns the audio format of an init segment, and whether it has no other tracks.
+// formatOf returns the audio format of an init segment, and whether audio is its only track.
 func formatOf(initSegment []byte) (f audioFormat, audioOnly bool) {
 	var init fmp4.Init
 	if init.Unmarshal(bytes.NewReader(initSegment)) != nil {
@@ -70,9 +70,10 @@ func stationFormat(f mpegaudio.Format) audioFormat {
 	return audioFormat{mp3Encoder, f.SampleRate, f.Channels}
 }
 
-// convertAudio re-encodes the runs (stretches with one init segment) whose audio is not in the
-// wanted format, because a station's replays and podcast episodes would not play across a change.
-// It also applies a gain in dB, except to MP3, which needs no encoder for that.
+// convertAudio re-encodes audio that is not in the wanted format, because a station's replays and
+// podcast episodes would not play across a format change. It decides separately for each run (a
+// stretch with one init segment). It also applies a gain in dB. MP3 is exempt, because the sender
+// changes its gain without re-encoding.
 func convertAudio(ctx context.Context, box *sandbox.Sandbox, in fragments, want audioFormat, gain float64) fragments {
 	if want.encoder == mp3Encoder || math.Abs(gain) < minGain {
 		gain = 0

@@ -1,9 +1,9 @@
 // Package fallback loops stored videos into a broadcast while its source is absent.
 //
-// The fallback is an ordinary ingest session, which any encoder replaces at once. It never starts a
-// broadcast. It sends the stored frames as they are, except that they are converted to the audio
-// format of an audio-only broadcast or radio station if ffmpeg is installed. A station's schedule
-// is played by the same Player, as a list of programs.
+// The fallback is an ordinary ingest session, and any encoder that connects replaces it at once. It
+// never starts a broadcast. It normally sends the stored frames unchanged. For an audio-only
+// broadcast or a radio station, it converts them to the broadcast's audio format if ffmpeg is
+// installed. A station's schedule is played by the same Player, as a list of programs.
 package fallback
 
 import (
@@ -51,16 +51,16 @@ type Player struct {
 
 	// The other fields are optional.
 
-	// Programs replaces Setting. It returns what to play now, followed by the programs to play if
-	// that one has nothing.
+	// Programs replaces Setting. It returns the current program first. The remaining programs are
+	// fallbacks, for use if the earlier ones have no playable videos.
 	Programs func(context.Context) ([]Program, error)
 	// OnProgram is called after OnPlay, with the program's name and any recent problem.
 	OnProgram func(name, title string, problem error)
 	// Station returns a radio station's format, and the gain in dB that evens out a video's loudness.
 	// The format is zero for other streams.
 	Station func(ctx context.Context, video int64) (mpegaudio.Format, float64)
-	// Deficit returns how much audio listeners have missed while sources changed. That much is sent
-	// at once when the fallback starts, to refill their buffers.
+	// Deficit returns how much audio listeners have missed while sources changed. When the fallback
+	// starts, it sends that much extra audio in advance to refill the listeners' buffers.
 	Deficit func() time.Duration
 	Log     *slog.Logger
 
@@ -105,7 +105,7 @@ func (p *Player) playSession(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// play sends one item. It returns errStopped as soon as interrupted returns true.
+// play sends one item. It returns errStopped as soon as the interrupted callback returns true.
 func (p *Player) play(ctx context.Context, program *Program, item *item, out *sender, interrupted func() bool) error {
 	out.gain = 0
 	if p.Station != nil {
@@ -124,7 +124,7 @@ func (p *Player) play(ctx context.Context, program *Program, item *item, out *se
 		if err != nil {
 			return err
 		}
-		parts, err := parseSegment(f.Data) // first, so that a damaged track is not announced
+		parts, err := parseSegment(f.Data) // parse first, so that a damaged track is not announced
 		if err != nil {
 			return err
 		}

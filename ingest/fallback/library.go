@@ -37,8 +37,8 @@ type Consent struct {
 	Videos map[string]catalog.Privacy `json:"videos"` // by UUID
 	Stream catalog.Privacy            `json:"stream"`
 	Replay catalog.Privacy            `json:"replay"`
-	// Playlists lists the playlists whose later additions are covered too, although Videos lacks
-	// them. Only a radio station has any.
+	// Playlists lists playlists for which the consent also covers videos added later, even though
+	// those videos are not in Videos. It is set only for radio stations.
 	Playlists []string `json:"playlists,omitempty"`
 }
 
@@ -66,8 +66,9 @@ type item struct {
 	video catalog.Video
 }
 
-// Choose validates a user's choice of a video or playlist for a stream. Both must be public or belong
-// to the stream's owner. Videos that are not public also need consent, which only that owner can give.
+// Choose validates a user's choice of a video or playlist for a stream. The video or playlist must
+// be public or belong to the stream's owner. Videos that are not public also need consent, which
+// only that owner can give.
 func (l Library) Choose(ctx context.Context, stream *catalog.Video, user int64, video, playlist string, consent bool) (Setting, error) {
 	return l.choose(ctx, stream, user, Setting{Video: video, Playlist: playlist}, consent, false)
 }
@@ -100,7 +101,7 @@ func (l Library) choose(ctx context.Context, stream *catalog.Video, user int64, 
 	case len(public)+len(restricted) == 0:
 		return Setting{}, ErrNothingToPlay
 	case consent && isOwner && station && ownPlaylist:
-		maps.Copy(restricted, public) // so that they stop if they are made private
+		maps.Copy(restricted, public) // list public videos too, so that they stop playing if made private
 		s.Consent = &Consent{restricted, stream.Privacy, stream.Live.ReplayPrivacy, []string{s.Playlist}}
 	case len(restricted) == 0:
 	case consent && !isOwner:
@@ -146,9 +147,10 @@ func (l Library) resolve(ctx context.Context, stream *catalog.Video, s *Setting)
 	return all, ownPlaylist, err
 }
 
-// items yields what a stream may play now, in one pass through its playlist that starts at index
-// from and wraps around. An error ends the sequence, which is never empty. Videos are read one at a
-// time, because reading a long playlist would leave a gap after every track.
+// items yields the videos that a stream may play now. It makes one pass through the playlist,
+// starting at the given index and wrapping around. An error ends the sequence. The sequence is
+// never empty: if no video is playable, it yields ErrNothingToPlay. Videos are looked up one at a
+// time, because looking up a long playlist would leave a gap after every track.
 func (l Library) items(ctx context.Context, id media.LiveID, s *Setting, from int) iter.Seq2[*item, error] {
 	return func(yield func(*item, error) bool) {
 		var entries []entry

@@ -17,7 +17,8 @@ const (
 	maxOverrun = 5 * time.Minute
 	// quickAttempts is how many unreadable videos in a row make the next program take over.
 	quickAttempts = 3
-	// problemLifetime is how long a problem is reported, so that the owner sees one from last night.
+	// problemLifetime is how long a problem is reported, so that the owner still sees a problem
+	// that occurred overnight.
 	problemLifetime = 24 * time.Hour
 )
 
@@ -79,9 +80,9 @@ func (p *Player) checkPrograms(ctx context.Context) error {
 	return err
 }
 
-// playNext plays one video of the first program that has one. It reads the playlists again each
-// time. The first pass tries only quickAttempts videos of each program, and the second tries them
-// all.
+// playNext plays one video from the first program that has a playable video. It reads the playlists
+// again each time. The first pass tries only quickAttempts videos of each program, and the second
+// tries them all.
 func (p *Player) playNext(ctx context.Context, out *sender) error {
 	all, err := p.programs(ctx)
 	if err != nil {
@@ -114,7 +115,7 @@ func (p *Player) playNext(ctx context.Context, out *sender) error {
 				if out.end > before {
 					return nil
 				}
-				if interrupted { // before it began, which must not become a busy loop
+				if interrupted { // nothing was sent, so sleep to avoid a busy loop
 					return retry.Sleep(ctx, checkInterval)
 				}
 				if remaining--; remaining == 0 {
@@ -139,11 +140,11 @@ func (p *Player) cursorKey(program *Program) string {
 	return show
 }
 
-// interrupter returns a function that reports whether an item must stop. first is the program that
-// was due when it started.
+// interrupter returns a function that reports whether an item must stop. The argument named first
+// is the program that was scheduled when the item started.
 func (p *Player) interrupter(ctx context.Context, first Program, program *Program, item *item) func() bool {
 	var checked time.Time
-	due := time.Now() // when first was last due
+	due := time.Now() // when that program was last seen to be the scheduled one
 	return func() bool {
 		if time.Since(checked) < checkInterval {
 			return false
@@ -165,7 +166,7 @@ func (p *Player) interrupter(ctx context.Context, first Program, program *Progra
 	}
 }
 
-// reportProblem records that the video or playlist with the UUID subject cannot be played.
+// reportProblem records that the video or playlist with the given UUID cannot be played.
 func (p *Player) reportProblem(subject string, err error) {
 	if p.problem.subject != subject && p.Log != nil {
 		p.Log.Warn("skipping what cannot be played", "live", p.Stream, "error", err)

@@ -17,8 +17,9 @@ import (
 )
 
 // maxLag limits how far the sender catches up after a slow read, because a larger burst would
-// exceed bit rate limits. maxAudioLag is higher: audio stays far below those limits, and listeners'
-// buffers need all of it.
+// exceed bit rate limits. maxAudioLag, the limit for audio-only broadcasts, is higher. Audio stays
+// far below the bit rate limits, and listeners need all of the delayed audio to refill their
+// buffers.
 const maxLag, maxAudioLag = 2 * time.Second, 5 * time.Second
 
 var errNoTracks = errors.New("the video has no usable track")
@@ -30,17 +31,17 @@ type sender struct {
 	open      func() (ingest.Session, error)
 	deficit   func() time.Duration // see Player.Deficit; may be nil
 	audioOnly bool
-	format    audioFormat // to convert to, if audioOnly
+	format    audioFormat // target format of the conversion; used only if audioOnly
 	gain      float64     // in dB; applied here to MP3, and to other formats when they are converted
 
 	session   ingest.Session // nil until there is something to send
 	err       error          // why the session has ended
 	startTime time.Time      // when time 0 of the session is due
-	end       time.Duration  // of the media sent so far
+	end       time.Duration  // end time of the media sent so far
 
-	tracks  map[int]track // of the current run
+	tracks  map[int]track // tracks of the current run
 	rebased bool          // offset is known
-	offset  time.Duration // from the run's clock to the session's
+	offset  time.Duration // offset from the run's clock to the session's
 }
 
 type track struct {
@@ -101,8 +102,8 @@ func parseSegment(segment []byte) (parts fmp4.Parts, err error) {
 	return parts, nil
 }
 
-// send sends each chunk of a segment when it is due. It returns errStopped as soon as interrupted
-// returns true.
+// send sends each chunk of a segment when it is due. It returns errStopped as soon as the
+// interrupted callback returns true.
 func (s *sender) send(ctx context.Context, parts fmp4.Parts, interrupted func() bool) error {
 	for _, part := range parts {
 		for _, chunk := range part.Tracks {

@@ -24,8 +24,8 @@ func (*UnevenError) Error() string { return "file has discontinuous timestamps" 
 // errOpenGOP reports keyframes that are not IDR frames. Browsers cannot seek to them.
 var errOpenGOP = errors.New("video has open GOPs or intra refresh")
 
-// maxCorrupt is how many corrupt frames are skipped. An interrupted recording ends with one, which
-// is no reason to transcode hours of video.
+// maxCorrupt is how many corrupt frames are skipped. An interrupted recording usually ends with a
+// corrupt frame, and that is no reason to transcode hours of video.
 const maxCorrupt = 5
 
 // maxVideoGap is how long audio may continue after the last video frame. Players stop less than a
@@ -89,8 +89,8 @@ func Play(ctx context.Context, file io.Reader, onProgress func(time.Duration), n
 	return err
 }
 
-// checkFrame returns an error if a video frame is corrupt, or errOpenGOP if it is a keyframe that
-// browsers cannot seek to.
+// checkFrame returns an error if a video frame is corrupt, or errOpenGOP if it is a non-IDR
+// keyframe. Browsers cannot seek to such a keyframe.
 func checkFrame(codec media.Codec, frame []byte) error {
 	if codec == nil || len(frame) == 0 {
 		return nil

@@ -64,8 +64,8 @@ func readAudio(tags []tag, b []byte) ([]tag, error) {
 // G711Rate is the sample rate of G.711 in Hz.
 const G711Rate = 8000
 
-// G711 returns the samples of an audio tag that holds G.711, which Parser does not accept. law is
-// "alaw" or "mulaw", or "" for any other tag.
+// G711 returns the samples of an audio tag that holds G.711, which Parser does not accept. The
+// first result is "alaw" or "mulaw", or "" for any other tag.
 func G711(body []byte) (law string, channels int, samples []byte) {
 	switch {
 	case len(body) == 0:

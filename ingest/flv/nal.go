@@ -6,7 +6,7 @@ import "encoding/binary"
 // a message of empty units with 1-byte prefixes would grow to four times its size.
 const maxUnits = 4096
 
-// widenNALLengths converts an access unit's NAL length prefixes from size bytes to 4 bytes. It
+// widenNALLengths converts an access unit's NAL length prefixes from the given size to 4 bytes. It
 // returns b itself if size is 4.
 func widenNALLengths(b []byte, size int) ([]byte, error) {
 	if size == 4 {

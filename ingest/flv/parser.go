@@ -18,10 +18,10 @@ type Parser struct {
 }
 
 // AppendVideo reads the body of a video tag (FLV, E.4.3; E-RTMP, "Enhanced Video") and appends its
-// packets, which share memory with body. A multitrack tag can have several, and a command or an
-// empty frame has none. Frames are passed on even without a sequence header, because they may carry
-// their parameters in band. The error wraps ErrMalformed, or is an *UnsupportedError or a
-// *ParametersError. Packets that precede it are returned too.
+// packets, which share memory with body. A multitrack tag can produce several packets. A command or
+// an empty frame produces none. Frames are passed on even without a sequence header, because they
+// may carry their parameters in band. The error wraps ErrMalformed, or is an *UnsupportedError or a
+// *ParametersError. Packets that were parsed before the error are returned too.
 func (p *Parser) AppendVideo(packets []ingest.Packet, body []byte, time uint32, arrival time.Time) (_ []ingest.Packet, err error) {
 	if p.tags, err = readVideo(p.tags[:0], body); err != nil {
 		return packets, err
@@ -189,8 +189,9 @@ func inBandCodec(format fourCC, frame []byte) (media.Codec, error) {
 // when it has not seen the stream's parameters yet.
 func isPlaceholder(header []byte) bool { return len(bytes.TrimLeft(header, "\x00")) == 0 }
 
-// parseVideoHeader reads a decoder configuration record. Encoders repeat it: the same bytes give
-// the same codec. A record without parameter sets leaves the track without a codec.
+// parseVideoHeader reads a decoder configuration record. Encoders repeat the record, so identical
+// bytes keep the existing codec value. A record without parameter sets leaves the track without a
+// codec.
 func (s *track) parseVideoHeader(record []byte) error {
 	if s.codec != nil && bytes.Equal(record, s.header) {
 		return nil

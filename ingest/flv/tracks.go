@@ -16,7 +16,7 @@ const (
 )
 
 // appendEnhanced splits the body of an enhanced tag into one tag per track (E-RTMP, "Multitrack").
-// kind is the packet type after any modifiers.
+// The kind argument is the packet type after any modifiers.
 func appendEnhanced(tags []tag, kind byte, multitrack bool, b []byte) (_ []tag, err error) {
 	t, layout := tag{kind: kind}, byte(oneTrack)
 	if multitrack {

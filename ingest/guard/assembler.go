@@ -25,7 +25,7 @@ type memoryLimits struct {
 // being discarded has no buffer.
 type chunkStream struct {
 	id            int
-	timestamp     uint32 // of the message, in milliseconds
+	timestamp     uint32 // timestamp of the message, in milliseconds
 	delta         uint32
 	extendedField uint32 // extended timestamp field of the last header
 	extended      bool
@@ -142,10 +142,11 @@ func (s *chunkStream) applyHeader(format byte, b []byte) uint32 {
 
 // extendedTimestamp reads the extended timestamp (RTMP, section 5.3.1.3).
 //
-// The specification and FFmpeg repeat it in format 3 chunks; librtmp, and OBS until 2024, do not.
-// In such a chunk the field is therefore consumed only if it equals the last header's value or the
-// message's timestamp. The comparison goes byte by byte, because a message's last chunk may be
-// shorter than four bytes and further data may not arrive for a long time.
+// The specification and FFmpeg repeat the extended timestamp in format 3 chunks, but librtmp and
+// versions of OBS before 2024 omit it. In such a chunk the field is therefore consumed only if it
+// equals the last header's value or the message's timestamp. The comparison goes byte by byte,
+// because a message's last chunk may be shorter than four bytes and further data may not arrive for
+// a long time.
 func (a *assembler) extendedTimestamp(s *chunkStream, format byte, stamp uint32) (uint32, error) {
 	if format < 3 {
 		b, err := a.in.peek(4)
@@ -181,7 +182,7 @@ func startsWith(v uint32, b []byte) bool {
 
 // beginMessage starts a message. A format 3 chunk after a full header starts a message with the
 // same timestamp. The specification (section 5.3.1.2.4) uses the absolute timestamp as the delta
-// there, but encoders and other servers do not.
+// there, but encoders and other servers ignore that rule.
 func (a *assembler) beginMessage(s *chunkStream, format byte, stamp uint32) error {
 	switch format {
 	case 0:

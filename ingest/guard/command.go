@@ -82,7 +82,7 @@ func (c *Conn) handleCommand(stream uint32, b []byte) error {
 }
 
 // handlePublish forwards a connection's first publish command and rejects later ones. The library
-// would accept a second one, but could not tell the two streams' media apart.
+// would accept a second publish command, but could not tell the two streams' media apart.
 func (c *Conn) handlePublish(stream uint32, a arguments) error {
 	if c.publishedStream != 0 {
 		c.watcher.Dropped(DropPublish)

@@ -7,11 +7,11 @@ type Config struct {
 	// PublishTimeout is the time from New until Accept must be called, including the handshake.
 	// Receiving data does not extend it.
 	PublishTimeout time.Duration
-	// IdleTimeout is how long an accepted encoder may send no media. A message of any size that
-	// keeps arriving at minRate extends it.
+	// IdleTimeout is how long an accepted encoder may send no media. The timeout is extended while
+	// an incomplete message keeps arriving at minRate or faster.
 	IdleTimeout time.Duration
-	// Tick, if not 0, batches reads from an accepted encoder at multiples of this interval, so that
-	// all of a node's encoders are read in one wake-up.
+	// Tick is the read batching interval, or 0 for no batching. An accepted encoder's socket is
+	// read at multiples of this interval, so that all of a node's encoders are read in one wake-up.
 	Tick time.Duration
 }
 

@@ -162,8 +162,8 @@ func (c *Conn) Accept() {
 	c.lastMedia = time.Now()
 }
 
-// Goodbye records that the encoder stopped publishing. Further media is dropped, and the encoder
-// has a few seconds to close the connection.
+// Goodbye records a clean stop, in which the encoder has unpublished its stream. Further media is
+// dropped, and the encoder has a few seconds to close the connection.
 func (c *Conn) Goodbye() {
 	if !c.cleanStop {
 		c.cleanStop = true
@@ -184,7 +184,8 @@ func (c *Conn) Abort(cause error) {
 	_ = c.closeSocket()
 }
 
-// Expel sends an error to an accepted client, like Refuse, and makes Read fail with cause.
+// Expel disconnects an accepted client. It sends the client an error, like Refuse, and makes Read
+// fail with the given cause.
 func (c *Conn) Expel(cause error, code, description string) {
 	c.Refuse(code, description)
 	c.cause.CompareAndSwap(nil, &cause)
@@ -242,7 +243,7 @@ func (c *Conn) timeoutAt() time.Time {
 }
 
 // armDeadline sets the socket's deadline before a read. Before Accept, the deadline is fixed. After
-// it, the deadline moves with every message, so armDeadline updates it only when it is off by a
+// Accept, the deadline moves with every message, so armDeadline updates it only when it is off by a
 // second, and translateError rechecks it when it expires.
 func (c *Conn) armDeadline() error {
 	if !c.accepted {
@@ -255,8 +256,8 @@ func (c *Conn) armDeadline() error {
 	return c.setDeadline(due)
 }
 
-// setDeadline sets the socket's read deadline. It returns the cause of any Expel or Abort, whose
-// deadline it may have overwritten.
+// setDeadline sets the socket's read deadline. That may overwrite the deadline with which Expel
+// wakes the reader, so setDeadline returns the cause if Expel or Abort has been called.
 func (c *Conn) setDeadline(t time.Time) error {
 	c.deadline = t
 	if err := c.conn.SetReadDeadline(t); err != nil {

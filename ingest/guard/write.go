@@ -40,8 +40,8 @@ func (c *Conn) write(p []byte) (int, error) {
 }
 
 // Refuse replies to the client's last request, connect or publish, with an error that the user may
-// see. code is an RTMP status code such as NetStream.Publish.BadName. The library's later replies
-// are discarded. The caller should then return an error to the library, which closes the
+// see. The code is an RTMP status code such as NetStream.Publish.BadName. The library's later
+// replies are discarded. The caller should then return an error to the library, which closes the
 // connection.
 func (c *Conn) Refuse(code, description string) {
 	if c.publishedStream != 0 {

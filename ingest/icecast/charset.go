@@ -30,8 +30,8 @@ func normalizeCharset(name string) string {
 	return codePagePrefix.ReplaceAllString(strings.ToLower(notAlphanumeric.ReplaceAllString(name, "")), "cp$2")
 }
 
-// lookUpCharset returns the character set with a name, or nil. Icecast passes the name to iconv, so
-// clients use more spellings than browsers do.
+// lookUpCharset returns the character set with the given name, or nil. Icecast passes the name to
+// iconv, so clients use more spellings than browsers do.
 func lookUpCharset(name string) encoding.Encoding {
 	bare := normalizeCharset(name)
 	for _, label := range []string{name, cmp.Or(multibyteAliases[bare], bare)} {
@@ -47,9 +47,9 @@ func lookUpCharset(name string) encoding.Encoding {
 	return nil
 }
 
-// decodeCharset is like decodeText, but uses the named character set instead of Latin-1. Valid UTF-8
-// wins, because clients often declare one encoding and send another. ISO-2022-JP and UTF-16 can look
-// like UTF-8, but then contain escapes or zero bytes.
+// decodeCharset is like decodeText, but uses the named character set instead of Latin-1. Valid
+// UTF-8 is returned unchanged, because clients often declare one encoding and send another.
+// ISO-2022-JP and UTF-16 can look like UTF-8, but then contain escapes or zero bytes.
 func decodeCharset(s, charset string) string {
 	if utf8.ValidString(s) && !strings.ContainsAny(s, "\x1b\x00") {
 		return s

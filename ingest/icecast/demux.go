@@ -19,7 +19,8 @@ import (
 	"shoal/internal/sys/sandbox"
 )
 
-// signatures identify unsupported formats by their first bytes, or by those of an Ogg stream.
+// signatures identify unsupported formats by their first bytes. They also match the first packet of
+// a stream inside Ogg.
 var signatures = map[string]string{
 	"\x1a\x45\xdf\xa3": "WebM", "fLaC": "FLAC", "\x7fFLAC": "FLAC", "RIFF": "WAV", "FLV\x01": "FLV",
 	"Speex": "Speex", "\x80theora": "Theora",
@@ -60,7 +61,7 @@ type demuxer struct {
 	sandbox       *sandbox.Sandbox
 
 	transcoder *transcoder      // nil unless the source is being converted to stationFormat
-	declared   mpegaudio.Format // of the last frame
+	declared   mpegaudio.Format // format of the last frame
 	rate       int64            // ticks per second
 	ticks      int64            // time of the next frame
 }

@@ -21,7 +21,7 @@ const (
 		"<iceresponse><message>Metadata update successful</message><return>1</return></iceresponse>\n"
 )
 
-// serveMetadata sets the title of the stream that the password belongs to.
+// serveMetadata sets the title of the stream identified by the request's password.
 func (s *Server) serveMetadata(w http.ResponseWriter, r *http.Request, body io.Reader, peer *limit.Peer) {
 	key := streamKey(r)
 	if key == "" {

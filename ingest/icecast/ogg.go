@@ -36,14 +36,14 @@ const (
 type oggChain struct {
 	*demuxer
 	started     bool
-	serial      uint32 // of the current link
+	serial      uint32 // serial number of the current link
 	packets     ogg.Assembler
 	packetCount int64 // packets read from the current link
 	// vorbis converts Vorbis to AAC, and is nil for other links. It lasts across links, because
 	// restarting ffmpeg would leave a gap.
 	vorbis           *convert.Stream
 	commentSignature []byte // signature of the current link's comment header
-	emitErr          error  // from the converter's packets
+	emitErr          error  // first error from emitting the converter's packets
 }
 
 func (d *demuxer) readOgg(ctx context.Context, pages *ogg.Reader) error {

@@ -25,8 +25,8 @@ var (
 	errHeadSize  = fmt.Errorf("%w: the header is larger than 16 KiB", errMalformed)
 )
 
-// readRequest reads a request's line and header. It accepts what Icecast accepts and net/http does
-// not: ICE/1.0, a mount point without a leading slash, and unescaped characters in the target.
+// readRequest reads a request's line and header. Like Icecast, and unlike net/http, it accepts
+// ICE/1.0, a mount point without a leading slash, and unescaped characters in the target.
 func readRequest(in *bufio.Reader) (*http.Request, error) {
 	if first, err := in.Peek(1); err != nil {
 		return nil, err
@@ -83,8 +83,8 @@ func streamKey(r *http.Request) string {
 	return ingest.TrimKey(r.Header.Get("Ice-Password"))
 }
 
-// sourceBody returns a source's audio. Content-Length counts only with PUT, and not if it is 0:
-// clients send placeholders.
+// sourceBody returns a source's audio. Content-Length is honored only for PUT, and only if it is
+// positive, because clients send placeholder values.
 func sourceBody(r *http.Request, in *bufio.Reader) io.Reader {
 	if strings.EqualFold(r.Header.Get("Transfer-Encoding"), "chunked") {
 		return httputil.NewChunkedReader(in)

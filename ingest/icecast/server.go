@@ -1,6 +1,6 @@
 // Package icecast accepts audio from Icecast source clients: MP3, AAC (ADTS), and Opus or Vorbis in
-// Ogg, with title updates. The password is the stream key or a presenter's; the username and mount
-// point are ignored.
+// Ogg, with title updates. The password is the stream key or a presenter's password; the username
+// and mount point are ignored.
 //
 // Sources send a body with neither a length nor chunking, and some call their protocol ICE/1.0, so
 // the package reads requests itself instead of using a net/http server.
@@ -46,8 +46,8 @@ type Options struct {
 	// Listeners answers all other requests. It may hijack the connection.
 	Listeners http.Handler
 	Log       *slog.Logger
-	// Format returns the format of a station, to which ffmpeg converts its sources in Sandbox. It is
-	// zero for other streams.
+	// Format returns a radio station's fixed audio format, or the zero Format for other streams. A
+	// station's sources are converted to that format by an ffmpeg that runs in Sandbox.
 	Format  func(context.Context, media.LiveID) mpegaudio.Format
 	Sandbox *sandbox.Sandbox
 }

@@ -14,7 +14,8 @@ import (
 )
 
 const (
-	// transcodeQueue holds seconds of frames while ffmpeg starts. Then the source has to wait.
+	// transcodeQueue holds several seconds of frames while ffmpeg starts. When the queue is full,
+	// the source is blocked.
 	transcodeQueue = 256
 )
 

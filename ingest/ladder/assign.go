@@ -16,7 +16,7 @@ const avoidPeriod = time.Minute
 // offer is a node's reply when it is asked to transcode: its load, and the connection on which to
 // send it the request.
 type offer struct {
-	node string // "" for this one
+	node string // "" for this node
 	conn net.Conn
 	load float64
 	err  error
@@ -25,7 +25,7 @@ type offer struct {
 // assignWorker starts a rung on the least loaded node that accepts it. A node that is unreachable,
 // full, too old or without ffmpeg makes no offer.
 func (l *Ladder) assignWorker(ctx context.Context, r request) (offer, error) {
-	// One at a time, so that the loads include the rungs that were just placed.
+	// Assign one rung at a time, so that the loads include the rungs that were just placed.
 	select {
 	case l.assignLock <- struct{}{}:
 		defer func() { <-l.assignLock }()

@@ -1,8 +1,8 @@
 // Package ladder transcodes a live stream's video to smaller sizes, called rungs.
 //
 // Each rung is one ffmpeg process on the least loaded node. Its frames return to the ingest node
-// and enter the session as an additional video track, with keyframes where the source has them.
-// The source never waits for a rung: one that falls behind is dropped.
+// and enter the session as an additional video track, with keyframes where the source has them. The
+// source never waits for a rung. A rung that falls behind is dropped.
 package ladder
 
 import (
@@ -27,7 +27,7 @@ var errRestart = errors.New("the source changed")
 
 // Options configures a Ladder.
 type Options struct {
-	Worker *Worker // this node's
+	Worker *Worker // this node's worker
 	// Peers returns the other nodes that may transcode.
 	Peers func() []string
 	Open  func(ctx context.Context, node, service string) (net.Conn, error) // connects to another node
@@ -94,12 +94,12 @@ func (l *Ladder) currentRun(stream media.LiveID) (*videoRun, <-chan struct{}) {
 
 // Status receives the state changes of a rung.
 type Status interface {
-	Waiting() // for video that is larger than the rung
+	Waiting() // the rung is waiting for source video that is larger than itself
 	Running()
 }
 
-// Run transcodes one rung of a stream, across reconnects, until ctx ends or the rung fails. size is
-// the length of the frame's shorter side in pixels.
+// Run transcodes one rung of a stream, across reconnects, until ctx ends or the rung fails. The
+// size is the length of the frame's shorter side, in pixels.
 func (l *Ladder) Run(ctx context.Context, stream media.LiveID, size int, status Status) error {
 	for ctx.Err() == nil {
 		source, changed := l.currentRun(stream)

@@ -16,9 +16,9 @@ const (
 
 // rungLimits decide when a rung has failed.
 type rungLimits struct {
-	maxLag       time.Duration // how far it may be behind the source
-	lagTimeout   time.Duration // how long it may exceed lag
-	stallTimeout time.Duration // how long it may exceed lag and deliver nothing
+	maxLag       time.Duration // how far the rung may be behind the source
+	lagTimeout   time.Duration // how long the rung may exceed maxLag
+	stallTimeout time.Duration // how long the rung may exceed maxLag without delivering a frame
 	offerTimeout time.Duration // how long a node has to report its load or accept a rung
 	flushTimeout time.Duration // how long the end of a session waits for the last frames
 }
@@ -30,8 +30,8 @@ var defaultLimits = rungLimits{
 
 var errStalled = errors.New("the transcoder stopped responding")
 
-// monitor distinguishes a rung (one lower quality) that is too slow from one that is starting,
-// catching up or stalled.
+// monitor watches the progress of a rung (one lower quality). It determines whether the rung is too
+// slow, has stalled, or is only starting or catching up.
 type monitor struct {
 	rungLimits
 	lastOnTime   time.Time // when the rung was last not behind
@@ -43,8 +43,9 @@ func newMonitor(l rungLimits, now time.Time) *monitor {
 	return &monitor{rungLimits: l, lastOnTime: now, lastProgress: now}
 }
 
-// check returns errStalled or ErrOverloaded if the rung has failed. sent and received count frames,
-// and lag is the media time between the last of each.
+// check returns errStalled or ErrOverloaded if the rung has failed. The arguments are the numbers
+// of frames sent to and received from the worker, and the media time between the last frame sent
+// and the last frame received.
 func (m *monitor) check(now time.Time, sent, received int, lag time.Duration) error {
 	behind := lag > m.maxLag && sent-received > pipelineFrames
 	if !behind || received > m.received {

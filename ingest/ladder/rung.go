@@ -23,8 +23,9 @@ import (
 	"shoal/internal/sys/ffmpeg"
 )
 
-// ptsBias is added to presentation times on their way through ffmpeg, which moves the timestamps of
-// a stream with negative composition offsets. It is in seconds.
+// ptsBias, in seconds, is added to presentation times before they go to ffmpeg, and is subtracted
+// afterwards. Without it, ffmpeg would shift the timestamps of a stream with negative composition
+// offsets.
 const ptsBias = 1
 
 // rung is one lower quality in progress: a connection to a worker, which receives the source's
@@ -58,8 +59,8 @@ func newRequest(source *videoRun, size int) request {
 	return r
 }
 
-// transcode runs a rung until it fails or the source's videoRun ends. In the latter case it returns
-// errRestart.
+// transcode runs a rung until it fails or the source's videoRun ends. If the videoRun ends, it
+// returns errRestart.
 func (l *Ladder) transcode(ctx context.Context, source *videoRun, size int, status Status) error {
 	request := newRequest(source, size)
 	g := &rung{source: source, queue: source.subscribe(), request: request, track: 1000 + size}
@@ -164,8 +165,8 @@ func (g *rung) receive(ctx context.Context, status Status) error {
 	}
 }
 
-// unwrapFLVTime returns the time closest to near that ffmpeg's FLV muxer, which keeps 31 bits,
-// writes as t.
+// unwrapFLVTime restores a full timestamp from t. ffmpeg's FLV muxer keeps only the low 31 bits, so
+// the result is the value with those bits that is closest to the reference time, near.
 func unwrapFLVTime(t uint32, near int64) int64 { return near + int64(int32((t-uint32(near))<<1)>>1) }
 
 // watch monitors the rung, and returns the reason when it must end or restart.

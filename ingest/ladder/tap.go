@@ -166,7 +166,8 @@ func (r *videoRun) progress(f *frameQueue) (frames int, newest int64) {
 	return f.frames, f.lastDTS
 }
 
-// bitRate returns the source's mean video bit rate, or else the declared one, or 0.
+// bitRate returns the source's mean video bit rate. Until enough video has been measured, it
+// returns the rate that the encoder declared, which may be 0.
 func (r *videoRun) bitRate() (rate int, measured bool) {
 	r.tap.mu.Lock()
 	defer r.tap.mu.Unlock()

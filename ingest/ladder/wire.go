@@ -11,7 +11,7 @@ import (
 //
 // A message is a type byte, a 32-bit big-endian length and a body. The worker sends its load. The
 // client either closes the stream or sends a request, which the worker accepts or answers with an
-// error. Then input flows one way and frames the other.
+// error. The client then sends the source's video, and the worker returns the transcoded frames.
 const Service = "transcode/1"
 
 const (

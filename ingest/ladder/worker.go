@@ -26,8 +26,8 @@ const (
 	rungsPerCore = 2
 	// requestTimeout is how long a client has to choose among the workers.
 	requestTimeout = 10 * time.Second
-	// hardwareRetryDelay is how long x264 stands in after the hardware encoder failed, for example
-	// because it has no free session or does not support a size.
+	// hardwareRetryDelay is how long the software encoder is used after the hardware encoder
+	// failed, for example because it has no free session or does not support a size.
 	hardwareRetryDelay = 10 * time.Minute
 )
 
@@ -66,8 +66,8 @@ func (w *Worker) Close() {
 // Running returns the number of rungs that this node is transcoding.
 func (w *Worker) Running() int { return int(w.running.Load()) }
 
-// load returns the runnable threads per core. Running rungs count once more, because the load
-// average takes a minute to show them.
+// load returns the runnable threads per core. Each running rung adds one to the load average,
+// because the load average takes a minute to show them.
 func (w *Worker) load() float64 {
 	return (w.loadAverage() + float64(w.Running())) / float64(runtime.NumCPU())
 }
@@ -188,8 +188,9 @@ func receiveInput(ctx context.Context, c net.Conn, input chan<- []byte) {
 	}
 }
 
-// niceness ranks every rung below the node itself, and large rungs below small ones. When the CPU
-// runs out, the rung that viewers on weak links need is the last to fall behind.
+// niceness gives every rung a lower CPU priority than the node itself, and gives large rungs a
+// lower priority than small rungs. When the CPU runs out, the rung that viewers on weak links need
+// is the last to fall behind.
 func niceness(r request) int { return min(min(r.Width, r.Height)/40, 19) }
 
 func ffmpegArgs(r request, e ffmpeg.Encoder) []string {

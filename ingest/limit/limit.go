@@ -24,8 +24,8 @@ import (
 )
 
 const (
-	// evictAfter is how long a connection may stay unauthenticated before a new one can replace it:
-	// about twenty times what a real encoder needs on a loaded board.
+	// evictAfter is how long a connection may stay unauthenticated before a new connection can
+	// replace it. That is about twenty times as long as a real encoder needs on a loaded board.
 	evictAfter = time.Second
 	// Unauthenticated clients can cause logBurst log lines at once, then one per second.
 	logBurst = 20
@@ -75,8 +75,9 @@ type Peer struct {
 // Admit registers a new connection, or returns ErrTooMany. The caller must call Release when the
 // connection ends.
 //
-// The Limiter calls disconnect, from any goroutine and possibly more than once, if the peer does not
-// authenticate in time, must make room for another, or stops sending media. It must not block.
+// The Limiter calls the disconnect function if the peer does not authenticate in time, is evicted
+// by a newer connection, or stops sending media. The function may be called from any goroutine and
+// more than once, and must not block.
 func (l *Limiter) Admit(remote netip.AddrPort, disconnect func()) (*Peer, error) {
 	p, err := l.AdmitUntimed(remote, disconnect)
 	if err != nil {
@@ -138,7 +139,8 @@ func (l *Limiter) add(p *Peer) (evicted *Peer, reason string) {
 	return evicted, ""
 }
 
-// removePending removes p from the unauthenticated connections, and reports whether it was one.
+// removePending removes p from the unauthenticated connections, and reports whether it was among
+// them.
 func (l *Limiter) removePending(p *Peer) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -17,9 +17,9 @@ import (
 	"shoal/internal/media"
 )
 
-// Authorize checks the stream key and returns the session without limits or metrics, for a listener
-// that enforces the limits on publishing and counts refusals itself. It fills in the request's
-// Protocol, Remote and MaxBitRate. Errors are those of ingest.Open; see [Reason].
+// Authorize checks the stream key and returns a plain session, without limits or metrics. It is for
+// listeners that enforce the publishing limits and count refusals themselves. It fills in the
+// request's Protocol, Remote and MaxBitRate. It returns the errors of ingest.Open; see [Reason].
 func (p *Peer) Authorize(ctx context.Context, r broadcast.Request) (s ingest.Session, err error) {
 	l := p.limiter
 	r.Key, r.Protocol, r.Remote, r.MaxBitRate = ingest.TrimKey(r.Key), l.protocol, p.remote, int64(l.cfg.MaxBitRate)
@@ -77,7 +77,8 @@ type Session struct {
 
 	limiter *Limiter
 	log     *slog.Logger
-	// meter limits the bit rate of packets, and byteLimiter that of all bytes; see Received.
+	// meter limits the bit rate of packets, and byteLimiter limits the rate of all received bytes;
+	// see Received.
 	meter, byteLimiter *rate.Limiter
 	idleTimer          *time.Timer
 	video, audio       prometheus.Counter
@@ -86,7 +87,7 @@ type Session struct {
 }
 
 // Received counts bytes as they arrive, including padding and whatever else never becomes a packet.
-// It returns broadcast.ErrBitRate if they exceed the bit rate cap by half.
+// It returns broadcast.ErrBitRate if their rate exceeds 1.5 times the bit rate cap.
 func (s *Session) Received(bytes int) error {
 	if !s.byteLimiter.AllowN(time.Now(), bytes) {
 		return broadcast.ErrBitRate

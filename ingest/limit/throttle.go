@@ -27,8 +27,9 @@ var ErrPassphrase = errors.New("incorrect passphrase")
 // ErrThrottled wraps the error of a context that ended during the delay for wrong secrets.
 var ErrThrottled = errors.New("too many incorrect stream keys from this address; try again later")
 
-// Verify runs check, which tests a secret without publishing. Wrong secrets, for which check returns
-// broadcast.ErrUnknownKey or ErrPassphrase, are throttled and logged as in Open.
+// Verify tests a secret without publishing, by calling the check function. For a wrong secret, that
+// function must return broadcast.ErrUnknownKey or ErrPassphrase. Wrong secrets are throttled and
+// logged as in Open.
 func (p *Peer) Verify(ctx context.Context, check func(context.Context) error) error {
 	err := p.throttle(ctx, check)
 	switch {
@@ -40,8 +41,8 @@ func (p *Peer) Verify(ctx context.Context, check func(context.Context) error) er
 	return err
 }
 
-// throttle runs check within the publish timeout, after a delay if the peer's network keeps sending
-// wrong secrets.
+// throttle calls the check function with the publish timeout. It first sleeps if the peer's network
+// has sent too many wrong secrets.
 func (p *Peer) throttle(ctx context.Context, check func(context.Context) error) error {
 	l := p.limiter
 	ctx, cancel := context.WithTimeout(ctx, l.cfg.PublishTimeout)
@@ -53,7 +54,7 @@ func (p *Peer) throttle(ctx context.Context, check func(context.Context) error) 
 	}
 	err := check(ctx)
 	if errors.Is(err, broadcast.ErrUnknownKey) || errors.Is(err, ErrPassphrase) {
-		l.guesses.Allow(p.network, time.Now())
+		l.guesses.Allow(p.network, time.Now()) // count the wrong guess by consuming a token
 	}
 	return err
 }

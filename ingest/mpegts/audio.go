@@ -29,7 +29,8 @@ const (
 	loasHeader    = 3
 	// maxUnreadable is how many PES payloads in a row may contain no usable frame.
 	maxUnreadable = 100
-	// Each conversion starts a process. After conversionBurst, one more is allowed per interval.
+	// Each conversion starts a process. After conversionBurst conversions, one more is allowed per
+	// conversionInterval.
 	conversionBurst, conversionInterval = 5, 10 * time.Second
 )
 
@@ -42,7 +43,7 @@ type audioFrameInfo struct {
 // ffmpegFormats names the demuxer for each codec that must be converted.
 var ffmpegFormats = map[string]string{"MP2": "mp3", "AC-3": "ac3", "E-AC-3": "eac3"}
 
-// parseFrame reads the header of the frame that data starts with. The frame may be incomplete.
+// parseFrame reads the header of the first frame in data. The frame may be incomplete.
 func parseFrame(data []byte) (audioFrameInfo, bool) {
 	var (
 		mpeg     mpeg1audio.FrameHeader
@@ -162,7 +163,8 @@ func (a *audioTrack) writeFrame(f audioFrameInfo, data []byte) (err error) {
 	return nil
 }
 
-// writeLATM handles an AudioMuxElement. It skips a damaged one, and those before the first configuration.
+// writeLATM handles an AudioMuxElement. It skips damaged elements, and elements that arrive before
+// the first configuration.
 func (a *audioTrack) writeLATM(data []byte) error {
 	e := mpeg4audio.AudioMuxElement{MuxConfigPresent: true, StreamMuxConfig: a.latm}
 	if e.Unmarshal(data) != nil {
@@ -208,7 +210,8 @@ func (a *audioTrack) writeOpus(pts int64, data []byte) error {
 	return a.out.err
 }
 
-// send passes on a frame that needs no conversion, after its codec if that has changed.
+// send passes on a frame that needs no conversion. If the codec has changed, it declares the new
+// codec first.
 func (a *audioTrack) send(c media.Codec, data []byte, duration int64) {
 	p := ingest.Packet{Kind: media.Audio, Timescale: clockRate, DTS: a.nextPTS, PTS: a.nextPTS}
 	if a.codec == nil || a.codec.Name() != c.Name() || !bytes.Equal(a.codec.Config(), c.Config()) {

@@ -1,6 +1,6 @@
 // Package mpegts turns an MPEG transport stream into ingest packets. It uses the first supported
-// video and audio track of one program, follows changes of its table, and converts MP2, AC-3 and
-// E-AC-3 to AAC.
+// video and audio track of one program, follows changes to the program's table, and converts MP2,
+// AC-3 and E-AC-3 to AAC.
 package mpegts
 
 import (
@@ -41,8 +41,8 @@ func unsupported(code, name string) error {
 	return &Error{vitals.Rejection{Code: code, Format: name}, fmt.Errorf("unsupported codec: %s", cmp.Or(name, "unknown"))}
 }
 
-// Demux sends the media in r to sink until r ends. It returns nil at io.EOF. Any other error is
-// r's, the sink's or an *Error. Damaged frames are skipped.
+// Demux sends the media in r to sink until r ends. It returns nil at io.EOF. Any other error comes
+// from r or from the sink, or is an *Error. Damaged frames are skipped.
 func Demux(ctx context.Context, r io.Reader, sink Sink, converter *convert.Converter) (err error) {
 	defer func() {
 		if p := recover(); p != nil { // the library's parsers do not check every length
@@ -155,9 +155,9 @@ func (d *demuxer) selectTracks(p *program) error {
 	return nil
 }
 
-// endStreams ends the streams that are not in keep. No further packet marks the end of a stream's
-// last frame, so that frame is used only if it ends with stuffing. Otherwise it was probably cut
-// off.
+// endStreams ends the streams that are not in the given map. No further packet marks the end of a
+// stream's last frame, so that frame is used only if it ends with stuffing. Otherwise it was
+// probably cut off.
 func (d *demuxer) endStreams(keep map[uint16]*pesStream) (err error) {
 	for pid, s := range d.streams {
 		if keep[pid] != s {

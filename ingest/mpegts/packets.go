@@ -14,8 +14,8 @@ const (
 	syncByte   = 0x47
 	pidCount   = 0x2000
 	nullPID    = pidCount - 1
-	// maxUnfinished bounds the bytes of all PES packets that have not ended, and those that wait
-	// for tables.
+	// maxUnfinished bounds the total bytes of incomplete PES packets. It also bounds the bytes of
+	// transport packets that are buffered until the tables arrive.
 	maxUnfinished = 4 << 20
 	// maxSkipped is how many bytes may pass without a packet before the input is rejected.
 	maxSkipped = 64 << 10
@@ -87,7 +87,7 @@ type pesStream struct {
 	started bool   // a packet has arrived
 	pes     []byte // empty between PES packets
 	lost    bool   // a packet is missing; the video or audio track clears this
-	padded  bool   // the last packet has stuffing, as nearly all that end a frame do
+	padded  bool   // the last packet has stuffing, which usually marks the end of a frame
 }
 
 // assemble adds a packet to its stream.

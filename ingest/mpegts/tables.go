@@ -11,8 +11,8 @@ const (
 	patTable, pmtTable = 0, 2
 	// A section has sectionHeader bytes before its entries, and a CRC after them.
 	sectionHeader, crcSize = 8, 4
-	// maxRepeats is how often the list of programs may be repeated while one of them is awaited. Some
-	// muxers list programs that they do not send.
+	// maxRepeats is how often the list of programs may repeat before the demuxer stops waiting for
+	// a missing program map table. Some muxers list programs that they do not send.
 	maxRepeats = 10
 	// Further programs, and further tracks of a program, are ignored.
 	maxPrograms, maxTracks = 64, 32
@@ -40,7 +40,7 @@ var streamTypes = map[byte]trackType{
 type track struct {
 	pid      uint16
 	kind     trackType
-	channels int // of Opus
+	channels int // channel count of Opus
 }
 
 type program struct {
@@ -177,9 +177,9 @@ func (t *track) applyDescriptors(descriptors []byte) {
 	}
 }
 
-// chooseProgram returns the program to use, or nil while tables are missing. It prefers usable
-// video to other video, and that to audio. Among equals it keeps the current one, or takes the
-// first.
+// chooseProgram returns the program to use, or nil while tables are missing. It prefers a program
+// with supported video, then one with unsupported video, then one with only audio. In a tie, it
+// keeps the current program or takes the first.
 func (t *programTables) chooseProgram(current uint16) (chosen *program) {
 	best := -1
 	for i := range t.programs {

@@ -32,8 +32,8 @@ func (v *videoTrack) setStream(s *pesStream) {
 	v.stream = s
 }
 
-// detectCodec overrides the codec that the program table names if a frame's first NAL unit is a
-// delimiter or a parameter set, which identifies the real one.
+// detectCodec corrects a program table that names the wrong codec. If a frame's first NAL unit is a
+// delimiter or a parameter set, that unit identifies the real codec.
 func (v *videoTrack) detectCodec(data []byte) {
 	switch _, unit, _ := bytes.Cut(data, []byte{0, 0, 1}); {
 	case len(unit) < 2:
@@ -44,7 +44,7 @@ func (v *videoTrack) detectCodec(data []byte) {
 	}
 }
 
-// writeVideo handles one frame. It does not keep data.
+// writeVideo handles one frame. It does not retain the data slice.
 func (d *demuxer) writeVideo(pts, dts int64, data []byte) (err error) {
 	v, s := &d.video, d.video.stream
 	v.detectCodec(data)

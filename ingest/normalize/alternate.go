@@ -6,7 +6,8 @@ import (
 	"shoal/internal/media/codec"
 )
 
-// MaxAlternates is how many video tracks a session may have beside the first. Others are ignored.
+// MaxAlternates is how many video tracks a session may have in addition to the first. Any further
+// tracks are ignored.
 const MaxAlternates = 5
 
 // AlternateSink is a Sink that accepts additional video tracks. Their frames belong to no run: times
@@ -23,11 +24,11 @@ type alternateTrack struct {
 	framer    codec.H264Framer
 	framer265 codec.H265Framer
 	estimator frameEstimator
-	time      int64 // of the last frame, in milliseconds
+	time      int64 // decode time of the last frame, in milliseconds
 }
 
-// handleAlternate handles a packet of a track other than the first of its kind. Nothing in it can
-// fail the session or change the clock of the first tracks.
+// handleAlternate handles a packet of a track other than the first of its kind. Such a packet can
+// never end the session or change the clock of the primary tracks.
 func (n *Normalizer) handleAlternate(p ingest.Packet) {
 	sink, ok := n.sink.(AlternateSink)
 	if !ok || p.Kind != media.Video {

@@ -46,14 +46,14 @@ type audioTrack struct {
 	// Per-run state. Times are in ticks of the run's audio timescale.
 	started    bool
 	end        int64 // where the next frame is expected
-	dts        int64 // of the last unit
+	dts        int64 // decode time of the last unit
 	frameTicks int64 // duration of a frame
 	drift      int64 // mean of input time minus accumulated time, times driftFrames
 	inSilence  bool  // the last unit was inserted silence
-	lastTime   int64 // of the last frame on the encoder's clock, in milliseconds
+	lastTime   int64 // time of the last frame on the encoder's clock, in milliseconds
 
 	// Per-session state.
-	arrival            time.Time // of the last unit
+	arrival            time.Time // arrival time of the last unit
 	changePendingSince time.Time // arrival of the first frame that needs a run with other parameters
 	shift              int64     // offset from the encoder's audio clock to its video clock, in ms
 	held               queue     // frames waiting for video to jump to their clock
@@ -112,7 +112,8 @@ func (n *Normalizer) handleAudio(s sample) error {
 		}
 		return n.emitAudio(&s)
 	case audioNext:
-		// The encoder stayed on this clock, so frames held for another clock are strays.
+		// The encoder stayed on this clock, so the frames held for another clock will never be
+		// used.
 		n.discard(&a.held, media.Audio, DropStray)
 		return n.emitAudio(&s)
 	}

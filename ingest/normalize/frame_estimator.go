@@ -46,8 +46,8 @@ func (e *frameEstimator) typicalInterval() float64 {
 }
 
 // predict returns a frame's duration in videoTimescale ticks. It uses the first declared rate (in
-// fps) that is within 10% of the measured rate, or else the measured rate. Without a measurement it
-// uses the first valid declared rate, or 30 fps.
+// fps) that is within 10% of the measured rate. If no declared rate is that close, it uses the
+// measured rate. Without a measurement it uses the first valid declared rate, or 30 fps.
 func (e *frameEstimator) predict(declared ...float64) int64 {
 	measured := e.typicalInterval() * videoTimescale / 1000
 	for _, rate := range declared {

@@ -16,9 +16,10 @@ const (
 )
 
 const (
-	// trackWait is how long after the first packet the normalizer waits for a track that was
-	// announced or has parameters. The wait does not put the first HLS part beyond its target of
-	// 400 ms, because the media buffered meanwhile already fills that part.
+	// trackWait is how long after the first packet the normalizer waits for the media of an
+	// expected track. A track is expected if it was announced or has codec parameters. The wait
+	// does not put the first HLS part beyond its target of 400 ms, because the media buffered
+	// meanwhile already fills that part.
 	trackWait = 300 * time.Millisecond
 	// keyframeWait is how long the normalizer waits for a random access point. Streams with intra
 	// refresh may have none, and viewers should not wait longer.
@@ -149,9 +150,9 @@ func (n *Normalizer) handleAccessUnit(p ingest.Packet, t int64) error {
 	})
 }
 
-// unwrapTime extends a 32-bit timestamp to 64 bits by choosing the value nearest to the previous
-// packet's, on any track. This handles steps of up to 24 days in either direction, including the
-// small backward steps between tracks.
+// unwrapTime extends a 32-bit timestamp to 64 bits by choosing the value nearest to the timestamp
+// of the previous packet on any track. This handles steps of up to 24 days in either direction,
+// including the small backward steps between tracks.
 func (n *Normalizer) unwrapTime(p ingest.Packet) int64 {
 	if !n.hasPacket {
 		n.hasPacket, n.firstArrival, n.lastTime = true, p.Arrival, int64(p.Time)

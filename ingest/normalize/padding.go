@@ -52,9 +52,10 @@ func (n *Normalizer) padAudio(end int64) error {
 // followsRun reports whether players will append the current run to an earlier one.
 func (n *Normalizer) followsRun() bool { return n.cfg.Resumed || n.stats.Runs > 1 }
 
-// padStart starts audio at time 0, before the first video frame of a run that follows another. With
-// B-frames, real audio starts a few frames later. A browser that gets the keyframe first and then a
-// jump in the audio timestamps drops video up to the next keyframe.
+// padStart inserts silence at time 0 of a run that follows another run, before the first video
+// frame. With B-frames, real audio starts a few frames later. Without the silence, a browser would
+// get the keyframe and then a jump in the audio timestamps, and would drop video up to the next
+// keyframe.
 func (n *Normalizer) padStart(arrival time.Time) error {
 	if !n.cfg.FillGaps || !n.followsRun() || n.audio.started || n.run.audio == nil || n.run.audio.Silence() == nil {
 		return nil

@@ -47,7 +47,7 @@ type videoFill struct {
 
 	// In ticks on the run's clock.
 	reorderDelay    int64 // smallest composition offset of a keyframe
-	hasReorderDelay bool  // delay is known
+	hasReorderDelay bool  // reorderDelay is known
 	lastPTS         int64 // highest presentation time so far
 	minPTS          int64 // real frames must not be presented before this; 0 if nothing was inserted
 }

@@ -25,16 +25,16 @@ type videoTrack struct {
 
 	// Per-run state.
 	started bool
-	time    int64 // of the last unit on the encoder's clock, the highest so far, in milliseconds
-	dts     int64 // of the last unit
+	time    int64 // highest decode time so far, in milliseconds on the encoder's clock
+	dts     int64 // decode time of the last unit
 
 	// Per-session state.
 	estimator        frameEstimator
-	duration         int64     // predicted, of the last unit, in ticks
+	duration         int64     // predicted duration of the last unit, in ticks
 	intact           bool      // no frame was dropped since the last unit, so decoding can continue
 	awaitingKeySince time.Time // arrival of the first frame dropped while waiting for a keyframe
-	arrival          time.Time // of the last unit
-	keyTime          int64     // of the last random access point, on the encoder's clock
+	arrival          time.Time // arrival time of the last unit
+	keyTime          int64     // time of the last random access point, on the encoder's clock
 	hasKey           bool      // keyTime is set
 }
 
@@ -42,8 +42,8 @@ func (v *videoTrack) beginRun() {
 	v.started, v.time, v.dts = false, 0, 0
 }
 
-// declaredFrameRate returns the frame rate from the encoder's metadata, or else from its codec
-// parameters, or 0.
+// declaredFrameRate returns the frame rate from the encoder's metadata. If the metadata has no
+// valid rate, it uses the codec parameters. It returns 0 if neither has a rate.
 func (n *Normalizer) declaredFrameRate() float64 {
 	if r := n.announced.FrameRate; r >= minFrameRate && r <= maxFrameRate {
 		return r

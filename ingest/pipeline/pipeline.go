@@ -1,6 +1,6 @@
 // Package pipeline connects a source to its broadcast. Packets pass through the normalizer into the
-// broadcast, and on to the ladder, which transcodes them to lower qualities. Those return through
-// the same normalizer.
+// broadcast, and on to the ladder, which transcodes them to lower qualities. The transcoded frames
+// return through the same normalizer.
 package pipeline
 
 import (

@@ -31,8 +31,8 @@ const (
 	// closeTimeout is how long a camera may take to read the TEARDOWN request.
 	closeTimeout = time.Second
 	maxRedirects = 3
-	// maxSessionTimeout is in seconds. From a huge one, the library computes a negative keep-alive
-	// interval.
+	// maxSessionTimeout is in seconds. Given a huge timeout, the library computes a negative
+	// keep-alive interval.
 	maxSessionTimeout = 3600
 )
 
@@ -220,8 +220,8 @@ func (c *camera) onResponse(r *base.Response) {
 	}
 }
 
-// repairTransport reduces the Transport field of a response to what is used. A camera that names no
-// channels uses those of the request.
+// repairTransport reduces the Transport field of a response to the parameters that Shoal uses. If
+// the camera names no channels, the channels of the request apply.
 func repairTransport(request, response base.HeaderValue) base.HeaderValue {
 	answer := strings.Join(response, ",")
 	channel := interleavedChannel.FindStringSubmatch(answer)
@@ -288,7 +288,8 @@ func (e *certificateError) Error() string {
 	return "the camera's certificate is not trusted; its SHA-256 fingerprint is " + e.fingerprint
 }
 
-// tlsConfig accepts the certificate with the given fingerprint or, without one, a valid certificate.
+// tlsConfig accepts only the certificate with the given fingerprint. If the fingerprint is empty,
+// it accepts any certificate that is valid for the host.
 func tlsConfig(host, fingerprint string) *tls.Config {
 	return &tls.Config{
 		ServerName:         host,

@@ -17,8 +17,8 @@ import (
 var offersQOP = regexp.MustCompile(`(?i)\bqop="?(?:[^"]*,\s*)?auth\s*(?:[",]|$)`)
 
 // authenticator implements HTTP authentication against the camera's latest challenge. The library
-// keeps to the first challenge, and always answers in the form of RFC 2069, which cameras that ask
-// for qop=auth (RFC 7616) may refuse.
+// uses only the first challenge, and always answers in the form of RFC 2069. Cameras that ask for
+// qop=auth (RFC 7616) may refuse that form.
 type authenticator struct {
 	user      *url.Userinfo
 	challenge *headers.Authenticate // nil unless the camera asked for qop

@@ -30,8 +30,8 @@ func statusOf(err error) base.StatusCode {
 	return e.Code
 }
 
-// userError turns an error of the RTSP client into one for the studio and the log. It never passes
-// on the library's text or the camera's, because both can quote the URL.
+// userError converts an error of the RTSP client into an error that is safe for the web UI and the
+// log. It never passes on the library's text or the camera's, because both can quote the URL.
 func userError(err error) error {
 	fail := func(reason, text string) error { return jobs.Fail(reason, errors.New(text)) }
 	certificate, _ := errors.AsType[*certificateError](err)

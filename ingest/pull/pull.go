@@ -119,7 +119,8 @@ func (a *attempt) play() error {
 	reports := make([]rtcp.Packet, len(offered)) // sender reports that arrive before any media
 	a.tracks = nil
 	for _, t := range offered {
-		// A track that is marked as a back channel may really be one, and the camera then refuses it.
+		// A track that is marked as a back channel may be mislabeled, so SETUP is tried anyway. The
+		// camera refuses it if the track really is a back channel.
 		optional := t.Media.IsBackChannel && len(a.tracks) > 0
 		t.Media.IsBackChannel = false
 		response, err := c.Setup(c.description.BaseURL, t.Media, 0, 0)

@@ -48,7 +48,7 @@ var (
 	errAmbiguous = api.Invalid("url", "is ambiguous: enter the username and password separately, and write @ in the path as %40")
 )
 
-// View returns what may be shown of s.
+// View returns the setting without its secrets.
 func (s Setting) View() View {
 	u := s.url()
 	return View{Address: u.Scheme + "://" + u.Host, HasCredentials: s.Username != "", Mute: s.Mute, Fingerprint: s.Fingerprint}
@@ -65,7 +65,8 @@ func (s Setting) url() *url.URL {
 	return u
 }
 
-// Apply returns the setting that results from r. old is nil if there is none. Errors are *FieldError.
+// Apply returns the setting that results from r. The old setting is nil if the stream has no camera
+// yet. Errors are *FieldError.
 func (r Request) Apply(old *Setting) (s Setting, err error) {
 	if text := ingest.TrimKey(r.URL); text == "" && old != nil {
 		s = *old
@@ -94,8 +95,9 @@ func (r Request) Apply(old *Setting) (s Setting, err error) {
 	return s, nil
 }
 
-// KeepsCamera reports whether r changes at most Mute. A request that repeats the URL or the
-// credentials does not count, or its outcome would confirm a guess of them.
+// KeepsCamera reports whether r leaves everything unchanged except possibly Mute. It returns false
+// for a request that repeats the saved URL or credentials. Otherwise, a caller could use the
+// outcome to confirm a guess of those secrets.
 func (r Request) KeepsCamera(old Setting) bool {
 	s, err := r.Apply(&old)
 	// Without TLS, the fingerprint has no effect and the studio sends none.
@@ -145,8 +147,9 @@ func parseURL(text string) (s Setting, err error) {
 	return s, nil
 }
 
-// userInfoEnd returns the index of the @ before the host, or -1. If several are followed by a valid
-// host, it returns the first one whose host is an IP address, or else the last one.
+// userInfoEnd returns the index of the @ before the host, or -1. If several @ signs are followed by
+// a valid host, it picks the first whose host is an IP address. If no host is an IP address, it
+// picks the last.
 func userInfoEnd(text string) int {
 	end := -1
 	for i, r := range text {

@@ -36,7 +36,7 @@ const (
 )
 
 const (
-	handshakeBlockSize = 1536 // of C1, C2, S1 and S2, in bytes
+	handshakeBlockSize = 1536 // size of C1, C2, S1 and S2, in bytes
 	// ackWindow is the advertised acknowledgement window and peer bandwidth. It is not enforced.
 	ackWindow = 2_500_000
 )

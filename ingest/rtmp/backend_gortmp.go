@@ -116,7 +116,7 @@ type handlerAdapter struct {
 
 // awaitStop waits for the library's writer goroutine. It cannot block for long: the library has
 // just stopped the writer, and the socket is closed or discards writes. Before the handshake the
-// writer is idle and cannot be waited for.
+// writer is idle, and the library offers no way to wait for it.
 func (h *handlerAdapter) awaitStop() {
 	if h.conn != nil {
 		<-h.conn.GetChunkStreamer().Done()

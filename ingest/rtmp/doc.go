@@ -1,5 +1,6 @@
-// Package rtmp accepts RTMP encoders at rtmp://HOST:1935/live/KEY. It has the stream key checked
-// and converts the encoder's messages to ingest.Announcement and ingest.Packet.
+// Package rtmp accepts RTMP encoders at rtmp://HOST:1935/live/KEY. It passes the stream key to an
+// Open function for checking, and converts the encoder's messages to ingest.Announcement and
+// ingest.Packet.
 //
 // Each connection has a reading and a writing goroutine and, while it publishes, a third that waits
 // for the session to end. Shutdown waits for all of them. Only the reading goroutine calls the

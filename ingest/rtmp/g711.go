@@ -15,7 +15,7 @@ import (
 type g711Conversion struct {
 	stream *convert.Stream // nil until G.711 arrives
 	input  convert.Input
-	time   int64 // of the last tag in milliseconds, unwrapped
+	time   int64 // decode time of the last tag in milliseconds, unwrapped
 	err    error // the session's first error
 }
 

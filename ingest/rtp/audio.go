@@ -29,11 +29,11 @@ type audioDepacketizer struct {
 	codec  media.Codec // last declared to the sink
 
 	// mayFragment is set for AAC, where a packet without the marker bit is a fragment. Some cameras
-	// never set the bit, so such a packet is held in unmarked until the next one, whose timestamp
-	// shows whether the frame continues.
+	// never set the bit, so such a packet is held in the unmarked field until the next packet
+	// arrives. That packet's timestamp shows whether the frame continues.
 	mayFragment bool
 	unmarked    receivedPacket
-	pts         int64 // of unmarked
+	pts         int64 // timestamp of the held packet
 }
 
 func (a *audioDepacketizer) write(p *rtp.Packet, pts int64, lost bool, at time.Time) error {
@@ -47,8 +47,8 @@ func (a *audioDepacketizer) write(p *rtp.Packet, pts int64, lost bool, at time.T
 	return a.writeFrames(p, pts, at)
 }
 
-// flush depacketizes the held packet without a marker bit, if there is one. complete reports
-// whether that packet ends a frame.
+// flush depacketizes the held packet without a marker bit, if there is one. The argument is true if
+// that packet ends a frame.
 func (a *audioDepacketizer) flush(complete bool) error {
 	held := a.unmarked
 	if a.unmarked.packet = nil; held.packet == nil {
@@ -146,7 +146,7 @@ func newLATM(f *format.MPEG4AudioLATM) (audioSyntax, error) {
 	}, err
 }
 
-// splitLATM reads frames that each follow their length (ISO/IEC 14496-3, PayloadLengthInfo). It does
+// splitLATM splits data into length-prefixed frames (ISO/IEC 14496-3, PayloadLengthInfo). It does
 // not consult the SDP's framing fields, because GStreamer fills them with stray bits.
 func splitLATM(data []byte) (frames [][]byte, err error) {
 	for len(data) > 0 {
@@ -165,7 +165,7 @@ func splitLATM(data []byte) (frames [][]byte, err error) {
 }
 
 // newOpus returns a depacketizer for Opus (RFC 7587). The SDP cannot be trusted to say whether it
-// is mono, and a stereo decoder plays both.
+// is mono, and a stereo decoder plays both mono and stereo.
 func newOpus() (audioSyntax, error) {
 	c, err := codec.NewOpus(2)
 	return func(p *rtp.Packet) ([][]byte, media.Codec, error) { return [][]byte{p.Payload}, c, nil }, err

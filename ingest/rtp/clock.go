@@ -33,7 +33,8 @@ const (
 )
 
 // clock maps one track's RTP timestamps to media time, which starts at 0 and never wraps or resets.
-// It also collects the two estimates of when media time 0 was: by arrival and by sender report.
+// It also keeps two estimates of the moment at which media time 0 occurred. One is based on arrival
+// times, and the other on RTCP sender reports.
 type clock struct {
 	rate uint32
 
@@ -67,8 +68,8 @@ func newClock(rate int) clock {
 // mediaTime returns the media time of the last packet.
 func (c *clock) mediaTime() time.Duration { return media.Ticks(c.ticks, c.rate) }
 
-// unwrap returns the media time of a packet in ticks. After a jump it continues by arrival time.
-// The session's time counts from origin.
+// unwrap returns the media time of a packet in ticks. After a timestamp jump, it advances the media
+// time by the time between arrivals instead. The origin argument is the start of the session.
 func (c *clock) unwrap(stamp uint32, at, origin time.Time, reordered bool) int64 {
 	if !c.started {
 		c.started, c.first, c.stamp, c.lastArrival = true, stamp, stamp, at
@@ -127,8 +128,8 @@ func (c *clock) startZero() (time.Duration, bool) {
 	return media.Ticks(int64(int32(c.first-*c.start)), c.rate), true
 }
 
-// skew estimates how much later a's media time 0 is than b's. Sender reports are exact if they are
-// right, but many cameras send none or fill them from unrelated clocks.
+// skew estimates how much later media time 0 occurred on clock a than on clock b. Correct sender
+// reports give an exact result, but many cameras send none or fill them from unrelated clocks.
 func skew(a, b *clock) (d, precision time.Duration, ok bool) {
 	if a.arrivalZero() == unknownTime || b.arrivalZero() == unknownTime {
 		return 0, 0, false

@@ -17,8 +17,8 @@ const (
 	// firstDynamicType is the lowest payload type that has no fixed meaning (RFC 3551, section 6).
 	firstDynamicType = 96
 	comfortNoiseType = 13
-	// typeTimeout is how long a payload type must be absent before another replaces it. Senders also
-	// mix in packets of other types, such as comfort noise and metadata.
+	// typeTimeout is how long a payload type must be absent before another type replaces it.
+	// Senders also mix in packets of other types, such as comfort noise and metadata.
 	typeTimeout = time.Second
 	// maxIgnoredPackets is how many packets of unusable types may arrive in a row before that is
 	// reported.
@@ -43,10 +43,10 @@ type detector struct {
 	offered  []format.Format // all formats that the SDP lists for the track
 
 	payloadType    uint8     // the one in use
-	lastMatch      time.Time // when a packet last had it
+	lastMatch      time.Time // when a packet last had that payload type
 	declaredSeen   bool      // a packet has had the declared payload type
 	ignoredPackets int       // packets ignored since lastMatch
-	ssrc           uint32    // of the last packet that was admitted
+	ssrc           uint32    // SSRC of the last packet that was admitted
 	sequence       uint16    // sequence number of that packet
 
 	windowStart                time.Time     // when the measurement of the clock rate started
@@ -60,12 +60,12 @@ type detector struct {
 type speedAverage struct {
 	rate     uint32
 	since    time.Time
-	from     time.Duration // media time then
-	accurate bool          // the clock has kept to real time, so any later error is the network's
+	from     time.Duration // media time at the start of the measurement
+	accurate bool          // the clock has kept to real time, so any later deviation is caused by the network
 }
 
-// confirms reports whether the clock's mean speed matches speed, that of the latest window. Speed
-// is media time divided by real time. It is called after each window.
+// confirms reports whether the clock's mean speed matches the speed measured in the latest window.
+// Speed is media time divided by real time. The method is called after each window.
 func (a *speedAverage) confirms(c *clock, at time.Time, speed float64) bool {
 	switch {
 	case a.rate != c.rate:
@@ -83,9 +83,10 @@ func (a *speedAverage) confirms(c *clock, at time.Time, speed float64) bool {
 
 func withinTolerance(a, b float64) bool { return math.Abs(a/b-1) <= rateTolerance }
 
-// TrustPackets makes the track follow its packets where they contradict its format: in payload
-// type, video codec, audio clock rate or marker bits. Cameras need that. The argument is all formats
-// that the sender offers for the track. Call it before the first packet.
+// TrustPackets makes the track believe its packets when they contradict the declared format. This
+// covers the payload type, the video codec, the audio clock rate and the use of marker bits. It is
+// needed because cameras often declare these wrongly. The argument lists all formats that the
+// sender offers for the track. Call it before the first packet.
 func (t *Track) TrustPackets(offered []format.Format) {
 	t.detector = &detector{declared: t.format, offered: offered, payloadType: t.format.PayloadType()}
 }
@@ -97,7 +98,8 @@ func (t *Track) admit(p *rtp.Packet, at time.Time) (bool, error) {
 	if p.PayloadType != d.payloadType {
 		f := d.formatOf(p.PayloadType)
 		if f == nil || len(p.Payload) == 0 || !declared && at.Sub(d.lastMatch) < typeTimeout {
-			// If it shares the track's sequence numbers, it stays as padding so that it leaves no gap.
+			// If the ignored packet shares the track's sequence numbers, keep it as padding, so
+			// that it does not look like a lost packet.
 			shared := !d.lastMatch.IsZero() && p.SSRC == d.ssrc && p.SequenceNumber == d.sequence+1
 			if p.Payload = nil; shared {
 				d.sequence++
@@ -126,7 +128,7 @@ func (d *detector) formatOf(payloadType uint8) format.Format {
 		return d.declared
 	}
 	switch declared := d.declared.(type) {
-	case *format.G711: // cameras that name the wrong law still use the rate that they name
+	case *format.G711: // a camera may confuse A-law and mu-law, but its declared rate is right
 		if payloadType == 0 || payloadType == 8 {
 			return &format.G711{MULaw: payloadType == 0, SampleRate: declared.SampleRate, ChannelCount: declared.ChannelCount}
 		}
@@ -196,8 +198,8 @@ func (t *Track) detectFormat(a receivedPacket) error {
 }
 
 // measureRate corrects a wrongly declared audio clock rate by comparing the timestamps with the
-// arrival times. A burst or a slow link distorts those too, so video must have matched real time in
-// the same window. Without video, the rate must have been wrong from the start.
+// arrival times. A burst or a slow link also distorts arrival times, so video must have matched
+// real time in the same window. Without video, the rate must have been wrong from the start.
 func (t *Track) measureRate(at time.Time) error {
 	d, video := t.detector, t.receiver.sync.video
 	elapsed := at.Sub(d.windowStart)

@@ -8,8 +8,9 @@ const (
 	assumedFrameTicks = videoClockRate / 30
 )
 
-// dtsExtractor derives decode times, which RTP does not carry, from presentation times. With a
-// reorder depth of n, the decode times are the sorted presentation times delayed by n frames.
+// dtsExtractor derives decode times from presentation times, because RTP does not carry decode
+// times. With a reorder depth of n, the decode times are the sorted presentation times delayed by n
+// frames.
 //
 // mediacommon's extractors count pictures instead. They fail after a lost frame, without IDR frames
 // and with picture order count type 1, all of which are common with cameras.
@@ -21,8 +22,9 @@ type dtsExtractor struct {
 	last    int64                  // the previous decode time
 }
 
-// settling reports whether the earlier decode times may be too late. They assume that the stream
-// starts with its earliest frame, which is wrong if it is joined among B-frames.
+// settling reports whether the earlier decode times may be too late. They were computed on the
+// assumption that the stream starts with its earliest frame. That is wrong if reception starts in
+// the middle of a sequence of B-frames.
 func (d *dtsExtractor) settling() bool { return d.depth > 0 && d.count <= maxReorderDepth }
 
 // extract returns the decode time of the next frame, given its presentation time.

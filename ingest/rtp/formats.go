@@ -49,11 +49,12 @@ type Selection struct {
 const InvalidAAC = "invalid-aac"
 
 // Select picks the first supported format of each of the given kinds. It skips everything else,
-// such as ONVIF metadata, but returns an *UnsupportedError or a *ParametersError rather than lose a
-// kind that the sender offers. The result is empty if the sender offers none of the kinds.
+// such as ONVIF metadata. If the sender offers a kind only in unusable formats, Select returns an
+// *UnsupportedError or a *ParametersError instead of dropping that kind. The result is empty if the
+// sender offers none of the kinds.
 //
 // A back channel is used only if it is the only track of its kind, because some cameras mark their
-// microphone as one.
+// microphone as a back channel.
 func Select(session *description.Session, kinds ...media.Kind) (selected []Selection, err error) {
 	for _, kind := range kinds {
 		var regular, backChannels []Selection

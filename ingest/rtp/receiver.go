@@ -23,8 +23,8 @@ import (
 // keyframeRequestInterval limits how often Options.OnKeyframeNeeded is called.
 const keyframeRequestInterval = 500 * time.Millisecond
 
-// maxMalformed is how many unreadable packets a track may send without one usable frame. Video's
-// limit is high, because one loss makes the rest of a large keyframe unreadable.
+// maxMalformed is how many unreadable packets a track may send without a usable frame in between.
+// The limit for video is high, because one loss makes the rest of a large keyframe unreadable.
 var maxMalformed = [...]int{media.Video: 4000, media.Audio: 100}
 
 // ErrMalformed reports a sender whose packets do not match the format that it declared.
@@ -40,7 +40,8 @@ type Sink interface {
 type Options struct {
 	// Converter is required for G.711 and PCM.
 	Converter *convert.Converter
-	// ReorderDelay is how long a missing packet is waited for. Use 0 if packets arrive in order.
+	// ReorderDelay is how long the receiver waits for a missing packet. Use 0 if packets arrive in
+	// order.
 	ReorderDelay time.Duration
 	// OnKeyframeNeeded is called twice a second while video waits for a keyframe.
 	OnKeyframeNeeded func()
@@ -51,7 +52,8 @@ type Options struct {
 // Receiver handles at most one audio track and one video track, which may have simulcast layers. Its
 // methods and those of its tracks must not be called concurrently.
 type Receiver struct {
-	// Tracks has one track for each format given to NewReceiver, and then those of AddLayer.
+	// Tracks has one track for each format given to NewReceiver, followed by the tracks from
+	// AddLayer.
 	Tracks []*Track
 
 	ctx  context.Context
@@ -76,7 +78,7 @@ type Track struct {
 
 	// Owned by the synchronizer.
 	hasOffset bool
-	offset    time.Duration // from media time to the session's clock
+	offset    time.Duration // offset from media time to the session's clock
 	lastDTS   time.Duration
 }
 
@@ -157,9 +159,9 @@ func (r *Receiver) Close() {
 	_ = r.sync.release()
 }
 
-// WriteRTP takes ownership of a packet that arrived at the given time. An error ends the session:
-// it is the sink's or the converter's, a *ParametersError, an *UnsupportedError, ErrFrameSize or
-// ErrMalformed.
+// WriteRTP takes ownership of a packet that arrived at the given time. An error ends the session.
+// The error comes from the sink or the converter, or is a *ParametersError, an *UnsupportedError,
+// ErrFrameSize or ErrMalformed.
 func (t *Track) WriteRTP(p *rtp.Packet, at time.Time) error {
 	if t.detector != nil {
 		if ok, err := t.admit(p, at); !ok || err != nil {

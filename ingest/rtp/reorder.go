@@ -25,7 +25,7 @@ type receivedPacket struct {
 // reorderer sorts packets by sequence number and drops duplicates. Its wait is bounded by time,
 // because a bound in packets alone would stall audio for seconds after each loss.
 type reorderer struct {
-	delay   time.Duration // how long a missing packet is waited for
+	delay   time.Duration // how long to wait for a missing packet
 	started bool
 	next    uint16           // the expected sequence number
 	stale   int              // consecutive packets with past sequence numbers

@@ -11,13 +11,13 @@ import (
 )
 
 const (
-	// A layer counts as paused once the others have continued without it for pauseTimeout. A gap in
-	// all layers, such as a still screen causes, counts as at most maxSharedGap.
+	// A layer counts as paused once the other layers have continued without it for pauseTimeout. A
+	// gap in all layers, which a still screen can cause, adds at most maxSharedGap to that time.
 	pauseTimeout = 1500 * time.Millisecond
 	maxSharedGap = 500 * time.Millisecond
-	// layerResumeDelay is how long a layer must be back before it replaces a smaller main layer.
-	// Each change interrupts viewers, and a browser on a weak link keeps retrying its largest
-	// layer.
+	// layerResumeDelay is how long a resumed layer must keep sending before it replaces a smaller
+	// main layer. Each change interrupts viewers, and a browser on a weak link keeps retrying its
+	// largest layer.
 	layerResumeDelay = 10 * time.Second
 
 	undeclared = -1
@@ -36,8 +36,9 @@ type layer struct {
 	stableAt  time.Time     // when layerResumeDelay ends
 }
 
-// AddLayer adds a simulcast layer with the format of the video track, which becomes a layer too.
-// Their order does not matter. Call it before the first packet, and not with TrustPackets.
+// AddLayer adds a simulcast layer with the format of the video track. The video track becomes a
+// layer too. The order of the layers does not matter. Call AddLayer before the first packet, and do
+// not combine it with TrustPackets.
 func (r *Receiver) AddLayer() (*Track, error) {
 	s := &r.sync
 	if s.video == nil {
@@ -88,8 +89,8 @@ func (s *synchronizer) observeLayer(l *layer, at time.Time) {
 	l.absentFor = 0
 }
 
-// bestLayer returns the layer that should be the main one. Of two with the same dimensions, the one
-// with the larger first frame is taken to have the higher bit rate.
+// bestLayer returns the layer that should be the main layer. If two layers have the same
+// dimensions, the layer with the larger first frame is assumed to have the higher bit rate.
 func (s *synchronizer) bestLayer(at time.Time) *layer {
 	rank := func(l *layer) int {
 		switch {
@@ -105,8 +106,9 @@ func (s *synchronizer) bestLayer(at time.Time) *layer {
 	})
 }
 
-// selectLayer is called before each usable frame. It makes the frame's layer the main one if that is
-// due, and ends the additional tracks that no longer get frames.
+// selectLayer is called before each usable frame. It promotes the frame's layer to main layer if
+// that layer is the best and the frame allows a switch. It also ends the additional tracks that no
+// longer get frames.
 func (s *synchronizer) selectLayer(l *layer, p ingest.Packet) error {
 	l.firstSize = cmp.Or(l.firstSize, len(p.Data))
 	switch best := s.bestLayer(p.Arrival); {
@@ -130,7 +132,8 @@ func (s *synchronizer) selectLayer(l *layer, p ingest.Packet) error {
 	return nil
 }
 
-// emitLayer sends a frame on the layer's current track, after its parameters if the track lacks them.
+// emitLayer sends a frame on the layer's current track. It first sends the codec parameters if they
+// have not been declared on that track.
 func (s *synchronizer) emitLayer(l *layer, p ingest.Packet) error {
 	if l.track == s.video {
 		p.Track = 0

@@ -111,8 +111,8 @@ func (s *synchronizer) ready(now time.Time) bool {
 }
 
 // release sends the held packets. Parameters and the first video frame go first, so that the
-// broadcast starts at that frame and with both tracks. The other layers follow at once, because a
-// rendition may be ahead of the main one but not far behind.
+// broadcast starts at that frame and with both tracks. The other layers follow at once, because an
+// alternate rendition may run ahead of the main rendition but must not fall far behind it.
 func (s *synchronizer) release() error {
 	var parameters, keyframe, layers, rest []ingest.Packet
 	for _, p := range s.held {
@@ -149,7 +149,7 @@ func (s *synchronizer) trackOf(p ingest.Packet) *Track {
 }
 
 // interleave merges the tracks' packets by decode time. GStreamer starts with a burst in which one
-// track can be a second ahead, which the session would take for a pause in the other.
+// track can be a second ahead, and the session would mistake that for a pause in the other track.
 func (s *synchronizer) interleave(packets []ingest.Packet) []ingest.Packet {
 	if s.video == nil || s.audio == nil {
 		return packets

@@ -52,7 +52,7 @@ type videoDepacketizer struct {
 	size                     int
 	hasPicture, key, damaged bool
 	marked                   bool      // a marker has followed a slice with this timestamp
-	lastArrival              time.Time // of the last packet
+	lastArrival              time.Time // arrival time of the last packet
 
 	// These decide whether the marker bit is trusted to end a frame.
 	sawKeyframe, markerBetweenSlices bool
@@ -148,7 +148,8 @@ func (v *videoDepacketizer) endFrame(at time.Time) error {
 	return v.track.send(ingest.Packet{Timescale: videoClockRate, DTS: dts, PTS: v.pts, Data: data, Arrival: at})
 }
 
-// declare sends the first usable parameters. The session finds later ones in the frames.
+// declare sends the first usable parameters. The session detects later changes in the frames
+// themselves.
 func (v *videoDepacketizer) declare(at time.Time) error {
 	c, depth, err := v.syntax.parameters()
 	if err != nil {

@@ -18,7 +18,7 @@ import (
 	"shoal/ingest/limit"
 )
 
-// maxUnauthenticatedBytes is what a client may send before it publishes or plays.
+// maxUnauthenticatedBytes is how much a client may send before it publishes or plays.
 const maxUnauthenticatedBytes = 64 << 10
 
 var (
@@ -72,7 +72,8 @@ func (c *client) roles() (*publisher, *player) {
 	return c.publisher, c.player
 }
 
-// statusResponse returns a response whose reason phrase, which clients print, explains it.
+// statusResponse returns a response with an explanation in its reason phrase, which clients
+// display.
 func statusResponse(code base.StatusCode, text string) *base.Response {
 	return &base.Response{StatusCode: code, StatusMessage: strings.Map(func(r rune) rune { return max(r, ' ') }, text)}
 }
@@ -187,7 +188,7 @@ func (handler) OnConnClose(r *gortsplib.ServerHandlerOnConnCloseCtx) {
 	}
 }
 
-// Without these three, the library writes to the standard logger.
+// Without the next three methods, the library writes to the standard logger.
 func (handler) OnPacketsLost(*gortsplib.ServerHandlerOnPacketsLostCtx)           {}
 func (handler) OnStreamWriteError(*gortsplib.ServerHandlerOnStreamWriteErrorCtx) {}
 func (handler) OnDecodeError(r *gortsplib.ServerHandlerOnDecodeErrorCtx) {

@@ -59,7 +59,7 @@ func (f *Feed) WriteRTP(track int, p *pion.Packet, at time.Time) {
 		return
 	}
 	defer func() {
-		if p := recover(); p != nil { // a bug must cost one stream, not the node
+		if p := recover(); p != nil { // a bug must end only this stream, not crash the node
 			f.err = fmt.Errorf("%w: %v", rtp.ErrMalformed, p)
 		}
 		if f.err != nil {

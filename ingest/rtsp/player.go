@@ -55,7 +55,8 @@ func (c *client) describe(r *base.Request, path, query string) (*base.Response, 
 	return okResponse(), playback.Stream(), nil
 }
 
-// play handles PLAY. It starts sending on the request's session, and stops any other.
+// play handles PLAY. It starts sending on the request's session, and stops any other session of
+// this player.
 func (p *player) play(r *gortsplib.ServerHandlerOnPlayCtx) *base.Response {
 	c := p.client
 	c.authenticated.Store(true)
@@ -88,7 +89,7 @@ func (p *player) play(r *gortsplib.ServerHandlerOnPlayCtx) *base.Response {
 	return okResponse()
 }
 
-// pause stops sending, if s is the session that plays.
+// pause stops sending, if s is the session that is currently playing.
 func (p *player) pause(s *gortsplib.ServerSession) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

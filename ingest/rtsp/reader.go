@@ -27,12 +27,13 @@ var ErrHTTP = errors.New("the response is HTTP instead of RTSP")
 // messageStarts has the bytes by which the library recognizes a response or a request.
 var messageStarts = []string{"RT", "AN", "DE", "GE", "OP", "PA", "PL", "RE", "SE", "TE"}
 
-// Reader sits between an RTSP connection and gortsplib. It takes the media out of the connection,
-// because the library drops packets with a new SSRC or an undeclared payload type, and sender reports
-// that come with an invalid source description. It also repairs the lines of messages.
+// Reader sits between an RTSP connection and gortsplib. It extracts the interleaved media before
+// the library sees it. The library would drop packets with a new SSRC or an undeclared payload
+// type, and would drop sender reports that come with an invalid source description. Reader also
+// repairs malformed lines in RTSP messages.
 type Reader struct {
-	// Heartbeat leaves an empty frame in place of each diverted one. The library's client would
-	// otherwise take the connection for silent.
+	// Heartbeat makes the Reader pass an empty frame to the library for each diverted frame.
+	// Otherwise the library's client would consider the connection idle.
 	Heartbeat bool
 	// OnMalformed is called for each diverted frame that is not RTP. It may be nil.
 	OnMalformed func()

@@ -30,11 +30,11 @@ var staticClocks = map[string]string{"0": "8000", "8": "8000", "10": "44100/2", 
 var ErrSDP = errors.New("invalid session description (SDP)")
 
 // RepairSDP returns a session description that gortsplib can read. The library rejects a whole
-// description because of one odd line or track, and it panics on some, in goroutines that we cannot
-// guard.
+// description because of one odd line or track, and some descriptions make it panic in goroutines
+// where we cannot recover.
 //
-// Invalid parameters are removed from a track, so that those in the stream apply. If the track is
-// still invalid, it becomes a track of an unknown codec.
+// Invalid parameters are removed from a track, so that the parameters in the stream apply. If the
+// track is still invalid, it becomes a track of an unknown codec.
 func RepairSDP(text []byte) (repaired []byte, err error) {
 	defer func() {
 		if recover() != nil {
@@ -48,7 +48,7 @@ func RepairSDP(text []byte) (repaired []byte, err error) {
 	if len(s.MediaDescriptions) > maxMedias {
 		return nil, fmt.Errorf("%w: more than %d tracks", ErrSDP, maxMedias)
 	}
-	// "sendonly" marks an ONVIF back channel, but a stream cannot consist of those alone.
+	// "sendonly" marks an ONVIF back channel, but a stream cannot consist only of back channels.
 	mislabeled := !slices.ContainsFunc(s.MediaDescriptions, func(m *psdp.MediaDescription) bool {
 		_, sendOnly := m.Attribute("sendonly")
 		return !sendOnly && m.MediaName.Media != "application"
@@ -158,8 +158,8 @@ func repairFormat(m *psdp.MediaDescription) string {
 	return name
 }
 
-// formatAttribute returns the value of the first format's rtpmap or fmtp attribute. A dynamic format
-// without one adopts an attribute whose number belongs to no format.
+// formatAttribute returns the value of the first format's rtpmap or fmtp attribute. If a dynamic
+// format lacks the attribute, it adopts one whose payload type matches none of the track's formats.
 func formatAttribute(m *psdp.MediaDescription, key string) (found string) {
 	formats := m.MediaName.Formats
 	for _, a := range m.Attributes {

@@ -29,7 +29,7 @@ type Playback interface {
 	Stream() *gortsplib.ServerStream
 	// Header returns the header fields of the response to PLAY. It is called before each Run.
 	Header(*gortsplib.ServerSession, *base.URL) base.Header
-	// Run sends media until ctx ends or the stream does. It runs again after a pause.
+	// Run sends media until ctx is canceled or the stream ends. It runs again after a pause.
 	Run(context.Context, *gortsplib.ServerSession) error
 	Close()
 }

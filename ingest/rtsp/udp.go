@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// reorderDelay is how long a missing UDP packet is waited for.
+	// reorderDelay is how long the receiver waits for a missing UDP packet.
 	reorderDelay = 100 * time.Millisecond
 	// udpQueueSize holds a 1.4 MB keyframe.
 	udpQueueSize  = 1024
@@ -106,8 +106,8 @@ func (u *udpRouter) run() {
 }
 
 // repliesFromContactedAddress reports whether RTP over UDP would come from the address that the
-// client connected to. Players drop it otherwise. The library cannot choose the source address,
-// and the kernel never chooses a floating IP.
+// client used for its RTSP connection. Players drop packets from any other address. The library
+// cannot choose the source address, and the kernel never chooses a floating IP.
 func (c *client) repliesFromContactedAddress() bool {
 	if !listen.HostOf(c.server.opts.RTP.LocalAddr()).IsUnspecified() {
 		return true

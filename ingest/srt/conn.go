@@ -102,7 +102,7 @@ func (c *conn) handle(p packet.Packet, now time.Time) error {
 	return nil
 }
 
-// rekey accepts the key that the sender is about to switch to (section 6.1.6).
+// rekey accepts the sender's next encryption key (section 6.1.6).
 func (c *conn) rekey(p packet.Packet, now time.Time) {
 	km := &packet.CIFKeyMaterialExtension{}
 	if c.keys == nil || p.UnmarshalCIF(km) != nil {

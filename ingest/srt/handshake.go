@@ -24,7 +24,7 @@ const (
 	minLatency, maxLatency = 200 * time.Millisecond, 5 * time.Second
 )
 
-// Rejection reasons take the place of the handshake type. Those from 2000 are libsrt's extended
+// Rejection reasons take the place of the handshake type. Values from 2000 up are libsrt's extended
 // reasons, which callers report as 1000 plus an HTTP status.
 const (
 	rejectVersion      packet.HandshakeType = 1008

@@ -105,7 +105,8 @@ func (r *receiver) tick(now time.Duration) (payload []byte) {
 // drain returns all queued payload, skipping the gaps.
 func (r *receiver) drain() []byte { return r.tick(r.now + r.latency) }
 
-// acknowledge reports that everything before next has arrived, unless the sender knows that.
+// acknowledge sends an ACK for all packets before the given sequence number. It sends nothing if
+// the sender has already confirmed that ACK.
 func (r *receiver) acknowledge(next circular.Number, _ bool) {
 	if next.Equals(r.acked) && r.ackConfirmed || r.now-r.lastACK < ackInterval && r.hasRTT {
 		return

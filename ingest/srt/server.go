@@ -1,8 +1,9 @@
 // Package srt accepts MPEG-TS from SRT callers in live mode (draft-sharabayko-srt-01).
 //
-// gosrt provides the wire format, encryption and loss recovery. The socket loop and the handshake
-// are here instead of in gosrt's Listener, which discards the last packets when the sender closes,
-// does not repeat a lost handshake response, and does not follow the sender's clock as it drifts.
+// gosrt provides the wire format, encryption and loss recovery. This package has its own socket
+// loop and handshake instead of using gosrt's Listener. That Listener discards the last packets
+// when the sender closes, does not repeat a lost handshake response, and does not follow the
+// sender's clock as it drifts.
 //
 // One goroutine reads the socket and owns the transport state of all connections. It wakes once per
 // tick rather than per packet. Each connection has one more goroutine, for its session.
@@ -30,7 +31,7 @@ import (
 const (
 	// readInterval is the interval between reads. Wake-ups are most of the CPU cost of a stream.
 	readInterval = 20 * time.Millisecond
-	// recoveryInterval replaces it while packets are missing, to leave time for more
+	// recoveryInterval replaces readInterval while packets are missing, to leave time for more
 	// retransmissions.
 	recoveryInterval = 5 * time.Millisecond
 	// burstPause replaces readInterval after burstSize datagrams, so that the socket does not
@@ -142,7 +143,7 @@ func (s *Server) handle(ctx context.Context, datagram []byte, from route, now ti
 	}
 }
 
-// remove ends a connection. Its session reads the remaining payload, and then cause.
+// remove ends a connection. Its session reads the remaining payload, and then gets the given error.
 func (s *Server) remove(c *conn, cause error) {
 	delete(s.conns, c.id)
 	delete(s.callers, c.caller)

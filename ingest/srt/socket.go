@@ -34,8 +34,8 @@ type socket struct {
 type route struct {
 	remote netip.AddrPort
 	zone   uint32
-	// packetInfo is the packet information that came with the peer's datagram. Sending it back makes
-	// a machine with several addresses answer from the one that the peer called.
+	// packetInfo is the packet information that came with the peer's datagram. Sending it back
+	// makes a machine with several addresses reply from the address that the peer contacted.
 	packetInfo []byte
 }
 
@@ -91,7 +91,7 @@ func (s *socket) read() (datagram []byte, from route, ok bool) {
 	return s.data[:n], from, true
 }
 
-// send ignores errors, because SRT treats a packet that was not sent like a lost one.
+// send ignores errors, because SRT treats a packet that was not sent like a lost packet.
 func (s *socket) send(to route, datagram []byte) {
 	ip, port := to.remote.Addr(), int(to.remote.Port())
 	var addr unix.Sockaddr = &unix.SockaddrInet6{Addr: ip.As16(), Port: port, ZoneId: to.zone}

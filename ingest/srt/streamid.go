@@ -15,8 +15,8 @@ var (
 )
 
 // streamKey extracts the key from a stream ID. It accepts KEY, publish:KEY and the access control
-// syntax #!::r=KEY,m=publish. Without r, the key may be in u, where Blackmagic encoders put it. It
-// may be prefixed with live/, as in an RTMP URL.
+// syntax #!::r=KEY,m=publish. If the r field is missing, the key may be in the u field, where
+// Blackmagic encoders put it. The key may be prefixed with live/, as in an RTMP URL.
 func streamKey(id string) (string, error) {
 	if decoded, err := url.PathUnescape(id); err == nil { // some encoders do not decode their URL
 		id = decoded

@@ -69,7 +69,7 @@ func (s *Service) saveSchedule(ctx context.Context, r api.SettingRequest, in sch
 	return schedule, nil
 }
 
-// addConsent merges the consent to one playlist into a schedule's.
+// addConsent merges the consent for one playlist into the schedule's consent.
 func addConsent(schedule *stations.Schedule, c *fallback.Consent) {
 	if len(c.Playlists) > 0 { // the playlist covers its private videos, which can be thousands
 		maps.DeleteFunc(c.Videos, func(_ string, p catalog.Privacy) bool { return p == catalog.Private })

@@ -16,8 +16,9 @@ import (
 )
 
 const (
-	// saveInterval is the least time between two writes, which spares the SD card. A song is saved
-	// as it starts; a power cut loses only the titles that followed another within this time.
+	// saveInterval is the least time between two writes, which spares the SD card. An entry is
+	// normally saved as soon as the song starts. A power cut loses only entries that were added
+	// within this time after the previous write.
 	saveInterval = time.Minute
 	saveTimeout  = 2 * time.Second
 	// maxUnsaved bounds a stream's entries while the cluster cannot save them.
@@ -44,7 +45,7 @@ type PlayLog struct {
 	saveTimer <-chan time.Time // nil if the next entry may be saved at once
 }
 
-// streamLog is one station's part of the log.
+// streamLog holds one station's entries in the log.
 type streamLog struct {
 	last    stations.Play
 	unsaved []stations.Play
@@ -74,7 +75,7 @@ func (l *PlayLog) Connected(id media.LiveID) { l.enqueueEvent(id, eventConnected
 // TitleSet logs a title that a source has sent, unless it only repeats the last one.
 func (l *PlayLog) TitleSet(id media.LiveID, title string) { l.enqueueEvent(id, eventTitleSet, title) }
 
-// played logs a track of the schedule or the fallback, even if the same one played last.
+// played logs a track of the schedule or the fallback, even if it repeats the previous track.
 func (l *PlayLog) played(id media.LiveID, title string) { l.enqueueEvent(id, eventPlayed, title) }
 
 // ReplaySaved adds the titles and their times to the description of a station's new replay.
@@ -86,7 +87,7 @@ func (l *PlayLog) ReplaySaved(video string) {
 	})
 }
 
-// flush waits until the entries so far are saved, or cannot be.
+// flush waits until the entries queued so far have been saved, or until saving them has failed.
 func (l *PlayLog) flush(ctx context.Context) {
 	done := make(chan struct{})
 	select {
@@ -111,8 +112,8 @@ func (l *PlayLog) enqueue(f func(context.Context)) {
 	}
 }
 
-// Run processes and saves the entries until ctx ends. listeners returns a stream's audience on all
-// nodes.
+// Run processes and saves the entries until ctx ends. The listeners function returns a stream's
+// audience on all nodes.
 func (l *PlayLog) Run(ctx context.Context, listeners func(video string) int) error {
 	l.listeners = listeners
 	for {
@@ -129,8 +130,8 @@ func (l *PlayLog) Run(ctx context.Context, listeners func(video string) int) err
 	}
 }
 
-// add logs an event that happened at the time seen, unless the stream is not a station, or the
-// entry is a duplicate or exceeds the rate limit.
+// add logs an event that happened at the given time. It ignores the event if the stream is not a
+// station, if the entry is a duplicate, or if the rate limit is exceeded.
 func (l *PlayLog) add(ctx context.Context, id media.LiveID, c playEvent, title string, seen time.Time) {
 	if stream, _ := l.store.Get(ctx, id); stream.Station == nil {
 		delete(l.streams, id)
@@ -141,8 +142,9 @@ func (l *PlayLog) add(ctx context.Context, id media.LiveID, c playEvent, title s
 		At: l.now().Add(-time.Since(seen)), Title: title, Source: sourceOf(&status), Name: status.SourceName,
 		Listeners: l.listeners(string(id)), Session: status.Session, Position: status.Recording.Duration,
 	}
-	// fallback.Player reports its tracks through played, but their titles reach TitleSet too. So
-	// accept only played from the Player, and only the other events from a live source.
+	// Each track of fallback.Player causes both eventPlayed and eventTitleSet. To avoid duplicates,
+	// accept only eventPlayed while the Player is on the air, and only the other events while a
+	// live source is on the air.
 	if live := p.Source == stations.SourcePresenter || p.Source == stations.SourceEncoder; p.Source == "" || live == (c == eventPlayed) {
 		return
 	}
@@ -162,7 +164,8 @@ func (l *PlayLog) add(ctx context.Context, id media.LiveID, c playEvent, title s
 	}
 }
 
-// save commits the unsaved entries of all streams. Those that fail are kept for the next call.
+// save commits the unsaved entries of all streams. Entries that cannot be saved are kept for the
+// next call.
 func (l *PlayLog) save(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, saveTimeout)
 	defer cancel()

@@ -54,9 +54,9 @@ type lineup struct {
 	programs []fallback.Program
 }
 
-// programsAt returns what to play at a time, in order of preference: the scheduled playlist, the
-// fallback and, as a last resort against dead air, the playlists of the other slots that are not
-// shows.
+// programsAt returns the programs to play at a given time, in order of preference. The scheduled
+// playlist comes first, and then the fallback. As a last resort against dead air, the playlists of
+// the other slots follow, except for slots that are shows.
 func (l *lineup) programsAt(stream *stations.Stream, now time.Time) ([]fallback.Program, error) {
 	schedule, minute := stream.Schedule, now.Truncate(time.Minute)
 	if !schedule.HasPlaylist() {

@@ -11,8 +11,8 @@ import (
 	"shoal/internal/media"
 )
 
-// maxNewRecording is the longest that a new recording can be when Shows.Recording first sees it. A
-// longer one began before the schedule was saved.
+// maxNewRecording is the maximum length of a recording that counts as new when Shows.Recording
+// first sees it. A longer recording began before the schedule was saved.
 const maxNewRecording = time.Minute
 
 // Shows gives each scheduled show a replay of its own. It implements register.Shows.
@@ -23,8 +23,8 @@ type Shows struct {
 }
 
 // Recording reports whether a stream is recording a show, and whether a show has started or ended
-// since the recording began. It is first called 30 s into a recording, which therefore belongs to a
-// show even if the presenter started it a little early.
+// since the recording began. It is first called 30 s into a recording. The recording is therefore
+// assigned to a show even if the presenter started a little early.
 func (s Shows) Recording(ctx context.Context, id media.LiveID) (show, over bool, err error) {
 	stream, err := s.Store.Get(ctx, id)
 	if err != nil || stream.Station == nil && stream.Schedule == nil {

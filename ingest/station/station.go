@@ -71,9 +71,10 @@ func (s *Service) Format(ctx context.Context, id media.LiveID) mpegaudio.Format 
 	return mpegaudio.Format{}
 }
 
-// StreamOf returns the stream whose title a stream key or a presenter's password may set, or
-// broadcast.ErrUnknownKey. For a presenter who is not on the air it returns "", so that their player
-// does not announce the tracks that they are only preparing.
+// StreamOf returns the stream that a password identifies, for setting its title. The password is a
+// stream key or a presenter's password; any other value gives broadcast.ErrUnknownKey. For a
+// presenter who is not on the air, StreamOf returns "", so that the presenter's software does not
+// announce tracks that are only being prepared.
 func (s *Service) StreamOf(ctx context.Context, password string) (media.LiveID, error) {
 	presenter, key, err := s.opts.Store.Login(ctx, password)
 	if presenter == "" {
@@ -91,8 +92,8 @@ func (s *Service) StreamOf(ctx context.Context, password string) (media.LiveID, 
 	return v.LiveID(), nil
 }
 
-// presenterStream returns the ID of the stream or its rehearsal, whichever the presenter is
-// connected to, or "" for neither.
+// presenterStream returns the ID of the stream that has the presenter as its source, checking both
+// the given stream and its rehearsal. It returns "" if the presenter is connected to neither.
 func (s *Service) presenterStream(ctx context.Context, id media.LiveID, presenter string) media.LiveID {
 	for _, id := range []media.LiveID{id, catalog.RehearsalID(id)} {
 		if status, _ := s.opts.Broadcasts.Inspect(ctx, id); sourceOf(&status) == stations.SourcePresenter && status.SourceName == presenter {
@@ -102,7 +103,7 @@ func (s *Service) presenterStream(ctx context.Context, id media.LiveID, presente
 	return ""
 }
 
-// sourceOf returns what feeds a broadcast, or "" if nothing does.
+// sourceOf returns the kind of source that feeds a broadcast, or "" if there is no source.
 func sourceOf(s *broadcast.Status) string {
 	switch {
 	case s.State != broadcast.Running:

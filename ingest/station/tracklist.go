@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// maxListed is how many of the log's last entries are searched for those of a replay.
+	// maxListed is how many of the log's last entries are searched for a replay's titles.
 	maxListed = 1000
 	// maxDescription, in bytes, stays within what PeerTube accepts.
 	maxDescription = 10_000
@@ -55,7 +55,7 @@ func (l *PlayLog) listTitles(ctx context.Context, video string) error {
 		if start < 0 {
 			start = len(plays)
 		}
-		if start > 0 { // it was playing at the cut
+		if start > 0 { // the previous title was still playing at the rollover
 			plays[start-1].Session, plays[start-1].Position = session.UUID, 0
 		}
 	}
@@ -74,7 +74,8 @@ func (l *PlayLog) listTitles(ctx context.Context, video string) error {
 
 var timeAtLineStart = regexp.MustCompile(`(?m)^\d{1,2}:\d{2}`)
 
-// trackList returns lines such as "1:02:03 Title" in ascending order, and no more than fit in size bytes.
+// trackList returns lines such as "1:02:03 Title" in ascending order. It stops before the result
+// would exceed the given size in bytes.
 func trackList(plays []stations.Play, length time.Duration, size int) string {
 	var listed []stations.Play
 	for _, p := range plays {

@@ -17,7 +17,8 @@ import (
 )
 
 const (
-	// reorderDelay is how long a missing packet is waited for, and requested every nackInterval.
+	// reorderDelay is how long the receiver waits for a missing packet. During that time it
+	// requests the packet again every nackInterval.
 	reorderDelay = 400 * time.Millisecond
 	nackInterval = 50 * time.Millisecond
 )

@@ -20,7 +20,7 @@ const (
 	// Chromium otherwise starts at 300 kbit/s, and changes the resolution several times as it ramps up.
 	videoPreferences = "x-google-start-bitrate=1500"
 	maxCodecName     = 32
-	// maxLayers is the main rendition and as many others as a session accepts.
+	// maxLayers allows for the main rendition plus the maximum number of alternates in a session.
 	maxLayers = 6
 )
 
@@ -69,7 +69,8 @@ func parseOffer(body []byte) (*offer, error) {
 }
 
 // acceptSimulcast returns the IDs of a track's layers (RFC 8853), and edits the description so that
-// pion answers with exactly those. It accepts all or none: OBS gives up if one is missing.
+// pion answers with exactly those. It accepts either all layers or none, because OBS gives up if a
+// layer is missing.
 func acceptSimulcast(kind pion.RTPCodecType, m *sdp.MediaDescription) (rids []string, err error) {
 	labeled := false // packets carry the ID of their layer
 	for _, a := range m.Attributes {
@@ -142,7 +143,7 @@ func formatAttribute(m *sdp.MediaDescription, key, payloadType string) string {
 }
 
 // addPreferences adds opusPreferences and videoPreferences to the format parameters of an SDP
-// answer, in which pion only repeats those of the offer.
+// answer. By itself, pion only repeats the parameters of the offer.
 func addPreferences(answer []byte) ([]byte, error) {
 	var d sdp.SessionDescription
 	if err := d.Unmarshal(answer); err != nil {

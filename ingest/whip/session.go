@@ -22,7 +22,8 @@ import (
 const (
 	// keyframeInterval is how often a keyframe is requested. Browsers send none unless asked.
 	keyframeInterval = 2 * time.Second
-	// deleteTimeout is how long a DELETE may follow the end of the connection. OBS closes first.
+	// deleteTimeout is how long a DELETE may follow the end of the connection. OBS closes the
+	// connection before it sends DELETE.
 	deleteTimeout = 2 * time.Second
 	// bitRateShare is the part of the bit rate limit that a sender is told it may use.
 	bitRateShare   = 0.8
@@ -56,7 +57,7 @@ type session struct {
 
 type trackID struct {
 	kind pion.RTPCodecType
-	rid  string // of a simulcast layer
+	rid  string // ID of a simulcast layer
 }
 
 type track struct {
@@ -185,7 +186,7 @@ func (p *session) readTrack(remote *pion.TrackRemote, receiver *pion.RTPReceiver
 	}
 }
 
-// maxReadFailures consecutive errors end a reader. A single one may be a malformed packet.
+// maxReadFailures consecutive errors end a reader. A single error may be a malformed packet.
 const maxReadFailures = 100
 
 // run receives media until the connection ends, and then closes the session.
@@ -234,11 +235,11 @@ func (p *session) receive() error {
 	}
 }
 
-// write passes a packet or report to its track. It ignores packets with a different SSRC from the
-// track's first.
+// write passes a packet or report to its track. It ignores packets whose SSRC differs from the SSRC
+// of the track's first packet.
 func (p *session) write(in trackPacket) (err error) {
 	defer func() {
-		if v := recover(); v != nil { // a bug in a codec parser must cost one stream, not the node
+		if v := recover(); v != nil { // a bug in a codec parser must end only this stream, not crash the node
 			err = fmt.Errorf("%w: %v", rtp.ErrMalformed, v)
 		}
 	}()

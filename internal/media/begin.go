@@ -24,22 +24,23 @@ type Position struct {
 	Discontinuity bool   // segments were published before
 	// DiscontinuitySequence is the number of discontinuities so far.
 	DiscontinuitySequence uint64
-	PartTarget            time.Duration // of the main rendition; constant for a stream, 0 until set
+	PartTarget            time.Duration // part target of the main rendition; constant for a stream, 0 until set
 	// AudioPartTarget is the same for the audio-only rendition.
 	AudioPartTarget time.Duration
 	Omitted         Omitted
 }
 
 // Omitted counts the segments and discontinuities that classic (not low-latency) HLS playlists have
-// left out, and so how far their sequence numbers lag behind. It is not persisted: starting again
-// from zero only makes those numbers skip ahead.
+// left out. The counts are how far the sequence numbers of those playlists lag behind the stream's.
+// It is not persisted, because starting again from zero only makes those numbers skip ahead.
 type Omitted struct {
-	Segments        uint64 `json:"segments,omitempty"`        // merged into their predecessor
-	Discontinuities uint64 `json:"discontinuities,omitempty"` // across which the media continued
+	Segments        uint64 `json:"segments,omitempty"`        // segments that were merged into the previous segment
+	Discontinuities uint64 `json:"discontinuities,omitempty"` // discontinuities where the media continued seamlessly
 	// Fillers counts the filler segments that those playlists have added during breaks; see
 	// Init.Fillers. Losing it would make the media sequence number decrease.
 	Fillers uint64 `json:"fillers,omitempty"`
-	// Away is how long the encoder has been absent, during a break that gets filler segments.
+	// Away is how long the encoder has been disconnected. It is set only during a break that gets
+	// filler segments.
 	Away time.Duration `json:"away,omitempty"`
 }
 

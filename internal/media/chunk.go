@@ -16,7 +16,7 @@ type Chunk struct {
 	Track       uint32
 	DTS         int64  // tfdt: decode time of the first sample, in the track's timescale
 	Duration    int64  // sum of the samples' durations, in the track's timescale
-	Timescale   uint32 // of the track, so that a chunk is self-contained
+	Timescale   uint32 // timescale of the track, so that a chunk is self-contained
 	Independent bool   // a decoder may start at its first sample
 
 	Segment     uint64 // media sequence number of the segment that it belongs to
@@ -25,7 +25,7 @@ type Chunk struct {
 	EndsSegment bool   // the chunk is known to be the last of its segment
 
 	// Data is the moof and mdat. It is immutable. If the bytes are only on another node, Data is
-	// nil and Elsewhere is their length.
+	// nil and Elsewhere is their length. Elsewhere is 0 for a chunk whose bytes are on this node.
 	Data      []byte
 	Elsewhere int
 }

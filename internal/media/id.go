@@ -37,9 +37,9 @@ func NewLiveID() LiveID { return LiveID(uuid.NewString()) }
 // cluster/session creates epochs. All segmented media carries its epoch, and a receiver that has
 // seen a higher epoch drops media with a lower one.
 type Epoch struct {
-	N    uint64 // settled claims so far
-	P    uint32 // provisional claims on top of N; 0 when settled
-	Node string // node that made a provisional claim; empty when settled
+	N    uint64 // N is the number of settled claims so far.
+	P    uint32 // P is the number of provisional claims since then; 0 when settled.
+	Node string // Node made the provisional claim; empty when settled.
 }
 
 // Compare orders epochs by N, then P, then Node: (7,0) < (7,1,A) < (7,2,B) < (8,0).

@@ -17,8 +17,8 @@ const (
 // ReasonFallback is the Reason of every Init of a stream's fallback.
 const ReasonFallback = "fallback"
 
-// Init describes a run of chunks that share a decoder configuration. One starts each epoch and
-// follows each discontinuity, and it applies to all chunks until the next Init.
+// Init describes a run of chunks that share a decoder configuration. There is one Init at the start
+// of each epoch and one after each discontinuity. Each applies to all chunks until the next Init.
 type Init struct {
 	Live  LiveID
 	Epoch Epoch
@@ -26,8 +26,9 @@ type Init struct {
 
 	Tracks []Track
 	// Alternates are the renditions other than Main and AudioOnly. They share Main's segment
-	// boundaries and, if they have video, its part boundaries. A live.Stream keeps each in a child
-	// stream with an Init of its own, so the Init of Main lists none and older nodes can relay it.
+	// boundaries and, if they have video, its part boundaries. A live.Stream keeps each alternate
+	// in a child stream with an Init of its own, so the Init of Main lists none and older nodes can
+	// relay it.
 	Alternates []Rendition
 	// PartTarget and AudioPartTarget are the PART-TARGET of the main and audio-only renditions. A
 	// stream's first Init fixes them.
@@ -49,7 +50,7 @@ type Init struct {
 	// Date is the wall-clock time of Start, from the arrival of the first unit, and the base of
 	// EXT-X-PROGRAM-DATE-TIME.
 	Date time.Time
-	// Start is the decode time, on the epoch's clock, that Date belongs to.
+	// Start is the decode time that corresponds to Date, on the epoch's clock.
 	Start time.Duration
 
 	// Data holds ftyp+moov per rendition. Immutable.

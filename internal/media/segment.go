@@ -31,7 +31,7 @@ type Segment struct {
 	DiscontinuitySequence uint64
 	Date                  time.Time     // EXT-X-PROGRAM-DATE-TIME
 	Start                 time.Duration // decode time, on the epoch's clock
-	Duration              time.Duration // of the parts that it has so far
+	Duration              time.Duration // total duration of the parts that it has so far
 	Parts                 []*Part
 	Complete              bool // no part will be added
 	// Independent reports that video starts with a random access point. It is always true for audio only.
@@ -99,8 +99,8 @@ func (s *Segment) Absent() bool {
 	return false
 }
 
-// Merge returns the concatenation of one or more consecutive complete segments, under the number of
-// the first. No media is copied, and all results for the same segments share their hash.
+// Merge returns the concatenation of one or more consecutive complete segments, numbered like the
+// first segment. No media is copied, and all results for the same segments share their hash.
 func Merge(segments []*Segment) *Segment {
 	if len(segments) == 1 {
 		return segments[0]

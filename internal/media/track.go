@@ -68,9 +68,9 @@ type Track struct {
 	Timescale uint32 // ticks per second: 90,000 for video, the sample rate for audio
 	Language  string // ISO 639-2, "und" if unknown
 
-	Width, Height int     // of video as displayed, in square pixels; 0 if unknown
-	FrameRate     float64 // of video, declared, per second; 0 if unknown
-	Channels      int     // of audio; 0 if unknown
+	Width, Height int     // size of video as displayed, in square pixels; 0 if unknown
+	FrameRate     float64 // declared video frames per second; 0 if unknown
+	Channels      int     // channel count of audio; 0 if unknown
 	Bitrate       int     // declared, in bit/s; 0 if unknown
 }
 

@@ -17,7 +17,7 @@ const (
 )
 
 // budget is a token bucket for the whole cluster. Every node keeps its own copy, and charges it
-// with what the other nodes report to have sent.
+// with the bytes that the other nodes report having sent.
 type budget struct {
 	mu      sync.Mutex
 	used    float64 // bytes; drains at the budget's rate
@@ -91,7 +91,8 @@ func (p *Proxy) syncBudget() {
 	b := &p.budget
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	// After an idle period, only the recent share of the difference still counts.
+	// After an idle period, the totals span more than budgetBurst. Charge only the fraction that
+	// falls within the last budgetBurst.
 	recent := min(1, budgetBurst.Seconds()/time.Since(b.synced).Seconds())
 	for node, total := range sent {
 		if before, ok := b.sent[node]; ok && total > before {

@@ -18,26 +18,26 @@ const (
 )
 
 // Cache is the memory that an Edge and a Proxy share. When it is full, the least recently used
-// block of either is evicted.
+// block is evicted, whichever of the two cached it.
 type Cache struct {
 	limit int64
 
 	mu    sync.Mutex // also guards the state of the stores and their owners
-	order lru.List   // of entries, most recently used first
+	order lru.List   // list of entries, most recently used first
 	size  int64
 }
 
 // NewCache returns a Cache of limit bytes.
 func NewCache(limit int64) *Cache { return &Cache{limit: limit} }
 
-// store is the share of a Cache that belongs to one Edge or Proxy. It holds their blocks, the
-// pieces in which files are cached, and runs their fetches.
+// store is the share of a Cache that belongs to one Edge or Proxy. It holds its owner's blocks and
+// runs its owner's fetches. A block is one cached piece of a file.
 type store struct {
 	*Cache
 	hostLimit   int64         // bytes per host; 0 for no limit
-	idleTimeout time.Duration // after which a sweep drops an entry
+	idleTimeout time.Duration // a sweep drops entries that are unused for this long
 	afterSweep  func()
-	ctx         context.Context // of all fetches; canceled under mu
+	ctx         context.Context // parent of all fetches; canceled while holding mu
 	cancel      context.CancelFunc
 	tasks       sync.WaitGroup
 
@@ -109,9 +109,9 @@ func (s *store) cached(key cacheKey) *entry {
 	return e
 }
 
-// startLoad adds an entry and fills it in the background with the result of load, which gets the
-// expired copy if there is one. Until then, the entry counts as reserve bytes. The caller holds
-// s.mu, and must release the entry.
+// startLoad adds an entry and fills it in the background with the result of load. The load function
+// receives the expired copy, if there is one. Until it returns, the entry's size is the reserve
+// argument, in bytes. The caller holds s.mu, and must release the entry.
 func (s *store) startLoad(key cacheKey, reserve int64, load func(e *entry, old object) object) (*entry, *failure) {
 	if s.ctx.Err() != nil {
 		return nil, errShutdown
@@ -141,8 +141,8 @@ func (s *store) startLoad(key cacheKey, reserve int64, load func(e *entry, old o
 	return s.cached(key), nil
 }
 
-// await waits until an entry is loaded, and releases it if that fails. The fetch outlasts the
-// timeout, for the viewer's next attempt.
+// await waits until an entry is loaded, and releases it if that fails. The fetch continues after
+// the timeout, so that the viewer's next attempt can use its result.
 func (s *store) await(ctx context.Context, e *entry, timeout time.Duration) (f *failure) {
 	if !e.loaded() {
 		f = s.wait(ctx, e.done, timeout)
@@ -189,8 +189,8 @@ func (s *store) expire(key cacheKey) bool {
 }
 
 // makeRoom evicts the least recently used entries that have no readers until n more bytes from host
-// fit, and reports whether they do. The caller holds s.mu, as for remove, freeIfUnused, resize and
-// scheduleSweep.
+// fit, and reports whether it freed enough. The caller must hold s.mu. The same applies to remove,
+// freeIfUnused, resize and scheduleSweep.
 func (s *store) makeRoom(host string, n int64) bool {
 	for element := s.order.Back(); ; {
 		full, hostFull := s.size+n > s.limit, s.hostLimit > 0 && s.hosts[host]+n > s.hostLimit

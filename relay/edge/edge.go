@@ -36,7 +36,8 @@ type Video struct {
 	// Playlist is the URL of its multivariant playlist. All its files are in the same directory.
 	Playlist string
 	Live     bool
-	// Since distinguishes successive broadcasts with the same ID, which may reuse file names.
+	// Since identifies the start of the broadcast. It distinguishes successive broadcasts with the
+	// same ID, which may reuse file names.
 	Since int64
 }
 

@@ -33,7 +33,7 @@ type series struct {
 // series.first+i.
 type seriesMembers struct {
 	bits     uint64
-	lastUsed time.Time // when one was last listed or requested
+	lastUsed time.Time // when a file of the series was last listed or requested
 }
 
 // seriesOf returns a file's series, and the bit that stands for the file in it.
@@ -60,7 +60,7 @@ func (f fileSet) put(s series, bits uint64) bool {
 	return true
 }
 
-// merge drops the unused series, and adds as many of the listed ones as fit.
+// merge drops the unused series from f, and then copies as many series as fit from the other set.
 func (f fileSet) merge(listed fileSet) {
 	maps.DeleteFunc(f, func(_ series, m seriesMembers) bool { return time.Since(m.lastUsed) >= idleTTL })
 	for s, m := range listed {

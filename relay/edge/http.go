@@ -33,8 +33,8 @@ var (
 	unavailable  = &httpd.Error{Status: http.StatusServiceUnavailable, Message: "mirror temporarily unavailable: play the video from its origin instance"}
 )
 
-// acceptRead sets the CORS headers and reports whether r is a GET or HEAD. It answers other
-// requests.
+// acceptRead sets the CORS headers and reports whether r is a GET or HEAD. For any other method, it
+// writes the response itself.
 func acceptRead(w http.ResponseWriter, r *http.Request) bool {
 	h := w.Header()
 	allowCrossOrigin(h.Set)
@@ -73,14 +73,15 @@ func (e *Edge) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// serve sends a file, or writes nothing and returns the reason.
+// serve sends a file. On failure, it writes nothing and returns the reason.
 func (e *Edge) serve(w http.ResponseWriter, r *http.Request) *failure {
 	uuid, name, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, Prefix), "/")
 	if !fileNamePattern.MatchString(name) {
 		return errNotFound
 	}
-	// A mirror fetches playlists without m3u8.MirrorQuery, so they lack the suffix that PeerTube's
-	// players request. They list no fillers either, so a request for one fails without waiting.
+	// A mirror fetches playlists without m3u8.MirrorQuery, so the file names in them lack the
+	// suffix that PeerTube's players request. These playlists list no fillers either, so a request
+	// for a filler fails without waiting.
 	name = m3u8.TrimMirrorSuffix(name)
 	if d, ok := m3u8.ParseDerived(name); ok && d.Filler > 0 {
 		return errNotFound

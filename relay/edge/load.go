@@ -14,8 +14,9 @@ const (
 	maxOriginFetches = 32
 )
 
-// acquire returns the entry for a block, and starts to fetch it if necessary. owner returns the
-// node to fetch from, or "" for the origin. Unless it fails, the caller must release the entry.
+// acquire returns the entry for a block, and starts to fetch it if necessary. The owner callback
+// returns the node that should supply the block, or "" for the origin. On success, the caller must
+// release the entry.
 func (p *Proxy) acquire(u *upstream, b block, owner func() string) (*entry, *failure) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -36,10 +37,10 @@ func (p *Proxy) acquire(u *upstream, b block, owner func() string) (*entry, *fai
 	return e, f
 }
 
-// get returns a block for a viewer. Unless it fails, the caller must release it.
+// get returns a block for a viewer. On success, the caller must release the entry.
 func (p *Proxy) get(ctx context.Context, u *upstream, b block) (*entry, *failure) {
 	e, f := p.getWithin(ctx, u, b, viewerWaitTimeout)
-	if f == errTimeout || f == errOverloaded { // load reports the others
+	if f == errTimeout || f == errOverloaded { // load reports all other failures
 		p.report(u, b.Name, f)
 	}
 	return e, f
@@ -54,7 +55,8 @@ func (p *Proxy) getWithin(ctx context.Context, u *upstream, b block, timeout tim
 	return e, p.await(ctx, e, timeout)
 }
 
-// load fetches an entry's block from the node that owns its stream, or else from the origin.
+// load fetches an entry's block from the node that owns its stream. If this node is the owner or
+// the owner cannot supply the block, it fetches from the origin.
 func (p *Proxy) load(u *upstream, e *entry, old object, owner string) object {
 	b := e.key.block
 	p.mu.Lock()
@@ -83,10 +85,10 @@ func (p *Proxy) load(u *upstream, e *entry, old object, owner string) object {
 	return o
 }
 
-// expireListed revalidates the files that a changed playlist may have made stale. If a newly listed
-// file is already cached, that copy was incomplete or belongs to an earlier broadcast, whose init
-// segment is stale too. All listed files then expire. They also do if the playlist has byte ranges,
-// because such a live stream appends to its files.
+// expireListed expires the cached files that a changed playlist may have made stale. If a newly
+// listed file is already cached, the cached copy is either incomplete or from an earlier broadcast.
+// In the second case the init segment is stale too, so all listed files expire. All files also
+// expire if the playlist has byte ranges, because such a live stream appends to its files.
 func (p *Proxy) expireListed(u *upstream, name string, before, after []byte) {
 	expire := func(file string) bool { return p.expire(u.key(block{Name: file})) }
 	expire(path.Join(path.Dir(name), hashesName))

@@ -13,10 +13,10 @@ import (
 
 const (
 	// liveBlockSize (4 s at 8 Mbit/s) is almost always a whole segment. A recording's blocks are
-	// smaller, because a viewer who needs only a few seconds must wait for a whole one.
+	// smaller, because a viewer who needs only a few seconds must wait for a whole block.
 	liveBlockSize = 4 << 20
-	// liveTTL is the maximum age of a live stream's media playlist. playlistTTL is that of other
-	// playlists, which change at most with a new encoder.
+	// liveTTL is the maximum age of a live stream's media playlist. playlistTTL is the maximum age
+	// of all other playlists, which change only when a new encoder connects.
 	liveTTL, playlistTTL = time.Second, 30 * time.Second
 )
 
@@ -28,7 +28,7 @@ type request struct {
 	deadline time.Time
 }
 
-// get returns a block of a media file or a playlist. Unless it fails, the caller must release it.
+// get returns a block of a media file or a playlist. On success, the caller must release the entry.
 func (e *Edge) get(ctx context.Context, v *video, b block) (*entry, *failure) {
 	if !e.acquireSlot(v) {
 		return nil, errOverloaded
@@ -55,7 +55,7 @@ func (e *Edge) get(ctx context.Context, v *video, b block) (*entry, *failure) {
 	}
 }
 
-// playlist returns the multivariant playlist, or one that it lists.
+// playlist returns the multivariant playlist, or one of the media playlists listed in it.
 func (r request) playlist(name string) (*entry, *failure) {
 	if name != r.video.masterName() {
 		names, f := r.mediaPlaylists()
@@ -77,8 +77,8 @@ func (r request) mediaPlaylists() ([]string, *failure) {
 	return r.video.playlists, nil
 }
 
-// awaitListing waits until a playlist lists a file. The playlists' TTL limits how often that makes
-// the origin send them.
+// awaitListing waits until a playlist lists a file. It reloads the playlists meanwhile, but their
+// TTL limits how often they are fetched from the origin.
 func (r request) awaitListing(name string) *failure {
 	for !r.isListed(name) {
 		complete := r.refreshPlaylists() == nil && !r.video.Live // a recording's playlists do not grow
@@ -133,7 +133,7 @@ func (r request) awaitBlock(b block) (*entry, *failure) {
 	return e, r.await(r.viewer, e, time.Until(r.deadline))
 }
 
-// pause waits for d, and fails if the request must end first.
+// pause sleeps for the duration d. It fails if the request times out or is canceled first.
 func (r request) pause(d time.Duration) *failure {
 	remaining := time.Until(r.deadline)
 	if f := r.wait(r.viewer, nil, min(d, remaining)); f != errTimeout || remaining <= d {
@@ -152,7 +152,7 @@ func (e *Edge) acquire(v *video, b block) (*entry, *failure) {
 	}
 	load, reserve := e.loadPlaylist, int64(0)
 	if isMedia(b.Name) {
-		load, reserve = e.loadMedia, v.blockSize() // which limits the fetches from a slow host
+		load, reserve = e.loadMedia, v.blockSize() // the reservation limits the fetches from a slow host
 	}
 	started, f := e.startLoad(v.key(b), reserve, func(*entry, object) object { return load(v, b) })
 	if f == errOverloaded {
@@ -161,7 +161,7 @@ func (e *Edge) acquire(v *video, b block) (*entry, *failure) {
 	return started, f
 }
 
-// loadPlaylist fetches and rewrites a playlist, and allows requests for what it lists.
+// loadPlaylist fetches and rewrites a playlist, and allows requests for the files listed in it.
 func (e *Edge) loadPlaylist(v *video, b block) object {
 	start, limit, ttl := time.Now(), int64(maxPlaylistSize), playlistTTL
 	if v.Live {
@@ -192,7 +192,7 @@ func (e *Edge) loadPlaylist(v *video, b block) object {
 	return object{Version: version{Size: int64(len(data))}, TTL: ttl - time.Since(start), data: data}
 }
 
-// loadMedia fetches a block of a media file, whose version is its size.
+// loadMedia fetches a block of a media file. The file's size serves as its version.
 func (e *Edge) loadMedia(v *video, b block) object {
 	from, n := b.Number*v.blockSize(), v.blockSize()
 	got, err := e.fetch(v, fetch.Request{Limit: n, Range: fmt.Sprintf("bytes=%d-%d", from, from+n-1)}, b.Name)

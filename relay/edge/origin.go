@@ -20,7 +20,7 @@ const (
 	ProxyPrefix = "/edge/"
 
 	peerTubePath  = "/static/streaming-playlists/hls/"
-	hashesName    = "segments-sha256.json" // recordings put a UUID before it
+	hashesName    = "segments-sha256.json" // a recording's file has a UUID as a prefix
 	playlistType  = "application/vnd.apple.mpegurl"
 	hashesType    = "application/json"
 	maxDepth      = 8 // directories below an origin's path
@@ -94,8 +94,8 @@ func (o Origin) normalize(allowHTTP bool) (Origin, *SettingError) {
 	return o, nil
 }
 
-// localNetworks returns the origin's address if the administrator entered a private one literally.
-// Host names get no such exception, because someone else controls what they resolve to.
+// localNetworks returns the origin's address if the administrator entered a literal private IP
+// address. Host names get no such exception, because someone else controls their DNS records.
 func (o Origin) localNetworks() []netip.Prefix {
 	u, err := url.Parse(o.URL)
 	if err != nil {
@@ -144,10 +144,10 @@ func contentType(name string) (string, *failure) {
 	return "", errNotServed
 }
 
-// nginxLines is the template of an origin's nginx configuration. The test is made at server level,
-// so it does not depend on the order of the origin's locations, and other requests reach them
-// unchanged. Only a location can add the CORS header that players on other sites need in order to
-// follow the redirect.
+// nginxLines is the template of an origin's nginx configuration. The condition is evaluated at
+// server level, so it does not depend on the order of the origin's location blocks, and other
+// requests reach those blocks unchanged. Only a location can add the CORS header that players on
+// other sites need in order to follow the redirect.
 const nginxLines = `# Redirect public HLS files to Shoal. Put these lines in the server block.
 # To switch back, delete them and reload nginx.
 # Not redirected: private directories, requests with a query or credentials, and Shoal's own.

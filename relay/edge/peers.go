@@ -25,7 +25,7 @@ var (
 	totalsService = rpc.Service{Name: Service, Timeout: peerTimeout, MaxSize: maxWholeFileSize, NoNewline: true}
 )
 
-// Cluster connects a Proxy to those of the other nodes.
+// Cluster connects a Proxy to the proxies of the other nodes.
 type Cluster interface {
 	Self() string
 	// Online returns the reachable nodes that carry media, which may include this one.
@@ -35,7 +35,7 @@ type Cluster interface {
 
 // peerRequest asks for a block, or for the node's totals if Route is empty.
 type peerRequest struct {
-	Route string // of the origin
+	Route string // identifies the origin; see Origin.route
 	Block block
 	Have  version // the caller's version; the reply omits the data if it is still current
 }
@@ -47,7 +47,7 @@ type peerReply struct {
 	Totals []Totals
 }
 
-// owner returns the node that fetches a block's stream from the origin, or "" for this one.
+// owner returns the node that fetches a block's stream from the origin, or "" if this node does.
 func (p *Proxy) owner(u *upstream, b block) string {
 	ranked := rendezvous.Rank(u.Base()+b.stream(), p.o.Cluster.Online())
 	if len(ranked) == 0 || ranked[0] == p.o.Cluster.Self() {
@@ -56,8 +56,9 @@ func (p *Proxy) owner(u *upstream, b block) string {
 	return ranked[0]
 }
 
-// fetchFromPeer returns an error if the caller has to ask the origin itself. The origin's own
-// failures are part of the object.
+// fetchFromPeer requests a block from another node. It returns an error if the caller has to fetch
+// the block from the origin instead. A failure of the origin is not an error here; it is returned
+// in object.Failure.
 func (p *Proxy) fetchFromPeer(node string, u *upstream, b block, old object) (object, error) {
 	if node == "" {
 		return object{}, errors.ErrUnsupported

@@ -28,7 +28,8 @@ type ProxyOptions struct {
 	// "Shoal/".
 	Fetch   fetch.Options
 	Cluster Cluster
-	// Cache may be shared with an Edge. If it is nil, the Proxy has its own, of CacheSize bytes.
+	// Cache may be shared with an Edge. If it is nil, the Proxy creates a private cache of
+	// CacheSize bytes.
 	Cache     *Cache
 	CacheSize int64
 	// TotalsFile keeps the byte counts across restarts.
@@ -66,7 +67,7 @@ func (p *Proxy) Close() {
 	}
 }
 
-// upstream returns the state of an origin. Each has its own connections.
+// upstream returns the state of an origin. Each origin has its own connections.
 func (p *Proxy) upstream(o Origin) *upstream {
 	o.Paused = false
 	p.mu.Lock()
@@ -137,7 +138,7 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_, _ = w.Write(httpd.Problem(f.Status, f.Message))
 }
 
-// serve sends a file, or writes nothing and returns the reason.
+// serve sends a file. On failure, it writes nothing and returns the reason.
 func (p *Proxy) serve(w http.ResponseWriter, r *http.Request, t target) *failure {
 	if strings.HasSuffix(r.URL.RawQuery, directQuery) || strings.HasSuffix(r.UserAgent(), agentSuffix) {
 		return errLoop
@@ -157,8 +158,8 @@ func (p *Proxy) serve(w http.ResponseWriter, r *http.Request, t target) *failure
 	return out.serve(r, t.setHeaders(first, w.Header().Set))
 }
 
-// laterBlock returns a block after a file's first. It checks that the file is still served and
-// unchanged, so that a long download ends otherwise. It also updates the target's budget.
+// laterBlock returns any block of a file other than block 0. It fails if the file has changed or is
+// no longer served, which aborts a long download. It also updates the target's budget.
 func (p *Proxy) laterBlock(r *http.Request, t *target, b block) (*entry, *failure) {
 	current, f := p.resolve(r.Context(), r.URL.Path)
 	if f != nil {

@@ -17,7 +17,8 @@ type transfer struct {
 	blockSize int64
 	// nextBlock returns a block after the first.
 	nextBlock func(block) (*entry, *failure)
-	// charge, if set, is called before n of the remaining bytes are sent, and may refuse them.
+	// charge, if set, is called before each write with the write's size and the number of bytes
+	// remaining. It may refuse the write.
 	charge func(n, remaining int64) *failure
 	count  func(sent int) // records the bytes sent
 
@@ -27,7 +28,8 @@ type transfer struct {
 	failure  *failure
 }
 
-// serve sends the file, or writes nothing and returns the reason. It releases the first block.
+// serve sends the file. If it fails before sending anything, it returns the reason. It releases the
+// first block.
 func (t *transfer) serve(r *http.Request, size int64) *failure {
 	defer t.release()
 	if strings.Contains(r.Header.Get("Range"), ",") {
@@ -89,7 +91,7 @@ func (t *transfer) ReadFrom(r io.Reader) (sent int64, err error) {
 // sendBlock sends up to length bytes from the block that contains offset.
 func (t *transfer) sendBlock(b block, offset, length int64) (int, error) {
 	if t.current.key.Number > 0 || offset >= int64(len(t.current.data)) {
-		t.release() // first, so that a full cache has room for the next
+		t.release() // release first, so that a full cache has room for the next block
 		b.Number, offset = offset/t.blockSize, offset%t.blockSize
 		e, f := t.nextBlock(b)
 		if t.failure = f; f != nil {

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// Files are fetched in blocks, so that none is too large for memory.
+	// Files are fetched in blocks, so that a large file never has to fit in memory.
 	blockSize   = 1 << 20
 	maxFileSize = 1 << 40 // bytes
 	// maxWholeFileSize limits playlists, hash lists, and files from servers that ignore Range.
@@ -33,7 +33,7 @@ const (
 	textTTL      = 500 * time.Millisecond // PeerTube's player retries a missing hash at this interval
 	// Failures are cached, so that clients cannot cause unlimited requests to the origin.
 	failureTTL = time.Second
-	// Later blocks are valid for as long as the first one has the same version.
+	// Later blocks are valid for as long as block 0 has the same version.
 	blockTTL = time.Hour
 )
 
@@ -138,8 +138,8 @@ func (u *upstream) unchanged(ctx context.Context, name string, v version) bool {
 	return err == nil && validator(got.Header) == v.Validator && got.Header.Get("Content-Length") == strconv.FormatInt(v.Size, 10)
 }
 
-// request sends r to the origin. It passes on nothing of a viewer's request but the file's name,
-// and follows no redirect.
+// request sends r to the origin. It forwards only the file's name from the viewer's request, and
+// follows no redirect.
 func (u *upstream) request(ctx context.Context, r fetch.Request, name string) (*fetch.Response, error) {
 	r.URL, r.Timeout, r.NoRedirects = u.Base()+name, fetchTimeout, true
 	got, err := fetchResuming(ctx, u.client, r)
@@ -158,8 +158,8 @@ func validator(h http.Header) uint32 {
 	return crc32.ChecksumIEEE([]byte(h.Get("Etag") + h.Get("Last-Modified")))
 }
 
-// rewritePlaylist points the URIs that edge mode serves at this instance, and the rest at their
-// servers.
+// rewritePlaylist rewrites a playlist's URIs. The URIs of files that edge mode serves point to this
+// instance afterwards. All other URIs become absolute.
 func (u *upstream) rewritePlaylist(name string, data []byte) ([]byte, error) {
 	base, err := url.Parse(u.Base() + name)
 	if err != nil {
@@ -200,8 +200,8 @@ func (u *upstream) listedFiles(name string, data []byte) map[string]bool {
 
 var errRange = errors.New("response does not match the requested range")
 
-// validateRange validates the response to a request for up to limit bytes at offset from, and
-// returns the size of the whole file.
+// validateRange validates the response to a request for a byte range, given as an offset and a
+// maximum length. It returns the size of the whole file.
 func validateRange(got *fetch.Response, from, limit int64) (size int64, err error) {
 	n := int64(len(got.Body))
 	if got.Status == http.StatusOK && from == 0 { // the server ignores Range
@@ -215,8 +215,8 @@ func validateRange(got *fetch.Response, from, limit int64) (size int64, err erro
 	return size, nil
 }
 
-// parseRange checks that a Content-Range header (RFC 9110, section 14.4) describes n bytes at
-// offset from, and returns the size of the whole file.
+// parseRange checks that a Content-Range header (RFC 9110, section 14.4) describes n bytes at the
+// given offset, and returns the size of the whole file.
 func parseRange(s string, from, n int64) (size int64, err error) {
 	all, ok := strings.CutPrefix(s, fmt.Sprintf("bytes %d-%d/", from, from+n-1))
 	if !ok {

@@ -30,7 +30,8 @@ type Member struct {
 	Slots int
 	// Spare is how many more children it accepts if no other member has a slot.
 	Spare int
-	// Early places it before the other members that have slots, because it needs the stream anyway.
+	// Early marks a member that needs the stream anyway. If it has slots, it is placed before all
+	// other members.
 	Early bool
 }
 
@@ -49,8 +50,8 @@ func Slots(uplink, stream int64) int {
 // Plan returns the index of each member's parent. The first member is the root, and the order of the
 // others breaks ties.
 //
-// Members with more slots are placed first, each where the stream arrives soonest. The root exceeds
-// its slots only for members that nobody else can feed.
+// Members with more slots are placed first. Each member gets the parent through which the stream
+// reaches it soonest. The root exceeds its slots only for members that no other member can feed.
 func Plan(members []Member, rtt RTT) (parents []int) { return plan(members, rtt, nil) }
 
 // Replan is like Plan, but members keep their previous parents if they can, because a member that
@@ -124,7 +125,7 @@ const (
 	full                    // there is no room
 )
 
-// position is a member's place in the tree, and the room that it has used.
+// position is a member's place in the tree, and the number of children that it feeds.
 type position struct {
 	parent, depth        int
 	delay                time.Duration // sum of the links' costs from the root
@@ -163,7 +164,8 @@ func (t *tree) order() []int {
 }
 
 // placeAll places members in vacancies no worse than limit, and returns those that remain. It stops
-// after one has exceeded a parent's slots, because that member may have room for the others.
+// as soon as a placement exceeds a parent's slots, because the newly placed member may have room
+// for the others.
 func (t *tree) placeAll(waiting []int, limit vacancy) (rest []int) {
 	for i, child := range waiting {
 		if t.positions[child].parent != None {
@@ -178,7 +180,7 @@ func (t *tree) placeAll(waiting []int, limit vacancy) (rest []int) {
 	return rest
 }
 
-// reattach gives a member its previous children, as far as it has room.
+// reattach gives a member its previous children, as long as it has room for them.
 func (t *tree) reattach(parent int) {
 	for _, child := range t.positions[parent].previous {
 		if t.positions[child].parent == None {
@@ -187,7 +189,8 @@ func (t *tree) reattach(parent int) {
 	}
 }
 
-// place gives child the best of the candidates whose vacancy is no worse than limit, if there is one.
+// place attaches a child to the best candidate parent, and reports whether it found one. It skips
+// candidates whose vacancy is worse than the limit.
 func (t *tree) place(child int, limit vacancy, candidates []int) bool {
 	best, kind, delay := None, limit, time.Duration(0)
 	for _, parent := range candidates {

@@ -15,9 +15,9 @@ var serverFull = bodyRefusal(relay.ErrFull.Status, relay.ErrFull.Problem(), []st
 // Limit applies a node's budgets to new viewers. It must be called before the server is used.
 func (s *Server) Limit(c relay.Capacity) { s.capacity = c }
 
-// refusesNewViewer reports whether a is a multivariant playlist that must be withheld because the
-// node is full. Only a player that is starting requests it, so the viewers who are playing are
-// never refused.
+// refusesNewViewer reports whether the answer is a multivariant playlist that must be withheld
+// because the node is full. Players request that playlist only when they start, so existing viewers
+// are never refused.
 func (s *Server) refusesNewViewer(q *Request, a *Answer) bool {
 	if a.kind != masterKind || a.Status != http.StatusOK || q.Method != http.MethodGet {
 		return false

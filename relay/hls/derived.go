@@ -20,7 +20,8 @@ func (s *Server) derivedFile(ctx context.Context, t *target) Answer {
 		return archiveFallback(notOnNode, t)
 	}
 	find, breaks := s.originals(ctx, stream, w), stream.Breaks()
-	// The cache may hold what the gate has since withheld.
+	// Check the window first, because the cache may hold files that the gate has withheld since
+	// they were built.
 	if _, ok := find(t.name); !ok || t.derived.Filler > 0 && !breaks.HasFiller(t.name.Number, t.derived.Filler) {
 		return archiveFallback(notOnNode, t)
 	}
@@ -48,8 +49,8 @@ func (s *Server) originals(ctx context.Context, stream *live.Stream, w *live.Win
 		o := OriginalOf(w.Rendition, g)
 		if f, ok := s.hub.(Fetcher); ok && g.Absent() {
 			o.Read = func() ([]byte, error) {
-				// Other viewers may be waiting for the result, so this one's departure must not end
-				// it.
+				// Other viewers may be waiting for the result, so the fetch must continue if this
+				// viewer disconnects.
 				ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), HoldFor)
 				defer cancel()
 				defer context.AfterFunc(s.stopping, cancel)()
@@ -64,8 +65,9 @@ func (s *Server) originals(ctx context.Context, stream *live.Stream, w *live.Win
 	}
 }
 
-// appendDerivedHashes appends the hashes of a window's MPEG-TS segments, newest first, for as long
-// as ctx lasts. It includes the unlisted ones that a lagging player may still be loading.
+// appendDerivedHashes appends the hashes of a window's MPEG-TS segments, newest first, until ctx is
+// canceled. It includes segments that are no longer listed, because a lagging player may still be
+// loading them.
 func (s *Server) appendDerivedHashes(ctx context.Context, b []byte, stream *live.Stream, w *live.Window) []byte {
 	all, find := w.Merged(), s.originals(ctx, stream, w)
 	for i := len(all) - 1; i >= 0 && ctx.Err() == nil; i-- {

@@ -60,7 +60,7 @@ type Deriver struct {
 
 	mu    sync.Mutex
 	files *simplelru.LRU[string, []byte]
-	size  int // of files, in bytes
+	size  int // total size of the cached files, in bytes
 }
 
 // NewDeriver returns a Deriver with empty caches.
@@ -73,8 +73,9 @@ func NewDeriver() *Deriver {
 	return d
 }
 
-// File returns a derived file, which must not be modified. scope identifies the media within which
-// the name is unique. The error wraps fs.ErrNotExist if the file cannot be derived from find.
+// File returns a derived file, which must not be modified. File names must be unique within a
+// scope, such as a stream ID. The find function supplies the original segments. The error wraps
+// fs.ErrNotExist if the file cannot be derived from them.
 func (d *Deriver) File(scope string, name m3u8.Derived, find Originals) ([]byte, error) {
 	key := scope + "/" + name.String()
 	data, err, _ := d.flights.Do(key, func() (any, error) {
@@ -93,7 +94,7 @@ func (d *Deriver) File(scope string, name m3u8.Derived, find Originals) ([]byte,
 	return data.([]byte), err
 }
 
-// Sum returns the SHA-256 of what File returns.
+// Sum returns the SHA-256 of the file that File returns.
 func (d *Deriver) Sum(scope string, name m3u8.Derived, find Originals) ([sha256.Size]byte, error) {
 	key := scope + "/" + name.String()
 	sum, ok := d.sums.Get(key)
@@ -140,7 +141,8 @@ func (d *Deriver) derive(scope string, name m3u8.Derived, find Originals) (data 
 	return repack.MPEGTS(data, tracks[0].Timescale), nil
 }
 
-// buildFiller returns a filler as fragmented MP4. last is the segment before the break.
+// buildFiller returns a filler as fragmented MP4. The last parameter is the segment before the
+// break.
 func (d *Deriver) buildFiller(scope string, name m3u8.Derived, tracks []media.Track, last Original, find Originals) ([]byte, error) {
 	cacheKey := scope + "/" + name.Name.String()
 	if f, ok := d.fillers.Get(cacheKey); ok {

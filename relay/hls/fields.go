@@ -52,8 +52,8 @@ const (
 	cacheNever = "no-cache"
 	// cachePrivatePlaylist is for playlists that contain a viewer's token.
 	cachePrivatePlaylist = "private, no-store"
-	// cachePrivateMedia is for media requested with a token. It lets the viewer seek back, and the
-	// token does not last much longer.
+	// cachePrivateMedia is for media requested with a token. An hour lets the viewer seek back, and
+	// the token expires not much later.
 	cachePrivateMedia = "private, max-age=3600, immutable"
 )
 

@@ -22,7 +22,7 @@ const HashFile = "segments-sha256.json"
 const hashTimeout = 2 * time.Second
 
 // RecentHashes is the minimum period before the live edge for which a hash list includes fillers
-// and the segments of the rewind (DVR) window. A player at the live edge needs no older ones.
+// and the segments of the rewind (DVR) window. A player at the live edge needs no older hashes.
 const RecentHashes = time.Minute
 
 // answerHashes responds with the hashes of all segments in memory. That includes segments no longer
@@ -73,7 +73,7 @@ type missingSegment struct {
 }
 
 // appendFetchedHashes fetches the given segments in order and appends their hashes to b. It omits
-// those that it cannot get in time.
+// segments that do not arrive in time.
 func (s *Server) appendFetchedHashes(ctx context.Context, b []byte, stream *live.Stream, all []missingSegment) []byte {
 	f, ok := s.hub.(Fetcher)
 	if r := s.streams.get(stream); !ok || len(all) == 0 || !s.acquireSlot(r) {

@@ -23,8 +23,9 @@ func mergedFile(t *target, w *live.Window) Answer {
 	}
 }
 
-// fetchMerged loads a merged file's segments from another node into the window, and answers from
-// there: a copy per viewer would take several megabytes each. It returns failed if that fails.
+// fetchMerged loads a merged file's segments from another node into the window, and then answers
+// from the window. Building the file for each viewer would take several megabytes per viewer. If a
+// fetch fails, fetchMerged returns the error response that the caller passed in.
 func (s *Server) fetchMerged(ctx context.Context, f Fetcher, t *target, failed Answer) Answer {
 	for _, name := range t.name.Split() {
 		if _, err := f.Fetch(ctx, t.live, name); err != nil {
@@ -48,15 +49,16 @@ func fetchFile(ctx context.Context, f Fetcher, id media.LiveID, name m3u8.Name) 
 	return all, nil
 }
 
-// appendMergedHashes appends the known hashes of a window's merged files to b, and the other merged
-// files to missing.
+// appendMergedHashes appends the known hashes of a window's merged files to b. Merged files with an
+// unknown hash are appended to the list of missing segments.
 func appendMergedHashes(missing []missingSegment, b []byte, w *live.Window) ([]missingSegment, []byte) {
 	for i, g := range slices.Backward(w.Groups) {
 		m := g.Merge(w.Retained())
 		if g.Count == 1 || m == nil || m.Size == 0 {
 			continue
 		}
-		// The last group is included if it could be finished: another node may list it already.
+		// The last group is included as soon as it can be merged, because another node may already
+		// list it.
 		name := m3u8.SegmentName(w.Rendition, g.Epoch, g.First, g.Count)
 		if sum, ok := m.SHA256(); ok {
 			b = AppendHash(b, name, &sum)

@@ -14,9 +14,9 @@ const (
 	rangeInvalid        // an unsatisfiable or malformed range
 )
 
-// parseRange parses a Range header for a file of the given size (RFC 9110, section 14.2). to is
-// exclusive. A request for several ranges gets the whole file, which the RFC allows; no player
-// makes one.
+// parseRange parses a Range header for a file of the given size (RFC 9110, section 14.2). The end
+// offset is exclusive. A request for several ranges gets the whole file. The RFC allows that, and
+// no player sends such requests.
 func parseRange(s string, size int64) (from, to int64, found int) {
 	s, ok := strings.CutPrefix(s, "bytes=")
 	if !ok || strings.IndexByte(s, ',') >= 0 {

@@ -31,7 +31,7 @@ func (form playlistForm) isMaster() bool { return form >= masterForm }
 // playlistCache caches the playlists of one version of a rendition's window. Each is rendered on
 // first request. It does not reference the window, whose media is a thousand times larger.
 type playlistCache struct {
-	version uint64 // of the window
+	version uint64 // the window's version
 	first   uint64 // number of its oldest segment, which the gate can raise within a version
 
 	mu    sync.Mutex // held while rendering, so that each text is rendered once
@@ -66,7 +66,7 @@ type renderer struct {
 }
 
 // playlist returns a playlist from cache p, rendering it if necessary. w must be the cache's
-// window. secure is true for a request over TLS.
+// window. The secure flag is true for a request over TLS.
 func (wr *renderer) playlist(p *playlistCache, s *live.Stream, w *live.Window, form playlistForm, gzip, secure bool) *renderedPlaylist {
 	if form == deltaForm && !m3u8.CanSkip(w) {
 		form = fullForm
@@ -96,7 +96,8 @@ func (wr *renderer) playlist(p *playlistCache, s *live.Stream, w *live.Window, f
 	})
 }
 
-// getOrRender returns a cached text, or creates it by calling data. The caller must hold p.mu.
+// getOrRender returns a cached playlist. On a miss, it calls the data function to render the
+// playlist. The caller must hold p.mu.
 func (p *playlistCache) getOrRender(form playlistForm, gzip bool, r *pathwayList, data func() []byte) *renderedPlaylist {
 	slot := &p.texts[form][boolIndex(gzip)]
 	t := slot.Load()
@@ -204,7 +205,7 @@ func appendRenditionReports(dst []m3u8.RenditionReport, s *live.Stream, w *live.
 }
 
 // noPartsQuery requests a low-latency playlist without its parts. Unlike a new file name, a query
-// also works on nodes of the first release, which content steering may send a player to.
+// also works on nodes of the first release, and content steering may send a player to such a node.
 const noPartsQuery = "parts=no"
 
 // partsTooLong reports whether a rendition's parts need a longer PART-HOLD-BACK than the main

@@ -20,7 +20,8 @@ const (
 	steeringFile   = "steering.json"
 	classicPrefix  = "classic-"
 	playlistSuffix = ".m3u8"
-	// rewindFile is the rewind playlist. It looks like a rendition's, but relay/vod serves it.
+	// rewindFile is the rewind playlist. Its name looks like that of a rendition's playlist, but
+	// relay/vod serves it.
 	rewindFile = "dvr.m3u8"
 )
 
@@ -29,8 +30,9 @@ type Request struct {
 	Method string
 	Path   string // the full path, decoded
 	Query  string // raw, not decoded
-	// AcceptEncoding and Range are header values. Range must be empty if the request has If-Range,
-	// which can never match because responses have no validators (RFC 9110, section 13.1.5).
+	// AcceptEncoding and Range are header values. Range must be empty if the request has If-Range.
+	// That condition can never match, because responses have no validators (RFC 9110, section
+	// 13.1.5).
 	AcceptEncoding string
 	Range          string
 	Secure         bool // received over TLS

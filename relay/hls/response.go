@@ -30,7 +30,7 @@ type Answer struct {
 type Body struct {
 	data     []byte
 	parts    []*media.Part
-	from, to int64 // selected byte range; to is exclusive
+	from, to int64 // selected byte range; the end is exclusive
 }
 
 func bytesBody(b []byte) Body { return Body{data: b, to: int64(len(b))} }

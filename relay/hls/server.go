@@ -122,8 +122,8 @@ func (s *Server) answer(ctx context.Context, q *Request) Answer {
 	return s.awaitAnswer(ctx, &t, q.Query, r, changed)
 }
 
-// fetchIfAbsent returns a, unless its bytes must first be fetched from another node. The fetch
-// counts as a held request, because the link may be slow.
+// fetchIfAbsent fetches the answer's bytes if they are on another node, and otherwise returns the
+// answer unchanged. The fetch counts as a held request, because the link may be slow.
 func (s *Server) fetchIfAbsent(ctx context.Context, t *target, a Answer, r *streamState) Answer {
 	if !a.onOtherNode {
 		return a
@@ -135,8 +135,8 @@ func (s *Server) fetchIfAbsent(ctx context.Context, t *target, a Answer, r *stre
 	return s.fetchFromNode(ctx, t, a)
 }
 
-// fetchFromNode answers with a file's bytes from another node, if a reports that they are there. It
-// returns a otherwise, or if the fetch fails.
+// fetchFromNode fetches a file from another node if a.onOtherNode is set, and responds with its
+// bytes. If the flag is not set or the fetch fails, it returns the given answer unchanged.
 func (s *Server) fetchFromNode(ctx context.Context, t *target, a Answer) Answer {
 	f, ok := s.hub.(Fetcher)
 	if !a.onOtherNode || !ok {
@@ -216,8 +216,8 @@ func archiveFallback(r *refusal, t *target) Answer {
 	return a
 }
 
-// playlist responds with a playlist, or returns wait if it does not yet list the requested segment
-// or part.
+// playlist responds with a playlist, or returns wait == true if the playlist does not yet list the
+// requested segment or part.
 func (s *Server) playlist(t *target, r *streamState, stream *live.Stream, w *live.Window) (_ Answer, wait bool) {
 	if w.Dropped {
 		return renditionDropped.answer(t.kind), false
@@ -236,8 +236,9 @@ func (s *Server) playlist(t *target, r *streamState, stream *live.Stream, w *liv
 		case t.segment > w.Last().Number+2:
 			return tooFarAhead.answer(t.kind), false
 		case !has:
-			// Wait for any part number, however high. A number past a segment's last part means the
-			// next segment's first, and that is known only when the segment ends.
+			// Wait for any part number, however high. A number past a segment's last part refers to
+			// the first part of the next segment, and the last part is known only when the segment
+			// ends.
 			return Answer{}, true
 		}
 	}
@@ -254,7 +255,7 @@ func (s *Server) playlist(t *target, r *streamState, stream *live.Stream, w *liv
 		return noMediaYet.answer(t.kind), !w.Ended
 	}
 	if t.rewind && s.archive != nil {
-		return archiveFallback(noFile, t), false // the archive adds what has left memory
+		return archiveFallback(noFile, t), false // the archive adds the segments that are no longer in memory
 	}
 	if t.token != "" {
 		return s.renderer.answerWithToken(t, text), false
@@ -265,8 +266,9 @@ func (s *Server) playlist(t *target, r *streamState, stream *live.Stream, w *liv
 	}, false
 }
 
-// part responds with a part, or returns wait for the part in the playlist's preload hint. If a
-// different part arrives instead, the request fails at once (section 6.2.6).
+// part responds with a part, or returns wait == true if the request is for the part in the
+// playlist's preload hint. If a different part arrives instead, the request fails at once (section
+// 6.2.6).
 func (s *Server) part(t *target, w *live.Window) (_ Answer, wait bool) {
 	n := &t.name
 	if seg := w.Segment(n.Number); seg != nil && seg.Init.Epoch == n.Epoch && int64(n.Part) < int64(len(seg.Parts)) {
@@ -282,8 +284,8 @@ func (s *Server) part(t *target, w *live.Window) (_ Answer, wait bool) {
 	return notOnNode.answer(t.kind), false
 }
 
-// segment responds with a whole segment, or returns wait if it is incomplete. No playlist lists an
-// incomplete segment, but a client can predict its name.
+// segment responds with a whole segment, or returns wait == true if the segment is incomplete. No
+// playlist lists an incomplete segment, but a client can predict its name.
 func (s *Server) segment(t *target, w *live.Window) (_ Answer, wait bool) {
 	seg := w.Segment(t.name.Number)
 	if seg == nil || seg.Init.Epoch != t.name.Epoch || len(seg.Parts) == 0 {

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// startPollInterval is how often a request checks whether a published stream has media yet. It
-	// polls, because there is no channel to wait on until this node has the stream.
+	// startPollInterval is how often a request checks whether a published stream has media yet.
+	// Polling is necessary because no notification channel exists until this node has the stream.
 	startPollInterval = 50 * time.Millisecond
 
 	// firstSegmentTimeout bounds the wait for a classic playlist's first segment.
@@ -49,7 +49,8 @@ func (s *Server) awaitStart(ctx context.Context, t *target) bool {
 // isStarting reports whether the stream is published, but the target's rendition has no media yet.
 func (s *Server) isStarting(t *target) bool {
 	if stream, ok := s.hub.Stream(t.live); ok {
-		// An ended window may be left over from the previous broadcast. Only new viewers wait then.
+		// An ended window may be left over from the previous broadcast. In that case, only requests
+		// for the multivariant playlist wait.
 		if w := AdmittedWindow(s.gate, stream, t.rendition); w != nil && !(w.Ended && t.kind == masterKind) {
 			// Players read the list of renditions only once.
 			return t.kind == masterKind && stream.AlternatesStarting()

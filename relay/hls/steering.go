@@ -20,13 +20,13 @@ type Pathway struct {
 	ID   string // must satisfy m3u8.IsPathway; the same on all nodes
 	Node string // the node's ID in the cluster
 	URL  string // public URL, such as "https://node.example.org"; "" if none
-	Own  bool   // is this node
-	Near bool   // is at this node's site
-	Up   bool   // is reachable and not being drained
+	Own  bool   // the pathway is this node
+	Near bool   // the node is at the same site as this node
+	Up   bool   // the node is reachable and not being drained
 	// Leaving means that the node is reachable but being drained. Players use it as a last resort.
 	Leaving bool
 	Load    float64
-	// Full reports that it refuses new viewers. Its current viewers stay.
+	// Full reports that the node refuses new viewers. Its current viewers stay.
 	Full bool
 }
 
@@ -59,13 +59,13 @@ type Steering struct {
 // for pathways.
 func NewSteering(pathways func() []Pathway) *Steering { return &Steering{pathways: pathways} }
 
-// Show is the input of content steering: the video being played, and details of the player's
+// Show is a content steering request. It describes the video being played and the player's HTTP
 // request.
 type Show struct {
 	ID   media.LiveID
 	File string // the name of its steering manifest
-	// Holds reports whether a node has the video on its disk. Such nodes rank above those that
-	// would have to fetch it. Holds is nil if that makes no difference.
+	// Holds reports whether a node has the video on its disk. Such nodes rank above nodes that
+	// would have to fetch the video. Holds is nil if the video's location does not matter.
 	Holds  func(*Pathway) bool
 	Secure bool   // requested over TLS
 	Token  string // the viewer's access token; "" for a public video
@@ -81,9 +81,9 @@ type candidate struct {
 	hasStream bool
 }
 
-// candidates returns the pathways that may be offered to a player, this node first and then the
-// reachable ones. Other nodes must use the request's scheme, because browsers block HTTP on an
-// HTTPS page. It returns nil if there is no choice.
+// candidates returns the pathways that may be offered to a player. This node comes first, followed
+// by the reachable nodes. Other nodes must use the request's scheme, because browsers block HTTP on
+// an HTTPS page. It returns nil if there is no choice.
 func (st *Steering) candidates(s *Show) []candidate {
 	if st.pathways == nil {
 		return nil
@@ -235,10 +235,12 @@ func (s *Server) answerSteering(t *target) Answer {
 	}
 }
 
-// rank orders the pathways for a player, best first. It prefers, in order, nodes that are not full,
-// that hold the video, that are at this site and that have less load. Draining nodes come last. The
-// player's current pathway ("" if unknown) stays first if it is worse only in load, unless it is
-// busy and the best one is not.
+// rank orders the pathways for a player, best first. The criteria, in order, are that the node is
+// not full, has the video, is at this site, and has a low load. Draining nodes come last.
+//
+// The player's current pathway ("" if unknown) stays first if a higher load is its only
+// disadvantage. The exception is a busy node (see busyLoad): if the best node is not busy, some of
+// the players are moved there.
 func (st *Steering) rank(all []candidate, current string) []candidate {
 	var up, leaving []candidate
 	for _, c := range all {

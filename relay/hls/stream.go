@@ -22,7 +22,7 @@ type streamState struct {
 }
 
 // cacheFor returns the playlist cache for a window, creating it if necessary. It returns nil if a
-// newer window already has one.
+// cache for a newer window already exists.
 func (s *streamState) cacheFor(w *live.Window) *playlistCache {
 	s.mu.Lock()
 	defer s.mu.Unlock()

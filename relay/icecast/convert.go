@@ -22,8 +22,8 @@ import (
 )
 
 const (
-	// converterQueue is how many sendIntervals ffmpeg may fall behind: a minute, since its first
-	// start on a board is slow.
+	// converterQueue is how many sendIntervals ffmpeg may fall behind. It amounts to a minute,
+	// because ffmpeg's first start on a board is slow.
 	converterQueue = 120
 	finishTimeout  = 2 * time.Second
 )
@@ -33,8 +33,8 @@ var (
 	errConversion   = errors.New("audio conversion failed")
 )
 
-// converter turns a source's audio into a feed's format with a sandboxed ffmpeg, which it restarts
-// if it exits. The caller must call finish or stop once.
+// converter turns a source's audio into a feed's format with a sandboxed ffmpeg. It restarts ffmpeg
+// if the process exits. The caller must call finish or stop once.
 type converter struct {
 	server   *Server
 	ctx      context.Context
@@ -44,13 +44,13 @@ type converter struct {
 	header   []byte // the Ogg header pages, which each process must read first
 	restarts ffmpeg.Restarter
 
-	// Of the current process.
+	// These fields belong to the current ffmpeg process.
 	input chan []byte
 	done  chan struct{}
 	err   error // set before done is closed
 
 	unsent   []byte // input buffered until the next flush
-	sequence uint32 // of the next Ogg page
+	sequence uint32 // sequence number of the next Ogg page
 	granule  int64  // Ogg granule position: the Opus samples so far
 
 	mu     sync.Mutex

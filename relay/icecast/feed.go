@@ -19,11 +19,11 @@ const (
 	// burstDuration, so that receivers' buffers do not empty, and longer than the pauses that Ogg
 	// pages and the stream's parts cause.
 	silenceDelay = 4 * time.Second
-	// offAirTimeout is how long after its last audio an ended stream keeps its listeners, so that
-	// they stay connected when one presenter stops and the next starts.
+	// offAirTimeout is how long listeners stay connected after the last audio of an ended stream.
+	// It covers the gap between one presenter and the next.
 	offAirTimeout = 30 * time.Second
-	// idleTimeout keeps an unused or failed feed, so that reconnecting clients cannot make the node
-	// start ffmpeg more often than this.
+	// idleTimeout is how long an unused or failed feed is kept, so that reconnecting clients cannot
+	// make the node start ffmpeg more often than this.
 	idleTimeout = 10 * time.Second
 )
 
@@ -44,9 +44,9 @@ type feed struct {
 	// Owned by run.
 	reader      windowReader
 	converter   *converter  // nil while the source's frames pass through
-	sourceCodec media.Codec // of the last chunk
-	epoch       media.Epoch // of the last chunk
-	segment     uint64      // of the last chunk
+	sourceCodec media.Codec // codec of the last chunk
+	epoch       media.Epoch // epoch of the last chunk
+	segment     uint64      // segment number of the last chunk
 	pending     []block     // not yet published to the ring
 	lastAudio   time.Time
 	filledUntil time.Time // audio or silence has been sent up to this time
@@ -85,8 +85,8 @@ func (f *feed) run() {
 	}
 }
 
-// publishNext publishes the stream's new audio, or silence if it is overdue. After an error, the
-// ring has ended.
+// publishNext publishes the stream's new audio, or silence if the audio is overdue. After an error,
+// the ring has ended.
 func (f *feed) publishNext() error {
 	chunks, live := f.reader.next(f.server.ctx)
 	err := f.addChunks(chunks)
@@ -153,7 +153,7 @@ func (f *feed) updateConverter(c audioChunk) error {
 	if err == nil {
 		f.converter, err = startConverter(f.server, c.codec, f.format)
 	}
-	if err != nil && source.Codec != f.format.Codec { // most decoders follow a mere change of sample rate
+	if err != nil && source.Codec != f.format.Codec { // most decoders can handle a new sample rate without conversion
 		return fmt.Errorf("%w, but %w", errNoConverter, err)
 	}
 	return nil

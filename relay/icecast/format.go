@@ -9,7 +9,8 @@ import (
 	"shoal/internal/media/mpegaudio"
 )
 
-// defaultMP3 is what other codecs are converted to: 48 kHz stereo. The header is valid.
+// defaultMP3 is the target format for converting other codecs: 48 kHz stereo MP3. NewMP3 cannot
+// fail for this header.
 var defaultMP3, _ = codec.NewMP3([]byte{0xff, 0xfb, 0x94, 0x00})
 
 // formatOf returns the format in which listeners can receive c unchanged, or the zero Format.
@@ -25,7 +26,7 @@ func formatOf(c media.Codec) mpegaudio.Format {
 	return mpegaudio.Format{}
 }
 
-// listenerCodec returns what a new listener receives from a source with the given codec.
+// listenerCodec returns the codec that a new listener receives from a source with the given codec.
 func listenerCodec(source media.Codec, mp3Only bool) media.Codec {
 	if c := formatOf(source).Codec; c == mpegaudio.MP3 || c == mpegaudio.AAC && !mp3Only {
 		return source

@@ -22,7 +22,7 @@ import (
 	"shoal/relay"
 )
 
-// Where a Server is mounted.
+// The URL paths that a Server handles.
 const (
 	// Prefix is followed by a station's name or a stream's UUID, and optionally by .mp3, .aac, .m3u,
 	// .pls or .json. On the Icecast port it may be left out.
@@ -83,11 +83,11 @@ func (s *Server) serveStream(w http.ResponseWriter, r *http.Request) error {
 		address.Path += ".mp3"
 	}
 	switch document {
-	case "": // receivers go by Content-Type, so MP3 is not converted for ".aac" or ".ogg"
+	case "": // receivers rely on Content-Type, so MP3 is not converted for ".aac" or ".ogg"
 		return s.serveAudio(w, r, request, audio == "mp3")
 	case "m3u":
 		w.Header().Set("Content-Type", "audio/x-mpegurl")
-		// Old receivers take the first line for the URL, so there is no #EXTM3U header.
+		// Old receivers treat the first line as the URL, so there is no #EXTM3U header.
 		_, _ = fmt.Fprintf(w, "%s\r\n", address)
 	case "pls":
 		w.Header().Set("Content-Type", "audio/x-scpls")
@@ -117,7 +117,8 @@ func (s *Server) serveTitles(w http.ResponseWriter, r *http.Request, station Sta
 	}{current, append([]titles.Title{}, recent...), plain.String(), station.Mount})
 }
 
-// listenURL keeps the request's scheme and host, which the client is known to support, and its token.
+// listenURL returns a station's audio URL. It reuses the request's scheme and host, because the
+// client is known to support them. It also copies the request's access token.
 func listenURL(r *http.Request, station Station) *url.URL {
 	u := &url.URL{Scheme: "http", Host: r.Host, Path: Prefix + cmp.Or(station.Mount, string(station.ID))}
 	if r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https" {
@@ -138,7 +139,7 @@ func oneLine(s string) string {
 
 func writeJSON(w http.ResponseWriter, v any) {
 	w.Header().Set("Content-Type", "application/json; charset=utf-8")
-	_ = json.NewEncoder(w).Encode(v) // the client has gone
+	_ = json.NewEncoder(w).Encode(v) // an error means that the client has disconnected
 }
 
 func writeError(w http.ResponseWriter, err error) {

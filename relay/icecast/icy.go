@@ -23,7 +23,7 @@ func icyMetadata(title string) string {
 // interleaver inserts metadata into one listener's audio.
 type interleaver struct {
 	offset int    // audio bytes since the last metadata block
-	title  string // sent last
+	title  string // the last title sent
 }
 
 // append adds a block to out without copying its audio.

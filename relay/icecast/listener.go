@@ -95,7 +95,8 @@ func (l *listener) serveResponse(ctx context.Context, w http.ResponseWriter) {
 	}
 }
 
-// maxAudioBitRate is what a listener is assumed to need of a stream that also has video, in bit/s.
+// maxAudioBitRate caps the estimate of a listener's bandwidth, in bit/s. The cap is needed because
+// a stream's bit rate may include video.
 const maxAudioBitRate = 320_000
 
 // admit checks access and limits. The caller must close the listener.
@@ -134,8 +135,8 @@ func responseHead(h http.Header) []byte {
 	return fmt.Append(head.Bytes(), "\r\n")
 }
 
-// unwrapConn returns the TCP connection under a plain HTTP server's wrappers, which would turn one
-// vectored write into several.
+// unwrapConn returns the TCP connection under a plain HTTP server's wrappers. The wrappers would
+// turn one vectored write into several.
 func unwrapConn(conn net.Conn) net.Conn {
 	for {
 		wrapper, ok := conn.(interface{ NetConn() net.Conn })
@@ -212,8 +213,8 @@ func (l *listener) copyBlocks(cancel <-chan struct{}, write func(*net.Buffers) (
 	}
 }
 
-// appendBlocks skips the blocks of an earlier broadcast, which may have been more private, and those
-// of a withdrawn replay.
+// appendBlocks appends the audio that the listener may receive. It skips blocks from an earlier
+// broadcast, which may have had stricter privacy, and blocks from a withdrawn replay.
 func (l *listener) appendBlocks(out net.Buffers, blocks []block) net.Buffers {
 	first, _ := relay.FirstSegment(l.server.opts.Source.Gate, l.request.Stream)
 	for i := range blocks {

@@ -9,7 +9,8 @@ import (
 )
 
 const (
-	// burstDuration is how much a new listener receives at once, to fill the receiver's buffer.
+	// burstDuration is how much audio a new listener receives at once, to fill the receiver's
+	// buffer.
 	burstDuration = 6 * time.Second
 	// maxLag is how far a listener may fall behind, not counting its socket buffer.
 	maxLag = 30 * time.Second
@@ -26,7 +27,7 @@ type block struct {
 	title    string // as an ICY metadata block
 }
 
-// ring holds the last maxLag of a feed. It is safe for concurrent use.
+// ring holds a feed's most recent audio, up to a duration of maxLag. It is safe for concurrent use.
 type ring struct {
 	mu       sync.Mutex
 	blocks   []block // elements are never overwritten, so readers may keep subslices
@@ -59,8 +60,8 @@ func (r *ring) publish(blocks []block, err error) {
 	r.changed = make(chan struct{})
 }
 
-// burstStart returns the position at which a new listener starts, and the bit rate from there on in
-// kbit/s, or 0.
+// burstStart returns the position at which a new listener starts, and the bit rate of the audio
+// after that position. The rate is in kbit/s, and is 0 if there is no audio.
 func (r *ring) burstStart() (position uint64, kbps int, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

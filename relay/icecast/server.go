@@ -37,7 +37,7 @@ type Station struct {
 	Name, Description string
 	Mount             string // replaces ID in URLs, unless it is empty
 
-	// Only Options.Public sets these.
+	// Only Options.Public sets the following fields.
 	Started  time.Time
 	Audience int         // viewers and listeners on all nodes
 	Init     *media.Init // nil if this node does not have the stream
@@ -48,7 +48,7 @@ type Options struct {
 	Config
 	Source *relay.Source
 	Titles *titles.Store
-	// Describe returns a stream's name and description. Access has been checked.
+	// Describe returns a stream's name and description. The server checks access before calling it.
 	Describe func(media.LiveID) Station
 	// Resolve returns the stream whose Station.Mount is name, or "".
 	Resolve func(ctx context.Context, name string) media.LiveID

@@ -9,7 +9,7 @@ import (
 	"shoal/internal/media"
 )
 
-// iso8601 is Icecast's form, whose zone has no colon.
+// iso8601 is Icecast's time layout, which has no colon in the zone offset.
 const iso8601 = "2006-01-02T15:04:05-0700"
 
 // status has the fields of Icecast's status-json.xsl that apply to Shoal.
@@ -18,7 +18,8 @@ type status struct {
 	ServerID string `json:"server_id"`
 	Start    string `json:"server_start"`
 	StartISO string `json:"server_start_iso8601"`
-	// Source is absent, an object or an array, for no, one or several streams. Clients expect that.
+	// Source is omitted if there are no streams. It is an object for one stream and an array for
+	// several, as Icecast clients expect.
 	Source any `json:"source,omitempty"`
 }
 

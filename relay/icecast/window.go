@@ -36,8 +36,8 @@ type windowReader struct {
 	last   *media.Chunk // the newest chunk returned so far; nil at first
 }
 
-// next returns the new audio, or at first the last burstDuration. live is false if the broadcast
-// has ended.
+// next returns the audio that has arrived since the previous call. The first call returns the most
+// recent burstDuration of audio. The boolean result is false if the broadcast has ended.
 func (r *windowReader) next(ctx context.Context) (chunks []audioChunk, live bool) {
 	w := r.window(ctx)
 	if w == nil {
@@ -96,7 +96,7 @@ func (r *windowReader) unreadChunks(w *live.Window) (chunks []audioChunk) {
 		}
 		track := s.Init.Track(media.Audio)
 		if r.last == nil && track != nil && len(chunks) > 0 && !sameParameters(track.Codec, chunks[0].codec) {
-			return chunks // a burst is not worth a conversion
+			return chunks // shorten the initial burst instead of converting older audio
 		}
 		for _, part := range slices.Backward(s.Parts) {
 			for _, c := range slices.Backward(part.Chunks) {

@@ -1,5 +1,5 @@
-// Package lookup gives the output protocols catalog data about videos: who may watch them,
-// what they are called and where they are recorded. The protocols do not import the catalog.
+// Package lookup connects the output protocols to the catalog, so that they do not have to import
+// it. It looks up a video's access rules, name and recordings.
 package lookup
 
 import (

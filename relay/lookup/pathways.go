@@ -6,7 +6,8 @@ import (
 )
 
 // Pathways returns a function that lists the nodes for HLS content steering. If this node has no
-// URL of its own, it uses the instance's public URL, whose scheme shows whether pages use HTTPS.
+// URL of its own, the function uses the instance's public URL. The scheme of that URL shows whether
+// pages use HTTPS.
 func Pathways(board *nodes.Board, public string) func() []hls.Pathway {
 	return func() []hls.Pathway {
 		all, site := board.Routes(), ""

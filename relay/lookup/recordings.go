@@ -48,7 +48,7 @@ func (s Recordings) Live(uuid string) (vod.Live, bool) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
-	c, _ := s.Catalog.Continuation(ctx, st.Session) // without it, rewinding stops at the rollover
+	c, _ := s.Catalog.Continuation(ctx, st.Session) // on an error, rewinding stops at the last rollover
 	l := vod.Live{Session: st.Session, Previous: c.Previous}
 	if settings, err := s.Catalog.Settings(ctx); err == nil {
 		l.Back = settings.Replays.DVR

@@ -36,7 +36,8 @@ func (d Stations) Describe(id media.LiveID) icecast.Station {
 	return s
 }
 
-// Resolve implements icecast.Options.Resolve. A name can be guessed, so it leads only to a public stream.
+// Resolve implements icecast.Options.Resolve. A name can be guessed, so only public streams are
+// resolved.
 func (d Stations) Resolve(ctx context.Context, name string) media.LiveID {
 	id, _ := d.Store.Named(ctx, name)
 	if id == "" || d.Describe(id).Mount == "" {

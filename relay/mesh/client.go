@@ -35,9 +35,10 @@ type client struct {
 	// The swarm's goroutine owns these.
 	push      wire.Push // the parts that the peer wants over its socket
 	id        wire.PeerID
-	maySignal map[wire.PeerID]bool // by neighbor; false once an SDP was relayed to it
-	// credited is how many of the feed's announced bytes this peer can no longer report as received
-	// from peers. It stops a peer from overstating the savings.
+	maySignal map[wire.PeerID]bool // per neighbor; false once an SDP has been relayed to that neighbor
+	// credited is the part of feed.bytes that was announced before this peer joined or has already
+	// been counted from its reports. The peer can report only the remainder as received from peers,
+	// so it cannot overstate the savings.
 	credited int64
 	usedAt   time.Time // when a relay last had children
 }

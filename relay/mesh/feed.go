@@ -16,10 +16,10 @@ type feed struct {
 	holdBack float64 // in part targets
 	window   *live.Window
 	playlist []string
-	seq      uint32 // of the next part to announce
-	bytes    int64  // of all announced parts
+	seq      uint32 // sequence number of the next part to announce
+	bytes    int64  // total size of all announced parts
 
-	announced []*media.Part // those of the latest update
+	announced []*media.Part // the parts announced in the latest update
 }
 
 // advance returns the update that takes peers from the previous window to this one.

@@ -18,9 +18,9 @@ const (
 	Everybody
 )
 
-// Offer returns the URL path at which a viewer can join a stream's mesh, or "" if the viewer
-// cannot. preferred is false on the node's own LAN unless the node is busy, because sharing over
-// one Wi-Fi network doubles airtime.
+// Offer returns the URL path at which a viewer can join a stream's mesh, or "" if the viewer may
+// not join. The preferred result is false on the node's own LAN unless the node is busy, because
+// sharing over one Wi-Fi network doubles airtime.
 func (s *Server) Offer(r *http.Request, id media.LiveID) (path string, preferred bool) {
 	loc, ok := locate(r, s.opts.Scope())
 	if !ok || !s.isPublic(id) {
@@ -38,7 +38,8 @@ func (s *Server) isPublic(id media.LiveID) bool {
 	return s.opts.Source.Gate.Admit(id, "") == relay.Open
 }
 
-// location is what the node knows of a peer's network. It decides which peers may be linked.
+// location describes a peer's network, as far as the node knows it. It decides which peers may be
+// linked.
 type location struct {
 	lan          bool
 	relay        bool   // the peer is a relay instead of a viewer
@@ -47,7 +48,8 @@ type location struct {
 	nearby       string // see tree.Planner.SetNetwork
 }
 
-// locate returns false if the scope allows the viewer no peers.
+// locate determines a viewer's location from the request. It returns false if the scope allows the
+// viewer no peers.
 func locate(r *http.Request, scope Scope) (location, bool) {
 	remote, err := netip.ParseAddrPort(r.RemoteAddr)
 	addr := remote.Addr().Unmap().WithZone("")
@@ -63,7 +65,7 @@ func locate(r *http.Request, scope Scope) (location, bool) {
 	case scope != SameNetwork:
 		loc.nearby = network
 	case loc.lan:
-		// Viewers with the same private address may be strangers behind a proxy.
+		// Viewers with the same private address may be unrelated clients behind a proxy.
 		loc.network, loc.exclusionKey = "lan", addr.String()
 	default:
 		loc.network = network

@@ -8,8 +8,8 @@ import (
 )
 
 // push sends the parts that were just announced to the roots that have asked for them. A root is a
-// peer without a parent. The parts must arrive before their announcement, which would make a root
-// fetch them.
+// peer without a parent. The parts must arrive before their announcement; otherwise the root would
+// also fetch them over HTTP.
 func (sw *swarm) push(parts []wire.Part) {
 	for i, part := range parts {
 		var message []byte

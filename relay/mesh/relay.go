@@ -17,24 +17,25 @@ import (
 const (
 	// relayScale multiplies a relay's queue and request rate, because it has many more links.
 	relayScale = wire.MaxRelaySlots / wire.MaxSlots
-	// relayIdleTimeout is how long a relay without children stays in a swarm. It costs a copy of
-	// the stream meanwhile.
+	// relayIdleTimeout is how long a relay without children stays in a swarm. The node sends it a
+	// copy of the stream during that time.
 	relayIdleTimeout = 20 * time.Second
 )
 
 // ErrViolation marks the error of a relay that sent an invalid message, or too many.
 var ErrViolation = errors.New("mesh protocol error")
 
-// Need describes a swarm that a relay, a volunteer's server with a fast uplink, could help.
+// Need describes a swarm that would benefit from a relay. A relay is a volunteer's server with a
+// fast uplink.
 type Need struct {
 	Stream    media.LiveID
 	Rendition media.RenditionID
 	BitRate   int // in bit/s
-	Copies    int // of the stream that the node sends, because too few viewers upload
+	Copies    int // how many copies of the stream the node sends, because too few viewers upload
 }
 
-// Needs lists the swarms that would cost the node less with another relay. Relays join only if
-// everybody may share, because they learn their children's addresses.
+// Needs lists the swarms that would cost the node less with another relay. Only swarms with the
+// scope Everybody are listed, because relays learn their children's addresses.
 func (s *Server) Needs() (needs []Need) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -47,7 +48,8 @@ func (s *Server) Needs() (needs []Need) {
 }
 
 // ServeRelay adds an authenticated relay to a swarm, and returns once it has left. conn carries a
-// peer's messages, one per line, and is closed. host is where the relay reaches this node.
+// peer's messages, one per line, and ServeRelay closes it. The host argument is the host name that
+// the relay uses to reach this node.
 func (s *Server) ServeRelay(conn net.Conn, n Need, host string) error {
 	socket := &lineSocket{rpc.Service{MaxSize: wire.MaxRequest + 1}.Attach(context.Background(), conn), conn}
 	defer socket.close(nil)
@@ -74,7 +76,7 @@ type violation string
 func (v violation) Error() string { return ErrViolation.Error() + ": " + string(v) }
 func (violation) Unwrap() error   { return ErrViolation }
 
-// reviewRelays dismisses the relays that nobody uses, and notes whether the swarm needs another.
+// reviewRelays disconnects idle relays, and records whether the swarm needs another relay.
 func (sw *swarm) reviewRelays() {
 	planner, unserved := sw.planners[""], 0
 	if planner != nil {

@@ -22,7 +22,7 @@ import (
 	"shoal/relay/mesh/wire"
 )
 
-// Prefix starts the path of a mesh, and Pattern is the route to mount a Server on.
+// Prefix starts the path of a mesh, and Pattern is the ServeMux pattern for a Server.
 const (
 	Prefix  = "/mesh/"
 	Pattern = Prefix + "{stream}/{rendition}"
@@ -39,15 +39,15 @@ type Options struct {
 	Busy func() bool
 	// STUN returns the URI of the node's STUN server for a viewer, or "".
 	STUN func(*http.Request) string
-	// PartHoldBack is that of the HLS playlists, in part targets.
+	// PartHoldBack is the PART-HOLD-BACK value of the HLS playlists, in part targets.
 	PartHoldBack float64
 	// MaxPeers limits connections. The default is 5,000.
 	MaxPeers int
 	Metrics  prometheus.Registerer
 }
 
-// Server hosts a swarm, a group of peers who share parts, for each rendition that has peers on this
-// node.
+// Server hosts one swarm for each rendition that has peers on this node. A swarm is a group of
+// peers who share parts.
 type Server struct {
 	opts     Options
 	upgrader websocket.Upgrader
@@ -181,7 +181,8 @@ func (s *Server) Close() {
 	s.running.Wait()
 }
 
-// hijacker reaches the connection through wrapped ResponseWriters, which the upgrader does not.
+// hijacker hijacks the connection through wrapped ResponseWriters. The WebSocket upgrader cannot
+// unwrap them itself.
 type hijacker struct{ http.ResponseWriter }
 
 // Hijack implements http.Hijacker.

@@ -12,7 +12,7 @@ import (
 
 // socket carries the messages between the node and one peer.
 type socket interface {
-	// read returns the next message, or the first wire.MaxRequest+1 bytes of a longer one.
+	// read returns the next message, truncated to wire.MaxRequest+1 bytes.
 	read(deadline time.Time) ([]byte, error)
 	write(message []byte, deadline time.Time) error
 	// close makes read fail. The reason may be nil.

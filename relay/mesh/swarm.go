@@ -92,7 +92,7 @@ func (sw *swarm) refresh() {
 	}
 }
 
-// sendRoutes replans the trees, and sends each peer whose place has changed its new route.
+// sendRoutes replans the trees, and sends a new route to each peer whose position has changed.
 func (sw *swarm) sendRoutes() {
 	for _, planner := range sw.planners {
 		for _, change := range planner.Plan(time.Since(sw.started)) {
@@ -157,7 +157,8 @@ func (sw *swarm) handle(c *client, r wire.Request) {
 			sw.server.metrics.drops.WithLabelValues(string(r.Drop.Reason)).Inc()
 		}
 	case r.Signal != nil:
-		// One description per assigned link: a peer can neither probe nor flood other viewers.
+		// Only one session description is relayed per assigned link, so that a peer can neither
+		// probe nor flood other viewers.
 		if to := sw.clients[r.Signal.Peer]; to != nil && c.maySignal[to.id] {
 			c.maySignal[to.id] = false
 			to.send(encode(wire.Update{Signal: &wire.Signal{Peer: c.id, SDP: r.Signal.SDP}}))

@@ -35,8 +35,8 @@ type broadcast struct {
 	ctx      context.Context // parent of the sessions' contexts
 	cancel   context.CancelCauseFunc
 	users    int         // sessions that use it; guarded by server.mu
-	ended    atomic.Bool // new viewers need another broadcast
-	public   atomic.Bool // the latest check needed no token
+	ended    atomic.Bool // set when the stream ends; new viewers then need a new broadcast
+	public   atomic.Bool // the stream was public at the latest check
 
 	mu     sync.Mutex
 	tracks map[trackKey]*track
@@ -52,7 +52,7 @@ func startBroadcast(s *Server, stream *live.Stream, init *media.Init) *broadcast
 	return b
 }
 
-// watch keeps the timeline current until the broadcast ends, and returns why it did.
+// watch keeps the timeline current until the broadcast ends, and returns the reason.
 func (b *broadcast) watch() error {
 	sub := b.subscribe(media.Main)
 	defer sub.Close()
@@ -91,7 +91,7 @@ func (b *broadcast) runTimers() {
 	}
 }
 
-// subscribe reads the stream for all viewers. When the stream stops being public, those without a
+// subscribe reads the stream for all viewers. When the stream stops being public, viewers without a
 // token lose their sessions before the next chunk is returned.
 func (b *broadcast) subscribe(rendition media.RenditionID) *relay.Subscription {
 	o := live.ViewerOptions{Rendition: rendition, MaxLag: maxLag, MaxBytes: maxQueueBytes}
@@ -192,7 +192,8 @@ func (b *broadcast) addCatalogs(ctx context.Context, t *track) {
 	}
 }
 
-// addMedia adds a track's chunks from its latest keyframe until it leaves the catalog.
+// addMedia adds chunks to a track, starting at the latest keyframe. It returns when the track is no
+// longer in the catalog.
 func (b *broadcast) addMedia(ctx context.Context, t *track) {
 	sub := b.subscribe(t.key.rendition)
 	defer sub.Close()

@@ -20,8 +20,8 @@ const (
 )
 
 // trackName returns a track's name in the catalog. The name changes with the decoder configuration,
-// so a subscription survives exactly those encoder reconnects that its decoder survives. An
-// alternate's name includes its rendition, because alternates may share a track ID and a
+// so a subscription continues after an encoder reconnect only if the viewer's decoder can continue
+// too. An alternate's name includes its rendition, because alternates may share a track ID and a
 // configuration.
 func trackName(t *media.Track, in media.RenditionID) string {
 	name := fmt.Sprintf("%s%d-%08x", t.Kind(), t.ID, crc32.ChecksumIEEE(t.Codec.Config()))
@@ -83,8 +83,9 @@ type container struct {
 	Init []byte `json:"init"`
 }
 
-// catalog describes a stream's tracks in the hang format, for a viewer who may wait for interval
-// between writes. The measured rates stand in for those that the encoder has not declared.
+// catalog describes a stream's tracks in the hang format, for one viewer. The interval is the
+// longest time between two writes to that viewer. The measured rates are used where the encoder has
+// not declared a bit rate.
 func (s *Server) catalog(tracks []listing, rates map[media.RenditionID]live.Rate, interval time.Duration) ([]byte, error) {
 	sections := map[string]*catalogSection{}
 	hasChoice := slices.ContainsFunc(tracks, func(t listing) bool { return isAlternate(t.rendition) })

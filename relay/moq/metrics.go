@@ -6,7 +6,7 @@ import (
 	"shoal/internal/sys/obs"
 )
 
-// metrics are those of one transport.
+// metrics holds the metrics of one transport.
 type metrics struct {
 	sessions                              prometheus.Gauge
 	refused, violations, sentBytes, skips prometheus.Counter

@@ -12,15 +12,17 @@ const (
 	// shortInterval is the duration of the longest audio chunk. Every player already waits that long
 	// for audio, so a session can change to such batches at any time.
 	shortInterval = 100 * time.Millisecond
-	// longInterval is the duration of a part. It needs a larger buffer in the player, and a change
-	// would stall playback, so only sessions that start on a crowded node use it.
+	// longInterval is the duration of a part. This interval needs a larger buffer in the player,
+	// and switching to it would stall playback, so only sessions that start on a crowded node use
+	// it.
 	longInterval = 200 * time.Millisecond
 	// intervalSlack lets a whole number of audio chunks slightly exceed longInterval, as parts do.
 	intervalSlack = 15 * time.Millisecond
 )
 
 // The cohorts of a pacer: groups of sessions that are woken together. Sessions with longInterval
-// form two, which send on consecutive ticks to halve the bursts on the CPU and the uplink.
+// are split into two cohorts. These send on consecutive ticks, which halves the bursts on the CPU
+// and the uplink.
 const (
 	everyTick = iota
 	firstHalf
@@ -39,9 +41,9 @@ type pacer struct {
 	mu       sync.Mutex
 	cohorts  [cohorts][]*session
 	pending  [cohorts]bool // there are frames that the cohort has not sent
-	audioEnd time.Duration // of the chunk that caused the latest tick
-	step     time.Duration // between the latest two ticks
-	waited   time.Duration // since firstHalf was last woken
+	audioEnd time.Duration // end time of the audio chunk that caused the latest tick
+	step     time.Duration // time between the latest two ticks
+	waited   time.Duration // time since firstHalf was last woken
 }
 
 func (p *pacer) add(s *session) {

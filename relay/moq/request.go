@@ -32,7 +32,7 @@ func (s *session) start(ctx context.Context) {
 	s.acceptNext(ctx)
 }
 
-// acceptNext serves the viewer's next request, and those after it concurrently.
+// acceptNext accepts and serves the viewer's next request. Later requests are served concurrently.
 func (s *session) acceptNext(ctx context.Context) {
 	s.whenReady(s.conn, func() {
 		stream, err := s.conn.AcceptStream(ctx)
@@ -96,8 +96,8 @@ func (s *session) reply(stream SendStream, message []byte) {
 	s.flush()
 }
 
-// afterRequest calls ended when the viewer ends a request by closing its side. Messages that arrive
-// until then only update the viewer's preferences, and are ignored.
+// afterRequest runs the callback once the viewer ends a request by closing its side of the stream.
+// Messages that arrive until then only update the viewer's preferences, and are ignored.
 func (s *session) afterRequest(stream Stream, ended func()) {
 	s.whenReady(stream, func() {
 		_, err := readMessage(quicvarint.NewReader(stream))

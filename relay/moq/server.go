@@ -5,8 +5,8 @@
 // relay/webtransport supplies them over QUIC.
 //
 // All viewers of a stream share a broadcast, which reads the stream, checks access and keeps the
-// recent frames of each track. A session holds only a position in those, and sends whatever is new
-// when the broadcast's pacer wakes it.
+// recent frames of each track. A session holds only a position in each track, and sends whatever is
+// new when the broadcast's pacer wakes it.
 package moq
 
 import (

@@ -58,17 +58,18 @@ type session struct {
 	metrics   *metrics
 	interval  time.Duration // shortInterval or longInterval
 	wake      chan struct{}
-	// videoLimit limits the bytes of video per batch. On a slow link it falls to what the link
-	// carries in shortInterval, so that audio, which is sent whole, does not wait behind video.
+	// videoLimit limits the bytes of video per batch. On a slow link the limit falls to the number
+	// of bytes that the link carries in shortInterval, so that audio, which is sent whole, does not
+	// wait behind video.
 	videoLimit int
 
 	fail         context.CancelCauseFunc // ends the session
 	requestTimer *time.Timer             // ends the session if no request arrives
 	running      sync.WaitGroup
-	// sending is 0 between batches. During one it starts at 1, and checkStall increments it.
+	// sending is 0 between batches. During a batch it starts at 1, and checkStall increments it.
 	sending atomic.Int32
-	// groups counts the groups of all tracks. A subscription numbers its own from there, so that
-	// subscribing to a track again never repeats a number.
+	// groups counts the groups of all tracks. A new subscription starts numbering its groups at
+	// this value, so that subscribing to a track again never repeats a number.
 	groups atomic.Uint64
 
 	mu            sync.Mutex
@@ -183,8 +184,9 @@ func (s *session) flush() {
 	}
 }
 
-// whenReady runs f, which reads from a Conn or Stream, in its own goroutine. If possible it delays
-// that until there is input: the stacks of waiting goroutines would be most of a session's memory.
+// whenReady runs f, which reads from a Conn or Stream, in its own goroutine. If possible, it starts
+// the goroutine only when input is available, because the stacks of waiting goroutines would be
+// most of a session's memory.
 func (s *session) whenReady(input any, f func()) {
 	n, ok := input.(notifier)
 	if !ok {

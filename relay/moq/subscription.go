@@ -19,7 +19,7 @@ type subscription struct {
 	cancel  context.CancelFunc
 
 	cursor   cursor
-	sequence uint64                     // of the next group
+	sequence uint64                     // sequence number of the next group
 	group    atomic.Pointer[SendStream] // nil between groups
 }
 
@@ -105,7 +105,7 @@ func (s *subscription) resetGroup() {
 	}
 }
 
-// writer collects what is to be sent on a stream. A session holds one only while it sends.
+// writer collects the buffers to send on a stream. A session holds a writer only while it sends.
 type writer struct {
 	buffers [][]byte
 	joined  []byte

@@ -19,13 +19,14 @@ const (
 	maxRuns = 8
 )
 
-// timeline gives a broadcast one clock that follows real time. The stream's own may restart or pause
-// at a discontinuity, which players that schedule frames by their timestamps cannot follow.
+// timeline gives a broadcast one clock that follows real time. The stream's own timestamps may
+// restart or pause at a discontinuity. Players that schedule frames by timestamp cannot handle
+// that.
 type timeline struct {
 	mu      sync.Mutex
 	runs    []run         // oldest first
 	changed chan struct{} // closed when a run is added
-	end     time.Duration // of the newest chunk
+	end     time.Duration // end time of the newest chunk
 	arrived time.Time     // when that chunk was first seen
 }
 
@@ -39,14 +40,14 @@ func newTimeline(init *media.Init) *timeline {
 	return &timeline{runs: []run{{init: init}}, changed: make(chan struct{}), arrived: time.Now()}
 }
 
-// current returns the newest Init and a channel that is closed when there is a newer one.
+// current returns the newest Init and a channel that is closed when a newer Init arrives.
 func (t *timeline) current() (*media.Init, <-chan struct{}) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.runs[len(t.runs)-1].init, t.changed
 }
 
-// place extends the timeline by an item, and returns what to add to the item's timestamps.
+// place extends the timeline by an item, and returns the offset for the item's timestamps.
 func (t *timeline) place(item live.Item) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -57,9 +58,10 @@ func (t *timeline) place(item live.Item) time.Duration {
 	return offset
 }
 
-// alternateOffset returns what to add to the timestamps of an alternate, which are those of the
-// main rendition. It waits if the alternate has passed a discontinuity first, and fails if the
-// alternate is behind the start of the timeline.
+// alternateOffset returns the timestamp offset for an alternate rendition, which uses the same
+// timestamps as the main rendition. If the alternate has passed a discontinuity before the main
+// rendition, alternateOffset waits for the main rendition. It returns false if the alternate is
+// behind the start of the timeline.
 func (t *timeline) alternateOffset(ctx context.Context, alternate *media.Init) (offset time.Duration, ok bool) {
 	for {
 		t.mu.Lock()

@@ -31,13 +31,13 @@ func newFrame(delta int64, data []byte) *frame {
 // trackKey identifies a track within a broadcast.
 type trackKey struct {
 	name      string
-	kind      media.Kind        // of a media track
-	rendition media.RenditionID // that supplies a media track
-	interval  time.Duration     // that a catalog announces
+	kind      media.Kind        // kind of a media track
+	rendition media.RenditionID // the source of a media track
+	interval  time.Duration     // for a catalog track, the send interval that it announces
 }
 
 // track holds the frames that viewers may still need: the latest group (the frames from a keyframe
-// on), and those newer than maxLag. Frames are numbered from 0.
+// on), and all frames newer than maxLag. Frames are numbered from 0.
 type track struct {
 	key   trackKey
 	stop  context.CancelFunc
@@ -88,8 +88,9 @@ func (t *track) finish() {
 // end returns the number of the next frame. The caller holds t.mu.
 func (t *track) end() uint64 { return t.first + uint64(len(t.frames)) }
 
-// start returns a new viewer's position: the latest group, if it is still held and admit accepts its
-// first chunk, and otherwise the next frame.
+// start returns a new viewer's position. That is the start of the latest group, if the group is
+// still buffered and the admit function accepts its first chunk. Otherwise it is the next frame to
+// arrive.
 func (t *track) start(admit func(*media.Chunk) bool) cursor {
 	t.mu.Lock()
 	frames, first, group, end := t.frames, t.first, t.group, t.end()
@@ -102,8 +103,8 @@ func (t *track) start(admit func(*media.Chunk) bool) cursor {
 	return cursor{end, time.Now()}
 }
 
-// read advances c, and stops after the frame that reaches limit bytes. After a skip, the caller must
-// drop frames until one starts a group.
+// read returns the next frames and advances the cursor. It stops once their total size in bytes
+// reaches the limit. After a skip, the caller must drop frames until one starts a group.
 func (t *track) read(c *cursor, limit int) (b batch) {
 	now := time.Now()
 	t.mu.Lock()

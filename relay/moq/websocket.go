@@ -76,7 +76,8 @@ func (c socketConn) OpenUniStream(ctx context.Context) (SendStream, error) {
 	return c.Conn.OpenUniStream(ctx)
 }
 
-// hijacker reaches the connection through wrapped ResponseWriters, which the upgrader does not.
+// hijacker hijacks the connection through wrapped ResponseWriters. The WebSocket upgrader cannot
+// unwrap them itself.
 type hijacker struct{ http.ResponseWriter }
 
 func (h hijacker) Hijack() (net.Conn, *bufio.ReadWriter, error) {

@@ -34,7 +34,7 @@ const (
 
 const (
 	maxMessageSize = 1024
-	timescale      = 1_000_000 // of frame timestamps
+	timescale      = 1_000_000 // frame timestamps are in microseconds
 )
 
 var (
@@ -45,7 +45,7 @@ var (
 // request is the first message on a subscriber's stream.
 type request struct {
 	kind  uint64
-	id    uint64 // of a subscription
+	id    uint64 // ID of a subscription
 	path  string // a broadcast's name, or a prefix for streamAnnounce
 	track string
 }
@@ -141,7 +141,8 @@ func setupMessage() []byte {
 	return append(encodeVarints(streamSetup), lengthPrefixed(encodeVarints(0))...)
 }
 
-// announcement lists active broadcasts by what follows the requested prefix in their names.
+// announcement encodes the list of active broadcasts. Each suffix is a broadcast's name without the
+// requested prefix.
 func announcement(protocol string, origin uint64, suffixes ...string) (b []byte) {
 	const active = 1
 	hops := encodeVarints(1)
@@ -175,8 +176,9 @@ func groupHeader(subscription, sequence uint64) []byte {
 	return append(encodeVarints(streamGroup), lengthPrefixed(encodeVarints(subscription, sequence))...)
 }
 
-// frameHeader returns the header for a frame of size bytes that is delta microseconds after the
-// previous frame in their group. Versions before 05 have no timestamp, and use the short form.
+// frameHeader returns the header for a frame. The size is in bytes, and delta is the time since the
+// group's previous frame, in microseconds. Versions before 05 have no timestamp, and use the short
+// form.
 func frameHeader(delta int64, size int) (header, short []byte) {
 	timestamp := uint64(delta<<1 ^ delta>>63)
 	header = encodeVarints(timestamp, uint64(size))

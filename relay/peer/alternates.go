@@ -47,8 +47,8 @@ func readAlternates(body []byte) (ids []media.RenditionID) {
 	return ids
 }
 
-// serveAlternate sends an alternate until it is dropped. It returns false if the rendition is not
-// active, at the start or at the end.
+// serveAlternate sends an alternate until it is dropped. It returns false if the rendition is
+// inactive when the request arrives or when sending stops.
 func (r *Relay) serveAlternate(c net.Conn, br *bufio.Reader, w *writer, body []byte, g *guest) bool {
 	rd := &reader{b: body}
 	id, rendition := rd.live(), rd.rendition()
@@ -76,7 +76,7 @@ type alternateFollower struct {
 	source string
 	ctx    context.Context
 	tasks  *sync.WaitGroup
-	active sync.Map // of media.RenditionID
+	active sync.Map // set of the media.RenditionIDs being followed
 }
 
 // start follows the alternates that are not being followed yet. After a failure, the source's next

@@ -10,11 +10,13 @@ import (
 )
 
 const (
-	// digestInterval is how long digests may wait to share a packet. The one that ends a part never
-	// waits, so the follower's viewers do not notice.
+	// digestInterval is how long digests may wait to share a packet. The digest of a part's last
+	// chunk is sent at once, so the follower's viewers see no extra latency.
 	digestInterval = 100 * time.Millisecond
-	// A follower cannot forward a chunk before its digest, and the bursts would cost its children a
-	// round trip. Its digests thus wait only if the chunk is smaller than minPromptChunk, as audio is.
+	// minPromptChunk applies to a follower that has children. It cannot forward a chunk until the
+	// digest arrives, so batched digests would make it send in bursts, which cost its children a
+	// round trip. For such a follower, only the digests of chunks below this size are batched.
+	// Those are typically audio chunks.
 	minPromptChunk = 1000 // bytes
 )
 

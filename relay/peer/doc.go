@@ -1,5 +1,7 @@
-// Package peer relays live streams between nodes. A node with viewers for another node's stream
-// follows that stream, and holds the same window with the same sequence numbers.
+// Package peer relays live streams between nodes. When a node has viewers for another node's
+// stream, it follows that stream: it receives a copy and keeps the same window of recent segments,
+// with the same sequence numbers. The receiving node is the follower, and the sending node is the
+// source.
 //
 //	follower                                     source
 //	   |--- stream, follower, starting position --->|
@@ -11,8 +13,9 @@
 //
 // The source first sends the index of everything in memory (see live.Snapshot), then each new
 // chunk. Older media, and media skipped on a slow link, is listed without its bytes
-// (media.Part.Absent) and is fetched on demand, once, newest first. The follower's acknowledgements
-// bound how far ahead the source may be, so network queues cannot add latency.
+// (media.Part.Absent) and is fetched on demand. Each part is fetched only once, and newer parts are
+// fetched first. The follower's acknowledgements bound how far ahead the source may be, so network
+// queues cannot add latency.
 //
 // A node follows a stream from the first request for it until it has been idle for a while. If the
 // stream moves to another node, the same live.Stream follows it there, and waiting requests keep
@@ -23,6 +26,6 @@
 // hashes) from the source (see Parents).
 //
 // Each followed stream has one goroutine, and two more while it is connected to a source. Each
-// fetch and each served follower has one. Close waits for all of them. Package cluster/session
-// decides which node owns a stream. Chunks are not parsed.
+// fetch and each served follower has one goroutine. Close waits for all of them. Package
+// cluster/session decides which node owns a stream. Chunks are not parsed.
 package peer

@@ -18,11 +18,11 @@ import (
 const (
 	// fetchTimeout is the timeout of a fetch. By then, the requester has stopped waiting.
 	fetchTimeout = 5 * time.Second
-	// maxConcurrentFetches limits the concurrent fetches per stream. More would only share the
-	// link, and the newest media would arrive as late as the rest.
+	// maxConcurrentFetches limits the concurrent fetches per stream. More fetches would only share
+	// the same bandwidth, and the newest media would arrive as late as the rest.
 	maxConcurrentFetches = 2
-	// hedgeDelay is how long a node may send nothing before the next one is asked as well, so
-	// that an unreachable node cannot use up the whole timeout.
+	// hedgeDelay is how long a node may send nothing before the next node is asked as well, so that
+	// an unreachable node cannot use up the whole timeout.
 	hedgeDelay = time.Second
 )
 
@@ -76,8 +76,8 @@ func (r *Relay) Fetch(ctx context.Context, id media.LiveID, name m3u8.Name) ([]b
 		if seg.Parts[n].Absent() {
 			chunks = got[n]
 		}
-		// Another request may have fetched the part since seg was read, and then it was not loaded
-		// here.
+		// Another request may have fetched the part since seg was read, in which case this request
+		// did not load it.
 		if chunks == nil {
 			if current := findSegment(s, req); current != nil && int(n) < len(current.Parts) && !current.Parts[n].Absent() {
 				chunks = current.Parts[n].Chunks
@@ -218,13 +218,15 @@ func (r *Relay) recordResult(req *partsRequest, node string, err error) {
 	r.Log.Debug("failed to fetch stream parts", "live", req.live, "node", node, "segment", req.segment, "error", err)
 }
 
-// arrival is a received part or, if chunks is nil, a sign of progress on it.
+// arrival is a received part or, if the chunks field is nil, a notice that the part is still
+// arriving.
 type arrival struct {
 	number uint32
 	chunks []*media.Chunk
 }
 
-// request fetches parts from one node, stores them in the stream and sends them on arrivals.
+// request fetches parts from one node, stores them in the stream and sends them on the arrivals
+// channel.
 func (r *Relay) request(ctx context.Context, node string, s *live.Stream, req *partsRequest, arrivals chan<- arrival) error {
 	seg := findSegment(s, req)
 	if seg == nil {

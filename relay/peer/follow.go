@@ -84,7 +84,7 @@ func (f *followedStream) run() {
 }
 
 // trySources tries the nodes in order until one supplies the stream, and relays from that node
-// until the connection ends. It reports whether that lasted longer than the retry delay.
+// until the connection ends. It reports whether the connection lasted longer than the retry delay.
 func (f *followedStream) trySources(nodes []string) (received bool) {
 	if i := slices.Index(nodes, f.timedOutSource); i >= 0 {
 		nodes = append(slices.Delete(nodes, i, i+1), f.timedOutSource)
@@ -119,8 +119,8 @@ func (f *followedStream) resetSource(isIngest bool) {
 	f.supplied = f.supplied && !isIngest
 }
 
-// removeIfDone removes f if it is idle, or its stream has ended or has no source. It
-// reports whether it did.
+// removeIfDone removes f from the relay if the stream is idle, has ended or has no source. It
+// reports whether f was removed.
 func (f *followedStream) removeIfDone() bool {
 	now := time.Now()
 	if f.stream != nil && f.stream.Info().Ended {
@@ -196,7 +196,8 @@ func (f *followedStream) waitingNodes(source string) ([]string, error) {
 	return path[:min(len(path), maxHops)], nil
 }
 
-// setUpstream records the upstream node. hops is nil until that node has accepted the request.
+// setUpstream records the upstream node. The hop list is nil until that node has accepted the
+// request.
 func (f *followedStream) setUpstream(source string, hops []string) {
 	f.relay.mu.Lock()
 	defer f.relay.mu.Unlock()
@@ -205,8 +206,8 @@ func (f *followedStream) setUpstream(source string, hops []string) {
 }
 
 // watchSource cancels ctx when the stream should come from a different node or is no longer needed.
-// It checks four times a second. A source that remains a fallback is kept until the preferred node
-// has the stream, so that a change of the tree interrupts nothing.
+// It checks four times a second. If the current source is still a valid fallback, it stays in use
+// until the preferred node has the stream. A change of the tree thus does not interrupt playback.
 func (f *followedStream) watchSource(ctx context.Context, cancel context.CancelCauseFunc, source string) {
 	best, _ := f.relay.Source(f.id)
 	probe := time.Now()

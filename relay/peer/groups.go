@@ -42,7 +42,8 @@ func appendGroups(b []byte, n *live.Snapshot) []byte {
 	return b
 }
 
-// readGroups completes a snapshot from the output of appendGroups, which may be absent.
+// readGroups adds the groups encoded by appendGroups to a snapshot. The input is empty if the
+// source sent no groups.
 func readGroups(n *live.Snapshot, b []byte) error {
 	if len(b) == 0 {
 		n.Ungrouped = true

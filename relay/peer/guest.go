@@ -16,13 +16,14 @@ const maxGuestFrame = 4 << 10
 var errWithheld = errors.New("stream is not public")
 
 // ServeGuest is like Serve for a follower that is not trusted, such as a volunteer's relay. The
-// guest gets only the media that gate admits without a token. If it violates the protocol, reject
-// is called with the reason, from any goroutine.
+// guest gets only the media that the gate admits without a token. If the guest violates the
+// protocol, the reject function is called with the reason, possibly from another goroutine.
 func (r *Relay) ServeGuest(id string, c net.Conn, gate relay.Gate, reject func(error)) {
 	r.serveConn(id, c, &guest{gate, reject})
 }
 
-// guest restricts a follower. The nil guest is a cluster member, which may have everything.
+// guest restricts a follower. A nil *guest stands for a cluster member, which may receive all
+// media.
 type guest struct {
 	gate   relay.Gate
 	reject func(error)
@@ -87,12 +88,12 @@ func (g *guest) mayReceive(id media.LiveID, e *live.Event) bool {
 	return g.mayHaveEpoch(id, epoch, ended)
 }
 
-// restrict removes what a guest could abuse from its request.
+// restrict resets the fields of a guest's request that the guest could abuse.
 func (g *guest) restrict(id string, q *streamRequest) {
 	if g == nil {
 		return
 	}
-	q.path = []string{id} // naming a node would keep this one from following it
+	q.path = []string{id} // this node would refuse to follow any node that the guest lists
 	if first, _ := relay.FirstSegment(g.gate, q.live); first > 0 {
 		q.from = nil // the position may be in withheld media
 	}

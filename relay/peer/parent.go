@@ -18,8 +18,9 @@ const (
 	// A parent may need a moment to get the stream, or to learn of its child.
 	parentAttempts   = 5
 	parentRetryDelay = 500 * time.Millisecond
-	// A parent may fail maxFaults times in a row, and then once per faultInterval. An honest parent
-	// is late whenever a machine above it is, and leaves a gap in the alternates when it reconnects.
+	// A parent may fail maxFaults times in a row, and then once per faultInterval. Some faults are
+	// tolerated because even an honest parent is late whenever a machine upstream of it is late. It
+	// also leaves a gap in the alternate renditions when it reconnects.
 	maxFaults     = 3
 	faultInterval = 20 * time.Second
 )
@@ -35,22 +36,25 @@ type Parent struct {
 	Forwarded bool
 }
 
-// maxSilence is how long a parent may send nothing: enough to repeat a lost heartbeat. It tells a
-// dead parent from one that is waiting for its own, long before Timeout.
+// maxSilence returns how long a parent may send nothing. The period is long enough to retransmit a
+// lost heartbeat. A parent that is only waiting for its own parent still sends heartbeats, so this
+// detects a dead parent long before Timeout.
 func (p Parent) maxSilence() time.Duration {
 	return min(heartbeatInterval+50*time.Millisecond+3*p.RTT, readTimeout)
 }
 
 // Parents assigns parents to a follower. Its methods must not block.
 //
-// A follower takes chunks from both its source and its parent until the parent has proved to keep
-// up. From then on, the source sends a digest for each chunk. The follower takes nothing but chunks
-// from the parent, and parses only what matches a digest. If a chunk is late or wrong, the follower
-// reconnects to the source, which sends it again, and gives the parent another trial.
+// A follower takes chunks from both its source and its parent until the parent has shown that it
+// keeps up. That period is the parent's trial. From then on, the source sends a digest for each
+// chunk. The follower accepts only chunks from the parent, and parses a chunk only if it matches a
+// digest. If a chunk is late or wrong, the follower reconnects to the source to get that chunk
+// again. The parent then gets another trial.
 type Parents interface {
 	// Parent returns the parent for a stream, if there is one.
 	Parent(media.LiveID) (Parent, bool)
-	// Failed reports a parent that keeps failing, which Parent must no longer return.
+	// Failed reports a parent that keeps failing. The Parent method must stop returning that
+	// parent.
 	Failed(id string, reason error)
 }
 
@@ -77,7 +81,7 @@ type digestResolver struct {
 	live    media.LiveID
 	ctx     context.Context
 	frames  chan arrivedFrame
-	feed    atomic.Pointer[parentFeed] // no longer replaced once it is proven
+	feed    atomic.Pointer[parentFeed] // never replaced after the parent has passed its trial
 }
 
 type arrivedFrame struct {
@@ -87,8 +91,9 @@ type arrivedFrame struct {
 	err  error
 }
 
-// useParents makes conn take its chunks from a parent whenever there is one. kind and request are
-// what to ask the parent for. The caller must call stop.
+// useParents makes conn take its chunks from a parent whenever one is assigned. The kind and
+// request arguments define the request frame that is sent to the parent. The caller must call the
+// returned stop function.
 func (f *followedStream) useParents(ctx context.Context, conn *upstreamConn, rendition media.RenditionID, kind byte, request func([]byte) []byte) (stop func()) {
 	r := f.relay
 	if r.Parents == nil {
@@ -110,8 +115,8 @@ func (f *followedStream) useParents(ctx context.Context, conn *upstreamConn, ren
 	}
 }
 
-// readSource reads and acknowledges the source's frames. It runs ahead of next, so that a parent's
-// delays cannot add up unnoticed.
+// readSource reads and acknowledges the source's frames. It runs independently of the next method,
+// so that a parent's delays cannot add up unnoticed.
 func (o *digestResolver) readSource(conn *upstreamConn) {
 	var acked uint64
 	for asked, prompt := false, false; ; {

@@ -13,8 +13,9 @@ const (
 	trialLength = 10 * time.Second
 	// maxPending limits the source's chunks that are remembered until the parent sends them too.
 	maxPending = 512
-	// maxUnverified limits the bytes from a parent that have not matched a digest. A quarter of the
-	// matched bytes is forgiven, for snapshots and heartbeats.
+	// maxUnverified limits the bytes from a parent that have not matched a digest. Each matched
+	// chunk reduces the count by its size plus a quarter. The extra quarter allows for snapshots
+	// and heartbeats, which have no digests.
 	maxUnverified = 12 << 20
 	frameOverhead = 64 // bytes that each frame counts in addition to its body
 )
@@ -27,15 +28,16 @@ var (
 	errParentFlood = errors.New("too much data that the cluster did not announce")
 )
 
-// parentFeed matches a parent's chunks with the source's chunks and digests, whichever come first.
+// parentFeed matches a parent's chunks with the source's chunks and digests. Either side may arrive
+// first.
 type parentFeed struct {
 	id      string
-	maxLag  time.Duration // behind the source, to pass the trial
+	maxLag  time.Duration // how far the parent may lag behind the source and still pass the trial
 	changed chan struct{} // capacity 1
 
 	mu         sync.Mutex
-	chunks     []unverifiedChunk // from the parent
-	pending    []pendingChunk    // from the source
+	chunks     []unverifiedChunk // chunks received from the parent
+	pending    []pendingChunk    // digests of chunks received from the source
 	unverified int
 	trialStart time.Time // when the first chunk came from the source
 	proven     bool      // the parent is in step with the source
@@ -66,7 +68,7 @@ func (p *parentFeed) isProven() bool {
 	return p.proven
 }
 
-// collect reads from the parent until that fails.
+// collect reads frames from the parent until an error occurs.
 func (p *parentFeed) collect(ctx context.Context, conn *upstreamConn) error {
 	defer func() { _ = conn.Close() }()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
@@ -105,7 +107,8 @@ func (p *parentFeed) add(kind byte, body []byte) error {
 	return p.err
 }
 
-// compare notes a chunk that the source has sent in full.
+// compare records a chunk that the source has sent in full, and checks whether the parent has
+// already delivered the same chunk.
 func (p *parentFeed) compare(sum digest, at time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -123,8 +126,8 @@ func (p *parentFeed) compare(sum digest, at time.Time) {
 	}
 }
 
-// remove returns the body of the parent's chunk with a digest, or nil. It discards that chunk and
-// the ones before it. The caller must hold p.mu.
+// remove returns the body of the parent's chunk that matches the given digest, or nil. It discards
+// that chunk and the ones before it. The caller must hold p.mu.
 func (p *parentFeed) remove(sum digest) []byte {
 	i := slices.IndexFunc(p.chunks, func(c unverifiedChunk) bool { return c.sum == sum })
 	if i < 0 {
@@ -151,7 +154,7 @@ func (p *parentFeed) notify() {
 	}
 }
 
-// await returns the body of the chunk with a digest.
+// await waits for the chunk that matches the given digest, and returns its body.
 func (p *parentFeed) await(ctx context.Context, sum digest, deadline time.Time) ([]byte, error) {
 	late := time.NewTimer(time.Until(deadline))
 	defer late.Stop()

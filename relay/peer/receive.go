@@ -21,12 +21,13 @@ const (
 	openTimeout = time.Second
 	// readTimeout is the read timeout, a little over three heartbeats. Any byte received resets it.
 	readTimeout = 900 * time.Millisecond
-	// pauseGrace is waited once more after a parent's time is up. If it was this machine that
-	// paused, the data is already in its socket.
+	// pauseGrace is an extra wait after a parent's deadline has passed. This machine may have been
+	// the one that stalled, in which case the data is already in its socket.
 	pauseGrace = 50 * time.Millisecond
 	// ackInterval is the interval between acknowledgements.
 	ackInterval = 50 * time.Millisecond
-	// parentAckInterval replaces it towards a parent, whose CPU pays for each packet of every child.
+	// parentAckInterval replaces ackInterval on a connection to a parent. It is longer because each
+	// packet from each child costs the parent CPU time.
 	parentAckInterval = 150 * time.Millisecond
 )
 
@@ -38,7 +39,7 @@ type upstreamConn struct {
 	received uint64 // total frame bytes received
 	acked    time.Time
 	timeout  time.Duration   // if set, the connection is to a parent, and this replaces readTimeout
-	resolver *digestResolver // if set, it reads and acknowledges
+	resolver *digestResolver // if set, the resolver reads and acknowledges the frames
 }
 
 func (c *upstreamConn) next() (kind byte, body []byte, err error) {
@@ -199,7 +200,7 @@ func (f *followedStream) receiveFrames(conn *upstreamConn, source string, from *
 	}
 }
 
-// acknowledge tells the source how much has arrived, if that is due.
+// acknowledge tells the source how many bytes have arrived, if an acknowledgement is due.
 func (c *upstreamConn) acknowledge() error {
 	if c.resolver != nil {
 		return nil

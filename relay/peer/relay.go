@@ -32,7 +32,7 @@ const (
 	lingerTimeout = 2 * time.Minute
 )
 
-// ErrNowhere means that the stream has no ingest node, or none that is reachable.
+// ErrNowhere means that the stream has no reachable ingest node.
 var ErrNowhere = errors.New("stream has no reachable origin node")
 
 // Network opens connections to other nodes. transport.Transport implements it.
@@ -45,17 +45,18 @@ type Options struct {
 	Self    string
 	Network Network
 	Hub     *live.Hub
-	// Source returns the node to relay a stream from: this node's own ID if it is the ingest node,
-	// or false if there is none. Otherwise it is this node's parent in the stream's tree (see
-	// Router). Source must answer from memory.
+	// Source returns the upstream node for a stream, which is this node's parent in the stream's
+	// tree (see Router). On the ingest node, it returns this node's own ID. It returns false if the
+	// stream has no ingest node. Source must answer from memory.
 	Source func(media.LiveID) (node string, ok bool)
-	// Others returns fallback nodes, best first, for when Source's node lacks the stream. This node
-	// and Source's are ignored in the result. Others may be nil.
+	// Others returns fallback nodes, best first. They are tried if the node from Source lacks the
+	// stream. That node and this node are ignored if they appear in the result. Others may be nil.
 	Others func(media.LiveID) []string
 	// WireVersion returns the newest cluster wire version that a node speaks. It must answer from
 	// memory, and may be nil.
 	WireVersion func(node string) (version int, known bool)
-	// Parents may be nil. It requires sources that can send digests, as those of all relays can.
+	// Parents assigns other relays to supply the chunks, and may be nil. It requires sources that
+	// can send digests. Every node that accepts volunteers' relays can do that.
 	Parents Parents
 	Log     *slog.Logger
 	Metrics prometheus.Registerer // may be nil
@@ -86,8 +87,8 @@ func New(o Options) *Relay {
 	return r
 }
 
-// Following returns the streams that this node relays from other nodes, each with its upstream
-// node, or "" while it has none.
+// Following returns the streams that this node relays from other nodes. It maps each stream to its
+// upstream node, or to "" while the stream has no upstream node.
 func (r *Relay) Following() map[media.LiveID]string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -100,8 +101,8 @@ func (r *Relay) Following() map[media.LiveID]string {
 	return all
 }
 
-// Stream returns a stream from the hub, whether local or relayed, and keeps a relayed one from
-// going idle. If a local stream has moved to another node, it is followed from then on.
+// Stream returns a stream from the hub, whether local or relayed, and resets its idle timer. If a
+// local stream has moved to another node, it is followed from then on.
 func (r *Relay) Stream(id media.LiveID) (*live.Stream, bool) {
 	s, ok := r.Hub.Stream(id)
 	if ok {

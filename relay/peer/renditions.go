@@ -12,7 +12,8 @@ import (
 const maxRenditions = 32
 
 // isAlternate reports whether a rendition's part target and tracks follow its init segment on the
-// wire. Those of main and audio are implied, which keeps their encoding readable by every release.
+// wire. For the main and audio-only renditions, these values are implied. That keeps their encoding
+// readable by every release.
 func isAlternate(id media.RenditionID) bool { return id != media.Main && id != media.AudioOnly }
 
 func appendRenditionList(b []byte, i *media.Init) []byte {

@@ -7,18 +7,19 @@ import (
 	"shoal/internal/network/rendezvous"
 )
 
-// Node is a node that a stream can be relayed from.
+// Node is a possible upstream node for a stream.
 type Node struct {
 	ID   string
 	Site string // its local network; "" if unknown
 }
 
-// Route returns the nodes that self should relay a stream from, best first. That is normally just
-// owner, the ingest node. If owner is at another site, one node of self's site relays from owner
-// and the rest relay from that node, so that only one copy enters the site.
+// Route returns the upstream nodes for the node named self, best first. The owner is the stream's
+// ingest node, and is normally the only result. If the owner is at another site, one entry node at
+// the local site relays from the owner, and the site's other nodes relay from the entry node. Only
+// one copy of the stream thus enters the site.
 //
-// alive lists the reachable nodes that carry media, in any order. Nodes of a site that see the
-// same list choose the same entry node, which varies from stream to stream.
+// The alive argument lists the reachable nodes that carry media, in any order. Nodes of a site that
+// see the same list choose the same entry node, which varies from stream to stream.
 func Route(live media.LiveID, self, owner string, alive []Node) []string {
 	site := func(id string) string {
 		if i := slices.IndexFunc(alive, func(n Node) bool { return n.ID == id }); i >= 0 {

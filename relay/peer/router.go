@@ -21,8 +21,9 @@ type Router struct {
 	Online func() []Node
 	// Index returns a number that changes whenever the replicated state does.
 	Index func() uint64
-	// Topology returns the links between the nodes, from which each stream's tree is planned. While
-	// it is nil or returns false, the Router uses Route, as older releases do.
+	// Topology returns the links between the nodes, from which each stream's tree is planned. If
+	// Topology is nil or returns false, the Router falls back to the Route function, as older
+	// releases do.
 	Topology func() ([]nodes.Vertex, bool)
 	// Shadow returns the node that backs up a stream, or "". It is required with Topology.
 	Shadow func(media.LiveID) string

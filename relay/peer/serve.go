@@ -20,7 +20,7 @@ const (
 	// heartbeatInterval is the interval between a source's heartbeats.
 	heartbeatInterval = 250 * time.Millisecond
 	// upstreamWait is how long a follower is kept waiting for a stream that this node must first
-	// get from another.
+	// get from another node.
 	upstreamWait = 1500 * time.Millisecond
 	// writeTimeout is the write timeout, after which the follower is assumed to have stopped
 	// reading.
@@ -214,7 +214,7 @@ type sender struct {
 	disconnected chan struct{} // closed when the follower disconnects
 
 	digests atomic.Bool // the follower gets its chunks from a parent
-	prompt  atomic.Bool // the follower forwards them to children
+	prompt  atomic.Bool // the follower has children, so its digests are sent promptly
 	urgent  bool        // a buffered frame must not wait
 	flushed time.Time
 }
@@ -347,7 +347,7 @@ func (v *sender) send(e *live.Event) error {
 	return sendEpoch(interruptFrame, e.Epoch)
 }
 
-// sendParts sends the requested parts. It returns false if one is unavailable.
+// sendParts sends the requested parts. It returns false if any part is unavailable.
 func (r *Relay) sendParts(c net.Conn, w *writer, req *partsRequest, to *guest) bool {
 	s, ok := r.Hub.Stream(req.live)
 	if !ok || req.hops >= maxHops || !to.mayFetch(s, req) {
@@ -398,7 +398,7 @@ func findSegment(s *live.Stream, req *partsRequest) *media.Segment {
 	return nil
 }
 
-// missingParts returns the requested parts that the window lists but has no bytes for.
+// missingParts returns the requested parts that are listed in the window without their bytes.
 func missingParts(s *live.Stream, req *partsRequest) (parts []uint32) {
 	seg := findSegment(s, req)
 	if seg == nil {

@@ -18,9 +18,11 @@ const maxLocalRTT = 10 * time.Millisecond
 // graph holds the nodes that may carry one stream, with its ingest node first.
 type graph []nodes.Vertex
 
-// treeRoute returns the nodes that self should relay a stream from: its parent in the stream's
-// tree, the parent that it gets if that one fails, and the ingest node. It returns nil if the tree
-// does not reach self.
+// treeRoute returns the upstream nodes for the node named self, best first.
+//
+// The first entry is the node's parent in the stream's tree. The second is the parent that the node
+// would get if the first parent failed. The last is the owner, which is the ingest node. Duplicates
+// are removed. The result is nil if the tree does not reach the node.
 func treeRoute(live media.LiveID, self, owner, shadow string, all []nodes.Vertex) []string {
 	g := newGraph(live, owner, all)
 	parent, ok := g.parent(self, shadow)
@@ -37,8 +39,10 @@ func treeRoute(live media.LiveID, self, owner, shadow string, all []nodes.Vertex
 	return slices.Compact(append(route, owner))
 }
 
-// newGraph orders the nodes differently for each stream, so that streams share the work. It omits
-// unreachable nodes, except those behind NAT, which only some nodes can reach.
+// newGraph builds the graph for one stream. It orders the nodes differently for each stream, so
+// that the relaying work is spread over the nodes. It omits unreachable nodes unless they are
+// behind NAT. A node behind NAT may be reachable from other nodes even if this node cannot reach
+// it.
 func newGraph(live media.LiveID, owner string, all []nodes.Vertex) (g graph) {
 	byID := map[string]nodes.Vertex{}
 	var others []string
@@ -70,8 +74,8 @@ func (g graph) parent(self, shadow string) (string, bool) {
 	return g[parent].ID, true
 }
 
-// members describes the nodes to the planner. shadow is the stream's standby node, which is placed
-// early.
+// members describes the nodes to the planner. The shadow argument names the stream's standby node,
+// which the planner places before the other nodes.
 func (g graph) members(shadow string) []fanout.Member {
 	var bitRate int64
 	if g[0].Connectivity != nil {
@@ -86,7 +90,7 @@ func (g graph) members(shadow string) []fanout.Member {
 		if behindNAT[i] {
 			m.Network = cmp.Or(v.Site, g.privateNetwork(i, behindNAT))
 		} else if v.Connectivity != nil && (i == 0 || !v.Draining) {
-			m.Slots = fanout.Slots(v.Uplink/2, bitRate) // the other half is for its viewers
+			m.Slots = fanout.Slots(v.Uplink/2, bitRate) // half of the uplink is reserved for the node's own viewers
 		}
 		if v.Connectivity == nil {
 			m.Spare = 0
@@ -97,6 +101,7 @@ func (g graph) members(shadow string) []fanout.Member {
 	return members
 }
 
+// behindNAT reports whether any node sees the given node as being behind NAT.
 func (g graph) behindNAT(id string) bool {
 	return slices.ContainsFunc(g, func(v nodes.Vertex) bool {
 		link, _ := v.Neighbor(id)
@@ -104,8 +109,9 @@ func (g graph) behindNAT(id string) bool {
 	})
 }
 
-// privateNetwork returns a name for the local network of node at, which is behind NAT: a site that
-// one of that network's nodes has configured, or else their lowest ID.
+// privateNetwork names the LAN of a node behind NAT, given the node's index in g. If any node on
+// that LAN has a site configured, the name is that site. Otherwise it is the lowest node ID on the
+// LAN.
 func (g graph) privateNetwork(at int, behindNAT []bool) string {
 	site, id := "", g[at].ID
 	for i, v := range g {
@@ -118,8 +124,8 @@ func (g graph) privateNetwork(at int, behindNAT []bool) string {
 	return cmp.Or(site, id)
 }
 
-// rtt implements fanout.RTT. Two nodes are linked if each lists the other as a neighbor. A node
-// that has not reported its connectivity need not.
+// rtt implements fanout.RTT. Two nodes are linked if each lists the other as a neighbor. If one
+// node has not reported its connectivity, the other node's entry is enough.
 func (g graph) rtt(parent, child int) (time.Duration, bool) {
 	out, hasOut := g[parent].Neighbor(g[child].ID)
 	back, hasBack := g[child].Neighbor(g[parent].ID)

@@ -35,7 +35,7 @@ const (
 	partFrame      byte = 'P' // a part's number, and how many chunks follow
 	heartbeatFrame byte = 'L' // heartbeat; before a snapshot, carries its groups
 	ackFrame       byte = 'A' // total bytes received
-	digestsFrame   byte = 'D' // from a follower with a parent: send digests instead of chunks; promptly if the body is not empty
+	digestsFrame   byte = 'D' // request for digests instead of chunks; a non-empty body disables batching
 	digestFrame    byte = 'H' // the digest of a chunk frame's body
 )
 
@@ -61,8 +61,8 @@ type writer struct {
 
 func newWriter(w io.Writer) *writer { return &writer{Writer: bufio.NewWriterSize(w, 32<<10)} }
 
-// frame writes a frame whose body is the bytes that add appends, followed by data. Large data is
-// not copied.
+// frame writes a frame of the given kind. The body starts with the bytes appended by the add
+// function, and ends with the data argument. Large data is not copied.
 func (w *writer) frame(kind byte, add func([]byte) []byte, data []byte) error {
 	w.buf = append(w.buf[:0], 0, 0, 0, 0, kind)
 	if add != nil {

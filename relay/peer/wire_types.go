@@ -48,8 +48,8 @@ func appendInit(b []byte, i *media.Init) []byte {
 	return appendRenditionList(b, i)
 }
 
-// fillersMark separates an init's reason from its count of fillers. Older releases reject a longer
-// init, but pass its reason on unchanged.
+// fillersMark separates an init's reason from its count of fillers. The count is stored inside the
+// reason, because older releases reject an init with extra fields but pass the reason on unchanged.
 const fillersMark = " +"
 
 func reasonWithFillers(i *media.Init) string {
@@ -257,7 +257,8 @@ func appendRendition(b []byte, o *live.RenditionSnapshot, index func(*media.Init
 			b = binary.AppendUvarint(b, uint64(p.Size))
 			b = appendFlag(b, p.Independent)
 		}
-		// Include the hash, because the follower may be asked for it before it has the bytes.
+		// Include the hash, because the follower may be asked for the hash before it has the
+		// segment's bytes.
 		var known []byte
 		if sum, ok := g.SHA256(); ok {
 			known = sum[:]

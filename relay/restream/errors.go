@@ -14,7 +14,7 @@ import (
 	"shoal/internal/media"
 )
 
-// Reasons for a failure, which the studio translates.
+// Failure reasons. The studio (the web UI) translates them.
 const (
 	reasonUnreachable = "unreachable"
 	reasonCertificate = "certificate"

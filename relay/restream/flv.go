@@ -40,8 +40,8 @@ type muxer struct {
 
 	tracks map[uint32]*muxTrack // by track ID
 	shift  time.Duration        // added to the stream's timestamps
-	start  time.Duration        // of the current run, on the muxer's clock
-	end    time.Duration        // of the latest chunk, likewise
+	start  time.Duration        // time of the latest restart, on the muxer's clock
+	end    time.Duration        // end of the latest chunk, on the muxer's clock
 	buf    []byte
 }
 

@@ -66,7 +66,8 @@ func New(streams relay.Lives, reg prometheus.Registerer) *Forwarder {
 	}
 }
 
-// Run forwards a stream to the only target of s (see Setting.Split) over one connection.
+// Run forwards a stream over one connection. The setting must have exactly one target (see
+// Setting.Split).
 func (f *Forwarder) Run(ctx context.Context, job *jobs.Job, s Setting) error {
 	target := s.Targets[0]
 	stream := f.awaitMedia(ctx, job)
@@ -82,7 +83,7 @@ func (f *Forwarder) Run(ctx context.Context, job *jobs.Job, s Setting) error {
 }
 
 // awaitMedia returns the stream once new media arrives, or nil if ctx ends first. Connecting while
-// the source is away would send the same stale frames on every attempt.
+// the encoder is disconnected would send the same stale frames on every attempt.
 func (f *Forwarder) awaitMedia(ctx context.Context, job *jobs.Job) *live.Stream {
 	for ctx.Err() == nil {
 		stream, ok := f.streams.Stream(job.Stream)
@@ -119,7 +120,7 @@ func hasNewMedia(ctx context.Context, stream *live.Stream) bool {
 	}
 }
 
-// publish connects to a target and sends the stream until either ends.
+// publish connects to a target and sends the stream until the stream or the connection ends.
 func (f *Forwarder) publish(ctx context.Context, job *jobs.Job, stream *live.Stream, t Target) error {
 	u, err := url.Parse(t.URL)
 	if err != nil {
@@ -162,7 +163,7 @@ type connection struct {
 	client *rtmp.Client
 
 	openedAt  time.Time
-	init      *media.Init // of the latest chunk
+	init      *media.Init // Init of the latest chunk
 	lastMedia time.Time
 	skipped   int // the viewer's skip count at the last check
 	lastSkip  time.Time
@@ -228,7 +229,8 @@ func (c *connection) reportProgress() {
 
 var errSkipping = jobs.Fail(reasonSlow, errors.New("the connection cannot keep up, so media is skipped"))
 
-// preferServerError prefers the server's own error to that of a failed write.
+// preferServerError explains why the connection failed. If the server sent an error of its own,
+// that error replaces the given I/O error.
 func (c *connection) preferServerError(err error) error {
 	if refused, ok := errors.AsType[*rtmp.Refused](c.client.Err()); ok {
 		err = refused

@@ -128,8 +128,8 @@ func trim(s string) string {
 	return strings.TrimFunc(s, func(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) })
 }
 
-// splitAddress moves the secret parts of an address to the key: the query and, if there is no
-// separate key, the last path segment.
+// splitAddress moves the secret parts of an address into the key. The query is always moved. The
+// last path segment is also moved if no separate key was given.
 func splitAddress(address, key string) (*url.URL, string, error) {
 	errURL := api.Invalid("url", "must have the form rtmp://HOST/APP or rtmps://HOST/APP, without a username or password")
 	u, err := url.Parse(address)

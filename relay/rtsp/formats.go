@@ -26,8 +26,8 @@ const (
 	videoPayloadType, audioPayloadType = 96, 97
 )
 
-// packetizer splits an MP4 sample into packets, of which only the payload and the marker bit are
-// used.
+// packetizer splits an MP4 sample into RTP packets. The caller uses only their payloads and marker
+// bits.
 type packetizer func(sample []byte, key bool) ([]*rtp.Packet, error)
 
 // formatOf returns the RTP format of a codec.

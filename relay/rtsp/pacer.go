@@ -39,12 +39,12 @@ type pacer struct {
 
 	queue   []live.Item // sorted by start
 	restart *live.Item  // the first chunk after a discontinuity; it follows the queue
-	err     error       // the subscription's
+	err     error       // the subscription's error
 
-	// On the stream's clock, since the latest restart.
+	// The following durations are on the stream's clock, and are reset at each restart.
 	first, newest time.Duration // start of the first and of the newest chunk
 	position      time.Duration // chunks up to here are due
-	lag           time.Duration // the most that a chunk was behind newest
+	lag           time.Duration // the largest lag of any chunk behind the newest chunk
 	advancedAt    time.Time     // when position was updated
 }
 
@@ -116,8 +116,8 @@ func (p *pacer) begin() {
 	p.position, p.advancedAt = min(start, p.newest-p.startBuffer), time.Now()
 }
 
-// advance moves position by the elapsed time, slightly faster or slower to hold the buffer near lag
-// plus jitterMargin.
+// advance moves p.position forward by the elapsed time. It runs slightly faster or slower than real
+// time, to keep the buffered duration near p.lag + jitterMargin.
 func (p *pacer) advance() {
 	now := time.Now()
 	elapsed := now.Sub(p.advancedAt)

@@ -49,8 +49,8 @@ type Playback struct {
 	tracks []*track
 
 	origin      time.Time     // wall clock at time 0 of the timeline; zero before the first chunk
-	offset      time.Duration // from the stream's clock to the timeline
-	end         time.Duration // of the newest chunk
+	offset      time.Duration // offset from the stream's clock to the timeline
+	end         time.Duration // end time of the newest chunk
 	lastChunkAt time.Time     // when the newest chunk was sent
 	lastReport  time.Time
 }
@@ -124,7 +124,7 @@ func (p *Playback) Run(ctx context.Context, s *gortsplib.ServerSession) error {
 	tracks := slices.DeleteFunc(slices.Clone(p.tracks), func(t *track) bool { return !slices.Contains(s.SetuppedMedias(), t.media) })
 	defer func() {
 		for _, t := range tracks {
-			if ctx.Err() == nil { // without it, UDP players wait for a timeout
+			if ctx.Err() == nil { // without a BYE packet, UDP players wait for a timeout
 				_ = s.WritePacketRTCP(t.media, &rtcp.Goodbye{Sources: []uint32{t.ssrc}})
 			}
 		}
@@ -153,7 +153,8 @@ func (p *Playback) Run(ctx context.Context, s *gortsplib.ServerSession) error {
 	}
 }
 
-// restart maps the clock and the tracks onto the session, at the start and after a gap or a new Init.
+// restart maps the stream's clock and tracks onto the session. It is called for the first chunk,
+// after a gap, and for each new Init.
 func (p *Playback) restart(item live.Item) (err error) {
 	for _, t := range p.tracks {
 		source := item.Init.Track(t.codec.Kind())
@@ -176,7 +177,8 @@ func (p *Playback) restart(item live.Item) (err error) {
 	return nil
 }
 
-// report sends RTCP sender reports when they are due. The library would send its first after 10 s.
+// report sends RTCP sender reports when they are due. The library would not send its first report
+// until 10 s have passed.
 func (p *Playback) report(s *gortsplib.ServerSession, tracks []*track, at time.Duration) {
 	interval := reportInterval
 	if at < startPeriod {
@@ -189,7 +191,7 @@ func (p *Playback) report(s *gortsplib.ServerSession, tracks []*track, at time.D
 	wall := p.origin.Add(at)
 	ntp := uint64(wall.Unix()+ntpEpoch)<<32 | uint64(wall.Nanosecond())<<32/1e9
 	for _, t := range tracks {
-		// A report that does not fit in the queue is replaced by the next.
+		// A report that does not fit in the queue is dropped, and the next report replaces it.
 		_ = s.WritePacketRTCP(t.media, &rtcp.CompoundPacket{
 			&rtcp.SenderReport{SSRC: t.ssrc, NTPTime: ntp, RTPTime: t.timestamp(at), PacketCount: t.packets, OctetCount: t.octets},
 			rtcp.NewCNAMESourceDescription(t.ssrc, "shoal"), // GStreamer aligns only tracks with the same name

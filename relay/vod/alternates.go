@@ -16,8 +16,8 @@ import (
 const lateStartSegments = 3
 
 // worthListing reports whether a replay offers a rendition. Gaps in an alternate (a lower quality)
-// are filled from the main rendition, so one that covers less than half would not be the quality it
-// claims.
+// are filled from the main rendition, so an alternate that covers less than half of the replay
+// would mostly play the wrong quality.
 func worthListing(recs []*sessionRecording, r media.RenditionID) bool {
 	if !recording.IsAlternate(r) {
 		return true
@@ -29,8 +29,8 @@ func worthListing(recs []*sessionRecording, r media.RenditionID) bool {
 	return own > 0 && own >= main/2
 }
 
-// canSubstitute reports whether main, a recorded file of the main rendition, can fill a gap between
-// runs, the files of another rendition. That requires the same codec family.
+// canSubstitute reports whether a recorded file of the main rendition can fill a gap between the
+// files (runs) of another rendition. Both renditions must use the same codec family.
 func canSubstitute(runs []recording.Run, main *recording.Run) bool {
 	family := func(run *recording.Run) string {
 		name, _, _ := strings.Cut(run.Codecs, ".")
@@ -49,7 +49,7 @@ func heightOf(recs []*sessionRecording, r media.RenditionID) (height int) {
 	return height
 }
 
-// rewindVariants lists the renditions that reach back as far as the main one. w is the main
+// rewindVariants lists the renditions that reach back as far as the main rendition. w is the main
 // rendition's window. A player that switched to a shorter playlist would lose its position.
 func (s *Server) rewindVariants(stream *live.Stream, w *live.Window, l Live) []m3u8.Variant {
 	all := hls.Variants(stream, w, rewindPlaylistFile)

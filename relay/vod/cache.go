@@ -32,8 +32,8 @@ type contentVersion struct {
 	segments uint64 // segment count, or the last segment number for rewind
 	bytes    int64  // for replays, where a segment may be replaced by a better copy
 	ended    bool
-	first    [2]uint64 // of rewind playlists: see relay.FirstSegment
-	breaks   [3]uint64 // of classic playlists: see live.Breaks.Version
+	first    [2]uint64 // for rewind playlists; see relay.FirstSegment
+	breaks   [3]uint64 // for classic playlists; see live.Breaks.Version
 }
 
 // playlistCache is an LRU cache of compressed playlists. It is safe for concurrent use.

@@ -9,8 +9,8 @@ import (
 	"shoal/relay"
 )
 
-// longPlaylist is the number of segments from which playlists are rendered one at a time. Rendering
-// takes about 300 bytes for each, or 40 MB for three days.
+// longPlaylist is a number of segments. Playlists of at least this length are rendered one at a
+// time, because rendering needs about 300 bytes per segment, or 40 MB for a three-day replay.
 const longPlaylist = 5000
 
 // Limit applies a node's budgets to new viewers, and bounds the cache of compressed playlists. It
@@ -29,7 +29,7 @@ func (s *Server) BitRate(uuid string) int64 {
 }
 
 // admitNewViewer returns relay.ErrFull for a request that starts playback or a download on a full
-// node. A request from another node was admitted there.
+// node. A request forwarded by another node has already been admitted by that node.
 func (s *Server) admitNewViewer(r *http.Request, a *resource) error {
 	if s.capacity.Reserve == nil || r.Method != http.MethodGet || forward.IsForwarded(r) {
 		return nil

@@ -16,19 +16,21 @@ import (
 	"shoal/relay/hls"
 )
 
-// classicState is a snapshot of a running stream, from which its classic playlists (those for
-// players without low-latency HLS) are rendered when a request has m3u8.RewindQuery.
+// classicState is a snapshot of a running stream. It is used to render the stream's classic
+// playlists when a request has m3u8.RewindQuery. Classic playlists are for players without
+// low-latency HLS.
 type classicState struct {
 	stream  *live.Stream
 	breaks  live.Breaks
-	windows []*live.Window // of the requested renditions that have a segment to list
+	windows []*live.Window // windows of the requested renditions that have a segment to list
 	version contentVersion
 	// Live is set only when a text is rendered, because looking it up queries the database.
 	Live
 }
 
 // serveClassic responds with a classic playlist or hash list that covers the rewind window. Remote
-// instances play these, so without a recording it still lists what is in memory.
+// instances play these playlists. If the stream has no recording, the response therefore still
+// lists the segments in memory.
 func (s *Server) serveClassic(v *exchange, a *resource) error {
 	if !m3u8.HasRewind(v.r.URL.RawQuery) {
 		return noFile
@@ -91,8 +93,8 @@ func recentMerged(w *live.Window) []live.MergedSegment {
 	return recent.Merged()
 }
 
-// recentSegments returns the segments and fillers of the last span of a rendition. If all is set,
-// it includes those that the playlist still withholds.
+// recentSegments returns a rendition's most recent segments and fillers, covering the given span.
+// If the all flag is set, the result includes entries that the playlist still withholds.
 func (s *Server) recentSegments(c *classicState, w *live.Window, span time.Duration, all bool) []live.MergedSegment {
 	l := c.Live
 	l.Back = span
@@ -101,10 +103,10 @@ func (s *Server) recentSegments(c *classicState, w *live.Window, span time.Durat
 
 // serveClassicHashes responds with the hashes for the playlists of serveClassic.
 //
-// PeerTube's player reloads the list for every new segment, and the complete one can be larger than
-// the segment. A browser that revalidates an older version therefore gets only the recent hashes.
-// If it asks again while that version is still current, it must be missing a hash, so it gets the
-// complete list.
+// PeerTube's player reloads the list for every new segment, and the complete list can be larger
+// than the segment. A browser that revalidates an older version therefore gets only the recent
+// hashes. If it asks again while that version is still current, it must be missing a hash, so it
+// gets the complete list.
 func (s *Server) serveClassicHashes(v *exchange, a *resource, c *classicState) error {
 	const recent, complete = "recent", "complete"
 	version := fmt.Sprintf("-%08x", crc32.ChecksumIEEE(fmt.Append(nil, c.version)))

@@ -25,8 +25,9 @@ const (
 )
 
 // classicText returns a classic playlist or hash list. If another node records the stream, the text
-// is fetched from there once per version, sending etag as If-None-Match, and shared by all admitted
-// viewers. If that fails, render lists what is in memory.
+// is fetched from that node once per version and shared by all admitted viewers. The etag argument
+// is sent to that node as If-None-Match. If the fetch fails, the render function builds the text
+// from the segments in memory.
 func (s *Server) classicText(v *exchange, a *resource, c *classicState, key cacheKey, etag string, render func() ([]byte, error)) (*cachedText, error) {
 	if cached := s.cache.cached(key, c.version); cached != nil {
 		return cached, nil

@@ -29,7 +29,7 @@ func (s *Server) serveDerived(v *exchange, a *resource, rec *sessionRecording) e
 	return nil
 }
 
-// hasFiller reports whether a running stream has the filler that a names.
+// hasFiller reports whether a running stream has the requested filler.
 func (s *Server) hasFiller(a *resource) bool {
 	stream, ok := s.hub.Stream(media.LiveID(a.uuid))
 	if !ok {

@@ -135,7 +135,7 @@ func (s *Server) serveRewind(v *exchange, a *resource) error {
 	version.first[0], version.first[1] = relay.FirstSegment(s.gate, stream.ID())
 	t, err := s.cache.getOrRender(cacheKey{a.kind, a.uuid, string(a.rendition)}, version, func() ([]byte, error) {
 		p := s.rewindPlaylist(stream, w, l)
-		p.MP4Only = true // as in the low-latency playlists, with which Shoal's player alternates
+		p.MP4Only = true // Shoal's player switches between this and the low-latency playlists, which use MP4
 		return m3u8.AppendPartless(make([]byte, 0, 512+len(p.Segments)*120), p), nil
 	})
 	if err != nil {

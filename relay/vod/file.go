@@ -21,8 +21,8 @@ import (
 const (
 	// cacheForever is for files whose content never changes.
 	cacheForever = "public, max-age=31536000, immutable"
-	// cachePrivate is for such files when requested with a token. It lets the viewer seek back, and
-	// the token does not last much longer.
+	// cachePrivate is for such files when requested with a token. An hour lets the viewer seek
+	// back, and the token expires not much later.
 	cachePrivate = "private, max-age=3600, immutable"
 	// cacheRevalidate is for files that may grow or shrink, which caches revalidate by ETag.
 	cacheRevalidate = "no-cache"
@@ -80,7 +80,7 @@ func (s *Server) serveSegment(v *exchange, a *resource) error {
 			sources = append(sources, segmentSource{session: session})
 		}
 	}
-	var absent []string // sessions that another node may have more of
+	var absent []string // sessions that may be more complete on another node
 	missing := noSegment
 	for _, from := range sources {
 		rec, err := s.open(from.session)
@@ -137,9 +137,9 @@ func (s *Server) serveSegment(v *exchange, a *resource) error {
 	return missing
 }
 
-// serveRun responds with size bytes of a recorded file at offset from, as the resource called name.
-// If size is negative, it sends the whole file. Recorded bytes never change, so the session, name
-// and size form the ETag.
+// serveRun responds with a byte range of a recorded file, given as an offset and a size. The name
+// identifies the requested resource. If the size is negative, it sends the whole file. Recorded
+// bytes never change, so the session, name and size form the ETag.
 func (v *exchange) serveRun(rec *sessionRecording, run recording.Run, name string, from, size int64) error {
 	if rec.IsRemote() {
 		return v.serveRemoteRun(rec, run, name, from, size)
@@ -201,8 +201,8 @@ func (v *exchange) serveRemoteRun(rec *sessionRecording, run recording.Run, name
 		return fmt.Errorf("open run %s of session %s: %w", run.Name, rec.session, err)
 	}
 	defer f.Close()
-	// Read one byte first, because an error cannot be reported once the response has started. That
-	// loads a block which is needed anyway.
+	// Read one byte first, because an error cannot be reported once the response has started. The
+	// read loads a block that is needed anyway.
 	if _, err := f.ReadAt(make([]byte, 1), from); err != nil {
 		return errors.Join(unavailable, fmt.Errorf("read run %s of session %s: %w", run.Name, rec.session, err))
 	}
@@ -246,7 +246,7 @@ func mediaType(video bool) string {
 }
 
 // openCompleteVideo is like openVideo, but forwards or refuses the request while a part of the
-// video is on another node. A client cannot tell a shortened file from a whole one.
+// video is on another node. A client cannot tell a truncated file from a complete file.
 func (s *Server) openCompleteVideo(v *exchange, a *resource) (Video, []*sessionRecording, error) {
 	// This comes first, because a recording that is already open does not see later additions.
 	video, _ := s.library.Video(a.uuid)

@@ -9,14 +9,17 @@ import (
 	"shoal/internal/storage/recording"
 )
 
-// ErrAway means that a recording exists, but its storage is temporarily unreachable.
+// ErrAway is the "storage unavailable" error. It means that a recording exists, but its storage is
+// temporarily unreachable.
 var ErrAway = errors.New("recording temporarily unavailable")
 
 // Library looks up recordings. It is called for every request, so it should answer from memory.
 type Library interface {
-	// Video returns the video with a UUID, or false if there is none with a recording.
+	// Video looks up a video by its UUID. It returns false if the video does not exist or has no
+	// recording.
 	Video(uuid string) (Video, bool)
-	// Live returns the stream with a UUID, or false unless it is live and being recorded.
+	// Live looks up a stream by its UUID. It returns false unless the stream is live and being
+	// recorded.
 	Live(uuid string) (Live, bool)
 	// Open opens a session's recording. The error wraps fs.ErrNotExist if there is none, and
 	// ErrAway if it cannot be read right now.
@@ -25,18 +28,20 @@ type Library interface {
 
 // Video describes a recorded video.
 type Video struct {
-	Name string // the title, after which downloads are named
+	Name string // the title, which is also the file name of downloads
 	// Recordings lists the sessions that make up the video, in order.
 	Recordings []string
 	// Download is true if the owner lets everyone who can watch the video download it.
 	Download bool
 }
 
-// Live describes a running live stream.
+// Live describes the recording and rewind (DVR) settings of a running live stream.
 type Live struct {
 	Session string        // the session being recorded
-	Back    time.Duration // rewind window; 0 if rewind is off
-	// Previous is the session that rolled over into Session, if any. Rewinding continues there.
+	Back    time.Duration // length of the rewind (DVR) window, or 0 if rewind is off
+	// Previous is the session that was being recorded before the last rollover, or "". A rollover
+	// splits a long broadcast into separate recordings. Rewinding past the start of Session
+	// continues in Previous.
 	Previous string
 }
 
@@ -45,11 +50,14 @@ func (l *Live) sessions() []string {
 	return slices.DeleteFunc([]string{l.Session, l.Previous}, func(s string) bool { return s == "" })
 }
 
-// Elsewhere gives access to recordings on other nodes. It is called for every request, so it should
-// answer from memory. If it also has a method Truncated(session string) bool, downloads for which
-// that reports true are forwarded or refused.
+// Elsewhere is the interface to remote recordings, which are stored on other nodes. It is called
+// for every request, so it should answer from memory.
+//
+// An implementation may also have a method Truncated(session string) bool. If that method returns
+// true for a session, downloads of the session are forwarded to another node or refused.
 type Elsewhere interface {
-	// Better reports whether another node has more of a session's recording than this one.
+	// Better reports whether another node has a more complete copy of a session's recording than
+	// this node.
 	Better(session string) bool
 	// Holders returns the other reachable nodes that have the sessions' recordings.
 	Holders(sessions []string) []string

@@ -16,7 +16,8 @@ import (
 func spansRuns(m recording.Merged) bool { return m[0].Run.Name != m[len(m)-1].Run.Name }
 
 // locate returns the file and offset under which a replay lists a merged segment. A byte range
-// cannot span runs, so such a segment is a file of its own. For MPEG-TS, file is as in m3u8.File.
+// cannot span runs, so a segment that spans runs is listed as a separate file. For MPEG-TS, the
+// returned name is only a prefix; see m3u8.File.
 func locate(uuid string, rec *sessionRecording, m recording.Merged, ts bool) (file string, offset int64) {
 	run := m[0].Run
 	switch prefix := retimedPrefix(uuid, rec.Shift(run)); {
@@ -96,7 +97,7 @@ func isSeamless(rec *sessionRecording, previous, next *recording.RunSegment) boo
 }
 
 // isUndecodable reports whether a segment after a hole in the recording should be skipped, because
-// its keyframe is missing and another one follows soon.
+// its keyframe is missing and another keyframe follows soon.
 func isUndecodable(rec *sessionRecording, s *recording.RunSegment) bool {
 	if s.Independent || s.Size == 0 {
 		return false
@@ -106,8 +107,8 @@ func isUndecodable(rec *sessionRecording, s *recording.RunSegment) bool {
 	return slices.ContainsFunc(following, func(g recording.Segment) bool { return g.Independent })
 }
 
-// longestSegment returns the duration of the longest merged segment in all renditions but one. They
-// must share their target duration (rfc8216bis, section 6.2.4).
+// longestSegment returns the duration of the longest merged segment in every rendition except the
+// given one. All renditions must share one target duration (rfc8216bis, section 6.2.4).
 func longestSegment(recs []*sessionRecording, except media.RenditionID) (longest time.Duration) {
 	for _, rec := range recs {
 		for _, r := range rec.Renditions() {

@@ -126,9 +126,9 @@ func (s *Server) serveMaster(v *exchange, a *resource) error {
 }
 
 // mp4Variant returns the MP4 equivalent of an MPEG-TS variant, for programs that save a replay.
-// yt-dlp 2023 fails on MP3 in MPEG-TS, which it takes for AAC, and chooses the last of two equal
-// variants. The MP4 variant names MP3 by its MP4 object type, which browsers do not accept, so
-// hls.js ignores it.
+// yt-dlp 2023 fails on MP3 in MPEG-TS because it mistakes the audio for AAC. Given two equal
+// variants, it chooses the last. The MP4 variant identifies MP3 by its MP4 object type. Browsers do
+// not accept that codec string, so hls.js ignores the variant.
 func mp4Variant(v m3u8.Variant) m3u8.Variant {
 	v.URI += "?" + formatKey + "=" + mp4Format
 	v.Codecs = "mp4a.6B"
@@ -202,7 +202,8 @@ func (s *Server) servePlaylistText(v *exchange, t *cachedText) error {
 	return v.serveText(t, playlistType, cacheRevalidate)
 }
 
-// serveText responds with a cached text. cache is its Cache-Control if the video is public.
+// serveText responds with a cached text. The cache argument is the Cache-Control value to use if
+// the video is public.
 func (v *exchange) serveText(t *cachedText, contentType, cache string) error {
 	h := v.w.Header()
 	zip := hls.AcceptsGzip(strings.Join(v.r.Header["Accept-Encoding"], ","))

@@ -36,7 +36,7 @@ func MovieFile(uuid string, height int) string {
 	return uuid + "-" + decimal(int64(height)) + fileSuffix
 }
 
-// PastFile is the name of a live stream's multivariant playlist for rewind (DVR).
+// PastFile is the file name of a live stream's multivariant rewind (DVR) playlist.
 const PastFile = rewindFile
 
 // steeringFile returns the name of a replay's steering manifest.
@@ -64,8 +64,9 @@ func runFile(uuid string, run *recording.Run) string {
 	return uuid + "-" + run.Name[:at] + strings.TrimPrefix(run.Name[at:], initName) + fileSuffix
 }
 
-// retimedPrefix starts the names of segments that are files of their own and whose decode times are
-// shifted. Under their usual names, caches may hold the original bytes.
+// retimedPrefix returns the name prefix for a segment that is served as a separate file with
+// shifted decode times. The prefix is needed because caches may hold the unshifted bytes under the
+// usual name.
 func retimedPrefix(uuid string, shift time.Duration) string {
 	if shift == 0 {
 		return ""
@@ -75,7 +76,7 @@ func retimedPrefix(uuid string, shift time.Duration) string {
 
 const initName = "init"
 
-// resource is what a request path names. It has been parsed, but not looked up yet.
+// resource is a parsed request path. The file that it names has not been looked up yet.
 type resource struct {
 	kind      kind
 	uuid      string

@@ -16,9 +16,9 @@ import (
 // batchSize is the number of index entries read at once, about five minutes' worth.
 const batchSize = 128
 
-// rewindPlaylist returns the rewind playlist of a window, which must have a merged segment. Groups
-// that have left memory are formed again from the recording and numbered backwards, which gives
-// them the names and numbers that they had in the classic playlist.
+// rewindPlaylist returns the rewind playlist of a window. The window must have at least one merged
+// segment. Segment groups that are no longer in memory are rebuilt from the recording and numbered
+// backwards. They thus keep the names and numbers that they had in the classic playlist.
 func (s *Server) rewindPlaylist(stream *live.Stream, w *live.Window, l Live) *m3u8.PartlessPlaylist {
 	all := w.Merged()
 	oldest := all[0]
@@ -66,9 +66,9 @@ func regroup(segments []*media.Segment) []live.Group {
 	return all
 }
 
-// earlierSegments returns up to span of a rendition's segments before next, oldest first, from
-// memory and the recording. It stops at the first number that neither has, because a playlist
-// cannot skip numbers.
+// earlierSegments returns the segments of a rendition that precede the given segment, oldest first,
+// up to a total duration of span. It reads from memory and then from the recording. It stops at the
+// first segment number that is missing from both, because a playlist cannot skip numbers.
 func (s *Server) earlierSegments(stream *live.Stream, r media.RenditionID, l Live, next *media.Segment, span time.Duration) []*media.Segment {
 	_, first := relay.FirstSegment(s.gate, stream.ID())
 	b := backwardCollector{remaining: span, oldest: next, first: first}
@@ -86,8 +86,8 @@ func (s *Server) earlierSegments(stream *live.Stream, r media.RenditionID, l Liv
 			break
 		}
 	}
-	// A recording error must not affect the live stream. A recording that does not exist has only
-	// just started.
+	// A recording error must not affect the live stream. If the recording does not exist yet, the
+	// broadcast has only just started.
 	if uuid := string(stream.ID()); err != nil && !errors.Is(err, fs.ErrNotExist) && s.rewinds.shouldLog(uuid) {
 		s.log.Error("failed to read live stream recording; rewind is unavailable", "live", uuid, "session", l.Session, "error", err)
 	}

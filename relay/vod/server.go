@@ -50,13 +50,14 @@ func New(library Library, hub hls.Hub, gate hls.Gate, log *slog.Logger, reg prom
 	return s, nil
 }
 
-// PassOn makes the server forward requests for recordings that it lacks, or that another node has
-// more of. Access is checked here first. PassOn must be called before the server is used.
+// PassOn enables request forwarding. The server forwards a request if it lacks the recording or if
+// another node has a more complete copy. It checks access before forwarding. PassOn must be called
+// before the server is used.
 func (s *Server) PassOn(e Elsewhere) { s.cluster = e }
 
 // Steer enables content steering for recordings, as hls.Server.Steer does for live streams. Nodes
-// that have a recording rank first, but any node works, because it forwards what it lacks. Steer
-// must be called before the server is used.
+// that have a recording rank first, but any node works, because a node forwards requests for
+// recordings that it lacks. Steer must be called before the server is used.
 func (s *Server) Steer(pathways func() []hls.Pathway) { s.steer = hls.NewSteering(pathways) }
 
 // errForwarded means that another node has answered the request.
@@ -128,7 +129,7 @@ func result(err error) int {
 	return failed
 }
 
-// serve writes a response, or writes nothing and returns an error.
+// serve writes a response. On failure, it writes nothing and returns the error.
 func (s *Server) serve(w http.ResponseWriter, r *http.Request, a *resource) error {
 	token, err := s.admit(w, a, r.URL.RawQuery)
 	if err != nil {
@@ -210,10 +211,13 @@ func (s *Server) openVideo(v *exchange, a *resource) (Video, []*sessionRecording
 	return video, all, nil
 }
 
-// localRecordings returns the requested video and those of its recordings that this node can read,
-// in order. missing is nil if they are complete. Otherwise it is the error to use if no other node
-// can answer. noVideo applies only if there are no recordings here at all. unavailable always
-// applies, because players would keep an incomplete replay playlist.
+// localRecordings returns the requested video and the recordings of it that this node can read, in
+// order. If those recordings are complete, the result named missing is nil. Otherwise it is the
+// error to send if no other node can answer.
+//
+// If that error is noVideo, the caller should send it only when this node has no recordings at all.
+// If it is unavailable, the caller should always send it, because players would cache an incomplete
+// replay playlist.
 func (s *Server) localRecordings(a *resource) (video Video, all []*sessionRecording, missing *httpd.Error, err error) {
 	video, ok := s.library.Video(a.uuid)
 	if !ok {
@@ -260,8 +264,8 @@ func (s *Server) open(session string) (*sessionRecording, error) {
 	return &sessionRecording{rec, session + rec.Version()}, nil
 }
 
-// retimed returns the recordings as HLS players get them. A trimmed one starts at time 0, because
-// programs that save a playlist keep its timestamps.
+// retimed returns the recordings with the timestamps that HLS players receive. A trimmed recording
+// starts at time 0, because programs that save a playlist keep its timestamps.
 func retimed(recs ...*sessionRecording) ([]*sessionRecording, error) {
 	all := make([]*sessionRecording, len(recs))
 	for i, rec := range recs {

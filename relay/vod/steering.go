@@ -11,8 +11,8 @@ import (
 	"shoal/relay/hls"
 )
 
-// sessions returns the sessions that a resource plays: those of a video, or that of a running
-// stream.
+// sessions returns the recorded sessions behind a resource. A video may have several, and a running
+// stream has one.
 func (s *Server) sessions(a *resource) []string {
 	if a.kind == rewindMasterKind || a.kind == rewindSteeringKind {
 		if l, ok := s.library.Live(a.uuid); ok {
@@ -54,8 +54,8 @@ func (s *Server) hasBestCopy(sessions []string) bool {
 }
 
 // serveSteered responds with a multivariant playlist, adding the steering pathways. For a forwarded
-// request it leaves that to the forwarding node, because the player resolves relative URIs against
-// that node.
+// request, the forwarding node adds the pathways instead, because the player resolves relative URIs
+// against that node.
 func (s *Server) serveSteered(v *exchange, steering *hls.Show, playlist []byte) error {
 	if !forward.IsForwarded(v.r) {
 		playlist = s.steer.Playlist(steering, playlist)

@@ -54,7 +54,8 @@ func newPieceHasher() *pieceHasher {
 }
 
 // extend takes the concatenated hashes of a file's first pieces and returns them with at least one
-// more. Callers pass what they have, so that they progress even if the file leaves the cache.
+// more hash appended. Callers pass in the hashes that they already have, so that they make progress
+// even if the file is evicted from the cache.
 func (h *pieceHasher) extend(ctx context.Context, f fileVersion, sums string, open func() io.ReadSeekCloser) (string, error) {
 	if cached, _ := h.sums.Get(f); len(cached) > len(sums) {
 		return cached, nil

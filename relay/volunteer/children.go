@@ -119,7 +119,7 @@ func (g childGate) Admit(id media.LiveID, _ string) relay.Verdict {
 	return relay.Unknown
 }
 
-// limitedConn keeps what a child receives within the upload limit.
+// limitedConn throttles writes to a child, so that they stay within the relay's upload limit.
 type limitedConn struct {
 	net.Conn
 	ctx   context.Context

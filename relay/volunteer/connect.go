@@ -19,8 +19,8 @@ import (
 const (
 	checkInterval = 250 * time.Millisecond
 	helloTimeout  = 10 * time.Second
-	// Delays between attempts to connect. Once the relay has one node, the others are less urgent,
-	// and one behind NAT never answers.
+	// Delays between attempts to connect. Once the relay is connected to one node, it dials the
+	// other nodes less often. They are less urgent, and a node behind NAT never answers.
 	minRetryDelay   = 500 * time.Millisecond
 	maxRetryDelay   = 8 * time.Second
 	otherNodesDelay = 20 * time.Second
@@ -54,8 +54,9 @@ func (r *Relay) node(id string) *node {
 	return nil
 }
 
-// maintainNodes dials until ctx ends: any node while the relay has none, and then each of the
-// others.
+// maintainNodes keeps the relay connected until ctx ends. While there is no connection, it dials
+// all known addresses and takes the first node that answers. After that, it dials each remaining
+// node.
 func (r *Relay) maintainNodes(ctx context.Context, config *tls.Config) {
 	backoff, dialed := retry.Backoff{Min: minRetryDelay, Max: maxRetryDelay}, map[string]time.Time{}
 	var lastAttempt time.Time
@@ -113,7 +114,8 @@ func (r *Relay) noteProblem(ctx context.Context, err error) {
 	}
 }
 
-// connect dials a node, or any node if its ID is "". It returns once the node has sent a directive.
+// connect dials a node. If the peer's ID is "", any node may answer. It returns once the node has
+// sent a directive.
 func (r *Relay) connect(ctx context.Context, config *tls.Config, to link.Peer) error {
 	conn, err := link.Dial(ctx, r.transport, config, to.ID, to.Addresses)
 	if err != nil {

@@ -16,10 +16,11 @@ import (
 	"shoal/relay/volunteer/link"
 )
 
-// statusPath serves a relay's Status, and changes the settings of a server that is or becomes one.
+// statusPath is the route for a relay's Status. The same route changes a relay's settings, or turns
+// a server into a relay.
 const statusPath = "/api/v1/shoal/relay"
 
-// Status is what a relay's page shows.
+// Status is the information on a relay's status page.
 type Status struct {
 	State       State  `json:"state"`
 	Problem     string `json:"problem,omitempty"`
@@ -52,8 +53,8 @@ func (r *Relay) Status() Status {
 	return s
 }
 
-// Mount adds the relay's status, and the few routes of a node that the player needs. stored is nil
-// if the settings come from the command line.
+// Mount registers the relay's status route, and the few node API routes that the player needs. The
+// Store is nil if the settings come from the command line.
 func (r *Relay) Mount(mux *http.ServeMux, stored *Store) {
 	mux.HandleFunc("GET "+statusPath, func(w http.ResponseWriter, _ *http.Request) {
 		s := r.Status()

@@ -1,10 +1,11 @@
-// Package volunteer runs a relay: a machine outside the cluster that lends its upload to public
-// streams. It connects to every node that it can reach, follows streams as a node would (package
-// peer), uploads them to the swarms that nodes add it to, and serves them to its own network.
+// Package volunteer runs a volunteer's relay. A relay is a machine outside the cluster that donates
+// its upload bandwidth to public streams. It connects to every reachable node and follows streams
+// as a node would (see package peer). Nodes add the relay to swarms of viewers, and the relay
+// uploads to those viewers. It also serves the streams on its own network.
 //
-// A relay keeps everything in memory. The first node that it connects to is its primary node, whose
-// directives list the streams and the relay's parents and children. Package pool is the node's
-// side, and package link the protocol.
+// A relay keeps everything in memory. The first node that it connects to is its primary node. That
+// node sends directives, which list the streams and the relay's parents and children. Package pool
+// implements the node's side, and package link defines the protocol.
 package volunteer
 
 import (
@@ -59,14 +60,14 @@ type Relay struct {
 	upload    *rate.Limiter // in bytes
 	tasks     sync.WaitGroup
 	parents   *parents
-	children  sync.Map // of link.Conn, by ID
+	children  sync.Map // map of link.Conn, by ID
 
 	swarms, remoteViewers atomic.Int64
 	remoteBytes           atomic.Int64
 
 	mu      sync.Mutex
 	nodes   []*node     // connected, oldest first; the first is the primary
-	known   []link.Peer // from the latest directive
+	known   []link.Peer // nodes listed in the latest directive
 	problem error       // why there is no connection
 }
 
@@ -116,7 +117,7 @@ func (r *Relay) Run(ctx context.Context) error {
 	return r.transport.Close()
 }
 
-// stream returns what the primary node says about a stream.
+// stream returns a stream's entry in the primary node's directive.
 func (r *Relay) stream(id media.LiveID) (link.Stream, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -144,7 +145,8 @@ func (r *Relay) FirstSegment(id media.LiveID) (buffered, recorded uint64) {
 	return s.First, s.First
 }
 
-// sources returns the nodes to follow a stream from, first those that have it already.
+// sources returns the possible upstream nodes for a stream. Nodes that already have the stream come
+// first.
 func (r *Relay) sources(id media.LiveID) []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()

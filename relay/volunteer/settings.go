@@ -18,14 +18,14 @@ import (
 	"shoal/relay/volunteer/link"
 )
 
-// DefaultUploadLimit is in bit/s.
+// DefaultUploadLimit is a relay's default upload limit, in bit/s.
 const DefaultUploadLimit = 10_000_000
 
 // ErrInUse refuses to turn a server into a relay, because its site would go offline.
 var ErrInUse = api.CodeErrorf(http.StatusConflict, "relay_server_in_use",
 	"This server has its own videos or users, or belongs to a cluster, so it cannot become a relay.")
 
-// RelaySettings is what a volunteer enters.
+// RelaySettings holds the settings that a volunteer enters.
 type RelaySettings struct {
 	Invitation  string `json:"invitation" rule:"required,max=5000" doc:"From Admin > Nodes of the instance to help."`
 	UploadLimit int64  `json:"uploadLimit" rule:"required" doc:"In bit/s, from 1 Mbit/s to 10 Gbit/s."`

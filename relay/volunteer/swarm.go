@@ -29,7 +29,8 @@ func newWebRTC() *webrtc.API {
 	return webrtc.NewAPI(webrtc.WithSettingEngine(meshpeer.RelaySettings()), webrtc.WithMediaEngine(&webrtc.MediaEngine{}), webrtc.WithInterceptorRegistry(&interceptor.Registry{}))
 }
 
-// acceptSwarms joins the swarms that a node opens streams for, until its connection ends.
+// acceptSwarms joins a swarm for each QUIC stream that the node opens. It returns when the
+// connection to the node ends.
 func (r *Relay) acceptSwarms(n *node) {
 	for {
 		stream, err := n.conn.Accept(n.conn.Context())
@@ -115,7 +116,8 @@ func (r *Relay) awaitPart(ctx context.Context, id media.LiveID, file string) ([]
 	return nil, errors.New("the relay does not have the stream")
 }
 
-// meter counts a swarm's viewers and bytes, and enforces the upload limit whatever the node plans.
+// meter counts a swarm's viewers and bytes, and enforces the upload limit regardless of how many
+// children the node assigns.
 type meter struct {
 	scheduler.Host
 	relay  *Relay

@@ -19,8 +19,9 @@ import (
 const (
 	// failureMemory is how long a failed parent is avoided, and reported to the node.
 	failureMemory = 2 * time.Minute
-	// A chunk may arrive parentTimeout plus levelTimeout for each level of depth after its digest. The
-	// relay just below a slow one thus turns to the node before its own children do.
+	// A chunk must arrive within parentTimeout of its digest, plus levelTimeout for each level of
+	// depth in the tree. The child of a slow relay therefore falls back to the node before the
+	// deeper descendants time out.
 	parentTimeout = 600 * time.Millisecond
 	levelTimeout  = 200 * time.Millisecond
 )
@@ -95,8 +96,8 @@ func (p *parents) dial(ctx context.Context, to link.Peer) {
 	})
 }
 
-// stayConnected returns once the relay is no longer a parent. A connection that breaks is only dialed
-// again, because package peer notices whether a chunk is missing.
+// stayConnected returns once the relay is no longer a parent. A broken connection is dialed again
+// and does not count as a failure, because package peer detects any missing chunk itself.
 func (p *parents) stayConnected(ctx context.Context, to link.Peer) error {
 	config, err := p.relay.o.Invitation.Secret.TLS(to.ID)
 	if err != nil {
@@ -155,8 +156,8 @@ func (r *Relay) punchHole(child link.Peer) {
 	}
 }
 
-// places lists the streams that the relay receives, and how many relays it can feed with each.
-// Other relays may have half of its upload.
+// places lists the streams that the relay receives, and how many relays it can feed with each. Up
+// to half of the upload limit is available for feeding other relays.
 func (r *Relay) places() (all []link.Place) {
 	following := r.Streams.Following()
 	ids := slices.Sorted(maps.Keys(following))
@@ -170,11 +171,11 @@ func (r *Relay) places() (all []link.Place) {
 	return all
 }
 
-// peakRate returns what feeding a stream to another relay may take, in bit/s.
+// peakRate returns the peak bandwidth needed to feed a stream to another relay, in bit/s.
 func (r *Relay) peakRate(id media.LiveID) (total int64) {
 	if s, ok := r.Streams.Hub.Stream(id); ok {
 		for rendition, rate := range s.Info().Rates {
-			if rendition != media.AudioOnly { // it is part of the main one
+			if rendition != media.AudioOnly { // the main rendition already includes the audio
 				total += int64(rate.Peak)
 			}
 		}
@@ -182,7 +183,8 @@ func (r *Relay) peakRate(id media.LiveID) (total int64) {
 	return total
 }
 
-// meshBudget returns the upload that other relays leave for viewers, in bit/s.
+// meshBudget returns the upload bandwidth that remains for viewers after feeding other relays, in
+// bit/s.
 func (r *Relay) meshBudget() int64 {
 	budget := r.o.UploadLimit
 	for _, s := range r.streams() {

@@ -55,8 +55,9 @@ func (c *certificates) hash(host string) string {
 	return fmt.Sprintf("%x", sha256.Sum256(cert.Certificate[0]))
 }
 
-// selfSigned returns the self-signed certificate, and renews it when it is due. That is decided by
-// the wall clock, which jumps when a board without a real-time clock learns the time.
+// selfSigned returns the self-signed certificate, and renews it when it is due. The check uses the
+// wall clock, so that the certificate is also renewed after the clock jumps. That happens when a
+// board without a real-time clock learns the time.
 func (c *certificates) selfSigned(now time.Time) (*tls.Certificate, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -27,7 +27,8 @@ import (
 	"shoal/relay/moq"
 )
 
-// HashPattern is where moq-lite clients that are given an http URL look for the certificate's hash.
+// HashPattern is the route that serves the certificate's hash. A moq-lite client requests it when
+// the client is given an http URL.
 const HashPattern = "GET /certificate.sha256"
 
 const (
@@ -58,14 +59,14 @@ type Server struct {
 // New returns a server. Nothing is read from the socket before Run.
 func New(o Options) *Server { return &Server{opts: o, certificates: certificates{trusted: o.TLS}} }
 
-// Origin returns where the sender of an HTTP request reaches this server.
+// Origin returns this server's origin (scheme, host and port) for the client of an HTTP request.
 func (s *Server) Origin(r *http.Request) string {
 	port := s.opts.Conn.LocalAddr().(*net.UDPAddr).Port
 	return "https://" + net.JoinHostPort(hostname(r), strconv.Itoa(port))
 }
 
-// Hash returns the hexadecimal SHA-256 of the certificate that the sender of an HTTP request must
-// pin, or "" if it will get a trusted one.
+// Hash returns the certificate hash that the client of an HTTP request must pin, as a hexadecimal
+// SHA-256. It returns "" if the client will get a publicly trusted certificate.
 func (s *Server) Hash(r *http.Request) string { return s.certificates.hash(hostname(r)) }
 
 func hostname(r *http.Request) string { return (&url.URL{Host: r.Host}).Hostname() }

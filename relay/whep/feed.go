@@ -28,7 +28,7 @@ type frame struct {
 	kind     media.Kind
 	pts      time.Duration // presentation time on the feed's timeline
 	keyframe bool
-	epoch    media.Epoch // of video
+	epoch    media.Epoch // set for video frames only
 	payloads [][]byte
 }
 
@@ -42,13 +42,13 @@ type feed struct {
 
 	// Owned by run.
 	init        *media.Init
-	offset      time.Duration // from the stream's clock to the feed's
-	end         time.Duration // of the newest chunk
+	offset      time.Duration // offset from the stream's clock to the feed's
+	end         time.Duration // end time of the newest chunk
 	lastChunkAt time.Time     // when the newest chunk arrived
 	transcoder  *transcoder
 
 	mu         sync.Mutex
-	sessions   []*session // connected ones; replaced, never modified
+	sessions   []*session // connected sessions; replaced, never modified
 	gop        []*frame   // video since the latest keyframe (the group of pictures)
 	gopPackets int
 }

@@ -16,9 +16,9 @@ import (
 	"shoal/internal/sys/sandbox"
 )
 
-// At a constant bit rate all Opus packets have the same size, so the output needs no container,
-// which would hold packets back. aresample replaces undecodable input with silence, so the number
-// of packets gives the time.
+// At a constant bit rate all Opus packets have the same size, so the output needs no container. A
+// container would add latency. aresample replaces undecodable input with silence, so the number of
+// packets gives the time.
 const (
 	ffmpegArgs = "-threads 1 -probesize 32 -analyzeduration 0 -f aac -i pipe:0 -map 0:a " +
 		"-filter_threads 1 -af aresample=48000:async=1:min_hard_comp=0.01:first_pts=0 -ac 2 " +
@@ -32,8 +32,8 @@ const (
 	// maxAudioDrift is how far the sample count may differ from the stream's timestamps before the
 	// output is shifted to match.
 	maxAudioDrift = 30 * time.Millisecond
-	// maxAudioLag drops the backlog that builds up while ffmpeg starts. A receiver would take it
-	// for jitter and add latency.
+	// maxAudioLag drops the backlog that builds up while ffmpeg starts. A receiver would mistake
+	// the backlog for jitter and add latency.
 	maxAudioLag = 160 * time.Millisecond
 	// audioTimeout is how much input ffmpeg may leave unconverted before it counts as stuck.
 	audioTimeout = 15 * time.Second
@@ -52,7 +52,8 @@ type transcoder struct {
 	done    chan struct{}
 	err     error // set before done is closed
 
-	// Durations. written and converted count from the first sample, which plays at origin.
+	// These are time.Duration values. The origin is the presentation time of the first sample. The
+	// other two measure how much audio has been written to ffmpeg and converted since then.
 	origin, written, converted atomic.Int64
 }
 

@@ -44,8 +44,8 @@ type session struct {
 	frames       chan *frame
 	readers      sync.WaitGroup
 
-	// Owned by run. When playback started, its first frame had the time startPTS and the live edge
-	// was at startEdge.
+	// Owned by run. startPTS is the presentation time of the first frame, and startEdge is the
+	// position of the live edge when playback started.
 	started             time.Time
 	startPTS, startEdge time.Duration
 }
@@ -134,7 +134,8 @@ func (v *session) active() bool {
 }
 
 // send writes a frame. Until the session reaches the live edge, it skips audio and speeds up video,
-// both on the wire and in its timestamps, so that the receiver sees no jitter to buffer for.
+// both on the wire and in its timestamps, so that the receiver sees no jitter and does not grow its
+// buffer.
 func (v *session) send(f *frame) {
 	if v.started.IsZero() {
 		v.started, v.startPTS, v.startEdge = time.Now(), f.pts, f.pts

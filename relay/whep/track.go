@@ -72,7 +72,8 @@ func (t *track) timestamp(at time.Duration) uint32 {
 	return t.base + uint32(int64(at/time.Second)*t.clockRate+(int64(at%time.Second)*t.clockRate+int64(time.Second/2))/int64(time.Second))
 }
 
-// write sends a frame with the presentation time at. Frames before the first keyframe are skipped.
+// write sends a frame with the given presentation time. Frames before the first keyframe are
+// skipped.
 func (t *track) write(f *frame, at time.Duration) {
 	if t.started = t.started || f.keyframe; !t.started {
 		return

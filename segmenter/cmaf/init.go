@@ -14,8 +14,8 @@ import (
 // ErrNoTracks is returned by Init when it is given no tracks.
 var ErrNoTracks = errors.New("an init segment needs at least one track")
 
-// ftyp is the file type box of every init segment. The major brand is the one that defines the
-// default-base-is-moof flag that Chunk sets (ISO/IEC 14496-12, annex E). The brand "cmfc" is not
+// ftyp is the file type box of every init segment. The major brand, iso6, covers the
+// default-base-is-moof flag set by Chunk (ISO/IEC 14496-12, annex E). The brand "cmfc" is not
 // listed, because CMAF does not allow muxed tracks.
 var ftyp = []byte("\x00\x00\x00\x18ftypiso6\x00\x00\x00\x00iso6mp41")
 

@@ -13,7 +13,7 @@ const (
 	// historySpan is how much of the main rendition is remembered for alternates that lag.
 	historySpan = 5 * time.Second
 	// maxJoinLag is how far behind an alternate may be when it starts. It is below the lag at which
-	// the stream drops one, so that a slow alternate does not keep coming and going.
+	// the stream drops an alternate, so that a slow alternate is not added and dropped repeatedly.
 	maxJoinLag = 2 * time.Second
 	// keyTolerance is how far apart two keyframes may be presented and still count as aligned.
 	keyTolerance = 100 * time.Millisecond
@@ -25,10 +25,11 @@ const (
 	// clockStep is how far a frame's timestamp must precede a part to count as a restart of the
 	// encoder's clock, not as a frame that is merely early or late.
 	clockStep = time.Second
-	// maxEmptyParts is how many parts in a row an alternate may lack video that the main one has.
+	// maxEmptyParts is how many parts in a row an alternate may lack video that the main rendition
+	// has.
 	maxEmptyParts = 3
-	// maxMissedKeys is how many keyframes an alternate may fail to start at before that is
-	// reported.
+	// maxMissedKeys is how many misaligned keyframes an alternate may have before Misaligned
+	// reports it.
 	maxMissedKeys = 3
 
 	// An alternate whose queue exceeds these limits is restarted.
@@ -36,7 +37,7 @@ const (
 	maxQueuedBytes  = 16 << 20
 )
 
-// AlternateOutput is an Output that accepts alternate renditions. *live.Stream is one.
+// AlternateOutput is an Output that accepts alternate renditions. *live.Stream implements it.
 type AlternateOutput interface {
 	BeginAlternate(*media.Init) error
 	AppendAlternate(media.RenditionID, *media.Chunk) error
@@ -85,11 +86,11 @@ type alternate struct {
 	queue       []media.Unit // frames that have not been emitted
 	queuedBytes int          // payload size of the queue
 
-	id         media.RenditionID // empty while it waits for a keyframe to start at
-	init       *media.Init       // of the main rendition, at the last part
+	id         media.RenditionID // empty until the alternate has an aligned keyframe
+	init       *media.Init       // Init of the main rendition, at the last part
 	position   int               // history index of the next part to emit
 	dtsShift   int64             // main DTS minus own DTS of the same frame
-	ptsShift   int64             // likewise for PTS
+	ptsShift   int64             // main PTS minus own PTS of the same frame
 	segment    uint64
 	part       uint32
 	emptyParts int // parts in a row without a frame
@@ -117,8 +118,8 @@ func (c *Cutter) Alternate(t *media.Track, u media.Unit) {
 	c.advanceAlternate(a)
 }
 
-// Misaligned reports whether a track is unused because its keyframes miss those of the main
-// rendition.
+// Misaligned reports whether a track is unused because its keyframes are not aligned with the main
+// rendition's keyframes.
 func (c *Cutter) Misaligned(track uint32) bool {
 	return slices.ContainsFunc(c.alternates, func(a *alternate) bool { return a.track.ID == track && a.missedKeys >= maxMissedKeys })
 }
@@ -220,7 +221,8 @@ func (c *Cutter) advanceAlternate(a *alternate) {
 	}
 }
 
-// startAlternate starts a rendition at the oldest group that the alternate has the keyframe for.
+// startAlternate starts a rendition at the oldest group of pictures whose keyframe is in the
+// alternate's queue.
 func (c *Cutter) startAlternate(a *alternate) bool {
 	h := &c.history
 	if len(h.parts) == 0 || len(a.queue) == 0 {
@@ -237,7 +239,8 @@ func (c *Cutter) startAlternate(a *alternate) bool {
 			}
 		}
 	}
-	// Keep only what starts at a keyframe that the main rendition has yet to reach.
+	// Discard the queued frames up to the first keyframe that the main rendition has not reached
+	// yet.
 	keep := slices.IndexFunc(a.queue, func(u media.Unit) bool { return u.Independent() && u.PTS > newest.maxPTS-a.ticks(keyTolerance) })
 	if keep < 0 {
 		keep = len(a.queue)
@@ -306,8 +309,9 @@ func (a *alternate) discard(n int) {
 	a.queue = slices.Delete(a.queue, 0, n)
 }
 
-// emitAlternate emits a part with the alternate's frames, which fill exactly the time of the main
-// rendition's. Their presentation times stay as the encoder set them.
+// emitAlternate emits one part of an alternate. The alternate's frames span exactly the same decode
+// time as the main rendition's frames in that part. Their presentation times stay as the encoder
+// set them.
 func (c *Cutter) emitAlternate(a *alternate, p *mainPart, frames []media.Unit) error {
 	if a.init != p.init {
 		if err := c.beginAlternate(a, p); err != nil {

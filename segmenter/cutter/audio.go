@@ -9,9 +9,10 @@ import (
 )
 
 const (
-	// pauseAfter, plus one part target, is how much audio must arrive beyond the last video frame
-	// before audio forms parts on its own. Video up to 0.5 s late still fills the time (later video
-	// starts a new run), and some encoders interleave tracks a second at a time.
+	// pauseAfter decides when video counts as paused. Once the audio extends past the last video
+	// frame by pauseAfter plus one part target, audio forms parts on its own. The wait is needed
+	// because video up to 0.5 s late can still fill the gap, and because some encoders interleave
+	// their tracks a second at a time. Video that is even later starts a new run.
 	pauseAfter = time.Second
 	// maxQueuedAudio limits how much early audio waits for its video. The excess goes into the open
 	// part.
@@ -125,9 +126,10 @@ func (c *Cutter) addAudio(endsPart bool) error {
 	return c.emitAudio(n, c.framesPerChunk, endFlags{})
 }
 
-// dueAudioFrames returns how many held frames belong in the open part: those that start before
-// video, a time on the video's written clock, and those in excess of maxQueuedAudio. If the segment
-// has no room for them all, it stops early and marks the segment as full.
+// dueAudioFrames returns how many queued audio frames belong in the open part. The argument is a
+// time on the video's written clock. A frame is due if it starts before that time, or if the queue
+// exceeds maxQueuedAudio. If the segment has no room for all due frames, dueAudioFrames stops early
+// and marks the segment as full.
 func (c *Cutter) dueAudioFrames(video int64) int {
 	a := c.audio
 	until, limit, queued := a.ticks(c.video.duration(video)), a.ticks(maxQueuedAudio), c.audioQueue.length
@@ -203,8 +205,8 @@ func (c *Cutter) audioLength(audio, end int64) time.Duration {
 	return min(length, c.partTarget)
 }
 
-// emitAudio emits the first n held frames in chunks of at most size frames. The flags go to the
-// last chunk.
+// emitAudio emits the first n held frames in chunks. The size argument is the maximum number of
+// frames per chunk. The flags go to the last chunk.
 func (c *Cutter) emitAudio(n, size int, f endFlags) error {
 	for n > 0 {
 		k := min(n, size)

@@ -74,8 +74,8 @@ type Cutter struct {
 	nextAlternate      map[media.RenditionID]uint64 // first unused segment number of each alternate
 }
 
-// New returns a Cutter that continues a stream from position at. Zero fields of cfg take their
-// defaults.
+// New returns a Cutter that continues a stream from the given position. Zero fields of cfg take
+// their defaults.
 func New(live media.LiveID, epoch media.Epoch, at media.Position, out Output, cfg Config) *Cutter {
 	alternateOut, _ := out.(AlternateOutput)
 	return &Cutter{
@@ -89,7 +89,7 @@ func New(live media.LiveID, epoch media.Epoch, at media.Position, out Output, cf
 
 // Begin closes the previous run of units and starts a new one, whose init segment is emitted with
 // its first chunk. It returns ErrTracks if the set of tracks is invalid. It also fails if the
-// output does, or if a codec cannot be described in an init segment.
+// output returns an error, or if a codec cannot be described in an init segment.
 func (c *Cutter) Begin(b media.Begin) error {
 	if c.closed {
 		return ErrClosed
@@ -166,8 +166,8 @@ func (c *Cutter) chooseTargets(video bool) {
 	}
 }
 
-// latestTime returns the latest time that a track has been written to, or that video is presented
-// until. Presentation times do not count for padded video (see bframes.IsPadded).
+// latestTime returns the end of the media written so far. That is the latest decode or presentation
+// end time of any track. Presentation times do not count for padded video (see bframes.IsPadded).
 func (c *Cutter) latestTime() time.Duration {
 	latest := c.runStart
 	for _, t := range []*track{c.video, c.audio} {
@@ -291,9 +291,9 @@ func (c *Cutter) emitInit() error {
 	return nil
 }
 
-// endPart closes the open part, and also the segment if segment is set. The part's video chunks
-// have already been emitted without end flags, so the audio that is due is emitted first and
-// carries them.
+// endPart closes the open part, and also the segment if the argument is true. The part's video
+// chunks have already been emitted without end flags, so the due audio is emitted first, and its
+// last chunk carries the flags.
 func (c *Cutter) endPart(segment bool) error {
 	if c.audio != nil && c.part.videoTicks > 0 {
 		n := c.dueAudioFrames(c.video.written)

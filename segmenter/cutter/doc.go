@@ -20,13 +20,13 @@
 //
 // # Parts
 //
-// In a stream with video, a part is a sequence of video frames and the audio for the same period.
-// It is closed as soon as a frame arrives after which another is not expected to fit. No part or
-// sample is longer than the part target. A part is shorter than 85 % of the target only at the end
-// of a segment or run, or if the encoder was more than 0.5 s late.
+// In a stream with video, a part is a sequence of video frames and the audio for the same period. A
+// part is closed as soon as the next frame is not expected to fit. No part or sample is longer than
+// the part target. A part is shorter than 85 % of the target only at the end of a segment or run,
+// or if the encoder was more than 0.5 s late.
 //
-// To keep parts full, a written clock may lag the encoder's by up to 0.5 s. That exceeds any gap
-// within a run, so variable frame rates still give full parts. After a gap, frames are early by
+// To keep parts full, a written clock may lag the encoder's clock by up to 0.5 s. That exceeds any
+// gap within a run, so variable frame rates still give full parts. After a gap, frames are early by
 // less than the gap until later frames make up for it. Frames that each fill a part (below 5.6 fps
 // with 0.21 s parts) leave no room for that. Once they lag by 0.1 s, they cause a short part or a
 // hole (see overflows and track.gapBefore).
@@ -50,6 +50,6 @@
 //
 // # Alternates
 //
-// Additional video tracks follow the decisions made for the first one, part by part. See
+// Additional video tracks use the same part and segment boundaries as the first video track. See
 // Cutter.Alternate.
 package cutter

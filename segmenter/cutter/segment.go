@@ -44,7 +44,8 @@ func (c *Cutter) partLength() time.Duration {
 }
 
 // segmentEnds reports whether the segment must end with the part being closed, which has the given
-// length. It must if another part could reach the limit, or if there is no room for more audio.
+// length. The segment must end if another part could reach the limit, or if there is no room for
+// more audio.
 func (c *Cutter) segmentEnds(length time.Duration) bool {
 	return c.segment.length+length+c.partTarget >= segmentLimit || c.segment.full
 }
@@ -78,9 +79,10 @@ func (c *Cutter) closeSegment() {
 	c.part = part{}
 }
 
-// keyframeEndsSegment reports whether a keyframe should start a new segment. It should if the open
-// segment is long enough (to within half a frame, because encoders round), did not start with a
-// keyframe, or would reach the limit before the next keyframe, assuming the same keyframe interval.
+// keyframeEndsSegment reports whether a keyframe should start a new segment. That is true in three
+// cases. The open segment did not start with a keyframe; or it is long enough, to within half a
+// frame because encoders round their timestamps; or it would reach the limit before the next
+// keyframe, assuming a constant keyframe interval.
 func (c *Cutter) keyframeEndsSegment() bool {
 	length := c.segment.length + c.partLength()
 	switch {

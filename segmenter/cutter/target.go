@@ -2,7 +2,7 @@ package cutter
 
 import "time"
 
-// maxTarget is the most that a part target is raised to. PART-TARGET may not exceed
+// maxTarget is the upper limit for raising a part target. PART-TARGET may not exceed
 // EXT-X-TARGETDURATION (draft-pantos-hls-rfc8216bis, section 4.4.3.7).
 const maxTarget = targetDuration
 
@@ -29,8 +29,8 @@ func adjustTarget(target, frame time.Duration) time.Duration {
 }
 
 // audioFramesPerChunk returns the number of audio frames per chunk. It picks the longest chunk of
-// 60 to 100 ms for which whole chunks fill 95 % of the part target, or else the one that fills it
-// best.
+// 60 to 100 ms for which whole chunks fill 95 % of the part target. If no chunk length does that,
+// it picks the length that fills the target best.
 func audioFramesPerChunk(frame, target time.Duration) int {
 	const minimum, limit = 60 * time.Millisecond, 100 * time.Millisecond
 	if frame <= 0 {

@@ -12,7 +12,7 @@ const (
 	// more than one millisecond of accuracy.
 	videoSlack = time.Millisecond
 	// audioSlack is the same for audio. An AAC frame has a fixed duration, so writing a different
-	// one causes a gap or an overlap. Some encoders use capture times, which vary by a few
+	// duration causes a gap or an overlap. Some encoders use capture times, which vary by a few
 	// milliseconds, and lip sync tolerates 40 ms (EBU R37).
 	audioSlack = 10 * time.Millisecond
 
@@ -20,7 +20,7 @@ const (
 	// out of sync by that lag. It equals the lateness at which the producer of the units starts a
 	// new run.
 	maxLag = 500 * time.Millisecond
-	// maxSlowLag replaces maxLag for frames so long that later ones cannot recover the lag.
+	// maxSlowLag replaces maxLag for frames so long that later frames cannot recover the lag.
 	maxSlowLag = 100 * time.Millisecond
 )
 
@@ -77,7 +77,7 @@ func (t *track) recordArrival(u *media.Unit) {
 	t.reordered = t.reordered || u.PTS != u.DTS
 }
 
-// nominalDuration returns the sample duration that makes a unit last until the next one is due. It
+// nominalDuration returns the sample duration that makes a unit last until the next unit is due. It
 // first advances the written clock over any hole. limit is the maximum sample duration, which the
 // caller enforces.
 func (t *track) nominalDuration(u *media.Unit, limit int64) int64 {

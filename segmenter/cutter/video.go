@@ -57,11 +57,13 @@ func (c *Cutter) measureKeyframes(dts int64) {
 	c.lastKey, c.hadKey = dts, true
 }
 
-// overflows reports whether the open part, whose duration is filled, must be closed before a sample
-// of the given length is added. If the sample does not fit but the part is still too short to
-// close, the sample is shortened to fill it and later samples recover the difference. If that
-// difference would exceed lag, the part is closed short instead: players tolerate a short part
-// better than a lip sync error.
+// overflows reports whether the open part must be closed before a sample is added. The arguments
+// are the part's current duration, the sample's duration, the part target and the allowed lag.
+//
+// If the sample does not fit but the part is still too short to close, the sample is shortened to
+// fill the part, and later samples recover the difference. If that difference would exceed the
+// allowed lag, the part is closed short instead. Players tolerate a short part better than a lip
+// sync error.
 func overflows(filled, length, target, lag int64) bool {
 	room := target - filled
 	return filled > 0 && length > room && (isLongEnough(filled, target) || length-room > lag)

@@ -9,12 +9,12 @@ type Config struct {
 	// From is the media sequence number of the first segment to record. Lower numbers belong to an
 	// earlier broadcast.
 	From uint64
-	// Keep limits a recording that exists only for rewind (DVR): older media may be deleted. Zero
-	// keeps everything.
+	// Keep is the retention period of a recording that exists only for rewind (DVR). Older media
+	// may be deleted. Zero keeps everything.
 	Keep time.Duration
-	// Room reports whether there is disk space. Recording pauses while it returns false. It is
-	// called up to eight times a second on the recorder's goroutine. Nil means that there always
-	// is.
+	// Room reports whether there is free disk space. Recording pauses while it returns false. It is
+	// called up to eight times a second on the recorder's goroutine. If Room is nil, the recorder
+	// assumes that there is always space.
 	Room func() bool
 	// Metrics is shared by all recordings, and may be nil.
 	Metrics *Metrics
@@ -41,8 +41,8 @@ const (
 	fastPollThreshold = 2 * time.Second
 )
 
-// rewindRuns is the number of runs (sets of files) that a recording with Config.Keep is split into,
-// so that the oldest can be deleted.
+// rewindRuns is the number of runs (sets of files) in a recording with Config.Keep. The recording
+// is split so that its oldest run can be deleted.
 const rewindRuns = 6
 
 // runDuration returns the duration of each such run, or 0 if Keep is not set.

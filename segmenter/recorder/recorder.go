@@ -19,7 +19,7 @@ import (
 // Progress is the current state of a recording.
 type Progress struct {
 	Bytes    int64         // size of the recording's directory
-	Duration time.Duration // of the main rendition's complete segments
+	Duration time.Duration // total duration of the main rendition's complete segments
 	Lost     time.Duration // media that could not be written
 	Err      error         // why recording is paused, or nil
 }

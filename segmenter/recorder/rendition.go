@@ -30,9 +30,9 @@ type renditionWriter struct {
 	partsWritten int    // how many of its parts were passed to w
 	// gap is set if the next segment is not contiguous with what was recorded.
 	gap bool
-	// recordedEnd is the end time of the last segment that was recorded or skipped, and seenEnd
-	// that of the last segment seen. Times are comparable only between segments that share an init
-	// segment, and timeline is the one that these two belong to.
+	// recordedEnd is the end time of the last segment that was recorded or skipped. seenEnd is the
+	// end time of the last segment seen. Times are comparable only between segments that share an
+	// init segment, so the timeline field holds the init segment for these two times.
 	timeline             *media.Init
 	recordedEnd, seenEnd time.Duration
 	lost                 time.Duration
@@ -46,7 +46,8 @@ type renditionWriter struct {
 	duration time.Duration // total duration of the closed runs
 }
 
-// poll records the new media in a window and returns its duration. final marks the final poll.
+// poll records the new media in a window and returns its duration. The final flag is true for the
+// last poll of a recording.
 func (rw *renditionWriter) poll(w *live.Window, now time.Time, final bool) (newMedia time.Duration) {
 	if w == nil {
 		return 0
@@ -155,9 +156,9 @@ func (rw *renditionWriter) writeParts(w *live.Window, final bool) (newMedia time
 	return newMedia, nil
 }
 
-// localSegment returns s if its bytes are on this node, and otherwise nil: on a relaying node, they
-// can arrive after the segment is listed. On the final poll, it skips ahead to the first segment
-// that has its bytes instead.
+// localSegment returns s if its bytes are on this node, and otherwise nil. On a relaying node, the
+// bytes can arrive after the segment is listed. On the final poll, it skips ahead to the first
+// segment that has its bytes instead.
 func (rw *renditionWriter) localSegment(w *live.Window, s *media.Segment, final bool) *media.Segment {
 	if !s.Absent() {
 		return s

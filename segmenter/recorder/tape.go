@@ -11,9 +11,9 @@ import (
 	"shoal/internal/storage/recording"
 )
 
-// Tape is a cutter output that records media from a file, in the same format as a Recorder. There
-// are no viewers and nothing may be lost, so it writes synchronously. It starts no goroutine and is
-// not safe for concurrent use.
+// Tape is a synchronous recorder for media that comes from a file. It is a cutter output, and
+// writes the same format as a Recorder. There are no viewers and nothing may be lost, so it writes
+// synchronously. It starts no goroutine and is not safe for concurrent use.
 type Tape struct {
 	stream      *live.Stream
 	epoch       media.Epoch
@@ -42,10 +42,10 @@ func NewTape(dir string, epoch media.Epoch, cfg Config) (*Tape, error) {
 	return t, nil
 }
 
-// Live returns the stream ID to create the tape's cutter with.
+// Live returns the stream ID to pass to cutter.New.
 func (t *Tape) Live() media.LiveID { return t.stream.ID() }
 
-// Position returns the starting position to create the tape's cutter with.
+// Position returns the starting position to pass to cutter.New.
 func (t *Tape) Position() media.Position { return t.stream.Position() }
 
 // Begin adds an init segment. After an error from Begin or Append, nothing more can be recorded.

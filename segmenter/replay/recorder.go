@@ -1,5 +1,5 @@
-// Package replay records broadcasts for replay and rewind, and recovers the recordings that a crash
-// or a failover left unfinished.
+// Package replay records broadcasts for replay and rewind. It also recovers recordings that were
+// left unfinished by a crash or a failover.
 package replay
 
 import (
@@ -42,8 +42,8 @@ var (
 	_ broadcast.Catcher      = Recorder{}
 )
 
-// Catch fetches the start of a recording that this node began late. It copies the segments whose
-// numbers are less than before from the given node. It implements broadcast.Catcher.
+// Catch backfills a recording that this node started late. It copies the missing segments from the
+// given node, up to but excluding the given segment number. It implements broadcast.Catcher.
 func (r Recorder) Catch(ctx context.Context, session, node string, before uint64) error {
 	return r.Replicas.Catch(ctx, session, node, before)
 }
@@ -54,7 +54,7 @@ func (r Recorder) Join(ctx context.Context, src, dst string) error {
 	return r.Replicas.Join(ctx, src, dst)
 }
 
-// Record starts or resumes recording a session at the segment numbered from. It implements
+// Record starts or resumes recording a session at the given segment number. It implements
 // broadcast.Recorder.
 func (r Recorder) Record(ctx context.Context, stream *live.Stream, l *broadcast.Live, session string, from uint64) (broadcast.Recording, error) {
 	if err := r.undoRollover(ctx, session); err != nil {
@@ -101,8 +101,8 @@ func (r Recorder) repair(session string) (report recording.RepairReport, err err
 	return report, err
 }
 
-// undoRollover undoes a rollover, the split of a long recording into a new session, if the catalog
-// never committed it.
+// undoRollover reverts a rollover that the catalog never committed. A rollover splits a long
+// recording by starting a new session.
 func (r Recorder) undoRollover(ctx context.Context, session string) error {
 	next := broadcast.NextSession(session)
 	dir, err := r.Store.Recording(next)
@@ -172,7 +172,7 @@ func (r Recorder) localReplica(session string) (*broadcast.Recorded, error) {
 }
 
 // LatestInit returns the init segment of a stream's broadcast, and whether it is known to have no
-// video. After a restart, only the recording can tell.
+// video. After a restart, this information is available only from the recording.
 func (r Recorder) LatestInit(lives *broadcast.Lives, id media.LiveID) (init []byte, audioOnly bool) {
 	s, ok := lives.Get(id)
 	if !ok {

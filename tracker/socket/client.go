@@ -61,8 +61,8 @@ var (
 type client struct {
 	server *Server
 	conn   *websocket.Conn
-	number uint64 // identifies the connection on this node; starts at 1
-	place  swarm.Place
+	number uint64      // identifies the connection on this node; starts at 1
+	place  swarm.Place // the player's network location
 
 	mu      sync.Mutex
 	queue   [][]byte
@@ -123,8 +123,8 @@ func (c *client) readMessage() ([]byte, error) {
 }
 
 // send queues a message without blocking. It drops the message if the queue is full or the shared
-// budget is exhausted. The first message needs no budget, so players that do not read cannot starve
-// those that do.
+// budget is exhausted. The first message needs no budget, so players that have stopped reading
+// cannot starve the other players.
 func (c *client) send(text []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -31,10 +31,10 @@ type Network interface {
 }
 
 // frame carries a player's message between nodes. The player is identified by its connection number
-// on the node that it is connected to. A frame without text means that the player disconnected.
+// on its own node. A frame without text means that the player disconnected.
 type frame struct {
 	number uint64
-	place  swarm.Place // of the sender
+	place  swarm.Place // the sender's network location
 	text   []byte
 }
 

@@ -186,7 +186,8 @@ func (s *Server) Run(ctx context.Context) error {
 	return nil
 }
 
-// closeAll closes all player connections and, at shutdown, those from other nodes.
+// closeAll closes all player connections. At shutdown, it also closes the connections from other
+// nodes.
 func (s *Server) closeAll() {
 	s.mu.Lock()
 	clients := make([]*client, 0, len(s.clients))
@@ -239,7 +240,7 @@ func (s *Server) applyMessage(from swarm.Socket, place swarm.Place, text []byte)
 		return
 	}
 	s.swarmsMu.Lock()
-	messages := s.swarms.Hear(time.Now(), from, place, m, mode == Local)
+	messages := s.swarms.Hear(time.Now(), from, place, m, mode == Local) // handle it, and collect the replies
 	s.swarmsMu.Unlock()
 	for _, l := range messages {
 		if l.To != from {

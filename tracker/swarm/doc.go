@@ -1,8 +1,12 @@
-// Package swarm tracks the peers of each swarm and decides which of them receive a peer's
-// connection offers. Peers on the same network are preferred, so that a segment enters that network
-// only once. Some offers always go to other peers, so that no group is isolated.
+// Package swarm matches WebTorrent peers with each other. A swarm is the set of peers (viewers'
+// players) that share one rendition of a video. When a peer announces itself with WebRTC connection
+// offers, this package chooses the peers that receive those offers.
 //
-// The package has no I/O, clock or goroutines: it takes the time and a peer's message, and returns
-// the messages to send. It is not safe for concurrent use. It stores no addresses (see Place) and
-// forgets a peer that has left.
+// Recipients on the sender's network are preferred, so that each media segment enters that network
+// only once. Some offers always go to randomly chosen peers, so that no group of peers is isolated.
+//
+// The package has no I/O, clock or goroutines. The caller passes the current time and an incoming
+// message to Swarms.Hear, and sends the outgoing messages (of type Letter) that it returns. A
+// Swarms is not safe for concurrent use. The package stores no IP addresses, only hashed network
+// locations (of type Place), and keeps nothing about a peer that has left.
 package swarm

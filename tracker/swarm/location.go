@@ -9,14 +9,14 @@ import (
 // Place is a peer's network location, used to find nearby peers. It holds hashes instead of
 // readable addresses. The zero value means unknown.
 type Place struct {
-	Link   uint64 // IPv6 /64, private IPv4 /24 or public IPv4 address
-	Host   uint64 // address; peers with the same public one share a router
-	Region uint64 // prefix that approximates the ISP
+	Link   uint64 // hash of the subnet: an IPv6 /64, a private IPv4 /24 or a public IPv4 address
+	Host   uint64 // hash of the address; peers with the same public address share a router
+	Region uint64 // hash of a short prefix that approximates the ISP
 	Local  bool   // the address is private, so the peer is on one of the node's networks
 }
 
-// PlaceOf returns the Place of an address. It returns the zero Place for the zero Addr and for
-// loopback addresses, which indicate a proxy.
+// PlaceOf returns the network location of an IP address. It returns the zero Place for the zero
+// Addr and for loopback addresses, which indicate a proxy.
 func PlaceOf(a netip.Addr) Place {
 	a = a.Unmap().WithZone("")
 	if !a.IsValid() || a.IsLoopback() {
@@ -67,9 +67,9 @@ func proximity(a, b *Place) int {
 	return unrelated
 }
 
-// sameNetwork reports whether two peers may learn each other's addresses in local mode: they share
-// a public address, or both are on the node's private networks. Peers with the same private address
-// are excluded, because it may be a proxy's.
+// sameNetwork reports whether two peers may learn each other's addresses in local mode. They may if
+// they share a public address, or if both are on the node's private networks. Peers with the same
+// private address are excluded, because that address may belong to a proxy.
 func sameNetwork(a, b *Place) bool {
 	if a.Local || b.Local {
 		return a.Local && b.Local && a.Host != b.Host

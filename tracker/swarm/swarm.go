@@ -14,7 +14,7 @@ import (
 const (
 	maxSwarms = 2000
 	// maxPeers lets every connection of a node join maxPerSocket swarms, so that a few clients
-	// cannot exhaust it.
+	// cannot exhaust the limit.
 	maxPeers     = 32_000
 	maxPerSocket = 8  // swarms per connection; a player joins one per rendition that it tries
 	maxPending   = 16 // offers that a peer may still answer
@@ -22,11 +22,12 @@ const (
 	// report disconnects, so the count is halved every linkTTL.
 	maxLinks = 12
 	linkTTL  = 5 * time.Minute
-	// scanLimit is how many peers are scanned for nearby ones.
+	// scanLimit is how many peers are scanned in the search for nearby peers.
 	scanLimit = 1000
 )
 
-// Announce intervals, and the time after which a silent peer expires.
+// Timing of announces. Interval is how often peers are told to announce themselves. A peer that
+// stays silent for peerTimeout is removed.
 const (
 	Interval      = 30 * time.Second
 	smallInterval = 20 * time.Second // for swarms with fewer than smallSwarm peers
@@ -34,7 +35,8 @@ const (
 	peerTimeout   = 75 * time.Second
 )
 
-// Socket identifies a peer's connection within the cluster.
+// Socket identifies a peer's WebSocket connection within the cluster, by the ID of the node that
+// accepted it and the connection's number on that node.
 type Socket struct {
 	Node   string
 	Number uint64
@@ -86,8 +88,9 @@ type pendingOffer struct {
 // Len returns the number of swarms and peers.
 func (s *Swarms) Len() (swarms, peers int) { return len(s.byID), s.peerCount }
 
-// Hear handles a peer's message and returns the messages to send. If localOnly is set, only peers
-// on the same network are matched.
+// Hear handles an incoming message from a peer, and returns the outgoing messages that the caller
+// must send. The Socket and the Place are the sender's connection and network location. If
+// localOnly is set, only peers on the same network are matched.
 func (s *Swarms) Hear(now time.Time, from Socket, place Place, m *wire.Message, localOnly bool) []Letter {
 	if m.Scrape != nil {
 		return []Letter{{from, wire.AppendScraped(nil, m.Scrape, s.count(m.Scrape))}}
@@ -99,14 +102,14 @@ func (s *Swarms) Hear(now time.Time, from Socket, place Place, m *wire.Message, 
 	switch {
 	case p == nil:
 		return nil
-	case m.Gone:
+	case m.Gone: // the peer is leaving
 		s.remove(p)
 		return nil
 	case m.Answer != nil:
 		return p.forwardAnswer(now, m)
 	}
 	sw := p.swarm
-	if m.Whole && !p.seeder {
+	if m.Whole && !p.seeder { // the peer has become a seeder
 		p.seeder = true
 		sw.seeders++
 	}
@@ -141,7 +144,7 @@ func (s *Swarms) findOrAddPeer(now time.Time, from Socket, place Place, m *wire.
 	}
 	switch {
 	case p != nil && p.socket != from:
-		// Peer IDs are public. Do not let a client receive answers by using another's ID.
+		// Peer IDs are public. Do not let a client receive answers by using another peer's ID.
 		return nil, "peer_id is in use by another connection: generate a new one or try again in a minute"
 	case p != nil:
 		p.lastSeen = now
@@ -272,8 +275,8 @@ func (p *peer) forwardAnswer(now time.Time, m *wire.Message) []Letter {
 	return []Letter{{to.socket, wire.AppendAnswer(nil, m)}}
 }
 
-// chooseRecipients selects up to n recipients for p's offers: two in five at random, and the rest
-// nearest first.
+// chooseRecipients selects up to n recipients for p's offers. It picks two fifths of them at
+// random, and fills the remaining slots with the nearest peers.
 func (sw *swarm) chooseRecipients(now time.Time, p *peer, n int, localOnly bool) []*peer {
 	n = min(n, len(sw.list)-1)
 	if n <= 0 || p.atLinkLimit(now) {

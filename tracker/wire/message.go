@@ -75,8 +75,8 @@ type Message struct {
 
 	Swarm  ID
 	Peer   ID
-	Gone   bool // the peer leaves the swarm
-	Whole  bool // the peer is a seeder
+	Gone   bool // Gone is true if the peer is leaving the swarm (event "stopped").
+	Whole  bool // Whole is true if the peer is a seeder, which has the complete content.
 	Offers []Offer
 
 	Answer  *Description // nil unless this is an answer

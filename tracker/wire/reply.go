@@ -8,8 +8,8 @@ import (
 
 // Count is how many peers a swarm has.
 type Count struct {
-	Whole   int // seeders
-	Partial int // leechers
+	Whole   int // Whole is the number of seeders.
+	Partial int // Partial is the number of leechers.
 }
 
 // AppendAnnounced appends the reply to an announce, with the next interval and the peer counts.

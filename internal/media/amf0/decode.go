@@ -12,7 +12,7 @@ import (
 // onMetaData about forty of depth 2.
 const (
 	MaxDepth    = 8    // nesting of objects and arrays
-	MaxElements = 1024 // of a strict array
+	MaxElements = 1024 // length of a strict array
 	MaxValues   = 4096 // per Decode call, excluding property names
 )
 

@@ -39,9 +39,9 @@ func lineError(line int, reason string) error {
 
 const errTooLarge = formatError("the file exceeds 2 MiB or 50,000 cues")
 
-// Convert converts an uploaded file to WebVTT. lang is a BCP 47 tag, which selects the encoding of
-// text that is not Unicode. Rather than lose or garble a cue, Convert returns an error that names
-// the line. All errors match ErrFormat and can be shown to the user.
+// Convert converts an uploaded file to WebVTT. The language is a BCP 47 tag, and selects the
+// encoding of text that is not Unicode. If a cue would be lost or garbled, Convert returns an error
+// that names the line. All errors match ErrFormat and can be shown to the user.
 func Convert(text []byte, lang string) ([]byte, error) {
 	vtt, err := convert(text, lang)
 	if err != nil {
@@ -50,7 +50,8 @@ func Convert(text []byte, lang string) ([]byte, error) {
 	return vtt, nil
 }
 
-// Clean is Convert for remote files, which the user cannot correct: it skips invalid cues.
+// Clean is like Convert, but skips invalid cues. It is for remote files, which the user cannot
+// correct.
 func Clean(text []byte) ([]byte, error) {
 	vtt, err := convert(text, "en")
 	if vtt == nil {

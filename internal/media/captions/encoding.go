@@ -126,8 +126,9 @@ func decodeLines(b []byte, lang string) ([]string, error) {
 	return best, nil
 }
 
-// decodeLegacy decodes lines that may mix enc with UTF-8, as files do after an edit in a second
-// program, and counts those that look garbled. ok is false if the text is invalid in enc.
+// decodeLegacy decodes lines in the encoding enc, and counts the lines that look garbled. Some
+// lines may be UTF-8, which happens when a file has been edited in a second program. ok is false if
+// the text is invalid in enc.
 func decodeLegacy(enc encoding.Encoding, lines []string, preferUTF8 bool) (decoded []string, garbledLines int, ok bool) {
 	for _, line := range lines {
 		valid := utf8.ValidString(line)

@@ -15,14 +15,15 @@ type cue struct {
 }
 
 // timestamp captures hours, minutes, seconds and a fraction. After a colon, the fraction must have
-// three digits: two would count frames of an unknown rate.
+// three digits, because two digits would be a frame number at an unknown frame rate.
 const timestamp = `(?:(\d{1,3}): ?)?(\d{1,3}): ?(\d{1,2})([.,] ?\d{1,9}|:\d{3})?`
 
 var (
 	// timingLine is the line before a cue's text (WebVTT, section 4.1), with the variations that
 	// are found in SubRip files.
 	timingLine = regexp.MustCompile(`^` + timestamp + `[\s\pZ]*[-–—][-–— ]*>[\s\pZ]*` + timestamp + `(\s.*)?$`)
-	// looksLikeTiming tells a timing line, valid or not, from text such as "10:30 -> 11:00".
+	// looksLikeTiming distinguishes a timing line, valid or not, from text such as "10:30 ->
+	// 11:00".
 	looksLikeTiming = regexp.MustCompile(`^\S*\d[:.,]\d\S*\s*-->\s*(?:\S*\d:|$)|^[-\d ]+:[\d ]+[:.,].*[-–—] ?>|-->\s*\d+:\d+[:.,]\d`)
 	// strayTiming is a timing line without an arrow, if it does not directly follow a cue's text.
 	strayTiming = regexp.MustCompile(`^\d+:\d+[:.,]\d`)

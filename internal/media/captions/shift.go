@@ -6,8 +6,9 @@ import (
 	"time"
 )
 
-// Shift moves the cues of a file from Convert by offset. It drops the cues that then lie outside 0
-// to end, and shortens those that cross either limit. An end of 0 means no limit.
+// Shift adds an offset to the cue times of a file produced by Convert. It drops cues that fall
+// entirely before 0 or after the end time, and shortens cues that cross either limit. An end of 0
+// means no limit.
 func Shift(vtt []byte, offset, end time.Duration) []byte {
 	if end == 0 {
 		end = maxTime
@@ -15,8 +16,8 @@ func Shift(vtt []byte, offset, end time.Duration) []byte {
 	return Remap(vtt, func(t time.Duration) time.Duration { return min(max(t+offset, 0), end) })
 }
 
-// Remap converts the times of a file from Convert with f, which must never decrease. It drops the
-// cues that are left without a duration.
+// Remap applies f to every cue time of a file produced by Convert. The function must be
+// non-decreasing. It drops the cues that are left without a duration.
 func Remap(vtt []byte, f func(time.Duration) time.Duration) []byte {
 	out := bytes.NewBufferString("WEBVTT\n")
 	for block := range strings.SplitSeq(string(vtt), "\n\n") {

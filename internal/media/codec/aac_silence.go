@@ -72,7 +72,8 @@ func (w *bitWriter) putICSInfo() {
 	w.put(0, 1) // predictor_data_present
 }
 
-// putSilentChannel writes an individual_channel_stream, with an ics_info of its own or without.
+// putSilentChannel writes an individual_channel_stream, which includes its own ics_info if the
+// argument is true.
 func (w *bitWriter) putSilentChannel(window bool) {
 	w.put(0, 8) // global_gain
 	if window {

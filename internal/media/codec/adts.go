@@ -5,13 +5,15 @@ import "fmt"
 const adtsHeaderSize = 7
 
 // IsADTS reports whether data starts with an ADTS header (ISO/IEC 14496-3, section 1.A.2.2). A raw
-// frame cannot: the sync word would read as its terminating element.
+// AAC frame cannot start that way, because the sync word would be parsed as the frame's terminating
+// element.
 func IsADTS(data []byte) bool {
 	return len(data) >= adtsHeaderSize && data[0] == 0xff && data[1]&0xf6 == 0xf0
 }
 
-// ADTSParameters returns the parameters in the ADTS header that data starts with. It returns
-// current, which may be nil, if the header agrees with it, because ADTS cannot signal SBR or PS.
+// ADTSParameters returns the parameters in the ADTS header at the start of data. If the header
+// agrees with the current parameters, it returns those instead, because ADTS cannot signal SBR or
+// PS. The current parameters may be nil.
 func ADTSParameters(data []byte, current *AAC) (*AAC, error) {
 	if !IsADTS(data) {
 		return nil, fmt.Errorf("%w: missing ADTS header", ErrAACUnit)

@@ -23,7 +23,7 @@ func withoutAV1Timing(header []byte) []byte {
 	if keep(5)&1 == 1 { // reduced_still_picture_header
 		return header
 	}
-	delayBits := 0    // of each buffer delay; 0 without a decoder model
+	delayBits := 0    // bit length of each buffer delay; 0 without a decoder model
 	if read(1) == 1 { // timing_info_present_flag
 		read(64)
 		if read(1) == 1 { // equal_picture_interval, followed by a uvlc

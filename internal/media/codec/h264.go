@@ -40,7 +40,7 @@ var (
 // H264 is a set of H.264 parameters (ITU-T H.264, ISO/IEC 14496-15). It is immutable.
 type H264 struct {
 	sps, pps  [][]byte
-	info      h264.SPS // of sps[0]
+	info      h264.SPS // parsed form of sps[0]
 	width     int
 	height    int
 	frameRate float64
@@ -181,8 +181,8 @@ func (c *H264) Config() []byte { return c.config }
 // the others.
 func (c *H264) SampleEntry() codecs.Codec { return &c.entry }
 
-// FrameTicks is the frame duration that the sequence parameter set declares (VUI timing), 0 if it
-// does not or if the rate is not within 1 to 240 frames per second.
+// FrameTicks returns the frame duration that the sequence parameter set declares (VUI timing). It
+// returns 0 if there is no declaration, or if the rate is not within 1 to 240 frames per second.
 func (c *H264) FrameTicks(timescale uint32) int64 {
 	if c.frameRate == 0 {
 		return 0

@@ -170,8 +170,8 @@ func hasRecoveryPoint(nal []byte) bool {
 	}
 }
 
-// seiNumber reads a payload type or size: bytes of 255 and a last one, added up (ITU-T H.264,
-// section 7.3.2.3.1).
+// seiNumber reads a payload type or size: the sum of any leading 0xff bytes and one final byte
+// (ITU-T H.264, section 7.3.2.3.1).
 func seiNumber(r *rbspReader) (int, bool) {
 	n := 0
 	for {

@@ -21,8 +21,8 @@ var sampleAspectRatios = [...][2]int{
 	{2, 1},
 }
 
-// SampleAspectRatio returns the shape of a pixel. It is 1:1 if the SPS declares none, or one that
-// gives an impossible display width.
+// SampleAspectRatio returns the shape of a pixel. It is 1:1 if the SPS declares no ratio, or if the
+// declared ratio would give an impossible display width.
 func (c *H264) SampleAspectRatio() (width, height int) {
 	vui := c.info.VUI
 	if vui == nil || !vui.AspectRatioInfoPresentFlag {

@@ -22,13 +22,13 @@ type H264Framer struct {
 }
 
 // framing remembers how a stream delimits its NAL units. A length of 256 to 511 looks like a start
-// code, so an ambiguous access unit is read like the earlier ones.
+// code, so an ambiguous access unit is assumed to have the same framing as earlier access units.
 type framing struct{ sawAnnexB, sawLengths bool }
 
 func isH264NAL(nal []byte) bool { return nal[0]&0x80 == 0 && nalType(nal) != 0 }
 
-// Reframe accepts Annex B, length-prefixed NAL units, and Annex B inside a length-prefixed unit.
-// It returns data itself if that needs no repair or is beyond repair.
+// Reframe accepts Annex B, length-prefixed NAL units, and Annex B inside a length-prefixed unit. It
+// returns the input unchanged if it is already well-formed or cannot be repaired.
 func (f *H264Framer) Reframe(data []byte) []byte { return f.reframe(data, isH264NAL) }
 
 func (f *framing) reframe(data []byte, isNAL func([]byte) bool) []byte {

@@ -7,9 +7,9 @@ type h264Sets struct{ sps, pps [][]byte }
 
 // withNewSets returns the parameters that apply from an access unit with new parameter sets.
 //
-// A new SPS starts a new coded video sequence. Only the SPSs in this unit remain, the first of
-// which goes into the init segment, along with the earlier PPSs that refer to their IDs. A unit
-// with only new PPSs replaces or adds them by ID.
+// A new SPS starts a new coded video sequence. Only the SPSs in this unit are kept, and the first
+// of them goes into the init segment. Earlier PPSs are kept if they refer to one of those SPSs. A
+// unit with only new PPSs replaces or adds them by ID.
 func (c *H264) withNewSets(data []byte, changed h264Sets) (*H264, error) {
 	sps := c.sps
 	if len(changed.sps) > 0 {
@@ -88,8 +88,8 @@ func spsID(sps []byte) (uint32, bool) {
 	return r.ue()
 }
 
-// ppsIDs are the identifiers of a picture parameter set and of the sequence parameter set that it
-// refers to (ITU-T H.264, section 7.3.2.2).
+// ppsIDs returns the ID of a picture parameter set and the ID of its sequence parameter set (ITU-T
+// H.264, section 7.3.2.2).
 func ppsIDs(pps []byte) (id, sps uint32, ok bool) {
 	if len(pps) < 2 {
 		return 0, 0, false

@@ -11,9 +11,9 @@ package codec
 type H264Repeater struct {
 	codec    *H264 // nil if there is nothing to repeat
 	ppsID    uint32
-	frameNum uint32 // of the last reference frame in decoding order
+	frameNum uint32 // frame_num of the last reference frame in decoding order
 
-	sourceNum, sourceOrder uint32 // of the last reference frame in presentation order
+	sourceNum, sourceOrder uint32 // frame_num and order count of the last reference frame in presentation order
 	order                  uint32 // highest pic_order_cnt_lsb, modulo its range
 
 	frame []byte // cached result of Frame

@@ -45,7 +45,7 @@ func (s *h265Sets) add(nal []byte) {
 // H265 is a set of H.265 parameters (ITU-T H.265, ISO/IEC 14496-15). It is immutable.
 type H265 struct {
 	sets   h265Sets
-	info   h265.SPS // of the first SPS
+	info   h265.SPS // parsed form of the first SPS
 	config []byte
 	entry  codecs.H265
 }
@@ -194,7 +194,8 @@ func (c *H265) FrameRate() float64 { return plausibleRate(c.info.FPS()) }
 // ParameterSets returns all VPS, SPS and PPS NAL units. The caller must not modify them.
 func (c *H265) ParameterSets() [][]byte { return slices.Concat(c.sets[:]...) }
 
-// SampleAspectRatio returns the shape of a pixel, 1:1 unless the SPS declares a possible one.
+// SampleAspectRatio returns the shape of a pixel, which is 1:1 unless the SPS declares a valid
+// ratio.
 func (c *H265) SampleAspectRatio() (width, height int) {
 	vui := c.info.VUI
 	if vui == nil || !vui.AspectRatioInfoPresentFlag {

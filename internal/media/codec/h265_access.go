@@ -37,7 +37,7 @@ func inH265Sample(nal []byte) bool {
 }
 
 // Access reads NAL units with 4-byte lengths. A CRA picture is a recovery point, not a keyframe,
-// because the leading pictures after it need earlier ones. The error wraps ErrH265Unit or
+// because the leading pictures after it refer to earlier pictures. The error wraps ErrH265Unit or
 // ErrH265Config.
 func (c *H265) Access(data []byte) (media.Access, error) {
 	var (
@@ -81,8 +81,8 @@ func (c *H265) Access(data []byte) (media.Access, error) {
 	return a, nil
 }
 
-// mergeSets applies in-band parameter sets to the active ones. A new VPS or SPS replaces all of its
-// type. A new PPS replaces the one with the same identifier.
+// mergeSets applies in-band parameter sets to the active ones. A new VPS or SPS replaces all sets
+// of its type. A new PPS replaces only the PPS with the same identifier.
 func (c *H265) mergeSets(inBand h265Sets) (sets h265Sets, changed bool) {
 	sets = c.sets
 	for i, list := range inBand {

@@ -53,8 +53,8 @@ func parseMP3Header(data []byte) (mp3Header, error) {
 	return h, nil
 }
 
-// NewMP3 returns the codec of the frame that data starts with. The 4-byte header is enough. The
-// error wraps ErrMP3.
+// NewMP3 returns the codec of the first frame in the input. The 4-byte header is enough. The error
+// wraps ErrMP3.
 func NewMP3(frame []byte) (*MP3, error) {
 	h, err := parseMP3Header(frame)
 	if err != nil {
@@ -89,8 +89,8 @@ func mp3WithRate(rate, channels int) (*MP3, error) {
 	return nil, fmt.Errorf("%w: no format has %d channels at %d Hz", ErrMP3, channels, rate)
 }
 
-// MP3FrameSize returns the length in bytes of the frame whose 4-byte header data starts with. The
-// error wraps ErrMP3.
+// MP3FrameSize returns the length in bytes of the first frame in data. Only the 4-byte header is
+// needed. The error wraps ErrMP3.
 func MP3FrameSize(data []byte) (int, error) {
 	h, err := parseMP3Header(data)
 	return h.size, err

@@ -9,8 +9,8 @@ const gainStep = 1.505
 const granuleBits, gainOffset = 59, 21
 
 // sideInfo returns the side information of a whole MPEG-1 Layer III frame (ISO/IEC 11172-3, section
-// 2.4.1.7), or nil for other data. granules holds the bit offset in side of each granule and
-// channel.
+// 2.4.1.7), or nil for other data. The second result holds the bit offset of each granule and
+// channel within the side information.
 func sideInfo(frame []byte) (side []byte, granules []int) {
 	h, ok := ParseHeader(frame)
 	if !ok || h.Codec != MP3 || h.Samples != 1152 || h.Size != len(frame) {

@@ -42,7 +42,7 @@ var (
 	aacSampleRates   = [16]int{96000, 88200, 64000, 48000, 44100, 32000, 24000, 22050, 16000, 12000, 11025, 8000, 7350}
 )
 
-// ParseHeader parses the frame header that b starts with, and reports whether there is one.
+// ParseHeader parses the frame header at the start of b, and reports whether there is one.
 func ParseHeader(b []byte) (Header, bool) {
 	if len(b) < HeaderSize || b[0] != 0xff || b[1]&0xe0 != 0xe0 {
 		return Header{}, false

@@ -24,8 +24,8 @@ var ErrNoFrames = errors.New("no MP3 or AAC frames found")
 // Reader splits a stream into frames. It skips ID3v2 tags, junk and the tag frames of MP3 files.
 type Reader struct {
 	in     *bufio.Reader
-	format Format // of the previous frame; zero while searching
-	err    error  // of the input, returned once the buffer is used up
+	format Format // format of the previous frame; zero while searching
+	err    error  // read error of the input, returned once the buffer is used up
 }
 
 // NewReader returns a Reader for r.
@@ -97,7 +97,7 @@ func (r *Reader) discard(n int) {
 	}
 }
 
-// id3Size returns the size of the ID3v2 tag that b starts with, or 0 (ID3v2.4, section 3.1).
+// id3Size returns the size of the ID3v2 tag at the start of b, or 0 (ID3v2.4, section 3.1).
 func id3Size(b []byte) int {
 	if len(b) < id3HeaderSize || string(b[:3]) != "ID3" || b[3] < 2 || b[3] > 4 || b[4] != 0 || (b[6]|b[7]|b[8]|b[9])&0x80 != 0 {
 		return 0

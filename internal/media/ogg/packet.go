@@ -14,7 +14,8 @@ type Assembler struct {
 	partial []byte
 }
 
-// Packets returns the packets that end on p. It drops those that lost a page.
+// Packets returns the packets that end on p. It drops packets that are incomplete because of a
+// missing page.
 func (a *Assembler) Packets(p Page) (packets [][]byte) {
 	continued := p.Flags()&Continued != 0
 	if !continued || p.Sequence() != a.next {

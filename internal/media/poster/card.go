@@ -209,7 +209,8 @@ func fittingBytes(face font.Face, s string, width int) int {
 	return len(s)
 }
 
-// initials are the first letters of up to two words of the first text that has any.
+// initials returns the first letters of up to two words. It uses the first text that contains a
+// letter or digit.
 func initials(texts ...string) string {
 	for _, s := range texts {
 		var found []rune

@@ -20,9 +20,9 @@ type Fit struct {
 // noise.
 var jpegQualities = []int{jpegQuality, 60, 40, 20, 5, 1}
 
-// Fill scales and center-crops an image to one JPEG per Fit. Transparent areas become white, which
-// most logos are designed for. Each result is derived from the previous one, so the largest must
-// come first. Formats, limits and errors are those of FromImage.
+// Fill scales and center-crops an image to one JPEG per Fit. Transparent areas become white,
+// because most logos are designed for a white background. Each result is derived from the previous
+// one, so the largest must come first. Formats, limits and errors are those of FromImage.
 func Fill(r io.Reader, fits ...Fit) ([][]byte, error) {
 	return withImage(r, func(src image.Image) (all [][]byte, err error) {
 		all = make([][]byte, len(fits))

@@ -36,8 +36,9 @@ func (f *fonts) face(typeface *sfnt.Font, points float64) (font.Face, error) {
 	return face, nil
 }
 
-// filterSupported removes the characters that the fonts lack. legible reports whether the result is
-// still legible: some letters or digits remain, and fewer than one in five were removed.
+// filterSupported removes the characters that the fonts lack. It also reports whether the result is
+// still legible, which means that some letters or digits remain and fewer than one in five were
+// removed.
 func (f *fonts) filterSupported(s string) (filtered string, legible bool) {
 	var b strings.Builder
 	var buf sfnt.Buffer

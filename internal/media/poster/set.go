@@ -77,7 +77,7 @@ func cropOrLetterbox(src, frame image.Rectangle) (from, to image.Rectangle) {
 	return src, centred(frame, w*fitScale, h*fitScale)
 }
 
-// centred returns a w by h rectangle centered within in.
+// centred returns a w by h rectangle at the center of the given rectangle.
 func centred(in image.Rectangle, w, h float64) image.Rectangle {
 	dx := min(max(int(w+0.5), 1), in.Dx())
 	dy := min(max(int(h+0.5), 1), in.Dy())

@@ -31,11 +31,12 @@ type Filler struct {
 type fillerTrack struct {
 	media.Track
 	keyframe, repeat []byte // repeat is nil if the frame cannot be repeated
-	end              int64  // of the real audio, in ticks
+	end              int64  // end time of the real audio, in ticks
 }
 
-// NewFiller returns the filler that follows the segment last, which ends at the given time. key is a
-// segment that starts with a keyframe; it is ignored without video.
+// NewFiller returns the filler for a break. It takes two segments. The first must start with a
+// keyframe, which becomes the still frame; it is ignored if there is no video. The second is the
+// last segment before the break, and ends at the given time.
 func NewFiller(tracks []media.Track, key, last []byte, end time.Duration) (*Filler, error) {
 	f := &Filler{start: end}
 	for _, track := range tracks {

@@ -1,6 +1,6 @@
-// Package repack derives segments for third-party HLS players from the fragmented MP4 that the
-// segmenter wrote: MP3 in MPEG-TS, and filler for breaks. It decodes nothing, and the same input
-// gives the same bytes on every node.
+// Package repack derives segments for third-party HLS players from the segmenter's fragmented MP4.
+// It produces MPEG-TS copies of MP3 segments, and filler segments for breaks in a broadcast. It
+// decodes nothing, and the same input gives the same bytes on every node.
 package repack
 
 import (

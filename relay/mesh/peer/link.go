@@ -96,8 +96,8 @@ func (l *link) run() {
 	}
 }
 
-// negotiate exchanges the offer and the answer through the node. The peer with the higher ID
-// offers.
+// negotiate exchanges the offer and the answer through the node. The peer with the higher ID sends
+// the offer.
 func (l *link) negotiate(conn *webrtc.PeerConnection) error {
 	if l.welcome.ID > l.id {
 		offer, err := conn.CreateOffer(nil)

@@ -34,8 +34,8 @@ type Options struct {
 	Playlist string
 	// Upload allows sending parts to other peers.
 	Upload bool
-	// OnPart receives each verified part once, not necessarily in order. from is zero for the node.
-	// It must not block or modify data.
+	// OnPart receives each verified part once, not necessarily in order. The sender's ID is zero if
+	// the part came from the node. OnPart must not block or modify data.
 	OnPart func(part wire.Part, data []byte, from wire.PeerID)
 	// WebRTC, if set, creates the peer connections.
 	WebRTC *webrtc.API
@@ -191,7 +191,7 @@ func (p *peer) Fetch(part wire.Part) {
 	})
 }
 
-// webNode is a node as a viewer reaches it.
+// webNode is a viewer's connection to the node, over WebSocket and HTTP.
 type webNode struct {
 	socket   *websocket.Conn
 	http     *http.Client

@@ -35,7 +35,8 @@ func RelaySettings() (s webrtc.SettingEngine) {
 	s.SetNetworkTypes([]webrtc.NetworkType{webrtc.NetworkTypeUDP4, webrtc.NetworkTypeUDP6})
 	s.SetDTLSRetransmissionInterval(200 * time.Millisecond)
 	// By default, a lost packet can delay a part by a second, and 1% loss shrinks the window below
-	// what a stream needs. A relay answers congestion by offering fewer slots.
+	// the size that a stream needs. Instead, a relay responds to congestion by offering fewer
+	// slots.
 	s.SetSCTPRTOMin(300 * time.Millisecond)
 	s.SetSCTPMinCwnd(20 << 10)
 	return s
@@ -48,7 +49,7 @@ func RunRelay(ctx context.Context, conn net.Conn, o RelayOptions) error {
 	return run(ctx, n, Options{Upload: true, OnPart: discard, WebRTC: o.WebRTC, Intercept: o.Intercept}, o.Slots)
 }
 
-// relayNode is a node as a relay reaches it.
+// relayNode is a relay's connection to the node.
 type relayNode struct {
 	conn  net.Conn
 	lines *rpc.Conn

@@ -39,7 +39,8 @@ type transfer struct {
 	fragments    [][]byte
 }
 
-// transfer returns a part's state, which is valid until the link gets or loses another.
+// transfer returns a part's state on this link, creating it if necessary. The pointer is valid
+// until a transfer is added to or removed from the link.
 func (l *link) transfer(seq uint32) *transfer {
 	i := len(l.transfers)
 	for ; i > 0 && int32(l.transfers[i-1].seq-seq) >= 0; i-- {
@@ -51,7 +52,7 @@ func (l *link) transfer(seq uint32) *transfer {
 	return &l.transfers[i]
 }
 
-// keepTransfers forgets the transfers of all other parts.
+// keepTransfers deletes the transfers for which the keep function returns false.
 func (l *link) keepTransfers(keep func(seq uint32) bool) {
 	l.transfers = slices.DeleteFunc(l.transfers, func(t transfer) bool {
 		if keep(t.seq) {

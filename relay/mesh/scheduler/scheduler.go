@@ -20,8 +20,8 @@ const (
 	PlayoutDelay = 2 * time.Second
 
 	// A missing part is fetched from the node after fetchDelay plus hopDelay per level of depth.
-	// The peer just below a failure thus repairs it first, and pushes the part to its whole
-	// subtree.
+	// The first peer below a failed link thus fetches the part first, and pushes the part to its
+	// whole subtree.
 	fetchDelay = 850 * time.Millisecond
 	hopDelay   = 125 * time.Millisecond
 	pullLead   = 400 * time.Millisecond // neighbors are asked this long before the node
@@ -43,7 +43,8 @@ type Host interface {
 	Send(to wire.PeerID, frame []byte)
 	// Fetch starts to download a part from the node. The host later calls Fetched.
 	Fetch(wire.Part)
-	// Deliver passes on a verified part, once. from is zero if the part came from the node.
+	// Deliver passes on a verified part, once. The sender's ID is zero if the part came from the
+	// node.
 	Deliver(part wire.Part, data []byte, from wire.PeerID)
 	Request(wire.Request)
 }
@@ -54,12 +55,12 @@ type Scheduler struct {
 	dueAt    time.Duration // no part's timer expires before then
 	reportAt time.Duration
 	parts    []part // consecutive, oldest first
-	settled  int    // leading parts whose only remaining timer is retention
+	settled  int    // number of leading parts whose only remaining timer is retention
 	next     uint32 // sequence number of the next announcement
-	early    uint32 // upcoming announcements that a push may have overtaken
+	early    uint32 // number of upcoming parts whose data may arrive before their announcement
 	host     Host
 	links    []*link
-	linkIDs  []wire.PeerID // of links; a relay searches hundreds for each frame
+	linkIDs  []wire.PeerID // IDs of links, for fast search; a relay scans hundreds per frame
 	route    wire.Route
 	banned   map[wire.PeerID]wire.Reason
 	upload   upload
@@ -86,7 +87,7 @@ func New(host Host) *Scheduler {
 func (s *Scheduler) AllowUpload(allow bool) { s.upload.allowed = allow }
 
 // LimitSlots replaces the limit of wire.MaxSlots, for a relay that knows its uplink. The relay
-// offers all of its slots for as long as transfers are prompt.
+// offers all of its slots for as long as transfers are acknowledged in time.
 func (s *Scheduler) LimitSlots(n int) {
 	u := &s.upload
 	if u.probeDelay == 0 || u.slots >= u.limit {

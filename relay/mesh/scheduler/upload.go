@@ -34,7 +34,8 @@ type upload struct {
 	probeDelay    time.Duration
 }
 
-// sample counts a transfer that was acknowledged or has timed out, unless it was counted before.
+// sample counts a transfer that was acknowledged or has timed out. It returns false if the part was
+// never sent or the transfer was already counted.
 func (u *upload) sample(now time.Duration, t *transfer) bool {
 	if !t.sent || t.sampled {
 		return false

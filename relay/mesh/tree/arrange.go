@@ -92,8 +92,8 @@ func (m *member) isChildOf(parent *member) bool {
 	return false
 }
 
-// arrange gives roots a parent where the depth limit allows, since every root costs the node a
-// copy of the stream, and moves other peers up.
+// arrange rearranges one tree. It gives each root a parent if the depth limit allows, because every
+// root costs the node a copy of the stream. It also moves other peers closer to a root.
 func arrange(now time.Duration, vertices []*vertex) {
 	for _, v := range vertices {
 		v.trimChildren(v.capacity())
@@ -105,7 +105,8 @@ func arrange(now time.Duration, vertices []*vertex) {
 	for _, v := range vertices {
 		open.offer(v)
 	}
-	// Strong uploaders choose first. Among equals the newest do, so that the oldest remain roots.
+	// Strong uploaders choose first. Among equal uploaders, the newest peers choose first, so that
+	// the oldest peers remain roots.
 	slices.SortFunc(vertices, func(a, b *vertex) int {
 		return cmp.Or(cmp.Compare(b.capacity(), a.capacity()), cmp.Compare(b.id, a.id))
 	})
@@ -135,7 +136,8 @@ func (o *vacancies) offer(v *vertex) {
 	}
 }
 
-// improve gives v a parent if it has none, one on its own network, or one much closer to the root.
+// improve gives v a parent if it has none. If v has a parent, improve may move it to a parent on
+// its own network or to a parent much closer to the root.
 func (o *vacancies) improve(now time.Duration, v *vertex) {
 	maxDepth := v.depth() - minGain
 	if v.parent == nil {
@@ -177,8 +179,8 @@ func (o *vacancies) add(v *vertex) {
 	}
 }
 
-// find returns the parent of the shallowest vacancy at maxDepth or above, or nil. A peer that
-// uploads may take the place of one that does not.
+// find returns the parent of the shallowest vacancy at maxDepth or above, or nil. An uploading peer
+// may displace a peer that does not upload.
 func (o *vacancies) find(v *vertex, maxDepth int) (parent *vertex) {
 	for depth := 0; depth < maxDepth && parent == nil; depth++ {
 		parent = chooseParent(&o.free[depth], v, func(p *vertex) bool { return p.hasRoom() && p.depth() == depth })
@@ -189,9 +191,9 @@ func (o *vacancies) find(v *vertex, maxDepth int) (parent *vertex) {
 	return parent
 }
 
-// chooseParent returns a parent for v, preferably one that v has in no other tree: its other
-// parents can then repair a failure. Among those, the shortest round trip wins. It removes stale
-// entries from the list.
+// chooseParent returns a parent for v, or nil. It prefers a peer that is not v's parent in any
+// other tree, so that the other parents can supply missing parts if this parent fails. Among such
+// peers, the shortest round-trip time wins. It also removes stale entries from the list.
 func chooseParent(list *[]*vertex, v *vertex, valid func(*vertex) bool) (found *vertex) {
 	repeated := false // found is already v's parent in another tree
 	for i := 0; i < min(len(*list), maxCandidates); {

@@ -48,8 +48,8 @@ func (p *Planner) setNetwork(m *member, name string) {
 }
 
 // SetRTT records the round-trip time between a peer and the node. The time between two peers is
-// unknown until they are linked, but rarely exceeds the sum of theirs, so peers prefer parents with
-// a short one.
+// unknown until they are linked, but it rarely exceeds the sum of their round-trip times to the
+// node. Peers therefore prefer parents that are close to the node.
 func (p *Planner) SetRTT(id wire.PeerID, rtt time.Duration) {
 	if m := p.byID[id]; m != nil {
 		m.rtt = rtt.Round(rttStep)

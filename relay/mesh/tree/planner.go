@@ -17,11 +17,12 @@ const (
 	PlanInterval = 500 * time.Millisecond
 
 	dropMemory = time.Minute // how long a dropped link counts
-	// A viewer may have no parent but a relay, so their first drop counts only briefly. Each further
-	// one counts twice as long.
+	// relayDropMemory replaces dropMemory for the first dropped link between a viewer and a relay.
+	// It is short because the relay may be the viewer's only possible parent. Each further drop
+	// doubles the period, up to dropMemory.
 	relayDropMemory = 4 * time.Second
 	maxFailures     = 6 // parents that a peer may lose before it gets no new links
-	maxChildDrops   = 3 // children that may drop a peer before it loses the others
+	maxChildDrops   = 3 // drops by children after which a peer loses all its children
 )
 
 // Planner holds the trees of one swarm. It is not safe for concurrent use. The zero value is empty.
@@ -31,7 +32,8 @@ type Planner struct {
 	networks map[string]*network
 }
 
-// member is a peer of the swarm. Its slots are the children that it can upload to, over all trees.
+// member is a peer of the swarm. Its slot count is the number of children that it can feed, summed
+// over all trees.
 type member struct {
 	id           wire.PeerID
 	exclusionKey string
@@ -43,7 +45,7 @@ type member struct {
 	left         bool
 	network      *network      // nil if unknown
 	seeksLocal   bool          // prefers parents on its network
-	rtt          time.Duration // to the node, rounded to rttStep
+	rtt          time.Duration // round-trip time to the node, rounded to rttStep
 	drops        map[wire.PeerID]drop
 	vertices     [wire.Trees]vertex
 	route        wire.Route // as last returned by Plan
@@ -52,7 +54,7 @@ type member struct {
 // drop records that a link to another peer was closed.
 type drop struct {
 	at, memory      time.Duration
-	expired         bool // it no longer counts, except to lengthen the next one's memory
+	expired         bool // it no longer counts, except that the next drop is remembered longer
 	failure         bool // the other peer was a parent
 	reportedByChild bool // the other peer was a child, and reported the drop
 }
@@ -116,7 +118,8 @@ func (p *Planner) Drop(now time.Duration, reporter, other wire.PeerID) bool {
 		memory = min(max(2*a.drops[other].memory, relayDropMemory), dropMemory)
 	}
 	a.drops[other] = drop{at: now, memory: memory, failure: wasChild}
-	// A peer that can reach nobody is no evidence against its parent.
+	// A child that has never received a part may be unreachable itself, so its report does not
+	// count against the parent.
 	b.drops[reporter] = drop{at: now, memory: memory, failure: wasParent, reportedByChild: wasChild && a.hasReceived}
 	return true
 }

@@ -2,7 +2,8 @@ package tree
 
 import "shoal/relay/mesh/wire"
 
-// SetRelay marks a peer that has the stream already, and so stays a root of every tree.
+// SetRelay marks a peer as a relay. A relay already has the stream, so it stays a root of every
+// tree.
 func (p *Planner) SetRelay(id wire.PeerID) {
 	if m := p.byID[id]; m != nil {
 		m.relay = true

@@ -31,8 +31,8 @@ type Frame struct {
 	Seq  uint32
 
 	// Only Data frames have these.
-	Size    int // of the whole part
-	Index   int // of the fragment
+	Size    int // size of the whole part
+	Index   int // index of the fragment
 	Payload []byte
 }
 

@@ -6,7 +6,7 @@ import "slices"
 // string, which is a new line, or a pair [start, end], which copies that range of old lines.
 type Patch []any
 
-// Diff returns a Patch that turns old into lines.
+// Diff returns a Patch that turns the old lines into the new lines.
 func Diff(old, lines []string) Patch {
 	var patch Patch
 	for len(lines) > 0 {

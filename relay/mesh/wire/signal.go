@@ -13,7 +13,7 @@ import (
 
 // Protocol constants.
 const (
-	Subprotocol = "shoal-mesh-1" // of the WebSocket
+	Subprotocol = "shoal-mesh-1" // subprotocol of the WebSocket
 	Trees       = 3              // a part travels down tree Seq % Trees
 	MaxDepth    = 6              // hops between a root and its furthest descendant
 	MaxSlots    = 4 * Trees      // a slot is one child in one tree

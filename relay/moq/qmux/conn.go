@@ -1,5 +1,5 @@
-// Package qmux carries QUIC streams over a WebSocket (draft-ietf-quic-qmux-01), which is how moq-lite
-// clients connect without WebTransport.
+// Package qmux carries QUIC streams over a WebSocket (draft-ietf-quic-qmux-01). Clients of moq-lite
+// use it when WebTransport is unavailable.
 //
 // It implements what a publishing server needs: it accepts bidirectional streams, opens
 // unidirectional ones, and discards the client's unidirectional streams.
@@ -25,7 +25,7 @@ const MaxRecordSize = 16382
 
 const (
 	maxPayload    = MaxRecordSize - 32
-	maxStreams    = 32      // that a client may have open
+	maxStreams    = 32      // streams that a client may have open at once
 	receiveWindow = 4 << 10 // per stream
 	closeTimeout  = time.Second
 
@@ -94,8 +94,8 @@ func (c *Conn) AcceptStream(ctx context.Context) (*Stream, error) {
 	return s, nil
 }
 
-// AfterReady calls f in its own goroutine once AcceptStream would not block. It saves an idle
-// connection the stack of a waiting goroutine. Only one call may be pending.
+// AfterReady calls f in its own goroutine once AcceptStream would not block. An idle connection
+// thus needs no waiting goroutine and no stack for it. Only one call may be pending.
 func (c *Conn) AfterReady(f func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -128,7 +128,8 @@ func (c *Conn) Close(code uint32, reason string) {
 	_ = c.ws.Close()
 }
 
-// wait blocks until ready is true or the connection has failed. The caller holds c.mu.
+// wait blocks until the ready function returns true or the connection has failed. The caller holds
+// c.mu.
 func (c *Conn) wait(ctx context.Context, ready func() bool) error {
 	if !ready() {
 		defer context.AfterFunc(ctx, func() { c.fail(nil) })()

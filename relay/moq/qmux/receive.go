@@ -30,7 +30,7 @@ func (c *Conn) read() error {
 	}
 }
 
-// receive applies the frames of a record and returns those to send in reply.
+// receive applies the frames of a record and returns the encoded frames to send in reply.
 func (c *Conn) receive(record []byte) (reply []byte, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -79,7 +79,7 @@ func (c *Conn) setParameters(b []byte) error {
 	return nil
 }
 
-// openUpTo opens a client's stream and all with lower numbers (RFC 9000, section 3.2).
+// openUpTo opens a client's stream and all streams with lower numbers (RFC 9000, section 3.2).
 func (c *Conn) openUpTo(id uint64) error {
 	if id&3 != clientBidi {
 		return nil

@@ -61,9 +61,9 @@ func (c *Conn) send(record []byte) {
 // the socket is full. An error fails the connection.
 func (c *Conn) Flush() { c.commit(true, func() {}) }
 
-// commit runs change while holding writeLock and c.mu, and then writes the queue if flush is set.
-// Both locks are held so that frames are queued in the order of the state changes they describe.
-// Nothing can be queued while a write is blocked, which bounds the queue.
+// commit runs the change function while holding writeLock and c.mu, and then writes the queue if
+// flush is set. Both locks are held so that frames are queued in the order of the state changes
+// they describe. Nothing can be queued while a write is blocked, which bounds the queue.
 func (c *Conn) commit(flush bool, change func()) {
 	c.writeLock <- struct{}{}
 	defer func() { <-c.writeLock }()

@@ -132,7 +132,7 @@ func (s *Stream) end(reset bool) {
 }
 
 // retire forgets a stream once both sides have ended, and returns the frame that lets the client
-// open another.
+// open another stream.
 func (s *Stream) retire() []byte {
 	if !s.closed || s.readErr == nil {
 		return nil

@@ -20,7 +20,7 @@ const (
 )
 
 // Conn is a connection between a relay and a node. The relay opens the control stream, and then one
-// stream for each request of package peer. The node opens one for each swarm.
+// stream for each request of package peer. The node opens one stream for each swarm.
 type Conn struct{ *quic.Conn }
 
 // Open opens a stream.
@@ -49,7 +49,8 @@ func (c Conn) Close(code quic.ApplicationErrorCode, reason string) {
 // Reject closes the connection because the other side violated the protocol.
 func (c Conn) Reject(reason error) { c.Close(CodeProtocol, reason.Error()) }
 
-// ReadMessage reads a line and parses it. If it is too large or invalid, it rejects the connection.
+// ReadMessage reads a line and parses it. If the line is too large or invalid, ReadMessage rejects
+// the connection.
 func ReadMessage[T any](c Conn, lines *rpc.Conn, parse func([]byte) (T, error)) (message T, err error) {
 	var line rpc.Line
 	if err = lines.Receive(&line); err == nil {

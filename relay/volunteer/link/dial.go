@@ -19,8 +19,8 @@ var dialConfig = &quic.Config{
 	MaxIncomingStreams: 2 * MaxSwarms, MaxIncomingUniStreams: -1,
 }
 
-// Dial tries all addresses at once and returns the first connection. If node is not "", other nodes
-// refuse the handshake.
+// Dial tries all addresses at once and returns the first connection. If a node ID is given, only
+// that node accepts the handshake.
 func Dial(ctx context.Context, t *quic.Transport, config *tls.Config, node string, addresses []string) (Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()

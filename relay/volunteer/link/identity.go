@@ -1,5 +1,5 @@
-// Package link defines how a volunteer's relay and a node talk: the invitation, the QUIC connection
-// and its messages. docs/design/relays.md describes the protocol.
+// Package link defines the protocol between a volunteer's relay and a node. It covers the
+// invitation, the QUIC connection and its messages. docs/design/relays.md describes the protocol.
 //
 // Each side is known by the digest of an Ed25519 key, and presents that key in a self-signed
 // certificate. The cluster's certificate authority plays no part, so a relay never holds anything
@@ -55,7 +55,7 @@ func idOf(key ed25519.PublicKey) string {
 }
 
 // TLS returns the configuration for either side of a connection. The handshake fails unless the
-// other side has the ID peer. If peer is "", the caller must check PeerID instead.
+// other side has the given ID. If that ID is "", the caller must check PeerID instead.
 func (s Secret) TLS(peer string) (*tls.Config, error) {
 	key, template := s.key(), &x509.Certificate{SerialNumber: big.NewInt(1)}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)

@@ -26,7 +26,8 @@ var (
 	ErrIncomplete    = errors.New("the invitation is incomplete or mistyped: copy all of it again")
 )
 
-// Invitation is all that a relay needs to connect. The cluster keeps only the ID of its secret.
+// Invitation holds everything that a relay needs to connect. The cluster stores only the ID derived
+// from the secret, never the secret itself.
 type Invitation struct {
 	Secret    Secret
 	Cluster   string   // ID of the key that the nodes present

@@ -23,10 +23,10 @@ const (
 	MaxDirective = 512 << 10 // bytes
 	MaxNodes     = 64
 	MaxStreams   = 256
-	MaxSwarms    = 8 // that a relay is in at once
-	MaxPlaces    = 32
-	MaxFailed    = 32
-	MaxChildren  = 8 // relays that one feeds with a stream; each level of a tree adds latency
+	MaxSwarms    = 8  // swarms that a relay may be in at once
+	MaxPlaces    = 32 // entries in Report.Places
+	MaxFailed    = 32 // entries in Report.Failed
+	MaxChildren  = 8  // children per relay and stream; each level of a tree adds latency
 
 	MinUploadLimit int64 = 1e6 // bit/s
 	MaxUploadLimit int64 = 1e10
@@ -39,7 +39,8 @@ type Report struct {
 	UploadLimit int64  `json:"uploadLimit"` // bit/s
 	// Dialed is the address at which the relay reached the node.
 	Dialed string `json:"dialed"`
-	// Primary is set for one node: the one whose Directive the relay follows.
+	// Primary is true in the reports to the relay's primary node. The relay follows only that
+	// node's Directive.
 	Primary bool `json:"primary,omitempty"`
 	// Places lists the streams that the relay receives.
 	Places []Place `json:"places,omitempty"`
@@ -54,7 +55,7 @@ type Place struct {
 	Slots  int          `json:"slots"` // how many relays the sender can feed
 }
 
-// Usage counts what a relay serves. Bytes are since its start.
+// Usage counts a relay's viewers and traffic. The byte counts are totals since the relay started.
 type Usage struct {
 	Swarms        int   `json:"swarms"`
 	RemoteViewers int   `json:"remoteViewers"`
@@ -63,10 +64,11 @@ type Usage struct {
 	LocalBytes    int64 `json:"localBytes"`
 }
 
-// Directive is what a node tells a relay. It is sent on the control stream whenever it changes.
+// Directive holds a node's instructions for a relay. It is sent on the control stream whenever it
+// changes.
 type Directive struct {
 	Node    string   `json:"node"`  // ID of the sender
-	Nodes   []Peer   `json:"nodes"` // all that carry media
+	Nodes   []Peer   `json:"nodes"` // all nodes that carry media
 	Streams []Stream `json:"streams"`
 }
 
@@ -86,7 +88,8 @@ type Stream struct {
 	First uint64 `json:"first,omitempty"`
 	// Held means that the sender has the stream in memory.
 	Held bool `json:"held,omitempty"`
-	// Parent, if set, is the relay to take the stream's chunks from. Digests still come from a node.
+	// Parent, if set, is the relay that supplies the stream's chunks. Digests still come from a
+	// node.
 	Parent *Peer `json:"parent,omitempty"`
 	// Depth is how many hops the chunks take from the node.
 	Depth int `json:"depth,omitempty"`
@@ -164,14 +167,15 @@ func isStreamID(id media.LiveID) bool {
 	return err == nil && parsed == id
 }
 
-// ChildSlots returns how many relays an upload of budget bit/s feeds at a stream's bit rate, which
-// must be positive.
+// ChildSlots returns how many child relays an upload budget can feed at a stream's bit rate. Both
+// arguments are in bit/s, and the bit rate must be positive.
 func ChildSlots(budget, bitRate int64) int { return int(min(budget/bitRate, MaxChildren)) }
 
-// overhead is what WebRTC and retransmissions add to a stream's bit rate.
+// overhead is the factor by which WebRTC and retransmissions increase a stream's bit rate.
 const overhead = 1.15
 
-// Slots returns how many mesh slots an upload of budget bit/s serves at a stream's bit rate.
+// Slots returns how many mesh slots an upload budget can serve at a stream's bit rate. Both
+// arguments are in bit/s.
 func Slots(budget int64, bitRate int) int {
 	if bitRate <= 0 {
 		return 0

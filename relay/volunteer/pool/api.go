@@ -87,7 +87,7 @@ func (p *Pool) Status(ctx context.Context) (Status, error) {
 	views := make([]map[string]RelayStatus, len(peers))
 	var calls sync.WaitGroup
 	for i, node := range peers {
-		calls.Go(func() { _ = statusCall.Call(ctx, p.o.Open, node, struct{}{}, &views[i]) }) // a silent node has none
+		calls.Go(func() { _ = statusCall.Call(ctx, p.o.Open, node, struct{}{}, &views[i]) }) // skip unreachable nodes
 	}
 	calls.Wait()
 	views = append(views, p.view())
@@ -101,7 +101,8 @@ func (p *Pool) Status(ctx context.Context) (Status, error) {
 	return status, nil
 }
 
-// merge adds one node's view. It keeps the nearest connection, with the bytes of all.
+// merge adds one node's view. It keeps the connection with the lowest round-trip time, and sums the
+// received bytes over all connections.
 func (r *RelayStatus) merge(view RelayStatus) {
 	r.Problem = cmp.Or(r.Problem, view.Problem)
 	near, far := r.Connection, view.Connection

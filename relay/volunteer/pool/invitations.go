@@ -27,7 +27,7 @@ var (
 
 // setting is the replicated list of relays. It holds none of their secrets.
 type setting struct {
-	Secret link.Secret `json:"secret"` // of the key that nodes show to relays
+	Secret link.Secret `json:"secret"` // seed of the key that nodes show to relays
 	Relays []invited   `json:"relays"`
 }
 
@@ -47,7 +47,8 @@ func HasRelays(ctx context.Context, settings *siteconfig.Store) (bool, error) {
 	return s != nil && len(s.Relays) > 0, err
 }
 
-// Invite admits a new relay. host, which may be "", is another name under which it may reach this node.
+// Invite admits a new relay. The host argument is an additional host name that the relay can use to
+// reach this node. It may be "".
 func (p *Pool) Invite(ctx context.Context, name, host string, now time.Time) (link.Invitation, error) {
 	if p.o.Port == 0 {
 		return link.Invitation{}, errStandalone
@@ -70,8 +71,8 @@ func (p *Pool) Invite(ctx context.Context, name, host string, now time.Time) (li
 	return link.Invitation{Secret: secret, Cluster: stored.Secret.ID(), Addresses: p.addresses(host)}, nil
 }
 
-// addresses returns the addresses for an invitation: public ones first, because this node may be
-// behind NAT.
+// addresses returns the addresses for an invitation. Public addresses come first, because this node
+// may be behind NAT.
 func (p *Pool) addresses(host string) []string {
 	var public, private []string
 	for _, n := range p.o.Nodes() {

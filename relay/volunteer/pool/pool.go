@@ -1,8 +1,8 @@
-// Package pool is a node's side of volunteers' relays. It keeps their invitations, serves their
+// Package pool manages volunteers' relays on a node. It keeps their invitations, serves their
 // connections, and adds them to the swarms that lack uploaders.
 //
-// A relay is not a cluster member and is not trusted. It gets what an anonymous viewer with a link
-// could get, and whatever it reports only affects how much it is used.
+// A relay is not a cluster member and is not trusted. It receives only media that an anonymous
+// viewer with a link could watch. Its reports affect only how much the node uses it.
 package pool
 
 import (

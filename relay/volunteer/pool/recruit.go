@@ -12,11 +12,14 @@ import (
 )
 
 const (
-	// recruitInterval lets new relays take their children before a swarm gets more.
+	// recruitInterval gives newly added relays time to get children before their swarm gets more
+	// relays.
 	recruitInterval = 3 * time.Second
-	// rejoinDelay gives other relays a turn after one has left a swarm.
+	// rejoinDelay gives other relays a turn before a relay that has left a swarm is added to it
+	// again.
 	rejoinDelay = 10 * time.Second
-	// minViewers is how many viewers a relay must be able to serve, since it costs one copy itself.
+	// minViewers is how many viewers a relay must be able to serve, because feeding the relay costs
+	// the node one copy of the stream.
 	minViewers = 2
 )
 

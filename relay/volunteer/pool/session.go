@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// controlTimeout is how long a relay may fail to report, or to read.
+	// controlTimeout is how long a relay may go without sending a report or reading a directive.
 	controlTimeout = 10 * link.ReportInterval
 	// A relay's reports and requests for media share one limit.
 	messageRate  = 100 // per second
@@ -140,7 +140,8 @@ func (s *session) acceptRequests(tasks *sync.WaitGroup) {
 	}
 }
 
-// queueDirective queues a directive in place of an unsent one. Only Run calls it.
+// queueDirective queues a directive, and discards any earlier directive that has not been sent.
+// Only Run calls it.
 func (s *session) queueDirective(d *link.Directive) {
 	select {
 	case <-s.directives:

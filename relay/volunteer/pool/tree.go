@@ -14,11 +14,13 @@ import (
 
 const (
 	planInterval = time.Second
-	// rootSlots leaves about one copy of a stream for the digests that the other relays get.
+	// rootSlots is how many relays the node feeds directly. It leaves bandwidth worth about one
+	// copy of the stream for sending digests to the other relays.
 	rootSlots = 3
-	// A relay stops feeding others while maxComplaints of them report it and none of its children is
-	// content. The reports of a relay that makes maxComplaints itself do not count, because the fault
-	// is then likely its own. That relay still gets parents: the node feeds it until one works.
+	// A relay gets no children while at least maxComplaints relays report it as a failed parent and
+	// every current child of it reports it too. If a relay itself reports maxComplaints or more
+	// failed parents, its reports are ignored, because the fault is probably its own. Such a relay
+	// is still assigned parents, and the node feeds it until one of them works.
 	maxComplaints = 3
 )
 
@@ -26,7 +28,7 @@ const (
 type candidate struct {
 	id      string
 	address netip.AddrPort // as the node sees it
-	rtt     time.Duration  // to the node
+	rtt     time.Duration  // round-trip time to the node
 	report  *link.Report
 }
 
@@ -67,7 +69,8 @@ func candidates(sessions []*session) (all []candidate) {
 	return all
 }
 
-// next returns the trees that follow t, for the relays that receive each stream.
+// next replans the trees, using t as the previous plan. Each stream's tree holds the relays that
+// receive the stream.
 func (t trees) next(streams []link.Stream, all []candidate) trees {
 	next := trees{}
 	for _, s := range streams {
@@ -78,8 +81,8 @@ func (t trees) next(streams []link.Stream, all []candidate) trees {
 	return next
 }
 
-// planTree returns the position of each relay that receives a stream. Relays keep their parents
-// from before where they can.
+// planTree returns the position of each relay that receives a stream. Relays keep their previous
+// parents where possible.
 func planTree(stream media.LiveID, all []candidate, before map[string]position) map[string]position {
 	relays, members, index := []candidate{{}}, []fanout.Member{{Slots: rootSlots}}, map[string]int{}
 	complaints := map[string]int{}
@@ -107,7 +110,8 @@ func planTree(stream media.LiveID, all []candidate, before map[string]position) 
 			members[i].Slots = 0
 		}
 	}
-	// The time between two relays is unknown until they are linked, but rarely exceeds the sum of theirs.
+	// The time between two relays is unknown until they are linked, but it rarely exceeds the sum
+	// of their round-trip times to the node.
 	rtt := func(parent, child int) (time.Duration, bool) {
 		return relays[parent].rtt + relays[child].rtt, parent == 0 || relays[parent].canFeed(&relays[child])
 	}
