@@ -23,8 +23,8 @@ func (n *Node) CatchUp(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
 	c := &n.catchUps
-	// A round is one call to Consistent. One that is already running may have started before the
-	// change that the caller needs, so the caller waits for the next round too.
+	// A round is one call to Consistent. A round that is already running may have started before
+	// the change that the caller needs, so the caller waits for the next round too.
 	for range 2 {
 		c.mu.Lock()
 		done := c.running
@@ -32,7 +32,8 @@ func (n *Node) CatchUp(ctx context.Context) {
 			done = make(chan struct{})
 			c.running = done
 			c.mu.Unlock()
-			// Others rely on this round, so it outlasts a caller that disconnects.
+			// Other callers rely on this round, so it must continue even if this caller
+			// disconnects.
 			round, cancel := context.WithTimeout(context.WithoutCancel(ctx), catchUpTimeout)
 			_ = n.Consistent(round) // on failure the caller reads the state as it is
 			cancel()

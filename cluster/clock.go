@@ -7,8 +7,8 @@ import (
 	"shoal/internal/sys/clock"
 )
 
-// stateClock keeps time on a machine whose system clock is behind the replicated state, by counting
-// on from the timestamp of the last applied command.
+// stateClock keeps time on a machine whose system clock is behind the replicated state, by
+// extrapolating from the timestamp of the last applied command.
 type stateClock struct {
 	sample atomic.Pointer[clockSample]
 }
@@ -17,15 +17,16 @@ type stateClock struct {
 // first saw it.
 type clockSample struct{ state, seenAt time.Time }
 
-// now returns the system time, unless that is before the state's last change. It then returns the
-// time of that change plus the time since it was first seen.
+// now returns the system time, unless the system time is earlier than the last change to the
+// replicated state. In that case it returns the time of that change plus the time elapsed since
+// this node first saw the change.
 func (c *stateClock) now(system, state time.Time) time.Time {
 	s := c.sample.Load()
 	if s == nil || !s.state.Equal(state) {
 		next := &clockSample{state, time.Now()}
 		if s != nil && state.After(s.state) {
-			// If this change was seen late, date the sample to when it was due, so that the
-			// extrapolated time does not fall behind.
+			// If this change was seen late, backdate the sample to the time when the change should
+			// have arrived, so that the extrapolated time does not fall behind.
 			if due := s.seenAt.Add(state.Sub(s.state)); due.Before(next.seenAt) && next.seenAt.Sub(due) < clock.Tolerance {
 				next.seenAt = due
 			}
@@ -50,6 +51,6 @@ func (n *Node) Now() time.Time {
 	return n.clock.now(time.Now(), n.machine.Time())
 }
 
-// StoredTime returns the time of the last change that the state had when the node was opened, or
-// the zero time if it was empty.
+// StoredTime returns the time of the last change to the replicated state before the node was
+// opened. It returns the zero time if the state was empty.
 func (n *Node) StoredTime() time.Time { return n.storedTime }

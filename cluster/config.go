@@ -44,8 +44,9 @@ type Config struct {
 	// CopyRate limits snapshot transfers to other nodes, in bytes per second, to leave bandwidth
 	// for media. Zero means DefaultCopyRate.
 	CopyRate int64
-	// HoldVersions, if set, reports whether the previous program must remain able to open the state.
-	// While it does, the node neither migrates nor tells other nodes that it could. See Node.Can.
+	// HoldVersions, if set, reports whether the previously installed release must remain able to
+	// open the state. While it returns true, the node does not migrate the state and does not
+	// announce its newer versions to other nodes. See Node.Can.
 	HoldVersions func() bool
 	// Reachable, if set, reports whether another node is connected. See Node.Isolated.
 	Reachable func(node string) bool

@@ -78,8 +78,8 @@ func (n *Node) readIndex(ctx context.Context) (response, error) {
 	return response{index, term}, nil
 }
 
-// lastCommand returns the index of the last command at or before upTo. Other entries never advance
-// the state's index.
+// lastCommand returns the index of the last command at or before the given index. Other entries
+// never advance the state's index.
 func (n *Node) lastCommand(upTo uint64) (uint64, error) {
 	applied := n.machine.Applied()
 	for i := upTo; i > applied; i-- {

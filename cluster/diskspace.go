@@ -15,13 +15,15 @@ import (
 )
 
 const (
-	// ballastFile occupies ballastSize bytes, which nothing else on the disk can take.
+	// ballastFile is a placeholder file of ballastSize bytes. It reserves disk space that other
+	// programs cannot use.
 	ballastFile = "ballast"
 	ballastSize = 8 << 20
-	// headroom is how many bytes a full disk gets back from the ballast at a time. The rest stays
-	// allocated, in case the program that filled the disk is still writing.
+	// headroom is how many bytes are released from the ballast at a time when the disk is full. The
+	// rest stays allocated, in case the program that filled the disk is still writing.
 	headroom = 2 << 20
-	// minEssentialSpace is what an essential command needs, ballast included.
+	// minEssentialSpace is the number of free bytes that an essential command needs, counting the
+	// ballast as free.
 	minEssentialSpace = 512 << 10
 )
 
@@ -56,7 +58,8 @@ func (n *Node) checkSpaceFor(c state.Command) error {
 	return err
 }
 
-// requireSpace returns an ErrDiskFull if the free space plus extra is less than need.
+// requireSpace returns an ErrDiskFull if the free space plus the extra bytes is less than the
+// required number of bytes.
 func (n *Node) requireSpace(need, extra int64) error {
 	if n.logFull.Load() || n.stateFull.Load() {
 		return fmt.Errorf("%w: free up space in %s", ErrDiskFull, n.dir)
@@ -77,8 +80,9 @@ func (n *Node) openBallast() {
 	}
 }
 
-// adjustBallast shrinks the ballast until want bytes are free, or refills it if the disk has
-// plenty of space. Failures are only logged, because the write that follows may still succeed.
+// adjustBallast shrinks the ballast until the wanted number of bytes is free, or restores the
+// ballast to its full size if the disk has plenty of space. Failures are only logged, because the
+// write that follows may still succeed.
 func (n *Node) adjustBallast(want int64) {
 	b := &n.ballast
 	b.resizeMu.Lock()

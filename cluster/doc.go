@@ -38,17 +38,17 @@
 // # Full disks
 //
 // While less than Config.Reserve is free, only essential commands (state.Registry.MarkEssential)
-// are accepted. If other files take the rest too, the node shrinks its ballast file, which only
-// holds disk space for this case, so that it can still start and write. When that is used up, the
-// log and the database retry at least once a second, and no restart is needed. Other writers, such
-// as the recorder, should stop well before that. A leader with a full disk transfers leadership to
-// a voter that has space.
+// are accepted. If other files use up the reserve too, the node shrinks its ballast file so that it
+// can still start and write. The ballast file exists only to reserve disk space for this case. When
+// the ballast is used up, the log and the database retry at least once a second, and no restart is
+// needed. Other writers, such as the recorder, should stop well before that. A leader with a full
+// disk transfers leadership to a voter that has space.
 //
 // # Write failures
 //
-// Raft panics, on its own goroutines, if it cannot store a term or read a committed entry. The
-// wrapper around the log hides both cases from it: it waits for disk space, or ends the calling
-// goroutine and records the error (Node.Err).
+// Raft panics, on its own goroutines, if it cannot store a term or read a committed entry. A
+// wrapper around the log hides both failures from Raft. The wrapper waits for disk space, or ends
+// the calling goroutine and records the error (Node.Err).
 //
 // # Generations
 //

@@ -76,8 +76,8 @@ func (n *Node) sendToLeader(ctx context.Context, leader string, data []byte) (an
 	}
 }
 
-// submitAndWait sends an entry to the leader and waits until its result, if any, must have been
-// delivered. The returned error applies only if no result was delivered.
+// submitAndWait sends an entry to the leader and waits until the entry's result has been delivered
+// or can no longer arrive. The returned error applies only if no result was delivered.
 func (n *Node) submitAndWait(ctx context.Context, leader string, s stamp, data []byte) error {
 	var resp response
 	var err error
@@ -120,12 +120,14 @@ func (n *Node) announceCommit(ctx context.Context, leader string, term, index ui
 	}
 }
 
-// awaitLaterTerm waits until an entry that was stamped with term and sent to a node has either been
-// applied here or never will be, and reports whether that happened. It has once a leader of a later
-// term has committed an entry and this node has applied everything before it: the new leader's log
-// holds all surviving entries of earlier terms (Raft paper, section 5.4), and in a later term the
-// entry is void. It also has if another node leads in term itself. That happens because Raft
-// briefly reports the old leader with the new term while leadership moves.
+// awaitLaterTerm waits until the outcome of a forwarded entry is certain, and reports whether that
+// point was reached. The entry was stamped with the given term and sent to the node sentTo. The
+// outcome is certain when the entry has been applied on this node or can never be applied. This is
+// true in two cases. First, a leader of a later term has committed an entry, and this node has
+// applied all earlier entries. The new leader's log holds all surviving entries of earlier terms
+// (Raft paper, section 5.4), and the forwarded entry is void in a later term. Second, a node other
+// than sentTo is the leader of the stamped term. This happens because Raft briefly reports the old
+// leader with the new term while leadership moves.
 func (n *Node) awaitLaterTerm(ctx context.Context, sentTo string, term uint64) bool {
 	for ctx.Err() == nil && !n.closing() && n.Err() == nil {
 		if leader := n.Leader(); leader != sentTo || n.raft.CurrentTerm() > term {

@@ -22,7 +22,7 @@ const (
 type identity struct {
 	Version int    `json:"version"`
 	ID      string `json:"id"` // a UUID, used as Raft's server ID and address
-	// Generation increases with each forced promotion. Nodes with a lower one are rejected.
+	// Generation increases with each forced promotion. Nodes with a lower generation are rejected.
 	Generation uint64 `json:"generation,omitempty"`
 }
 
@@ -76,8 +76,8 @@ func (r identityRecord) save(dir string) error {
 	return nil
 }
 
-// markLogCreated records that the node has a log. A node that loses its log must not pass for a new
-// one, because its peers rely on its votes and entries.
+// markLogCreated records that the node has a log. A node that loses its log must not be mistaken
+// for a new node, because its peers rely on its votes and entries.
 func (i identity) markLogCreated(dir string) error { return identityRecord{i, true}.save(dir) }
 
 // Identity returns the node ID and the cluster generation stored in a data directory. It creates

@@ -37,15 +37,17 @@ const (
 	WAN  Timing = "wan"
 )
 
-// timeouts holds Raft's timeouts for each Timing. The lease, for which a leader stays in office
-// without hearing from a majority, must be at least twice the time between heartbeats (see pacer).
+// timeouts holds Raft's timeouts for each Timing. The lease is how long a node remains the leader
+// without hearing from a majority. It must be at least twice the time between heartbeats (see
+// pacer).
 var timeouts = map[Timing]struct{ heartbeat, lease time.Duration }{
 	LAN:  {500 * time.Millisecond, 500 * time.Millisecond},
 	WiFi: {time.Second, 500 * time.Millisecond},
 	WAN:  {3 * time.Second, 1500 * time.Millisecond},
 }
 
-// rpcTimeout is the timeout for one Raft RPC. Snapshots get longer, depending on their size.
+// rpcTimeout is the timeout for one Raft RPC. Snapshot transfers get a longer timeout, depending on
+// their size.
 const rpcTimeout = 5 * time.Second
 
 // raftTransport is Raft's transport over a Link. It also lets the node inject RPCs into its own
@@ -121,9 +123,9 @@ func (t *raftTransport) TimeoutNow(id raft.ServerID, to raft.ServerAddress, req 
 }
 
 // announceCommit tells Raft that the leader has committed the entry at index in term, by injecting
-// the AppendEntries request that the leader would send. The leader sends it only with the next
-// entry or after up to 100 ms, and a proposer on a follower would wait that long. Raft checks the
-// local entry's term before it accepts the request.
+// the AppendEntries request that the leader would send. The leader itself announces the commit only
+// with the next entry or after up to 100 ms, so a proposer on a follower would otherwise have to
+// wait that long. Raft checks the local entry's term before it accepts the request.
 func (t *raftTransport) announceCommit(ctx context.Context, leader string, term, index uint64) {
 	q := &raft.AppendEntriesRequest{
 		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(leader), Addr: []byte(leader)},
@@ -146,8 +148,8 @@ func (t *raftTransport) AppendEntriesPipeline(id raft.ServerID, to raft.ServerAd
 }
 
 // pipeline wraps a Raft pipeline so that its consumer learns when it is closed. Raft normally
-// signals that itself, but not if guardedLog has ended the signaling goroutine. The consumer would
-// then never stop, and Raft could not shut down.
+// notifies the consumer itself, but it cannot do so if guardedLog has ended the notifying
+// goroutine. The consumer would then never stop, and Raft could not shut down.
 type pipeline struct {
 	raft.AppendPipeline
 	pacer        *pacer
@@ -178,7 +180,8 @@ func (p *pipeline) AppendEntries(req *raft.AppendEntriesRequest, resp *raft.Appe
 }
 
 // awaitRepetition reports whether p.idle is due to be repeated. If the whole log is committed, only
-// a new entry can change the request, so it blocks Raft's sending goroutine until either happens.
+// a new entry can change the request, so awaitRepetition blocks Raft's sending goroutine until the
+// repetition is due or a new entry is stored.
 func (p *pipeline) awaitRepetition() bool {
 	if p.idle.commitIndex < p.idle.lastIndex {
 		return time.Since(p.idleAt) >= idleRepeatInterval

@@ -112,9 +112,9 @@ type Status struct {
 }
 
 // Open opens or creates the node's log and database, and starts Raft. All commands and schemas must
-// already be in reg; Open adds those of fsm if they are missing. It returns file system errors and
-// the errors of logstore and fsm (ErrDamaged, ErrTooNew, ErrBehind, ErrLocked), with advice for the
-// operator. metrics may be nil.
+// already be in reg; Open adds the built-in commands of package fsm if they are missing. It returns
+// file system errors and the errors of logstore and fsm (ErrDamaged, ErrTooNew, ErrBehind,
+// ErrLocked), with advice for the operator. metrics may be nil.
 func Open(cfg Config, reg *state.Registry, log *slog.Logger, metrics prometheus.Registerer) (*Node, error) {
 	return open(cfg, reg, log, metrics, func(*raft.Config) {})
 }
@@ -222,8 +222,8 @@ func (n *Node) closeStores() error {
 	return errors.Join(all...)
 }
 
-// goTracked runs f, which waits for Raft, on a goroutine that Close waits for. It returns false
-// without running f if the node is stopping.
+// goTracked runs f on a new goroutine, and Close waits for that goroutine. It is used for calls
+// that block on Raft. It returns false without running f if the node is stopping.
 func (n *Node) goTracked(f func()) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -288,8 +288,8 @@ func (n *Node) Read(ctx context.Context, f func(state.Querier) error) error {
 // Index implements state.Reader.
 func (n *Node) Index() uint64 { return n.machine.Index() }
 
-// Hash returns the checksum of the state and the index that it applies to. All nodes have the same
-// checksum at the same index; see package fsm.
+// Hash returns the checksum of the state and the log index at which it was computed. All nodes have
+// the same checksum at the same index; see package fsm.
 func (n *Node) Hash(ctx context.Context) (hash string, index uint64, err error) {
 	return n.machine.Hash(ctx)
 }
@@ -341,7 +341,7 @@ func (n *Node) Close() error {
 		case <-time.After(wait):
 		}
 	}
-	n.pacer.hurry() // for good, so that Raft's goroutines can end
+	n.pacer.hurry() // never resumed, so that Raft's goroutines can end
 	n.handOverLeadership()
 	close(n.stop)
 	defer n.outgoingCache.close()

@@ -8,10 +8,11 @@ import (
 )
 
 const (
-	// beatInterval is the time between heartbeats to a follower, unless Raft's own is longer.
+	// beatInterval is the time between heartbeats to a follower, unless Raft's own heartbeat
+	// interval is longer.
 	beatInterval = retry.Grid
-	// idleRepeatInterval is how often an unchanged request without entries is repeated, which finds
-	// a broken pipeline to a restarted follower.
+	// idleRepeatInterval is how often an unchanged request without entries is repeated. The
+	// repetition detects a broken pipeline to a restarted follower.
 	idleRepeatInterval = 2 * beatInterval
 )
 
@@ -45,8 +46,9 @@ func (p *pacer) update(change func()) {
 	p.changed = make(chan struct{})
 }
 
-// wait blocks until the last beat that is at most interval after previous, and returns true. It
-// returns false as soon as the pacer is hurried or the log has an entry after index.
+// wait blocks until the last multiple of beatInterval that falls within the given interval after
+// the previous request, and then returns true. It returns false early if hurry is in effect or the
+// log has an entry beyond the given index.
 func (p *pacer) wait(previous time.Time, interval time.Duration, index uint64) bool {
 	early := previous.Sub(previous.Truncate(beatInterval))
 	beat := time.NewTimer(interval - early - time.Since(previous))

@@ -83,7 +83,8 @@ func (p *pendingProposals) unregister(s stamp) {
 	delete(p.waiting, s.nonce)
 }
 
-// deliver delivers the results of a batch, after which the state is at index upTo.
+// deliver passes the results of an applied batch to the waiting proposers. upTo is the index of the
+// state after the batch.
 func (p *pendingProposals) deliver(upTo uint64, logs []*raft.Log, results []any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

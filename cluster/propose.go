@@ -46,7 +46,8 @@ func unknownOutcome(cause error) error { return fmt.Errorf("%w: %w", state.ErrUn
 //
 // It gives up after ten seconds without progress, or at once with state.ErrNoQuorum if the node is
 // isolated. It returns state.ErrNotYet if the command's version is not active. A command that is
-// larger than 4 MiB or not registered causes an error that matches none of package state's.
+// larger than 4 MiB or not registered causes an error that does not match any of the errors in
+// package state.
 func (n *Node) Propose(ctx context.Context, c state.Command) (any, error) {
 	start := time.Now()
 	v, err := n.propose(ctx, c)

@@ -32,7 +32,7 @@ type guardedLog struct {
 	canDefer func() bool
 }
 
-// recordFailure records err as the log's permanent error and returns it. raftWouldPanic says that
+// recordFailure records err as the log's permanent error and returns it. raftWouldPanic is true if
 // Raft would panic on the error. In that case, once Raft is running, recordFailure ends the calling
 // goroutine instead of returning. Without raftWouldPanic, a full disk is not recorded as permanent.
 func (g *guardedLog) recordFailure(err error, raftWouldPanic bool) error {
@@ -79,8 +79,8 @@ func (g *guardedLog) retryWhileFull(write func() error) error {
 func (g *guardedLog) StoreLog(l *raft.Log) error { return g.StoreLogs([]*raft.Log{l}) }
 
 // StoreLogs implements raft.LogStore. After an error Raft steps down, and a single node then
-// re-elects itself. A leader with other voters does not wait for disk space, because they may have
-// some.
+// re-elects itself. A leader with other voters does not wait for disk space, because another voter
+// may have free space.
 func (g *guardedLog) StoreLogs(logs []*raft.Log) error {
 	err := g.recordFailure(g.retryWhileFull(func() error { return g.Store.StoreLogs(logs) }), false)
 	if err == nil && len(logs) > 0 {

@@ -46,8 +46,9 @@ func (n *Node) Ready(ctx context.Context) error {
 		return nil
 	}
 	// Members that are leaving or joining may not support the new versions. The node then continues
-	// with the old ones, and the autopilot retries. A migration must not use up the disk reserve
-	// either, and only an empty state is unusable without it.
+	// with the old ones, and the autopilot retries. A full disk also postpones the migration, which
+	// must not use up the disk reserve. The exception is an empty state, which is unusable until it
+	// has been migrated.
 	if err := n.Raise(ctx); err != nil && !state.IsRefusal(err) && (!errors.Is(err, ErrDiskFull) || len(n.Versions().Schemas) == 0) {
 		return err
 	} else if err != nil {
@@ -82,8 +83,8 @@ func (n *Node) awaitLogApplied(ctx context.Context) error {
 }
 
 // Raise migrates the state to the highest versions that this node and all the others support. It
-// must be called on the leader, and does nothing if the state is already there. It returns a
-// *state.Refusal if a guard rejects the migration.
+// must be called on the leader, and does nothing if the state already has those versions. It
+// returns a *state.Refusal if a guard rejects the migration.
 func (n *Node) Raise(ctx context.Context, others ...state.Versions) error {
 	supported := n.Can()
 	for _, o := range others {

@@ -36,12 +36,12 @@ var keyTerm = []byte("CurrentTerm")
 // database.
 func (n *Node) WriteCopy(w io.Writer) (index uint64, err error) { return n.machine.WriteCopy(w) }
 
-// Restore creates a node in the directory data from the database copy at path, which it moves and
-// fully verifies. The node has a new ID and an empty log, and is the only voter of a cluster with
-// the given generation. The caller then starts it with Open.
+// Restore creates a node in the given data directory from the database copy at path. It moves the
+// copy into the directory and fully verifies it. The node has a new ID and an empty log, and is the
+// only voter of a cluster with the given generation. The caller then starts it with Open.
 //
-// Restore returns ErrNotEmpty if data already has a node, and otherwise errors of fsm or the file
-// system. After an error the cluster directory may be incomplete.
+// Restore returns ErrNotEmpty if the data directory already contains a node. Other errors come from
+// package fsm or the file system. After an error the cluster directory may be incomplete.
 func Restore(data, path string, generation uint64, reg *state.Registry) (id string, index uint64, err error) {
 	dir := filepath.Join(data, dirName)
 	if err := os.Mkdir(dir, 0o700); errors.Is(err, os.ErrExist) {
@@ -68,7 +68,7 @@ func Restore(data, path string, generation uint64, reg *state.Registry) (id stri
 }
 
 // inspectCopy verifies a database copy by opening it. It returns the index of the last command in
-// it and a snapshot reference to it.
+// the copy and a snapshot reference to the copy.
 func inspectCopy(path string, reg *state.Registry) (index uint64, reference []byte, err error) {
 	m, err := fsm.Open(path, reg, fsm.Options{})
 	if err != nil {

@@ -105,8 +105,8 @@ func (n *Node) request(ctx context.Context, node string, request ...[]byte) (res
 	return parseResponse(raw)
 }
 
-// awaitLeaderChange returns when leader no longer leads. A new leader is elected seconds before a
-// request to a dead one would time out.
+// awaitLeaderChange returns when the given node is no longer the leader. A new leader is elected
+// seconds before a request to a dead leader would time out.
 func (n *Node) awaitLeaderChange(ctx context.Context, leader string) {
 	for {
 		changed := n.Changed()

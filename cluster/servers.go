@@ -162,8 +162,8 @@ func (n *Node) Remove(ctx context.Context, id string) error {
 	return n.requestMembershipChange(ctx, opRemove, id)
 }
 
-// TransferLeadership hands leadership to the given voter, or to the most up-to-date one if to is
-// "".
+// TransferLeadership hands leadership to the given voter, or to the most up-to-date voter if the ID
+// is "".
 func (n *Node) TransferLeadership(ctx context.Context, to string) error {
 	if to == "" {
 		to = "-"

@@ -34,10 +34,10 @@ type outgoingCache struct {
 	expiry *time.Timer // drops the copy after outgoingCopyTTL
 }
 
-// openOutgoing returns a copy of the database to send to another node. It may be newer than the
-// snapshot snap, because the receiver skips entries that it already contains. A cached copy is
-// reused unless it is older than snap, since Raft opens the snapshot for every attempt to reach an
-// offline node.
+// openOutgoing returns a copy of the database to send to another node. The copy may be newer than
+// the snapshot snap. That is safe, because the receiver skips log entries that the copy already
+// contains. A cached copy is reused unless it is older than snap, since Raft opens the snapshot for
+// every attempt to reach an offline node.
 func (s snapshotStore) openOutgoing(snap *storedSnapshot) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	c := &s.n.outgoingCache
 	c.mu.Lock()

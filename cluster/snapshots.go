@@ -12,16 +12,18 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// snapshotKey is the stable store key of the snapshot, which thus needs no file and only one write.
+// snapshotKey is the stable store key of the snapshot. Keeping the snapshot in the stable store
+// takes only one write and no separate file.
 var snapshotKey = []byte("snapshot")
 
 // maxReferenceSize is the size above which a snapshot is a database copy. A reference is about 30
 // bytes.
 const maxReferenceSize = 4 << 10
 
-// snapshotStore is a raft.SnapshotStore whose snapshots are references to the live database: a
+// snapshotStore is a raft.SnapshotStore whose snapshots are references to the live database. A
 // reference holds only the index up to which the database is durable. The store keeps only the
-// latest, because older ones are useless. A real copy is made only to send to another node.
+// latest reference, because older references are useless. A real copy is made only to send to
+// another node.
 type snapshotStore struct{ n *Node }
 
 // storedSnapshot is the stored form of a snapshot.
@@ -122,8 +124,8 @@ func (s *snapshotSink) Write(p []byte) (int, error) {
 	return s.buf.Write(p)
 }
 
-// Close replaces the stored snapshot with a reference. A copy replaces it only after it has been
-// installed (see adoptIncoming).
+// Close stores the received data. A reference replaces the stored snapshot immediately. A database
+// copy replaces the stored snapshot only after the copy has been installed (see adoptIncoming).
 func (s *snapshotSink) Close() error {
 	if s.done {
 		return nil
@@ -141,7 +143,7 @@ func (s *snapshotSink) Close() error {
 	return s.save(snapshotKey, storedSnapshot{Meta: s.meta, Reference: s.buf.Bytes(), Through: s.appliedBeyond(s.meta.Index)})
 }
 
-// appliedBeyond returns the applied index if it is greater than index, and otherwise 0.
+// appliedBeyond returns the applied index if it is greater than the given index, and otherwise 0.
 func (s snapshotStore) appliedBeyond(index uint64) uint64 {
 	if a := s.n.machine.Applied(); a > index {
 		return a

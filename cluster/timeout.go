@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// quorumGrace is how long a request waits for an isolated node to reconnect: longer than one
-	// of the transport's heartbeats. It also keeps callers that retry from spinning.
+	// quorumGrace is how long a request waits for an isolated node to reconnect. It is longer than
+	// the transport's heartbeat interval. It also keeps callers that retry from spinning.
 	quorumGrace = 750 * time.Millisecond
 	// stallPollInterval is how often a waiting request checks whether to give up.
 	stallPollInterval = 100 * time.Millisecond

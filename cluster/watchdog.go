@@ -19,8 +19,8 @@ type watchdog struct {
 	stalls *prometheus.CounterVec // by target: log or state
 	// isSlowExpected reports whether writes are slow for another reason, such as a full disk.
 	isSlowExpected func(target string) bool
-	// A write counts as stalled after timeout. changed is called when the result of stalled may
-	// have changed.
+	// timeout is how long a write may run before it counts as stalled. The changed callback is
+	// called whenever the result of the stalled method may have changed.
 	timeout time.Duration
 	changed func()
 
@@ -55,7 +55,8 @@ func (w *watchdog) watch(target string) (done func()) {
 		w.finished.Add(1)
 		warn.Stop()
 		if !stall.Stop() && !stalled.CompareAndSwap(false, true) {
-			// The timer may increment the count only after this, but it then calls changed again.
+			// The timer may increment the count after this decrement. That is harmless, because the
+			// timer then calls w.changed again.
 			w.stalledWrites.Add(-1)
 			w.changed()
 		}

@@ -1,5 +1,6 @@
-// Package admin performs the operations on a node and its cluster that the command line and the
-// admin pages offer: join, promote, drain, remove, revoke, password reset and backup.
+// Package admin implements the administrative operations on a node and its cluster. The command
+// line and the admin pages use it to join, promote, drain, remove and revoke nodes, to reset
+// passwords and to make backups.
 package admin
 
 import (
@@ -70,8 +71,9 @@ func (s *Service) Remove(ctx context.Context, id string) error {
 	return s.Forget(ctx, id, remaining)
 }
 
-// Forget releases the recordings of the removed node id, and turns the streams from its
-// configuration file into ordinary ones. remaining lists the nodes that are still members.
+// Forget cleans up after a node has been removed. It releases the node's recordings, and turns the
+// streams from its configuration file into ordinary ones. remaining lists the nodes that are still
+// members.
 func (s *Service) Forget(ctx context.Context, id string, remaining []string) error {
 	return errors.Join(s.Replicas.Forget(ctx, id), s.Catalog.UndeclareOrphans(ctx, remaining))
 }

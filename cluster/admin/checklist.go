@@ -6,8 +6,8 @@ import (
 	"shoal/internal/network/control"
 )
 
-// Names of the items in the checklist after a revocation that apply only to some instances; see
-// Revoker.Uses.
+// Names of the optional items in the checklist that follows a revocation. Each item applies only to
+// some instances; see Revoker.Uses.
 const (
 	ItemRelays     = "relays"
 	ItemPresenters = "presenters"

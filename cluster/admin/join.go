@@ -74,7 +74,8 @@ type (
 	}
 )
 
-// JoinRoutes describes the routes that join this node to a cluster and add another node to its own.
+// JoinRoutes describes the routes that join this node to a cluster and add another node to this
+// node's cluster.
 type JoinRoutes struct{ *Service }
 
 // Operations implements api.Routes.

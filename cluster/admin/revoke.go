@@ -36,7 +36,8 @@ type Revoker struct {
 	Data  string // the data directory
 	// Forget releases the recordings and streams of a removed node.
 	Forget func(ctx context.Context, node string, remaining []string) error
-	// ReplaceSecrets replaces the secrets in the replicated state that are not the cluster's own.
+	// ReplaceSecrets replaces the secrets in the replicated state other than the cluster's CA and
+	// cluster secret.
 	ReplaceSecrets func(ctx context.Context, keepStreamKeys bool) error
 	// Uses reports whether a conditional item of the checklist applies to this instance.
 	Uses    func(ctx context.Context, item string) bool
@@ -101,7 +102,7 @@ func (r *Revoker) Revoke(ctx context.Context, q control.Revoke) (control.Revoked
 	return result, nil
 }
 
-// plan records a revocation, which includes the nodes of an unfinished one.
+// plan records a new revocation. If an earlier revocation is unfinished, its nodes are included.
 func (r *Revoker) plan(ctx context.Context, q control.Revoke) (*revocation, error) {
 	job := &revocation{KeepStreamKeys: q.KeepStreamKeys, outcome: make(chan error, 1)}
 	job.Result = control.Revoked{Pending: true, Kept: []string{}, Removed: []string{}, Checklist: r.checklist(ctx, q.KeepStreamKeys)}
@@ -169,7 +170,7 @@ func (r *Revoker) Progress() string {
 	return fmt.Sprintf(`%s: %s. If this lasts, run "shoal cluster revoke" again.`, text, strings.TrimSuffix(r.problem, "."))
 }
 
-// recordProblem logs why an attempt failed, unless the previous one failed in the same way.
+// recordProblem logs why an attempt failed, unless the previous attempt failed in the same way.
 func (r *Revoker) recordProblem(err error) {
 	r.mu.Lock()
 	repeated := r.problem == err.Error()

@@ -9,8 +9,9 @@ import (
 // ReplaceSecrets ends all login sessions and replaces the signing secrets, the feed tokens and,
 // unless keepStreamKeys is set, the stream keys. It implements Revoker.ReplaceSecrets.
 func (s *Service) ReplaceSecrets(ctx context.Context, keepStreamKeys bool) error {
-	// The named secrets are kept: the namespace gives configured streams their UUIDs, and the OAuth
-	// client is public. Sessions end first, so that a stolen one cannot read the new keys.
+	// The secrets listed here are not replaced. The namespace gives configured streams their UUIDs,
+	// and the OAuth client is public. Sessions end first, so that a stolen one cannot read the new
+	// keys.
 	if err := s.Catalog.ResetSecrets(ctx, "lives.namespace", "oauth.id", "oauth.secret"); err != nil {
 		return err
 	}

@@ -46,9 +46,10 @@ type Options struct {
 	Name string // display name; "" for the host name
 	Site string // name of the node's local network
 	URL  string // where viewers reach this node
-	// Advertise lists where other nodes reach this one. It defaults to the socket's addresses.
+	// Advertise lists the addresses at which other nodes can reach this node. It defaults to the
+	// socket's addresses.
 	Advertise []string
-	// RTMP, if set, returns where encoders currently reach this node.
+	// RTMP, if set, returns the addresses at which encoders can currently reach this node.
 	RTMP func() []string
 
 	// ShareSocket, if set, can add public QUIC protocols such as HTTP/3 to the cluster's socket.
@@ -161,8 +162,8 @@ func (a *Agent) Credentials() (c join.Credentials) {
 	return c
 }
 
-// Now returns the current time, but no earlier than the replicated state and the node's
-// certificate imply. A board without a real-time clock can boot in 1970.
+// Now returns the current time, but never a time before the last change to the replicated state or
+// before the node's certificate was issued. A board without a real-time clock can boot in 1970.
 func (a *Agent) Now() time.Time {
 	now := a.node.Now()
 	if !a.Standalone() {

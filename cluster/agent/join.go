@@ -86,7 +86,8 @@ func unreachableError(err error) error {
 	return &state.Refusal{Code: "node_unreachable", Text: err.Error()}
 }
 
-// stageJoin creates a new identity, and stores the credentials that request obtains for it.
+// stageJoin creates a new identity, calls the request function to obtain credentials for it, and
+// stores them.
 func (a *Agent) stageJoin(t ca.Token, request func(*ecdsa.PrivateKey, join.Self) (join.Credentials, error)) (err error) {
 	if !a.joining.CompareAndSwap(false, true) {
 		return errors.New("this node is already joining a cluster")
@@ -125,7 +126,7 @@ func (a *Agent) stageJoin(t ca.Token, request func(*ecdsa.PrivateKey, join.Self)
 // Joined reports whether this node has joined a cluster that another node founded.
 func (a *Agent) Joined() bool { return a.Credentials().Joined }
 
-// Issued reports whether this node's cluster issued a join token.
+// Issued reports whether the given join token was issued by this node's cluster.
 func (a *Agent) Issued(token string) (bool, error) {
 	t, err := ca.ParseToken(token)
 	if err != nil {
@@ -137,7 +138,8 @@ func (a *Agent) Issued(token string) (bool, error) {
 
 // IsJoinRefused reports whether an error from Join would recur on another attempt.
 func IsJoinRefused(err error) bool {
-	// A refusal crosses the network as text. The temporary ones ask the client to try again.
+	// A refusal crosses the network as text. The text of a temporary refusal asks the client to try
+	// again.
 	refusal, refused := errors.AsType[*join.RefusedError](err)
 	return errors.Is(err, ErrStandalone) || errors.Is(err, join.ErrOtherCluster) ||
 		refused && !strings.Contains(strings.ToLower(refusal.Text), "try again")
@@ -223,7 +225,7 @@ func completeJoin(data string) (promote bool, err error) {
 	for _, name := range []string{"cluster", "recordings", "posters"} {
 		err := os.Rename(filepath.Join(data, name), filepath.Join(discarded, name))
 		if name == "recordings" && errors.Is(err, syscall.EBUSY) {
-			continue // a mounted disk cannot be renamed; the node keeps recordings that it does not know
+			continue // a mounted disk cannot be renamed; the old recordings stay on it, unused
 		}
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return false, fmt.Errorf("move old data aside: %w", err)

@@ -13,7 +13,7 @@ import (
 const (
 	membershipPollInterval = time.Second
 	// A node republishes its addresses and versions every announceInterval. Failures are retried
-	// sooner because a rolling upgrade waits for this.
+	// sooner because a rolling upgrade waits for the announcement.
 	announceInterval   = time.Minute
 	announceRetryDelay = 5 * time.Second
 )
@@ -76,7 +76,7 @@ func (a *Agent) Available() []string {
 	return ids
 }
 
-// MediaNode returns the member with this ID, if it carries media.
+// MediaNode returns the member with the given ID, if it carries media.
 func (a *Agent) MediaNode(id string) (members.Node, bool) {
 	for _, n := range a.cachedMembers() {
 		if n.ID == id && n.Role == members.Media {
@@ -86,8 +86,8 @@ func (a *Agent) MediaNode(id string) (members.Node, bool) {
 	return members.Node{}, false
 }
 
-// Knows is like IsMember, but reads the state instead of a cached list. It returns true if the read
-// fails.
+// Knows reports whether a node is a cluster member. Unlike IsMember, it reads the replicated state
+// instead of a cached list. It returns true if the read fails.
 func (a *Agent) Knows(ctx context.Context, id string) bool {
 	all, err := a.Members(ctx)
 	return err != nil || slices.ContainsFunc(all, func(n members.Node) bool { return n.ID == id })
@@ -110,8 +110,8 @@ func (a *Agent) Nodes() (all []string) {
 	return all
 }
 
-// Carries reports whether this node handles media, which a witness (a node that only votes) does
-// not. It implements session.Peers.
+// Carries reports whether this node is a media node. It returns false for a witness, which is a
+// node that only votes. It implements session.Peers.
 func (a *Agent) Carries() bool {
 	me, isMember := a.selfMember()
 	return !isMember || me.Role == members.Media
@@ -135,8 +135,8 @@ func (a *Agent) cachedMembers() []members.Node {
 	return nil
 }
 
-// updatePeers gives the transport its peers: the members or, until the state has arrived, the peers
-// that the node received when it joined.
+// updatePeers passes the current list of members to the transport. Until the replicated state has
+// arrived, it passes the peers that the node received when it joined.
 func (a *Agent) updatePeers(ctx context.Context) {
 	a.peersMu.Lock()
 	defer a.peersMu.Unlock()

@@ -48,8 +48,8 @@ func (a *Agent) listen(ctx context.Context) error {
 	return err
 }
 
-// connect runs the transport until Close. It cannot wait for Run, because a starting node needs a
-// leader before it can build its other parts.
+// connect starts the transport, which runs until Close. The transport must start before Run is
+// called, because a starting node needs a leader before it can build its other parts.
 func (a *Agent) connect() {
 	a.creds.UseClusterTime(a.node.Now)
 	a.server = join.NewServer(a.members, a.creds, a.node.Generation, a.log)

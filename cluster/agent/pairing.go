@@ -27,8 +27,8 @@ const (
 	pairingTokenTTL = 2 * time.Minute
 	// defaultPort is the port of an address that has none.
 	defaultPort = 4433
-	// maxCandidates limits the discovered addresses that Add dials, because anyone can announce
-	// some.
+	// maxCandidates limits the discovered addresses that Add dials, because any host on the network
+	// can announce addresses.
 	maxCandidates = 32
 )
 
@@ -47,9 +47,10 @@ type pairingOffer struct {
 }
 
 // AwaitPairing lets a member of another cluster add this node, and returns the code that the member
-// needs. A code that is still valid is kept. check is called now and again when the member dials,
-// and can refuse the join. As after Join, the node becomes a member only at the next Open, so
-// joined must restart it.
+// needs. If an earlier code is still valid, it is returned again. The check callback runs
+// immediately, and a second time when the member dials. It can reject the join. As with Join, the
+// node becomes a member only at the next Open, so the callback for a successful join must restart
+// the node.
 func (a *Agent) AwaitPairing(ctx context.Context, check func(context.Context) error, joined func()) (control.Pairing, error) {
 	if err := a.checkCanJoin(ctx); err != nil {
 		return control.Pairing{}, err
@@ -120,7 +121,8 @@ func (a *Agent) servePairing(c transport.JoinConn) {
 	offer.onJoined()
 }
 
-// prependAddress puts address in front of all, unless it is empty or already listed.
+// prependAddress adds an address to the front of the list, unless the address is empty or already
+// listed.
 func prependAddress(address string, all []string) []string {
 	if address == "" || slices.Contains(all, address) {
 		return all

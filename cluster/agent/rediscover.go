@@ -48,9 +48,9 @@ func (a *Agent) runDiscovery(ctx context.Context) {
 	}
 }
 
-// addressHints groups a cluster's mDNS answers by node. Anyone can answer, so only addresses in the
-// machine's own subnets count, and they are shuffled so that false ones cannot always come first.
-// The transport verifies the node's certificate.
+// addressHints groups a cluster's mDNS answers by node. Any host can answer, so only addresses in
+// the machine's own subnets are kept. They are shuffled so that forged addresses cannot always come
+// first. The transport verifies the node's certificate.
 func addressHints(found []discover.Found, cluster string, subnets []net.Addr) map[string][]string {
 	rand.Shuffle(len(found), func(i, j int) { found[i], found[j] = found[j], found[i] })
 	byNode := map[string][]string{}
@@ -62,9 +62,9 @@ func addressHints(found []discover.Found, cluster string, subnets []net.Addr) ma
 	return byNode
 }
 
-// onLink reports whether an address is in one of the subnets. Members do not advertise link-local
-// addresses, so those are excluded: a connection over one would keep the transport's lower limits
-// for non-members.
+// onLink reports whether an address is in one of the subnets. Link-local addresses are excluded.
+// Members do not advertise them, so the transport would apply its lower limits for non-members to a
+// connection on such an address.
 func onLink(address string, subnets []net.Addr) bool {
 	at, err := netip.ParseAddrPort(address)
 	return err == nil && !at.Addr().IsLoopback() && at.Addr().Zone() == "" && slices.ContainsFunc(subnets, func(a net.Addr) bool {
@@ -88,8 +88,8 @@ func (a *Agent) IsMember(id string) bool {
 	return slices.ContainsFunc(a.cachedMembers(), func(n members.Node) bool { return n.ID == id })
 }
 
-// Rejected reports whether the other nodes refuse this one, because it was removed or belongs to an
-// older generation.
+// Rejected reports whether the other nodes reject this node, because it was removed or belongs to
+// an older generation.
 func (a *Agent) Rejected() bool {
 	return a.newerGeneration.Load() != 0 || len(a.Reachable()) == 0 && slices.ContainsFunc(a.network.Status(), func(p transport.PeerStatus) bool {
 		return errors.Is(p.Err, transport.ErrNotMember) || errors.Is(p.Err, transport.ErrOldGeneration)

@@ -25,9 +25,9 @@ const (
 // ErrMustRestart is returned by Rotate if the node has to restart as the only voter first.
 var ErrMustRestart = errors.New("the node must restart as the only voter")
 
-// PlanRotation splits the members into those that can get credentials from a new CA and those that
-// must leave with the stolen ones. Unless force is set, it fails if a node that was not stolen must
-// leave.
+// PlanRotation decides which members survive a replacement of the CA. It returns the members that
+// can receive new credentials, and the members that must be removed, which include the stolen
+// nodes. Unless force is set, it fails if a node that was not stolen would have to be removed.
 func (a *Agent) PlanRotation(ctx context.Context, stolen []string, force bool) (keep, drop []members.Node, err error) {
 	all, err := a.Members(ctx)
 	if err != nil {
@@ -116,7 +116,7 @@ func (a *Agent) Rotate(ctx context.Context, keep, drop []string) error {
 			return err
 		}
 	}
-	// The plan can be old, if this node was off or downgraded in between.
+	// The plan can be outdated if this node was switched off or downgraded after the plan was made.
 	var peers, stolen []members.Node
 	for _, n := range all {
 		switch {
@@ -146,14 +146,16 @@ func (a *Agent) Rotate(ctx context.Context, keep, drop []string) error {
 	return a.replaceCA(ctx, keep, peers)
 }
 
-// replaceCA gives this node and its peers, which must be all members, credentials from a new CA.
+// replaceCA creates a new CA and issues credentials from it to this node and its peers. The peers
+// must include every other member.
 func (a *Agent) replaceCA(ctx context.Context, ids []string, peers []members.Node) error {
 	for _, n := range peers {
 		if !a.Alive(n.ID) { // fail before writing to any disk, because the caller retries
 			return fmt.Errorf("node %s is unreachable", n.Name)
 		}
 	}
-	// This returns state.ErrNotYet until the leader has migrated, if an outdated node has just left.
+	// If an outdated node has just left, this call returns state.ErrNotYet until the leader has
+	// migrated the state.
 	r, err := a.server.BeginRotation(ctx, a.id, ids)
 	if err != nil {
 		return fmt.Errorf("create cluster CA: %w", err)
@@ -194,7 +196,7 @@ func (a *Agent) catchUp(ctx context.Context) error {
 	return a.switchToCurrentCA(ctx)
 }
 
-// switchToCurrentCA switches to the CA in the replicated state if that has been replaced, and
+// switchToCurrentCA switches to the CA in the replicated state if the CA has been replaced, and
 // closes the connections that were authenticated only by the old CA.
 func (a *Agent) switchToCurrentCA(ctx context.Context) error {
 	authority, ok, err := a.members.Authority(ctx)

@@ -9,7 +9,7 @@ import (
 	"shoal/internal/network/listen"
 )
 
-// minCommandSet is the oldest command set version that this program can work with.
+// minCommandSet is the oldest command set version that this program supports.
 const minCommandSet = 1
 
 // WithVersions returns n with the program, wire, command and schema versions of this build.
@@ -48,7 +48,7 @@ func (a *Agent) selfRecord() members.Node {
 	return n
 }
 
-// addresses returns where other nodes reach this one.
+// addresses returns the addresses at which other nodes can reach this node.
 func (a *Agent) addresses() []string {
 	if len(a.o.Advertise) > 0 {
 		return a.o.Advertise

@@ -20,8 +20,8 @@ const (
 )
 
 // AwaitState waits for the replicated state and then calls setUp. A cluster member that has a copy
-// of the state does not wait for quorum: AwaitState then returns true, and the caller must complete
-// its set-up later.
+// of the state does not wait for quorum. If there is no quorum, AwaitState returns true, and the
+// caller must complete its set-up later.
 func (a *Agent) AwaitState(ctx context.Context, setUp func(context.Context) error) (deferred bool, err error) {
 	waiting, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -67,7 +67,7 @@ func (a *Agent) enforceStateTimeout(ctx context.Context, cancel func()) {
 	}
 }
 
-// StartActivity describes what AwaitState is waiting for.
+// StartActivity describes the current startup activity of AwaitState, for display to the operator.
 func (a *Agent) StartActivity() string {
 	switch s := a.node.Status(); {
 	case s.DiskFull:

@@ -21,7 +21,7 @@ type Member struct {
 	// Healthy is how long the node has been continuously reachable, or 0 if it is unreachable. The
 	// local node is always reachable.
 	Healthy time.Duration
-	// Gone is how long the node has been unreachable. The Pilot fills it in.
+	// Gone is the downtime: how long the node has been unreachable. The Pilot fills it in.
 	Gone time.Duration
 }
 
@@ -50,9 +50,9 @@ type Step struct {
 	Node string
 }
 
-// Plan returns the next step for the leader self. replaceAfter is how long a node must be healthy
-// before it is promoted, and how long a voter must be unreachable before it is replaced, so that a
-// restarting node keeps its vote.
+// Plan returns the next step that the leader should take. self is the leader's node ID.
+// replaceAfter is how long a node must be healthy before it is promoted, and how long a voter must
+// be unreachable before it is replaced, so that a restarting node keeps its vote.
 func Plan(self string, members []Member, servers []Server, replaceAfter time.Duration) Step {
 	members, servers = slices.Clone(members), slices.Clone(servers)
 	slices.SortFunc(members, func(a, b Member) int { return strings.Compare(a.ID, b.ID) })
@@ -93,8 +93,8 @@ func Plan(self string, members []Member, servers []Server, replaceAfter time.Dur
 			return Step{Add, m.ID}
 		}
 	}
-	// Remove servers that are no longer members, but a voter only if the remaining reachable voters
-	// are a majority.
+	// Remove servers that are no longer members. Remove a voter only if the remaining reachable
+	// voters are a majority.
 	for _, id := range nonMembers {
 		if !isVoter[id] || alive > len(voters)/2 {
 			return Step{Remove, id}
@@ -195,8 +195,9 @@ func Advice(all []Member, servers []Server) string {
 	return ""
 }
 
-// Promotion returns the nodes to promote, in order, so that node becomes a voter without waiting
-// for Patience. If that is impossible, it returns an explanation for the operator.
+// Promotion returns the nodes to promote, in order, so that the given node becomes a voter without
+// waiting for the Patience delay. If that is impossible, it returns an explanation for the
+// operator.
 func Promotion(node string, all []Member, servers []Server) (nodes []string, reason string) {
 	voters, others := 0, []string(nil)
 	for _, s := range servers {

@@ -9,9 +9,9 @@ import (
 )
 
 const (
-	// Patience is how long a node must be healthy before it becomes a voter.
+	// Patience is the promotion delay: how long a node must be healthy before it becomes a voter.
 	Patience = 30 * time.Second
-	// stepInterval is the interval at which the leader plans a step or retries a failed one.
+	// stepInterval is the interval at which the leader plans a step or retries a failed step.
 	stepInterval = time.Second
 	// entriesPerCheck is the number of log entries between comparisons of the nodes' states.
 	entriesPerCheck = 1000
@@ -33,7 +33,7 @@ type Cluster interface {
 	Applied() uint64
 	Check(ctx context.Context) error
 	// Raise migrates to the highest versions that all members support, including non-voters and
-	// unreachable ones. It does nothing if those are already active.
+	// unreachable members. It does nothing if those versions are already active.
 	Raise(ctx context.Context) error
 }
 
@@ -76,8 +76,9 @@ func (p *Pilot) Run(ctx context.Context) error {
 	}
 }
 
-// step takes the next step. If there is none, it raises the versions and compares the states when
-// due. checkedIndex and the result are the index at the last comparison.
+// step carries out the next membership change. If no change is needed, it raises the active
+// versions and periodically compares the nodes' states. checkedIndex is the log index of the last
+// comparison, and step returns its updated value.
 func (p *Pilot) step(ctx context.Context, checkedIndex uint64) uint64 {
 	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
 	defer cancel()

@@ -19,7 +19,7 @@ func IsUpload(r *http.Request) bool {
 	return r.Method == http.MethodPut && r.URL.Path == "/api/v1/shoal"+apiPath
 }
 
-// Routes lets administrators download a backup, and restore one on a new node.
+// Routes lets administrators download a backup and restore a backup on a new node.
 type Routes struct {
 	// Write writes a backup of the running node.
 	Write  func(ctx context.Context, to io.Writer, recordings bool) error
@@ -57,7 +57,8 @@ func (r *Routes) download(c *api.Call) error {
 		return err
 	}
 	if !q.Check {
-		// A backup matters most when the disk is full or the quorum lost, so it does not need the entry.
+		// A backup matters most when the disk is full or quorum is lost, so it proceeds even if the
+		// audit entry cannot be written.
 		c.Audit("backup", "")
 		if err := c.WriteAudit(); err != nil {
 			c.Server.Log.WarnContext(c.Context(), "failed to record a backup in the audit log", "error", err)
@@ -125,7 +126,7 @@ func (r *Routes) restore(c *api.Call) error {
 	}
 	if err != nil {
 		r.restoring.Store(false)
-		_, _ = io.Copy(io.Discard, c.Request.Body) // browsers read no response before they have sent all
+		_, _ = io.Copy(io.Discard, c.Request.Body) // browsers read the response only after sending the whole body
 		return restoreError(err)
 	}
 	r.Restart()

@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-// Source describes what to back up.
+// Source describes the data that Write puts into a backup.
 type Source struct {
 	Cluster    string // the cluster's ID; "" if the node is not in a cluster
 	Generation uint64
@@ -27,15 +27,15 @@ type Source struct {
 	// Secret decrypts the cluster CA's key, which is stored in the state. It is nil if there is no
 	// CA.
 	Secret []byte
-	// Pictures yields video thumbnails, most important first. Users chose them, so they cannot be
-	// regenerated. It may be nil.
+	// Pictures yields video thumbnails, most important first. They are backed up because users
+	// chose them and they cannot be regenerated. The field may be nil.
 	Pictures iter.Seq2[Picture, error]
 	// Recordings is this node's recordings directory, or nil if it has none.
 	Recordings fs.FS
 	// Include adds the recordings' files to the backup. Otherwise they are only listed.
 	Include bool
-	// Remote lists the recordings to fetch from other nodes or a bucket. Each replaces its
-	// directory in Recordings.
+	// Remote lists the recordings to fetch from other nodes or a bucket. If Recordings has a
+	// directory with the same name, the backup contains the remote recording instead.
 	Remote []Remote
 }
 
@@ -47,7 +47,7 @@ type Remote struct {
 	Fetch func(add func(name string, write func(io.Writer) error) error) error
 }
 
-// Recording is one file of a recording.
+// Recording describes one file of a recording, as listed in a backup.
 type Recording struct {
 	Name  string `json:"name"` // relative to the recordings directory
 	Bytes int64  `json:"bytes"`
@@ -58,17 +58,17 @@ type Summary struct {
 	Header
 	Index      uint64 // of the last command in the state
 	State      int64  // size of the database in bytes
-	Secret     bool   // has the CA secret, so the restored node can admit others
+	Secret     bool   // whether the CA secret is included, which admitting new nodes requires
 	Pictures   int    // number of thumbnails
 	Missing    int    // thumbnails omitted because they were unavailable or over a size limit
 	Recordings []Recording
 	Included   int   // number of recording files included
-	Media      int64 // their total size in bytes
+	Media      int64 // total size of the included recording files in bytes
 }
 
-// Write writes a backup while changes and recording continue. Each recording file is copied as it
-// is when its turn comes, and omitted if it has been deleted. The backup is complete only if the
-// error is nil.
+// Write writes a backup to the given writer. The node can keep recording and changing its state in
+// the meantime. Each recording file is copied with the contents that it has when Write reaches it,
+// and is omitted if it has been deleted by then. The backup is complete only if the error is nil.
 func Write(ctx context.Context, to io.Writer, s Source) (summary Summary, err error) {
 	summary.Header = Header{Format: formatVersion, Cluster: s.Cluster, Generation: s.Generation, Made: s.Now.UTC().Truncate(time.Second), Program: s.Program}
 	b, err := newWriter(ctx, to)
@@ -199,8 +199,9 @@ func (discard) Write(p []byte) (int, error) { return len(p), nil }
 
 func (discard) Close() error { return nil }
 
-// readBackup verifies and summarizes a backup. It writes each section to the writer that open
-// returns, except for the list of recordings and the thumbnail summary.
+// readBackup verifies and summarizes a backup. It calls the open function for each section and
+// copies the section to the returned writer. The list of recordings and the thumbnail summary are
+// parsed instead of copied.
 func readBackup(ctx context.Context, r io.Reader, open func(section) (io.WriteCloser, error)) (summary Summary, err error) {
 	b, h, err := newReader(ctx, r)
 	if err != nil {

@@ -47,7 +47,7 @@ type Header struct {
 	Format     int       `json:"format"`
 	Cluster    string    `json:"cluster"` // "" if the node was not in a cluster
 	Generation uint64    `json:"generation"`
-	Made       time.Time `json:"made"`
+	Made       time.Time `json:"made"`    // creation time
 	Program    string    `json:"program"` // the version that wrote the backup
 }
 
@@ -63,7 +63,7 @@ const (
 
 // section is the header of a section.
 type section struct {
-	What string `json:"what"`
+	What string `json:"what"`           // the section type
 	Name string `json:"name,omitempty"` // of a file or thumbnail
 }
 
@@ -127,8 +127,8 @@ func (b *writer) writeJSON(kind byte, content any) error {
 	return b.writeRecord(kind, raw)
 }
 
-// writeSection writes a complete section. fill writes the data and returns the trailer, whose Bytes
-// field is set here.
+// writeSection writes a complete section. The fill function writes the data and returns the
+// trailer. writeSection sets the trailer's Bytes field.
 func (b *writer) writeSection(s section, fill func(io.Writer) (sectionEnd, error)) (sectionEnd, error) {
 	if err := b.writeJSON(kindSection, s); err != nil {
 		return sectionEnd{}, err

@@ -19,8 +19,9 @@ const (
 )
 
 // Prepare unpacks a backup into a subdirectory of t.Data while the node is running. Complete later
-// moves it into place. commit is called last, and can cancel the restore by returning an error. The
-// errors are as for Restore, and leave nothing behind. t.Recordings must not be empty.
+// moves it into place. The commit callback runs last and can cancel the restore by returning an
+// error. Prepare returns the same errors as Restore, and removes the unpacked files after an error.
+// t.Recordings must not be empty.
 func Prepare(ctx context.Context, from io.Reader, t Target, commit func() error) (err error) {
 	data := t.Data
 	t.Data, t.mediaDir = filepath.Join(data, unpackingDir), filepath.Join(data, t.Recordings, preparedMediaDir)
@@ -45,9 +46,9 @@ func Prepare(ctx context.Context, from io.Reader, t Target, commit func() error)
 	return syncFileSystem(data)
 }
 
-// Complete replaces a stopped node's state with the one from Prepare, if there is one. It continues
-// where a crash has interrupted it, and removes what an interrupted Prepare has left. Recordings
-// that the node already has stay.
+// Complete replaces a stopped node's state with the state that Prepare unpacked, if there is any.
+// After a crash, it resumes where it was interrupted. It also removes the files of an interrupted
+// Prepare. Recordings that the node already has are kept.
 func Complete(t Target) error {
 	prepared, recordings := filepath.Join(t.Data, preparedDir), filepath.Join(t.Data, t.Recordings)
 	media := filepath.Join(recordings, preparedMediaDir)

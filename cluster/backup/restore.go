@@ -30,15 +30,15 @@ var ErrNotEmpty = errors.New("restore requires an empty data directory")
 type Target struct {
 	// Data is the data directory. It must be empty, and is created if necessary.
 	Data string
-	// Recordings and Pictures are slash-separated directories within Data. An empty name skips
-	// those files.
+	// Recordings and Pictures name the directories for recordings and thumbnails, as
+	// slash-separated paths within Data. An empty name skips those files.
 	Recordings, Pictures string
 	// Registry must contain all commands and schemas, as for cluster.Open.
 	Registry *state.Registry
 	// Self is the node's member record. Restore sets its ID.
 	Self members.Node
-	// Adopt, if set, makes further changes to the state before it is used. removed lists the nodes
-	// of the old cluster.
+	// Adopt, if set, makes further changes to the state before it is used. Its last argument lists
+	// the nodes of the old cluster.
 	Adopt func(ctx context.Context, p state.Proposer, r state.Reader, removed []members.Node) error
 	Log   *slog.Logger
 
@@ -59,8 +59,9 @@ const stagingDir = "restoring"
 // Restore creates a single-node cluster from a backup. It removes the old cluster's members and
 // revokes its join tokens.
 //
-// It returns ErrNotEmpty, the errors of Check, those of fsm if the database is corrupt or too new,
-// and file system errors. After an error it removes the staged files, so that it can be retried.
+// It can return ErrNotEmpty, any error of Check, or a file system error. If the database is corrupt
+// or too new, it returns an error from package fsm. After an error it removes the staged files, so
+// that it can be retried.
 func Restore(ctx context.Context, from io.Reader, t Target) (result Restored, err error) {
 	if err := os.MkdirAll(t.Data, 0o700); err != nil {
 		return result, fmt.Errorf("restore backup: %w", err)
@@ -254,7 +255,7 @@ func (t Target) registerSelf(ctx context.Context, m *members.Members, a members.
 	if c.Key, csr, err = ca.Request(); err != nil {
 		return err
 	}
-	request, err := ca.RequestKey(csr)
+	request, err := ca.RequestKey(csr) // fingerprint of the public key
 	if err != nil {
 		return err
 	}
@@ -289,7 +290,7 @@ func laterOf(a, b time.Time) time.Time {
 }
 
 // moveIntoPlace moves the staged files into place. The cluster directory goes last, because its
-// presence marks the data directory as a node's.
+// presence marks the data directory as belonging to a node.
 func (t Target) moveIntoPlace(stage string) error {
 	for staged, folder := range map[string]string{mediaFolder: t.Recordings, thumbnailFolder: t.Pictures} {
 		from, dst := filepath.Join(stage, staged), filepath.Join(t.Data, filepath.FromSlash(folder))

@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	// Life is the validity period of the CA. NodeLife is that of a node's certificate, which is
-	// renewed halfway through.
+	// Life is the validity period of the CA certificate. NodeLife is the validity period of a
+	// node's certificate, which is renewed halfway through that period.
 	Life     = 10 * 365 * 24 * time.Hour
 	NodeLife = 365 * 24 * time.Hour
 	// A certificate identifies its node with the URI shoal://node/<id>.
@@ -70,7 +70,8 @@ func New(cluster string, now time.Time) (*Authority, error) {
 	return load(der, key)
 }
 
-// Anonymous returns a certificate that identifies nobody, for a node that is in no cluster yet.
+// Anonymous returns a self-signed certificate without a node ID, for a node that has not joined a
+// cluster yet.
 func Anonymous() (*tls.Certificate, error) {
 	a, err := New("", validFrom)
 	if err != nil {
@@ -94,7 +95,7 @@ func newSerialNumber() *big.Int {
 	return new(big.Int).SetBytes(b[:])
 }
 
-// Request generates a key and a PKCS #10 request for a node certificate.
+// Request generates a private key and a PKCS #10 certificate signing request (CSR) for a node.
 func Request() (key *ecdsa.PrivateKey, csr []byte, err error) {
 	if key, err = ecdsa.GenerateKey(elliptic.P256(), rand.Reader); err != nil {
 		return nil, nil, fmt.Errorf("generate private key: %w", err)
@@ -111,8 +112,9 @@ func RequestFor(key *ecdsa.PrivateKey) (csr []byte, err error) {
 	return csr, nil
 }
 
-// RequestKey returns the SHA-256 of a request's SubjectPublicKeyInfo. It identifies the key,
-// whereas two requests for the same key differ.
+// RequestKey returns the fingerprint of the public key in a certificate request: the SHA-256 of its
+// SubjectPublicKeyInfo. The fingerprint is the same for all requests with that key, although the
+// requests themselves differ.
 func RequestKey(csr []byte) ([]byte, error) {
 	r, err := x509.ParseCertificateRequest(csr)
 	if err != nil {
@@ -122,8 +124,9 @@ func RequestKey(csr []byte) ([]byte, error) {
 	return h[:], nil
 }
 
-// Issue returns a certificate for node with the request's public key, and ignores the rest of the
-// request. It fails if the request's signature is invalid or the key is not ECDSA P-256.
+// Issue signs a certificate for the given node ID. It takes the public key from the request and
+// ignores the rest of the request. It fails if the request's signature is invalid or the key is not
+// ECDSA P-256.
 //
 // The certificate is valid from the start of the CA's validity, not from now, so that a board whose
 // clock is behind accepts recently renewed certificates.
@@ -190,7 +193,7 @@ func Open(certificate, sealed, secret []byte) (*Authority, error) {
 // DigestSize is the length in bytes of the CA digest in a token.
 const DigestSize = 16
 
-// Digest identifies a CA by the truncated SHA-256 of its SubjectPublicKeyInfo.
+// Digest returns a CA's fingerprint, which is the truncated SHA-256 of its SubjectPublicKeyInfo.
 func Digest(c *x509.Certificate) (d [DigestSize]byte) {
 	h := sha256.Sum256(c.RawSubjectPublicKeyInfo)
 	copy(d[:], h[:])

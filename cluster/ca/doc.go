@@ -1,5 +1,6 @@
-// Package ca implements the cluster's certificate authority (CA): its key and certificate, node
-// certificates, the encryption of its key, and join tokens.
+// Package ca implements the cluster's certificate authority (CA). It creates the CA's key and
+// certificate, encrypts the key for storage, issues node certificates, and creates and parses join
+// tokens.
 //
 // The package uses no files, network or clock. Packages cluster/members and cluster/join decide
 // which nodes are admitted.

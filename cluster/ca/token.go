@@ -65,8 +65,8 @@ func ParseToken(s string) (t Token, err error) {
 	return t, nil
 }
 
-// Key returns the SHA-256 of the secret. The cluster stores it, and a joining node proves that it
-// knows it.
+// Key returns the SHA-256 of the token's secret. The cluster stores this hash, and a joining node
+// must prove that it knows the hash.
 func (t Token) Key() []byte {
 	k := sha256.Sum256(t.Secret)
 	return k[:]

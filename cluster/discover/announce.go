@@ -89,9 +89,9 @@ type Announcer struct {
 	hadIPv4       map[int]bool         // by interface, when its server started
 }
 
-// New returns an Announcer. It calls node concurrently for each response, so that founding or
-// joining a cluster is announced at once. It answers on the named interfaces, or on all multicast
-// interfaces if names is empty, and rescans them every 5 s.
+// New returns an Announcer. It calls the node function for each response, possibly concurrently, so
+// that founding or joining a cluster is announced at once. It answers on the named interfaces, or
+// on all multicast interfaces if names is empty, and rescans them every 5 s.
 func New(node func() Node, names []string, log *slog.Logger) *Announcer {
 	return &Announcer{node: node, interfaces: interfaceLister(names), log: log, servers: map[int]*mdns.Server{}, failureLogged: map[int]bool{}, hadIPv4: map[int]bool{}}
 }
@@ -126,7 +126,7 @@ func (a *Announcer) Run(ctx context.Context) error {
 	return nil
 }
 
-// refresh starts a server on each new interface and stops those whose interface is gone.
+// refresh starts a server on each new interface and stops the servers whose interface is gone.
 func (a *Announcer) refresh() {
 	all, err := a.interfaces()
 	if err != nil {

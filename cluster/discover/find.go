@@ -30,7 +30,7 @@ const (
 	maxResponses = 256
 )
 
-// Found is an address that a node has announced.
+// Found is a discovery result: an address that a node has announced.
 type Found struct {
 	Address string // host:port over UDP
 	Cluster string // the cluster's ID; "" if the node is not in one
@@ -40,7 +40,8 @@ type Found struct {
 
 // Find queries the named interfaces, or all multicast interfaces, for nodes. It waits 1.4 s for
 // responses, or until ctx ends. The results are untrusted, and are sorted by cluster and node, with
-// IPv4 first. Find fails if no query could be sent, but not if there was no response.
+// IPv4 first. Find returns an error if no query could be sent. Receiving no response is not an
+// error.
 func Find(ctx context.Context, names ...string) ([]Found, error) {
 	ifaces, err := interfaceLister(names)()
 	if err != nil {
@@ -104,7 +105,7 @@ var multicastGroups = map[bool]net.UDPAddr{
 
 // query sends one query from an ephemeral port, so that responses are unicast (RFC 6762, section
 // 6.7). The mdns library's client is not used because it joins groups on the default route's
-// interface, and a network without a gateway has none.
+// interface, and a network without a gateway has no default route.
 func query(ctx context.Context, iface net.Interface, v6 bool, wait time.Duration) ([]Found, error) {
 	network, group := "udp4", multicastGroups[v6]
 	if v6 {

@@ -13,8 +13,8 @@ import (
 // addressLifetime is how long the kernel keeps the address without a renewal.
 const addressLifetime = 2 * time.Second
 
-// An operation is a network change or probe that needs privileges. The helper process (see
-// HelperSocket) offers nothing else.
+// An operation is a network change or probe that needs privileges. These operations are the only
+// ones that the helper process performs (see HelperSocket).
 type operation string
 
 const (

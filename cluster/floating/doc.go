@@ -8,5 +8,6 @@
 //   - A candidate first probes for the address with ARP or NDP, and waits while any device answers.
 //   - The address has a short lifetime in the kernel, so it expires if its node crashes or hangs.
 //
-// Each side of a partition gets a holder. After the partition, the holder with streams remains.
+// During a network partition, one node on each side holds the address. When the partition heals,
+// the holder with the most live streams keeps the address.
 package floating

@@ -18,7 +18,7 @@ type report struct {
 
 // Activity ranks a node among the candidates.
 type Activity struct {
-	// Healthy is false for a node that should hold the address only if no other can.
+	// Healthy is false for a node that should hold the address only if no other node can.
 	Healthy bool `json:"healthy,omitempty"`
 	// Streams counts the encoders that are sending to the node.
 	Streams int  `json:"streams,omitempty"`
@@ -44,12 +44,13 @@ func (all reports) best(match func(id string, r report) bool) (best string) {
 	return best
 }
 
-// holder returns the node that holds the address. Of several, it returns the one that may keep it.
+// holder returns the node that holds the address. If several nodes hold it, holder returns the
+// highest ranked node, which may keep the address.
 func (all reports) holder() string {
 	return all.best(func(id string, r report) bool { return r.Holder == id })
 }
 
-// shouldHold reports whether self must take or keep the address.
+// shouldHold reports whether this node, whose ID is self, must take or keep the address.
 func (all reports) shouldHold(self string) bool {
 	me, holder := all[self], all.holder()
 	if !me.Eligible || holder != "" && holder != self {

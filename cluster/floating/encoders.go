@@ -53,8 +53,9 @@ func (s *encoderResetter) run(ctx context.Context) {
 	}
 }
 
-// step resets the stored connections that are not this node's, and then stores its own. It reads
-// them each time, because a node that has just started may still be replaying its log.
+// step resets the stored connections that belong to other nodes, and then stores this node's own
+// connections. It rereads the stored list each time, because a node that has just started may still
+// be replaying its log.
 func (s *encoderResetter) step(ctx context.Context, addr netip.Addr) {
 	value, err := s.stored(ctx)
 	if err != nil {
@@ -108,7 +109,7 @@ func (s *encoderResetter) localConns(addr netip.Addr) (all []encoderConn) {
 	return all
 }
 
-// listeners names the TCP listeners of a protocol. RTMP has a second one for TLS.
+// listeners names the TCP listeners of a protocol. RTMP has a second listener for TLS.
 func (s *encoderResetter) listeners(protocol string) (names []string) {
 	for name := range s.node.Listeners {
 		if strings.HasPrefix(name, protocol) {

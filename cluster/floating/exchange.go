@@ -14,7 +14,8 @@ const Service = "floating-ip"
 
 const (
 	reportInterval = time.Second
-	// reportLifetime is how long a report counts. A node can stay connected but stop reporting.
+	// reportLifetime is how long a report stays valid. A node can stay connected but stop
+	// reporting.
 	reportLifetime = 5 * time.Second
 	sendTimeout    = 100 * time.Millisecond // opening a stream needs no round trip
 	maxMessageSize = 4 << 10

@@ -13,7 +13,8 @@ import (
 )
 
 // HelperSocket is where systemd starts the helper on demand (deploy/shoal-address.socket). The
-// helper has the capabilities, so that the node and the programs that it starts do not.
+// helper holds the required Linux capabilities, so that the node and its child processes can run
+// without them.
 const HelperSocket = "/run/shoal-address.sock"
 
 const (

@@ -18,7 +18,8 @@ const (
 	announcePeriod = 3 * time.Second
 	// conflictInterval is how often the holder checks whether another device uses the address.
 	conflictInterval = 3 * time.Second
-	// failureDelay is how long a node leaves the address to the others after it failed to add it.
+	// failureDelay is how long a node stops competing for the address after it has failed to add
+	// the address.
 	failureDelay = 5 * time.Second
 )
 
@@ -206,10 +207,11 @@ func (k *Keeper) acquire() {
 	}
 }
 
-// checkConflicts probes for another device with the address. If there is none, it repeats the
-// announcement for a while, so that clients that used another holder during a partition return. It
-// sends nothing while another node holds the address, because an announcement would disconnect that
-// node's encoders. A probe finds such a holder before the transport has reconnected.
+// checkConflicts probes for another device with the address. If there is no such device, it repeats
+// the announcement for a while. This brings back clients that used another holder during a
+// partition. It sends nothing while another node holds the address, because an announcement would
+// disconnect that node's encoders. A probe finds such a holder before the transport has
+// reconnected.
 func (k *Keeper) checkConflicts(all reports) {
 	now, contested := time.Now(), all.hasOtherHolder(k.o.Self)
 	for id := range all {

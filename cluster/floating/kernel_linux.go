@@ -55,7 +55,8 @@ func (k *kernelDevice) holds(iface *net.Interface, addr netip.Addr) bool {
 	return k.iface != nil && k.iface.Index == iface.Index && k.addr == addr && time.Since(k.renewed) < addressLifetime
 }
 
-// hold renews addr, or else probes for it, adds it to iface and announces it.
+// hold renews addr if the device already holds it. Otherwise it probes for conflicts, adds the
+// address to iface and announces it.
 func (k *kernelDevice) hold(iface *net.Interface, addr netip.Addr) error {
 	renewal := k.holds(iface, addr)
 	if !renewal {

@@ -39,7 +39,7 @@ type Manager struct {
 	stored     func(context.Context) (*storedSetting, error)
 	agent      *agent.Agent
 	settings   *siteconfig.Store
-	acquired   chan struct{} // has a token once the node has taken the address
+	acquired   chan struct{} // signaled when the node has taken the address
 	// The keeper reads a sample, because renewing the address must not wait for a lock or a disk.
 	sample atomic.Pointer[nodeSample]
 }
@@ -128,7 +128,7 @@ func (m *Manager) replicateConfig(ctx context.Context) {
 	case want.Address.IsValid() && (owned && *stored != want || !m.isFromConfigFile(stored)):
 		err = m.settings.Set(ctx, settingName, want)
 	}
-	if err != nil { // also while a node has an older version
+	if err != nil { // this also happens while any node runs an older version
 		m.o.Log.Debug("failed to replicate cluster.virtual_ip; retrying", "error", err)
 	}
 }

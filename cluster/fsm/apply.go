@@ -123,8 +123,8 @@ func (m *Machine) applyWithRetry(entries []entry, results []any) error {
 	}
 }
 
-// tryBatch applies entries in one transaction, up to the first that stops the machine. After a
-// transient error (see isTransient), nothing has changed.
+// tryBatch applies entries in one transaction, up to the first entry that stops the machine. After
+// a transient error (see isTransient), nothing has changed.
 func (m *Machine) tryBatch(entries []entry, results []any) error {
 	b := &batch{m: m, w: m.w, stateSummary: *m.current.Load()}
 	err := b.run(entries, results)

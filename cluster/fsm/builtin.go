@@ -9,8 +9,8 @@ import (
 )
 
 // Raise is the command that migrates a package's schema to Version, using the steps that the
-// program has registered. Its result is the previous version, as an int. It appears on its own in
-// old logs, and as part of Upgrade in new ones.
+// program has registered. Its result is the previous version, as an int. Old logs contain it as a
+// separate command, and new logs contain it only as part of Upgrade.
 type Raise struct {
 	Package string
 	Version int // starts at 1
@@ -23,9 +23,9 @@ func (Raise) Kind() string { return "fsm.schema.raise/1" }
 // registry.
 func (Raise) Apply(*state.Tx) (any, error) { return nil, errBuiltinCommand }
 
-// Check is the command that compares the nodes' states. A node that still has its checksum for the
-// entry at Index stops if that differs from Hash. The result is a bool that reports whether this
-// node could compare.
+// Check is the command that compares the nodes' states. Each node compares Hash with its own
+// checksum after the entry at Index, and stops if the two differ. The result is true if this node
+// made the comparison, and false if it no longer had that checksum.
 type Check struct {
 	Index uint64
 	Hash  string // as returned by Machine.Hash
@@ -40,9 +40,10 @@ func (Check) Apply(*state.Tx) (any, error) { return nil, errBuiltinCommand }
 var errBuiltinCommand = errors.New("built-in command must be applied by the state machine")
 
 // Upgrade is the command that raises the active versions. It migrates the schemas in the order
-// given, and then raises the command set. No version is ever lowered. The registered guards can
-// reject it first. A program that is too old for it stops and reports what to install. The result
-// is a bool that reports whether any version was raised.
+// given, and then raises the command set. No version is ever lowered. The registered guards run
+// first and can reject the upgrade. If a node's program is too old for the new versions, its state
+// machine stops and reports which version to install. The result is a bool that reports whether any
+// version was raised.
 type Upgrade struct {
 	By       string  `json:"by,omitempty"`      // the proposing node, which supports the versions
 	Program  string  `json:"program,omitempty"` // its program version, for error messages
@@ -91,8 +92,8 @@ func (b *batch) upgrade(c Upgrade, tx *state.Tx) (any, error) {
 		return false, nil
 	}
 	raised := b.versions.Raised(to)
-	// Guards run first, so that a refusal is the same on every node, including one that is too old
-	// for the new versions.
+	// Guards run first, so that a refusal is the same on every node, including a node that is too
+	// old for the new versions.
 	b.w.permissions = allowCommand
 	for _, g := range b.m.reg.Guards() {
 		if err := g(tx, raised, c.By); err != nil {

@@ -1,6 +1,6 @@
 // Package fsm is the Raft state machine: a SQLite database to which hashicorp/raft applies the
 // commands in its log. Its only built-in commands raise versions and compare states. Other packages
-// define theirs with cluster/state.
+// define their own commands with cluster/state.
 //
 // Raft calls Apply, ApplyBatch, Snapshot and Restore sequentially, and reads can come from any
 // goroutine. The package never deletes or repairs a corrupt database and never exits the process. A
@@ -12,8 +12,8 @@
 // entries that are replayed after a restart are skipped. Each command runs in a savepoint. A
 // refused command changes nothing but the cluster's clock, which advances with every entry.
 //
-// Commits are not synced (synchronous=normal). A power failure can lose the latest ones, which are
-// then replayed from the log. A killed process loses nothing.
+// Commits are not synced (synchronous=normal). A power failure can lose the latest commits, which
+// are then replayed from the log. A killed process loses nothing.
 //
 // While the disk is full, ApplyBatch notifies Options.Full and retries until there is space or
 // Close is called.
@@ -21,12 +21,12 @@
 // # Checksum
 //
 // SQLite has no page checksums, so the machine keeps its own: a 256-bit sum of the SHA-256 hashes
-// of all rows, in a canonical encoding. SQLite's pre-update hook adds new rows and subtracts old
-// ones, within the same transaction. The sum is independent of row order and batching, and costs a
-// few microseconds per changed row. Open compares it with a scan of all rows. A node thus detects a
-// flipped bit, and two nodes can compare their states with one message. A sum of hashes protects
-// against accidents, not attackers. The machine's own metadata (index, clock and sum) has a
-// separate checksum (see checkpoint.checksum).
+// of all rows, in a canonical encoding. SQLite's pre-update hook adds the hashes of new rows and
+// subtracts the hashes of old rows, within the same transaction. The sum is independent of row
+// order and batching, and costs a few microseconds per changed row. Open compares it with a scan of
+// all rows. A node thus detects a flipped bit, and two nodes can compare their states with one
+// message. A sum of hashes protects against accidents, not attackers. The machine's own metadata
+// (index, clock and sum) has a separate checksum (see checkpoint.checksum).
 //
 // With 100,000 videos and their full-text index, Open takes 1.2 s on a server core, including 0.7 s
 // for SQLite's integrity_check and 0.3 s for the scan. quick_check is little faster and misses an

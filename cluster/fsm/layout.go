@@ -15,7 +15,8 @@ import (
 const metaTable = `CREATE TABLE meta (id INTEGER PRIMARY KEY CHECK (id = 1), applied INTEGER NOT NULL, time INTEGER NOT NULL,
 	sum BLOB NOT NULL, seal BLOB NOT NULL, synced INTEGER NOT NULL) STRICT`
 
-// baseTables are the tables of a new database: the machine's own and that of Tx.NextID.
+// baseTables are the tables of a new database: the machine's own tables and the counter table for
+// Tx.NextID.
 var baseTables = []string{
 	metaTable,
 	state.CounterTable,

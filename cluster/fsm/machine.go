@@ -17,8 +17,8 @@ import (
 	"shoal/internal/sys/atomicfile"
 )
 
-// maxReaders is the maximum number of concurrent read transactions; further ones wait. Each may use
-// 1 MB of cache.
+// maxReaders is the maximum number of concurrent read transactions; further transactions wait. Each
+// transaction may use 1 MB of cache.
 const maxReaders = 4
 
 // Options configures a Machine. All fields are optional.
@@ -29,7 +29,7 @@ type Options struct {
 	// not call the Machine.
 	Full func(error)
 	// Verified makes Open skip its verification, because the file is a new copy of a database that
-	// has passed it.
+	// has already been verified.
 	Verified bool
 }
 
@@ -201,8 +201,8 @@ func (m *Machine) Index() uint64 { return m.Applied() }
 func (m *Machine) Versions() state.Versions { return m.current.Load().versions }
 
 // Upgrade returns the command that raises the state to the highest versions that this program
-// supports, limited by the supported argument, or false if the state is already there. by is the
-// node that will propose it.
+// supports, but no higher than the given versions. It returns false if the state already has those
+// versions. The string argument is the ID of the node that will propose the command.
 func (m *Machine) Upgrade(by string, supported state.Versions) (Upgrade, bool) {
 	active, program := m.current.Load().versions, m.reg.Versions()
 	if supported = program.Common(supported); active.Covers(supported) {
@@ -218,7 +218,7 @@ func (m *Machine) Upgrade(by string, supported state.Versions) (Upgrade, bool) {
 }
 
 // SchemaBehind returns the commands, in order, that raise the state to this program's versions. It
-// returns nil if the state is already there.
+// returns nil if the state already has those versions.
 func (m *Machine) SchemaBehind() []state.Command {
 	if u, needed := m.Upgrade("", m.reg.Versions()); needed {
 		return []state.Command{u}

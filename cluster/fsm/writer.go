@@ -107,8 +107,8 @@ func openWriter(path string) (*writer, error) {
 		return a.RegisterAuthorizer(w.authorize)
 	})
 	w.db = openPool(1, d, dsn(path, writerPragmas, exclusiveVFS, "_txlock=immediate", "_defensive=1"))
-	// Pin one connection, so that the pool cannot silently replace it with one that the checksum
-	// does not track.
+	// Pin one connection, so that the pool cannot silently replace it with a connection that the
+	// checksum does not track.
 	if w.conn, err = w.db.Conn(context.Background()); err != nil {
 		_ = w.db.Close()
 		return nil, err

@@ -50,7 +50,7 @@ func ParseCode(s string) (Code, error) {
 	return Code(raw), nil
 }
 
-// The two sides of a pairing, which make different proofs.
+// Labels for the two sides of a pairing. Each side computes a different proof.
 const (
 	memberSide = "member"
 	nodeSide   = "node"

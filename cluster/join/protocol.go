@@ -13,7 +13,8 @@ import (
 )
 
 const (
-	// maxMessageSize is the maximum size of a message in bytes. Each member adds about 500.
+	// maxMessageSize is the maximum size of a message in bytes. Each cluster member adds about 500
+	// bytes to a join response.
 	maxMessageSize = 60 << 10
 	// maxRequestSize is the maximum size of a request, which is smaller because the sender is
 	// unauthenticated.

@@ -27,10 +27,10 @@ func Asked(dir string, t ca.Token) bool {
 	return err == nil && token == t.ID
 }
 
-// Apply returns the private key with which to request membership using t. It reuses the key of a
-// pending request with the same token, and otherwise generates one and writes it to disk first. A
-// node that missed the response or lost power therefore repeats the same request. Store.Save clears
-// the pending request.
+// Apply prepares a join request with the token t and returns the private key for it. If a request
+// with the same token is pending, it reuses that key. Otherwise it generates a key and writes it to
+// disk before returning. A node that missed the response or lost power therefore repeats the same
+// request. Store.Save clears the pending request.
 func Apply(dir string, t ca.Token) (*ecdsa.PrivateKey, error) {
 	key, token, err := readPending(dir)
 	switch {

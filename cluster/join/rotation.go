@@ -11,7 +11,7 @@ import (
 )
 
 // Rotation is a replacement of the cluster's CA that is in progress. BeginRotation creates the new
-// CA, Prepare gives each member credentials from it, and Commit makes it the cluster's.
+// CA, Prepare gives each member credentials from it, and Commit activates it.
 type Rotation struct {
 	server   *Server
 	issuer   *ca.Authority
@@ -20,8 +20,9 @@ type Rotation struct {
 	members  []string
 }
 
-// BeginRotation creates a CA and prepares this node, whose ID is self, for it. ids must list all
-// members. From now on no earlier Rotation can be committed, not even by a delayed proposal.
+// BeginRotation creates a CA and issues credentials from it to this node, whose ID is self. ids
+// must list all members. From now on no earlier Rotation can be committed, not even by a delayed
+// proposal.
 func (s *Server) BeginRotation(ctx context.Context, self string, ids []string) (*Rotation, error) {
 	old, _, err := s.members.Authority(ctx)
 	if err != nil {
@@ -32,7 +33,8 @@ func (s *Server) BeginRotation(ctx context.Context, self string, ids []string) (
 	if err != nil {
 		return nil, err
 	}
-	// Sealing the same key again yields other bytes, which then identify this rotation.
+	// Sealing the same key again yields different ciphertext, which serves as the identifier of
+	// this rotation.
 	r := &Rotation{server: s, secret: ca.NewSecret(), members: ids}
 	if r.replaces, err = current.Seal(creds.Secret); err != nil {
 		return nil, err
@@ -61,7 +63,7 @@ func (r *Rotation) issue(csr []byte, node string) (successor, error) {
 }
 
 // Prepare gives a member its credentials from the new CA, over a connection that has authenticated
-// it as node. If Prepare succeeds, they are on that member's disk.
+// the member as the given node ID. If Prepare succeeds, the credentials are on that member's disk.
 func (r *Rotation) Prepare(ctx context.Context, c net.Conn, node string) error {
 	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
 	defer cancel()
@@ -83,7 +85,8 @@ func (r *Rotation) Prepare(ctx context.Context, c net.Conn, node string) error {
 	return nil
 }
 
-// Commit makes the new CA the cluster's. Prepare must have succeeded for every other member.
+// Commit replaces the cluster's CA with the new CA. Prepare must have succeeded for every other
+// member.
 func (r *Rotation) Commit(ctx context.Context) error {
 	sealed, err := r.issuer.Seal(r.secret)
 	if err != nil {
@@ -92,8 +95,8 @@ func (r *Rotation) Commit(ctx context.Context) error {
 	return r.server.members.ReplaceAuthority(ctx, r.replaces, r.issuer.Certificate.Raw, sealed, r.members)
 }
 
-// ServeRotation serves Rotation.Prepare on a connection from another member, and closes it. catchUp
-// must apply everything that the cluster has committed.
+// ServeRotation serves Rotation.Prepare on a connection from another member, and closes it. The
+// catchUp function must apply everything that the cluster has committed.
 func (s *Server) ServeRotation(c net.Conn, catchUp func(context.Context) error) {
 	defer func() { _ = c.Close() }()
 	_ = c.SetDeadline(time.Now().Add(exchangeTimeout))

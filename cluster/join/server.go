@@ -42,9 +42,9 @@ func NewServer(m *members.Members, s *Store, generation func() uint64, log *slog
 // errNoState means that the node has joined a cluster but has not received its state yet.
 var errNoState = &RefusedError{"The node has just joined a cluster and is still synchronizing. Try again in a moment, or use another node."}
 
-// Found founds a cluster with this node as its only member. It creates a CA and the node's own
-// credentials. It does nothing if the node is already in a cluster. After an unknown outcome it can
-// be called again, and founds the same cluster.
+// Found creates (founds) a cluster with this node as its only member. It creates a CA and the
+// node's own credentials. It does nothing if the node is already in a cluster. After an unknown
+// outcome it can be called again, and founds the same cluster.
 func (s *Server) Found(ctx context.Context, self members.Node) error {
 	select {
 	case s.foundingLock <- struct{}{}:
@@ -250,8 +250,8 @@ func (s *Server) admitWithRetry(ctx context.Context, token string, key, keyDiges
 	}
 }
 
-// ServeRenewal issues a new certificate to a member, which the connection must have authenticated
-// as node. It closes the connection.
+// ServeRenewal issues a new certificate to a member, and closes the connection. The connection must
+// have authenticated the member as the given node ID.
 func (s *Server) ServeRenewal(node string, c net.Conn) {
 	defer func() { _ = c.Close() }()
 	_ = c.SetDeadline(time.Now().Add(exchangeTimeout))

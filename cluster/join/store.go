@@ -38,8 +38,8 @@ type Credentials struct {
 	Generation uint64    `json:"generation"`
 	Now        time.Time `json:"now"` // the cluster's time when they were issued
 	Peers      []Peer    `json:"peers,omitempty"`
-	// Address is where the member that added this node reached it, unless that is one of this
-	// node's own addresses.
+	// Address is the address that the member dialed when it added this node. It is empty if that
+	// address is one of this node's own addresses.
 	Address string `json:"address,omitempty"`
 	// Sealed is the encrypted CA key, on the founding node only. It is the only copy until the key
 	// has been committed.
@@ -102,7 +102,7 @@ func Open(dir string) (*Store, error) {
 	if c.next, err = readSuccessor(dir); err != nil {
 		return nil, s.damagedError(nextFile, err)
 	}
-	// Save writes ca.pem first, so the successor's CA in it means that a switch was interrupted.
+	// Save writes ca.pem first, so if that file holds the successor's CA, a switch was interrupted.
 	c.adoptSuccessor(c.Authority)
 	if err := s.activate(*c); err != nil {
 		return nil, s.damagedError("node.pem", err)
@@ -205,7 +205,7 @@ func (s *Store) Save(c Credentials) error {
 	return nil
 }
 
-// Have returns the credentials, or false if there are none.
+// Have returns the node's current credentials. It returns false if the node has no credentials.
 func (s *Store) Have() (Credentials, bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -234,8 +234,8 @@ func (s *Store) Roots() *x509.CertPool {
 }
 
 // Now implements transport.Credentials. It returns the system time, but no earlier than minTime or
-// the start of the node's certificate. It ignores other nodes' clocks, so that one that is far
-// ahead cannot make every node reject all certificates.
+// the start of the node's certificate. It ignores other nodes' clocks, so that a single clock that
+// is far ahead cannot make every node reject all certificates.
 func (s *Store) Now() time.Time {
 	now := s.now()
 	if now.Before(minTime) {

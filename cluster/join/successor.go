@@ -15,7 +15,7 @@ import (
 // nextFile holds the successor. It is deleted only when the other files have been replaced.
 const nextFile = "next.json"
 
-// successor is a node's credentials from a CA that may replace the current one. Leaf certifies the
+// successor is a node's credentials from a CA that may replace the current CA. Leaf certifies the
 // node's current key, so the node can present both certificates at once.
 type successor struct {
 	Authority []byte `json:"authority"`
@@ -24,7 +24,7 @@ type successor struct {
 	Replaces  []byte `json:"replaces"` // the members.Authority.Sealed that its Rotation expects
 }
 
-// readSuccessor returns nil if there is none.
+// readSuccessor reads the successor credentials from dir. It returns nil if none are stored.
 func readSuccessor(dir string) (next *successor, err error) {
 	raw, err := os.ReadFile(filepath.Join(dir, nextFile))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -46,9 +46,10 @@ func (c *Credentials) adoptSuccessor(authority []byte) bool {
 	return true
 }
 
-// Switch completes a replacement of the CA. If the node has stored credentials from authority (a
-// DER certificate), it starts using only those, and reports whether its CA changed. The change
-// takes effect even if it cannot be written to disk; another call retries the write.
+// Switch completes a replacement of the CA. The argument is the DER certificate of the new CA. If
+// the node has stored credentials from that CA, Switch starts using only those credentials. It
+// reports whether the node's CA changed. The change takes effect even if it cannot be written to
+// disk; another call retries the write.
 func (s *Store) Switch(authority []byte) (changed bool, err error) {
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()
@@ -79,9 +80,10 @@ func (s *Store) activate(c Credentials) error {
 	return err
 }
 
-// setSuccessor stores credentials from a new CA, and starts trusting and presenting them beside the
-// current ones. committed returns the CA in the replicated state. An earlier successor is
-// overwritten only if that CA shows that the successor can no longer be needed.
+// setSuccessor stores credentials from a new CA, and starts trusting and presenting them alongside
+// the current credentials. The committed function returns the CA in the replicated state. An
+// earlier successor is overwritten only if the committed CA shows that the earlier successor is no
+// longer needed.
 func (s *Store) setSuccessor(next successor, committed func() (members.Authority, error)) error {
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()

@@ -21,8 +21,8 @@ const (
 )
 
 // throttle counts invalid tokens by source network. When it is full it evicts the network with the
-// oldest failure, so a flood locks out no other client, and gains extra attempts only by using more
-// networks. It is safe for concurrent use.
+// oldest failure, so a flood cannot lock out other clients. An attacker gains extra attempts only
+// by using more networks. It is safe for concurrent use.
 type throttle struct {
 	mu         sync.Mutex
 	networks   *simplelru.LRU[netip.Prefix, failureCount]
@@ -61,8 +61,8 @@ func (t *throttle) recordFailure(from netip.Prefix, now time.Time) {
 	t.networks.Add(from, p)
 }
 
-// shouldLog reports whether to log a rejected request, and how many have been suppressed since the
-// last one logged.
+// shouldLog reports whether to log a rejected request, and how many log messages have been
+// suppressed since the previous message.
 func (t *throttle) shouldLog(now time.Time) (suppressed int, ok bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -9,8 +9,8 @@
 //
 // StoreLogs, DeleteRange and Set return once the change is on disk: bbolt syncs the data pages and
 // then the meta page. Each entry has a CRC32C over its index and fields, and each stable value has
-// one over its key and value. The log is contiguous. A write that would leave a gap is rejected,
-// and a gap in the file is corruption.
+// a CRC32C over its key and value. The log is contiguous. A write that would leave a gap is
+// rejected, and a gap in the file is corruption.
 //
 // A full disk causes an error that wraps syscall.ENOSPC. The store is unchanged and works again
 // once there is space. Space is preallocated in steps of 256 KiB, so that a full disk is detected

@@ -65,8 +65,8 @@ type pageTree struct {
 	used []bool // by page number
 }
 
-// openTree finds a file's newest meta page. Unlike bbolt, it does not fall back to the older one if
-// that page is damaged.
+// openTree finds a file's newest meta page. Unlike bbolt, it does not fall back to the older meta
+// page if the newest is damaged.
 func openTree(r io.ReaderAt, size int64) (*pageTree, error) {
 	var metas [2]meta
 	var valid [2]bool
@@ -193,8 +193,8 @@ func parseElements(b []byte) (kind uint16, all []element, err error) {
 	return kind, all, nil
 }
 
-// walk visits the leaf elements under a page in ascending order. Keys must be at least low and,
-// unless high is nil, less than high.
+// walk visits the leaf elements under a page in ascending order. Every key must be in the range
+// [low, high). A nil high means that there is no upper bound.
 func (t *pageTree) walk(id uint64, low, high []byte, depth int, visit func(element) error) error {
 	if depth == maxDepth {
 		return fmt.Errorf("page %d exceeds the maximum tree depth", id)

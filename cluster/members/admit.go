@@ -57,8 +57,8 @@ type admitNode struct {
 	Token   string   `json:"token"`
 	Key     []byte   `json:"key"`
 	ID      string   `json:"id"`
-	Request []byte   `json:"request"`
-	Facts   nodeInfo `json:"facts"`
+	Request []byte   `json:"request"` // SHA-256 of the node's public key
+	Facts   nodeInfo `json:"facts"`   // the node's metadata
 }
 
 func (admitNode) Kind() string { return "members.node.admit/1" }
@@ -121,8 +121,8 @@ func (a admitNode) checkToken(tx *state.Tx) (role string, uses int64, err error)
 	return role, uses, nil
 }
 
-// isMember reports whether the node is a member. repeated reports whether this same request
-// admitted it and it has not connected since.
+// isMember reports whether the node is a member. The second result is true if the node was admitted
+// by this same request and has not connected since.
 func (a admitNode) isMember(tx *state.Tx) (exists, repeated bool, err error) {
 	var text string
 	err = tx.QueryRow(`SELECT facts FROM member WHERE id = ?`, a.ID).Scan(&text)

@@ -93,9 +93,9 @@ func (n nodeInfo) valid() bool {
 	return true
 }
 
-// checkCompatible rejects a node whose wire or command versions do not overlap with every member's,
-// because the two could not communicate or apply each other's commands. It also rejects a node that
-// does not support the active versions.
+// checkCompatible rejects a node whose wire or command versions do not overlap with those of some
+// member, because the two nodes could not communicate or apply each other's commands. It also
+// rejects a node that does not support the active versions.
 func (n nodeInfo) checkCompatible(tx *state.Tx) error {
 	if v := tx.Versions(); max(n.Command[1], 1) < v.Commands || n.Schemas != nil && !n.supported().Covers(v) {
 		return tooOldError(v.Program)
@@ -132,7 +132,7 @@ type foundCluster struct {
 	Certificate []byte   `json:"certificate"`
 	Sealed      []byte   `json:"sealed"`
 	ID          string   `json:"id"`
-	Facts       nodeInfo `json:"facts"`
+	Facts       nodeInfo `json:"facts"` // the node's metadata
 }
 
 func (foundCluster) Kind() string { return "members.cluster.found/1" }
@@ -168,7 +168,7 @@ func (r revokeToken) Apply(tx *state.Tx) (any, error) {
 // updateNode replaces a node's announced record.
 type updateNode struct {
 	ID    string   `json:"id"`
-	Facts nodeInfo `json:"facts"`
+	Facts nodeInfo `json:"facts"` // the node's metadata
 }
 
 func (updateNode) Kind() string { return "members.node.update/1" }

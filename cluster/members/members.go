@@ -122,8 +122,8 @@ func (m *Members) Authority(ctx context.Context) (a Authority, ok bool, err erro
 	return a, err == nil, state.RowError(err, "cluster CA", nil)
 }
 
-// Found founds a cluster with self as its only member. It returns ErrFounded if there already is
-// one.
+// Found creates (founds) a cluster with the given node as its only member. It returns ErrFounded if
+// a cluster already exists.
 func (m *Members) Found(ctx context.Context, a Authority, self Node) error {
 	_, err := m.proposer.Propose(ctx, foundCluster{a.Cluster, a.Certificate, a.Sealed, self.ID, self.info()})
 	return err
@@ -170,9 +170,9 @@ func (m *Members) Key(ctx context.Context, id string) (key []byte, err error) {
 // Admit adds a node with the token's role. The node is Expected until it calls Update. A rejection
 // is a *state.Refusal.
 //
-// request is the digest of the public key that the node wants certified. While the node is Expected
-// and the token has not expired, repeating the call with the same request succeeds without using
-// the token again, so an unknown outcome can be retried.
+// The request argument is the fingerprint of the public key in the node's certificate request (see
+// ca.RequestKey). While the node is Expected and the token has not expired, repeating the call with
+// the same request succeeds without using the token again, so an unknown outcome can be retried.
 func (m *Members) Admit(ctx context.Context, token string, key, request []byte, n Node) error {
 	_, err := m.proposer.Propose(ctx, admitNode{token, key, n.ID, request, n.info()})
 	return err
@@ -230,7 +230,7 @@ func (m *Members) Drain(ctx context.Context, id string, on bool) error {
 	return err
 }
 
-// Remove removes a member. It returns ErrNoMember if the node is not one.
+// Remove removes a member. It returns ErrNoMember if the node is not a member.
 func (m *Members) Remove(ctx context.Context, id string) error {
 	_, err := m.proposer.Propose(ctx, removeNode{id})
 	return err

@@ -38,9 +38,10 @@ func (r replaceAuthority) Apply(tx *state.Tx) (any, error) {
 	return nil, err
 }
 
-// ReplaceAuthority stores a CA and revokes all join tokens. It returns ErrRotated unless old is the
-// stored Authority.Sealed and members lists every member, because an unlisted member would be
-// locked out.
+// ReplaceAuthority stores a CA and revokes all join tokens. The caller passes the sealed key that
+// it expects to replace, which must equal the stored Authority.Sealed. The list of node IDs must
+// include every member, because an unlisted member would be locked out. If either condition fails,
+// ReplaceAuthority returns ErrRotated.
 func (m *Members) ReplaceAuthority(ctx context.Context, old, certificate, sealed []byte, members []string) error {
 	_, err := m.proposer.Propose(ctx, replaceAuthority{old, certificate, sealed, members})
 	return err

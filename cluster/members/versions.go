@@ -13,15 +13,15 @@ var ErrBehind = &state.Refusal{
 	Text: "Some nodes run a Shoal version that does not support this migration. Upgrade them, or remove any that are permanently offline (shoal cluster remove).",
 }
 
-// supported returns the highest versions that the node has announced. A node that announces none
-// supports command set 1.
+// supported returns the highest versions that the node has announced. A node that announces no
+// versions supports command set 1.
 func (n nodeInfo) supported() state.Versions {
 	return state.Versions{Program: n.Version, Commands: max(n.Command[1], 1), Schemas: n.Schemas}
 }
 
 // versionGuard is the state.Guard that requires every member to support the new versions. That
 // includes non-voters, and offline nodes, which will return with their old program. The proposer is
-// assumed to support them.
+// assumed to support the new versions.
 func versionGuard(tx *state.Tx, to state.Versions, by string) error {
 	if tx.Versions().Schemas["members"] == 0 {
 		return nil // the member table does not exist yet

@@ -41,7 +41,8 @@ func (s *Store) Take(ctx context.Context, live media.LiveID, t broadcast.Terms) 
 		if h := s.held[live]; h != nil {
 			own := newMark("", h.epoch.N, h.position)
 			// A provisional epoch (P > 0) may have used numbers above the reservation. Its position
-			// is included but is not exact, because other nodes may have got further.
+			// is included but is not marked as exact, because other nodes may have advanced
+			// further.
 			c.Cursor, c.Exact = &own, h.epoch.P == 0
 		}
 		s.mu.Unlock()
@@ -106,8 +107,8 @@ func (s *Store) setCursor(c *claimCommand, r *claimRow, peers *peerResponses) er
 	}
 	own := newMark("", r.Epoch, at)
 	c.Cursor = &own
-	// The owner has seen the whole epoch, and so has the shadow, except for chunks that it was
-	// never sent. Other nodes may have stopped relaying long ago.
+	// The owner has seen the whole epoch. The shadow has also seen all of it, except for chunks
+	// that were never sent to the shadow. Other nodes may have stopped relaying long ago.
 	c.Exact = peers.sawEpoch(r.owner, r.Epoch) || peers.sawEpoch(r.shadow, r.Epoch) || s.sawLastEpoch(c.Live, r)
 	return nil
 }
@@ -157,7 +158,7 @@ func (s *Store) propose(ctx context.Context, c claimCommand) (media.Epoch, media
 	if e := (media.Epoch{N: m.Epoch}); h.epoch.Compare(e) < 0 {
 		h.epoch, h.reserved, h.nonce = e, m.Segment+reservationSize, ""
 	}
-	if h.position.Segment < m.Segment { // the encoder being replaced may have got further meanwhile
+	if h.position.Segment < m.Segment { // the encoder being replaced may have advanced in the meantime
 		h.position = m.position()
 	}
 	if h.needsReservation() {

@@ -115,7 +115,7 @@ func (r releaseCommand) Apply(tx *state.Tx) (any, error) {
 }
 
 // setShadow changes a stream's shadow, unless the stream has been claimed again since. Its result
-// reports whether it did.
+// is true if the shadow was changed.
 type setShadow struct {
 	Live   media.LiveID `json:"live"`
 	Epoch  uint64       `json:"epoch"`

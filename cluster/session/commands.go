@@ -39,7 +39,7 @@ type streamMark struct {
 	Live            media.LiveID `json:"live"`
 	Epoch           uint64       `json:"epoch"`
 	Segment         uint64       `json:"segment"` // the next media sequence number
-	Listed          bool         `json:"listed"`  // earlier segments exist, so the next one is a discontinuity
+	Listed          bool         `json:"listed"`  // earlier segments exist, so the next segment is a discontinuity
 	Discontinuities uint64       `json:"discontinuities"`
 	PartTarget      int64        `json:"part_target"` // nanoseconds
 	AudioPartTarget int64        `json:"audio_part_target"`
@@ -136,8 +136,8 @@ func (legacyRelease) Kind() string { return "session.live.release/1" }
 
 func (r legacyRelease) Apply(tx *state.Tx) (any, error) { return advanceMarks(tx, r.Marks, 0) }
 
-// advanceMarks sets the start of each stream's next epoch to its mark plus n, if the mark's epoch
-// is still current.
+// advanceMarks sets the start of each stream's next epoch to the stream's mark plus n. It skips
+// marks whose epoch is no longer current, and returns the number of streams changed.
 func advanceMarks(tx *state.Tx, marks []streamMark, n uint64) (moved int, err error) {
 	for _, m := range marks {
 		current, err := loadMark(tx, m.Live)

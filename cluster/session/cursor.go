@@ -33,7 +33,7 @@ var cursorService = rpc.Service{Name: Service, Timeout: 2 * queryTimeout, MaxSiz
 type Peers interface {
 	// Several reports whether there are other nodes, including witnesses.
 	Several() bool
-	// Carries reports whether this node carries media, which a witness does not.
+	// Carries reports whether this node is a media node. It returns false for a witness.
 	Carries() bool
 	// Alive reports whether a node is reachable.
 	Alive(node string) bool
@@ -51,8 +51,8 @@ type Local interface {
 	// Seen returns the stream's latest epoch and the position at which it would continue, or false
 	// if this node does not have the stream.
 	Seen(media.LiveID) (media.Epoch, media.Position, bool)
-	// Feeding returns how long the stream's encoder on this node has been silent, or false if there
-	// is none.
+	// Feeding returns how long the stream's encoder on this node has been silent. ok is false if
+	// the stream has no encoder on this node.
 	Feeding(media.LiveID) (silence time.Duration, ok bool)
 }
 
@@ -185,14 +185,14 @@ type peerResponses struct {
 	reachable   bool              // some node can reach the queried node
 }
 
-// sawEpoch reports whether node responded with a position in epoch.
+// sawEpoch reports whether the given node responded with a position in the given epoch.
 func (peers *peerResponses) sawEpoch(node string, epoch uint64) bool {
 	n, ok := peers.epochs[node]
 	return ok && n == epoch
 }
 
-// queryAll sends q concurrently to all reachable media nodes, and to those of the extra nodes that
-// are reachable.
+// queryAll sends q concurrently to all reachable media nodes, and to each of the extra nodes that
+// is reachable.
 func (s *Store) queryAll(ctx context.Context, q query, extra ...string) peerResponses {
 	all := peerResponses{epochs: map[string]uint64{}, responded: map[string]bool{}}
 	if s.peers == nil {

@@ -75,8 +75,9 @@ func (s *Store) Alive(node string) bool {
 	return node == s.self || s.peers != nil && s.peers.Alive(node)
 }
 
-// Media returns the sorted IDs of the other media nodes that are reachable and not draining, and of
-// this node unless it is a witness.
+// Media returns the sorted IDs of the available media nodes. The list contains the other media
+// nodes that are reachable and not draining. It also contains this node, unless this node is a
+// witness.
 func (s *Store) Media() []string {
 	all := s.shadowCandidates()
 	if s.peers == nil || s.peers.Carries() {
@@ -86,7 +87,7 @@ func (s *Store) Media() []string {
 	return all
 }
 
-// shadowCandidates lists the reachable nodes that can be a shadow for this one.
+// shadowCandidates lists the reachable nodes that can be a shadow for this node's streams.
 func (s *Store) shadowCandidates() []string {
 	if s.peers == nil {
 		return nil

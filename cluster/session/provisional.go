@@ -96,9 +96,10 @@ func epochAtLeast(e, seen media.Epoch) media.Epoch {
 	return e
 }
 
-// Settle replaces this node's provisional claim with a committed one. A node that has claimed the
-// stream in the meantime keeps it if it has an encoder. veto, if set, can reject the claim based on
-// the encoders at other nodes. Settle implements broadcast.Cluster.
+// Settle replaces this node's provisional claim with a committed claim. If another node has claimed
+// the stream in the meantime and has an encoder, that node keeps the stream. The veto function, if
+// set, can reject the claim based on the encoders at other nodes. Settle implements
+// broadcast.Cluster.
 func (s *Store) Settle(ctx context.Context, live media.LiveID, veto func([]broadcast.Encoder) error) (media.Epoch, media.Position, error) {
 	for n := 1; ; n++ {
 		e, at, err := s.settle(ctx, live, veto)
@@ -155,12 +156,12 @@ func (s *Store) settle(ctx context.Context, live media.LiveID, veto func([]broad
 }
 
 // checkOwnerHasNoEncoder checks that the node with the committed claim has no encoder for the
-// stream. It returns broadcast.ErrSuperseded if that node has or may have one. Any other error is
-// temporary.
+// stream. It returns broadcast.ErrSuperseded if that node has an encoder or might have one. Any
+// other error is temporary.
 func (s *Store) checkOwnerHasNoEncoder(ctx context.Context, r *claimRow, peers *peerResponses) error {
 	for _, e := range peers.encoders {
 		if e.Epoch.P == 0 && e.Silent < silenceThreshold {
-			return broadcast.ErrSuperseded // a committed claim wins, whichever is newer
+			return broadcast.ErrSuperseded // a committed claim wins, even over a newer provisional claim
 		}
 	}
 	switch {

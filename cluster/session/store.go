@@ -1,7 +1,7 @@
 // Package session manages claims on live streams. It is the only source of epochs, and it tracks
 // each stream's sequence numbers across restarts, so that no media sequence number or file name is
-// ever reused. Claims are in the replicated state. A Store holds those that its node made, and asks
-// other nodes for the positions of theirs.
+// ever reused. Claims are in the replicated state. A Store holds the claims that its own node has
+// made, and asks other nodes for the positions of their streams.
 //
 // Run reserves more sequence numbers as streams use them up. A claim briefly starts a goroutine for
 // each node that it queries. The package does not touch media or authorize encoders (see
@@ -35,8 +35,8 @@ const (
 	// numbering continues after the reservation.
 	reservationSize = 512
 	// reservationMargin is how many reserved numbers remain when the next reservation is requested,
-	// so that they last even if the card takes a minute to write. With 2 s segments, there is one
-	// write every 15 minutes.
+	// so that the numbers do not run out even if the SD card takes a minute to write. With 2 s
+	// segments, there is one write every 15 minutes.
 	reservationMargin = 64
 	// firstSegment is the sequence number of a stream's first segment. It is not 0, which hls.js
 	// 1.7 treats as "none" when it checks for evicted parts, and then refetches the first segment's
@@ -57,8 +57,8 @@ type Options struct {
 
 	// Peers is nil for a standalone node, in which case the remaining fields are unused.
 	Peers Peers
-	// Certain returns once Reader reflects every change acknowledged before the call, like
-	// cluster.Node.Consistent.
+	// Certain is a read barrier. It returns once Reader reflects every change acknowledged before
+	// the call, like cluster.Node.Consistent.
 	Certain func(context.Context) error
 	// Folder is an existing directory for claims made without quorum.
 	Folder string
@@ -103,8 +103,8 @@ func New(o Options) *Store {
 	return s
 }
 
-// Attend registers l, which the Store asks for the positions and encoders of this node's streams.
-// It must be called before encoders are accepted.
+// Attend registers the source of local stream information. The Store queries it for the positions
+// and encoders of this node's streams. Attend must be called before encoders are accepted.
 func (s *Store) Attend(l Local) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

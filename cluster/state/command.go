@@ -78,7 +78,7 @@ func (t *Tx) Exec(query string, args ...any) (rows int64, err error) {
 	return rows, nil
 }
 
-// Change is like Exec, but returns refusal if the statement changes no row.
+// Change is like Exec, but returns the given refusal error if the statement changes no row.
 func (t *Tx) Change(refusal error, query string, args ...any) error {
 	rows, err := t.Exec(query, args...)
 	if err == nil && rows == 0 {

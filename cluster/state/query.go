@@ -24,7 +24,7 @@ func Get[T any](ctx context.Context, r Reader, f func(Querier) (T, error)) (T, e
 	return Find(ctx, r, nil, f)
 }
 
-// Find is like Get, but returns the error missing if r does not call f.
+// Find is like Get, but if r does not call f, it returns the given "not found" error.
 func Find[T any](ctx context.Context, r Reader, missing error, f func(Querier) (T, error)) (T, error) {
 	var v, zero T
 	if err := r.Read(ctx, func(q Querier) (err error) {
@@ -37,8 +37,8 @@ func Find[T any](ctx context.Context, r Reader, missing error, f func(Querier) (
 	return v, missing
 }
 
-// Each runs a query and calls row for each of its rows. what names the data in error messages, for
-// example "comments".
+// Each runs a query and calls the given function for each row. The what argument names the data in
+// error messages, for example "comments".
 func Each(ctx context.Context, q Querier, what string, row func(Row) error, query string, args ...any) error {
 	rows, err := q.QueryContext(ctx, query, args...)
 	if err == nil {
@@ -67,8 +67,8 @@ func List[T any](ctx context.Context, q Querier, what string, scan func(Row) (T,
 	return all, nil
 }
 
-// One is like List for the first row. If there is none, it returns the zero value and the error
-// missing, which may be nil.
+// One is like List for the first row. If the query returns no row, One returns the zero value and
+// the given "not found" error, which may be nil.
 func One[T any](ctx context.Context, q Querier, what string, missing error, scan func(Row) (T, error), query string, args ...any) (T, error) {
 	v, err := scan(q.QueryRowContext(ctx, query, args...))
 	if err != nil {
@@ -87,8 +87,8 @@ func Value[T any](ctx context.Context, q Querier, what, query string, args ...an
 	return v, err
 }
 
-// RowError translates the error of scanning a single row: sql.ErrNoRows becomes missing, and other
-// errors are wrapped as in Each.
+// RowError translates the error from scanning a single row. It replaces sql.ErrNoRows with the
+// given "not found" error, and wraps other errors in the same way as Each.
 func RowError(err error, what string, missing error) error {
 	switch {
 	case errors.Is(err, sql.ErrNoRows):

@@ -8,8 +8,9 @@ import (
 
 // Versions describes what a program supports, or what is active in a state.
 type Versions struct {
-	// Program is the version of that program, or of the one that last raised the state's versions.
-	// It is only for messages, is ignored in comparisons, and is empty if unknown.
+	// Program is a release version. For a program's supported versions, it is that program's
+	// release. For a state's active versions, it is the release that last raised them. It is only
+	// for messages, is ignored in comparisons, and is empty if unknown.
 	Program string
 	// Commands is the command set version, starting at 1; see Registry.AddSince.
 	Commands int
@@ -17,7 +18,7 @@ type Versions struct {
 	Schemas map[string]int
 }
 
-// Covers reports whether every version in v is at least that in o.
+// Covers reports whether every version in v is at least as high as the corresponding version in o.
 func (v Versions) Covers(o Versions) bool {
 	for name, n := range o.Schemas {
 		if v.Schemas[name] < n {
@@ -51,8 +52,8 @@ func (v Versions) Raised(o Versions) Versions {
 }
 
 // Guard runs before the active versions are raised, and can prevent that by returning a *Refusal.
-// by is the proposing node, which supports the new versions, or "". A Guard must follow the rules
-// for commands.
+// Its arguments are the new versions and the ID of the proposing node, which may be "". The
+// proposing node is known to support the new versions. A Guard must follow the rules for commands.
 type Guard func(tx *Tx, to Versions, by string) error
 
 // ErrNotYet refuses a command whose command set is not active, because some node may not support
@@ -62,9 +63,9 @@ var ErrNotYet = &Refusal{
 	Text: "This action requires a newer version of Shoal on every node. Upgrade all nodes; \"shoal cluster status\" lists their versions.",
 }
 
-// Newest proposes alternative versions of a command in turn, until one does not fail with
-// ErrNotYet. They must be ordered from newest to oldest, and the last must always be active. A
-// program can thus use a new command and still work with older nodes.
+// Newest proposes alternative versions of a command in turn, and stops at the first that does not
+// fail with ErrNotYet. The versions must be ordered from newest to oldest, and the last version
+// must always be active. A program can thus use a new command and still work with older nodes.
 func Newest(ctx context.Context, p Proposer, versions ...Command) (v any, err error) {
 	for _, c := range versions {
 		if v, err = p.Propose(ctx, c); !errors.Is(err, ErrNotYet) {

@@ -27,7 +27,7 @@ func (t *Transport) admit(ctx context.Context, info *quic.ClientInfo) (context.C
 }
 
 // configForClient chooses a new connection's stream and flow control limits before it is
-// authenticated. Members' addresses get higher ones.
+// authenticated. Connections from members' addresses get higher limits.
 func (t *Transport) configForClient(info *quic.ClientInfo) (*quic.Config, error) {
 	if t.isMemberAddr(info) {
 		return t.acceptConfig, nil

@@ -17,8 +17,8 @@ import (
 // in data, it is followed by 0.
 const escapeByte = 0xc1
 
-// maxDictionaryMessage is the size of the longest message that is searched for words. Entries and
-// snapshots contain few.
+// maxDictionaryMessage is the size of the longest message that is searched for words. Longer
+// messages hold log entries or snapshots, which contain few dictionary words.
 const maxDictionaryMessage = 1 << 10
 
 // fieldNames are the field names in Raft's heartbeats. They are part of wire version 1 and must not

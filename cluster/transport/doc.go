@@ -7,24 +7,24 @@
 //	shoal-pair/1   the same, but dialed by the member
 //	all others     passed to their handler (HandleGuests), or to Options.ServePublic
 //
-// Both sides use a connection, whichever dialed it, so a node behind NAT is reachable too. A
-// disconnected peer is dialed repeatedly on all of its addresses. If both sides dial at once, both
-// prefer the connection dialed by the lower ID. The other gets no new streams and closes when its
-// last stream ends. The side that dialed the peer connection also dials the Raft connection, to the
-// same address.
+// Both sides can open streams on a connection, regardless of which side dialed it, so a node behind
+// NAT is reachable too. A disconnected peer is dialed repeatedly on all of its addresses. If both
+// sides dial at once, both prefer the connection dialed by the lower ID. The other connection gets
+// no new streams and closes when its last stream ends. The side that dialed the peer connection
+// also dials the Raft connection, to the same address.
 //
-// Peers send a heartbeat every 500 ms, and count as dead after 1.5 s without one, long before QUIC
-// would notice. The connection stays open until QUIC's idle timeout of 6 s, so that a brief
-// wireless outage breaks no streams.
+// Peers send a heartbeat every 500 ms, and count as dead after 1.5 s without a heartbeat, long
+// before QUIC would notice. The connection stays open until QUIC's idle timeout of 6 s, so that a
+// brief wireless outage breaks no streams.
 //
 // Run starts three goroutines per peer (a watcher and two dialers), up to three per connection
 // (control stream, heartbeats, incoming streams) and one per incoming stream, and waits for all of
 // them. New starts none. A node without peers sends nothing and has no timers.
 //
-// Unauthenticated clients use bounded resources. Connections are limited per address and in total,
-// as are each one's streams and unread bytes. Above a certain connection rate, source addresses are
-// validated with Retry (RFC 9000, section 8.1.2). There is no 0-RTT, and every read has a size
-// limit and a deadline.
+// Unauthenticated clients use bounded resources. Connections are limited per address and in total.
+// Each connection also has limits on its streams and unread bytes. Above a certain connection rate,
+// source addresses are validated with Retry (RFC 9000, section 8.1.2). There is no 0-RTT, and every
+// read has a size limit and a deadline.
 //
 // The caller supplies the members (SetPeers), retries failed streams and closes the socket.
 //

@@ -6,15 +6,17 @@ import (
 	"github.com/quic-go/quic-go"
 )
 
-// guestProtocol is an ALPN for clients that are not members, and that its handler authenticates.
+// guestProtocol is an ALPN protocol for clients that are not members. The protocol's handler is
+// responsible for authenticating them.
 type guestProtocol struct {
 	config func(*tls.ClientHelloInfo) (*tls.Config, error)
 	serve  func(*quic.Conn)
 }
 
-// HandleGuests registers a protocol for clients that are not members. config is called for each
-// handshake. serve owns the connection, which has the limits of an unauthenticated client, and runs
-// on a goroutine that Run waits for. HandleGuests can be called at any time.
+// HandleGuests registers a protocol for clients that are not members. The config function is called
+// for each handshake. The serve function takes ownership of the connection, which has the limits of
+// an unauthenticated client. Each call of serve has its own goroutine, and Run waits for it to
+// return. HandleGuests can be called at any time.
 func (t *Transport) HandleGuests(alpn string, config func(*tls.ClientHelloInfo) (*tls.Config, error), serve func(*quic.Conn)) {
 	t.guests.Store(alpn, guestProtocol{config, serve})
 }

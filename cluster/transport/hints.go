@@ -10,9 +10,9 @@ import (
 // the maxAddrs that are dialed.
 const maxHints = maxAddrs / 2
 
-// Suggest sets hints for an unreachable peer: unauthenticated addresses, such as from mDNS, at
-// which it may be. They are dialed before its recorded ones, but do not get the limits of a
-// member's address.
+// Suggest sets address hints for an unreachable peer. Hints are unauthenticated addresses, for
+// example from mDNS, at which the peer might be reachable. They are dialed before the peer's
+// recorded addresses, but do not get the higher limits of a member's address.
 func (t *Transport) Suggest(node string, addresses []string) {
 	p := t.peer(node)
 	if p == nil {
@@ -27,12 +27,12 @@ func (t *Transport) Suggest(node string, addresses []string) {
 	}
 }
 
-// guestKey marks the context of a guest connection: one from an address that is not a member's,
-// which has lower stream and flow control limits.
+// guestKey marks the context of a guest connection. A guest connects from an address that does not
+// belong to a member, and has lower stream and flow control limits.
 type guestKey struct{}
 
-// guestLinks returns p's guest connections whose address has since become a member's. They keep the
-// lower limits until they are closed. The caller must hold t.mu.
+// guestLinks returns p's guest connections whose address has since been recorded as a member's
+// address. They keep the lower limits until they are closed. The caller must hold t.mu.
 func (t *Transport) guestLinks(p *peer) (links []*link) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -32,7 +32,7 @@ type link struct {
 	dialed bool // dialed by this node
 	guest  bool // accepted from an address that was not a member's
 
-	generation uint64 // this node's, when the link was created
+	generation uint64 // this node's generation when the link was created
 	hello      hello  // the peer's
 	control    *quic.Stream
 	reader     *bufio.Reader // reads control
@@ -199,8 +199,8 @@ func (l *link) readControl() error {
 	}
 }
 
-// sendHeartbeats sends a heartbeat every 500 ms while the link is active, and the soft state
-// instead when that has changed.
+// sendHeartbeats sends a heartbeat every 500 ms while the link is active. If the soft state has
+// changed, it sends the new soft state in place of the heartbeat.
 func (l *link) sendHeartbeats() {
 	tick := retry.Tick(heartbeatInterval)
 	var sentVersion uint64
@@ -277,8 +277,8 @@ func (l *link) open(ctx context.Context) (*stream, error) {
 	return newStream(l, s), nil
 }
 
-// usable reports whether the link can carry new streams. A link of kindPeer needs a recent
-// heartbeat for that. The caller must hold peer.mu.
+// usable reports whether the link can carry new streams. A link of kindPeer is usable only if it
+// has had a recent heartbeat. The caller must hold peer.mu.
 func (l *link) usable(now time.Time) bool {
 	return l.kind == kindRaft || now.Sub(l.lastHeartbeat) < deadAfter
 }

@@ -65,12 +65,12 @@ const (
 // Limits for connections from addresses that are not a member's: viewers, other unauthenticated
 // clients, and nodes behind NAT.
 const (
-	// RFC 9114, section 6.1, recommends 100 requests, but each one with an unfinished header costs
-	// about 15 KB.
+	// RFC 9114, section 6.1, recommends 100 requests, but each request with an unfinished header
+	// costs about 15 KB.
 	guestStreams    = 24
 	guestUniStreams = 16 // HTTP/3 needs three
-	// Initial connection window. A stream starts with an eighth of it. Both grow up to eightfold if
-	// data is read quickly.
+	// Initial connection window. A stream's window starts at an eighth of this size. Both windows
+	// grow up to eightfold if data is read quickly.
 	guestWindow = 128 << 10
 )
 
@@ -152,18 +152,20 @@ type Options struct {
 	Conn        net.PacketConn // read only by the Transport; the caller closes it after Run
 	Credentials Credentials
 	Generation  func() uint64 // returns this node's cluster generation; nil means 0
-	// Behind, if set, is called from any goroutine each time a peer has a higher generation.
+	// Behind, if set, is called from any goroutine each time a peer turns out to have a higher
+	// generation than this node.
 	Behind func(generation uint64)
-	// Pair serves ALPNPair until it returns. It is called only while PairCertificate, which may be
-	// nil, returns a certificate.
+	// Pair handles an ALPNPair connection, which is closed after Pair returns. It is called only
+	// while PairCertificate returns a certificate. PairCertificate may be nil.
 	Pair            func(c JoinConn)
 	PairCertificate func() *tls.Certificate
 	// Public configures TLS for other ALPNs, all of which it must list. If it is nil, they are
 	// rejected. Its GetConfigForClient is called for each handshake.
 	Public *tls.Config
-	// ServePublic takes ownership of a connection negotiated with Public, on a goroutine that Run
-	// waits for. It should keep fewer than 512 connections, and 96 per address. The limits for all
-	// non-members are 640 and 128, and joining nodes and nodes behind NAT need some of those.
+	// ServePublic takes ownership of a connection negotiated with Public. Each call has its own
+	// goroutine, and Run waits for it to return. It should keep fewer than 512 connections in total
+	// and 96 per address. The limits for all non-members together are 640 and 128, and joining
+	// nodes and nodes behind NAT need the remainder.
 	ServePublic func(*quic.Conn)
 	Join        func(c JoinConn)      // serves ALPNJoin until it returns; nil rejects joins
 	Log         *slog.Logger          // may be nil

@@ -70,8 +70,8 @@ func (p *peer) wakeDialers() {
 	}
 }
 
-// setAddresses sets the peer's recorded addresses, and reports whether they replaced different
-// ones.
+// setAddresses sets the peer's recorded addresses, and reports whether they replaced a different,
+// non-empty list.
 func (p *peer) setAddresses(addresses []string) (replaced bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -82,8 +82,9 @@ func (p *peer) setAddresses(addresses []string) (replaced bool) {
 	return replaced
 }
 
-// preferred reports whether both sides prefer a connection that this node dialed (or accepted, if
-// dialed is false). The one dialed by the lower ID wins.
+// preferred reports whether a connection is in the direction that both sides prefer, which is from
+// the lower node ID to the higher. dialed is true for a connection that this node dialed, and false
+// for a connection that it accepted.
 func (p *peer) preferred(dialed bool) bool { return dialed == (p.t.o.ID < p.id) }
 
 // add registers a link. It returns false if the peer has been removed.
@@ -136,7 +137,7 @@ func (p *peer) drop(l *link, err error) {
 	p.notifyLiveness(changed)
 }
 
-// selectLinks selects the active links and reports whether alive changed. The caller must hold
+// selectLinks selects the active links and reports whether p.alive changed. The caller must hold
 // p.mu.
 func (p *peer) selectLinks(now time.Time) (changed bool) {
 	for k := range p.active {
@@ -174,7 +175,7 @@ func (p *peer) isBetterLink(a, b *link) bool {
 	return p.preferred(a.dialed)
 }
 
-// notifyLiveness logs and announces a change of alive. The caller must hold no lock.
+// notifyLiveness logs and announces a change of p.alive. The caller must hold no lock.
 func (p *peer) notifyLiveness(changed bool) {
 	if !changed {
 		return

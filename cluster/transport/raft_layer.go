@@ -70,9 +70,9 @@ func (t *Transport) offerToRaft(l *link, c *stream) {
 	_ = c.Close()
 }
 
-// Dial opens a stream to the node whose ID is address. If there is no connection, it waits for one
-// second or timeout, whichever is shorter, and then returns ErrUnreachable. While the layer is
-// severed it returns ErrSevered at once.
+// Dial opens a stream to the node whose ID is given as the address. If there is no connection, it
+// waits for one second or for the given timeout, whichever is shorter, and then returns
+// ErrUnreachable. While the layer is severed it returns ErrSevered at once.
 func (l *Layer) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()

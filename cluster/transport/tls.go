@@ -43,7 +43,7 @@ func (t *Transport) serverTLS() *tls.Config {
 			case slices.ContainsFunc(h.SupportedProtos, func(p string) bool { return strings.HasPrefix(p, "shoal-") }):
 				return t.memberTLS(ALPNPeer, ALPNRaft)
 			case t.o.Public != nil && t.o.ServePublic != nil:
-				// crypto/tls does not call a nested one
+				// crypto/tls does not call the GetConfigForClient of a returned config.
 				if choose := t.o.Public.GetConfigForClient; choose != nil {
 					if chosen, err := choose(h); chosen != nil || err != nil {
 						return chosen, err
@@ -118,8 +118,8 @@ func (t *Transport) certificate() (*tls.Certificate, error) {
 }
 
 // verifyPeer verifies the peer's certificate against the cluster's CA and returns its node ID.
-// While the CA is being replaced, a chain has several certificates for the same key, and one
-// suffices.
+// While the CA is being replaced, a chain has several certificates for the same key, and one valid
+// certificate is enough.
 func (t *Transport) verifyPeer(cs tls.ConnectionState) (string, error) {
 	if len(cs.PeerCertificates) == 0 {
 		return "", errors.New("peer presented no certificate")

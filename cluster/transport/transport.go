@@ -73,7 +73,7 @@ func New(o Options) (*Transport, error) {
 			MaxStreamReceiveWindow:         16 * streamWindow,
 			InitialConnectionReceiveWindow: connWindow,
 			MaxConnectionReceiveWindow:     4 * connWindow,
-			// this and the next: extensions that WebTransport needs
+			// WebTransport needs the following two extensions.
 			EnableDatagrams:                  true,
 			EnableStreamResetPartialDelivery: true,
 		},
@@ -102,8 +102,8 @@ func New(o Options) (*Transport, error) {
 }
 
 // Handle registers a service, whose name must be 1 to 64 bytes long. f runs on its own goroutine
-// for each stream that a peer opens, and must close c. Handle can be called at any time. Until
-// then, peers that open the service get ErrService.
+// for each stream that a peer opens, and must close c. Handle can be called at any time. Peers that
+// open a service before it is registered get ErrService.
 func (t *Transport) Handle(service string, f func(node string, c net.Conn)) {
 	t.servicesMu.Lock()
 	defer t.servicesMu.Unlock()
@@ -220,9 +220,10 @@ func (t *Transport) start(p *peer) {
 }
 
 // Open opens a stream to a service on a node, over a connection dialed by either side. It returns
-// ErrUnreachable at once if the node is not a peer or not alive. It blocks, until ctx ends, only if
-// the connection's stream limit is reached: 1024, or 24 if the peer does not know this node's
-// address, as behind NAT. If the peer has no such service, the first Read returns ErrService.
+// ErrUnreachable at once if the node is not a peer or not alive. It blocks only if the connection's
+// stream limit is reached, and then until a stream is free or ctx ends. The limit is 1024 streams,
+// or 24 if the peer does not know this node's address, for example because this node is behind NAT.
+// If the peer has no such service, the first Read returns ErrService.
 func (t *Transport) Open(ctx context.Context, node, service string) (net.Conn, error) {
 	head, err := appendService(nil, service)
 	if err != nil {
@@ -310,8 +311,8 @@ func (t *Transport) SetSoft(b []byte) {
 }
 
 // Soft returns a peer's soft state (see SetSoft) and the time of its last heartbeat. The state is
-// nil if the node is not a peer or has sent none, and is kept when the peer dies. The caller must
-// not modify b.
+// nil if the node is not a peer or has not sent any state. The last state remains available after
+// the peer becomes unreachable. The caller must not modify b.
 func (t *Transport) Soft(node string) (b []byte, at time.Time) {
 	if p := t.peer(node); p != nil {
 		return p.softState()

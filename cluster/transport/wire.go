@@ -8,9 +8,9 @@ import (
 	"io"
 )
 
-// A control stream is a sequence of frames, each starting with a type byte. A heartbeat has nothing
-// more, and the other types have a length (uvarint) and a body. Each side's first frame is a hello,
-// and the dialer sends first.
+// A control stream is a sequence of frames, each starting with a type byte. A heartbeat consists of
+// only that byte, and the other types have a length (uvarint) and a body. Each side's first frame
+// is a hello, and the dialer sends first.
 //
 // A service stream starts with the length of the service's name (one byte) and the name.
 const (

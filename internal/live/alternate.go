@@ -41,8 +41,8 @@ type Variant struct {
 	Init *media.Init
 }
 
-// Variants returns the renditions of an init of this stream and the active alternates: Main, the
-// alternates from the largest to the smallest, then AudioOnly.
+// Variants returns the renditions in the given init of this stream, together with the active
+// alternates. The order is Main, the alternates from the largest to the smallest, then AudioOnly.
 func (s *Stream) Variants(init *media.Init) []Variant {
 	var all []Variant
 	for _, r := range init.Renditions() {
@@ -90,8 +90,8 @@ func (s *Stream) Alternate(id media.RenditionID) *Stream {
 	return s.activeChild(id)
 }
 
-// BeginAlternate starts or continues the alternate that i describes: i.Alternates has one entry.
-// The main rendition must already have segment i.Segment.
+// BeginAlternate starts or continues the alternate that i describes. i.Alternates must have exactly
+// one entry. The main rendition must already have segment i.Segment.
 func (s *Stream) BeginAlternate(i *media.Init) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -253,7 +253,7 @@ func (s *Stream) drop() {
 	s.readers = nil
 }
 
-// finishChildren passes an interruption or the end on to the alternates.
+// finishChildren propagates the stream's interruption or end to its alternates.
 func (s *Stream) finishChildren() {
 	for _, c := range s.children {
 		if !c.alt.dropped && !c.alt.relayed && c.init != nil {
@@ -262,8 +262,8 @@ func (s *Stream) finishChildren() {
 	}
 }
 
-// pruneChildren drops the alternates that have fallen behind, and frees those whose media has
-// expired.
+// pruneChildren drops the alternates that have fallen behind, and frees the dropped alternates
+// whose media has expired.
 func (s *Stream) pruneChildren() {
 	for i, c := range s.children {
 		switch w := c.alternateWindow(); {
@@ -281,7 +281,7 @@ func (s *Stream) pruneChildren() {
 	}
 }
 
-// groupsCover reports whether the groups extend at least to the segment last.
+// groupsCover reports whether the groups extend at least to the given segment.
 func groupsCover(groups []Group, last *media.Segment) bool {
 	return len(groups) > 0 && groups[len(groups)-1].End() > last.Number
 }
@@ -303,8 +303,9 @@ func (s *Stream) isTooFarBehind(w *Window) bool {
 	return lag > maxAlternateLag
 }
 
-// listedGroups returns the groups for the stream's windows. A child uses its parent's, so that all
-// classic playlists have the same sequence numbers, but with its own init names.
+// listedGroups returns the groups for the stream's windows. A child stream uses its parent's
+// groups, so that all classic playlists have the same sequence numbers. Only the init names are the
+// child's own.
 func (s *Stream) listedGroups() []Group {
 	if s.alt == nil {
 		return s.groups

@@ -9,9 +9,9 @@ import (
 	"shoal/internal/media"
 )
 
-// FillerDuration is the duration of a filler segment, which the playlists for remote instances list
-// while the encoder is away. Fillers are derived from the segment before the break when a player
-// requests them, so they are neither in the windows nor in the recording.
+// FillerDuration is the duration of a filler segment. Playlists for remote instances list fillers
+// while the encoder is disconnected. Fillers are derived from the segment before the break when a
+// player requests them, so they are neither in the windows nor in the recording.
 const FillerDuration = TargetDuration
 
 const (
@@ -26,15 +26,15 @@ const (
 )
 
 // Breaks is an immutable description of a stream's breaks at one moment. A break is a period during
-// a broadcast in which the encoder is disconnected. The zero value has none.
+// a broadcast in which the encoder is disconnected. The zero value has no breaks.
 type Breaks struct {
 	counts     []fillerCount // in order; the first also applies to all earlier segments
 	finalBelow uint64        // groups that end at or below this number cannot grow
 	refillFrom uint64        // the first segment after the latest long break without fillers, or 0; see InsertFillers
 }
 
-// fillerCount records that the stream has a total of that many fillers before the segment numbered
-// first. It applies to later segments too, up to the next fillerCount.
+// fillerCount records the total number of fillers that precede a segment. The same total applies to
+// the following segments, up to the next fillerCount.
 type fillerCount struct{ first, total uint64 }
 
 // breakState tracks a stream's breaks. It is guarded by the stream's lock.
@@ -61,7 +61,7 @@ func (b *breakState) silence(now time.Time) time.Duration {
 	return now.Sub(b.lastChunkAt)
 }
 
-// Breaks returns the stream's breaks, including one in progress.
+// Breaks returns the stream's breaks, including a break that is in progress.
 func (s *Stream) Breaks() Breaks {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -84,8 +84,8 @@ func (s *Stream) breaksAt(now time.Time) Breaks {
 	return b
 }
 
-// breakDuration returns the length so far of the break in progress, or 0 if there is none or it
-// gets no fillers. It is the value of media.Omitted.Away.
+// breakDuration returns the length so far of the break in progress, or 0 if there is no such break
+// or the break cannot have fillers. It is the value of media.Omitted.Away.
 func (s *Stream) breakDuration(now time.Time) time.Duration {
 	if !s.runClosed || s.ended || !s.fillable() {
 		return 0
@@ -101,9 +101,9 @@ func fillersListedAfter(away time.Duration) uint64 {
 	return uint64(away / FillerDuration)
 }
 
-// FillersSince returns an upper bound on the fillers that any node has listed, given the counts o
-// that were collected from the nodes and the time elapsed since. It is for an ingest node that has
-// not seen the break itself.
+// FillersSince returns an upper bound on the number of fillers that any node has listed. o holds
+// the counts that were collected from the nodes, and the duration is the time since they were
+// collected. FillersSince is used by an ingest node that has not seen the break itself.
 func FillersSince(o media.Omitted, elapsed time.Duration) uint64 {
 	if o.Away == 0 {
 		return o.Fillers
@@ -120,7 +120,7 @@ func (s *Stream) FillersOnReturn() uint64 {
 	if away := s.breaks.silence(now); !s.ended && away >= minBreakDuration && s.fillable() && s.hasFillerKeyframe() {
 		return total + uint64(away.Round(FillerDuration)/FillerDuration)
 	}
-	return total + fillersListedAfter(s.breakDuration(now)+listingDelay/2) // as other nodes may have by now
+	return total + fillersListedAfter(s.breakDuration(now)+listingDelay/2) // other nodes may have listed this many by now
 }
 
 // fillable reports whether fillers can follow the latest segment. They need a silent audio frame
@@ -136,8 +136,8 @@ func (s *Stream) fillable() bool {
 		slices.ContainsFunc(retained[max(0, len(retained)-MaxGroup):], func(g *media.Segment) bool { return g.Independent && g.Init == init })
 }
 
-// hasFillerKeyframe reports whether this node has the bytes that fillers are made from. After a
-// failover, no other node may have them.
+// hasFillerKeyframe reports whether this node has the keyframe data from which fillers are
+// generated. After a failover, it is possible that no other node has that data.
 func (s *Stream) hasFillerKeyframe() bool {
 	for _, g := range slices.Backward(s.main.retained) {
 		if g.Absent() || g.Independent {
@@ -147,9 +147,9 @@ func (s *Stream) hasFillerKeyframe() bool {
 	return false
 }
 
-// endBreak ends the break in progress, if any, before the stream moves on to the runs that the
-// given inits start. If this node has listed more fillers than those inits count, it keeps its own
-// number.
+// endBreak ends the break in progress, if any, when the stream continues with new runs. The
+// arguments are the inits that start those runs. If this node has listed more fillers than the
+// inits report, it keeps its own count.
 func (s *Stream) endBreak(runs ...*media.Init) {
 	if s.alt != nil {
 		return // an alternate has its parent's breaks
@@ -167,8 +167,8 @@ func (s *Stream) endBreak(runs ...*media.Init) {
 	s.position.Omitted.Fillers = max(s.position.Omitted.Fillers, b.totalFillers())
 }
 
-// raiseFillerCount records that total fillers precede the segment numbered first, unless at least
-// that many are recorded already.
+// raiseFillerCount records the total number of fillers that precede the given segment. It does
+// nothing if the recorded total is already at least as high.
 func (b *Breaks) raiseFillerCount(first, total uint64) {
 	if len(b.counts) > 0 && total <= b.totalFillers() {
 		return
@@ -194,7 +194,7 @@ func (b *Breaks) FillersAfter(number uint64) uint64 {
 }
 
 // HasFiller reports whether filler n after a segment may be served. Another node may have listed a
-// few more than this one.
+// few more fillers than this node.
 func (b *Breaks) HasFiller(number uint64, n uint32) bool {
 	const ahead = 3
 	listed := b.FillersAfter(number)
@@ -218,8 +218,8 @@ func (b *Breaks) FinishLastGroup(w *Window) *Window {
 	return &view
 }
 
-// InsertFillers inserts the fillers into a playlist's segments, renumbers them, and drops what the
-// fillers push beyond the given duration.
+// InsertFillers inserts the fillers into a playlist's segments, renumbers them, and drops the
+// oldest segments if the fillers make the playlist longer than the given duration.
 //
 // After a long break without fillers, players have nothing buffered and would stall again after
 // each segment. InsertFillers therefore withholds the new segments until they fill a buffer.

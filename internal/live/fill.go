@@ -11,10 +11,10 @@ import (
 // ErrNoPart means that the part to fill is not in the stream, or does not match the given chunks.
 var ErrNoPart = errors.New("part not found")
 
-// Fill supplies the bytes of an absent part, one that is listed but whose media is on another node,
-// and does nothing if the part already has them. They appear in the next window that a reader gets.
-// Waiting readers are not woken, because the playlist is unchanged. Fill returns ErrNoPart if the
-// part does not exist or the chunks do not match it.
+// Fill supplies the bytes of an absent part. An absent part is listed in the window, but its media
+// is on another node. Fill does nothing if the part already has its bytes. The bytes appear in the
+// next window that a reader gets. Waiting readers are not woken, because the playlist is unchanged.
+// Fill returns ErrNoPart if the part does not exist or the chunks do not match it.
 func (s *Stream) Fill(id media.RenditionID, epoch media.Epoch, segment uint64, number uint32, chunks []*media.Chunk) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -19,19 +19,19 @@ const (
 	keptTargets   = 7
 )
 
-// Group is the segments from one keyframe of the main rendition to the next. Playlists without
-// parts list it as one segment in every rendition, because their players can only start or seek
-// at a segment boundary.
+// Group is the sequence of segments from one keyframe of the main rendition to the next. Playlists
+// without parts list it as one segment in every rendition, because their players can only start or
+// seek at a segment boundary.
 type Group struct {
 	Sequence   uint64 // media sequence number in those playlists
 	Epoch      media.Epoch
 	First      uint64 // number of its first segment
 	Count      uint32 // of segments, from 1 to MaxGroup
 	Extensible bool   // see IsExtensible
-	// Target is the target duration that this group and the recent ones need.
+	// Target is the target duration that this group and the recent groups need.
 	Target time.Duration
-	// InitEpoch and InitIndex name the earliest init with the same bytes as the group's own. Using
-	// that name keeps EXT-X-MAP unchanged across a reconnect.
+	// InitEpoch and InitIndex name the earliest init with the same bytes as the group's own init.
+	// Using that name keeps EXT-X-MAP unchanged across a reconnect.
 	InitEpoch media.Epoch
 	InitIndex uint32
 	// Seamless reports that classic playlists omit the discontinuity before the group, and Omitted
@@ -40,14 +40,15 @@ type Group struct {
 	Omitted  uint64
 }
 
-// IsSeamless reports whether video that starts at the given decode time continues video that ended at
-// end. If the init segment is also the same, players need no EXT-X-DISCONTINUITY, at which VLC 3 stops.
+// IsSeamless reports whether new video continues the previous video without a jump. The arguments
+// are the decode times at which the previous video ended and the new video starts. If the init
+// segment is also unchanged, playlists can omit EXT-X-DISCONTINUITY, which would make VLC 3 stop.
 func IsSeamless(end, start time.Duration) bool {
 	return start > end-time.Millisecond && start < end+50*time.Millisecond
 }
 
-// IsExtensible reports whether a group that starts with s may grow until the next keyframe. find
-// returns an earlier segment by its number, or nil.
+// IsExtensible reports whether a group that starts with s may grow until the next keyframe. The
+// find function returns an earlier segment by its number, or nil.
 //
 // A group does not grow if the encoder has a short, fixed keyframe interval. A late keyframe then
 // means that video has paused, and players, which buffer only a few seconds, must keep getting the
@@ -109,8 +110,8 @@ func (w *Window) Retained() []*media.Segment {
 	return w.retained
 }
 
-// Merged returns the finished groups that are in memory, oldest first and numbered consecutively.
-// A group is finished once the next one has a part, or the stream has ended.
+// Merged returns the finished groups that are in memory, oldest first and numbered consecutively. A
+// group is finished once the next group has a part, or the stream has ended.
 func (w *Window) Merged() []MergedSegment {
 	var all []MergedSegment
 	for i, g := range slices.Backward(w.Groups) {
@@ -132,7 +133,8 @@ func (w *Window) Classic() []MergedSegment {
 	all := w.Merged()
 	var after time.Duration
 	for i, m := range slices.Backward(all) {
-		// The count of omissions starts again on an ingest node that could not learn it.
+		// The count of omitted discontinuities restarts if a new ingest node could not obtain it
+		// from the other nodes.
 		recounted := i+1 < len(all) && all[i+1].Omitted < m.Omitted
 		if recounted || m.End() <= w.First().Number && after >= listedTargets*m.Target {
 			return all[i+1:]
@@ -227,9 +229,9 @@ func (s *Stream) startGroup(segment *media.Segment) {
 	s.groups = append(slices.Clip(s.groups), g)
 }
 
-// adoptGroups takes over a snapshot's groups, after its segments, and keeps older groups that are
-// still valid. A snapshot from a node that runs Shoal's first release has none, and regroup then
-// derives them.
+// adoptGroups copies a snapshot's groups, and keeps older groups that are still valid. It must be
+// called after the snapshot's segments have been adopted. A snapshot from a node that runs Shoal's
+// first release has no groups, and regroup then derives them.
 func (s *Stream) adoptGroups(snap *Snapshot) {
 	own := slices.DeleteFunc(slices.Clone(s.groups), func(g Group) bool {
 		last := s.main.segmentByNumber(g.End() - 1)

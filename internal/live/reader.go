@@ -78,7 +78,7 @@ func (r *Reader) Ready() <-chan struct{} { return r.wake }
 func (r *Reader) Skips() int64 { return r.skips.Load() }
 
 // Next returns the next event without blocking; ok is false if there is none. An error means that
-// there will be no more.
+// there will be no more events.
 func (r *Reader) Next() (e Event, ok bool, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -138,8 +138,8 @@ func (r *Reader) signal() {
 	}
 }
 
-// push queues an event. key is set for a chunk at which decoding can start. It returns false if the
-// reader has ended.
+// push queues an event. The boolean argument is true for a keyframe chunk, at which decoding can
+// start. It returns false if the reader has ended.
 func (r *Reader) push(e Event, key bool, now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -173,7 +173,8 @@ func (r *Reader) push(e Event, key bool, now time.Time) bool {
 	return true
 }
 
-// isLagging reports whether the queued bytes are too old, or would be too many with c.
+// isLagging reports whether the queued bytes are too old, or would exceed the size limit if c were
+// added.
 func (r *Reader) isLagging(c *media.Chunk, now time.Time) bool {
 	if r.bytes+len(c.Data) > maxReaderBytes && r.bytes > 0 {
 		return true

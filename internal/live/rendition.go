@@ -45,7 +45,7 @@ func (r *rendition) dropSegments() { r.retained, r.size, r.measureFrom = nil, 0,
 func (r *rendition) hasOpenSegment() bool { return r.segment != nil }
 
 // isNextChunk reports whether a chunk's segment and part numbers continue from the previous chunk.
-// next is the number that a new segment must have.
+// The second argument is the number that a new segment must have.
 func (r *rendition) isNextChunk(c *media.Chunk, next uint64) bool {
 	if !r.hasOpenSegment() {
 		return c.Segment == next && c.Part == 0
@@ -60,7 +60,7 @@ func (r *rendition) isNextChunk(c *media.Chunk, next uint64) bool {
 }
 
 // add is called with every chunk of the stream, because a chunk of another rendition may end a
-// part. newPart reports that a part of the main rendition ends before c.
+// part. newPart is true if a part of the main rendition ends before c.
 func (r *rendition) add(c *media.Chunk, newPart bool) {
 	if r.init == nil {
 		return
@@ -225,8 +225,8 @@ func (r *rendition) endSegment() *media.Segment {
 	return &s
 }
 
-// endAlignedSegment closes the segment that corresponds to the main rendition's segment main. If
-// this rendition got no chunks for it, a gap is inserted, so that the numbers stay aligned.
+// endAlignedSegment closes the segment that corresponds to the given segment of the main rendition.
+// If this rendition got no chunks for it, a gap is inserted, so that the numbers stay aligned.
 func (r *rendition) endAlignedSegment(main *media.Segment) {
 	if r.hasOpenSegment() && r.segment.Number == main.Number {
 		r.endSegment()
@@ -278,8 +278,8 @@ func (r *rendition) openSize() int {
 	return size
 }
 
-// expire drops the oldest segments that exceed the limits, and returns the number of the first one
-// kept.
+// expire drops the oldest segments that exceed the limits, and returns the number of the first
+// segment that is kept.
 func (r *rendition) expire(cfg Config) uint64 {
 	var length time.Duration
 	for _, s := range r.retained {
@@ -301,7 +301,7 @@ func (r *rendition) expire(cfg Config) uint64 {
 	return 0
 }
 
-// dropBefore removes the segments numbered below first.
+// dropBefore removes the segments that precede the given segment number.
 func (r *rendition) dropBefore(first uint64) {
 	n := 0
 	for ; n < len(r.retained) && r.retained[n].Number < first; n++ {
@@ -352,7 +352,7 @@ func (r *rendition) publish(version uint64, listed time.Duration, ended, dropped
 
 // dropRelisted filters the segments of a rendition whose numbering restarted below numbers that
 // were already listed. It returns nil until a segment reaches r.listFrom. It then drops the earlier
-// ones and marks that segment as a discontinuity.
+// segments and marks that segment as a discontinuity.
 func (r *rendition) dropRelisted(all []*media.Segment) []*media.Segment {
 	i := slices.IndexFunc(all, func(s *media.Segment) bool { return s.Number >= r.listFrom })
 	if i < 0 {
@@ -373,8 +373,8 @@ func (r *rendition) dropRelisted(all []*media.Segment) []*media.Segment {
 }
 
 // predictNextPart predicts the numbers of the next part. If the open segment is as long as the
-// previous one and both started with a keyframe, another keyframe is due, so the next part starts a
-// new segment.
+// previous segment and both started with a keyframe, another keyframe is due, so the next part
+// starts a new segment.
 func (r *rendition) predictNextPart(all []*media.Segment) (segment uint64, part uint32) {
 	s := all[len(all)-1]
 	if s.Complete {

@@ -2,8 +2,8 @@ package live
 
 import "shoal/internal/media"
 
-// frameOrder detects B-frames by their timestamps. The parameter sets are no guide, because most
-// encoders allow reordering there even when they do not use it.
+// frameOrder detects B-frames by their timestamps. The parameter sets are not a reliable indicator,
+// because most encoders allow reordering there even when they do not use it.
 type frameOrder struct {
 	init      *media.Init
 	lastPTS   int64

@@ -17,11 +17,11 @@ type Snapshot struct {
 	Init     *media.Init // the current init; nil before the first
 	Chunks   uint64      // the next chunk's number within the epoch
 	Position media.Position
-	// Hold is the number below which segments must not be listed, or 0; see Stream.Begin.
+	// Hold is the segment number below which segments must not be listed, or 0; see Stream.Begin.
 	Hold        uint64
 	Interrupted bool // the current run has ended
 	Ended       bool
-	Renditions  []RenditionSnapshot // the main one first
+	Renditions  []RenditionSnapshot // the main rendition first
 	Groups      []Group
 	// Ungrouped reports that the snapshot comes from a node that runs Shoal's first release, which
 	// sends neither Groups nor Position.Omitted.
@@ -92,8 +92,8 @@ func (s *Stream) snapshot() *Snapshot {
 }
 
 // Subscribe returns a Reader of the stream's events, which the caller must close. If the stream can
-// resume at from, the Reader starts there and the snapshot is nil. Otherwise the events follow the
-// returned snapshot.
+// resume at the given cursor, the Reader starts there and the snapshot is nil. Otherwise the events
+// follow the returned snapshot.
 func (s *Stream) Subscribe(from *Cursor) (*Snapshot, *Reader) {
 	r := &Reader{stream: s, wake: make(chan struct{}, 1)}
 	s.mu.Lock()
@@ -154,7 +154,8 @@ func (s *Stream) chunksSince(c *Cursor) ([]*media.Chunk, bool) {
 // not ahead.
 //
 // Listed numbers never decrease. If the snapshot's epoch reuses segment numbers that were listed
-// here, it is not listed until it has passed them, as with Begin.
+// here, its segments are not listed until their numbers exceed the listed numbers. Begin behaves in
+// the same way.
 func (s *Stream) Seed(snap *Snapshot) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -202,7 +203,7 @@ func (n *Snapshot) isAheadOf(s *Stream) bool {
 }
 
 // continues reports whether the snapshot has more parts of the local open segment. The local open
-// part is then a prefix of one of them.
+// part is then a prefix of one of the snapshot's parts.
 func (n *Snapshot) continues(open *media.Segment) bool {
 	return open != nil && slices.ContainsFunc(n.Renditions[0].Segments, func(g *media.Segment) bool {
 		return g.Number == open.Number && g.Init.Epoch == open.Init.Epoch && g.Init.Index == open.Init.Index && len(g.Parts) > len(open.Parts)
@@ -229,8 +230,8 @@ type mergePlan struct {
 	shift    uint64 // added to its discontinuity sequence numbers, so that they never decrease
 }
 
-// planMerge computes the mergePlan for a snapshot. newer is set if its epoch is higher than the
-// stream's.
+// planMerge computes the mergePlan for a snapshot. The boolean argument is true if the snapshot's
+// epoch is higher than the stream's epoch.
 func (s *Stream) planMerge(snap *Snapshot, newer bool) mergePlan {
 	m := mergePlan{listFrom: max(snap.Hold, s.main.listFrom)}
 	var last *media.Segment
@@ -331,8 +332,8 @@ func (s *Stream) adoptSnapshot(snap *Snapshot, plan mergePlan) {
 	s.finishChildren()
 }
 
-// segments copies the snapshot's segments, reusing the stream's inits. It adds shift to the
-// discontinuity sequence numbers of epochs after epoch.
+// segments copies the snapshot's segments, reusing the stream's inits. For segments that are newer
+// than the given epoch, it adds the shift to the discontinuity sequence number.
 func (o *RenditionSnapshot) segments(inits initSet, epoch media.Epoch, shift uint64) []*media.Segment {
 	all := make([]*media.Segment, 0, len(o.Segments))
 	for _, g := range o.Segments {
@@ -347,7 +348,7 @@ func (o *RenditionSnapshot) segments(inits initSet, epoch media.Epoch, shift uin
 }
 
 // mergeSegments merges the local segments with the snapshot's. Earlier local segments are kept if
-// the numbers are contiguous. Listed segments stay unchanged, except that an open one gains the
+// the numbers are contiguous. Listed segments stay unchanged, except that an open segment gains the
 // snapshot's further parts.
 func (r *rendition) mergeSegments(all []*media.Segment) []*media.Segment {
 	local := slices.Clone(r.retained)
@@ -403,7 +404,7 @@ func (r *rendition) mergeSegments(all []*media.Segment) []*media.Segment {
 	return out
 }
 
-// dropConflicting drops all segments up to the last one whose number was listed here for a
+// dropConflicting drops all segments up to the last segment whose number this node has listed for a
 // different epoch.
 func (r *rendition) dropConflicting(all []*media.Segment) []*media.Segment {
 	if r.window == nil {
@@ -478,7 +479,8 @@ func (s *Stream) knownInits() initSet {
 	return all
 }
 
-// intern returns the init in the set that has the epoch and index of i, or else i.
+// intern returns the init in the set that has the same epoch and index as i. If there is no such
+// init, it returns i.
 func (all initSet) intern(i *media.Init) *media.Init {
 	for _, o := range all {
 		if i != nil && o.Epoch == i.Epoch && o.Index == i.Index {

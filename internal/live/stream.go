@@ -98,7 +98,7 @@ func (s *Stream) Window(id media.RenditionID) *Window {
 }
 
 // Renditions returns the IDs of all renditions that the stream has had, starting with media.Main.
-// For the current ones, see Variants.
+// For the current renditions, see Variants.
 func (s *Stream) Renditions() []media.RenditionID {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -145,9 +145,10 @@ func (s *Stream) Position() media.Position {
 	return at
 }
 
-// Skip moves the stream ahead to at, for the next epoch. Other nodes have listed segments that this
-// stream never saw, so all of its own are dropped. The current windows remain until new media
-// arrives. Readers end with ErrSkipped.
+// Skip advances the stream to the given position, where the next epoch starts. It is used when
+// other nodes have listed segments that this stream never saw. All of the stream's buffered
+// segments are dropped. The current windows remain until new media arrives. Readers end with
+// ErrSkipped.
 func (s *Stream) Skip(at media.Position) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -171,8 +172,9 @@ func (s *Stream) Skip(at media.Position) {
 // segment. It returns ErrEpoch if a higher epoch has begun, and ErrOrder if the init would reuse
 // segment numbers of its own epoch.
 //
-// A new epoch can reuse segment numbers if its node knew less than this one. It is then not listed,
-// and the windows stay unchanged, until it has passed all numbers used before.
+// A new epoch can reuse segment numbers if its ingest node had seen fewer segments than this node.
+// In that case the new segments are not listed, and the windows stay unchanged, until the segment
+// numbers exceed all numbers that were used before.
 func (s *Stream) Begin(i *media.Init) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -13,14 +13,15 @@ const DefaultBitRate = 2_500_000
 // is complete.
 type Usage struct {
 	Bytes int64
-	// BitRate covers all video qualities, MainBitRate only the main one. Both are in bit/s.
+	// BitRate covers all video qualities, and MainBitRate only the main rendition. Both are in
+	// bit/s.
 	BitRate, MainBitRate int64
 	// Floor is the shortest that the window can be. Long groups raise it above Config.Floor.
 	Floor time.Duration
 }
 
 // Usage returns the size of the stream's windows. The audio-only rendition is not counted, because
-// it shares its bytes with the main one.
+// it shares its bytes with the main rendition.
 func (s *Stream) Usage() Usage {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -55,8 +56,9 @@ func (r *rendition) usage() (size, bitRate int64) {
 	return int64(r.size), int64(float64(measured) * 8 / length.Seconds())
 }
 
-// Retain stops Shrink from dropping the segments numbered from or higher, until release is called.
-// A recorder uses it for what it has yet to write. The window's limits still apply.
+// Retain stops Shrink from dropping segments until release is called. It protects all segments
+// whose number is at least the current value of the given counter. A recorder uses it to protect
+// the segments that it has not written yet. The window's limits still apply.
 func (s *Stream) Retain(from *atomic.Uint64) (release func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -69,7 +71,7 @@ func (s *Stream) Retain(from *atomic.Uint64) (release func()) {
 }
 
 // Shrink frees the memory of a stream that has no source. It keeps only the last complete segment
-// and those protected by Retain. Usage then measures the next source's rate from the start.
+// and the segments that Retain protects. Usage then measures the next source's rate from the start.
 func (s *Stream) Shrink() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -32,7 +32,7 @@ type Item struct {
 	Chunk *media.Chunk
 	// Keyframe reports that playback of the selected tracks can start at this chunk.
 	Keyframe bool
-	// Restart is set on the first item, and on the first after a gap or a change of Init. It
+	// Restart is set on the first item, and on the first item after a gap or a change of Init. It
 	// implies Keyframe.
 	Restart bool
 }

@@ -11,8 +11,8 @@ import (
 // s, so they round to at most this (RFC 8216, section 4.3.3.1).
 const TargetDuration = 2 * time.Second
 
-// Window is an immutable view of a rendition's segments at one moment. Changed signals that there
-// is a newer one.
+// Window is an immutable view of a rendition's segments at one moment. The Changed method signals
+// when a newer window exists.
 type Window struct {
 	Rendition  media.RenditionID
 	Version    uint64        // increases with each window of the Stream
@@ -54,7 +54,8 @@ func (w *Window) Segment(number uint64) *media.Segment {
 	return retained[i]
 }
 
-// From returns the window without the segments numbered below first, or nil if none are left.
+// From returns a view of the window that starts at the given segment number. It returns nil if no
+// segments are left.
 func (w *Window) From(first uint64) *Window {
 	if first <= w.Retained()[0].Number {
 		return w
@@ -70,9 +71,10 @@ func (w *Window) From(first uint64) *Window {
 	return &view
 }
 
-// Has reports whether the window has reached a part or, if part is negative, the end of the
-// segment. That includes media that has since expired. A part beyond the end of a complete segment
-// means part 0 of the next (draft-pantos-hls-rfc8216bis, section 6.2.5.2).
+// Has reports whether the stream has produced the given part of a segment. A negative part number
+// stands for the end of the segment. The result is also true for media that has since expired. A
+// part beyond the end of a complete segment means part 0 of the next segment
+// (draft-pantos-hls-rfc8216bis, section 6.2.5.2).
 func (w *Window) Has(segment uint64, part int) bool {
 	last := w.Last()
 	switch {

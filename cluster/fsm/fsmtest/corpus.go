@@ -32,9 +32,9 @@ type expected struct {
 var batchSizes = []int{1, 7, 64}
 
 // Corpus replays every recording in folder. A recording has one log entry per line, and a last line
-// with the expected state hash and results. Each must reproduce them in batches of 1, 7 and 64.
-// Every command kind that register adds must appear in some recording. The built-in kinds are
-// covered in cluster/fsm.
+// with the expected state hash and results. Each recording must produce that hash and those results
+// when it is applied in batches of 1, 7 and 64 entries. Every command kind that the register
+// function adds must appear in some recording. The built-in kinds are covered in cluster/fsm.
 //
 // A script without a recording fails the test, unless update is set, in which case it is run and
 // recorded. A recording is never overwritten. Once released it must not change, so a new command

@@ -142,8 +142,8 @@ func (s *State) verifyReplay(t testing.TB) {
 	}
 }
 
-// apply applies the entries that are not in from to a new machine, in batches of size. It returns
-// the final hash and the results of all entries.
+// apply opens a copy of the base database and applies the entries that the base does not contain
+// yet, in batches of the given size. It returns the final hash and the results of all entries.
 func apply(t testing.TB, from *baseDB, reg *state.Registry, entries [][]byte, size int) (hash string, results []fsm.Result) {
 	t.Helper()
 	m := from.open(t, reg)

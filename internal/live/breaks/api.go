@@ -1,7 +1,8 @@
 // Package breaks lets a stream's owner pause a broadcast while its encoder keeps sending.
 //
-// A break is a per-stream setting that names one broadcast, so it cannot outlast it. During the
-// break the encoder feeds the stream's private rehearsal, and viewers see a message.
+// A break is a per-stream setting that names one broadcast, so the break cannot outlast that
+// broadcast. During the break the encoder feeds the stream's private rehearsal, and viewers see a
+// message.
 package breaks
 
 import (
@@ -14,7 +15,8 @@ import (
 	"shoal/internal/live/broadcast"
 )
 
-// settingName and the JSON encoding of the type stored are also read by catalog.Catalog.Event.
+// settingName is the name of the per-stream setting. catalog.Catalog.Event also reads the setting,
+// so it depends on this name and on the setting's JSON encoding.
 const settingName = "break"
 
 // notice is the setting as the API accepts and returns it.
@@ -28,8 +30,9 @@ type stored struct {
 	Message string `json:"message"`
 }
 
-// Routes returns the routes that start, change and end a break. upgraded reports whether every node
-// knows of breaks; an older one would keep its encoder on the air.
+// Routes returns the routes that start, change and end a break. The upgraded function reports
+// whether every node supports breaks. A node that runs an older version would keep its encoder on
+// the air.
 func Routes(lives *broadcast.Lives, upgraded func() bool) api.Routes {
 	return api.Setting[notice, stored, notice]{
 		Name: settingName, Summary: "break, which takes the current broadcast off the air until it is removed",
@@ -47,7 +50,8 @@ func Routes(lives *broadcast.Lives, upgraded func() bool) api.Routes {
 	}
 }
 
-// Watch tells lives which broadcasts are paused, until ctx ends.
+// Watch passes the list of paused broadcasts to Lives.SetPaused whenever the list changes, until
+// ctx ends.
 func Watch(ctx context.Context, settings *streamconfig.Store, lives *broadcast.Lives) {
 	settings.Watch(ctx, settingName, func(entries []streamconfig.Entry) {
 		var sessions []string

@@ -17,11 +17,11 @@ import (
 )
 
 const (
-	// disconnectWait is how long a new encoder waits for the previous one with the same key to
+	// disconnectWait is how long a new encoder waits for the previous encoder with the same key to
 	// disconnect.
 	disconnectWait = 250 * time.Millisecond
-	// unknownOutcomeWait is the time after which a write with an unknown outcome has either been
-	// applied or never will be.
+	// unknownOutcomeWait is how long a write with an unknown outcome can remain in flight. After
+	// this time, the write has either been applied or will never be applied.
 	unknownOutcomeWait = 15 * time.Second
 	// endedRetention is how long an ended stream stays in memory, so that viewers can play its last
 	// seconds and pages notice the end.
@@ -64,13 +64,13 @@ type actor struct {
 	shed atomic.Bool // the last source was disconnected for lack of memory
 
 	rolling       atomic.Bool // a goroutine is checking for a rollover
-	rolloverRetry time.Time   // owned by that goroutine
+	rolloverRetry time.Time   // earliest time to retry a rollover; owned by the rolling goroutine
 
 	// These are used only in a cluster.
 	standingIn      bool   // this node holds the broadcast open because its owner is unreachable
 	owner           string // the ID of that unreachable node
 	uncommitted     bool   // the broadcast is not in the register yet
-	takenOver       bool   // another node has taken over, so this one must not end it
+	takenOver       bool   // another node took over, so this node must not end the broadcast
 	busy            bool   // a goroutine is settling the claim or reopening the broadcast
 	keyCheckedIndex uint64 // state index at which the key was last valid; owned by the watcher
 }
@@ -208,7 +208,8 @@ func (a *actor) publish(ctx context.Context, settings *Live, r Request) (*Sessio
 	return s, nil
 }
 
-// displaceEncoder disconnects the current encoder, or returns ErrKeyInUse if it may stay.
+// displaceEncoder disconnects the current encoder, or returns ErrKeyInUse if that encoder must not
+// be replaced.
 func (a *actor) displaceEncoder(ctx context.Context, settings *Live, fallback bool) error {
 	if fallback {
 		return a.admitFallback(ctx)
@@ -249,12 +250,12 @@ func (a *actor) currentSession() (*Session, error) {
 	return a.session, nil
 }
 
-// beginBroadcast returns the open broadcast, or opens one. uncommitted reports that it is not in
-// the register yet.
+// beginBroadcast returns the open broadcast, or opens one. The result uncommitted is true if the
+// broadcast is not in the register yet.
 func (a *actor) beginBroadcast(ctx context.Context, settings *Live, now time.Time) (open Open, uncommitted bool, err error) {
 	a.mu.Lock()
 	open = Open{Session: a.broadcastUUID, Live: *settings, Start: a.started}
-	// fixed when the broadcast started
+	// The recording settings were fixed when the broadcast started.
 	open.Live.Record, open.Live.Keep = a.live.Record, a.live.Keep
 	isOpen := a.state == Running || a.state == Interrupted
 	uncommitted = a.uncommitted
@@ -274,8 +275,8 @@ func (a *actor) openStream(ctx context.Context, at media.Position) (*live.Stream
 		return stream, now
 	}
 	if at.Segment > now.Segment && at.DiscontinuitySequence > now.DiscontinuitySequence {
-		// Other nodes have listed segments that this stream never saw. Drop its own, so that no
-		// sequence number decreases.
+		// Other nodes have listed segments that this stream never saw. Drop the locally buffered
+		// segments, so that no sequence number decreases.
 		a.stopRecording(ctx)
 		a.lives.finishShadowRecording(ctx, a.id)
 		stream.Skip(at)
@@ -294,8 +295,8 @@ func (a *actor) dropPreviousBroadcast(ctx context.Context, stream *live.Stream, 
 	return from
 }
 
-// startRecording starts a recording if one is wanted and none is running. A failure is only logged,
-// so that the stream continues.
+// startRecording starts a recording if the stream's settings require it and no recording is
+// running. A failure is only logged, so that the stream continues.
 func (a *actor) startRecording(ctx context.Context, o *Open, stream *live.Stream) {
 	a.mu.Lock()
 	running := a.recording != nil
@@ -396,7 +397,8 @@ func (a *actor) resumeAfterRestart(o *Open) {
 	a.lives.Log.Info("recovered open broadcast; waiting for the encoder to reconnect", "live", a.live.Name, "grace", a.lives.Config.Grace)
 }
 
-// awaitEncoder resumes a broadcast as if its encoder had just been lost. The caller must hold a.mu.
+// awaitEncoder puts a broadcast into the Interrupted state, as if its encoder had just been lost,
+// and schedules its end. The caller must hold a.mu.
 func (a *actor) awaitEncoder(o *Open) {
 	a.live, a.hadNoMedia = o.Live, false
 	a.broadcastUUID, a.started = o.Session, o.Start

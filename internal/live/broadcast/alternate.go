@@ -6,7 +6,7 @@ import (
 	"shoal/internal/media"
 )
 
-// AlternateCutter is a Cutter that makes renditions of additional video tracks.
+// AlternateCutter is a Cutter that creates renditions from additional video tracks.
 type AlternateCutter interface {
 	Alternate(*media.Track, media.Unit)
 	EndAlternate(track uint32)
@@ -45,7 +45,7 @@ func (o output) BeginAlternate(i *media.Init) error {
 	return o.write(func() error { return o.stream.BeginAlternate(i) })
 }
 
-// AppendAlternate passes an alternate's chunk on.
+// AppendAlternate forwards a chunk of an additional rendition to the stream.
 func (o output) AppendAlternate(id media.RenditionID, c *media.Chunk) error {
 	return o.write(func() error { return o.stream.AppendAlternate(id, c) })
 }

@@ -12,14 +12,16 @@ import (
 // that a change applies to a break in progress.
 const absencePollInterval = 5 * time.Second
 
-// resumeTimeout is the least time that an encoder has to return to the air after a pause.
+// resumeTimeout is the minimum time that an encoder is given to resume publishing after a pause.
 const resumeTimeout = keyframeWait + goLiveRetryDelay + 2*absencePollInterval
 
-// SetPaused sets the UUIDs of the broadcasts that their owners have paused. These stay open without
-// an encoder. Register.ByKey must return their streams' rehearsals, to which their encoders move.
+// SetPaused sets the UUIDs of the broadcasts that their owners have paused. A paused broadcast
+// stays open without an encoder. While it is paused, Register.ByKey must return the stream's
+// rehearsal, and the encoder moves to that rehearsal.
 func (l *Lives) SetPaused(sessions []string) { l.paused.Store(&sessions) }
 
-// IsPaused reports whether a stream has an open broadcast, on any node, that its owner has paused.
+// IsPaused reports whether a stream has an open broadcast on any node and the stream's owner has
+// paused it.
 func (l *Lives) IsPaused(id media.LiveID) bool {
 	s, _ := l.Get(id)
 	return s.State.IsOpen() && l.isPaused(s.Session)
@@ -61,7 +63,7 @@ func (a *actor) extendBreak(reason string) bool {
 		return false
 	}
 	if a.hadNoMedia && a.stream != nil && a.stream.Info().Init == nil {
-		return false // nothing was broadcast, so this is no break
+		return false // nothing was broadcast, so this does not count as a break
 	}
 	if a.lives.isPaused(a.broadcastUUID) {
 		a.pausedAt = time.Now()
@@ -71,7 +73,7 @@ func (a *actor) extendBreak(reason string) bool {
 		remaining = max(timeout, resumeTimeout) - time.Since(a.pausedAt)
 	}
 	if err != nil {
-		remaining = absencePollInterval // an end cannot be undone
+		remaining = absencePollInterval // check again later, because ending a broadcast cannot be undone
 	}
 	if limit := a.live.Limits.Duration; limit > 0 {
 		remaining = min(remaining, time.Until(a.started.Add(limit)))

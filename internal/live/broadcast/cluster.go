@@ -13,7 +13,8 @@ import (
 type Cluster interface {
 	// Self returns this node's ID.
 	Self() string
-	// Alone reports whether there are currently no other nodes. In that case only Index is used.
+	// Alone reports whether there are currently no other nodes. While it returns true, Index is the
+	// only other method that is called.
 	Alone() bool
 	// Alive reports whether a node is reachable. It is always true for this node.
 	Alive(node string) bool
@@ -23,27 +24,29 @@ type Cluster interface {
 	// Owner returns a stream's owner according to the local state, or the zero value if it was
 	// never claimed.
 	Owner(context.Context, media.LiveID) (Owner, error)
-	// Index returns the state's index, which changes with every write. It is cheap.
+	// Index returns the log index of the replicated state, which changes with every write. The call
+	// is cheap.
 	Index() uint64
 	// Certain is a read barrier: it returns once the local state includes every change acknowledged
 	// before the call. It fails without quorum.
 	Certain(context.Context) error
-	// Dead reports whether a node is unreachable from this node and from all nodes that this one
-	// can ask.
+	// Dead reports whether a node is unreachable from this node and from every other node that this
+	// node can query.
 	Dead(ctx context.Context, node string) bool
 	// Take claims a stream. It is like Claimer.Claim, but first asks the other nodes for the
-	// stream's position. It returns within two seconds. The error is ErrSuperseded if another node
-	// claimed the stream first, the error of Terms.May, or one of state.Proposer's.
+	// stream's position. It returns within two seconds. It returns ErrSuperseded if another node
+	// claimed the stream first. It can also return the error from Terms.May or any error of
+	// state.Proposer.
 	Take(context.Context, media.LiveID, Terms) (media.Epoch, media.Position, error)
-	// Provisional claims a stream without quorum, with an epoch and position above all that this
-	// node has seen.
+	// Provisional claims a stream without quorum, using an epoch and a position that are higher
+	// than any that this node has seen.
 	Provisional(context.Context, media.LiveID) (media.Epoch, media.Position, error)
-	// Settle commits a claim to replace this node's provisional one. It returns ErrSuperseded, and
-	// the provisional epoch is void, if another node has taken over the stream since. Other errors
-	// are like Take's, and can be retried.
+	// Settle commits a claim to replace this node's provisional one. If another node has taken over
+	// the stream in the meantime, Settle returns ErrSuperseded and the provisional epoch becomes
+	// invalid. Other errors are the same as for Take, and the caller can retry after them.
 	Settle(context.Context, media.LiveID, func([]Encoder) error) (media.Epoch, media.Position, error)
-	// Tend assigns a shadow (backup node) to a stream that this node owns, unless it has a
-	// reachable one. It writes only if the shadow changes.
+	// Tend assigns a shadow (backup node) to a stream that this node owns, unless the stream
+	// already has a reachable shadow. It writes to the replicated state only if the shadow changes.
 	Tend(context.Context, media.LiveID) error
 }
 
@@ -52,8 +55,8 @@ type Terms struct {
 	// Last, if set, must still be the latest claim's epoch. Otherwise the claim fails with
 	// ErrSuperseded.
 	Last *media.Epoch
-	// May, if set, is called before the claim with the stream's encoders on other nodes, and can
-	// veto it with an error. It may be called more than once.
+	// May is an optional veto function. It is called before the claim with the stream's encoders on
+	// other nodes, and rejects the claim by returning an error. It may be called more than once.
 	May func([]Encoder) error
 }
 
@@ -81,37 +84,41 @@ type RemoteNodeError struct{ Node string }
 // Shadows relays the streams that this node shadows, even without viewers; relay/peer implements
 // it.
 type Shadows interface {
-	// Hold relays a stream until Release. It appears in the hub as soon as it has media.
+	// Hold relays a stream until Release is called. The stream appears in the hub as soon as it has
+	// media.
 	Hold(media.LiveID)
 	Release(media.LiveID)
 }
 
-// Joiner is a Recorder that can merge two recordings. It is needed when a broadcast without quorum
-// turns out to be a part of another.
+// Joiner is a Recorder that can merge two recordings. It is needed when a broadcast that started
+// without quorum turns out to be part of another broadcast.
 type Joiner interface {
-	// Join merges the recording of one broadcast (from) into that of another (dst).
+	// Join merges the recording of a source broadcast into the recording of a destination
+	// broadcast. The arguments are the UUIDs of the two broadcasts.
 	Join(ctx context.Context, from, dst string) error
 }
 
 // EpochLimiter is a Recording that can be kept from running into the next broadcast. A backup node
-// needs that, because it can receive that broadcast's media before it learns that this one ended.
+// needs this limit, because it can receive the next broadcast's media before it learns that the
+// current broadcast has ended.
 type EpochLimiter interface {
 	// LimitEpoch defers media of epochs after n until the limit is raised. It must not block.
 	LimitEpoch(n uint64)
 }
 
-// limitEpoch limits r, which may be nil.
+// limitEpoch calls LimitEpoch if r is an EpochLimiter. r may be nil.
 func limitEpoch(r Recording, n uint64) {
 	if l, ok := r.(EpochLimiter); ok {
 		l.LimitEpoch(n)
 	}
 }
 
-// Catcher is a Recorder that can backfill: it fetches the start of a broadcast that it began to
-// record late.
+// Catcher is a Recorder that can backfill a recording. If it began to record a broadcast late, it
+// fetches the missing start from another node.
 type Catcher interface {
-	// Catch adds the segments that precede a media sequence number to a running recording, from
-	// another node that is recording too. The caller retries after an error.
+	// Catch backfills a running recording. It fetches all segments below the given media sequence
+	// number from another node that is also recording the broadcast. The caller retries after an
+	// error.
 	Catch(ctx context.Context, session, node string, before uint64) error
 }
 

@@ -10,8 +10,8 @@ import (
 type Config struct {
 	// Grace is how long a broadcast stays open after its encoder's connection is lost.
 	Grace time.Duration `yaml:"grace"`
-	// Takeover is how long an encoder may be silent before another with the same key can replace
-	// it, so that a dead connection cannot lock out its own encoder.
+	// Takeover is how long an encoder may be silent before another encoder with the same key can
+	// replace it, so that a dead connection cannot lock out its own encoder.
 	Takeover time.Duration `yaml:"takeover"`
 }
 

@@ -6,15 +6,15 @@ import (
 	"shoal/internal/media"
 )
 
-// maxDeficit is the longest pause between two sources that the fallback makes up for. Radio
-// listeners get silence in place of a longer one, which refills their buffers.
+// maxDeficit is the longest pause between two sources for which the fallback compensates by sending
+// extra media. During a longer pause, radio listeners receive silence, which refills their buffers.
 const maxDeficit = 4 * time.Second
 
-// mediaTally measures how much media a source has delivered, and over what period, on the first
-// track that it sent.
+// mediaTally measures how much media a source has delivered and how long the delivery took. It
+// counts only the first track that the source sent.
 type mediaTally struct {
 	track       uint32
-	first, last time.Time // zero before any media
+	first, last time.Time // arrival times of the first and last chunk; zero before any media
 	length      time.Duration
 }
 
@@ -44,8 +44,9 @@ func (s *mediaTally) extend(next mediaTally) {
 }
 
 // MediaDeficit returns how far the media from a stream's earlier sessions has fallen behind real
-// time. Each change of source loses a little, which shrinks a radio receiver's buffer. The fallback
-// sends that much ahead of time, or the buffer would be empty after a few shows.
+// time. Each change of source loses a little media, which shrinks a radio receiver's buffer. The
+// fallback sends the returned amount of extra media in advance; otherwise the buffer would drain
+// after a few shows.
 func (l *Lives) MediaDeficit(id media.LiveID) time.Duration {
 	a := l.findActor(id)
 	if a == nil {
@@ -59,8 +60,9 @@ func (l *Lives) MediaDeficit(id media.LiveID) time.Duration {
 	return min(max(time.Since(a.delivered.first)-a.delivered.length, 0), maxDeficit)
 }
 
-// SetProgram names the scheduled program that a stream's fallback is playing, or "" for none.
-// planned is false if the fallback only replaces a source or a program that is missing.
+// SetProgram records the name of the scheduled program that a stream's fallback is playing, or ""
+// for none. planned is true if the fallback is playing as scheduled, and false if it is filling in
+// for a missing source or program.
 func (l *Lives) SetProgram(id media.LiveID, name string, planned bool) {
 	a := l.findActor(id)
 	if a == nil {

@@ -14,8 +14,8 @@ type Live struct {
 	Name      string // for display and logs
 	Owner     int64  // user ID
 	Permanent bool   // reusable for many broadcasts
-	// NewestWins lets a second encoder replace the current one. Otherwise it is rejected unless the
-	// current one is silent.
+	// NewestWins lets a second encoder replace the current encoder. If it is false, the second
+	// encoder is rejected unless the current encoder is silent.
 	NewestWins bool
 	// Record is set if a recording is needed, for the replay or for rewind (DVR).
 	Record bool
@@ -26,12 +26,14 @@ type Live struct {
 	// Free exempts the stream from the limits on concurrent streams, because the node's operator
 	// configured it.
 	Free bool
-	// RehearsalOf is set if this is the private rehearsal of that stream. ID is then no video's.
+	// RehearsalOf is set if these settings describe a private rehearsal. It holds the ID of the
+	// stream being rehearsed. The ID field of a rehearsal does not belong to any video.
 	RehearsalOf media.LiveID `json:",omitempty"`
 	// Released is set if the owner has chosen Go live for a stream that uses rehearsals. The stream
 	// returns to rehearsal when its broadcast ends.
 	Released bool `json:"-"`
-	// Presenter is set if the key that found the stream is the password of this presenter.
+	// Presenter is the name of the radio presenter whose password was used as the stream key. It is
+	// empty if the ordinary stream key was used.
 	Presenter string `json:"-"`
 }
 
@@ -46,9 +48,10 @@ type Register interface {
 	// ByKey looks up a stream by its key. It returns ErrUnknownKey, or a *Refusal if publishing is
 	// not allowed.
 	ByKey(ctx context.Context, key string) (Live, error)
-	// Begin opens a broadcast with the UUID session. A stream has one broadcast at a time, so if
-	// one is already open, Begin returns that. The result may record less than l requests. Begin
-	// returns a *Refusal if a limit is reached.
+	// Begin opens a broadcast whose UUID is the session argument. A stream has one broadcast at a
+	// time, so if a broadcast is already open, Begin returns that broadcast. The Record and Keep
+	// settings in the result may be more restrictive than those in l. Begin returns a *Refusal if a
+	// limit is reached.
 	Begin(ctx context.Context, l *Live, session string, at time.Time) (open Open, err error)
 	// End closes a broadcast and creates its replay, if one is wanted. The caller retries after an
 	// error.
@@ -67,7 +70,8 @@ type Open struct {
 	Live    Live
 	Start   time.Time
 	Ended   bool // Begin was repeated for a broadcast that has since ended
-	// Previous is the session that rolled over into this one at media sequence number Segment, if any.
+	// Previous is the UUID of the preceding session if this session began with a rollover. Segment
+	// is then the media sequence number at which the rollover happened.
 	Previous string `json:",omitempty"`
 	Segment  uint64 `json:",omitempty"`
 
@@ -91,7 +95,7 @@ type Outcome struct {
 
 // Recorder records broadcasts. It must be safe for concurrent use.
 type Recorder interface {
-	// Record records a stream, starting at the media sequence number from. It appends to the
+	// Record starts recording a stream at the given media sequence number. It appends to the
 	// broadcast's existing recording, if a previous process left one.
 	Record(ctx context.Context, stream *live.Stream, l *Live, session string, from uint64) (Recording, error)
 	// Recover returns what a previous process recorded of a broadcast, or nil if there is nothing.

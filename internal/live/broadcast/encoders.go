@@ -15,9 +15,9 @@ func (l *Lives) Encoders() (all []Request) {
 	return all
 }
 
-// Shed disconnects a stream's source for lack of memory. The broadcast stays open, but
-// Options.HasMemory decides whether a source may resume it. Shed returns false if the stream has no
-// source on this node.
+// Shed disconnects a stream's source for lack of memory. The broadcast stays open, but a source may
+// resume it only if Options.HasMemory returns true. Shed returns false if the stream has no source
+// on this node.
 func (l *Lives) Shed(id media.LiveID) bool {
 	a := l.findActor(id)
 	if a == nil {

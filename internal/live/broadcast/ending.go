@@ -26,8 +26,8 @@ const (
 	reasonEndedByUser   = "organizer" // a user ended it
 )
 
-// schedule replaces the actor's timer with one that runs f after d, unless the node stops first.
-// The caller must hold a.mu.
+// schedule cancels the actor's timer and starts a new timer, which runs f after the delay d unless
+// the node stops first. The caller must hold a.mu.
 func (a *actor) schedule(d time.Duration, f func()) {
 	a.stopTimer()
 	var t *time.Timer
@@ -152,7 +152,7 @@ func (a *actor) commitEnd(ctx context.Context, session string, at time.Time) err
 			uncommitted := a.uncommitted
 			a.mu.Unlock()
 			if uncommitted {
-				return cmp.Or(a.journalEnd(o), err) // its recording will be merged into the other one
+				return cmp.Or(a.journalEnd(o), err) // its recording will be merged into the other node's broadcast
 			}
 			return err
 		}
@@ -199,7 +199,7 @@ func (a *actor) finishWithRetry(ctx context.Context, session string, at time.Tim
 		}
 		a.lives.Log.Warn("failed to finalize recording; retrying", "live", a.liveName(), "error", err)
 		if backoff.Wait(a.lives.workCtx) != nil {
-			return o, err // the next start ends the broadcast
+			return o, err // the broadcast is ended when the node next starts
 		}
 	}
 }
@@ -221,7 +221,7 @@ func (a *actor) finishOrRecover(ctx context.Context, session string) (*Recorded,
 // finishRecording flushes the recording at shutdown. The broadcast stays open.
 func (a *actor) finishRecording(ctx context.Context) {
 	if a.lockTransition(ctx) != nil {
-		return // an end in progress holds a.transition and finishes it
+		return // an end in progress holds a.transition and finishes the recording
 	}
 	defer a.unlockTransition()
 	a.stopRecording(ctx)

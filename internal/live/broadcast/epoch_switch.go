@@ -10,8 +10,8 @@ import (
 // keyframeWait is how long a session waits for a keyframe before it switches epochs at any frame.
 const keyframeWait = 10 * time.Second
 
-// epochSwitch is a pending switch to a new epoch, such as from a provisional claim to the committed
-// one. It happens at the next keyframe, and the encoder does not notice it.
+// epochSwitch is a pending switch to a new epoch, such as from a provisional claim to a committed
+// claim. It happens at the next keyframe, and the encoder does not notice it.
 type epochSwitch struct {
 	epoch media.Epoch
 	at    media.Position
@@ -92,7 +92,8 @@ func (s *Session) track(id uint32) *media.Track {
 	return nil
 }
 
-// maxPosition returns the stream's position, advanced to the claimed one if that is further.
+// maxPosition returns the stream's position, advanced to the claimed position if the claim is
+// further ahead.
 func maxPosition(stream, claimed media.Position) media.Position {
 	if stream.Segment < claimed.Segment {
 		stream.Segment = claimed.Segment

@@ -9,24 +9,27 @@ import (
 )
 
 const (
-	// stallTimeout is how long a connected source may send nothing before it counts as absent, and
-	// startTimeout the same before its first media, which may wait for a keyframe.
+	// stallTimeout is how long a connected source may send nothing before it counts as absent.
+	// startTimeout applies instead until the source has sent its first media, because the source
+	// may be waiting for a keyframe.
 	stallTimeout = 5 * time.Second
 	startTimeout = 15 * time.Second
 	// presenterStallTimeout lets the fallback start before radio listeners get silence.
 	presenterStallTimeout = 3 * time.Second
-	// fallbackGrace is the least time that a fallback has to start after the source has left.
+	// fallbackGrace is the minimum time that a fallback is given to start after the source has
+	// left.
 	fallbackGrace = 10 * time.Second
-	// fallbackSilence is the silence that is reported to other nodes for a fallback. It is long, so
-	// that an encoder on another node replaces the fallback at once.
+	// fallbackSilence is the idle time that this node reports to other nodes while a fallback is
+	// playing. It is long, so that an encoder on another node replaces the fallback at once.
 	fallbackSilence = time.Hour
 )
 
-// ErrFallbackNotNeeded refuses a fallback: the stream has a source, or no open broadcast on this node.
+// ErrFallbackNotNeeded rejects a fallback because the stream already has a source or has no open
+// broadcast on this node.
 var ErrFallbackNotNeeded = errors.New("the stream does not need its fallback")
 
-// IsLocal reports whether this node holds a stream's open broadcast, as its ingest node or in place
-// of one that has failed.
+// IsLocal reports whether this node holds a stream's open broadcast, either as the ingest node or
+// on behalf of a failed ingest node.
 func (l *Lives) IsLocal(id media.LiveID) bool {
 	a := l.findActor(id)
 	return a != nil && a.isOpen()
@@ -44,8 +47,8 @@ func (l *Lives) LocalStreams() (ids []media.LiveID) {
 	return ids
 }
 
-// HasSource reports whether an encoder on this node is sending media. A fallback counts only while it
-// plays what a schedule intends.
+// HasSource reports whether an encoder on this node is sending media. A fallback counts as a source
+// only while it is playing a scheduled program.
 func (l *Lives) HasSource(id media.LiveID) bool {
 	a := l.findActor(id)
 	if a == nil {
@@ -57,8 +60,8 @@ func (l *Lives) HasSource(id media.LiveID) bool {
 	return s != nil && !a.stopped && (!s.request.Fallback || s.planned) && s.hasSentMedia() && !s.stalled()
 }
 
-// NeedsFallback reports whether a stream's broadcast is open on this node and nothing feeds it.
-// A paused broadcast shows its message instead.
+// NeedsFallback reports whether a stream's broadcast is open on this node and nothing feeds it. It
+// returns false for a paused broadcast, which shows the pause message instead of the fallback.
 func (l *Lives) NeedsFallback(id media.LiveID) bool {
 	a := l.findActor(id)
 	if a == nil || !a.isOpen() || a.isPaused() {
@@ -98,8 +101,8 @@ func (a *actor) admitFallback(ctx context.Context) error {
 	return nil
 }
 
-// claimForFallback is like claim, for a fallback, which must never displace an encoder on another
-// node. Without quorum, only the node that already owns the stream may play the fallback.
+// claimForFallback claims the stream for a fallback. A fallback must never displace an encoder on
+// another node. Without quorum, only the node that already owns the stream may play the fallback.
 func (a *actor) claimForFallback(ctx context.Context, c Cluster) (media.Epoch, media.Position, error) {
 	a.mu.Lock()
 	last, standingIn, owner := a.epoch, a.standingIn, a.owner
@@ -108,7 +111,7 @@ func (a *actor) claimForFallback(ctx context.Context, c Cluster) (media.Epoch, m
 		return media.Epoch{}, media.Position{}, ErrFallbackNotNeeded
 	}
 	opts := Terms{May: requireNoEncoders}
-	if last.P == 0 {
+	if last.P == 0 { // the last claim was committed, not provisional
 		opts.Last = &last
 	}
 	e, at, err := c.Take(ctx, a.id, opts)

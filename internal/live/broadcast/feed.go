@@ -20,10 +20,10 @@ const (
 	goLiveTimeout = 5 * time.Second
 )
 
-// Feed is one encoder's connection. It forwards to a Session. If that is a rehearsal, the feed
-// moves to a session of the stream itself at the first keyframe after Go live, without the encoder
-// noticing. It moves back while the broadcast is paused. It has the same concurrency rules as a
-// Session.
+// Feed is one encoder's connection. It forwards media to a Session. If the session belongs to a
+// rehearsal, the feed moves to a session of the public stream at the first keyframe after Go live,
+// without the encoder noticing. While the broadcast is paused, the feed moves back to the
+// rehearsal. A Feed has the same concurrency rules as a Session.
 type Feed struct {
 	lives   *Lives
 	stream  media.LiveID
@@ -63,8 +63,8 @@ func (f *Feed) Unit(u media.Unit) error {
 	return f.session.Load().Unit(u)
 }
 
-// moveIfDue moves between the rehearsal and the broadcast if that is wanted and a decoder can start
-// at u. It returns an error only if the encoder must be disconnected.
+// moveIfDue moves the feed between the rehearsal and the broadcast if a move is pending and a
+// decoder can start at the unit u. It returns an error only if the encoder must be disconnected.
 func (f *Feed) moveIfDue(current *Session, u *media.Unit) error {
 	now := time.Now()
 	if !now.Before(f.nextPoll) {
@@ -85,7 +85,7 @@ func (f *Feed) moveIfDue(current *Session, u *media.Unit) error {
 		return nil
 	case errors.Is(err, ErrKeyInUse), errors.Is(err, ErrStopping), errors.Is(err, errDraining):
 		return err
-	case err != nil && !f.rehearsing: // it must not stay on the air
+	case err != nil && !f.rehearsing: // a paused broadcast must not stay on the air
 		return fmt.Errorf("start break: %w", err)
 	case err != nil:
 		f.lives.Log.Warn("failed to go live; rehearsal continues", "live", current.Name(), "error", err)
@@ -109,8 +109,8 @@ func (f *Feed) moveIfDue(current *Session, u *media.Unit) error {
 	return err
 }
 
-// poll updates f.pendingMove. Only a rehearsal reads the register, so that it cannot hold up a
-// broadcast.
+// poll updates f.pendingMove. The register is read only during a rehearsal, so that a slow read
+// cannot delay a public broadcast.
 func (f *Feed) poll(current *Session, now time.Time) error {
 	var wanted bool
 	if f.rehearsing {
@@ -134,8 +134,9 @@ func (f *Feed) poll(current *Session, now time.Time) error {
 	return nil
 }
 
-// endedDuringBreak reports whether the paused broadcast has ended, for example at its duration limit.
-// Nobody expects the encoder to be public then, so it must not start the next broadcast.
+// endedDuringBreak reports whether the paused broadcast has ended, for example at its duration
+// limit. The user does not expect the encoder's media to be public at that point, so the encoder
+// must not start the next broadcast.
 func (f *Feed) endedDuringBreak() bool {
 	s, _ := f.lives.Get(f.stream)
 	f.onBreak = f.onBreak || s.State.IsOpen() && f.lives.isPaused(s.Session)
@@ -158,8 +159,8 @@ func (a *actor) checkStillOnAir(ctx context.Context, settings *Live, key string)
 	return err
 }
 
-// StreamID returns the ID of the stream that the encoder's key belongs to. During a rehearsal, that
-// is not the ID of the rehearsal.
+// StreamID returns the ID of the stream that the encoder's key belongs to. During a rehearsal, it
+// still returns the ID of the public stream.
 func (f *Feed) StreamID() media.LiveID { return f.stream }
 
 // Begin calls Session.Begin on the current session.
@@ -184,13 +185,15 @@ func (f *Feed) Done() <-chan struct{} { return f.session.Load().Done() }
 // Name returns the stream's name, for logs.
 func (f *Feed) Name() string { return f.session.Load().Name() }
 
-// Resumed reports whether the current session continues an earlier one's broadcast.
+// Resumed reports whether the current session continues a broadcast that an earlier session
+// started.
 func (f *Feed) Resumed() bool { return f.session.Load().Resumed() }
 
 // Reject calls Session.Reject on the current session.
 func (f *Feed) Reject(r vitals.Rejection) { f.session.Load().Reject(r) }
 
-// Announced records what the encoder says that it sends, for the stream's health.
+// Announced records the media properties that the encoder has declared, for the stream's health
+// report.
 func (f *Feed) Announced(a vitals.Announcement) {
 	f.announced = a
 	if s := f.session.Load(); s.closedErr() == nil {

@@ -18,12 +18,12 @@ import (
 // for lack of quorum.
 type journalEntry struct {
 	Open
-	Opened  bool        `json:"opened"` // the register has its start
+	Opened  bool        `json:"opened"` // the start is committed to the register
 	Epoch   media.Epoch `json:"epoch"`  // its last epoch on this node
 	Over    bool        `json:"over"`   // it has ended, and Outcome is valid
 	Outcome Outcome     `json:"outcome"`
-	// Into is the broadcast that this one turned out to be a part of. Only merging the recordings
-	// remains.
+	// Into is set if this broadcast turned out to be part of another broadcast, and holds the other
+	// broadcast's UUID. The only remaining work is then to merge the two recordings.
 	Into string `json:"into,omitempty"`
 }
 

@@ -45,7 +45,7 @@ func (w *watcher) commitJournalAsync(now time.Time) {
 }
 
 // commitJournal commits the ended broadcasts in the journal, oldest first. If id is not "", it
-// commits only that stream's.
+// commits only the broadcasts of that stream.
 func (l *Lives) commitJournal(ctx context.Context, id media.LiveID) error {
 	if len(l.journal.listEnded(id)) == 0 {
 		return nil
@@ -77,15 +77,15 @@ func (l *Lives) commitJournal(ctx context.Context, id media.LiveID) error {
 	return nil
 }
 
-// commitEntry commits an ended broadcast. If it turns out to be a part of another, commitEntry
-// returns that one's UUID.
+// commitEntry commits an ended broadcast. If the broadcast turns out to be part of another
+// broadcast, commitEntry returns the other broadcast's UUID.
 func (l *Lives) commitEntry(ctx context.Context, p *journalEntry) (dst string, err error) {
 	p.Outcome.Epoch, p.Outcome.Rehearsal = p.Epoch, p.Live.RehearsalOf != ""
 	c := l.cluster()
 	if c != nil {
 		timeoutCtx, cancel := context.WithTimeout(ctx, minTakeoverWait)
 		defer cancel()
-		if err := c.Certain(timeoutCtx); err != nil {
+		if err := c.Certain(timeoutCtx); err != nil { // read barrier
 			return "", err
 		}
 	}
@@ -109,8 +109,8 @@ func (l *Lives) commitEntry(ctx context.Context, p *journalEntry) (dst string, e
 }
 
 // openAndEnd commits the start and end of a broadcast that the register does not have. If another
-// broadcast of the stream is open or overlapped with it, openAndEnd returns that one's UUID
-// instead.
+// broadcast of the stream is open or overlaps with p, openAndEnd commits nothing and returns the
+// other broadcast's UUID.
 func (l *Lives) openAndEnd(ctx context.Context, p *journalEntry) (dst string, err error) {
 	if dst, err = l.findMergeTarget(ctx, p); dst != "" || err != nil {
 		return dst, err
@@ -148,7 +148,8 @@ const (
 	refusalBlocked     = "blocked"
 )
 
-// findMergeTarget returns the UUID of the broadcast that p is a part of, or "".
+// findMergeTarget returns the UUID of the broadcast into which p must be merged, or "" if there is
+// none.
 func (l *Lives) findMergeTarget(ctx context.Context, p *journalEntry) (string, error) {
 	open, err := l.Register.ListOpen(ctx)
 	if err != nil {
@@ -166,7 +167,8 @@ func (l *Lives) findMergeTarget(ctx context.Context, p *journalEntry) (string, e
 // merged.
 func (l *Lives) Pending() int { return len(l.journal.list()) }
 
-// IsUncommitted reports whether the cluster has yet to learn of a broadcast's start or end.
+// IsUncommitted reports whether a broadcast's start or end is still in the journal, waiting to be
+// committed.
 func (l *Lives) IsUncommitted(session string) bool {
 	_, ok := l.journal.get(session)
 	return ok
@@ -188,8 +190,8 @@ func (l *Lives) pendingEnd(id media.LiveID) (last journalEntry, ok bool) {
 	return last, ok
 }
 
-// mergeRecording merges a broadcast's recording into that of p.Into, and removes it from the
-// journal.
+// mergeRecording merges a broadcast's recording into the recording of p.Into, and removes the entry
+// p from the journal.
 func (l *Lives) mergeRecording(ctx context.Context, p *journalEntry) error {
 	if j, ok := l.Recorder.(Joiner); ok {
 		if err := j.Join(ctx, p.Session, p.Into); err != nil {
@@ -205,8 +207,8 @@ func (l *Lives) mergeRecording(ctx context.Context, p *journalEntry) error {
 // journal.
 var errEnded = &Refusal{Reason: "ended", Text: "this stream has ended; create a new stream, or a permanent one to reuse its stream key"}
 
-// beginWithoutQuorum resumes the stream's open broadcast without quorum, or starts an uncommitted
-// one.
+// beginWithoutQuorum is used when there is no quorum. It resumes the stream's open broadcast, or
+// starts a new, uncommitted broadcast.
 func (l *Lives) beginWithoutQuorum(ctx context.Context, settings *Live, session string, now time.Time) (open Open, uncommitted bool, err error) {
 	if len(l.journal.listEnded(settings.ID)) > 0 && !settings.Permanent {
 		return Open{}, false, errEnded
@@ -227,7 +229,8 @@ func (l *Lives) beginWithoutQuorum(ctx context.Context, settings *Live, session 
 func (a *actor) resumeUncommitted(p *journalEntry) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	// As for a lost owner's broadcast, the stream must be claimed before it is ended.
+	// This node must claim the stream before it ends the broadcast, just as when it stands in for a
+	// lost owner.
 	a.standingIn, a.owner, a.epoch = a.lives.cluster() != nil, "", media.Epoch{N: p.Epoch.N}
 	a.uncommitted = true
 	a.awaitEncoder(&p.Open)
@@ -240,8 +243,8 @@ func (a *actor) journalUncommitted(o *Open, e media.Epoch) error {
 	return a.lives.journal.put(journalEntry{Open: *o, Epoch: e})
 }
 
-// journalEnd journals the end of the broadcast until there is quorum, so that a new encoder need
-// not wait for that. The caller must hold a.transition.
+// journalEnd journals the end of the broadcast until there is quorum, so that a new encoder does
+// not have to wait for the commit. The caller must hold a.transition.
 func (a *actor) journalEnd(o Outcome) error {
 	a.mu.Lock()
 	p := journalEntry{
@@ -274,7 +277,7 @@ func (a *actor) journalForMerge(ctx context.Context) {
 	a.mu.Lock()
 	a.recording = nil
 	a.mu.Unlock()
-	if err != nil { // the next start recovers it from the journal
+	if err != nil { // the broadcast is recovered from the journal when the node next starts
 		a.lives.Log.Error("failed to hand over recording made without quorum; will retry at next startup",
 			"session", session, "error", err)
 	}

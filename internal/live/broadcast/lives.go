@@ -49,16 +49,17 @@ type Options struct {
 	OnUncommittedEnd func(ctx context.Context, id media.LiveID, session string)
 	// Draining reports whether the node is draining and rejects new encoders. May be nil.
 	Draining func() bool
-	// HasMemory reports whether the node has memory for a new broadcast, or one that Shed has
-	// interrupted. May be nil.
+	// HasMemory reports whether the node has memory to start a new broadcast or to resume a
+	// broadcast that Shed has interrupted. May be nil.
 	HasMemory func(media.LiveID) bool
-	// CanFill reports whether every node knows of fillers (see live.FillerDuration). Until then breaks
-	// get none, because nodes would number the segments after them differently. Nil means yes.
+	// CanFill reports whether every node supports filler segments (see live.FillerDuration). While
+	// it returns false, no fillers are inserted during breaks, because nodes would number the
+	// following segments differently. A nil CanFill counts as true.
 	CanFill func() bool
 	// Shadows relays the streams that this node shadows. May be nil.
 	Shadows Shadows
-	// InUse reports whether another component feeds or needs a stream, which then stays in the hub
-	// after its actor is dropped. May be nil.
+	// InUse reports whether another component feeds or needs a stream. If so, the stream stays in
+	// the hub after its actor is dropped. May be nil.
 	InUse func(media.LiveID) bool
 }
 
@@ -73,8 +74,8 @@ type Lives struct {
 	mu     sync.Mutex
 	actors map[media.LiveID]*actor
 	closed bool
-	// shadowStates holds the other nodes' streams that this one shadows. orphans holds the streams
-	// that no actor or shadow uses any more, and since when.
+	// shadowStates holds the streams of other nodes that this node shadows. orphans maps each
+	// stream that is no longer used by an actor or a shadow to the time at which it became unused.
 	shadowStates map[media.LiveID]*shadowState
 	orphans      map[media.LiveID]time.Time
 
@@ -109,9 +110,9 @@ func New(o Options) *Lives {
 	return l
 }
 
-// Recover resumes the broadcasts that a previous process left open. Each waits for its encoder as
-// if it had just been lost. In a cluster, Recover resumes only those that this node is responsible
-// for. It must be called once, before Publish.
+// Recover resumes the broadcasts that a previous process left open. Each broadcast waits for its
+// encoder as if the encoder had just been lost. In a cluster, Recover resumes only the broadcasts
+// for which this node is responsible. Recover must be called once, before Publish.
 func (l *Lives) Recover(ctx context.Context) error {
 	open, err := l.Register.ListOpen(ctx)
 	if err != nil {
@@ -202,7 +203,8 @@ func (l *Lives) findActor(id media.LiveID) *actor {
 	return l.actors[id]
 }
 
-// dropActor drops an actor, and its stream unless that is still in use.
+// dropActor removes an actor. It also removes the actor's stream from the hub, unless the stream is
+// still in use.
 func (l *Lives) dropActor(a *actor) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -295,8 +297,8 @@ func (l *Lives) End(ctx context.Context, id media.LiveID) error {
 }
 
 // Expel disconnects a stream's encoder, if there is one, for example after its key was revoked. The
-// broadcast waits for another. Expel returns a RemoteNodeError if another node is responsible for
-// the stream.
+// broadcast stays open and waits for another encoder. Expel returns a RemoteNodeError if another
+// node is responsible for the stream.
 func (l *Lives) Expel(ctx context.Context, id media.LiveID) error {
 	a := l.findActor(id)
 	if a == nil || !a.isOpen() {
@@ -311,8 +313,8 @@ func (l *Lives) Expel(ctx context.Context, id media.LiveID) error {
 }
 
 // Close rejects new encoders, disconnects the current ones and finishes the recordings. It waits
-// for ends in progress until ctx is done. Running broadcasts are interrupted, not ended, and resume
-// after a restart.
+// for broadcasts that are already ending, but only until ctx is done. Running broadcasts are
+// interrupted, not ended, and resume after a restart.
 func (l *Lives) Close(ctx context.Context) {
 	l.mu.Lock()
 	l.closed = true

@@ -155,8 +155,8 @@ func (l *Lives) remoteStatus(c Cluster, o *Open, owner Owner) Status {
 	return s
 }
 
-// responsibleNode returns the node that is responsible for a stream's broadcast, or "" if there is
-// none or it is this node.
+// responsibleNode returns the node that is responsible for a stream's broadcast, or "" if no node
+// is responsible or this node is responsible.
 func (l *Lives) responsibleNode(ctx context.Context, id media.LiveID) string {
 	c := l.cluster()
 	if c == nil {
@@ -178,8 +178,8 @@ func (l *Lives) responsibleNode(ctx context.Context, id media.LiveID) string {
 	return ""
 }
 
-// Seen returns a stream's latest epoch and the position at which it would continue, or false if it
-// is not in the hub.
+// Seen returns a stream's latest epoch and the position at which it would continue, which other
+// nodes need before they claim the stream. It returns false if the stream is not in the hub.
 func (l *Lives) Seen(id media.LiveID) (media.Epoch, media.Position, bool) {
 	s, ok := l.Hub.Stream(id)
 	if !ok {
@@ -192,8 +192,8 @@ func (l *Lives) Seen(id media.LiveID) (media.Epoch, media.Position, bool) {
 	return e, s.Position(), true
 }
 
-// Feeding returns how long the stream's encoder on this node has been silent, or false if there is
-// none.
+// Feeding returns how long the stream's encoder on this node has been silent. ok is false if the
+// stream has no encoder on this node.
 func (l *Lives) Feeding(id media.LiveID) (silence time.Duration, ok bool) {
 	a := l.findActor(id)
 	if a == nil {

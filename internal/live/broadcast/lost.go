@@ -7,8 +7,9 @@ import (
 	"shoal/internal/media"
 )
 
-// LostSources lists the streams whose source disappeared from this node without a clean stop, and has
-// not returned to any node. A broadcast that has ended for that reason is listed for endedRetention.
+// LostSources lists the streams whose source disappeared from this node without a clean stop, and
+// has not returned to any node. If the broadcast has ended because of the loss, the stream stays in
+// the list for the duration of endedRetention.
 func (l *Lives) LostSources() (ids []media.LiveID) {
 	l.mu.Lock()
 	actors := slices.Collect(maps.Values(l.actors))

@@ -34,7 +34,8 @@ func (a *actor) reconnectTimeout() time.Duration {
 	return a.lives.Config.Grace
 }
 
-// claim claims the stream for this node, provisionally if there is no quorum and that is allowed.
+// claim claims the stream for this node. Without quorum, it makes a provisional claim if
+// Options.Provisional is set.
 func (a *actor) claim(ctx context.Context, settings *Live, fallback bool) (media.Epoch, media.Position, error) {
 	c := a.lives.cluster()
 	if c == nil {
@@ -66,8 +67,8 @@ func (a *actor) claim(ctx context.Context, settings *Live, fallback bool) (media
 	return e, at, err
 }
 
-// openBroadcast opens a broadcast. Without quorum, it resumes the open one or starts an uncommitted
-// one.
+// openBroadcast opens a broadcast. Without quorum, it resumes the stream's open broadcast or starts
+// an uncommitted broadcast.
 func (l *Lives) openBroadcast(ctx context.Context, settings *Live, now time.Time) (open Open, uncommitted bool, err error) {
 	session := uuid.NewString()
 	defer func() { open.created = open.Session == session }()
@@ -90,9 +91,9 @@ func (l *Lives) openBroadcast(ctx context.Context, settings *Live, now time.Time
 	return l.beginWithoutQuorum(ctx, settings, session, now)
 }
 
-// checkMayEnd checks that this node may end a lost owner's broadcast: no node can reach the owner,
-// no node has an encoder for the stream, and this node wins the claim. The caller must hold
-// a.transition.
+// checkMayEnd checks that this node may end the broadcast of a lost owner. That is allowed only if
+// no node can reach the owner, no node has an encoder for the stream, and this node wins the claim.
+// The caller must hold a.transition.
 func (a *actor) checkMayEnd(ctx context.Context, reason string) error {
 	c := a.lives.cluster()
 	a.mu.Lock()
@@ -150,7 +151,7 @@ func (a *actor) checkOwnership(ctx context.Context) error {
 	var err error
 	switch c := a.lives.cluster(); {
 	case c == nil: // there are no other nodes
-	case epoch.P > 0:
+	case epoch.P > 0: // the claim is provisional
 		err = a.settleEpoch(ctx, c)
 	default:
 		err = a.confirmOwnership(ctx, c, epoch)
@@ -165,7 +166,7 @@ func (a *actor) checkOwnership(ctx context.Context) error {
 func (a *actor) confirmOwnership(ctx context.Context, c Cluster, epoch media.Epoch) error {
 	ctx, cancel := context.WithTimeout(ctx, minTakeoverWait)
 	defer cancel()
-	if err := c.Certain(ctx); err != nil {
+	if err := c.Certain(ctx); err != nil { // read barrier
 		return err
 	}
 	o, err := c.Owner(ctx, a.id)
@@ -175,9 +176,9 @@ func (a *actor) confirmOwnership(ctx context.Context, c Cluster, epoch media.Epo
 	return err
 }
 
-// settleEpoch replaces a provisional claim with a committed one. An active encoder with a committed
-// claim on another node wins, unless the stream has NewestWins and an encoder here. The caller must
-// hold a.transition.
+// settleEpoch replaces a provisional claim with a committed claim. If another node has an active
+// encoder with a committed claim, that node keeps the stream. The exception is a stream with
+// NewestWins that also has an encoder on this node. The caller must hold a.transition.
 func (a *actor) settleEpoch(ctx context.Context, c Cluster) error {
 	a.mu.Lock()
 	settings, running := a.live, a.session != nil && !a.session.request.Fallback
@@ -232,9 +233,10 @@ func (a *actor) commitOpen(ctx context.Context) error {
 	return a.switchBroadcast(ctx, &got, o.Session)
 }
 
-// switchBroadcast leaves the current broadcast (before) and continues under o, or under a new one
-// if o has ended. If the current one was never committed, its recording is merged in later, so that
-// new media does not wait for that. The caller must hold a.transition.
+// switchBroadcast moves the stream from the current broadcast, whose UUID is the last argument, to
+// the broadcast o. If o has ended, it opens a new broadcast instead. If the current broadcast was
+// never committed, its recording is merged later, so that new media does not have to wait for the
+// merge. The caller must hold a.transition.
 func (a *actor) switchBroadcast(ctx context.Context, o *Open, before string) error {
 	ended := o.Ended
 	if ended {

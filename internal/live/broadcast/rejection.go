@@ -8,7 +8,8 @@ import (
 	"shoal/internal/media"
 )
 
-// rejectionRetention is how long a stream that never started keeps showing why.
+// rejectionRetention is how long the reason for a rejection stays visible on a stream that never
+// started.
 const rejectionRetention = time.Hour
 
 // Reject records why the server is about to disconnect the encoder, for the stream's owner.
@@ -41,7 +42,8 @@ func (a *actor) neverStarted(o *Outcome) bool {
 	stream, unused, records := a.stream, a.hadNoMedia, a.live.Record
 	a.mu.Unlock()
 	if stream == nil {
-		// After a restart only the recording can tell, and only if no other node could have it.
+		// After a restart, an empty recording is the only evidence that no media arrived. That
+		// evidence is reliable only if no other node could hold the recording.
 		return records && a.lives.Recorder != nil && a.lives.cluster() == nil
 	}
 	return unused && stream.Info().Init == nil

@@ -16,14 +16,15 @@
 //
 // In a cluster, the node with the latest claim owns the stream. Run watches the claims. It
 // disconnects an encoder whose stream another node has claimed, and shadows the streams that are
-// assigned to this node. If an owner is lost, the shadow (or else the reachable node with the
-// lowest ID) waits for the encoder, and ends the broadcast if it does not return. Handing a stream
-// over, committing a provisional claim, reopening a broadcast and completing a recording each run
-// on their own goroutine. Close waits for all goroutines.
+// assigned to this node. If an owner is lost, the shadow waits for the encoder and ends the
+// broadcast if the encoder does not return. Without a reachable shadow, the reachable node with the
+// lowest ID does this. Handing a stream over, committing a provisional claim, reopening a broadcast
+// and completing a recording each run on their own goroutine. Close waits for all goroutines.
 //
-// A broadcast that starts or ends without quorum is journaled in a file until this process or a
-// later one can commit it. If the stream was live on another node at the same time, or is by then,
-// the two broadcasts and their recordings are merged. Otherwise it becomes a separate broadcast.
+// A broadcast that starts or ends without quorum is journaled in a file until it can be committed,
+// possibly after a restart. If the stream was live on another node at the same time, or is live
+// there at the time of the commit, the two broadcasts and their recordings are merged. Otherwise
+// the journaled broadcast is committed as a separate broadcast.
 package broadcast
 
 import (

@@ -23,8 +23,8 @@ import (
 //  3. One write to the register ends the first session and opens the next.
 //
 // Every segment is on disk at every moment, and the stream itself is not touched. Until step 3
-// succeeds, the second recording is a part of the first session: the Recorder joins the two whenever
-// it resumes or recovers that session.
+// succeeds, the second recording is a part of the first session: the Recorder joins the two
+// recordings whenever it resumes or recovers that session.
 
 const (
 	// rolloverTimeout bounds each wait during a rollover. An encoder cannot connect meanwhile.
@@ -52,7 +52,7 @@ type Split struct {
 type Rollovers interface {
 	// Policy is called for every segment.
 	Policy(context.Context, media.LiveID) (RolloverPolicy, error)
-	// RollOver ends a session with its replay and returns the next. It may be repeated.
+	// RollOver ends a session, creates its replay and returns the next session. It is idempotent.
 	RollOver(context.Context, *Live, *Split) (Open, error)
 }
 
@@ -62,8 +62,8 @@ type Truncater interface {
 	FinishBefore(ctx context.Context, n uint64) (*Recorded, error)
 }
 
-// NextSession returns the UUID of the session that a session rolls over into. It is derived, so that
-// an unfinished rollover can be found after a crash.
+// NextSession returns the UUID of the next session after a rollover. The UUID is derived from the
+// current session's UUID, so that an unfinished rollover can be found after a crash.
 func NextSession(session string) string {
 	const version = 4 // recordings are named only by version 4 UUIDs
 	return uuid.NewHash(sha256.New(), uuid.NameSpaceURL, []byte("shoal:rollover:"+session), version).String()
@@ -102,7 +102,7 @@ func (a *actor) checkRollover() {
 }
 
 // rollOverIfDue starts a rollover if the policy requires one, or retries the commit of a pending
-// one.
+// rollover.
 func (a *actor) rollOverIfDue(ctx context.Context) error {
 	a.mu.Lock()
 	r, stream := a.recording, a.stream
@@ -132,7 +132,7 @@ func (a *actor) rollOverIfDue(ctx context.Context) error {
 	a.mu.Lock()
 	settled := a.recording == r && a.state == Running && !a.stopped && !a.takenOver && !a.uncommitted && a.epoch.P == 0
 	a.mu.Unlock()
-	if !settled || a.isPaused() { // a pause names the session, so a new one would cancel it
+	if !settled || a.isPaused() { // a pause refers to the session UUID, so a rollover would cancel the pause
 		return nil
 	}
 	err := a.checkOwnership(ctx)
@@ -146,8 +146,9 @@ func (a *actor) rollOverIfDue(ctx context.Context) error {
 }
 
 // splitPoint returns the segment that starts the next recording, and whether the rollover is due.
-// It is the newest complete segment that starts with a keyframe, so that renditions that lag behind
-// have finished the one before. Without such a segment in memory, it is the newest complete one.
+// It chooses the newest complete segment that starts with a keyframe. The segment must be complete
+// so that lagging renditions have finished the preceding segment. If no segment in memory starts
+// with a keyframe, it chooses the newest complete segment.
 func splitPoint(stream *live.Stream, p Progress, policy RolloverPolicy) (segment uint64, due bool) {
 	w := stream.Window(media.Main)
 	if w == nil || policy.Length <= 0 {
@@ -170,7 +171,8 @@ func splitPoint(stream *live.Stream, p Progress, policy RolloverPolicy) (segment
 	return segment, tail > 0 && p.Err == nil && (length >= policy.Length || tooLarge)
 }
 
-// split starts the next recording and cuts r off where that one begins. a.transition must be held.
+// split starts the next recording and truncates the current recording r at the segment where the
+// next recording begins. a.transition must be held.
 func (a *actor) split(ctx context.Context, r Recording, stream *live.Stream, policy RolloverPolicy) (*splitRecording, error) {
 	old, ok := r.(Truncater)
 	segment, due := splitPoint(stream, r.Progress(), policy)
@@ -201,7 +203,8 @@ func (a *actor) split(ctx context.Context, r Recording, stream *live.Stream, pol
 	return pending, nil
 }
 
-// awaitFirstSegment waits until r has written a segment or cannot.
+// awaitFirstSegment waits until r has written a segment or reports an error, for at most
+// rolloverTimeout.
 func awaitFirstSegment(ctx context.Context, r Recording) {
 	ctx, cancel := context.WithTimeout(ctx, rolloverTimeout)
 	defer cancel()
@@ -245,8 +248,9 @@ func (a *actor) uncommittedRollover(o *Open) *splitRecording {
 	return nil
 }
 
-// adoptRollover switches to the next session if a rollover whose commit seemed to fail has succeeded.
-// Ending the previous session instead would leave that one open. The caller must hold a.transition.
+// adoptRollover switches to the next session if a rollover whose commit seemed to fail has
+// succeeded. Ending the previous session instead would leave the next session open. The caller must
+// hold a.transition.
 func (a *actor) adoptRollover(ctx context.Context) {
 	a.mu.Lock()
 	_, pending := a.recording.(*splitRecording)
@@ -266,7 +270,8 @@ func (a *actor) adoptRollover(ctx context.Context) {
 }
 
 // finishBeforeNext finishes a shadow's previous recording, and returns the segment at which to
-// start recording o. After a rollover, it cuts where the ingest node did.
+// start recording o. After a rollover, it truncates the previous recording at the same segment as
+// the ingest node.
 func (l *Lives) finishBeforeNext(ctx context.Context, shadow *shadowState, o *Open, stream *live.Stream) (from uint64) {
 	r, ok := shadow.recording.(Truncater)
 	if !ok || shadow.session != o.Previous || shadow.stream != stream {

@@ -61,7 +61,7 @@ type Session struct {
 	bitRateLimiter   windowLimiter
 	alternateLimiter windowLimiter // of the alternate video tracks together
 	nextSegment      uint64        // number of the segment after the last chunk's
-	omitted          media.Omitted // the counts that the claim collected from all nodes
+	omitted          media.Omitted // filler counts that the claim collected from all nodes
 	claimedAt        time.Time     // when the claim began
 	closed           bool          // Close has been called
 	begun            bool          // Begin has been called
@@ -202,8 +202,8 @@ func (s *Session) silence() time.Duration {
 // disconnect closes Done, which tells the protocol's server to drop the encoder.
 func (s *Session) disconnect() { s.expelOnce.Do(func() { close(s.done) }) }
 
-// evict expels the encoder and gives it up to d to flush its last media. Anything later is dropped,
-// because the caller goes on to end the stream or to pass it to another encoder.
+// evict expels the encoder and gives it up to d to flush its last media. Later media is dropped,
+// because the caller is about to end the stream or pass it to another encoder.
 func (s *Session) evict(ctx context.Context, d time.Duration) {
 	s.disconnect()
 	s.wait(ctx, d)

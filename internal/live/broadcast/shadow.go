@@ -22,7 +22,7 @@ type shadowState struct {
 }
 
 // shadowStream relays and records another node's stream, so that its window, sequence numbers and
-// recording survive the loss of that node. epoch is the latest one known to belong to the
+// recording survive the loss of that node. epoch is the latest epoch that is known to belong to the
 // broadcast, or 0 if that is uncertain.
 func (l *Lives) shadowStream(ctx context.Context, o *Open, owner string, epoch uint64) {
 	l.mu.Lock()
@@ -46,7 +46,7 @@ func (l *Lives) shadowStream(ctx context.Context, o *Open, owner string, epoch u
 	l.mu.Lock()
 	old, recording := *shadow, shadow.recording != nil && shadow.session == o.Session && shadow.stream == stream
 	if recording && epoch > 0 {
-		limitEpoch(shadow.recording, epoch) // under the lock, so that it cannot follow a handover
+		limitEpoch(shadow.recording, epoch) // under the lock, so that the limit cannot be set after a handover
 	}
 	l.mu.Unlock()
 	if recording {
@@ -70,7 +70,7 @@ func (l *Lives) shadowStream(ctx context.Context, o *Open, owner string, epoch u
 }
 
 // backfill fetches, in the background, what the owner recorded before this node became the shadow.
-// No other node has that media if the owner is lost.
+// Otherwise that media would be unavailable if the owner were lost.
 func (l *Lives) backfill(shadow *shadowState, session, owner string) {
 	k, ok := l.Recorder.(Catcher)
 	l.mu.Lock()
@@ -133,7 +133,7 @@ func (l *Lives) finishShadowRecording(ctx context.Context, id media.LiveID) {
 	l.finishShadow(ctx, &old)
 }
 
-// pruneShadows stops shadowing all streams that are not in shadowed.
+// pruneShadows stops shadowing every stream that is missing from the given set.
 func (l *Lives) pruneShadows(ctx context.Context, shadowed map[media.LiveID]bool) {
 	l.mu.Lock()
 	stale := map[media.LiveID]*shadowState{}

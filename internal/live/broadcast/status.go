@@ -24,7 +24,8 @@ type Status struct {
 
 	// Fallback reports that the stream is Running without an encoder, on its fallback.
 	Fallback bool
-	// SourceName names the connected presenter, or what the fallback plays. It may be empty.
+	// SourceName is the name of the connected presenter or of the program that the fallback is
+	// playing. It may be empty.
 	SourceName string
 	// DiskFree is how many more bytes the ingest node can record, or nil if that is unknown. It is
 	// set only by remote.Controller.Inspect.

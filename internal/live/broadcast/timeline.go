@@ -13,7 +13,8 @@ import (
 // Resumed reports whether the session continues a broadcast that an earlier session started.
 func (s *Session) Resumed() bool { return s.resumed }
 
-// Flush calls flush, which may add the session's last units even if it has been expelled.
+// Flush calls the given function, which may add final units to the session even if the session has
+// been expelled.
 func (s *Session) Flush(flush func() error) {
 	s.flushing = true
 	if err := flush(); err != nil {
@@ -31,7 +32,7 @@ func timelineEnd(stream *live.Stream) time.Duration {
 	}
 	last := w.Segments[len(w.Segments)-1]
 	end := last.Start + last.Duration
-	// The frame that is presented last may be in the segment before.
+	// The frame that is presented last may be in the previous segment.
 	for _, s := range w.Segments[max(0, len(w.Segments)-2):] {
 		if s.Init != last.Init {
 			continue
@@ -51,8 +52,9 @@ func timelineEnd(stream *live.Stream) time.Duration {
 	return end
 }
 
-// reuseInit gives next the init segments of previous if they configure the same decoders. They
-// could still differ in the declared bit rate, and some players stop at a second init segment.
+// reuseInit copies the init segment data from the previous Init to the next Init if both configure
+// the same decoders. Without the copy, the data could still differ in the declared bit rate, and
+// some players stop when they see a second init segment.
 func reuseInit(next, previous *media.Init) {
 	if previous != nil && slices.EqualFunc(next.Tracks, previous.Tracks, func(a, b media.Track) bool {
 		return a.ID == b.ID && a.Timescale == b.Timescale && a.Width == b.Width &&

@@ -25,8 +25,8 @@ func (l *Lives) cluster() Cluster {
 	return l.Cluster
 }
 
-// Run watches the claims and the open broadcasts until ctx ends. A single node needs it too, if
-// others may join. It must be called once, after Recover.
+// Run watches the claims and the open broadcasts until ctx ends. It must also run on a single node
+// if other nodes may join later. It must be called once, after Recover.
 func (l *Lives) Run(ctx context.Context) error {
 	if l.Cluster == nil {
 		<-ctx.Done()
@@ -58,7 +58,7 @@ type watcher struct {
 	failing           bool
 }
 
-// poll runs the checks that are due, and returns the time until the next.
+// poll runs the checks that are due, and returns the delay until the next poll.
 func (w *watcher) poll(ctx context.Context, c Cluster, now time.Time) time.Duration {
 	actors := w.openActors()
 	for _, a := range actors {
@@ -110,7 +110,7 @@ func (a *actor) hasSession() bool {
 	return a.session != nil
 }
 
-// checkClaim gives the stream up if another node has claimed it with a higher epoch.
+// checkClaim releases the stream if another node has claimed it with a higher epoch.
 func (a *actor) checkClaim(ctx context.Context, c Cluster) {
 	o, err := c.Owner(ctx, a.id)
 	if err != nil {
@@ -132,8 +132,8 @@ func (a *actor) checkClaim(ctx context.Context, c Cluster) {
 	}
 }
 
-// checkAll checks all open broadcasts. due is false if a change of the state triggered it instead
-// of the timer.
+// checkAll checks all open broadcasts. due is true if the timer triggered the check, and false if a
+// change to the replicated state did.
 func (w *watcher) checkAll(ctx context.Context, c Cluster, actors []*actor, due bool) error {
 	var broadcasts []Open
 	if w.emptyIndex == 0 || w.emptyIndex != w.index {
@@ -181,8 +181,8 @@ func (w *watcher) checkAll(ctx context.Context, c Cluster, actors []*actor, due 
 }
 
 // recheckKey disconnects an encoder whose key has been revoked or whose owner has been blocked. It
-// checks after each change of the state, because the node that made the change may not have reached
-// this one.
+// runs after each change to the replicated state, because the node that revoked the key may have
+// been unable to notify this node directly.
 func (w *watcher) recheckKey(ctx context.Context, a *actor) {
 	if a.keyCheckedIndex == w.index {
 		return
@@ -202,8 +202,8 @@ func (w *watcher) recheckKey(ctx context.Context, a *actor) {
 	}
 }
 
-// updateResponsibility takes over a broadcast for which this node has become responsible, or
-// releases one for which it no longer is.
+// updateResponsibility takes over a broadcast if this node has become responsible for it, and
+// releases the broadcast if this node is no longer responsible.
 func (w *watcher) updateResponsibility(o *Open, owner Owner, c Cluster) {
 	responsibleHere := isResponsible(c, owner)
 	a := w.findActor(o.Live.ID)
@@ -221,9 +221,9 @@ func (w *watcher) updateResponsibility(o *Open, owner Owner, c Cluster) {
 // isResponsible reports whether this node is responsible for a stream's open broadcast.
 func isResponsible(c Cluster, o Owner) bool { return responsibleFor(c, o) == c.Self() }
 
-// responsibleFor returns the node that is responsible for a stream's open broadcast: the owner if
-// it is reachable, otherwise the shadow, otherwise the reachable media node with the lowest ID, or
-// "".
+// responsibleFor returns the node that is responsible for a stream's open broadcast. It chooses the
+// first reachable node in this order: the owner, the shadow, and the media node with the lowest ID.
+// It returns "" if no such node is reachable.
 func responsibleFor(c Cluster, o Owner) string {
 	switch {
 	case o.Node != "" && c.Alive(o.Node):
@@ -270,8 +270,8 @@ func (a *actor) takeOver(o *Open, owner Owner, standingIn bool) {
 	a.lives.Log.Info("ingest node lost; waiting for the encoder to reconnect", "live", a.live.Name, "node", owner.Node)
 }
 
-// reconcile brings a local broadcast in line with the state. It settles a provisional claim,
-// commits an uncommitted start, handles an end by another node, and keeps a shadow assigned.
+// reconcile updates a local broadcast to match the replicated state. It settles a provisional
+// claim, commits an uncommitted start, handles an end by another node, and keeps a shadow assigned.
 func (a *actor) reconcile(ctx context.Context, c Cluster, open map[string]bool, due bool) {
 	a.mu.Lock()
 	provisional := a.epoch.P > 0
@@ -296,14 +296,15 @@ func (a *actor) reconcile(ctx context.Context, c Cluster, open map[string]bool, 
 			defer a.clearBusy()
 			ctx, cancel := context.WithTimeout(ctx, minTakeoverWait)
 			defer cancel()
-			if err := c.Tend(ctx, a.id); err != nil && !isQuorumError(err) {
+			if err := c.Tend(ctx, a.id); err != nil && !isQuorumError(err) { // assigns a shadow
 				a.lives.Log.Warn("failed to assign backup node for stream", "error", err)
 			}
 		})
 	}
 }
 
-// trySetBusy sets a.busy, and reports whether it was clear. If so, the caller must clear it again.
+// trySetBusy sets a.busy, and reports whether the flag was previously clear. If it returns true,
+// the caller must call clearBusy later.
 func (a *actor) trySetBusy() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -374,7 +375,7 @@ func (a *actor) reopen(ctx context.Context) error {
 		}
 		if open[i].Live.ID == a.id {
 			if r := a.uncommittedRollover(&open[i]); r != nil {
-				return a.commitRollover(ctx, r) // its first attempt succeeded after all
+				return a.commitRollover(ctx, r) // the first attempt to commit the rollover succeeded after all
 			}
 			return a.switchBroadcast(ctx, &open[i], o.Session)
 		}

@@ -10,7 +10,7 @@ import (
 
 const uplinkSetting = "uplink"
 
-// Uplink is the uplink budget of each node that has none in its configuration.
+// Uplink is the uplink budget of each node that has no budget in its configuration file.
 type Uplink struct {
 	BitRate int64 `json:"bitRate" rule:"required,min=100000,max=1000000000000" doc:"In bit/s."`
 }
@@ -27,7 +27,8 @@ type Report struct {
 	Window           float64 `json:"window" doc:"The longest live window that the memory budget allows, in seconds."`
 }
 
-// UplinkBudget implements Options.Uplink. The instance's setting applies unless configured is positive.
+// UplinkBudget implements Options.Uplink. A positive budget from the node's configuration takes
+// precedence over the instance's setting.
 func UplinkBudget(configured int64, settings *siteconfig.Store) func(context.Context) int64 {
 	stored := siteconfig.Cached[Uplink](settings, uplinkSetting)
 	return func(ctx context.Context) int64 {

@@ -32,8 +32,8 @@ type Options struct {
 	Uplink func(context.Context) int64
 	// InUse returns the bytes of memory in use. The default measures the process.
 	InUse func() int64
-	// Shed disconnects a stream's source, or returns false if it has none on this node. It must
-	// not block.
+	// Shed disconnects a stream's source, or returns false if the stream has no source on this
+	// node. It must not block.
 	Shed func(media.LiveID) bool
 
 	Hub     *live.Hub

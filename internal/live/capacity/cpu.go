@@ -15,8 +15,8 @@ const (
 	// spareLoad is the load up to which these transports are offered to players that could use a
 	// cheaper one.
 	spareLoad = 0.25
-	// spareSessions per core, counting at least two cores, are admitted at any load. So few
-	// sessions cannot be the cause of a high load.
+	// spareSessions per core, counting at least two cores, are admitted at any load. Such a small
+	// number of sessions cannot cause a high load.
 	spareSessions = 2
 	// rampSessions per core are admitted per sample on an idle node, and fewer as the load rises. A
 	// burst of viewers would otherwise be admitted before the load reflected it.
@@ -69,8 +69,8 @@ func (l *Limiter) HasSpareCPU() bool {
 	return l.cpu.hasSpare()
 }
 
-// ReserveCPU admits a WHEP or WebTransport session, which must call release when it ends. optional
-// is set if the client can use a cheaper transport instead.
+// ReserveCPU admits a WHEP or WebTransport session, which must call release when it ends. The
+// argument is true if the client can use a cheaper transport instead.
 func (l *Limiter) ReserveCPU(optional bool) (release func(), ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -3,14 +3,14 @@ package capacity
 import "time"
 
 // meterSamples is the number of samples that are averaged. They span several segments, because
-// players fetch each in a burst.
+// players fetch each segment in a burst.
 const meterSamples = 10
 
 // rateMeter measures the outgoing bit rate over the last meterSamples samples.
 //
-// A new viewer takes that long to show fully in the average, and a crowd can arrive much faster.
-// Each admitted viewer therefore reserves its bit rate, and the reservation fades as the average
-// takes over.
+// A new viewer's traffic takes that many samples to show fully in the average, and a crowd can
+// arrive much faster. Each admitted viewer therefore reserves its bit rate, and the reservation
+// fades as the average takes over.
 type rateMeter struct {
 	rate     int64
 	samples  [meterSamples + 1]sample // newest first

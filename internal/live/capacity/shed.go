@@ -88,7 +88,8 @@ func (l *Limiter) isShed(info live.Info) bool {
 	return ok && info.Init != nil && info.Init.Epoch == s.epoch
 }
 
-// shrinkUnused frees the buffers of shed streams and, if memory is short, those of ended streams.
+// shrinkUnused frees the buffers of shed streams and, if memory is short, also the buffers of ended
+// streams.
 func (l *Limiter) shrinkUnused(overBudget bool) {
 	shed := map[media.LiveID]bool{}
 	for _, s := range l.o.Hub.Streams() {

@@ -75,9 +75,9 @@ func (l *Limiter) fitWindow(all hubUsage) time.Duration {
 	return cfg.Window - time.Duration(cut)*time.Second
 }
 
-// AdmitStream reports whether there is memory for a stream. One that is already running here always
-// fits, so that its encoder can reconnect. A new stream's bit rate is not known yet, and is taken
-// to be the average of the others until it has been measured.
+// AdmitStream reports whether there is memory for a stream. A stream that is already running on
+// this node always fits, so that its encoder can reconnect. A new stream's bit rate is not known
+// yet, and is taken to be the average of the other streams until it has been measured.
 func (l *Limiter) AdmitStream(id media.LiveID) bool {
 	all := l.measureHub()
 	if _, running := all.running[id]; running {
@@ -101,7 +101,7 @@ func (l *Limiter) reserveStream(id media.LiveID, all hubUsage) bool {
 	for other := range l.starting {
 		all.running[other] = assumedUsage
 	}
-	all.ended = 0 // they are released if the memory is needed
+	all.ended = 0 // the buffers of ended streams are freed if the memory is needed
 	if n := int64(len(all.running)); n > 0 {
 		others := l.totalSize(all, 0)
 		need := others / n

@@ -50,7 +50,7 @@ type Selector struct {
 	// ImpliedBy names another setting that turns detection on by default.
 	ImpliedBy string
 
-	index   uint64 // of the state that configs was read from
+	index   uint64 // state index at which configs was read
 	configs map[media.LiveID]setting
 }
 

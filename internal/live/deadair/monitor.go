@@ -47,7 +47,8 @@ type Stream struct {
 type Options struct {
 	// Streams lists the streams that this node monitors.
 	Streams func(context.Context) ([]Stream, error)
-	// Measure returns how much silence ends the given segments, which share their init segment.
+	// Measure returns the audio level of the given segments, including the length of the silence at
+	// their end. The segments share one init segment.
 	Measure func(ctx context.Context, id media.RenditionID, segments []*media.Segment) (Level, error)
 	// Notify informs a stream's owner. It is retried if it fails.
 	Notify  func(context.Context, media.LiveID, Reason) error
@@ -100,7 +101,7 @@ func New(o Options) *Monitor {
 // Run monitors until ctx ends.
 func (m *Monitor) Run(ctx context.Context) error {
 	for range retry.Every(ctx, checkInterval) {
-		if streams, err := m.Streams(ctx); err == nil { // otherwise the last result stands
+		if streams, err := m.Streams(ctx); err == nil { // after an error, keep the previous result
 			m.check(ctx, streams)
 		}
 	}
@@ -167,7 +168,8 @@ func (m *Monitor) diagnose(ctx context.Context, s Stream, st *streamState) Reaso
 	return ""
 }
 
-// sample measures the newest segment. If that is silent, it measures back to the previous sample.
+// sample measures the newest segment. If that segment is silent, it measures all audio since the
+// previous sample.
 func (m *Monitor) sample(ctx context.Context, s Stream, st *streamState, now time.Time) error {
 	since := st.silentSince
 	st.silentSince, st.silentFor = time.Time{}, 0
@@ -200,8 +202,8 @@ func (m *Monitor) sample(ctx context.Context, s Stream, st *streamState, now tim
 	return nil
 }
 
-// newestSegments returns the last complete segments that cover span, as far as they share an init
-// segment.
+// newestSegments returns the last complete segments that cover the given duration. It stops early
+// at a change of init segment.
 func newestSegments(w *live.Window, span time.Duration) (segments []*media.Segment) {
 	if w == nil {
 		return nil

@@ -13,8 +13,8 @@ import (
 // threshold, because a DC offset counts as a low frequency.
 const loudPeak = -30
 
-// sinceLoudMP3 returns how long the segments continue after the last one that has a loud MP3 frame,
-// and whether there is one.
+// sinceLoudMP3 finds the last segment that has a loud MP3 frame, and returns the total duration of
+// the segments after it. ok is false if no segment has a loud frame.
 func sinceLoudMP3(segments []*media.Segment) (quiet time.Duration, ok bool) {
 	for _, s := range slices.Backward(segments) {
 		if hasLoudMP3(s) {

@@ -18,12 +18,12 @@ type Clip struct {
 	Head []Tag
 	// Frames holds the frames in file order. The earliest is at time 0.
 	Frames []Tag
-	// Duration is the length of one loop: that of the longest track, rounded to milliseconds.
-	// Shorter tracks have a gap at the loop point.
+	// Duration is the length of one loop, which is the length of the longest track, rounded to
+	// milliseconds. Shorter tracks have a gap at the loop point.
 	Duration time.Duration
 }
 
-// LoadFLV reads an FLV file, or as much of it as there is if it is truncated. The error wraps
+// LoadFLV reads an FLV file, and keeps the complete tags if the file is truncated. The error wraps
 // ErrFLV or an error from r.
 func LoadFLV(r io.Reader) (*Clip, error) {
 	f, err := newFLVReader(r)

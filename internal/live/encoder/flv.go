@@ -73,9 +73,9 @@ func appendHeader(b []byte, audio, video bool) []byte {
 	return append(b, 'F', 'L', 'V', 1, flags, 0, 0, 0, 9, 0, 0, 0, 0)
 }
 
-// ReadFLV calls each for every tag of an FLV file of any length. It stops at the first error from
-// each and returns it. It returns ErrFLV if the input is not FLV, and io.ErrUnexpectedEOF if it is
-// truncated.
+// ReadFLV calls the given function for every tag of an FLV file of any length. If the function
+// returns an error, ReadFLV stops and returns that error. It returns ErrFLV if the input is not
+// FLV, and io.ErrUnexpectedEOF if it is truncated.
 func ReadFLV(r io.Reader, each func(Tag) error) error {
 	f, err := newFLVReader(r)
 	if err != nil {

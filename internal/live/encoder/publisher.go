@@ -76,8 +76,9 @@ func (p *Publisher) send(c *rtmp.Client, m *marker, k Packet) error {
 	return nil
 }
 
-// pace calls send for each packet when it is due. It returns nil when the packets or ctx end. If
-// closed is closed, it calls send at once, to get the error that explains why.
+// pace calls the send function for each packet when the packet is due. It returns nil when the
+// packets run out or ctx ends. If the given channel signals that the connection has closed, pace
+// sends the next packet at once, so that the resulting error explains why.
 func pace(ctx context.Context, closed <-chan struct{}, src iter.Seq[Packet], send func(Packet) error) error {
 	start := time.Now()
 	timer := time.NewTimer(0)

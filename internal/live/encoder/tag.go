@@ -71,7 +71,8 @@ func (t Tag) IsKeyframe() bool {
 	return t.Type == Video && t.IsFrame() && t.Data[0]>>4&^exHeader == frameKey
 }
 
-// enhancedKind returns the packet type of an Enhanced RTMP tag, looking inside a multitrack one.
+// enhancedKind returns the packet type of an Enhanced RTMP tag, or the inner packet type of a
+// multitrack tag.
 func (t Tag) enhancedKind(multitrack byte) byte {
 	if t.Data[0]&0x0f == multitrack && len(t.Data) > 1 {
 		return t.Data[1] & 0x0f

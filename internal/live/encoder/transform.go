@@ -27,7 +27,7 @@ func (i Interval) Contains(d time.Duration) bool { return d >= i.From && (i.To =
 var Always = Interval{}
 
 // stateful builds a Transform from a function that modifies a packet, or returns false to drop it.
-// start is called once per iteration, so that each has its own state.
+// The outer function is called once per iteration, so that each iteration has its own state.
 func stateful(start func() func(*Packet) bool) Transform {
 	return func(src iter.Seq[Packet]) iter.Seq[Packet] {
 		return func(yield func(Packet) bool) {
@@ -232,8 +232,8 @@ func Until(d time.Duration) Transform {
 }
 
 // Chain concatenates sequences, like an encoder that changes its settings on one connection. Each
-// starts, with its headers, where the previous one ended. All but the last must be finite (see
-// Until).
+// sequence starts with its own headers, at the time where the previous sequence ended. All
+// sequences except the last must be finite (see Until).
 func Chain(seqs ...iter.Seq[Packet]) iter.Seq[Packet] {
 	return func(yield func(Packet) bool) {
 		var base, end Packet

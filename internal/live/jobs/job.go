@@ -17,7 +17,7 @@ import (
 const (
 	minRetryDelay = time.Second
 	maxRetryDelay = 30 * time.Second
-	// A job that was running for stableAfter retries after minRetryDelay again.
+	// If a job has run for stableAfter before it fails, its retry delay is reset to minRetryDelay.
 	stableAfter = 30 * time.Second
 	// maxErrorLength bounds error texts, which can quote remote servers.
 	maxErrorLength = 300
@@ -60,8 +60,8 @@ func (f failure) Unwrap() error { return f.error }
 // Fail attaches a reason such as "unauthorized" to a job's error. The studio translates reasons.
 func Fail(reason string, err error) error { return failure{err, reason} }
 
-// WithReason is like Fail, and uses the key in reasons whose error err wraps. If there is none, it
-// returns err.
+// WithReason is like Fail, but looks up the reason in a map from reasons to sentinel errors. It
+// uses the reason whose sentinel matches err. If no sentinel matches, it returns err unchanged.
 func WithReason(err error, reasons map[string]error) error {
 	for reason, sentinel := range reasons {
 		if errors.Is(err, sentinel) {

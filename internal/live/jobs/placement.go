@@ -40,7 +40,7 @@ func (s *Supervisor) nodeOf(p plan) string {
 	return p.Node
 }
 
-// reassignment moves a setting's jobs to the node to.
+// reassignment moves a setting's jobs to another node.
 type reassignment struct {
 	streamconfig.Entry
 	to string

@@ -22,9 +22,10 @@ const reconcileInterval = 250 * time.Millisecond
 // Spec describes the jobs for one setting, whose stored type is T.
 type Spec[T any] struct {
 	Name string // of the setting
-	// By default a job runs on any one node, and moves if that node fails or is drained.
-	// With OnIngestNode, it runs only during a broadcast (including the reconnect grace period), on
-	// the stream's ingest node. With Node, it runs only on the node whose ID that function returns.
+	// By default a job runs on any one node, and moves if that node fails or is drained. With
+	// OnIngestNode, it runs only during a broadcast (including the reconnect grace period), on the
+	// stream's ingest node. If the Node function is set, the job runs only on the node whose ID the
+	// function returns.
 	OnIngestNode bool
 	Node         func(T) string
 	// Split, if set, divides a setting into named parts. Each part is a separate job, which restarts
@@ -171,7 +172,7 @@ func (s *Supervisor) decode(entries []streamconfig.Entry) (plans []plan) {
 }
 
 // reconcile starts and stops jobs to match the plans. A job that replaces another starts only once
-// the old one has returned. reconcile reports whether there is anything left to supervise.
+// the old job has returned. reconcile reports whether there is anything left to supervise.
 func (s *Supervisor) reconcile(ctx context.Context, wg *sync.WaitGroup, plans []plan) bool {
 	if s.cluster.Quorum() {
 		s.lastQuorum = time.Now()

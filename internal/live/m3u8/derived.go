@@ -21,8 +21,8 @@ func UsesTS(r media.RenditionID, codecs string) bool {
 	return r == media.Main && codecs == "mp4a.40.34"
 }
 
-// Derived is the name of a file in a playlist without parts. The file is either the one that Name
-// identifies, or is generated from that segment:
+// Derived is the name of a file in a playlist without parts. The file is either the stored file
+// that Name identifies, or a file that is generated from that segment:
 //
 //	main-7-123.ts      segment 123 as MPEG-TS
 //	main-7-123_4.mp4   the fourth filler of the break after segment 123
@@ -38,7 +38,7 @@ func ClassicName(r media.RenditionID, s live.MergedSegment) Derived {
 	return Derived{SegmentName(r, s.Epoch, s.First, s.Count), s.Filler, ts}
 }
 
-// IsOriginal reports whether d names a stored file rather than a generated one.
+// IsOriginal reports whether d names a stored file rather than a generated file.
 func (d Derived) IsOriginal() bool { return d.Filler == 0 && !d.TS }
 
 // Append appends the name to dst.
@@ -67,7 +67,8 @@ func ParseDerived(s string) (d Derived, ok bool) {
 			return Derived{}, false
 		}
 	}
-	// A node ID may contain underscores, so only one after the last dash starts a filler's number.
+	// A node ID may contain underscores, so only an underscore after the last dash starts a
+	// filler's number.
 	if at := strings.LastIndexByte(s, '_'); at > strings.LastIndexByte(s, '-') {
 		n, ok := ParseNumber(s[at+1:], math.MaxUint32)
 		if !ok || n == 0 {
@@ -93,7 +94,7 @@ func appendTSSegmentTags(dst []byte, name Derived, s *media.Segment, afterMP4 bo
 }
 
 // appendTSMap ends the effect of an earlier EXT-X-MAP before an MPEG-TS segment. The tag cannot be
-// cancelled, so this one refers to the segment's own program tables.
+// cancelled, so the new tag refers to the segment's own program tables.
 func appendTSMap(dst, uri []byte) []byte {
 	dst = append(append(dst, `#EXT-X-MAP:URI="`...), uri...)
 	dst = appendRange(append(dst, `",BYTERANGE="`...), tsHeaderSize, 0)

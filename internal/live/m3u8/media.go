@@ -86,7 +86,7 @@ func skippable(w *live.Window) int {
 	return n
 }
 
-// append appends the playlist, omitting the first skip segments.
+// append appends the playlist, omitting the given number of segments at the start.
 func (m *MediaPlaylist) append(dst []byte, skip int) []byte {
 	w := m.Window
 	// EXT-X-SKIP needs version 9 (the draft, section 8), and a playlist must declare the same
@@ -144,8 +144,8 @@ func (m *MediaPlaylist) append(dst []byte, skip int) []byte {
 // merged from keyframe to keyframe. It appends nothing and returns false if there is no segment to
 // list yet.
 //
-// A segment is listed only once the next has a part. PeerTube's players look up its hash, possibly
-// on another node, which must have it by then.
+// A segment is listed only once the next segment has a part. PeerTube's players look up its hash,
+// possibly on another node, which must have it by then.
 //
 // The playlist has no fillers, because they end in a discontinuity, at which VLC 3 stops.
 func AppendClassic(dst []byte, w *live.Window) ([]byte, bool) {
@@ -212,13 +212,13 @@ func appendSegmentTags(dst []byte, r media.RenditionID, s *media.Segment, before
 	return dst
 }
 
-// sameInit reports whether two init segments are known to be equal. yt-dlp and VLC 3 stop at a second
-// EXT-X-MAP, so a reconnect must not cause one needlessly.
+// sameInit reports whether two init segments are known to be equal. yt-dlp and VLC 3 stop at a
+// second EXT-X-MAP, so a reconnect must not add that tag needlessly.
 func sameInit(r media.RenditionID, a, b *media.Init) bool {
 	if a.Epoch == b.Epoch && a.Index == b.Index {
 		return true
 	}
-	// A change in any rendition renames the init segments of all (see live.Group).
+	// A change in any rendition renames the init segments of all renditions (see live.Group).
 	for id, data := range a.Data {
 		if other, ok := b.Data[id]; ok && !bytes.Equal(data, other) {
 			return false

@@ -46,7 +46,8 @@ func SegmentName(r media.RenditionID, e media.Epoch, first uint64, count uint32)
 	return Name{SegmentFile, r, e, first, 0}
 }
 
-// Split returns the names of a MergedFile's segments, or else just n.
+// Split returns the names of a MergedFile's segments. For any other kind of file, it returns only
+// n.
 func (n Name) Split() []Name {
 	if n.Sort != MergedFile {
 		return []Name{n}
@@ -59,7 +60,7 @@ func (n Name) Split() []Name {
 }
 
 // Append appends the name to dst. The epoch's node must consist of unreserved URI characters (RFC
-// 3986, section 2.3), and the rendition of letters and digits.
+// 3986, section 2.3), and the rendition must consist of letters and digits.
 func (n Name) Append(dst []byte) []byte {
 	dst = append(dst, n.Rendition...)
 	dst = append(dst, '-')

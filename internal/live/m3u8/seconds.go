@@ -7,7 +7,7 @@ import (
 
 // appendSeconds appends a duration in seconds, truncated to microseconds. Truncation preserves
 // order, so a part never appears longer than PART-TARGET. The dozen or so parts of a segment add up
-// to its EXTINF within as many microseconds.
+// to its EXTINF with an error of at most one microsecond per part.
 func appendSeconds(dst []byte, d time.Duration) []byte {
 	micros := int64(max(d, 0) / time.Microsecond)
 	dst = strconv.AppendInt(dst, micros/1e6, 10)

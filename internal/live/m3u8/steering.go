@@ -27,8 +27,8 @@ func IsPathway(s string) bool {
 
 // AppendSteered appends a multivariant playlist that lists the variants on each pathway. Players
 // that support content steering start with the first pathway, and request the steering manifest
-// from the URI server. Others treat the pathways as redundant streams, in order. There must be at
-// least one pathway, and their IDs must differ.
+// from the given server URI. Other players treat the pathways as redundant streams, in order. There
+// must be at least one pathway, and their IDs must differ.
 func AppendSteered(dst []byte, server string, pathways []Pathway, variants ...Variant) []byte {
 	dst = appendSteering(dst, server, pathways)
 	for i := range pathways {
@@ -54,9 +54,9 @@ func (p *Pathway) append(dst []byte) []byte {
 	return append(dst, '"')
 }
 
-// AppendPathways converts the output of AppendMultivariant, possibly from another node, to that of
-// AppendSteered. It appends nothing and returns false for any other text, or if a variant's URI is
-// not in the playlist's directory.
+// AppendPathways converts the output of AppendMultivariant, possibly from another node, to the
+// format that AppendSteered writes. It appends nothing and returns false for any other text, or if
+// a variant's URI is not in the playlist's directory.
 func AppendPathways(dst, playlist []byte, server string, pathways []Pathway) ([]byte, bool) {
 	variants, ok := bytes.CutPrefix(playlist, []byte(multivariantHead))
 	if !ok || len(variants) == 0 {

@@ -14,7 +14,8 @@ type File struct {
 	URI      string
 	InitSize int64 // size of the init segment at the start of the file
 	Segments []FileSegment
-	// InitURI, if set, is the file that has the init segment, which this one then lacks.
+	// InitURI, if set, is the URI of another file that holds the init segment. This file then has
+	// no init segment of its own.
 	InitURI string
 	// SameInit reports that the init segment equals that of the previous file.
 	SameInit bool
@@ -60,7 +61,8 @@ type FileSegment struct {
 
 // AppendVOD appends the media playlist of a finished recording, with its files in order. It skips
 // files without segments. If no segment has media, it appends nothing and returns false. The target
-// duration is at least longest, so that all renditions can have the same one.
+// duration is at least the given duration, so that all renditions can have the same target
+// duration.
 func AppendVOD(dst []byte, files []File, longest time.Duration) ([]byte, bool) {
 	// EXT-X-MAP needs version 6 and EXT-X-GAP version 8 (Apple, "About the EXT-X-VERSION tag").
 	// Players reject versions that they do not know, so declare the lowest possible (the draft,

@@ -19,7 +19,8 @@ const resendInterval = 10 * time.Second
 
 var service = rpc.Service{Name: Service, Timeout: 2 * time.Second, MaxSize: 64 << 10}
 
-// update carries a new title to the ingest node, or the history from it.
+// update carries a new title to the ingest node, or the history from the ingest node to the other
+// nodes.
 type update struct {
 	Stream  media.LiveID `json:"stream"`
 	Title   *string      `json:"title,omitempty"`
@@ -46,7 +47,8 @@ func (s *Store) Run(ctx context.Context) error {
 	}
 }
 
-// sweep drops the streams that have ended, and returns an update for each that this node ingests.
+// sweep drops the streams that have ended, and returns an update for each stream that this node
+// ingests.
 func (s *Store) sweep() (updates []update) {
 	s.mu.Lock()
 	streams := maps.Clone(s.streams)

@@ -34,7 +34,7 @@ type Title struct {
 // history is the state of one stream. It is replaced, never modified.
 type history struct {
 	Broadcast string  `json:"broadcast"`
-	Version   int64   `json:"version"` // the greater one wins
+	Version   int64   `json:"version"` // the history with the higher version wins
 	Current   string  `json:"current"`
 	Recent    []Title `json:"recent"` // newest first
 }
@@ -71,8 +71,9 @@ func New(o Options) *Store {
 }
 
 // Begin clears the current title when an encoder connects to this node. For a new broadcast, which
-// may be more public than the last, it also clears the recent titles. An encoder that continues from
-// its rehearsal keeps its current title, but not the earlier ones. Begin does not block.
+// may have a less restrictive privacy setting than the previous broadcast, it also clears the
+// recent titles. An encoder that continues from its rehearsal keeps its current title, but not its
+// earlier titles. Begin does not block.
 func (s *Store) Begin(id media.LiveID, broadcast string, fromRehearsal bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -97,8 +98,8 @@ func (s *Store) Set(id media.LiveID, text string) {
 	s.enqueue(update{Stream: id, Title: &text})
 }
 
-// Get returns the current title, and the recent ones with the newest first. The current title, if
-// there is one, is also the first of those. The caller must not modify the slice.
+// Get returns the current title, and the recent titles with the newest first. If there is a current
+// title, it is also the first of the recent titles. The caller must not modify the slice.
 func (s *Store) Get(id media.LiveID) (current string, recent []Title) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -146,8 +147,8 @@ func cleanTitle(text string) string {
 	return strings.TrimSpace(string(runes[:min(len(runes), MaxLength)]))
 }
 
-// OnAir reports whether a stream is live. The titles of one that has ended stay in the store for up
-// to 20 s, and must not be shown.
+// OnAir reports whether a stream is live. The titles of a stream that has ended stay in the store
+// for up to 20 s, and must not be shown.
 func (s *Store) OnAir(id media.LiveID) bool {
 	_, live := s.opts.Owner(id)
 	return live

@@ -9,8 +9,8 @@ const (
 	// A rate of earlyExcess times the limit is reported after only earlySpan seconds, so that the
 	// warning appears before the encoder is disconnected.
 	earlySpan, earlyExcess = 2, 1.5
-	// The usual bit rate is the median of the last usualSpan seconds, and needs at least
-	// minUsualSpan.
+	// The usual bit rate is the median of the last usualSpan seconds. It is computed only if there
+	// are at least minUsualSpan seconds of data.
 	usualSpan, minUsualSpan = 60, 20
 	// collapseSpan is the number of seconds for which the bit rate must be low.
 	collapseSpan = 3
@@ -19,7 +19,7 @@ const (
 	collapseRatio, recoveryRatio = 0.4, 0.6
 	// minCollapseRate is the lowest usual rate, in bit/s, for which a collapse is reported.
 	minCollapseRate = 32_000
-	// newNormalSeconds is the number of seconds after which a low rate becomes the usual one.
+	// newNormalSeconds is the number of seconds after which a low rate becomes the new usual rate.
 	newNormalSeconds = 120
 	// lateMillis is how far media time must fall behind, in milliseconds, for frames to count as
 	// late.
@@ -56,7 +56,7 @@ type collapseDetector struct {
 }
 
 // update reports whether the bit rate has collapsed as of the open second, and returns the current
-// and usual rates. first is the first whole second since the encoder connected.
+// and usual rates. The last argument is the first whole second since the encoder connected.
 func (d *collapseDetector) update(s *secondRing, first int64) (low bool, actual, usual float64) {
 	actual = float64(s.sum(collapseSpan).bytes) * 8 / collapseSpan
 	if d.usual > 0 {

@@ -9,11 +9,12 @@ const (
 	missingRatio, missingSeconds, severeMissingRatio = 0.01, 3, 0.10
 	// The frame rate is variable if more than a fifth of the frame intervals are irregular.
 	irregularRatio = 0.2
-	// oddRatio is the share of intervals that are not multiples of the usual one, above which the
-	// cause is a variable frame rate rather than missing frames.
+	// oddRatio is the share of intervals that are not multiples of the usual interval. Above this
+	// share, irregular intervals are attributed to a variable frame rate rather than to missing
+	// frames.
 	oddRatio = 0.1
-	// nearLimit is the fraction of the bit rate limit that counts as close to it. limitHysteresis
-	// is the hysteresis.
+	// nearLimit is the fraction of the bit rate limit that counts as close to it. While a finding
+	// about the limit is active, its threshold is lowered by limitHysteresis.
 	nearLimit, limitHysteresis = 0.85, 0.05
 	// maxReorderMillis is the acceptable reordering delay in milliseconds. x264's default of three
 	// B-frames in a pyramid takes 208 ms at 24 fps.

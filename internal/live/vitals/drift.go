@@ -13,7 +13,7 @@ const (
 )
 
 // drift compares media time with elapsed time, up to the open second, for a run that started in the
-// second start. It returns the difference in milliseconds and in percent, positive if media time is
+// given second. It returns the difference in milliseconds and in percent, positive if media time is
 // ahead. ok is false if there is too little data.
 func (s *secondRing) drift(start int64) (ms, percent float64, ok bool) {
 	n := min(s.last-start-warmupSeconds+1, driftSpan)

@@ -72,8 +72,9 @@ type Finding struct {
 // rule defines when a finding is raised and cleared.
 type rule struct {
 	code string
-	// raiseAfter is the number of consecutive seconds for which the condition must hold, and
-	// clearAfter the number for which it must not. Many conditions already cover several seconds.
+	// raiseAfter is the number of consecutive seconds for which the condition must hold before the
+	// finding is raised. clearAfter is the number of consecutive seconds for which it must be
+	// absent before the finding is cleared. Many conditions already cover several seconds.
 	raiseAfter, clearAfter int
 	values                 []string // names of the finding's values, in order
 	severity               func(values [3]float64) Severity

@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	// openGOPSpan is how long an open GOP is reported. Encoders mix open and closed ones.
+	// openGOPSpan is how long an open GOP is reported. Encoders mix open and closed GOPs.
 	openGOPSpan = time.Minute
 	// sparseInterval is the time between frames that counts as less than 1 fps, allowing for jitter.
 	sparseInterval = 1300 * time.Millisecond
@@ -102,8 +102,8 @@ func (m *Monitor) checkFormat() {
 	m.evaluate(codecOpus, uses(&m.run.audio, "Opus"))
 	m.evaluate(codecMP3, uses(&m.run.audio, "MP3"))
 
-	// One long interval is a pause or a network stall. Two in a row, counting the current one, are
-	// a low frame rate.
+	// One long interval is a pause or a network stall. Two long intervals in a row, counting the
+	// current interval, indicate a low frame rate.
 	waiting := m.secondEnd() - m.run.lastVideo
 	sparse := f.intervals[0] > sparseInterval && max(f.intervals[1], waiting) > sparseInterval
 	m.evaluate(frameRateLow, sparse && waiting < 3*f.intervals[0], f.intervals[0].Seconds())

@@ -6,10 +6,10 @@ import (
 )
 
 const (
-	// intervalSamples is the number of frame intervals from which the usual one is computed, about
-	// a second's worth.
+	// intervalSamples is the number of frame intervals from which the usual interval is computed,
+	// about a second's worth.
 	intervalSamples = 32
-	// minIntervalSamples is the minimum number of intervals for that.
+	// minIntervalSamples is the minimum number of intervals that this computation needs.
 	minIntervalSamples = 8
 	// longKeyframeInterval is the keyframe interval above which the cutter starts segments without
 	// a keyframe, plus a tolerance for timestamps rounded to milliseconds.
@@ -49,7 +49,7 @@ func (t *frameTiming) begin(timescale uint32) {
 	t.timescale = int64(timescale)
 }
 
-// add records a frame that arrived in the second at.
+// add records a frame that arrived in the given second.
 func (t *frameTiming) add(dts int64, independent bool, at int64) {
 	if t.hasPrevious {
 		d := dts - t.dts
@@ -129,7 +129,7 @@ func (t *frameTiming) isRegular(d int64) bool {
 	return off <= t.tolerance() && off >= -t.tolerance()
 }
 
-// isSteady reports whether nearly all recent intervals match the usual one.
+// isSteady reports whether nearly all recent intervals match the usual interval.
 func (t *frameTiming) isSteady() bool {
 	samples, n := min(t.count, intervalSamples/2), 0
 	for i := range samples {

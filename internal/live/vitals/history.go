@@ -23,8 +23,8 @@ func (m *Monitor) ClearHistory() {
 	m.history = nil
 }
 
-// addToHistory adds a finding that has just been raised. It replaces the slice, which reports
-// share.
+// addToHistory adds a finding that has just been raised. It replaces the history slice instead of
+// modifying it, because earlier Report values share the slice.
 func (m *Monitor) addToHistory(f Finding) {
 	if f.Severity == Info {
 		return

@@ -63,7 +63,8 @@ func (m *Monitor) Reject(r Rejection, at time.Time) {
 	m.rejection = f
 }
 
-// RejectionText describes why the last encoder was rejected. It is empty if it was not.
+// RejectionText describes why the last encoder was rejected. It returns "" if the last encoder was
+// not rejected.
 func (m *Monitor) RejectionText() string {
 	m.mu.Lock()
 	defer m.mu.Unlock()

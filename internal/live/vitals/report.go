@@ -26,7 +26,8 @@ type Report struct {
 	BitRate   int     // in bit/s, averaged over the last 5 s
 	Limit     int     // in bit/s; 0 for no limit
 	FrameRate float64 // frames per second; 0 if unknown
-	// the last keyframe interval, or longer if one is overdue; 0 if unknown
+	// the last keyframe interval, or the time since the last keyframe if that is longer; 0 if
+	// unknown
 	KeyInterval time.Duration
 }
 

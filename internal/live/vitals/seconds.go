@@ -74,8 +74,8 @@ type totals struct {
 	reorder                                                int // the maximum
 }
 
-// maxLead returns the maximum lead of n seconds starting at from, or noLead if nothing arrived in
-// them.
+// maxLead returns the maximum lead of the n seconds that begin at the given second, or noLead if
+// nothing arrived in them.
 func (s *secondRing) maxLead(from, n int64) int32 {
 	highest := int32(noLead)
 	for i := from; i < from+n; i++ {
@@ -84,5 +84,5 @@ func (s *secondRing) maxLead(from, n int64) int32 {
 	return highest
 }
 
-// addSaturating adds more to n, saturating at the maximum.
+// addSaturating increases *n by the given amount, but not beyond math.MaxUint16.
 func addSaturating(n *uint16, more int) { *n = uint16(min(int(*n)+more, math.MaxUint16)) }

@@ -9,7 +9,8 @@ import (
 type Config struct {
 	// Reserve is the number of bytes to leave free, so that the database always has room.
 	Reserve int64 `yaml:"reserve_bytes"`
-	// ReservePercent is the same as a percentage of the disk. The larger of the two applies.
+	// ReservePercent is the space to leave free, as a percentage of the disk. The larger of Reserve
+	// and ReservePercent applies.
 	ReservePercent float64 `yaml:"reserve_percent"`
 }
 

@@ -8,8 +8,8 @@ type Disk struct {
 	Err         error // why the space is unknown; recording continues in that case
 }
 
-// maxHeadroom is the most free space that is kept above the disk's reserve for running broadcasts.
-// It holds several minutes of any stream.
+// maxHeadroom is the maximum amount of free space that is kept above the disk's reserve for running
+// broadcasts. It holds several minutes of any stream.
 const maxHeadroom = 1 << 30
 
 // Spare returns the free space beyond the reserve and the headroom for running broadcasts. If it is

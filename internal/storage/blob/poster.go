@@ -26,8 +26,8 @@ const (
 )
 
 const (
-	// keptPosters is the number of versions kept: the newest, and the previous one for pages that
-	// still refer to it.
+	// keptPosters is the number of versions kept: the newest version, and the previous version for
+	// pages that still refer to it.
 	keptPosters   = 2
 	maxPosterSize = 4 << 20
 	posterExt     = ".jpg"

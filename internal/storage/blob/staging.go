@@ -11,9 +11,9 @@ import (
 	"shoal/internal/sys/atomicfile"
 )
 
-// Create calls write to fill a temporary directory, and renames that to become the session's
-// recording, which must not exist yet. If write fails, the directory is removed; after a crash,
-// Open removes it.
+// Create creates a session's recording, which must not exist yet. It calls the write function to
+// fill a temporary directory, and then renames that directory into place. If writing fails, Create
+// removes the temporary directory. After a crash, Open removes it.
 func (s *Store) Create(session string, write func(dir string) error) error {
 	dir, err := s.Recording(session)
 	if err != nil {

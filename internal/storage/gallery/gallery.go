@@ -1,6 +1,6 @@
-// Package gallery manages video thumbnails. It captures one when a stream goes live or a replay is
-// created, stores those that users upload, and serves them. A video without one gets a title card,
-// drawn on demand.
+// Package gallery manages video thumbnails. It captures a frame when a stream goes live or a replay
+// is created, stores the images that users upload, and serves both kinds. A video without a
+// thumbnail gets a title card, which is drawn on demand.
 //
 // Run captures thumbnails one at a time. A failure does not affect the stream. Package
 // internal/media/poster does the image processing.
@@ -34,7 +34,8 @@ const (
 	// cardCacheSize is the number of cached title cards, at about 40 KB each. It covers several
 	// pages of a list.
 	cardCacheSize = 128
-	// recheckInterval is how often running streams that are not public are checked for a change.
+	// recheckInterval is how often the gallery checks whether a running, non-public stream has
+	// become public.
 	recheckInterval = 2 * time.Second
 )
 
@@ -91,12 +92,12 @@ func New(c Catalog, s Store, streams Streams, clips Clips, box *sandbox.Sandbox,
 	}
 }
 
-// UseAccent sets the function that returns the colour of title cards, or false for the default. It
-// must be called before Get.
+// UseAccent sets the function that returns the colour of title cards. The function returns false to
+// select the default colour. UseAccent must be called before Get.
 func (g *Gallery) UseAccent(accent func() (color.RGBA, bool)) { g.accent = accent }
 
-// Want queues the capture of a thumbnail for a starting stream or a replay, unless it has one. It
-// does not block.
+// Want queues a thumbnail capture for a starting stream or a replay. The capture is skipped if the
+// video already has a thumbnail. It does not block.
 func (g *Gallery) Want(uuid string) {
 	select {
 	case g.queue <- uuid:
@@ -144,7 +145,8 @@ func (g *Gallery) capture(ctx context.Context, uuid string) (done bool) {
 	return true
 }
 
-// generate makes a frame of a stream or replay its thumbnail, unless the video has one.
+// generate captures a frame from a stream or replay and stores it as the thumbnail, unless the
+// video already has a thumbnail.
 func (g *Gallery) generate(ctx context.Context, uuid string) error {
 	v, err := g.catalog.Video(ctx, uuid)
 	if err != nil || v.Poster != 0 {
@@ -182,7 +184,7 @@ func (g *Gallery) generate(ctx context.Context, uuid string) error {
 		return err
 	}
 	if v.IsLive && v.Access != access {
-		return errNotPublic // the frame may have been broadcast under another privacy
+		return errNotPublic // the frame may have been broadcast under a different privacy setting
 	}
 	if duration > 0 && v.Duration != duration {
 		return g.generate(ctx, uuid) // the frame may have been trimmed away

@@ -24,8 +24,8 @@ func markUploaded(set poster.Set) poster.Set {
 	return set
 }
 
-// IsUploaded reports whether a user chose a video's thumbnail. It is false for a captured frame, and
-// if the origin is unknown.
+// IsUploaded reports whether a user chose a video's thumbnail. It returns false for a captured
+// frame, and also if the origin is unknown.
 func (g *Gallery) IsUploaded(v *catalog.Video) bool {
 	path, err := g.store.Poster(v.UUID, v.Poster, blob.Thumbnail)
 	if err != nil {

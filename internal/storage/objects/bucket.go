@@ -27,7 +27,7 @@ const (
 	stallTimeout = 30 * time.Second
 )
 
-// Bucket is an S3 bucket, or the objects under a prefix in one. It is safe for concurrent use.
+// Bucket is an S3 bucket, or the objects under a prefix in a bucket. It is safe for concurrent use.
 type Bucket struct {
 	core           *minio.Core
 	bucket, prefix string
@@ -214,8 +214,8 @@ func (pr *progressReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// List calls each for every object whose name starts with prefix, in order of name, with its size
-// in bytes. It stops if each returns an error.
+// List calls the given function with the name and size in bytes of every object whose name starts
+// with prefix, in order of name. It stops if the function returns an error.
 func (b *Bucket) List(ctx context.Context, prefix string, each func(name string, size int64) error) error {
 	r := newRequest(ctx)
 	defer r.end()
@@ -238,8 +238,8 @@ func (b *Bucket) List(ctx context.Context, prefix string, each func(name string,
 }
 
 // Remove deletes all objects whose names start with prefix, if there are any, and aborts their
-// multipart uploads. It also deletes their versions, and returns ErrVersionsKept if only that is
-// refused.
+// multipart uploads. It also deletes their versions, and returns ErrVersionsKept if the server
+// deletes the objects but refuses to delete the versions.
 func (b *Bucket) Remove(ctx context.Context, prefix string) error {
 	versionsErr := b.removeVersions(ctx, prefix)
 	if versionsErr != nil && !errors.Is(versionsErr, ErrVersionsKept) {

@@ -20,7 +20,7 @@ type Config struct {
 	PathStyle bool   // put the bucket in the path instead of the host name
 }
 
-// Validate reports all errors in c. Each starts with the name of its key.
+// Validate reports all errors in c. Each error starts with the name of the configuration key.
 func (c Config) Validate() error {
 	if c.Endpoint == "" {
 		if c.Bucket != "" || c.AccessKey != "" || c.SecretKey != "" {

@@ -54,7 +54,8 @@ func (b *Bucket) translateError(ctx context.Context, err error) error {
 	return fmt.Errorf("S3 error: %s", detail)
 }
 
-// quotaMessage recognizes a full bucket on Garage and Backblaze, whose code for it is AccessDenied.
+// quotaMessage recognizes a full bucket on Garage and Backblaze, which report that condition with
+// the code AccessDenied.
 var quotaMessage = regexp.MustCompile(`(?i)quota is reached|storage cap exceeded`)
 
 // classify returns the error that matches a response, or nil.

@@ -27,9 +27,9 @@ const (
 const contentType = "application/octet-stream"
 
 // Put uploads the first size bytes of a source, and returns once the server has confirmed them. A
-// large object is sent in parts, skipping any that remain from an interrupted Put of the same
-// bytes, even in another process. If throttle is not nil, it is called for every 64 KiB or less,
-// and can abort the transfer with an error.
+// large object is sent in parts. Put skips the parts that remain on the server from an interrupted
+// Put of the same bytes, even in another process. If throttle is not nil, it is called for every 64
+// KiB or less, and can abort the transfer with an error.
 func (b *Bucket) Put(ctx context.Context, name string, from io.ReaderAt, size int64, throttle func(ctx context.Context, n int) error) error {
 	p := &upload{Bucket: b, key: b.prefix + name, source: from, size: size, throttle: throttle}
 	p.request = newRequest(ctx)
@@ -64,8 +64,8 @@ type upload struct {
 }
 
 // send uploads whatever is missing and returns the object's expected entity tag. The tag is empty
-// for a multipart upload, because servers compute it in different ways. There, the server checks
-// each part against its Content-MD5.
+// for a multipart upload, because servers compute it in different ways. For a multipart upload, the
+// server instead checks each part against its Content-MD5.
 func (p *upload) send() (tag string, err error) {
 	part := max(p.partSize, (p.size/maxParts+1<<20)>>20<<20)
 	if p.size <= part {
@@ -125,8 +125,8 @@ func (p *upload) body(at, size int64) io.Reader {
 	return &uploadBody{upload: p, src: io.NewSectionReader(p.source, at, size)}
 }
 
-// uploadBody is a rate-limited request body. It is deliberately not seekable, or the library would
-// retry on its own.
+// uploadBody is a rate-limited request body. It is deliberately not seekable, because the library
+// would otherwise retry on its own.
 type uploadBody struct {
 	upload *upload
 	src    *io.SectionReader

@@ -10,13 +10,14 @@ import (
 )
 
 const (
-	// An alternate (see IsAlternate) can be downloaded if it lacks at most maxMissing, or
-	// maxMissingPercent of the main rendition if that is more.
+	// An alternate (see IsAlternate) is offered for download only if little of its media is
+	// missing. The limit is maxMissing, or maxMissingPercent of the main rendition's duration if
+	// that is longer.
 	maxMissing        = 5 * time.Second
 	maxMissingPercent = 2
 
-	// durationTolerance is how much an alternate's segment may differ from the main one in
-	// duration.
+	// durationTolerance is how much an alternate's segment may differ in duration from the main
+	// rendition's segment.
 	durationTolerance = 50 * time.Millisecond
 )
 
@@ -33,7 +34,7 @@ type Quality struct {
 }
 
 // Qualities returns the alternates that are nearly complete, largest first. Downloads are named by
-// height, so each height appears once, and that of the main rendition does not.
+// height, so each height appears only once, and the main rendition's height is excluded.
 func (r *Recording) Qualities() (all []Quality) {
 	main := r.Summary()
 	for _, id := range r.Renditions() {

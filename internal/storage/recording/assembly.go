@@ -96,8 +96,9 @@ func (a *assembly) begin(p *downloadPiece) {
 	}
 }
 
-// addChunk adds a chunk whose samples are at offset src in the file. key reports whether it is a
-// video keyframe, which gets parameter sets if paramSets is true.
+// addChunk adds a chunk whose samples are at offset src in the file. The result is true if the
+// chunk starts with a video keyframe. If paramSets is true, parameter sets are inserted before such
+// a keyframe.
 func (a *assembly) addChunk(c *scannedChunk, src int64, paramSets bool) (key bool, err error) {
 	for i := range a.tracks {
 		t := &a.tracks[i]
@@ -154,8 +155,9 @@ func (a *assembly) write(p *downloadPiece, e *entry) error {
 	return nil
 }
 
-// appendTraf appends the track's traf box, for samples that start at offset at in the assembly. An
-// empty track gets a free box of the same size, so that the total size stays predictable.
+// appendTraf appends the track's traf box, for samples that start at the given offset in the
+// assembly. An empty track gets a free box of the same size, so that the total size stays
+// predictable.
 func (t *assembledTrack) appendTraf(b []byte, p *downloadPiece, at int64) ([]byte, error) {
 	if len(t.samples) == 0 {
 		b = appendBoxHeader(b, trafBytes, "free")

@@ -8,8 +8,9 @@ import (
 // clipSearchSegments is the number of segments that Clip searches for a keyframe.
 const clipSearchSegments = 30
 
-// Clip returns a run's init segment and its first segment, at or after position from, that starts
-// with a keyframe. Both are nil if there is none nearby.
+// Clip returns a run's init segment and one media segment that starts with a keyframe. It picks the
+// first such segment at or after the given position. Both results are nil if there is no keyframe
+// within clipSearchSegments.
 func (r *Recording) Clip(run Run, from int) (init, segment []byte, err error) {
 	segments, err := r.Segments(run, from, min(from+clipSearchSegments, r.Len(run)))
 	if err != nil {

@@ -10,8 +10,8 @@ import (
 const copyStep = 1 << 20
 
 // CopyTo writes the runs of r into a new recording in dir. If r is a section, it must consist of
-// whole runs. It verifies the media, and skips runs with a corrupt index. It calls check after each
-// megabyte, and stops if that returns an error.
+// whole runs. It verifies the media, and skips runs with a corrupt index. It calls the check
+// function after each megabyte, and stops if the function returns an error.
 func (r *Recording) CopyTo(dir string, check func() error) error {
 	runs, _, err := r.Listings()
 	if err != nil {

@@ -46,14 +46,14 @@ func (r *Run) format() (f Format) {
 	return f
 }
 
-// includes reports whether f has the codec of every track that o has.
+// includes reports whether, for every track in o, f has the same codec.
 func (f Format) includes(o Format) bool {
 	return (o.Video == "" || o.Video == f.Video) && (o.Audio == "" || o.Audio == f.Audio)
 }
 
 // Formats returns the formats of the main rendition in order of appearance. There is more than one
-// only if a codec changes. A run with only audio or only video belongs to every format with the
-// same codec for that track.
+// format only if a codec changes. A run with only audio or only video belongs to every format with
+// the same codec for that track.
 func (r *Recording) Formats() (all []Format) {
 	for _, run := range r.Runs(media.Main) {
 		f := run.format()
@@ -72,9 +72,9 @@ func (r *Recording) Formats() (all []Format) {
 	return all
 }
 
-// SourceDuration returns the duration of the main rendition without the stream's fallback (the
-// video that plays while the source is away), and without the runs that belong to the format
-// except, which may be zero.
+// SourceDuration returns the duration of the main rendition's media that came from the stream's
+// source. It leaves out the fallback, which is the video that plays while the source is away. It
+// also leaves out the runs that belong to the given format, which may be the zero Format.
 func (r *Recording) SourceDuration(except Format) (d time.Duration) {
 	for _, run := range r.Runs(media.Main) {
 		if run.Feed != FeedFallback && !except.includes(run.format()) {
@@ -84,8 +84,8 @@ func (r *Recording) SourceDuration(except Format) (d time.Duration) {
 	return d
 }
 
-// selects reports whether a section with this format includes a run. A run of another rendition is
-// included if the main run during which it starts is.
+// selects reports whether a section with this format includes a run. For a run of another
+// rendition, the decision follows the main rendition's run that covers its first segment.
 func (f Format) selects(run *Run, main []Run) bool {
 	if f == (Format{}) {
 		return true

@@ -32,8 +32,9 @@ const hashRecordSize = 2*sha256.Size + crc32.Size
 
 type digest = [sha256.Size]byte
 
-// cacheKey returns the HashCache key of m as it is served: with decode times moved back by shift,
-// and as MPEG-TS if its run uses that.
+// cacheKey returns the HashCache key of m in the form in which m is served. In that form, the shift
+// is subtracted from the decode times, and the media is converted to MPEG-TS if the run uses
+// MPEG-TS.
 func (m Merged) cacheKey(shift time.Duration) digest {
 	var b []byte
 	if ts := m[0].Run.UsesTS(); ts || shift != 0 {
@@ -45,7 +46,8 @@ func (m Merged) cacheKey(shift time.Duration) digest {
 	return sha256.Sum256(b)
 }
 
-// cacheHash appends a record. If that fails, the hash is computed again when it is next needed.
+// cacheHash appends a record to the HashCache file. If the write fails, the hash is computed again
+// when it is next needed.
 func cacheHash(dir string, key, sum digest) {
 	f, err := os.OpenFile(filepath.Join(dir, HashCache), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o640)
 	if err != nil {
@@ -154,7 +156,8 @@ func hashOf(run *Run, media io.Reader) (digest, error) {
 	return digest(state.Sum(nil)), err
 }
 
-// runningHash fills the cache while a run is written, so that no viewer waits for it.
+// runningHash fills the cache while a run is written, so that no viewer has to wait for a hash to
+// be computed.
 type runningHash struct {
 	dir      string
 	segments Merged
@@ -162,8 +165,8 @@ type runningHash struct {
 }
 
 // add is called for each segment that was recorded. hash is the segment's hash state, which add
-// keeps and continues. add reads file only to merge or convert the segment, whose bytes are then in
-// the page cache.
+// keeps and continues. add reads from the file only if the segment must be merged or converted. At
+// that point the segment's bytes are still in the page cache.
 func (r *runningHash) add(s RunSegment, hash hash.Hash, file io.ReaderAt) {
 	if s.Run.UsesTS() && s.Size > 0 {
 		if sum, err := hashOf(s.Run, io.NewSectionReader(file, s.Offset, s.Size)); err == nil {
@@ -202,10 +205,11 @@ func (r *Recording) FillHashCache(ctx context.Context) []byte {
 	return b
 }
 
-// PrepareHashes caches the hashes of a section that the recorder could not have cached: those of
-// segments that are retimed because the start was trimmed, and those of MP3 that an older release
-// recorded. It first drops the hashes for earlier trims. After each segment it sleeps for as long
-// as hashing took, to leave the disk to live streams, and skips media that cannot be read.
+// PrepareHashes caches the hashes of a section that the recorder could not have cached. These are
+// the hashes of segments that are retimed because the start was trimmed, and the hashes of MP3
+// segments that an older release recorded. It first drops the cached hashes for earlier trims. To
+// leave disk bandwidth for live streams, it sleeps after each segment for as long as the hashing
+// took. It skips media that cannot be read.
 func (r *Recording) PrepareHashes(ctx context.Context) error {
 	view, err := r.Retimed()
 	if err != nil || view.shift == 0 && !slices.ContainsFunc(view.Runs(media.Main), func(run Run) bool { return run.UsesTS() }) {
@@ -228,7 +232,8 @@ func (r *Recording) PrepareHashes(ctx context.Context) error {
 			return fmt.Errorf("prune segment hashes: %w", err)
 		}
 	}
-	// A shared state could still list hashes that were dropped, so viewers get a new one from here on.
+	// The shared hashState could still list hashes that were dropped, so later viewers get a new
+	// hashState.
 	whole := r.Whole()
 	whole.mu.Lock()
 	whole.hasher = weak.Pointer[hashState]{}

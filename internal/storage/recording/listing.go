@@ -14,15 +14,15 @@ import (
 // MaxListing is the maximum size of an encoded Listing in bytes. It holds about 200,000 segments.
 const MaxListing = 32 << 20
 
-// Listing is a run's index without its media, from which another node can tell which segments it
-// lacks. It is immutable.
+// Listing is a run's index without its media. Another node uses it to find out which segments are
+// missing from its own replica. It is immutable.
 type Listing struct {
 	Run     Run
 	entries []entry
 }
 
-// Listings reads the indexes of all runs. It skips empty runs, and skips and counts those with a
-// corrupt index.
+// Listings reads the indexes of all runs. It skips empty runs. It also skips runs with a corrupt
+// index, and returns their number.
 func (r *Recording) Listings() (all []Listing, damaged int, err error) {
 	for _, id := range r.Renditions() {
 		for _, run := range r.Runs(id) {
@@ -163,7 +163,7 @@ func truncateRun(dir string, run *Run, n int) (err error) {
 	return os.Truncate(path+mediaExt, e.end())
 }
 
-// readRange reads size bytes at offset at. A short read is ErrDamaged.
+// readRange reads size bytes at the given offset. A short read is ErrDamaged.
 func readRange(f io.ReaderAt, at, size int64) ([]byte, error) {
 	b := make([]byte, size)
 	_, err := f.ReadAt(b, at)

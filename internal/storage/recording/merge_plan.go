@@ -24,8 +24,8 @@ func (p *Piece) Bytes() int64 { return p.Run.InitSize + p.mediaSize() }
 // mediaSize returns the total size of the segments.
 func (p *Piece) mediaSize() int64 { return p.entries[len(p.entries)-1].end() - p.entries[0].Offset }
 
-// SourceOffset maps an offset in the piece's file to one in the source file. n is the number of
-// bytes from there that are contiguous in both.
+// SourceOffset maps an offset in the piece's file to the corresponding offset in the source file. n
+// is the number of bytes after that offset that are contiguous in both files.
 func (p *Piece) SourceOffset(at int64) (offset, n int64) {
 	if at < p.Run.InitSize {
 		return at, p.Run.InitSize - at
@@ -35,7 +35,7 @@ func (p *Piece) SourceOffset(at int64) (offset, n int64) {
 }
 
 // Cut truncates a run to its first N segments, because another replica has a better version of the
-// rest.
+// later segments.
 type Cut struct {
 	Run Run
 	N   int
@@ -58,11 +58,12 @@ func (m *Merge) Bytes() (n int64) {
 	return n
 }
 
-// PlanMerge compares two replicas, and returns the changes that complete the first from the second.
-// It does no I/O.
+// PlanMerge compares two replicas, and returns the changes that complete the local replica with
+// segments from the remote replica. It does no I/O.
 //
 // Segments with the same number are identical on all nodes, except for the last few on a node that
-// crashed, where Repair guessed the boundaries. If they differ, the run with more media wins.
+// crashed, where Repair guessed the boundaries. If two segments with the same number differ, the
+// run with more media wins.
 func PlanMerge(local, remote []Listing) Merge {
 	var m Merge
 	inits := map[Name][2][]runPrefix{}
@@ -98,7 +99,7 @@ type runPrefix struct {
 // end returns the media sequence number after the prefix.
 func (r *runPrefix) end() uint64 { return r.Run.First + uint64(r.n) }
 
-// bytes returns the size of the run's media from position from onward.
+// bytes returns the size of the run's media, starting at the given segment position.
 func (r *runPrefix) bytes(from int) int64 { return r.entries[r.n-1].end() - r.entries[from].Offset }
 
 // planForInit plans the merge for the runs that share one init segment.
@@ -135,8 +136,8 @@ func (m *Merge) planForInit(local, remote []runPrefix) {
 	}
 }
 
-// resolveConflict finds the first segment on which two runs disagree, and ends the run with less
-// remaining media there.
+// resolveConflict finds the first segment that differs between two runs. It then cuts one of the
+// runs at that segment, namely the run that has less media from there on.
 func resolveConflict(local, remote *runPrefix) {
 	for n := max(local.Run.First, remote.Run.First); n < min(local.end(), remote.end()); n++ {
 		i, j := int(n-local.Run.First), int(n-remote.Run.First)
@@ -153,7 +154,8 @@ func resolveConflict(local, remote *runPrefix) {
 	}
 }
 
-// addMissing adds pieces for the segments of f that are neither in local nor already taken.
+// addMissing adds pieces for the segments of the remote run f that are neither in the local runs
+// nor in an earlier piece.
 func (m *Merge) addMissing(local []runPrefix, f *runPrefix, taken map[uint64]bool) {
 	covered := func(n uint64) bool {
 		return taken[n] || slices.ContainsFunc(local, func(h runPrefix) bool { return n >= h.Run.First && n < h.end() })

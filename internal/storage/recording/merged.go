@@ -50,8 +50,8 @@ func (m Merged) Duration() (d time.Duration) {
 	return d
 }
 
-// accepts reports whether s can be appended to m: it follows directly and has no keyframe at its
-// start, and m has room.
+// accepts reports whether s can be appended to m. That requires that m has room, and that s
+// directly follows m and does not start with a keyframe.
 func (m Merged) accepts(s *RunSegment) bool {
 	return m.hasRoom() && !s.Independent && s.Size > 0 && s.Follows(&m[len(m)-1])
 }
@@ -61,9 +61,9 @@ func (m Merged) hasRoom() bool {
 	return len(m) > 0 && len(m) < m3u8.MaxMerged && m[0].Independent && m[0].Size > 0 && m.Size() < maxMergedBytes
 }
 
-// Merged iterates over a rendition from keyframe to keyframe. The boundaries do not depend on how the
-// segments are spread over runs. Each value is valid until the next. An unreadable index yields an
-// error, and the iteration continues with the next run.
+// Merged iterates over a rendition from keyframe to keyframe. The boundaries do not depend on how
+// the segments are spread over runs. Each value is valid only until the next iteration. An
+// unreadable index yields an error, and the iteration continues with the next run.
 func (r *Recording) Merged(id media.RenditionID) iter.Seq2[Merged, error] {
 	return func(yield func(Merged, error) bool) {
 		var m Merged

@@ -190,8 +190,8 @@ type movie struct {
 	tracks     []*outTrack
 }
 
-// addInit merges the next run's init segment into the movie, and maps each of its tracks to a track
-// and sample entry there. The movie has one track per handler type.
+// addInit merges the next run's init segment into the movie, and maps each of the run's tracks to a
+// track and sample entry of the movie. The movie has one track per handler type.
 func (m *movie) addInit(i *movieInit) ([]trackMapping, error) {
 	if m.ftyp == nil {
 		m.ftyp, m.mvhd, m.timescale = bytes.Clone(i.ftyp), bytes.Clone(i.mvhd), i.timescale
@@ -366,7 +366,7 @@ func rewriteBox(b []byte, f func(path string, b box) ([]byte, error)) ([]byte, e
 }
 
 // ticksCeil converts a duration to ticks. It rounds up, so that a run never overlaps the previous
-// one.
+// run.
 func ticksCeil(d time.Duration, timescale uint32) int64 {
 	const second = int64(time.Second)
 	n, ts := int64(d), int64(timescale)

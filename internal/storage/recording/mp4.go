@@ -156,7 +156,7 @@ func (m *MP4) layOut() (media int64, err error) {
 // chooseParamSets decides whether keyframes get in-band parameter sets. Each fragment names its
 // sample entry, but ffmpeg, and therefore Chromium, ignores that. If the video has several sample
 // entries, every keyframe of every run must carry its parameter sets, because after a seek the
-// decoder still has those of its previous position.
+// decoder still has the parameter sets from its previous position.
 func (p *downloadPiece) chooseParamSets() {
 	for _, mapping := range p.mappings {
 		if len(mapping.track.entries) > 1 && mapping.paramSets != nil {
@@ -205,6 +205,6 @@ func (m *MP4) Size() int64 { return m.size }
 // Duration returns the playing time.
 func (m *MP4) Duration() time.Duration { return m.duration }
 
-// Modified returns the time for Last-Modified: the end of the last segment or, for a section, when
-// it was chosen.
+// Modified returns the time for Last-Modified: the end of the last segment. For a section, it
+// returns the time when the section was chosen.
 func (m *MP4) Modified() time.Time { return m.modified }

@@ -21,7 +21,7 @@ const (
 //	main-7-init0      init segment 0 of epoch 7
 //	main-7-init0.57   a later run with the same init segment, starting at segment 57
 //
-// Files with the same name have the same bytes on every node, up to the length of the shorter one.
+// Files with the same name have the same bytes on every node, up to the length of the shorter file.
 type Name struct {
 	Rendition media.RenditionID
 	Epoch     media.Epoch

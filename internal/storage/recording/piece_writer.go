@@ -21,7 +21,7 @@ type PieceWriter struct {
 	received int64 // bytes received so far
 }
 
-// OpenPieceWriter starts or resumes receiving p in the directory staging, which it creates if
+// OpenPieceWriter starts or resumes receiving p in the given staging directory, which it creates if
 // necessary.
 func OpenPieceWriter(staging string, p *Piece) (*PieceWriter, error) {
 	if err := os.MkdirAll(staging, 0o750); err != nil {

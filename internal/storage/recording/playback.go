@@ -15,7 +15,8 @@ type Fragment struct {
 	Init, Data []byte
 }
 
-// FilterListings returns those of a recording's listings whose runs have the section's format.
+// FilterListings returns the listings whose runs have the section's format. The argument must hold
+// all listings of the recording.
 func (s Section) FilterListings(all []Listing) []Listing {
 	var main []Run
 	for i := range all {
@@ -26,9 +27,9 @@ func (s Section) FilterListings(all []Listing) []Listing {
 	return slices.DeleteFunc(slices.Clone(all), func(l Listing) bool { return !s.Format.selects(&l.Run, main) })
 }
 
-// Fragments yields the run's segments in a section, without gaps. read returns bytes of the run's
-// file. An error ends the sequence. The caller must leave out other formats, with
-// Section.FilterListings.
+// Fragments yields those segments of the run that lie in the section, and skips gaps. The read
+// function must return the requested bytes of the run's media file. An error ends the sequence. The
+// caller must leave out other formats, with Section.FilterListings.
 func (l *Listing) Fragments(s Section, read func(offset, size int64) ([]byte, error)) iter.Seq2[Fragment, error] {
 	return func(yield func(Fragment, error) bool) {
 		f := Fragment{StartsRun: true}

@@ -174,7 +174,8 @@ func (r *Reader) openPiece(p *downloadPiece) error {
 	return nil
 }
 
-// seekSegment loads the segment that contains at, an offset from the start of the media.
+// seekSegment loads the segment that contains the given offset, which is counted from the start of
+// the media.
 func (r *Reader) seekSegment(at int64) error {
 	if r.segmentIndex >= 0 && at >= r.segmentOffset && at < r.segmentOffset+r.assembly.size {
 		return nil
@@ -213,13 +214,14 @@ func (r *Reader) seekSegment(at int64) error {
 	return fmt.Errorf("index of %s: no segment contains offset %d: %w", p.run.Name, at, ErrDamaged)
 }
 
-// fill ensures that the buffer contains the byte at offset at of chunk c. It reads ahead through
-// the following chunks while they are close together in the file.
+// fill ensures that the buffer contains the byte at the given offset within chunk c. It reads ahead
+// through the following chunks while they are close together in the file.
 func (r *Reader) fill(c *placedChunk, at int64) error {
 	if skip := c.srcOffset + at - r.bufferOffset; skip >= 0 && skip < int64(len(r.buffer)) {
 		return nil
 	}
-	// Reading across the audio between two video chunks is cheap, but not the reverse.
+	// Reading through the small audio chunks between two video chunks is cheap. Reading through the
+	// video between two audio chunks is not, so the distance is limited.
 	const gap = 4 << 10
 	want := c.size - at
 	end := c.srcOffset + c.size

@@ -36,7 +36,7 @@ type Recording struct {
 }
 
 // Open opens the recording in dir, and fails if the directory cannot be read. It ignores files that
-// are not runs, and indexes without a valid header. Repair reports those.
+// are not runs, and indexes without a valid header. Repair reports such files.
 func Open(dir string) (*Recording, error) {
 	r := &Recording{dir: dir, headers: map[string]Run{}}
 	if err := r.refresh(); err != nil {

@@ -267,7 +267,7 @@ func (o *recoveredSegment) endsBefore(c *trackChunk) bool {
 	return length >= keyframeCutAfter && c.independent || length >= forcedCutAfter
 }
 
-// addChunk appends a chunk, which is at offset at in the media file.
+// addChunk appends a chunk that is stored at the given offset in the media file.
 func (o *recoveredSegment) addChunk(c *trackChunk, at int64) {
 	if o.e.counts.chunks == 0 {
 		o.e.Offset, o.e.minDTS, o.e.maxEnd = at, c.start, c.start+c.length

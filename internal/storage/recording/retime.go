@@ -64,9 +64,9 @@ func (r *Recording) minDTS(run Run) (time.Duration, error) {
 	return first.minDTS, err
 }
 
-// Shift returns what a view from Retimed subtracts from a run's decode times, in whole
+// Shift returns the duration that a view from Retimed subtracts from a run's decode times, in whole
 // milliseconds. If the recorded clock restarted in some epoch, the shift is 0 for that epoch and
-// all later ones.
+// all later epochs.
 func (r *Recording) Shift(run *Run) time.Duration {
 	if r.unshiftedFrom != (media.Epoch{}) && run.Epoch.Compare(r.unshiftedFrom) >= 0 {
 		return 0

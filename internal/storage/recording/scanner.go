@@ -18,8 +18,8 @@ type scannedChunk struct {
 	size     int64 // of moof and mdat
 }
 
-// readChunkHeader reads the header of the chunk at offset at, which must end at or before limit.
-// The error wraps ErrDamaged if there is no complete chunk.
+// readChunkHeader reads the header of the chunk at the given offset. The chunk must end at or
+// before the limit. The error wraps ErrDamaged if there is no complete chunk.
 func (s *scanner) readChunkHeader(at, limit int64) (scannedChunk, error) {
 	const first = 512 // enough for nearly every moof
 	zero := scannedChunk{}

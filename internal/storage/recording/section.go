@@ -36,8 +36,8 @@ func (s Section) Contains(p Position) bool {
 	return s.From.compare(p) <= 0 && (s.To == Position{} || p.compare(s.To) < 0)
 }
 
-// segmentRange returns the positions [from, to) of those among a run's n segments that the section
-// includes.
+// segmentRange returns the positions [from, to) of the segments that the section includes, within a
+// run of n segments.
 func (s Section) segmentRange(run *Run, n int) (from, to int) {
 	before := func(p Position) int {
 		switch c := run.Epoch.Compare(p.Epoch); {
@@ -88,7 +88,7 @@ func (r *Recording) Section(s Section) (*Recording, error) {
 	return view, nil
 }
 
-// cutRun returns the part of a run that s includes, and false if there is none.
+// cutRun returns the part of a run that s includes. ok is false if s includes no part of the run.
 func (r *Recording) cutRun(run Run, s Section) (_ Run, ok bool, err error) {
 	x, err := openIndex(r.dir, &run)
 	if err != nil {

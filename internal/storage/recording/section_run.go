@@ -30,8 +30,8 @@ func (c *runCut) parse(b []byte, i int) (entry, error) {
 	return e, nil
 }
 
-// minDTS returns the lowest decode time of the cut run. The index does not have it, and audio can
-// start before its segment does.
+// minDTS returns the lowest decode time of the cut run. The value has to be read from the media,
+// because the index does not store it and audio can start earlier than its segment.
 func (c *runCut) minDTS(dir string, remote RemoteMedia, name string) (time.Duration, error) {
 	f, err := openMedia(dir, remote, name)
 	if err != nil {

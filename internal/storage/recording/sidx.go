@@ -13,9 +13,9 @@ import (
 const maxReferences = 65535
 
 // sidx is one track's segment index (ISO/IEC 14496-12, section 8.16.3), with which a player seeks
-// without reading the whole file. Every track has one that points to the same offsets, because
-// ffmpeg seeks each track by its own. Only the number of references is computed in advance. The
-// references themselves are generated as they are read.
+// without reading the whole file. Every track has its own sidx box, because ffmpeg seeks each track
+// separately. All of the boxes point to the same offsets. Only the number of references is computed
+// in advance. The references themselves are generated as they are read.
 type sidx struct {
 	track         uint32 // reference_ID
 	timescale     uint32

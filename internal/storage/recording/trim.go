@@ -10,10 +10,10 @@ import (
 	"shoal/internal/media"
 )
 
-// TrimOldest deletes a rendition's oldest runs, as long as the remaining ones last longer than
-// keep. It is for recordings that exist only for rewinding (DVR), and returns the number of bytes
-// freed. It does not compare the dates of different runs, because the clock may have been stepped
-// between them.
+// TrimOldest deletes a rendition's oldest runs, as long as the remaining runs are longer than the
+// duration to keep. It is for recordings that exist only for rewinding (DVR), and returns the
+// number of bytes freed. It does not compare the dates of different runs, because the clock may
+// have been stepped between them.
 func TrimOldest(dir string, id media.RenditionID, keep time.Duration) (int64, error) {
 	r, err := Open(dir)
 	if err != nil {
@@ -21,7 +21,7 @@ func TrimOldest(dir string, id media.RenditionID, keep time.Duration) (int64, er
 	}
 	runs := r.Runs(id)
 	var freed int64
-	first := len(runs) // of those that stay
+	first := len(runs) // index of the first run that is kept
 	for kept := time.Duration(0); first > 0 && kept <= keep; {
 		first--
 		kept += r.runDuration(runs[first])

@@ -9,8 +9,8 @@ import (
 // maxVector is IOV_MAX, the most slices that one system call accepts.
 const maxVector = 1024
 
-// writeVector writes at most maxVector slices consecutively at offset at. The write may be short
-// without an error.
+// writeVector writes at most maxVector slices consecutively, starting at the given offset. The
+// write may be short without an error.
 func writeVector(f *os.File, slices [][]byte, at int64) (n int, err error) {
 	raw, err := f.SyscallConn()
 	if err != nil {

@@ -39,7 +39,7 @@ type Writer struct {
 }
 
 // Create starts a run in dir, which it creates if necessary, and writes the init segment. If there
-// are already runs with the same init segment, the new one gets a higher piece number. The
+// are already runs with the same init segment, the new run gets a higher piece number. The
 // directory entries and the header are on disk when Create returns.
 func Create(dir string, run Run, init []byte) (*Writer, error) {
 	run.InitSize = int64(len(init))
@@ -64,8 +64,8 @@ func Create(dir string, run Run, init []byte) (*Writer, error) {
 	return w, nil
 }
 
-// create creates the run's files, with a piece number above all existing ones, so that the number
-// of a trimmed run is never reused.
+// create creates the run's files, with a piece number above those of all existing runs, so that the
+// number of a trimmed run is never reused.
 func (w *Writer) create(dir string) error {
 	names, err := listRuns(dir)
 	if err != nil {
@@ -82,7 +82,8 @@ func (w *Writer) create(dir string) error {
 	if err != nil {
 		return fmt.Errorf("begin run: %w", err)
 	}
-	// Create the index first, so that media never exists without one, and never overwrite media.
+	// Create the index first, so that media never exists without an index, and never overwrite
+	// media.
 	file, err := os.OpenFile(path+mediaExt, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o640)
 	if err != nil {
 		return errors.Join(fmt.Errorf("begin run: %w", err), index.Close(), os.Remove(index.Name()))

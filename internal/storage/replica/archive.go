@@ -56,8 +56,8 @@ var thumbnailSizes = [...]blob.PosterSize{blob.Preview, blob.Thumbnail}
 // errBackingOff means that requests are backing off after a recent failure.
 var errBackingOff = errors.New("S3 bucket temporarily unavailable")
 
-// thumbnailQueueSize is the size of the thumbnail upload queue. The next audit finds any that did
-// not fit.
+// thumbnailQueueSize is the size of the thumbnail upload queue. The next audit finds the thumbnails
+// that did not fit into the queue.
 const thumbnailQueueSize = 256
 
 // archive holds the S3 bucket and this node's state for uploading to it and reading from it. It is

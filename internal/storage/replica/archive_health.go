@@ -38,7 +38,7 @@ type backoff struct {
 }
 
 // do runs a request and records its result, or returns errBackingOff if op is backing off. Success
-// clears only a read failure; see confirmRecovery for the others.
+// clears only a read failure; confirmRecovery clears write and delete failures.
 func (a *archive) do(ctx context.Context, op operation, f func(context.Context) error) error {
 	if a.backingOff(op) {
 		return errBackingOff

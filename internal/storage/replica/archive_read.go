@@ -34,9 +34,10 @@ const (
 // ErrUnreachable means that a recording is available only from the bucket, which is not responding.
 var ErrUnreachable = errors.New("the S3 bucket that stores the recording is unreachable")
 
-// Open opens a recording for reading. It uses the local replica, unless only the bucket has a
-// complete and reachable one, whose media is then downloaded on demand. It returns blob.ErrNotFound
-// if neither has the recording, and ErrUnreachable if the bucket does not respond.
+// Open opens a recording for reading. It normally uses the local replica. If the bucket has a
+// complete replica and no reachable node does, it uses the bucket's replica and downloads the media
+// on demand. It returns blob.ErrNotFound if neither has the recording, and ErrUnreachable if the
+// bucket does not respond.
 func (c *Manager) Open(session string) (*recording.Recording, error) {
 	at, ok := c.onlyInBucket(session)
 	if !ok {
@@ -55,8 +56,8 @@ func (c *Manager) Open(session string) (*recording.Recording, error) {
 	return nil, fmt.Errorf("%w: %w", ErrUnreachable, err)
 }
 
-// onlyInBucket reports whether the bucket has a complete replica and no reachable node does. at
-// identifies the version of the bucket's replica.
+// onlyInBucket reports whether the bucket has a complete replica and no reachable node does. The
+// returned time identifies the version of the bucket's replica.
 func (c *Manager) onlyInBucket(session string) (at time.Time, ok bool) {
 	if c.archive == nil {
 		return at, false

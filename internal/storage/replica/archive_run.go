@@ -101,8 +101,8 @@ func (c *Manager) eligibleNodes(ctx context.Context) (ids []string, err error) {
 	return ids, nil
 }
 
-// applyBucketDeletions deletes from the bucket whatever was deleted since the last call, if this
-// node maintains the bucket.
+// applyBucketDeletions removes the objects of all recordings and videos that were deleted since the
+// last call. It does nothing unless this node maintains the bucket.
 func (c *Manager) applyBucketDeletions(ctx context.Context) error {
 	a := c.archive
 	index := c.state.Index()
@@ -221,8 +221,9 @@ func (c *Manager) uploadDue(ctx context.Context, nodes []string) error {
 	return nil
 }
 
-// dueUploads lists the recordings whose replica in the bucket is missing or outdated, and for which
-// this node ranks first among those with a complete replica.
+// dueUploads lists the recordings that this node must upload. A recording qualifies if its replica
+// in the bucket is missing or outdated, and this node ranks first among the nodes with a complete
+// replica.
 func (c *Manager) dueUploads(ctx context.Context, nodes []string) (sessions []string, err error) {
 	for after := ""; ; {
 		batch, err := c.catalog.Recordings(ctx, after, batchSize)

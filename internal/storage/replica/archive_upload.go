@@ -71,8 +71,8 @@ func (c *Manager) uploadRecording(ctx context.Context, session string) error {
 }
 
 // loadManifest returns the bucket's manifest. If the bucket has segments that this node lacks,
-// loadManifest marks the local replica as incomplete and fails, so that it is completed from the
-// bucket before anything there is replaced.
+// loadManifest marks the local replica as incomplete and fails, so that the local replica is
+// completed from the bucket before any object in the bucket is replaced.
 func (c *Manager) loadManifest(ctx context.Context, session string, local []recording.Listing) (*manifest, error) {
 	s := &bucketSource{ctx: ctx, archive: c.archive}
 	remote, err := s.listings(session, local)
@@ -159,7 +159,8 @@ func (c *Manager) putRun(ctx context.Context, session string, o runOutline, l *r
 	return &r, c.archive.put(ctx, indexObject(session, o.Run), index)
 }
 
-// putMedia uploads a run's media, unless it is still there from an attempt that failed later on.
+// putMedia uploads a run's media, unless the bucket still has it from an earlier attempt that
+// failed at a later step.
 func (a *archive) putMedia(ctx context.Context, name string, o runOutline, from io.ReaderAt, size int64, throttle func(context.Context, int) error) error {
 	if a.uploaded[name] == o {
 		found := false

@@ -16,10 +16,10 @@ const backfillTimeout = time.Hour
 // errNoLocalData means that the local recording has no segments to prepend to yet.
 var errNoLocalData = errors.New("no local data for the recording yet")
 
-// Catch backfills the start of a running recording that this node joined late. before is the number
-// of the segment at which it joined. It fetches the earlier segments from node, which is recording
-// too, and stores them as separate runs without changing existing files. After a failure it can be
-// called again, and resumes the transfer.
+// Catch backfills the start of a running recording that this node joined late. The last argument is
+// the number of the segment at which this node joined. Catch fetches the earlier segments from the
+// given node, which is also recording the broadcast. It stores them as separate runs and does not
+// change existing files. After a failure it can be called again, and resumes the transfer.
 func (c *Manager) Catch(ctx context.Context, session, node string, before uint64) error {
 	release, ok := c.reserveBackfill(session)
 	if !ok {
@@ -90,7 +90,7 @@ func (c *Manager) isGrowing(session string) bool {
 	return backfilling || c.store.IsGrowing(session)
 }
 
-// firstSegmentFrom returns the lowest local segment number that is at least the given one.
+// firstSegmentFrom returns the lowest local segment number that is not below the given number.
 func firstSegmentFrom(local []recording.Listing, before uint64) (first uint64, ok bool) {
 	first = math.MaxUint64
 	for i := range local {

@@ -106,8 +106,8 @@ func requestJSON[T any](p *peer, r request, limit int64) (v T, err error) {
 	return v, nil
 }
 
-// listings returns the indexes of the node's runs of a session. It downloads only those that differ
-// from local.
+// listings returns the indexes of the node's runs of a session. It downloads only the indexes that
+// differ from the local listings.
 func (p *peer) listings(session string, local []recording.Listing) ([]recording.Listing, error) {
 	return p.listingsOf(request{Type: requestOutline, Session: session}, local)
 }

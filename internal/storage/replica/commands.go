@@ -14,7 +14,8 @@ import (
 var (
 	// ErrGone means that the recording was deleted, so its replica must not be kept.
 	ErrGone = &state.Refusal{Code: "copy_gone", Text: "This recording was deleted."}
-	// ErrNeeded means that a replica cannot be removed, because another one was lost meanwhile.
+	// ErrNeeded means that a replica cannot be removed, because another replica was lost in the
+	// meantime.
 	ErrNeeded = &state.Refusal{Code: "copy_needed", Text: "This replica cannot be removed because the recording has too few others."}
 )
 
@@ -58,7 +59,7 @@ type putReplica struct {
 	Session string `json:"session"`
 	Node    string `json:"node"`
 	Bytes   int64  `json:"bytes"`
-	Whole   bool   `json:"whole"`
+	Whole   bool   `json:"whole"` // the replica is complete
 }
 
 func (putReplica) Kind() string { return "copies.copy.put/1" }
@@ -80,8 +81,8 @@ func (p putReplica) Apply(tx *state.Tx) (any, error) {
 type dropReplica struct {
 	Session string `json:"session"`
 	Node    string `json:"node"`
-	// Keep lists the holders whose replicas must still be complete, or the result is ErrNeeded. It
-	// is empty if this replica is already lost.
+	// Keep lists the holders whose replicas must still be complete. If any of them is not, the
+	// result is ErrNeeded. Keep is empty if this replica is already lost.
 	Keep []string `json:"keep,omitempty"`
 }
 
@@ -152,8 +153,8 @@ func (c *Manager) isDeleted(ctx context.Context, uuid string) (bool, error) {
 	})
 }
 
-// deletedSince returns the UUIDs deleted at or after since, and the time of the latest, in Unix
-// milliseconds.
+// deletedSince returns the UUIDs that were deleted at or after the given time, and the time of the
+// latest deletion. Both times are in Unix milliseconds.
 func (c *Manager) deletedSince(ctx context.Context, since int64) (all []string, last int64, err error) {
 	last = since
 	err = c.state.Read(ctx, func(q state.Querier) error {

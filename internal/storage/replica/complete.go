@@ -9,7 +9,7 @@ import (
 	"shoal/internal/storage/recording"
 )
 
-// ErrIncomplete means that another node may have segments that this one lacks.
+// ErrIncomplete means that another node may have segments that this node lacks.
 var ErrIncomplete = errors.New("other nodes may have more of the recording")
 
 // OpenComplete is like Open, for a caller that derives new recordings from the result. It returns
@@ -25,8 +25,9 @@ func (c *Manager) OpenComplete(ctx context.Context, session string) (*recording.
 	return c.Open(session)
 }
 
-// IsLost reports whether neither another node nor the bucket has a recording. If none is
-// registered, it asks all nodes, and fails like OpenComplete if it cannot.
+// IsLost reports whether a recording is missing from all other nodes and from the bucket. If no
+// replica is registered, it queries all nodes. Like OpenComplete, it returns an error if any node
+// is offline.
 func (c *Manager) IsLost(ctx context.Context, session string) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
@@ -45,8 +46,8 @@ func (c *Manager) IsLost(ctx context.Context, session string) (bool, error) {
 	return true, nil
 }
 
-// allPeers is like reachablePeers, but fails unless this node stores recordings and reaches all
-// others that do.
+// allPeers is like reachablePeers, but fails unless this node stores recordings and can reach every
+// other node that stores recordings.
 func (c *Manager) allPeers(ctx context.Context) (ids []string, err error) {
 	members, err := c.members(ctx)
 	for _, m := range members {

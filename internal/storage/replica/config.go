@@ -7,8 +7,8 @@ import (
 
 // Config sets the number of replicas and the rate of replication.
 type Config struct {
-	// Copies is the number of replicas of each recording, from 1 to 8, as far as there are enough
-	// nodes.
+	// Copies is the number of replicas of each recording, from 1 to 8. A cluster with fewer nodes
+	// keeps fewer replicas.
 	Copies int `yaml:"copies"`
 	// Rate limits this node's replication transfers, in bytes per second, to leave bandwidth for
 	// viewers. The range is 16 KiB/s to 1 GiB/s.

@@ -6,8 +6,8 @@
 // registered when its broadcast ends, updated when it has been completed from other nodes, and
 // unregistered when it is removed. A running broadcast causes no writes to the state. Missing
 // segments are found by comparing indexes, and are added as further runs (see recording.PlanMerge).
-// A node removes its replica only if enough others are complete and have just confirmed that they
-// contain all of its segments. The last replica is never removed.
+// A node removes its replica only if enough other replicas are complete and their holders have just
+// confirmed that they contain all of its segments. The last replica is never removed.
 //
 // An S3-compatible bucket can be a holder, named "s3". One node uploads each recording, and
 // finishes with a manifest of block checksums. If no node has a recording, any node reads it from

@@ -55,10 +55,10 @@ func downloadSize(rec *recording.Recording) (int64, error) {
 	return m.Size(), nil
 }
 
-// Clip returns an init segment and a segment for a thumbnail: the first that starts with a
-// keyframe, a third of the way into the longest replica. The segment is nil if the recording has no
-// video. Clip returns blob.ErrNotFound if no reachable node has the recording. Requests to other
-// nodes have timeouts.
+// Clip returns an init segment and a media segment from which to capture a thumbnail. It goes a
+// third of the way into the longest replica, and picks the next segment that starts with a
+// keyframe. The segment is nil if the recording has no video. Clip returns blob.ErrNotFound if no
+// reachable node has the recording. Requests to other nodes have timeouts.
 func (m *Movies) Clip(ctx context.Context, session string) (init, segment []byte, err error) {
 	node, _, ok := m.manager.Best(ctx, session)
 	if !ok {

@@ -20,7 +20,7 @@ var ErrAlone = errors.New("no other node can store the recordings and thumbnails
 // drainPollInterval is Drain's polling interval.
 const drainPollInterval = 2 * time.Second
 
-// Remaining counts what a draining node has yet to hand over.
+// Remaining counts the recordings and thumbnails that a draining node must still hand over.
 type Remaining struct {
 	Recordings int
 	Bytes      int64 // of recordings
@@ -31,8 +31,8 @@ type Remaining struct {
 // bucket, and hands the thumbnails to other nodes. The node must already be marked as draining, so
 // that the others fetch their replicas. If progress is not nil, it is called after each count.
 //
-// Drain waits for recordings that are being written, but ignores finished ones that belong to no
-// video. It returns ErrAlone if no node can take over, or the context's error.
+// Drain waits for recordings that are being written, but ignores finished recordings that belong to
+// no video. It returns ErrAlone if no node can take over, or the context's error.
 func (c *Manager) Drain(ctx context.Context, progress func(Remaining)) error {
 	safe, offered := map[string]bool{}, map[thumbnail]bool{}
 	var remaining Remaining
@@ -51,8 +51,8 @@ func (c *Manager) Drain(ctx context.Context, progress func(Remaining)) error {
 	return fmt.Errorf("drain: %d recordings and %d thumbnails are not yet replicated: %w", remaining.Recordings, remaining.Thumbnails, ctx.Err())
 }
 
-// countRemaining counts the recordings and thumbnails that are not yet stored elsewhere. safe and
-// offered remember, across calls, those that are.
+// countRemaining counts the recordings and thumbnails that are not yet stored elsewhere. The two
+// maps remember, across calls, which recordings and thumbnails are already stored elsewhere.
 func (c *Manager) countRemaining(ctx context.Context, safe map[string]bool, offered map[thumbnail]bool) (remaining Remaining, err error) {
 	members, err := c.nodes(ctx)
 	if err != nil {
@@ -84,8 +84,8 @@ func (c *Manager) countRemaining(ctx context.Context, safe map[string]bool, offe
 	return remaining, err
 }
 
-// handOverThumbnails gives each local thumbnail that is not in offered to one of the targets, and
-// returns the number that none accepted.
+// handOverThumbnails hands each local thumbnail to one of the target nodes, unless it was handed
+// over earlier. It returns the number of thumbnails that no target accepted.
 func (c *Manager) handOverThumbnails(ctx context.Context, targets map[string]bool, offered map[thumbnail]bool) (remaining int, err error) {
 	all, err := c.thumbnailsInUse(ctx)
 	if err != nil {

@@ -76,8 +76,9 @@ func (c *Manager) Exports(ctx context.Context) ([]Export, error) {
 	return all, ctx.Err()
 }
 
-// export picks the longest replica of a recording. It returns nil if that is the local one. If no
-// reachable replica is complete, it returns the unreachable holders that may have more instead.
+// export picks the longest replica of a recording. It returns nil if the local replica is the
+// longest. If no reachable replica is complete, it instead returns the unreachable holders, which
+// may have more of the recording.
 func (c *Manager) export(ctx context.Context, session string, want time.Duration, members []Node) (best *Export, unreachable []string) {
 	var actual time.Duration
 	if rec, err := c.store.Open(session); err == nil {
@@ -111,7 +112,7 @@ func (c *Manager) export(ctx context.Context, session string, want time.Duration
 }
 
 // possibleHolders lists the registered holders of a recording, the bucket last. Until a complete
-// replica is registered, any media node may have one.
+// replica is registered, any media node may have a replica.
 func (c *Manager) possibleHolders(session string, members []Node) (ids []string) {
 	replicas := c.cachedReplicas(session)
 	anyComplete := slices.ContainsFunc(replicas, func(o Replica) bool { return o.Complete })

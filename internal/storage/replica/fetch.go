@@ -13,7 +13,7 @@ import (
 
 const (
 	// fetchTimeSlice is how long a fetch runs before the next pass, so that a large recording does
-	// not delay small ones and deletions. The fetch then resumes where it stopped.
+	// not delay small recordings and deletions. The fetch then resumes where it stopped.
 	fetchTimeSlice = 20 * time.Second
 	// diskReserve is the disk space that must remain free after a fetch.
 	diskReserve = 64 << 20
@@ -52,7 +52,7 @@ func (c *Manager) syncReplica(ctx context.Context, input *planInput, s *step) er
 	}
 	required := len(s.from)
 	if required > 1 && s.from[required-1] == Archive && slices.ContainsFunc(input.replicas, func(o Replica) bool { return o.Complete && o.Node == s.from[0] }) {
-		required-- // the bucket need not respond if a node has a complete replica
+		required-- // a response from the bucket is optional if a node has a complete replica
 	}
 	remotes, failed := c.queryHolders(ctx, input.session, local, from, required)
 	if c.isRedundant(input, local, remotes) {
@@ -111,9 +111,10 @@ func (c *Manager) repairOnce(session string) error {
 	return nil
 }
 
-// queryHolders queries the holders for their runs, and skips those that have none or are still
-// recording, since these register their replicas later. Only failures of the first required
-// holders, which have registered replicas, count as errors.
+// queryHolders queries the holders for their runs. It skips holders that do not have the recording.
+// It also skips holders that are still recording, because they register their replicas later. The
+// list starts with the required holders, which have registered replicas. A failed query counts as
+// an error only for a required holder.
 func (c *Manager) queryHolders(ctx context.Context, session string, local []recording.Listing, nodes []string, required int) (all []holderRuns, failed error) {
 	for i, node := range nodes {
 		remote, err := c.queryHolder(ctx, session, local, node)
@@ -217,7 +218,8 @@ func (c *Manager) fetchPiece(ctx context.Context, p source, session, dir, stagin
 }
 
 // registerReplica registers the local replica if it is new or has changed, and corrects the catalog
-// if the recording is longer than recorded there. It returns failed, if that is not nil.
+// if the recording is longer than the catalog says. The last argument is the error of the preceding
+// fetch, if any. registerReplica returns that error after it has registered the replica.
 func (c *Manager) registerReplica(ctx context.Context, input *planInput, local []recording.Listing, remotes []holderRuns, changed bool, failed error) error {
 	own := input.replicaOn(c.self)
 	// a failed query does not make a complete replica incomplete
@@ -282,7 +284,7 @@ func (c *Manager) removeLocal(ctx context.Context, input *planInput, s *step) er
 			return err
 		}
 		if m := recording.PlanMerge(remote, local); !m.Empty() {
-			// Register the replica again, so that the others compare it with theirs.
+			// Register the replica again, so that the other nodes compare it with their replicas.
 			_, err := c.proposer.Propose(ctx, putReplica{input.session, c.self, recording.SummaryOf(local).Bytes, true})
 			return errors.Join(fmt.Errorf("node %s has an incomplete replica of recording %s", node, input.session), err)
 		}

@@ -12,8 +12,8 @@ import (
 )
 
 // Fragments yields the segments of a finished recording in order, from whichever node or bucket has
-// it. It reads the given rendition, or the main one if that was not recorded. An error ends the
-// sequence.
+// it. It reads the given rendition, or the main rendition if the given rendition was not recorded.
+// An error ends the sequence.
 func (c *Manager) Fragments(ctx context.Context, session string, id media.RenditionID) iter.Seq2[recording.Fragment, error] {
 	return func(yield func(recording.Fragment, error) bool) {
 		src, all, err := c.openSource(ctx, session)
@@ -54,7 +54,7 @@ func (c *Manager) Fragments(ctx context.Context, session string, id media.Rendit
 	}
 }
 
-// openSource opens the local replica, or another node's if that is more complete.
+// openSource opens the local replica, or another node's replica if that replica is more complete.
 func (c *Manager) openSource(ctx context.Context, session string) (source, []recording.Listing, error) {
 	rec, err := c.Open(session)
 	if err != nil || c.Better(session) {

@@ -13,9 +13,9 @@ import (
 // errInProgress means that a recording is still being written.
 var errInProgress = errors.New("recording is in progress")
 
-// Join merges one local recording (from) into another (dst), and removes the first. It is for a
-// broadcast that was split in two because one part ran without quorum. It does nothing if the first
-// is empty. After an error, neither recording has lost any segments.
+// Join merges a local source recording into a local destination recording, and then removes the
+// source. It is used for a broadcast that was split in two because one part ran without quorum. It
+// does nothing if the source is empty. After an error, neither recording has lost any segments.
 func (c *Manager) Join(ctx context.Context, from, dst string) error {
 	if c.isGrowing(from) || c.isGrowing(dst) {
 		return fmt.Errorf("append recording %s to %s: %w", from, dst, errInProgress)

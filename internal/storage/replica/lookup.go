@@ -59,8 +59,8 @@ func (c *Manager) cachedReplicas(session string) []Replica {
 	return all
 }
 
-// Better reports whether a better replica exists: another reachable node has a complete one, and
-// this node does not.
+// Better reports whether another reachable node has a complete replica of a recording while this
+// node does not.
 func (c *Manager) Better(session string) bool {
 	better := false
 	for _, o := range c.cachedReplicas(session) {
@@ -114,7 +114,8 @@ func (c *Manager) Holders(sessions []string) []string {
 }
 
 // Pass proxies a request to a node that has the sessions' recordings. It returns false, having
-// written nothing, if no node can serve the request or if it was already proxied to this one.
+// written nothing, if no node can serve the request or if another node has already proxied the
+// request to this node.
 func (c *Manager) Pass(w http.ResponseWriter, r *http.Request, sessions []string) bool {
 	if c.forwarder == nil || len(sessions) == 0 {
 		return false

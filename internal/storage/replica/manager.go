@@ -199,7 +199,7 @@ func (c *Manager) isSingleNode(ctx context.Context) (bool, error) {
 // timeout.
 const deleteTimeout = 4 * time.Second
 
-// Remove deletes a recording from all nodes, including offline ones when they return. A missing
+// Remove deletes a recording from all nodes, including offline nodes once they return. A missing
 // recording is not an error.
 func (c *Manager) Remove(session string) error {
 	return errors.Join(c.store.Remove(session), c.commitTombstone(session))

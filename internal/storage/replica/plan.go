@@ -39,8 +39,8 @@ const (
 	actionUnregister
 	// actionSync: compare the local replica with the others, complete it and register it.
 	actionSync
-	// actionFetch: there are too few replicas, so create one, unless the nodes in
-	// step.preferredNodes can.
+	// actionFetch: there are too few replicas, so create a replica here, unless the nodes in
+	// step.preferredNodes can store it.
 	actionFetch
 	// actionRemove: there are too many replicas, so remove the local one after verifying step.keep.
 	actionRemove
@@ -124,7 +124,8 @@ func (v *planInput) replicaOn(node string) *Replica {
 	return nil
 }
 
-// sources returns the other reachable nodes with a replica: complete ones first, then the largest.
+// sources returns the other reachable nodes that have a replica. Nodes with complete replicas come
+// first, and larger replicas come before smaller ones.
 func (v *planInput) sources() []string {
 	var all []Replica
 	for _, c := range v.replicas {
@@ -148,9 +149,9 @@ func (v *planInput) sources() []string {
 	return ids
 }
 
-// hasNewerReplica reports whether a reachable node has a replica that has not been compared yet and
-// is newer than own. A larger replica counts too: its node may have been offline when own was
-// registered.
+// hasNewerReplica reports whether a reachable node has a replica that is newer than this node's
+// replica and has not been compared with it yet. A larger replica also counts, because its node may
+// have been offline when this node's replica was registered.
 func (v *planInput) hasNewerReplica(own *Replica) bool {
 	return slices.ContainsFunc(v.replicas, func(c Replica) bool {
 		n := v.node(c.Node)

@@ -22,7 +22,7 @@ func newRateLimiter(bytesPerSecond int64) *rateLimiter {
 
 // wait blocks until the rate allows n more bytes, or returns the context's error.
 func (l *rateLimiter) wait(ctx context.Context, n int) error {
-	// WaitN does not fit: it rejects blocks larger than the burst, and it fails ahead of a
+	// WaitN is unsuitable here. It rejects blocks larger than the burst, and it fails ahead of a
 	// deadline with an error that callers would mistake for a failed transfer.
 	var ahead time.Duration
 	for step := l.limiter.Burst(); n > 0; n -= step {

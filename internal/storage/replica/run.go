@@ -22,8 +22,8 @@ const (
 	// offlineGrace is how long a node may be offline before its replicas are replaced. A restart
 	// takes less.
 	offlineGrace = time.Minute
-	// replicateDelay is how long a recording may have too few replicas before one is created. Other
-	// nodes that recorded it may be about to register theirs.
+	// replicateDelay is how long a recording may have too few replicas before a new replica is
+	// created. Other nodes that recorded it may be about to register their replicas.
 	replicateDelay = 10 * time.Second
 	// batchSize is the number of recordings read from the catalog at once.
 	batchSize = 500
@@ -44,7 +44,8 @@ type retryState struct {
 	until time.Time
 }
 
-// passInputs holds the inputs of a pass, so that the next one can be skipped if they are unchanged.
+// passInputs holds the inputs of a pass, so that the next pass can be skipped if they are
+// unchanged.
 type passInputs struct {
 	index uint64 // of the replicated state
 	nodes string // the members and their liveness, as text
@@ -168,8 +169,8 @@ type plannedStep struct {
 	step
 }
 
-// planAll plans the steps for all recordings. idle reports that no further step will become due
-// with time alone.
+// planAll plans the steps for all recordings. The idle result is true if no further step will
+// become due merely because time passes.
 func (c *Manager) planAll(ctx context.Context, nodes []nodeStatus, stored []string) (steps []plannedStep, idle bool, err error) {
 	local := map[string]bool{}
 	for _, session := range stored {
@@ -254,7 +255,7 @@ func (c *Manager) separateBucket(all []Replica) (nodes []Replica, bucket *Replic
 }
 
 // comparedAt returns, by node, the Replica.At of each replica when it was last compared with the
-// local one.
+// local replica.
 func (c *Manager) comparedAt(replicas []Replica) map[string]time.Time {
 	var at map[string]time.Time
 	for i := range replicas {
@@ -268,9 +269,9 @@ func (c *Manager) comparedAt(replicas []Replica) map[string]time.Time {
 	return at
 }
 
-// sweepOrphans handles local recordings that belong to no video. It removes those that were deleted
-// or produced no replay. It keeps those that the state does not mention, and those whose broadcast
-// ended with an error.
+// sweepOrphans handles local recordings that belong to no video. It removes recordings that were
+// deleted or produced no replay. It keeps recordings that the state does not mention, and
+// recordings whose broadcast ended with an error.
 func (c *Manager) sweepOrphans(ctx context.Context, local map[string]bool) error {
 	registered, err := c.localSessions(ctx)
 	if err != nil {
@@ -382,7 +383,7 @@ func (c *Manager) runStep(ctx context.Context, t *plannedStep) error {
 }
 
 // shouldFetch reports whether this node must fetch a recording because too few higher-ranked nodes
-// can.
+// can store it.
 func (c *Manager) shouldFetch(ctx context.Context, t *plannedStep) bool {
 	capable := 0
 	for _, node := range t.preferredNodes {

@@ -14,8 +14,8 @@ import (
 	"shoal/internal/storage/recording"
 )
 
-// maxConcurrentRequests limits concurrent requests from other nodes. Each uses about 150 KB, and a
-// small cluster has fewer nodes than that.
+// maxConcurrentRequests limits concurrent requests from other nodes. Each request uses about 150
+// KB. A small cluster has fewer nodes than this limit.
 const maxConcurrentRequests = 16
 
 // Handle is the transport's handler for Service. It serves requests until the stream ends, and then

@@ -10,7 +10,7 @@ import (
 )
 
 // bucketSizeInterval limits how often a recording's index is downloaded from S3 only to learn its
-// sizes, because one feed asks for many.
+// sizes, because a single feed asks for the sizes of many recordings.
 const bucketSizeInterval = 5 * time.Second
 
 // FileSizes holds the lengths in bytes of a recording's MP4 downloads, or zeros if they are unknown.

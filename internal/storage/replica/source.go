@@ -11,10 +11,11 @@ import (
 // source is a holder from which a recording can be read, such as another node or the bucket. It is
 // not safe for concurrent use.
 type source interface {
-	// listings returns the indexes of the holder's runs. It need not download those that match
-	// local.
+	// listings returns the indexes of the holder's runs. It may skip downloading the indexes that
+	// match the local listings.
 	listings(session string, local []recording.Listing) ([]recording.Listing, error)
-	// media passes size bytes of a run's media file, starting at offset, to consume in blocks.
+	// media reads size bytes of a run's media file, starting at offset, and passes them to the
+	// consume function in blocks.
 	media(session, run string, offset, size int64, consume func([]byte) error) error
 	close()
 }

@@ -59,8 +59,9 @@ func (c *Manager) Poster(video string, version int64, size blob.PosterSize) (str
 	return c.store.Poster(video, version, size)
 }
 
-// PutPoster stores a thumbnail and replicates it to as many nodes as a recording, because one that
-// a user chose cannot be regenerated. A node that misses it fetches it on first request.
+// PutPoster stores a thumbnail and replicates it to as many nodes as a recording, because a
+// thumbnail that a user chose cannot be regenerated. A node that does not have the thumbnail
+// fetches it on the first request.
 func (c *Manager) PutPoster(video string, version int64, size blob.PosterSize, jpeg []byte) error {
 	if err := c.store.PutPoster(video, version, size, jpeg); err != nil {
 		return err

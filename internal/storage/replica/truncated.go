@@ -43,8 +43,9 @@ func (c *Manager) Truncated(session string) bool {
 	if short && (larger || !compared && actual.Duration > 0) {
 		return true
 	}
-	// The replicated state is not enough: after a failover, its duration is that of one node's
-	// part, and a replica is registered as complete even if another node was still writing.
+	// The replicated state is not enough to decide. After a failover, the duration in the state
+	// covers only one node's part, and a replica is registered as complete even if another node was
+	// still writing.
 	lacks, err := c.lacksSegments(ctx, session, actual, fmt.Sprint(want, replicas))
 	if lacks {
 		c.Wake()
@@ -52,9 +53,9 @@ func (c *Manager) Truncated(session string) bool {
 	return lacks || err != nil && (short || !compared)
 }
 
-// lacksSegments asks the reachable nodes whether they have segments that this one, whose replica
-// has the given summary, does not. A negative result is cached until the set of nodes or the
-// recording's replicated state changes, as it does when a node registers more segments.
+// lacksSegments asks the reachable nodes whether they have segments that the local replica lacks.
+// The given summary describes the local replica. A negative result is cached until the set of nodes
+// or the recording's replicated state changes, as it does when a node registers more segments.
 func (c *Manager) lacksSegments(ctx context.Context, session string, actual recording.Summary, state string) (bool, error) {
 	peers, err := c.reachablePeers(ctx)
 	if err != nil {

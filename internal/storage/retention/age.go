@@ -8,8 +8,8 @@ import (
 	"shoal/internal/sys/clock"
 )
 
-// idleMeasureInterval is how often ages are updated while there is no age limit, so that they are
-// known if one is set later.
+// idleMeasureInterval is how often ages are updated while there is no age limit, so that the ages
+// are known if a limit is set later.
 const idleMeasureInterval = time.Hour
 
 // Clock holds an Enforcer's sources of time.

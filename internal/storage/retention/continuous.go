@@ -10,7 +10,8 @@ import (
 )
 
 // continuousAfter is how long a broadcast must last to count as continuous. Only the replays of
-// continuous broadcasts are deleted for disk space, never those of a long event.
+// continuous broadcasts are deleted to free disk space. The replays of a long event are never
+// deleted for that reason.
 const continuousAfter = 24 * time.Hour
 
 // RunningRecordings gives an Enforcer access to the broadcasts that are being recorded.
@@ -43,9 +44,9 @@ func (e *Enforcer) Wake() {
 	}
 }
 
-// reservedBytes returns how much of the size limit the running recordings need. One that follows a
-// rollover, at which a long broadcast starts a new replay, is expected to grow a little larger than
-// the previous one, so that room is made in advance.
+// reservedBytes returns how much of the size limit the running recordings need. At a rollover, a
+// long broadcast starts a new replay. A recording that follows a rollover is expected to grow a
+// little larger than the previous recording, so that space is freed in advance.
 func (e *Enforcer) reservedBytes(ctx context.Context, limits catalog.ReplayLimits) (bytes int64, err error) {
 	if e.running == nil {
 		return 0, nil

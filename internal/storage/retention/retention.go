@@ -1,5 +1,5 @@
 // Package retention enforces the admin's limits on recordings. It deletes replays that are too old,
-// and the oldest ones when the total size is too large. It also deletes recordings that are no
+// and the oldest replays when the total size is too large. It also deletes recordings that are no
 // longer needed.
 //
 // A recording that the catalog does not know is reported but never deleted.
@@ -23,14 +23,14 @@ const checkInterval = time.Minute
 // Catalog is the part of the catalog that this package uses.
 type Catalog interface {
 	Settings(ctx context.Context) (catalog.Settings, error)
-	// ReplayUsage returns the total size of all recordings, and the oldest videos that have one, oldest
-	// first.
+	// ReplayUsage returns the total size of all recordings, and the oldest videos that have a
+	// recording, oldest first.
 	ReplayUsage(ctx context.Context) (bytes int64, oldest []catalog.Video, err error)
 	ReplayDates(ctx context.Context) ([]catalog.ReplayDate, error)
 	DropRecording(ctx context.Context, video, reason string) error
 	Session(ctx context.Context, uuid string) (catalog.Session, error)
-	// Recording finds a recording that belongs to a video. Those of uploads and of deleted streams
-	// have no session.
+	// Recording finds a recording that belongs to a video. The recordings of uploads and of deleted
+	// streams have no session record.
 	Recording(ctx context.Context, session string) (catalog.Recording, error)
 }
 
@@ -175,7 +175,8 @@ func (e *Enforcer) EnforceLimits(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("find old recordings: %w", err)
 		}
-		// Read second: a recording that has just ended must not be counted twice.
+		// Read the running recordings after the usage, so that a recording that has just ended is
+		// not counted twice.
 		reserved, err := e.reservedBytes(ctx, settings.Replays)
 		if err != nil {
 			return err

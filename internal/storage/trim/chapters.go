@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// timestampLine matches the description lines that the catalog reads as chapters, and that the
-// watch page links to a position.
+// timestampLine matches the description lines that start with a timestamp. The catalog reads these
+// lines as chapters, and the watch page turns them into links.
 var timestampLine = regexp.MustCompile(`^(?:(\d{1,2}):)?(\d{1,2}):(\d{2})[ \t]+\S`)
 
 // parseTimestamp splits a chapter's line into its time and the text after it.
@@ -26,10 +26,11 @@ func parseTimestamp(line string) (at time.Duration, rest string, ok bool) {
 	return at, line[strings.IndexAny(line, " \t"):], true
 }
 
-// shiftChapters moves a description's chapters by offset, and removes those that then end before 0
-// or start at or after length. If any time is beyond recorded, the recording's duration, the
-// description is returned unchanged: its times are then not chapters, but perhaps a programme that
-// starts at 19:30.
+// shiftChapters moves a description's chapters by offset. It removes chapters that then end before
+// 0, or start at or after the given length. The last argument is the duration of the whole
+// recording. If any timestamp lies beyond that duration, the description is returned unchanged,
+// because the timestamps are then not chapters. They might be times of day, such as a programme
+// that starts at 19:30.
 func shiftChapters(description string, offset, length, recorded time.Duration) string {
 	lines := strings.SplitAfter(description, "\n")
 	count := 0
@@ -67,7 +68,7 @@ func shiftChapters(description string, offset, length, recorded time.Duration) s
 
 // remapChapters converts the times of a description's chapters with f, which must never decrease,
 // and removes the chapters that are left without a duration. Like shiftChapters, it changes nothing
-// if any time is beyond recorded.
+// if any timestamp lies beyond the recording's duration, which is the last argument.
 func remapChapters(description string, f func(time.Duration) time.Duration, recorded time.Duration) string {
 	lines := strings.SplitAfter(description, "\n")
 	next := f(recorded).Round(time.Second)

@@ -45,7 +45,7 @@ type setTrim struct {
 	End      time.Duration `json:"end"`
 	Duration time.Duration `json:"duration"`
 
-	// The video's description becomes NewDescription, unless it is no longer OldDescription.
+	// The video's description is set to NewDescription only if it still equals OldDescription.
 	// BaseDescription and BaseStart are stored for Trim.baseDescription.
 	OldDescription  string        `json:"oldDescription"`
 	NewDescription  string        `json:"newDescription"`
@@ -87,8 +87,9 @@ func (c setTrim) Apply(tx *state.Tx) (any, error) {
 	// Remote instances fetch the video and its captions again, even if the duration is the same.
 	exec(`UPDATE caption SET updated = ? WHERE video_id = ?`, now, video)
 	exec(`UPDATE news SET seq = (SELECT max(seq) + 1 FROM news) WHERE gone = 0 AND video = (SELECT uuid FROM video WHERE id = ?)`, video)
-	// The end of the broadcast may still be in memory. No video has an access count of -1, so this
-	// withholds it like a change of privacy (see catalog.Cutoff) without revoking any token.
+	// The end of the broadcast may still be in memory. No video has an access version of -1, so
+	// this update withholds the buffered media in the same way as a change of privacy does (see
+	// catalog.Cutoff), but without revoking any token.
 	exec(`UPDATE broadcast_end SET access = -1 WHERE video_id = (SELECT s.video_id FROM session s WHERE s.uuid = ?
 		AND NOT EXISTS (SELECT 1 FROM session later WHERE later.video_id = s.video_id AND later.id > s.id))`, c.Session)
 	return nil, err

@@ -21,7 +21,7 @@ var ErrEmpty = errors.New("nothing would be left of the video")
 type Thumbnails interface {
 	// IsUploaded reports whether a user chose the video's thumbnail.
 	IsUploaded(*catalog.Video) bool
-	// Want requests a thumbnail for a video that has none.
+	// Want queues a thumbnail capture for a video that has no thumbnail.
 	Want(uuid string)
 }
 
@@ -39,8 +39,8 @@ type Request struct {
 	KeepThumbnail *bool
 }
 
-// Set trims a video to at most the requested part of rec, its whole recording. The start moves
-// forward to a keyframe and the end back to a segment boundary. The error is ErrEmpty,
+// Set trims a video to at most the requested range. rec must be the video's whole recording. The
+// start moves forward to a keyframe and the end back to a segment boundary. The error is ErrEmpty,
 // catalog.ErrNotFound, or state.ErrNotYet until all nodes support trimming.
 func (e *Editor) Set(ctx context.Context, v *catalog.Video, rec *recording.Recording, r Request) error {
 	session := v.Recordings[0].Session
@@ -85,9 +85,10 @@ func (e *Editor) Set(ctx context.Context, v *catalog.Video, rec *recording.Recor
 	return nil
 }
 
-// staleThumbnails lists the thumbnails that a trim must drop, as pairs of video ID and version: the
-// video's own unless it is to be kept, and that of its permanent stream if that was captured during
-// the broadcast. running is that stream's UUID if it loses its thumbnail while it is live.
+// staleThumbnails lists the thumbnails that a trim must drop, as pairs of video ID and version. The
+// list has the video's own thumbnail, unless that thumbnail is to be kept. It also has the
+// thumbnail of the video's permanent stream, if that thumbnail was captured during this broadcast.
+// If the stream loses its thumbnail while it is live, the second result is the stream's UUID.
 func (e *Editor) staleThumbnails(ctx context.Context, v *catalog.Video, keep *bool) (all [][2]int64, running string) {
 	if keep == nil && !e.Thumbnails.IsUploaded(v) || keep != nil && !*keep {
 		all = append(all, [2]int64{v.ID, v.Poster})

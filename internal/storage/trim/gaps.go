@@ -16,8 +16,9 @@ type Gap struct {
 // Gaps lists a replay's gaps, which are in order and do not overlap.
 type Gaps []Gap
 
-// findGaps returns the periods of a recording that one of its formats lacks. whole and wholeEnd are
-// the recording's cut points and duration, and kept and keptEnd those of the format.
+// findGaps returns the periods of a recording that one of its formats lacks. The arguments are the
+// cut points and the duration of the whole recording, and the cut points and the duration of the
+// format that is kept.
 func findGaps(whole, kept []recording.CutPoint, wholeEnd, keptEnd time.Duration) (gaps Gaps) {
 	var removed time.Duration
 	add := func(before, after time.Duration) {
@@ -36,7 +37,8 @@ func findGaps(whole, kept []recording.CutPoint, wholeEnd, keptEnd time.Duration)
 	return gaps
 }
 
-// ToReplayTime converts a time in the whole recording to one without the gaps.
+// ToReplayTime converts a time in the whole recording to a time in the replay, which leaves out the
+// gaps.
 func (g Gaps) ToReplayTime(t time.Duration) time.Duration {
 	var removed time.Duration
 	for _, gap := range g {

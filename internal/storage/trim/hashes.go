@@ -23,8 +23,8 @@ type Files interface {
 	Open(session string) (*recording.Recording, error)
 }
 
-// hashedVersion identifies what was hashed of a recording. It is zero for one that was never
-// trimmed.
+// hashedVersion identifies what was hashed of a recording. It is zero for a recording that was
+// never trimmed.
 type hashedVersion struct {
 	modified int64 // of the trim
 	size     int64 // of the replica, which can be completed later
@@ -50,7 +50,8 @@ func (s *Store) PrepareHashes(ctx context.Context, files Files, log *slog.Logger
 	}
 }
 
-// hashChanged hashes the recordings that differ from their entry in done. It does not retry failures.
+// hashChanged hashes the recordings that have changed since they were last hashed, according to the
+// given map. It does not retry failures.
 func (s *Store) hashChanged(ctx context.Context, files Files, done map[string]hashedVersion) error {
 	local, err := files.Sessions()
 	if err != nil {

@@ -31,8 +31,8 @@ func (s *Splitter) commit(ctx context.Context, rec *recording.Recording, c split
 	return err
 }
 
-// restorePart copies a part from its origin again if no node has it, as when the node that made it
-// was lost before the part was replicated.
+// restorePart copies a part from its origin again if no node has it, for example because the node
+// that created it was lost before the part was replicated.
 func (s *Splitter) restorePart(ctx context.Context, session string, t Trim) error {
 	if lost, err := s.Replicas.IsLost(ctx, session); !lost {
 		return err

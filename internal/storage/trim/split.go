@@ -12,10 +12,11 @@ import (
 	"shoal/internal/storage/recording"
 )
 
-// chooseFormat returns the format that the original replay keeps, and its summary. That is the
-// format with the most media from the stream's source; media from its fallback only breaks ties.
-// unmarked means that some runs do not say which of the two they are. The first format that may be
-// the source is then chosen, because a fallback never starts a broadcast.
+// chooseFormat returns the format that the original replay keeps, and that format's summary. It
+// chooses the format with the most media from the stream's source. Media from the stream's fallback
+// only breaks ties. The last argument is true if some runs do not record whether they came from the
+// source or the fallback. In that case chooseFormat picks the first format that may have come from
+// the source, because a fallback never starts a broadcast.
 func chooseFormat(rec *recording.Recording, section recording.Section, unmarked bool) (kept recording.Format, longest recording.Summary, err error) {
 	var maxDuration time.Duration
 	for _, section.Format = range rec.Formats() {
@@ -40,8 +41,9 @@ type timeline struct {
 	gaps   Gaps
 }
 
-// convertChapters converts a description whose times count from start in the whole recording. The
-// result counts from the returned time.
+// convertChapters converts a description's chapter times to this timeline. The input times are
+// relative to the given start time in the whole recording. The converted times are relative to the
+// returned start time.
 func (l timeline) convertChapters(description string, start, recorded time.Duration) (string, time.Duration) {
 	moved := l.gaps.ToReplayTime(start)
 	return remapChapters(description, func(t time.Duration) time.Duration { return l.gaps.ToReplayTime(start+t) - moved }, recorded), moved

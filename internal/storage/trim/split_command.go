@@ -12,10 +12,10 @@ import (
 
 var errTrimChanged = &state.Refusal{Code: "constraint", Text: "The video was trimmed while it was being split."}
 
-// splitReplay limits a replay to one format, and creates a video for each of the others.
+// splitReplay limits a replay to one format, and creates a video for each of the other formats.
 type splitReplay struct {
 	Trim setTrim `json:"trim"`
-	// Modified is the Section.Modified of the trim that the split is based on.
+	// Modified is the Section.Modified of the trim from which the split was planned.
 	Modified int64        `json:"modified"`
 	Kept     trackInfo    `json:"kept"`
 	Parts    []replayPart `json:"parts"`

@@ -31,8 +31,8 @@ type Replicas interface {
 }
 
 // Splitter turns a replay whose codec changes into one replay per format, because most players stop
-// at such a change. It checks the recordings on this node, and those that are watched from the
-// bucket. All exported fields are required.
+// at such a change. It checks the recordings on this node, and the recordings that viewers play
+// from the bucket. All exported fields are required.
 type Splitter struct {
 	*Editor
 	Files    *blob.Store
@@ -44,7 +44,7 @@ type Splitter struct {
 }
 
 // checkedVersion identifies the trim and the replica's size at the time of a check. A replica can
-// gain another codec when it is merged with others.
+// gain another codec when it is merged with other replicas.
 type checkedVersion struct{ modified, size int64 }
 
 // failedCheck is the backoff state after a check has failed.
@@ -90,8 +90,8 @@ func (s *Splitter) scan(ctx context.Context) {
 	}
 }
 
-// check splits a recording if it has changed and needs that, or restores it if it is a lost part.
-// After a failure it backs off.
+// check splits a recording if it has changed and contains a codec change. If the recording is a
+// lost part of an earlier split, check restores it instead. After a failure it backs off.
 func (s *Splitter) check(ctx context.Context, session string) {
 	if time.Now().Before(s.failed[session].until) {
 		return
@@ -138,7 +138,8 @@ func (s *Splitter) split(ctx context.Context, session string, old Trim) error {
 	if rec, err = s.Replicas.OpenComplete(ctx, session); err != nil {
 		return err
 	}
-	// An empty command finds out, before anything is copied, whether the cluster can accept one.
+	// Before anything is copied, propose an empty split command to find out whether the cluster can
+	// accept such a command.
 	if _, err := s.proposer.Propose(ctx, splitReplay{}); !errors.Is(err, catalog.ErrNotFound) {
 		return fmt.Errorf("cluster is not ready: %w", err)
 	}

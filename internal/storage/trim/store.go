@@ -28,10 +28,11 @@ type Trim struct {
 	Section    recording.Section
 	Start, End time.Duration // in the recording; End is 0 if the end is not trimmed
 	Gaps       Gaps          // where other formats were; Start and End do not count them
-	Origin     string        // for a part of a split replay, the session that it was copied from
+	Origin     string        // for a part of a split replay, the session of the original replay
 
-	// The description as its owner last wrote it, and Start at that time. Chapters that were trimmed
-	// away are restored from it.
+	// description is the video's description as its owner last wrote it, and descriptionStart is
+	// the value of Start at that time. Chapters that were trimmed away are restored from this
+	// description.
 	description      string
 	descriptionStart time.Duration
 }
@@ -71,7 +72,7 @@ type Store struct {
 	lookups  chan string // sessions that were recently looked up, for the Splitter
 
 	mu       sync.Mutex
-	index    uint64 // of the state that sections was read from
+	index    uint64 // state index at which the sections were read
 	sections map[string]recording.Section
 }
 

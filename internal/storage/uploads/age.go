@@ -24,7 +24,7 @@ func (u *Uploads) restoreAge(f *file) {
 	}
 }
 
-// measureAges updates the ages, and saves them if they are due or final is set.
+// measureAges updates the ages, and saves them if a periodic save is due or this is the final call.
 func (u *Uploads) measureAges(final bool) {
 	waiting := map[string]time.Time{}
 	u.mu.Lock()

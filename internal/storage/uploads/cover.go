@@ -7,7 +7,8 @@ import (
 	"strconv"
 )
 
-// cover returns the embedded front cover, or else the first embedded image, or nil.
+// cover returns the embedded front cover. If there is no front cover, it returns the first embedded
+// image, or nil if the file has no images.
 func (s *probeResult) cover() (found *probedStream) {
 	for i := range s.Streams {
 		if t := &s.Streams[i]; t.Disposition.Attached != 0 && (found == nil || t.Tags.Comment == "Cover (front)") {

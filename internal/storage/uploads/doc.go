@@ -4,14 +4,14 @@
 //	uploads/<video>.json    the upload's Metadata
 //	uploads/<video>.file    the bytes received so far
 //
-// A file stays on the node that received it until its video is ready. If that takes long, a second
-// node gets a replica and takes over if the first is lost (see Service). A file that failed for a
-// reason other than its contents is kept for a day, so that it can be retried.
+// A file stays on the node that received it until its video is ready. If processing takes long, a
+// second node gets a replica and takes over if the first node is lost (see Service). A file that
+// failed for a reason other than its contents is kept for a day, so that it can be retried.
 //
 // H.264 and AAC are copied as they are, unless the video has long pauses. Everything else is
 // transcoded by ffmpeg to a constant frame rate, with limits on time, size and memory. The format
-// is detected from the file's first bytes and forced on ffmpeg, which may open nothing else, so a
-// disguised playlist has no effect.
+// is detected from the file's first bytes and passed explicitly to ffmpeg, which is not allowed to
+// open any other input. A playlist that is disguised as a media file therefore has no effect.
 //
 // Files are sorted into lanes (separate queues) by the amount of work that they need, so a short
 // clip never waits for a day-long video. Within a lane, users take turns. Each lane processes one

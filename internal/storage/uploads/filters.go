@@ -11,7 +11,8 @@ import (
 // ffmpeg 5.0.
 func (t *probedStream) frameRate() string {
 	text, rate := t.BaseRate, parseRatio(t.BaseRate)
-	// The base rate may be that of the container's clock, or count fields instead of frames.
+	// The base rate may be the rate of the container's clock, or may count fields instead of
+	// frames.
 	if mean := parseRatio(t.MeanRate); rate == 0 || mean > 0 && rate > 210 || mean >= 20 && math.Abs(rate-2*mean) < 0.1 {
 		text, rate = t.MeanRate, mean
 	}
@@ -76,8 +77,8 @@ func (t *probedStream) toneMap() string {
 		"sidedata=delete", "setparams=range=tv:color_primaries=bt709:color_trc=bt709:colorspace=bt709"), ",")
 }
 
-// dolbyVisionOnly reports whether the video has no HDR10 or HLG base layer. It would turn out green
-// and purple.
+// dolbyVisionOnly reports whether the video has no HDR10 or HLG base layer. Such video would look
+// green and purple after conversion.
 func (t *probedStream) dolbyVisionOnly() bool {
 	for _, side := range t.SideData {
 		if side.DolbyProfile == 5 {

@@ -132,8 +132,9 @@ func (u *Uploads) probe(ctx context.Context, format string, file *os.File) (*pro
 	return &s, nil
 }
 
-// defaultStream returns the default stream of a kind, or else the first, or nil. Cover art is not
-// video.
+// defaultStream returns the default stream of the given kind. If no stream is marked as the
+// default, it returns the first stream of that kind, or nil if there is none. Cover art does not
+// count as video.
 func (s *probeResult) defaultStream(kind string) (found *probedStream) {
 	for i := range s.Streams {
 		t := &s.Streams[i]

@@ -208,7 +208,7 @@ func (u *Uploads) process(ctx context.Context, f *file, l lane) error {
 		u.discard(f)
 		u.OnReady(video)
 		return nil
-	case v.State == catalog.ProcessingFailed: // other nodes marked it as failed while this one was offline
+	case v.State == catalog.ProcessingFailed: // other nodes marked it as failed while this node was offline
 		if err := u.Catalog.RetryUpload(ctx, video); err != nil {
 			return err
 		}
@@ -272,8 +272,8 @@ func (u *Uploads) probeOrConvert(ctx context.Context, f *file, l lane, meta *Met
 	return saveMetadata(f.path, meta)
 }
 
-// cancelOnDelete returns a context that is canceled when the video is deleted, so that other files
-// need not wait for it. The caller must call done.
+// cancelOnDelete returns a context that is canceled when the video is deleted, so that a deleted
+// video does not delay other files. The caller must call done.
 func (u *Uploads) cancelOnDelete(ctx context.Context, video string) (jobCtx context.Context, done func()) {
 	jobCtx, cancel := context.WithCancel(ctx)
 	stopped := make(chan struct{})

@@ -17,7 +17,7 @@ const (
 	Paused      Stage = "resting" // paused because live streams need the CPU
 	Failed      Stage = "failed"
 	Unreachable Stage = "away" // the file's node is unreachable
-	Done        Stage = "made"
+	Done        Stage = "made" // the video is published
 )
 
 // Progress describes the processing of an uploaded file. It exists only in memory, on the node that
@@ -84,8 +84,8 @@ func (u *Uploads) progress(f *file) Progress {
 	return p
 }
 
-// Again retries a failed file. It returns ErrNotFound if the file is gone, and ErrProcessing if it
-// is already being processed.
+// Again retries the processing of a file that has failed. It returns ErrNotFound if the file is
+// gone, and ErrProcessing if it is already being processed.
 func (u *Uploads) Again(ctx context.Context, video string) error {
 	if _, _, err := u.findFailed(video, false); err != nil {
 		return err
@@ -93,7 +93,7 @@ func (u *Uploads) Again(ctx context.Context, video string) error {
 	if err := u.Catalog.RetryUpload(ctx, video); err != nil {
 		return err
 	}
-	f, meta, err := u.findFailed(video, true) // if it has been removed meanwhile, failLost reports that
+	f, meta, err := u.findFailed(video, true) // failLost reports a file that has just been removed
 	if err != nil {
 		return err
 	}

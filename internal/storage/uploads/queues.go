@@ -9,7 +9,7 @@ import (
 )
 
 // lane is a queue for files that need a similar amount of work, so that a short file never waits
-// behind a long one.
+// behind a long file.
 type lane int
 
 const (

@@ -26,8 +26,8 @@ const (
 	// Responses. Any other line is an error message.
 	replySend, replyStored = "go on", "has it"
 
-	// replicateDelay is how long after its arrival a file is replicated. Most are processed before
-	// that.
+	// replicateDelay is how long after its arrival a file is replicated. Most files are processed
+	// sooner and never need a replica.
 	replicateDelay = time.Minute
 	// replicaCheckInterval is the interval at which the replica is checked, because its node may
 	// have deleted it to free space.
@@ -77,8 +77,8 @@ func (u *Uploads) nextUnreplicated() (f *file, meta Metadata) {
 	return f, meta
 }
 
-// sendReplica sends a replica to node. It returns errRemoved if the file is removed meanwhile, as
-// when its video is ready.
+// sendReplica sends a replica to node. It returns errRemoved if the file is removed meanwhile, for
+// example because its video is ready.
 func (u *Uploads) sendReplica(ctx context.Context, node string, f *file, meta Metadata) error {
 	from, err := os.Open(f.path + fileExt)
 	if err != nil {

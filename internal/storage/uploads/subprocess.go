@@ -34,8 +34,8 @@ func commandFor(ctx context.Context, file *os.File, name string, args []string) 
 	return c, nil
 }
 
-// Resource limits for converting a file and for probing one. The memory is enough for 8K; 4K needs
-// less than half.
+// Resource limits for converting a file and for probing a file. The memory is enough for 8K; 4K
+// needs less than half.
 var (
 	convertLimits = sandbox.Limits{Memory: 1 << 30, Time: 4 * maxTimeLimit, Nice: 19}
 	probeLimits   = sandbox.Limits{Memory: 1 << 30, Time: 2 * probeTimeout, Nice: 15}
@@ -62,9 +62,9 @@ func (u *Uploads) runForOutput(ctx context.Context, file *os.File, name string, 
 	return out.buf.Bytes(), nil
 }
 
-// runScheduled runs a program on a file and passes its output to consume, which must read to the
-// end or return an error to stop it. The program may run for timeLimit, not counting the time that
-// it is paused.
+// runScheduled runs a program on a file and passes its output to the consume function. That
+// function must either read to the end or return an error, which stops the program. The program may
+// run for timeLimit, not counting the time that it is paused.
 func (u *Uploads) runScheduled(ctx context.Context, file *os.File, name string, args []string, timeLimit time.Duration, consume func(context.Context, io.Reader) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

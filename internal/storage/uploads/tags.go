@@ -33,8 +33,8 @@ type trackTags struct {
 // tag is a tag's text on one line. It contains utf8.RuneError if its encoding is unknown.
 type tag string
 
-// UnmarshalJSON repairs the encoding. ID3v1 and WAV tags declare none, and many programs write UTF-8 or
-// their system's code page into ID3v2 tags that declare Latin-1.
+// UnmarshalJSON repairs the encoding. ID3v1 and WAV tags declare no encoding, and many programs
+// write UTF-8 or their system's code page into ID3v2 tags that declare Latin-1.
 func (t *tag) UnmarshalJSON(data []byte) error {
 	if !utf8.Valid(data) {
 		data, _ = charmap.ISO8859_1.NewDecoder().Bytes(data) // every byte has a mapping

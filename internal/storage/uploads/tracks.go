@@ -16,7 +16,8 @@ import (
 )
 
 const (
-	// measuredLength is how much of a file's start its loudness is measured from, in seconds.
+	// measuredLength is the number of seconds at the start of a file over which its loudness is
+	// measured.
 	measuredLength = "1200"
 	measureTimeout = 30 * time.Minute
 	// gateLoudness is what ffmpeg reports for silence, in LUFS (ITU-R BS.1770).

@@ -30,8 +30,8 @@ func checkSize(file *os.File, format string) error {
 	return nil
 }
 
-// declaredSize returns the minimum size of a complete file whose head is at offset. It returns 0
-// if the file declares none, as is the case when a recorder was interrupted.
+// declaredSize returns the minimum size of a complete file whose head is at offset. It returns 0 if
+// the file declares no size, for example because a recorder was interrupted.
 func declaredSize(r io.ReaderAt, format string, head []byte, offset int64) int64 {
 	if len(head) < 64 {
 		return 0
@@ -103,9 +103,9 @@ func matroskaSize(head []byte) int64 {
 	return int64(len(head)-len(rest)+width) + int64(size)
 }
 
-// checkDuration rejects a result that is much shorter than the file declares. That finds truncated
-// formats without a size, and copies whose missing part is filled with zeros. It uses the audio's
-// duration, because the last frame of a video may last for any time.
+// checkDuration rejects a result that is much shorter than the file declares. This detects
+// truncated files in formats that declare no size, and copies whose missing part is filled with
+// zeros. It uses the audio's duration, because the last frame of a video may last for any time.
 func (s *probeResult) checkDuration(format string, got time.Duration) error {
 	audio := s.defaultStream("audio")
 	if audio == nil {

@@ -29,8 +29,9 @@ import (
 const (
 	// MaxSize is the maximum size of a file in bytes.
 	MaxSize = 64 << 30
-	// maxPerUser limits a user's incomplete uploads, maxFilesPerUser all of a user's files on this
-	// node, and maxUploads those of all users. Each costs only disk space.
+	// maxPerUser limits a user's incomplete uploads. maxFilesPerUser limits all of a user's files
+	// on this node, and maxUploads limits the files of all users together. A file costs only disk
+	// space.
 	maxPerUser      = 10
 	maxFilesPerUser = 40
 	maxUploads      = 200
@@ -74,8 +75,8 @@ type Options struct {
 	Catalog Catalog
 	Store   Store
 	Sandbox *sandbox.Sandbox // for ffmpeg
-	// Record records FLV with H.264 and AAC into dir, as if it came from an encoder, and calls at
-	// with its progress. It returns *UnevenError if the media is not one continuous run.
+	// Record records FLV with H.264 and AAC into dir, as if it came from an encoder, and reports
+	// its progress to the callback. It returns *UnevenError if the media is not one continuous run.
 	Record func(ctx context.Context, flv io.Reader, dir string, at func(time.Duration)) (recording.Summary, error)
 	// Alive reports whether another node is reachable. NameOf returns a node's display name.
 	Alive  func(node string) bool
@@ -144,12 +145,12 @@ type Metadata struct {
 	Video catalog.NewUpload
 	// Whole is set once the file is complete and its video is in the catalog.
 	Whole bool
-	// Film is the finished recording, until it has definitely been committed to the catalog. That
-	// can take minutes, but converting the file again could take hours.
+	// Film is the finished recording. It is kept here until it has definitely been committed to the
+	// catalog. The commit can take minutes, but converting the file again could take hours.
 	Film *catalog.Recording `json:",omitempty"`
 	// Failed is when processing failed, for a file that is kept for a retry.
 	Failed time.Time `json:",omitzero"`
-	// Of is the node that owns the file if this is a replica, and otherwise empty.
+	// Of is set only for a replica. It is the ID of the node that owns the original file.
 	Of string `json:",omitempty"`
 }
 
@@ -218,7 +219,7 @@ func saveMetadata(path string, meta *Metadata) error {
 func (f *file) remove() { _ = errors.Join(os.Remove(f.path+fileExt), os.Remove(f.path+metadataExt)) }
 
 // Begin starts an upload of size bytes for a user and returns its ID. It validates v at once. If v
-// has no channel, it is ignored and Complete must supply the video's details.
+// has no channel, v is ignored and Complete must supply the video's details.
 func (u *Uploads) Begin(ctx context.Context, user, size int64, v catalog.NewUpload) (id string, err error) {
 	if !ffmpegInstalled() {
 		return "", ErrNoFFmpeg
@@ -306,8 +307,9 @@ func (u *Uploads) admitLocked(f *file, free int64, ok bool) (evicted []*file, er
 	return evicted, nil
 }
 
-// evict unregisters the oldest failed files and replicas that add up to at least bytes, and returns
-// them. If there are not enough, it changes nothing and returns nil. The caller must hold u.mu.
+// evict unregisters the oldest failed files and replicas until their sizes add up to the given
+// number of bytes, and returns them. If their total size is too small, it changes nothing and
+// returns nil. The caller must hold u.mu.
 func (u *Uploads) evict(bytes int64) (evicted []*file) {
 	all := slices.AppendSeq(u.failedFiles(), maps.Values(u.replicas))
 	slices.SortFunc(all, func(a, b *file) int { return a.lastDataAt.Compare(b.lastDataAt) })
@@ -356,9 +358,9 @@ func (u *Uploads) Have(user int64, id string) (received, size int64, err error) 
 	return f.received, meta.Size, nil
 }
 
-// Write appends the data from r to an upload and returns the number of bytes received so far. at
-// must equal that number. Data received before an error is kept. A new Write supersedes a running
-// one, whose connection is presumed dead.
+// Write appends the data from r to an upload and returns the number of bytes received so far. The
+// offset argument must equal the number of bytes received before the call. Data received before an
+// error is kept. A new Write supersedes a running Write, whose connection is presumed dead.
 func (u *Uploads) Write(ctx context.Context, user int64, id string, at int64, r io.Reader) (received int64, err error) {
 	f, meta, err := u.lookup(user, id)
 	if err != nil {
@@ -542,7 +544,7 @@ func (u *Uploads) discard(f *file) {
 
 // queuedFiles returns the complete files that await processing, starting with the user who was
 // served longest ago, and with each user's oldest file. It also deletes abandoned uploads and
-// expired failed ones.
+// failed files that have expired.
 func (u *Uploads) queuedFiles() []*file {
 	free, ok := u.Store.Free()
 	u.mu.Lock()

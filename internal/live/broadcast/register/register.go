@@ -32,10 +32,10 @@ type Catalog interface {
 	Continuation(ctx context.Context, session string) (catalog.Continuation, error)
 }
 
-// Shows knows which recordings belong to scheduled shows.
+// Shows reports which recordings belong to scheduled shows.
 type Shows interface {
-	// Recording reports whether a stream is recording a show. over means that the recording must
-	// roll over now, because a show has started or ended.
+	// Recording reports whether a stream is recording a show. The second result is true if the
+	// recording must roll over now, because a show has started or ended.
 	Recording(context.Context, media.LiveID) (show, over bool, err error)
 	// ReplayName returns the name of a session's replay, or "" for the default.
 	ReplayName(ctx context.Context, session string) string
@@ -48,8 +48,9 @@ type Register struct {
 	Now func() time.Time
 	// OnReplay, if set before first use, receives the UUID of the replay that End creates.
 	OnReplay func(video string)
-	// Presenter, if set before first use, returns the presenter who has a password and the key of
-	// their stream, or empty strings.
+	// Presenter, if set before first use, looks up a radio presenter by password. It returns the
+	// presenter's name and the key of the presenter's stream, or empty strings if no presenter has
+	// that password.
 	Presenter func(ctx context.Context, password string) (name, key string, err error)
 	// Shows, if set before first use, gives scheduled shows their own replays.
 	Shows Shows
@@ -64,7 +65,8 @@ func New(c Catalog, discard func(session string)) *Register {
 	return &Register{catalog: c, discard: discard}
 }
 
-// Refusals other than limits, whose messages come from the catalog.
+// Refusals that this package creates. Refusals for limits take their messages from the catalog
+// instead.
 var (
 	errEnded    = &broadcast.Refusal{Reason: "ended", Text: "this stream has ended; create a new stream, or a permanent one to reuse its stream key"}
 	errDisabled = &broadcast.Refusal{Reason: "disabled", Text: "live streaming is disabled on this instance"}

@@ -112,8 +112,9 @@ func (r *Rollovers) RollOver(ctx context.Context, l *broadcast.Live, s *broadcas
 	return r.Register.withContinuation(ctx, toOpen(&next, *l, &settings))
 }
 
-// withContinuation fills in o.Previous and o.Segment if o follows a rollover. Its start then
-// becomes that of the whole broadcast, which the duration limit applies to.
+// withContinuation fills in o.Previous and o.Segment if o follows a rollover. It then also sets
+// o.Start to the start of the whole broadcast, because the duration limit applies to the whole
+// broadcast.
 func (r *Register) withContinuation(ctx context.Context, o broadcast.Open) (broadcast.Open, error) {
 	k, err := r.catalog.Continuation(ctx, o.Session)
 	if err != nil {

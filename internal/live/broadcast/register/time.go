@@ -6,8 +6,8 @@ import (
 	"shoal/internal/sys/clock"
 )
 
-// clusterTime returns the cluster's time at a moment that this node observed. It uses the monotonic
-// clock, so it is right even if the wall clock has been corrected since.
+// clusterTime converts a time that was read from this node's clock to cluster time. It uses the
+// monotonic clock, so the result is correct even if the wall clock has been corrected since.
 func (r *Register) clusterTime(t time.Time) time.Time {
 	if r.Now == nil {
 		return t
@@ -16,7 +16,7 @@ func (r *Register) clusterTime(t time.Time) time.Time {
 	date := now.Add(-time.Since(t))
 	switch {
 	case date.Sub(now) > clock.Tolerance, !clock.Plausible(date) && clock.Plausible(now):
-		return now // an earlier process noted it under a wrong clock
+		return now // an earlier process recorded t while its clock was wrong
 	case date.Sub(t.Round(0)).Abs() <= clock.Tolerance:
 		return t
 	}

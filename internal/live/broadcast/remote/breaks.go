@@ -12,7 +12,8 @@ import (
 const (
 	// breakCacheTime is how long the ingest node's answer is shared between viewers.
 	breakCacheTime = time.Second
-	// breakTimeout is short because viewers wait for it, also when the ingest node has just failed.
+	// breakTimeout limits the request to the ingest node. It is short because viewers wait for the
+	// reply, even when the ingest node has just failed.
 	breakTimeout = 300 * time.Millisecond
 )
 

@@ -39,9 +39,10 @@ type health struct {
 	DiskFree          *int64 `json:",omitempty"`
 }
 
-// Inspect is like Get, but includes what other nodes know: the health measured by the ingest node
-// or, for a stream that is not live, the reason why a node rejected its encoder. If the ingest node
-// cannot be asked, the status has a vitals.HealthUnknown finding.
+// Inspect is like Get, but adds information from other nodes. For a live stream, it adds the health
+// that the ingest node measured. For a stream that is not live, it adds the reason why a node
+// rejected the encoder. If the ingest node cannot be asked, the status has a vitals.HealthUnknown
+// finding.
 func (ctl *Controller) Inspect(ctx context.Context, id media.LiveID) (broadcast.Status, bool) {
 	s, known := ctl.Get(id)
 	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
@@ -69,8 +70,8 @@ func (ctl *Controller) Inspect(ctx context.Context, id media.LiveID) (broadcast.
 	return s, true
 }
 
-// latestRejections returns the rejections of the node that last saw an encoder, or findings if that
-// node has none.
+// latestRejections returns the rejections from the node that most recently saw an encoder. If that
+// node has no rejections, it returns the findings argument unchanged.
 func (ctl *Controller) latestRejections(ctx context.Context, id media.LiveID, findings []vitals.Finding) []vitals.Finding {
 	if ctl.o.Peers == nil {
 		return findings

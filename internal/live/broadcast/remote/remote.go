@@ -27,8 +27,8 @@ const requestTimeout = 20 * time.Second
 
 const maxLineSize = 1 << 10
 
-// A request can take hours, so the requester's context limits it, and the other node limits only
-// its own reads and writes.
+// A request can take hours, so only the requester's context limits its total duration. The serving
+// node applies a timeout only to its own reads and writes.
 var (
 	clientService = rpc.Service{Name: Service, MaxSize: maxLineSize}
 	serverService = rpc.Service{Timeout: requestTimeout, Streaming: true, MaxSize: maxLineSize}

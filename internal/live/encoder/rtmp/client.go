@@ -78,7 +78,7 @@ func (c *Client) open() error {
 	if err := c.handshake(); err != nil {
 		return fmt.Errorf("%w: %w", ErrHandshake, err)
 	}
-	// The new size applies from the next message. This one fits in the default of 128 bytes.
+	// The new size applies from the next message. This message fits in the default of 128 bytes.
 	size := message{typ: SetChunkSize, body: binary.BigEndian.AppendUint32(nil, uint32(c.opt.ChunkSize))}
 	if err := c.write(size); err != nil {
 		return err
@@ -198,7 +198,8 @@ func refusal(command string, values []any) error {
 	return r
 }
 
-// nextCommand returns the next command's name, transaction ID and values, which include those two.
+// nextCommand returns the next command's name, transaction ID and values. The values include the
+// name and the transaction ID.
 func (c *Client) nextCommand() (name string, transaction float64, values []any, err error) {
 	for {
 		m, err := c.receive()

@@ -26,7 +26,7 @@ type message struct {
 }
 
 // chunkStream returns the chunk stream ID for a message type. Like other encoders, the client uses
-// one for each kind of message.
+// one chunk stream for each kind of message.
 func chunkStream(t Type) byte {
 	switch t {
 	case Audio:
