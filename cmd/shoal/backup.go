@@ -42,7 +42,8 @@ func backUp(ctx context.Context, c *invocation) error {
 	return err
 }
 
-// writeVerified calls fill to write f, syncs it, and verifies the backup by reading it back.
+// writeVerified calls the fill function to write a backup to f. It then syncs the file, and
+// verifies the backup by reading it back.
 func writeVerified(ctx context.Context, f *os.File, fill func() error) (summary backup.Summary, err error) {
 	if err = fill(); err == nil {
 		err = f.Sync()

@@ -14,8 +14,8 @@ import (
 	"shoal/internal/network/control"
 )
 
-// runOnNamedNode calls do with the ID of the node that the argument names, and then prints the
-// message done.
+// runOnNamedNode runs an action on the node that the command's argument names. On success, it
+// prints the node's name and the given message.
 func (c *invocation) runOnNamedNode(ctx context.Context, do func(context.Context, string) error, done string) error {
 	if len(c.args) != 1 {
 		return fmt.Errorf("%w: expected one node name or ID prefix; \"shoal cluster status\" lists them", errUsage)
@@ -173,8 +173,8 @@ func clusterStatus(ctx context.Context, c *invocation) error {
 	return nil
 }
 
-// upgradeStatus describes a pending cluster upgrade and the nodes that it waits for. It returns ""
-// if there is none.
+// upgradeStatus describes a pending cluster upgrade and lists the nodes that still run an older
+// release. It returns "" if no upgrade is pending.
 func upgradeStatus(s control.Status) string {
 	newest, behind := s.Commands, []string(nil)
 	for _, m := range s.Nodes {

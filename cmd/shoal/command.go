@@ -25,7 +25,7 @@ type command struct {
 	run         func(context.Context, *invocation) error
 	subcommands []command
 
-	useInstalledConfig bool // unless a file or a data directory is given
+	useInstalledConfig bool // read installedConfig unless a file or a data directory is given
 }
 
 // configUse selects how much of the node's configuration a command uses.

@@ -9,7 +9,8 @@ import (
 // installedConfig is the file that the systemd service reads. Tests replace it.
 var installedConfig = "/etc/shoal/shoal.yaml"
 
-// configCheck reports success: an invalid configuration fails before any command runs.
+// configCheck prints any warnings and a success message. It validates nothing itself, because an
+// invalid configuration fails before any command runs.
 func configCheck(_ context.Context, c *invocation) error {
 	for _, w := range c.cfg.Warnings() {
 		fmt.Fprintln(c.errOut, "warning:", w)

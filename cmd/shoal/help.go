@@ -10,7 +10,7 @@ import (
 	"shoal/internal/config"
 )
 
-// dataDirFlags are the configuration flags that select the node a command works on.
+// dataDirFlags are the configuration flags that select a command's target node.
 var dataDirFlags = []option{
 	{"data", "DIR", "the node's data directory (default /var/lib/shoal for root, else ~/.local/share/shoal)"},
 	{"config", "FILE", "configuration file that names the data directory"},

@@ -31,7 +31,7 @@ func tuneRuntime(cfg *config.Config) {
 	relaxTimers()
 }
 
-// newNode builds the one node of this process.
+// newNode tunes the Go runtime and builds this process's node.
 func newNode(ctx context.Context, cfg *config.Config, o app.Options) (*app.Node, error) {
 	tuneRuntime(cfg)
 	o.Version, o.SourceURL, o.Doctor = version, sourceURL, doctor.Findings

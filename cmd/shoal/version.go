@@ -8,7 +8,7 @@ import (
 
 // Build settings, which internal/tools/build.sh sets with the linker's -X flag.
 var (
-	// version replaces the one in the VERSION file.
+	// version overrides the version in the VERSION file.
 	version string
 	// sourceURL is where users can get this build's source code (AGPL-3.0, section 13).
 	sourceURL string

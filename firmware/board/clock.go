@@ -72,7 +72,7 @@ func (c *Clock) Set(ctx context.Context, t time.Time) error {
 	return nil
 }
 
-// Keep saves the time every hour, after a jump, and when ctx ends.
+// Keep runs until ctx ends. It saves the time every hour, after a jump, and when ctx ends.
 func (c *Clock) Keep(ctx context.Context) error {
 	for range retry.Every(ctx, clockPollInterval) {
 		c.saveIfMoved(saveInterval)
@@ -81,8 +81,9 @@ func (c *Clock) Keep(ctx context.Context) error {
 	return nil
 }
 
-// saveIfMoved saves the time if it is at least distance from the saved one. Only a synchronized clock
-// can replace a later time, because an unsynchronized one may never have been restored.
+// saveIfMoved saves the current time if it is ahead of the saved time by at least the given
+// distance. If the current time is earlier than the saved time, it is saved only when the clock is
+// synchronized, because an unsynchronized clock may never have been restored.
 func (c *Clock) saveIfMoved(distance time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

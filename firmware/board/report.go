@@ -18,7 +18,7 @@ type Report struct {
 	Synchronized *bool // see ClockSynchronized
 }
 
-// Machine is where a Report comes from. Tests supply their own.
+// Machine holds the data sources for a Report. Tests supply fake sources.
 type Machine struct {
 	Root         fs.FS        // normally os.DirFS("/")
 	Synchronized func() *bool // normally ClockSynchronized

@@ -1,5 +1,6 @@
-// Package firstboot applies the admin password and the join token from an appliance's card. If there
-// are none, it lets the first local visitor choose the password.
+// Package firstboot performs the initial setup of an appliance. It applies the admin password and
+// the join token from the setup file on the SD card. If the card has neither, the first visitor
+// from the local network may choose the password, which is called claiming the appliance.
 package firstboot
 
 import (
@@ -24,17 +25,18 @@ const (
 	rootUser = "root"
 	// helperWaitTimeout limits how long a claim waits to learn whether the card has set a password.
 	helperWaitTimeout = 7 * time.Second
-	// helperStartTimeout limits how long readiness waits for the same. A node works without its helper.
+	// helperStartTimeout limits how long the readiness check waits for the helper. A node works
+	// without its helper.
 	helperStartTimeout = 2 * time.Minute
 )
 
 // Cluster is the node's membership of a cluster. agent.Agent implements it.
 type Cluster interface {
 	// Joined reports whether the node has joined a cluster that another node created, and Several
-	// whether its cluster has more than one node.
+	// reports whether its cluster has more than one node.
 	Joined() bool
 	Several() bool
-	// Issued reports whether a join token is for the node's own cluster.
+	// Issued reports whether a join token was issued by the node's own cluster.
 	Issued(token string) (bool, error)
 	Join(ctx context.Context, j control.Join, hasData bool) error
 }
@@ -113,8 +115,8 @@ func (s *Service) SetAdminPassword(ctx context.Context, password string) error {
 	return fmt.Errorf("%w (%w)", err, provision.ErrRetry)
 }
 
-// Join joins the cluster that issued the card's token, unless the node has its own data or another
-// cluster. It implements provision.Node.
+// Join joins the cluster that issued the card's token, unless the node has its own data or already
+// belongs to another cluster. It implements provision.Node.
 func (s *Service) Join(ctx context.Context, token string, addresses []string) error {
 	own, err := s.o.Cluster.Issued(token)
 	if err != nil {
@@ -149,7 +151,7 @@ func (s *Service) IsLocal(r *http.Request) bool {
 }
 
 // Unclaimed returns nil if a visitor may still choose root's password, and auth.ErrClaimed if not.
-// It waits briefly to learn whether the card sets one.
+// It waits briefly to learn whether the card sets a password.
 func (s *Service) Unclaimed(ctx context.Context) error {
 	if err := s.neverUsed(ctx); err != nil {
 		return err
@@ -168,7 +170,8 @@ func (s *Service) Unclaimed(ctx context.Context) error {
 }
 
 // neverUsed returns auth.ErrClaimed unless root still has the password generated at the first start
-// and the instance holds nothing. A later temporary password therefore does not reopen the page.
+// and the instance has no data. Resetting root to a temporary password later therefore does not
+// reopen the welcome page.
 func (s *Service) neverUsed(ctx context.Context) error {
 	root, _, err := s.o.Catalog.UserByName(ctx, rootUser)
 	if errors.Is(err, catalog.ErrNotFound) || err == nil && !root.MustChange || s.inCluster() {

@@ -30,8 +30,8 @@ func NewClient(socket string) *Client {
 	}}
 }
 
-// Call sends in as JSON and decodes the reply into out. Either may be nil. The error is an *Error if
-// the handler failed or the helper is not running.
+// Call sends a JSON request and decodes the reply. Both "in" and "out" may be nil. The error is an
+// *Error if the handler failed or the helper is not running.
 func (c *Client) Call(ctx context.Context, name string, in, out any) error {
 	request, err := json.Marshal(in)
 	if err != nil {

@@ -19,8 +19,8 @@ import (
 // shutdownTimeout is how long Serve waits for canceled calls to return.
 const shutdownTimeout = 5 * time.Second
 
-// Handle registers a call that takes and returns JSON. Use struct{} for a missing side. The context
-// ends when the caller disconnects.
+// Handle registers a call that takes and returns JSON. Use struct{} for In or Out if the call has
+// no request or no reply. The context ends when the caller disconnects.
 func Handle[In, Out any](mux *http.ServeMux, name string, f func(context.Context, In) (Out, error)) {
 	mux.HandleFunc("POST /"+name, func(w http.ResponseWriter, r *http.Request) {
 		var in In

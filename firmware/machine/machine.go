@@ -29,9 +29,9 @@ type Machine struct {
 	OnClockSet func()
 }
 
-// Forward returns a handler that passes a board request to the cluster member that its "node"
-// parameter names, which authenticates it. Other requests go to local. proxy is nil on a standalone
-// node.
+// Forward returns a handler that routes a board request by its "node" parameter. If the parameter
+// names another cluster member, the request is proxied to that member, which authenticates it. All
+// other requests go to the local handler. The proxy is nil on a standalone node.
 func Forward(local http.Handler, proxy *forward.Proxy, self string, isMember func(context.Context, string) bool) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		node := r.URL.Query().Get("node")
@@ -50,7 +50,8 @@ func Forward(local http.Handler, proxy *forward.Proxy, self string, isMember fun
 	})
 }
 
-// Status prefers the helper's report, which also shows whether the helper responds.
+// Status returns the board's sensors and versions. It asks the helper first, which also shows
+// whether the helper responds. Without a reply, it reads the sensors directly.
 func (m Machine) Status(ctx context.Context) appliance.Board {
 	var r board.Report
 	var helperError string

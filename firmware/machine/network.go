@@ -77,8 +77,9 @@ func networkReply(s provision.NetworkStatus) appliance.Network {
 	return reply
 }
 
-// PortalPage returns the captive portal's target: the watch page of the only public stream that is
-// live, or else the front page, which leads to the setup page on a new board.
+// PortalPage returns a function that picks the captive portal's landing page. If exactly one public
+// stream is live, that is the stream's watch page. Otherwise it is the front page, which leads to
+// the setup page on a new board.
 func PortalPage(c *catalog.Catalog) func(*http.Request) string {
 	return func(r *http.Request) string {
 		live, _, err := c.Videos(r.Context(), catalog.VideoFilter{IsLive: new(true), Count: 2})

@@ -16,17 +16,18 @@ import (
 const (
 	// BoardAddress is the board's address on its access point, in a /24 network.
 	BoardAddress = "10.42.0.1"
-	// RedirectAddress also reaches the board, which is its clients' router. It is reserved for
-	// documentation (RFC 5737) instead of private, because some Android devices report "no Internet"
-	// without sending the probe if its host has a private address.
+	// RedirectAddress also reaches the board, because the board is its clients' router. It is a
+	// documentation address (RFC 5737). A private address would not work: if the probe's host
+	// resolves to one, some Android devices report "no Internet" without sending the probe.
 	RedirectAddress = "203.0.113.1"
 )
 
 var clients = netip.MustParsePrefix(BoardAddress + "/24")
 
-// Redirect sends the access point's clients that request another site over HTTP to the board's page
-// whose path is returned by page. All other requests go to next, including those for the host of
-// publicURL, which may be empty.
+// Redirect returns a handler that intercepts plain HTTP requests from the access point's clients to
+// other sites. It redirects them to a path on the board, which the page function chooses. All other
+// requests go to the next handler, including requests for the host of publicURL. publicURL may be
+// empty.
 func Redirect(publicURL string, page func(*http.Request) string, next http.Handler) http.Handler {
 	var publicHost string
 	if u, err := url.Parse(publicURL); err == nil {
@@ -47,8 +48,8 @@ func Redirect(publicURL string, page func(*http.Request) string, next http.Handl
 			next.ServeHTTP(w, r)
 			return
 		}
-		// The client must not remember this for the real site. The target is an address, because a
-		// portal's browser may not resolve .local names.
+		// The client must not cache this redirect for the real site. The target is an IP address,
+		// because a portal's browser may not resolve .local names.
 		w.Header().Set("Cache-Control", "no-store")
 		w.Header().Set("Connection", "close")
 		http.Redirect(w, r, "http://"+BoardAddress+page(r), http.StatusFound)

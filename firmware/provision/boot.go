@@ -19,7 +19,7 @@ const (
 
 // Boot applies the files on the card and writes this boot's configuration to /run. It must finish
 // before networkd, the helper and the node start. A failed step does not stop the others. Mistakes
-// on the card are reported there and are not an error.
+// on the card are reported in a file on the card, and do not make Boot fail.
 func (s *System) Boot(ctx context.Context) error {
 	old, stateErr := s.loadState()
 	imagerErr := s.applyImagerFiles(&old) // first, so that the setup file overrides it

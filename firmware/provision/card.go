@@ -96,8 +96,8 @@ func (s *System) reportErrors(err error) error {
 	return s.writeCardFile(errorsFile, []byte(report), os.O_CREATE|os.O_TRUNC)
 }
 
-// logToCard adds a line to the log on the card, unless it repeats the last one. Lines have no time,
-// because the clock is often wrong during the first boot.
+// logToCard adds a line to the log on the card, unless it repeats the last line. Lines have no
+// timestamp, because the clock is often wrong during the first boot.
 func (s *System) logToCard(format string, args ...any) {
 	line := strings.Join(strings.Fields(fmt.Sprintf(format, args...)), " ")
 	s.Log.Info("setup event", "event", line)

@@ -40,9 +40,10 @@ func (d blockDevice) mounted() bool {
 	return d.Mountpoint != "" || slices.ContainsFunc(d.Partitions, blockDevice.mounted)
 }
 
-// MountDisk mounts the USB disk over the node's recordings directory, if Boot asked for it, after
-// moving the recordings on the card to the disk. It must finish before the node starts. If no disk
-// appears within wait, or anything fails, the node records to the card and the card's log says why.
+// MountDisk mounts the USB disk over the node's recordings directory, if Boot requested it. It
+// first moves the existing recordings from the card to the disk. It must finish before the node
+// starts. If no disk appears within the given time, or anything fails, the node records to the card
+// and the card's log says why.
 func (s *System) MountDisk(ctx context.Context, wait time.Duration) error {
 	request, err := os.ReadFile(s.path(diskRequestFile))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -82,7 +83,8 @@ func (s *System) usbDisks(ctx context.Context) ([]blockDevice, error) {
 	return slices.DeleteFunc(list.Devices, func(d blockDevice) bool { return d.Transport != "usb" || d.Size == 0 || d.mounted() }), nil
 }
 
-// awaitDevices polls until choose returns a device or wait has passed.
+// awaitDevices polls the USB disks until the choose function selects a device or the given time has
+// passed.
 func (s *System) awaitDevices(ctx context.Context, wait time.Duration, choose func(blockDevice) []blockDevice) (found []blockDevice, err error) {
 	for deadline := time.Now().Add(wait); ; {
 		disks, err := s.usbDisks(ctx)
@@ -110,7 +112,7 @@ func (s *System) findDisk(ctx context.Context, wait time.Duration) (string, erro
 }
 
 // formatDisk erases and formats the USB disk, and returns its path. It fails unless there is
-// exactly one.
+// exactly one USB disk.
 func (s *System) formatDisk(ctx context.Context, wait time.Duration) (string, error) {
 	disks, err := s.awaitDevices(ctx, wait, func(d blockDevice) []blockDevice { return []blockDevice{d} })
 	if len(disks) == 1 && retry.Sleep(ctx, diskSettleDelay) == nil {
@@ -179,8 +181,8 @@ func (s *System) mountDisk(ctx context.Context, device string) (err error) {
 	return err
 }
 
-// moveRecordings empties the card's directory, whose content the mount would hide. Nothing is
-// deleted until everything is safely on the disk, so it can be interrupted at any point.
+// moveRecordings moves all recordings from the card to the disk, because the mount would hide them.
+// Nothing is deleted until everything is safely on the disk, so it can be interrupted at any point.
 func (s *System) moveRecordings(ctx context.Context, from, to string) error {
 	files, err := os.ReadDir(from)
 	if err != nil || len(files) == 0 {
@@ -209,8 +211,8 @@ func (s *System) moveRecordings(ctx context.Context, from, to string) error {
 	return nil
 }
 
-// copyRecording copies a recording through a staging directory, so that to appears only when it is
-// complete. It never overwrites a different recording of the same name.
+// copyRecording copies a recording through a staging directory, so that the destination appears
+// only when it is complete. It never overwrites a different recording of the same name.
 func (s *System) copyRecording(ctx context.Context, from, to string) error {
 	if _, err := os.Lstat(to); err == nil {
 		if _, err := s.Run(ctx, "diff", "-rq", "--no-dereference", from, to); err == nil {

@@ -11,7 +11,8 @@ import (
 )
 
 // Raspberry Pi Imager writes firstrun.sh if the OS list says init_format "systemd". It writes
-// cloud-init's files for "cloudinit", and in version 1 for any image that it does not know.
+// cloud-init's files if init_format is "cloudinit". Imager version 1 also writes those for any
+// image that it does not know.
 var imagerFileName = regexp.MustCompile(`(?i)^(firstrun\.sh|user-data|network-config)$`)
 
 // cmdlineFileName matches the file in which Imager puts the country and the request to run its script.
@@ -88,7 +89,7 @@ func (s *System) applyImagerFiles(st *state) error {
 	return errors.Join(append(errs, s.markImagerErased(st))...)
 }
 
-// markImagerErased forgets the checksum of the erased files, so that the next ones take effect even
+// markImagerErased forgets the checksum of the erased files, so that later files take effect even
 // if they are identical.
 func (s *System) markImagerErased(st *state) error {
 	if st.UnerasedImager == "" {
@@ -98,9 +99,9 @@ func (s *System) markImagerErased(st *state) error {
 	return s.saveState(*st)
 }
 
-// apply validates the settings as it would those of a setup file, and returns st with the valid
-// ones. An invalid one does not block the others, because the user cannot be expected to edit
-// Imager's files.
+// apply validates the settings in the same way as a setup file, and returns st with the valid
+// settings applied. An invalid setting does not block the others, because the user cannot be
+// expected to edit Imager's files.
 func (in imagerSettings) apply(st state) (_ state, applied []entry, lineErrors []lineError) {
 	try := func(entries ...entry) {
 		if len(entries) == 0 || entries[0].value == "" {

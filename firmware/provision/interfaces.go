@@ -40,7 +40,8 @@ func ListInterfaces() ([]Interface, error) {
 	return list, nil
 }
 
-// online reports whether i is connected and has a static address or one from the network.
+// online reports whether i is connected and has a usable address, either static or assigned by the
+// network.
 func (i Interface) online() bool {
 	return i.Connected && slices.ContainsFunc(i.Addresses, func(a string) bool {
 		p, err := netip.ParsePrefix(a)

@@ -16,8 +16,8 @@ var localDomains = []string{".local", ".lan", ".home", ".home.arpa", ".internal"
 var proxyHeaders = []string{"Forwarded", "Via", "X-Forwarded-", "X-Real-Ip", "Cf-Connecting-Ip", "True-Client-Ip"}
 
 // IsLocalRequest reports whether r came directly from the local network and was not made by another
-// website, whether across origins or by DNS rebinding. own lists the board's addresses, as
-// net.InterfaceAddrs does.
+// website, whether across origins or by DNS rebinding. The second argument lists the board's
+// addresses, as returned by net.InterfaceAddrs.
 func IsLocalRequest(r *http.Request, own []net.Addr) bool {
 	for name := range r.Header {
 		if slices.ContainsFunc(proxyHeaders, func(prefix string) bool { return strings.HasPrefix(name, prefix) }) {

@@ -69,9 +69,10 @@ func clientNetwork(n Network, match string, primary bool, metric int) string {
 	return b.String()
 }
 
-// accessPointNetwork announces the board as router and DNS server, although it forwards nothing.
-// Android does not use a network without them. The portal's address is a local route instead of an
-// address of the interface, so that mDNS, WebRTC and the cluster do not advertise it.
+// accessPointNetwork returns the systemd.network(5) file for the access point. It announces the
+// board as router and DNS server, although the board forwards nothing, because Android does not use
+// a network that lacks either. The portal's address is a local route instead of an address of the
+// interface, so that mDNS, WebRTC and the cluster do not advertise it.
 func accessPointNetwork(iface string) string {
 	return fmt.Sprintf(`[Match]
 Name=%s
@@ -121,7 +122,8 @@ func supplicantConfig(w WiFi) string {
 }
 
 // ssidSpellings returns name with straight and with typographic apostrophes. Editors change one
-// into the other, and both occur in real network names: an iPhone's hotspot has the second.
+// into the other, and both occur in real network names: an iPhone's hotspot uses the typographic
+// form.
 func ssidSpellings(name string) []string {
 	all := []string{name}
 	for _, other := range []string{plainPunctuation.Replace(name), strings.ReplaceAll(name, "'", "’")} {

@@ -1,4 +1,4 @@
-// Package provision sets up an appliance: it reads the setup file on the card at each boot and
+// Package provision sets up an appliance. It reads the setup file on the card at each boot and
 // manages the network, SSH and the recordings disk. Most of it runs as root in shoal-helper. The
 // node uses its types and serves the one-time setup page. "The card" means the boot partition of
 // the SD card, which users can edit on any computer. docs/appliance.md is the manual.
@@ -50,8 +50,8 @@ type Network struct {
 	AccessPoint AccessPoint `json:"accessPoint"`
 }
 
-// WiFi names the wireless network that the board joins. If one is set, a static address applies to
-// it and wired interfaces use DHCP.
+// WiFi names the wireless network that the board joins. If a network is set, any static address
+// applies to the wireless interface, and wired interfaces use DHCP.
 type WiFi struct {
 	Name     string `json:"name"`               // SSID; empty for none
 	Password string `json:"password,omitempty"` // empty for an open network
@@ -68,7 +68,8 @@ type AccessPoint struct {
 // NetworkChange replaces all network settings.
 type NetworkChange struct {
 	Network Network `json:"network"`
-	// The Keep fields keep a stored password, which a client cannot read, instead of the one in Network.
+	// If a Keep field is true, the stored password is kept and the password in Network is ignored.
+	// Clients need this because they cannot read stored passwords.
 	KeepWiFiPassword        bool `json:"keepWifiPassword"`
 	KeepAccessPointPassword bool `json:"keepAccessPointPassword"`
 }

@@ -47,7 +47,8 @@ type entry struct {
 	key    string
 	value  string // "" for none
 	source []char // the characters to clear once the value is stored
-	// truncated reports that free text ended at a comment, which the user may not have intended.
+	// truncated is true if a free-text value was cut off by a "#" comment. The user may have meant
+	// the "#" as part of the value.
 	truncated bool
 }
 
@@ -70,7 +71,7 @@ var (
 
 // parse returns the entries of a setup file and its syntax errors.
 func parse(d document) (entries []entry, lineErrors []lineError) {
-	var section string // the last key without a value, which indented lines and list items belong to
+	var section string // the last key without a value; the parent of indented lines and list items
 	var sectionIndent int
 	for i, line := range d.lines() {
 		indent := slices.IndexFunc(line, func(c char) bool { return !unicode.IsSpace(c.r) })

@@ -27,7 +27,8 @@ type radio struct {
 	applied   *radioConfig
 }
 
-// radioConfig is the input of the generated files. It is comparable, so an idle board renders nothing.
+// radioConfig identifies the inputs of the generated configuration files. The files are regenerated
+// only when this value changes.
 type radioConfig struct {
 	iface, unit string
 	revision    int // of the settings
@@ -81,8 +82,8 @@ func (r *radio) reconcile(ctx context.Context, n Network, revision int, all []In
 	return state, nil
 }
 
-// updateFallback opens the access point once the board has been offline too long. It closes it
-// again when there is a network or a Wi-Fi retry is due, unless a client is connected.
+// updateFallback opens the access point once the board has been offline too long. It closes the
+// access point again when there is a network or a Wi-Fi retry is due, unless a client is connected.
 func (r *radio) updateFallback(ctx context.Context, n Network, online bool) {
 	now := time.Now()
 	switch {
@@ -101,7 +102,7 @@ func (r *radio) updateFallback(ctx context.Context, n Network, online bool) {
 	}
 }
 
-// apply stops the unit that is not wanted, rewrites the files and starts the other one.
+// apply stops the unit that is not wanted, rewrites the files and starts the wanted unit.
 func (r *radio) apply(ctx context.Context, n Network, want radioConfig) error {
 	unwanted := slices.DeleteFunc([]string{supplicantUnit, hostapdUnit}, func(u string) bool { return u == want.unit })
 	if _, err := r.sys.runWithTimeout(ctx, "systemctl", append([]string{"stop"}, unwanted...)...); err != nil {

@@ -8,11 +8,12 @@ import (
 	"strings"
 )
 
-// The node checks the invitation fully. This catches something else that was pasted in its place.
+// invitationPattern only catches other text that was pasted instead of an invitation. The node
+// validates the invitation fully.
 var invitationPattern = regexp.MustCompile(`(?i)^SHOALRELAY1-[A-Z2-7]{64,}$`)
 
-// RelayTask makes the board a relay for another instance, or changes that. Zero values keep their
-// setting.
+// RelayTask makes the board a relay for another instance, changes the relay's settings, or stops
+// relaying. A field with a zero value leaves its setting unchanged.
 type RelayTask struct {
 	Invitation  string `json:"invitation,omitempty"`
 	UploadLimit int64  `json:"uploadLimit,omitempty"` // bit/s

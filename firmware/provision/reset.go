@@ -11,7 +11,8 @@ import (
 	"syscall"
 )
 
-// keptOnReset lists the new settings, and the files that describe the board and not its owner.
+// keptOnReset lists the paths that survive a factory reset. They hold the new settings from the
+// setup file, the update state and the saved clock. None of them holds the previous owner's data.
 var keptOnReset = []string{stateFile, systemDir + "/rauc", systemDir + "/clock"}
 
 // factoryReset erases the node's data, its configuration and the helper's state, except for st,
@@ -50,7 +51,7 @@ func (s *System) factoryReset(ctx context.Context, st state) error {
 const trialCommittedFile = "/run/shoal-trial-committed"
 
 // runningSlot returns the name of the running slot, or "" if it is unknown, and reports whether the
-// board can still roll back to the other one.
+// board can still roll back to the other slot.
 func (s *System) runningSlot() (slot string, trial bool) {
 	cmdline, _ := os.ReadFile(s.path("/proc/cmdline"))
 	for arg := range strings.FieldsSeq(string(cmdline)) {
@@ -63,8 +64,8 @@ func (s *System) runningSlot() (slot string, trial bool) {
 	return slot, trial && err != nil
 }
 
-// finishReset makes a reset during a trial final once the trial has ended. Otherwise the next update,
-// which boots the other slot, would repeat it.
+// finishReset finalizes a factory reset that happened during an update's trial, once that trial has
+// ended. Otherwise the next update, which boots the other slot, would repeat the reset.
 func (s *Service) finishReset() error {
 	if s.state.ResetSlot == "" {
 		return nil

@@ -41,7 +41,7 @@ type Service struct {
 	wifiState WiFiState
 	revision  int      // counts changes of state.Network
 	reload    bool     // networkd has not loaded the wired configuration yet
-	applied   int      // the revision of the host name and the wired configuration
+	applied   int      // the revision last applied to the host name and wired interfaces
 	previous  *Network // the settings before a change that has not connected yet
 	lastError string
 
@@ -103,8 +103,8 @@ func (s *Service) Run(ctx context.Context) error {
 	}
 }
 
-// reconcile brings the system in line with the settings. It logs an error once and retries at each
-// call.
+// reconcile brings the system in line with the settings. A failed step is retried on every call,
+// but a repeated error is logged only once.
 func (s *Service) reconcile(ctx context.Context) {
 	changed := s.applied != s.revision
 	err := errors.Join(s.finishReset(), s.applyHost(ctx))

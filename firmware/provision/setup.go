@@ -24,7 +24,8 @@ const (
 const defaultClusterPort = "4433"
 
 var (
-	// The node checks the token fully. This catches one that was cut short or pasted wrongly.
+	// tokenPattern only catches a token that was cut short or pasted wrongly. The node validates
+	// the token fully.
 	tokenPattern = regexp.MustCompile(`(?i)^SHOAL1-[A-Z2-7]+-[A-Z2-7]{8}-[A-Z2-7]{32}$`)
 	hostPattern  = regexp.MustCompile(`^[\w.:%-]+$`)
 )

@@ -43,8 +43,8 @@ func (s *System) findSetupFile() (*setupFile, error) {
 	return found, nil
 }
 
-// applySetupFile moves the values of the setup file into the stored state. The returned setup is
-// the one in effect, even with an error.
+// applySetupFile moves the values of the setup file into the stored state. It returns the setup
+// that is in effect, even if it also returns an error.
 func (s *System) applySetupFile(old state) (setup, error) {
 	current := setup{state: old}
 	f, err := s.findSetupFile()
@@ -89,8 +89,8 @@ func (s *System) markCleared(st *state) error {
 // plan returns the entries to apply, their result, and a report of the file's mistakes.
 //
 // A file with a mistake is left as it is, except for a valid admin password: without it, the board
-// would offer its setup page to anyone nearby. A reset would erase that password again, so it stays
-// in a file that asks for one.
+// would offer its setup page to anyone nearby. If the file also requests a factory reset, the
+// password stays in the file too, because the reset would erase it again.
 func (f *setupFile) plan(old state) (setup, []entry, error) {
 	next, invalid := applyEntries(old, f.entries)
 	lineErrors := slices.Concat(f.lineErrors, invalid)

@@ -18,9 +18,9 @@ type state struct {
 	// Resetting is set from the request for a factory reset until the old data is gone.
 	Resetting bool `json:"resetting,omitempty"`
 	// ResetSlot names the system slot that completed a factory reset while its update could still
-	// be rolled back (see package update). The previous release cannot open the data that this one
-	// then creates. So Resetting stays set in the file until the update is committed, and after a
-	// rollback the previous release repeats the reset.
+	// be rolled back (see package update). The previous release cannot open the data that this
+	// release creates after the reset. So Resetting stays set in the file until the update is
+	// committed, and after a rollback the previous release repeats the reset.
 	ResetSlot string `json:"resetSlot,omitempty"`
 	// Uncleared is the checksum of a setup file that has been applied but still holds its values,
 	// after a power cut or on a write-protected card. That file is not applied again.

@@ -52,7 +52,8 @@ func (s *System) runWithTimeout(ctx context.Context, name string, args ...string
 	return s.Run(ctx, name, args...)
 }
 
-// writeFile replaces a file unless it already has this content, and reports whether it did.
+// writeFile replaces a file unless it already has this content, and reports whether it wrote the
+// file.
 func (s *System) writeFile(name string, content []byte, mode fs.FileMode) (changed bool, err error) {
 	path := s.path(name)
 	if old, err := os.ReadFile(path); err == nil && bytes.Equal(old, content) {

@@ -19,8 +19,9 @@ const (
 	taskRelay    = "relay"
 
 	maxResultLength = 500
-	// reportedAttempt is the one temporary failure that is logged on the card. Earlier attempts often
-	// fail because the network is still starting, and logging later ones would wear the card.
+	// reportedAttempt is the number of the only attempt whose temporary failure is logged on the
+	// card. Earlier attempts often fail because the network is still starting, and logging later
+	// attempts would wear the card.
 	reportedAttempt = 5
 )
 
@@ -31,7 +32,7 @@ var retryUnit = time.Second
 var ErrRetry = errors.New("still trying")
 
 // Tasks holds the values from the setup file that only the node can apply. The helper keeps each
-// one until the node reports its result.
+// value until the node reports its result.
 type Tasks struct {
 	AdminPassword string     `json:"adminPassword,omitempty"`
 	JoinToken     string     `json:"joinToken,omitempty"`
@@ -109,7 +110,7 @@ func (r TaskRunner) Run(ctx context.Context, tasks Tasks) (joined bool) {
 	return tasks.JoinToken != "" && r.run(ctx, taskJoin, func() error { return r.Node.Join(ctx, tasks.JoinToken, tasks.JoinAddresses) })
 }
 
-// run calls do until it succeeds or fails permanently, and sends the result to the helper. It
+// run retries a task until it succeeds or fails permanently, and sends the result to the helper. It
 // reports whether the task succeeded.
 func (r TaskRunner) run(ctx context.Context, task string, do func() error) bool {
 	backoff := retry.Backoff{Min: 2 * retryUnit, Max: 64 * retryUnit}

@@ -69,8 +69,8 @@ func otherSlot(slot string) string {
 	return "A"
 }
 
-// newBootState returns a state that boots the slot first before the other one. firstLeft and
-// otherLeft are their remaining boot attempts.
+// newBootState returns a state that tries the given slot first, and then the other slot. firstLeft
+// and otherLeft are the remaining boot attempts of those two slots.
 func (in *Installer) newBootState(first, firstLeft, otherLeft string) bootState {
 	other := otherSlot(first)
 	s := bootState{"BOOT_ORDER=" + first + " " + other, "BOOT_" + first + "_LEFT=" + firstLeft, "BOOT_" + other + "_LEFT=" + otherLeft}
@@ -105,8 +105,9 @@ func (in *Installer) writeBootState(s bootState, offset int64) error {
 	return errors.Join(err, disk.Sync(), disk.Close())
 }
 
-// syncBootState repairs a damaged state, which RAUC cannot change, or else updates an outdated copy.
-// It never creates a copy, because protectSlotB recognizes an old boot script by the lack of one.
+// syncBootState repairs the boot state if it is damaged, because RAUC cannot change a damaged
+// state. If the state is intact, it refreshes an outdated copy. It never creates a copy, because a
+// missing copy is how protectSlotB recognizes an old boot script.
 func (in *Installer) syncBootState() {
 	var err error
 	switch state, backup := in.readBootState(); {
@@ -134,8 +135,9 @@ func (in *Installer) markSlot(ctx context.Context, args ...string) error {
 	return err
 }
 
-// leaveWrongSlot reboots if the boot script had no state, and its guess is not the slot that was last
-// confirmed. The running slot may then be an old release, or an update that never passed its trial.
+// leaveWrongSlot reboots into the last confirmed slot if the boot script started the other slot.
+// That can happen when the boot state is unreadable and the script has to guess. The running slot
+// may then hold an old release, or an update that never passed its trial.
 func (in *Installer) leaveWrongSlot() error {
 	r := in.last
 	if state, backup := in.readBootState(); state != nil || backup != nil || in.system.trial || r == nil || r.Slot == "" {
@@ -159,9 +161,10 @@ func (in *Installer) leaveWrongSlot() error {
 	return errors.Join(ErrWrongSlot, err)
 }
 
-// protectSlotB makes slot A unloadable once slot B is confirmed, if the boot script keeps no copy of
-// the state. Without a state, that script starts A whenever it can, and a release in A that predates
-// leaveWrongSlot would stay there, unable to open the migrated data. The next update rewrites A.
+// protectSlotB makes slot A unbootable once slot B is confirmed. It acts only on cards with the old
+// boot script, which keeps no copy of the boot state. If the state is lost, that script starts slot
+// A whenever it can. A release in slot A that predates leaveWrongSlot would then keep running, and
+// could not open the migrated data. The next update rewrites slot A.
 func (in *Installer) protectSlotB() {
 	state, backup := in.readBootState()
 	if backup != nil || in.system.slot != "B" || in.status().Trial || state.nextSlot() != "B" || state.attemptsLeft("B") != goodSlot {

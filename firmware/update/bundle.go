@@ -72,7 +72,8 @@ func (in *Installer) reserve() (stored *Bundle, err error) {
 	return stored, nil
 }
 
-// release ends a reservation. The file is removed unless it holds b.
+// release ends a reservation. The argument describes the bundle that is now in the file. If it is
+// nil, the file is removed.
 func (in *Installer) release(b *Bundle) {
 	if b == nil {
 		in.removeLeftovers()
@@ -141,7 +142,8 @@ func (in *Installer) store(ctx context.Context, size int64, r io.Reader) (*Bundl
 	return &b, nil
 }
 
-// export answers callExport. It copies the stored bundle to w if r holds its checksum.
+// export answers callExport. It copies the stored bundle to w if the checksum read from r matches
+// that bundle.
 func (in *Installer) export(_ context.Context, r io.Reader, w io.Writer) error {
 	sum, err := io.ReadAll(io.LimitReader(r, 2*sha256.Size))
 	if err != nil {

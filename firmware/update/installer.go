@@ -26,8 +26,8 @@ type Options struct {
 	Run  helper.Runner
 	// Follow is like Run, but copies the program's output to w as it appears.
 	Follow func(ctx context.Context, w io.Writer, name string, args ...string) error
-	// A slot on trial is committed once the node has been healthy for TrialSettle. It is rolled back
-	// if that has not happened TrialTimeout after Run started.
+	// A slot on trial is committed once the node has been healthy for TrialSettle. The slot is
+	// rolled back if it is not committed within TrialTimeout of the start of Run.
 	TrialTimeout, TrialSettle time.Duration
 	Log                       *slog.Logger
 }
@@ -103,7 +103,7 @@ func (in *Installer) Register(mux *http.ServeMux) {
 	})
 }
 
-// Run conducts the trial, if this boot is one, and then installs bundles until ctx ends.
+// Run first conducts the trial if this is a trial boot. It then installs bundles until ctx ends.
 func (in *Installer) Run(ctx context.Context) error {
 	if in.system.trial {
 		if err := in.runTrial(ctx); err != nil {
@@ -161,7 +161,7 @@ func (in *Installer) startInstall(r installRequest) error {
 }
 
 func (in *Installer) install(ctx context.Context) {
-	// Without the record, a rollback could not be told from an update that never started.
+	// Without the record, a rollback could not be distinguished from an update that never started.
 	err := in.saveRecord(*in.lastRecord())
 	if err == nil {
 		in.syncBootState()
@@ -200,7 +200,8 @@ func (in *Installer) endInstall(ctx context.Context, state State, cause *helper.
 	in.setState(state, cause)
 }
 
-// queueIfInstalled queues a job that applies only to an installed slot that has not been booted.
+// queueIfInstalled queues a job for Run. It fails unless an update has been installed and is
+// waiting for a reboot.
 func (in *Installer) queueIfInstalled(job func(context.Context)) error {
 	in.mu.Lock()
 	installed, reserved := in.last != nil && in.last.State == Installed, in.reserved

@@ -16,7 +16,7 @@ import (
 	"shoal/internal/sys/retry"
 )
 
-// Follow is the Options.Follow that starts real programs.
+// Follow runs a program and streams its output to w. It is the production value of Options.Follow.
 func Follow(ctx context.Context, w io.Writer, name string, args ...string) error {
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = w, w, 5*time.Second
@@ -84,7 +84,7 @@ var progressLine = regexp.MustCompile(`^(\d{1,2}|100)% `)
 type installOutput struct {
 	progress  func(percent int)
 	line      []byte
-	cause     string // the LastError line, or else the last line that is not progress
+	cause     string // the LastError line; without one, the last line that is not progress
 	lastError bool
 }
 

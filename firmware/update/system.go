@@ -10,8 +10,9 @@ import (
 )
 
 const (
-	// committedMarker exists once the trial of this boot has been committed, since the kernel command
-	// line cannot change. shoal-trial.service reads it too.
+	// committedMarker exists once the trial of this boot has been committed. A file is needed
+	// because the trial flag on the kernel command line cannot be cleared. shoal-trial.service
+	// reads it too.
 	committedMarker = "run/shoal-trial-committed"
 	// compatiblePrefix precedes the board's name in IMAGE_ID and in a bundle's compatible string.
 	compatiblePrefix = "shoal-"

@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// maxReportGap is the longest silence that does not interrupt a healthy period.
+// maxReportGap is the longest allowed gap between health reports. A longer gap restarts the healthy
+// period.
 const maxReportGap = 30 * time.Second
 
 // healthGate decides from the node's reports whether it has been healthy for long enough.
@@ -62,8 +63,8 @@ func (in *Installer) runTrial(ctx context.Context) error {
 	}
 }
 
-// commit ends the trial. The node migrates its data as soon as it sees that, so everything that
-// could still roll the slot back is disabled first.
+// commit ends the trial. The node migrates its data as soon as it sees that the trial has ended, so
+// everything that could still roll the slot back is disabled first.
 func (in *Installer) commit(ctx context.Context) error {
 	if err := in.markSlot(ctx, "mark-good"); err != nil {
 		return err

@@ -102,8 +102,8 @@ func (c *Call) CanHoldKey(v *catalog.Video) bool { return auth.CanHoldKey(c.Call
 // HeaderVideoPassword is the header in which PeerTube's clients send a video's password.
 const HeaderVideoPassword = "X-Peertube-Video-Password"
 
-// VideoAccess returns the caller's access to a video. ref is the ID, UUID or alias by which the
-// request named it.
+// VideoAccess returns the caller's access to a video. The ref argument is the ID, UUID or alias
+// that the request used for the video.
 func (c *Call) VideoAccess(v *catalog.Video, ref string) auth.Access {
 	if v.Privacy == catalog.Unlisted && isNumericID(ref) && !c.CanManage(v) {
 		return auth.Closed // numeric IDs can be guessed
@@ -178,7 +178,8 @@ func (c *Call) Viewer() catalog.Viewer {
 	return catalog.Viewer{UserID: c.User.ID, Role: c.User.Role, LoggedIn: true}
 }
 
-// CanList reports whether v may appear in the caller's lists, without the caller knowing its link.
+// CanList reports whether v may appear in the video lists that the caller sees. A video that is
+// accessible only through its link may not.
 func (c *Call) CanList(v *catalog.Video) bool {
 	switch v.Privacy {
 	case catalog.Public, catalog.RemotePublic:

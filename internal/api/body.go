@@ -49,7 +49,8 @@ func DecodeError(err error, location string) error {
 	return err
 }
 
-// readBody fills b from the request's body. The caller must call done when it no longer needs b.
+// readBody fills b from the request's body. The caller must call the returned function when it no
+// longer needs b.
 func (c *Call) readBody(b any) (done func(), err error) {
 	done = func() {}
 	if c.Op.Body == nil {
@@ -74,8 +75,8 @@ func (c *Call) readBody(b any) (done func(), err error) {
 	}
 	err = c.decodeBody(contentType, params["boundary"], b)
 	if err == nil && images {
-		// net/http cancels the request if the deadline passes while the images are processed. It is
-		// safe to clear once nothing is left for a slow client to send.
+		// net/http cancels the request if the deadline passes while the images are processed.
+		// Clearing the deadline is safe once the whole body has been read.
 		if _, err = io.Copy(io.Discard, c.Request.Body); err == nil {
 			c.setReadDeadline(time.Time{})
 		}
@@ -178,7 +179,7 @@ func readForm(r io.Reader, limit int64) (any, error) {
 }
 
 // readMultipart reads a multipart form with at most limit bytes of text. It keeps image files if
-// images is set and discards all other files.
+// the images argument is true, and discards all other files.
 func readMultipart(r *multipart.Reader, limit int64, images bool) (any, error) {
 	values := url.Values{}
 	files := map[string]*schema.File{}

@@ -73,7 +73,7 @@ func (s *Server) serve(op *Operation, w http.ResponseWriter, r *http.Request) (e
 }
 
 // Audit sets the target and text of the request's audit log entry. Use it if the path does not name
-// the target, or to log an operation that is open to all users.
+// the target, or to log an operation that needs no special role.
 func (c *Call) Audit(target, text string) { c.AuditTarget, c.AuditText = target, text }
 
 // WriteAudit writes the request's audit log entry, if it needs one.
@@ -126,8 +126,8 @@ func (c *Call) dependsOnSecret() bool {
 	return c.Op.Subject == VideoSubject && auth.NeedsToken(&c.Video) || c.Op.Subject == LiveSubject
 }
 
-// send writes a body with the given Cache-Control value. An empty contentType means the
-// operation's. A cacheable response gets an ETag, which makes revalidation cheap.
+// send writes a body with the given Cache-Control value. An empty contentType means the operation's
+// ReplyType. A cacheable response gets an ETag, which makes revalidation cheap.
 func (c *Call) send(body []byte, cache, contentType string) error {
 	h := c.Writer.Header()
 	h.Set("Content-Type", cmp.Or(contentType, c.Op.ReplyType))

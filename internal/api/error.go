@@ -28,7 +28,7 @@ type Error struct {
 	Code       string // machine-readable; may be ""
 	Detail     string // message for the user, including what to do next
 	Fields     schema.FieldErrors
-	Location   string // of Fields: "body" or "query"
+	Location   string // where the invalid Fields are: "body" or "query"
 	RetryAfter time.Duration
 	Cause      error // for the log
 }
@@ -44,7 +44,7 @@ func (e *Error) Error() string {
 // Unwrap returns the cause.
 func (e *Error) Unwrap() error { return e.Cause }
 
-// Errorf returns an Error. detail is a format string if there are args.
+// Errorf returns an Error. If args are given, detail is used as a format string.
 func Errorf(status int, detail string, args ...any) *Error {
 	if len(args) > 0 {
 		detail = fmt.Sprintf(detail, args...)
@@ -79,8 +79,8 @@ type FieldError = schema.FieldError
 // and must not repeat secrets.
 func Invalid(field, text string) error { return &FieldError{Field: field, Text: text} }
 
-// ErrorMap assigns an HTTP status and an API error code to each code of a *state.Refusal, the error
-// with which the replicated state rejects a command.
+// ErrorMap assigns an HTTP status and an API error code to each refusal code. The replicated state
+// returns a *state.Refusal when it rejects a command.
 type ErrorMap struct {
 	Statuses map[string]int    // the default is 400
 	Codes    map[string]string // the default is the refusal's code

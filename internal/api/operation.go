@@ -99,13 +99,13 @@ type None struct{}
 type Raw struct {
 	Data  []byte
 	Cache string
-	Type  string // content type; "" for the operation's
+	Type  string // content type; "" means the operation's ReplyType
 }
 
 // ImageBody is a request body that consists of an image.
 type ImageBody []byte
 
-// TypeOf returns the type of T for a field of Operation, which is nil for None.
+// TypeOf returns the reflect.Type of T, for use in a field of Operation. It returns nil for None.
 func TypeOf[T any]() reflect.Type {
 	if t := reflect.TypeFor[T](); t != reflect.TypeFor[None]() {
 		return t

@@ -39,7 +39,8 @@ func parsePublicURL(text string) (Origin, error) {
 	return Origin{u.Scheme, strings.ToLower(u.Host)}, nil
 }
 
-// Origin returns the public URL's origin, or else the one that the request used.
+// Origin returns the public URL's origin. If no public URL is configured, it returns the origin
+// that the request used.
 func (s *Server) Origin(r *http.Request) (Origin, error) {
 	if s.publicOrigin.Host != "" {
 		return s.publicOrigin, nil

@@ -1,8 +1,9 @@
-// Package api is the machinery of the HTTP API: routing, access checks, input validation, error
-// responses and the OpenAPI document, all derived from typed operations.
+// Package api is the framework of the HTTP API. From typed operations, it derives routing, access
+// checks, input validation, error responses and the OpenAPI document.
 //
-// It declares no routes. A feature describes its own as a [Setting], a [SiteSetting], an [AdminCall]
-// or a list of [Operation] values, and package federation/rest adds PeerTube's.
+// It declares no routes. Each feature describes its routes as a [Setting], a [SiteSetting], an
+// [AdminCall] or a list of [Operation] values, and package federation/rest adds the
+// PeerTube-compatible routes.
 package api
 
 import (
@@ -41,7 +42,8 @@ type Options struct {
 	Log   *slog.Logger
 }
 
-// Server routes requests to operations. Once they are all added, it is safe for concurrent use.
+// Server routes requests to operations. Once all operations have been added, the Server is safe for
+// concurrent use.
 type Server struct {
 	Options
 	Now func() time.Time // replaced in tests
@@ -73,7 +75,7 @@ func New(o Options) (s *Server, err error) {
 	return s, nil
 }
 
-// Add adds operations whose paths are complete.
+// Add registers operations. Unlike Mount, it adds no prefix to their paths.
 func (s *Server) Add(ops ...Operation) {
 	for _, op := range ops {
 		s.operations = append(s.operations, op)
@@ -136,8 +138,8 @@ func (s *Server) handler(op *Operation) http.HandlerFunc {
 	}
 }
 
-// writeError writes an error response and logs server errors. Of the 503s, it logs only changes
-// with an unknown outcome: the others are routine, or are logged where they arise.
+// writeError writes an error response and logs server errors. It logs a 503 only if a change has an
+// unknown outcome. Other 503 errors are routine, or are logged where they arise.
 func (s *Server) writeError(w http.ResponseWriter, r *http.Request, id string, err error) {
 	apiErr := s.Errors.Convert(err)
 	switch {

@@ -21,13 +21,16 @@ type Setting[In, Stored, Out any] struct {
 	Name      string
 	Summary   string // completes "Get a stream's ...", for the OpenAPI document
 	AdminOnly bool   // only administrators may save it
-	// Save validates a request and returns the value to store. old is nil if there is none. Save
-	// should return an error from Invalid, or one that wraps fetch.ErrForbidden.
+	// Save validates a request and returns the value to store. The old argument is the stored
+	// value, or nil if there is none. Save should return an error from Invalid, or one that wraps
+	// fetch.ErrForbidden.
 	Save func(ctx context.Context, r SettingRequest, in In, old *Stored) (Stored, error)
 	// KeepsTarget, if set, reports whether a request leaves the setting's address and credentials
-	// alone. The setting then keeps the privileges that it was saved with, whoever changes it.
+	// alone. The setting then keeps the privileges that it was saved with, no matter which user
+	// changes it.
 	KeepsTarget func(in In, old Stored) bool
-	// Show returns the value without its secrets. It may be nil if Stored has none and is Out.
+	// Show returns the value without its secrets. Show may be nil if Stored contains no secrets and
+	// is the same type as Out.
 	Show func(Stored) Out
 }
 
@@ -38,8 +41,8 @@ type SettingRequest struct {
 	Admin bool // the value may name private addresses; see Setting.KeepsTarget
 }
 
-// redactSetting returns the part of a stored setting that replies may contain. A nil f shows all of
-// it.
+// redactSetting returns the part of a stored setting that replies may contain. If f is nil, it
+// returns the whole setting.
 func redactSetting[Stored, Out any](f func(Stored) Out, value Stored) *Out {
 	if f == nil {
 		return any(&value).(*Out)

@@ -14,10 +14,12 @@ import (
 type SiteSetting[In, Stored, Out any] struct {
 	Name    string
 	Summary string // completes "Get the ...", for the OpenAPI document
-	// Save validates a request and returns the value to store, or an error from Invalid. old is nil
-	// if there is none. Save is called again if the setting is changed concurrently.
+	// Save validates a request and returns the value to store, or an error from Invalid. The old
+	// argument is the stored value, or nil if there is none. Save is called again if the setting is
+	// changed concurrently.
 	Save func(ctx context.Context, in In, old *Stored) (Stored, error)
-	// Show returns the value without its secrets. It may be nil if Stored has none and is Out.
+	// Show returns the value without its secrets. Show may be nil if Stored contains no secrets and
+	// is the same type as Out.
 	Show func(Stored) Out
 }
 

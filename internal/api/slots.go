@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// imageSlots limits the bodies with images that are in memory at once. Each may take 8 MB, and as
-// much again when decoded.
+// imageSlots limits how many request bodies with images are in memory at once. Each body may take 8
+// MB, plus another 8 MB when it is decoded.
 const imageSlots = 2
 
 // Slots is a semaphore for expensive work. A user holds at most one slot, so no single user can
@@ -23,12 +23,13 @@ type Slots struct {
 	released chan struct{}  // closed when a slot is freed
 }
 
-// NewSlots returns a semaphore of the given size. busy is the message for a wait that times out.
+// NewSlots returns a semaphore of the given size. Acquire reports busyMessage when a wait times
+// out.
 func NewSlots(size int, busy string) *Slots {
 	return &Slots{size: size, busyMessage: busy, held: map[int64]bool{}, released: make(chan struct{})}
 }
 
-// Acquire waits for a slot for user. done releases it.
+// Acquire waits until the user gets a slot, and returns a function that releases the slot.
 func (s *Slots) Acquire(ctx context.Context, user int64) (done func(), err error) {
 	timeout := time.NewTimer(10 * time.Second)
 	defer timeout.Stop()
@@ -50,7 +51,8 @@ func (s *Slots) Acquire(ctx context.Context, user int64) (done func(), err error
 	}
 }
 
-// tryAcquire acquires a slot for user if possible. Otherwise change is closed when it is worth retrying.
+// tryAcquire acquires a slot for the user without waiting. If it cannot, it returns a channel that
+// is closed when any slot is next released.
 func (s *Slots) tryAcquire(user int64) (ok bool, released <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

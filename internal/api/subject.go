@@ -11,8 +11,8 @@ import (
 type Subject struct {
 	Description string // of the parameter, for the OpenAPI document
 	// Load, if set, runs before the handler and stores the resource in the call. It rejects a
-	// caller who may not see the resource or, if the operation's Access is Owner, may not manage
-	// it.
+	// caller who may not see the resource. If the operation's Access is Owner, it also rejects a
+	// caller who may not manage the resource.
 	Load func(c *Call, id string) error
 }
 

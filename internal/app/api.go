@@ -110,7 +110,7 @@ func (n nodeStatus) Status() rest.NodeStatus {
 	return out
 }
 
-// ingestRoutes returns a function that lists the nodes that accept encoders.
+// ingestRoutes returns a function that lists the nodes to which encoders can connect.
 func ingestRoutes(board *nodes.Board) func() []rest.Way {
 	return func() []rest.Way {
 		var all []rest.Way
@@ -134,7 +134,8 @@ func (n *outputs) isFullFor(v *catalog.Video) bool {
 	return !n.capacity.Fits(n.replays.BitRate(v.UUID))
 }
 
-// whepEndpoint returns the path for playing a stream over WebRTC, or else why that is unavailable.
+// whepEndpoint returns the path for playing a stream over WebRTC. If WebRTC playback is
+// unavailable, it returns the reason instead.
 func (n *outputs) whepEndpoint(id media.LiveID) (path, unavailable string) {
 	if n.whep == nil {
 		return "", "disabled"

@@ -9,8 +9,8 @@ import (
 	"shoal/relay/hls"
 )
 
-// attachCDN serves a caching proxy. It returns a function that lists the proxy and the nodes that a
-// request's page may connect to.
+// attachCDN mounts the routes for a caching proxy. The returned function lists the URLs that a page
+// may access: those of the nodes and of the proxy.
 func (n *outputs) attachCDN() (servers func(*http.Request) []string) {
 	proxy := cdn.New(n.siteConfig)
 	n.mount(cdn.Routes)

@@ -98,8 +98,8 @@ func openDatabase(ctx context.Context, s *sockets) (_ *database, err error) {
 }
 
 // openAges opens a file in the data directory that tracks how old items are, independently of the
-// wall clock. If the file is new, existing items count as aged up to the last change of the
-// replicated state.
+// wall clock. If the file is new, the age of an existing item is measured up to the last change of
+// the replicated state.
 func (n *database) openAges(name string) *clock.Ages {
 	return clock.OpenAges(filepath.Join(n.cfg.Data, name), n.clock, n.cluster.StoredTime())
 }

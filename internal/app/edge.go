@@ -36,7 +36,7 @@ type edgeCluster struct{ *agent.Agent }
 func (c edgeCluster) Self() string { return c.ID() }
 
 func (c edgeCluster) Online() []string {
-	if !c.Several() {
+	if !c.Several() { // there are no other nodes
 		return nil
 	}
 	return c.OnlineIDs()

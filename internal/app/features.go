@@ -72,7 +72,7 @@ func (n *database) notifyDroppedRung(ctx context.Context, stream media.LiveID) {
 
 // captureNodes returns the nodes that can have capture devices, this one first.
 func (n *database) captureNodes() (nodes []capture.Node) {
-	if n.agent.Carries() {
+	if n.agent.Carries() { // this node serves media
 		nodes = append(nodes, capture.Node{ID: n.agent.ID(), Name: n.agent.Name()})
 	}
 	for _, m := range slices.Concat(n.agent.MediaNodes()) {

@@ -49,7 +49,7 @@ func (n *services) newEdge(client *fetch.Client, m *mirrors.Mirrors) (federation
 // playlist, pulling the stream from another node if necessary. It returns false if this node cannot
 // get the stream.
 func (n *services) listedSegments(ctx context.Context, uuid string) (int, bool) {
-	if !n.agent.Standalone() && !n.agent.Carries() {
+	if !n.agent.Standalone() && !n.agent.Carries() { // a witness serves no media
 		return 0, false
 	}
 	stream, err := n.source.Find(ctx, relay.Request{Stream: media.LiveID(uuid)})

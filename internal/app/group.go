@@ -18,7 +18,7 @@ type actor struct {
 }
 
 // group runs actors. They start together and stop one at a time in reverse order, so an actor must
-// be added after those that it depends on.
+// be added after its dependencies.
 type group struct {
 	log    *slog.Logger
 	actors []actor
@@ -98,7 +98,7 @@ func onStop(name string, f func()) actor {
 	})
 }
 
-// onSlowStop is like onStop, but it is no failure if f outlasts the group's timeout.
+// onSlowStop is like onStop, but reports no error if f takes longer than the group's timeout.
 func onSlowStop(name string, f func()) actor {
 	stopped := make(chan struct{})
 	return actor{name, func() error { <-stopped; return nil }, func(context.Context) error {

@@ -11,7 +11,7 @@ import (
 	"shoal/internal/sys/retry"
 )
 
-// identity holds what clients know the node by: its domain, floating IP and certificates.
+// identity holds the node's public identity: its domain, floating IP and certificates.
 type identity struct {
 	*database
 	ownDomain bool              // public_url is configured, not inherited from the cluster
@@ -33,9 +33,9 @@ func newIdentity(ctx context.Context, db *database) (_ *identity, err error) {
 	return n, n.setUpTLS()
 }
 
-// inheritDomain sets PublicURL from the cluster's stored domain if it is not configured. A node that
-// has always been standalone does not inherit the domain. Neither does a restored backup, which may
-// be a test copy and must not federate as the instance.
+// inheritDomain sets PublicURL from the cluster's stored domain if it is not configured. A node
+// that has always been standalone does not inherit the domain. A restored backup does not inherit
+// it either, because it may be a test copy and must not federate as the instance.
 func (n *identity) inheritDomain(ctx context.Context) error {
 	host, unconfirmed, err := follows.New(n.cluster, n.cluster).Domain(ctx)
 	inherits := !n.ownDomain && host != "" && !unconfirmed && (n.agent.Joined() || n.agent.Several())
@@ -45,8 +45,8 @@ func (n *identity) inheritDomain(ctx context.Context) error {
 	return err
 }
 
-// warnIfNotFederating warns if the instance has federated before, but this node cannot although
-// federation is enabled.
+// warnIfNotFederating is called when this node cannot federate. It logs a warning if federation is
+// enabled and the instance has federated before.
 func (n *identity) warnIfNotFederating(ctx context.Context) error {
 	host, _, err := follows.New(n.cluster, n.cluster).Domain(ctx)
 	if host != "" && n.cfg.Federation.Enabled {

@@ -7,14 +7,14 @@ import (
 )
 
 // CheckLiveness returns an error if the node needs a restart, and blocks if its streams or its
-// database are deadlocked. A restart cures neither a lost quorum nor a full disk, so those pass. It
-// opens no connection, so that a node at its connection limit passes too.
+// database are deadlocked. A lost quorum or a full disk is not an error, because a restart would
+// not help. The check opens no connection, so a node at its connection limit also passes.
 func (n *Node) CheckLiveness(ctx context.Context) error {
 	status := n.cluster.Status()
 	if status.Err == nil && !status.DiskFull {
 		status.Err = n.cluster.Read(ctx, func(state.Querier) error { return nil })
 	}
-	n.lives.Running() // only to take its locks
+	n.lives.Running() // blocks if the broadcasts' locks are deadlocked
 	if n.runningStreams() > 0 {
 		return nil // streams survive a failed database, so the restart waits for their end
 	}

@@ -26,8 +26,8 @@ func (n *services) attachMembership() error {
 	return n.revoker.Load()
 }
 
-// usesSecret reports whether the instance stores the kind of secret that an item of the revocation
-// checklist names. If it cannot tell, it returns true.
+// usesSecret reports whether the instance stores any secret for the given item of the revocation
+// checklist. It returns true if it cannot tell.
 func (n *database) usesSecret(ctx context.Context, item string) bool {
 	hasSetting := func(name string) bool {
 		all, err := n.settings.List(ctx, name)

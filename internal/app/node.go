@@ -45,7 +45,8 @@ type Options struct {
 	OnProgress func(activity string)
 	// DemoStream names a configured stream whose key is shown on the home page.
 	DemoStream string
-	// Doctor, if set, checks the machine for Admin's overview. It is doctor.Findings.
+	// Doctor, if set, checks the machine for the admin overview page. In production it is
+	// doctor.Findings.
 	Doctor func(ctx context.Context, cfg *config.Config, thorough bool) []alerts.Problem
 	// Now replaces the system's wall clock in tests.
 	Now func() time.Time

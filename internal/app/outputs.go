@@ -25,8 +25,8 @@ import (
 const (
 	// spareQUICConnections is room for WebTransport connections that are opening or closing.
 	spareQUICConnections = 64
-	// memoryPerQUICConnection keeps WebTransport connections, which exist before a viewer is admitted,
-	// to a part of the memory budget.
+	// memoryPerQUICConnection, in bytes, turns the memory budget into a limit on WebTransport
+	// connections. They need their own limit because they exist before a viewer is admitted.
 	memoryPerQUICConnection = 1 << 20
 )
 
@@ -71,7 +71,7 @@ func (n *services) attachHLS() (*vod.Server, *hls.Server, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	replays.PassOn(n.replicas)
+	replays.PassOn(n.replicas) // forwards requests for recordings on other nodes
 	server, err := hls.New(n.source.Lives, n.source.Gate, replays, n.cfg.HLS, n.metrics)
 	if err != nil {
 		return nil, nil, err
@@ -138,8 +138,8 @@ func (n *services) attachRadio() *icecast.Server {
 	return server
 }
 
-// servePush runs the outputs whose responses do not end by themselves. It follows serveHTTP, so that
-// they stop before the HTTP server waits for its requests.
+// servePush runs the outputs whose responses do not end by themselves. It must be called after
+// serveHTTP, so that these outputs stop before the HTTP server waits for its requests.
 func (n *outputs) servePush() {
 	if n.webtransport != nil {
 		n.serve(untilCanceled("webtransport", n.webtransport.Run))

@@ -35,7 +35,7 @@ func withoutSocket(attach attachFunc) protocol {
 
 // closeBroadcastsOnStop flushes the broadcasts after the sources stop and before the outputs do.
 func closeBroadcastsOnStop(n *site) error {
-	// Without quorum this takes all of stopTimeout, and the next start finishes the work.
+	// Without quorum this takes the whole stopTimeout, and the next start finishes the work.
 	n.serve(onSlowStop("running broadcasts", n.closeBroadcasts))
 	return nil
 }

@@ -37,7 +37,7 @@ func (n *services) attachRelays(swarms *mesh.Server) {
 
 // nodesForRelays lists the online media nodes that relays can connect to, this one first.
 func (n *database) nodesForRelays() (all []link.Peer) {
-	if n.agent.Carries() {
+	if n.agent.Carries() { // this node serves media
 		self := link.Peer{ID: n.agent.ID(), Addresses: n.cfg.Cluster.Advertise}
 		if len(self.Addresses) == 0 { // a single node is not in the list of members
 			self.Addresses = listen.Reachable(n.agent.Addr().IP, n.agent.Addr().Port)
@@ -53,7 +53,8 @@ func (n *database) nodesForRelays() (all []link.Peer) {
 	return all
 }
 
-// streamsForRelays lists the running streams, and then the ended ones that viewers may finish.
+// streamsForRelays lists the running streams, followed by the ended streams that viewers may still
+// finish watching.
 func (n *streams) streamsForRelays() (all []link.Stream) {
 	add := func(id media.LiveID, state broadcast.State) {
 		if v, ok := n.library.Video(string(id)); ok && !slices.ContainsFunc(all, func(s link.Stream) bool { return s.ID == id }) {

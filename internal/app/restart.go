@@ -10,10 +10,10 @@ import (
 
 // Some changes, such as network settings or a join, need a newly built node, and so a restart:
 //
-//  1. The feature prepares the change in the data directory, and calls requestRestart. A request
-//     that does so still gets its reply.
+//  1. The feature prepares the change in the data directory, and calls requestRestart. An HTTP
+//     request that triggers the restart still gets its reply.
 //  2. Run stops the node in order and returns ErrRestart. Its caller calls New again, which
-//     completes the change. So does any later start, if the power fails in between.
+//     completes the change. If the power fails first, the next start completes it.
 //  3. The page waits until GET /api/v1/shoal/boot changes; see ui/api/restart.ts.
 
 // requestRestart makes Run return ErrRestart.

@@ -51,5 +51,5 @@ func prepareRestored(ctx context.Context, p state.Proposer, r state.Reader, remo
 			return err
 		}
 	}
-	return follows.New(p, r).Doubt(ctx)
+	return follows.New(p, r).Doubt(ctx) // marks the domain as unconfirmed
 }

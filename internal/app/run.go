@@ -84,8 +84,8 @@ func (n *Node) Run(ctx context.Context) error {
 		g.add(untilCanceled("updates", n.updates.Run))
 	}
 	if n.updateTrial != nil {
-		// Through the node's own listener, so that a version that cannot serve HTTP is not healthy.
-		// A certificate depends on DNS and the Internet, and the previous version would lack it too.
+		// Probe through the node's own listener, so that a version that cannot serve HTTP fails.
+		// Ignore the certificate check, because a rollback would not fix DNS or Internet access.
 		healthy := func(ctx context.Context) error {
 			return obs.ProbeReady(ctx, *n.Addr("http").(*net.TCPAddr), certificatesCheck)
 		}

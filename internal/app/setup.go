@@ -28,7 +28,8 @@ func (n *database) setUpState(ctx context.Context) (err error) {
 	return agent.RetryCommit(ctx, n.assignStreamIDs)
 }
 
-// finishSetup commits the configured streams once a node that started without quorum has one.
+// finishSetup commits the configured streams on a node that started without quorum. It first waits
+// for quorum.
 func (n *database) finishSetup(ctx context.Context) {
 	err := n.cluster.Ready(ctx)
 	if err == nil {
@@ -76,7 +77,8 @@ func (n *database) assignStreamIDs(ctx context.Context) error {
 	return nil
 }
 
-// provision commits a node's configured streams, and releases those of removed nodes.
+// provision commits a node's configured streams, and releases the streams that removed nodes had
+// configured.
 func provision(ctx context.Context, cfg *config.Config, cat *catalog.Catalog, c *cluster.Node) error {
 	lives := make([]catalog.Declared, len(cfg.Lives))
 	for i, l := range cfg.Lives {

@@ -50,7 +50,7 @@ type streams struct {
 	closeBroadcasts func() // idempotent
 	controller      *remote.Controller
 	jobs            *jobs.Supervisor
-	converter       *convert.Converter // makes AAC of audio that players cannot decode
+	converter       *convert.Converter // converts unsupported audio to AAC
 	encoders        *ffmpeg.Encoders
 	ladder          *ladder.Ladder
 	publish         ingest.Open  // called by a source to start publishing
@@ -87,7 +87,7 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 		n.agent.Handle(replica.Service, n.replicas.Handle)
 		n.agent.Handle(peer.Service, n.relay.Serve)
 	}
-	n.claims.Attend(n.lives)
+	n.claims.Attend(n.lives) // lets the ownership store query this node's streams
 	if err := n.lives.Recover(ctx); err != nil {
 		return nil, err
 	}
@@ -110,8 +110,8 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 	return n, nil
 }
 
-// buildBroadcasts builds n.lives together with the limiter, the titles and the relay. It depends on
-// those three, and they call it back once they run.
+// buildBroadcasts builds n.lives together with the limiter, the titles and the relay. They are
+// built together because n.lives depends on all three, and each of them calls n.lives at run time.
 func (n *streams) buildBroadcasts() {
 	n.capacity = capacity.New(capacity.Options{
 		Memory: n.cfg.Limits.MemoryBytes(), Uplink: capacity.UplinkBudget(n.cfg.Limits.Uplink, n.siteConfig),
@@ -132,7 +132,7 @@ func (n *streams) buildBroadcasts() {
 	reg.Now, reg.Presenter = n.cluster.Now, n.stations.Login
 	reg.Shows = station.Shows{Store: n.stations, Status: status, Now: n.cluster.Now}
 	reg.OnReplay = func(video string) {
-		n.gallery.Want(video)
+		n.gallery.Want(video) // queues a thumbnail
 		n.playLog.ReplaySaved(video)
 	}
 	rehearsals := register.Rehearsals{Register: reg, Catalog: n.offline}
@@ -226,7 +226,7 @@ func (c jobCluster) Leads() bool  { return c.Node().Leads() }
 func (c jobCluster) Quorum() bool { return c.Node().Quorum() }
 
 func (c jobCluster) IngestNode(id media.LiveID) string {
-	if c.lives.IsLocal(id) { // also in place of a failed node
+	if c.lives.IsLocal(id) { // also true if this node has taken over from a failed node
 		return c.Self()
 	}
 	if s, ok := c.lives.Get(id); ok && s.State.IsOpen() {

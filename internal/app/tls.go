@@ -54,7 +54,8 @@ func (n *identity) redirectToHTTPS(next http.Handler) http.Handler {
 	return next
 }
 
-// sharedSecret returns the cluster-wide secret stored under name. If there is none, it stores generated.
+// sharedSecret returns the cluster-wide secret stored under name. If there is none, it stores and
+// returns the newly generated value.
 func (n *identity) sharedSecret(name, generated string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()

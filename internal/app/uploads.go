@@ -39,14 +39,15 @@ func (n *services) newUploads() (*uploads.Uploads, error) {
 		OnCover: n.gallery.SetDefault, OnLoudness: n.stations.SetLoudness,
 		OnReady: func(video string) {
 			n.replicas.Wake()
-			n.gallery.Want(video)
+			n.gallery.Want(video) // queues a thumbnail
 		},
 		Now: time.Now, Log: n.log,
 	})
 }
 
-// runUploads processes uploads once the state is current. After a power cut, the local state can lack
-// the video of a recent upload, whose file would then be removed as if the video had been deleted.
+// runUploads processes uploads once the state is current. After a power cut, the local state can
+// lack the video of a recent upload. The upload's file would then be removed as if the video had
+// been deleted.
 func (n *services) runUploads(ctx context.Context) error {
 	if n.setupPending && agent.RetryCommit(ctx, n.cluster.Consistent) != nil {
 		<-ctx.Done()

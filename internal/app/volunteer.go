@@ -29,7 +29,8 @@ type RelayOptions struct {
 	Log     *slog.Logger
 }
 
-// Relay is a volunteer's relay: the program's other role, without a database or a cluster.
+// Relay is the program running as a volunteer's relay instead of as a node. It has no database and
+// belongs to no cluster.
 type Relay struct{ *core }
 
 // NewRelay opens a relay's sockets and builds its parts. The caller must call Run or Close.
@@ -39,7 +40,7 @@ func NewRelay(ctx context.Context, cfg *config.Config, o RelayOptions) (_ *Relay
 		return nil, err
 	}
 	if o.Stored {
-		cfg = netconfig.Saved(cfg) // the page stays where the node had it
+		cfg = netconfig.Saved(cfg) // keep serving the page at the node's former address
 	}
 	n := &Relay{newCore(cfg, Options{Version: o.Version, Log: o.Log})}
 	defer func() {
@@ -74,7 +75,7 @@ func NewRelay(ctx context.Context, cfg *config.Config, o RelayOptions) (_ *Relay
 	return n, nil
 }
 
-// serveHTTP serves the relay's page and streams to its own network.
+// serveHTTP serves the relay's status page and its live streams to the local network.
 func (n *Relay) serveHTTP(ctx context.Context, relay *volunteer.Relay, store *volunteer.Store) error {
 	limit, idle := httpd.ConnectionLimits(n.cfg.Listen.MaxConnections, 1, n.cfg.Limits.MemoryBytes(), n.log)
 	listener, err := n.listenTCP(ctx, "http", n.cfg.HTTP, limit)
@@ -120,8 +121,9 @@ func localOnly(h http.Handler) http.Handler {
 	})
 }
 
-// attachServeTasks adds what a relay run by "shoal serve" shares with a node: addresses.json,
-// restarts and, on an appliance, the setup file and the health check after an update.
+// attachServeTasks adds the tasks that a relay shares with a node when "shoal serve" runs it. They
+// write addresses.json and handle restarts. On an appliance, they also apply the setup file and
+// report health after an update.
 func (n *Relay) attachServeTasks(store *volunteer.Store) {
 	n.serve(untilCanceled("addresses", func(ctx context.Context) error {
 		if err := listen.WriteAddresses(n.cfg.Data, n.addrs); err != nil {

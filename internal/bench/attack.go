@@ -62,7 +62,8 @@ type attackGroup struct {
 	connections, bytes atomic.Int64
 }
 
-// attackKind is what an attacker does with a fresh connection until it fails or ctx ends.
+// attackKind is one kind of hostile behavior. It runs on a new connection until it fails or ctx
+// ends.
 type attackKind struct {
 	name string
 	http bool // target the HTTP port instead of RTMP

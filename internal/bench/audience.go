@@ -46,8 +46,8 @@ const (
 	timingViewers = 50              // approximate number of viewers that read timestamp marks
 )
 
-// measureViewers runs viewers of a stream and measures for one window. onBody, if set, receives
-// what the first viewer fetches.
+// measureViewers runs viewers of a stream and measures for one window. If onBody is not nil, it
+// receives the response bodies of the first viewer.
 func (b *bench) measureViewers(ctx context.Context, n *node, l live, viewers int, onBody func(bool, []byte)) (*observation, error) {
 	listed, cancel := context.WithTimeout(ctx, nodeTimeout)
 	defer cancel()
@@ -103,8 +103,8 @@ func (b *bench) measureWindow(ctx context.Context, pid int, c *viewer.Counters) 
 	return server, load, err
 }
 
-// measureOtherCPU starts measuring the CPU use of unrelated programs. stop returns it as a fraction
-// of one core.
+// measureOtherCPU starts measuring the CPU use of unrelated programs. The returned function stops
+// measuring and returns the result as a fraction of one core.
 func (b *bench) measureOtherCPU() (stop func() float64) {
 	s := proc.Start(os.Getpid())
 	return func() float64 {

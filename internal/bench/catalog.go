@@ -17,7 +17,7 @@ const (
 	// writers is the number of concurrent writers during a snapshot.
 	writers = 4
 	// snapshotTimeout is the timeout for a snapshot. A node checks every one to two minutes whether
-	// one is due.
+	// a snapshot is due.
 	snapshotTimeout = 140 * time.Second
 	// snapshotLead is how long before its first log line a snapshot may start, because the state is
 	// flushed to disk first.
@@ -154,7 +154,8 @@ func longestPauses(changes []timeSpan, snapshot timeSpan) (during, outside time.
 	return during, outside
 }
 
-// readSnapshotSpans reads from a node's log the completed snapshots that started after since.
+// readSnapshotSpans reads from a node's log the completed snapshots that started after the given
+// time.
 func readSnapshotSpans(path string, since time.Time) (all []timeSpan, err error) {
 	f, err := os.Open(path)
 	if err != nil {

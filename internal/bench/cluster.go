@@ -61,7 +61,7 @@ func (b *bench) withCluster(ctx context.Context, s clusterSpec, f func(*testClus
 	return f(c)
 }
 
-// add starts a node. Any but the first joins the cluster in the given role.
+// add starts a node. Every node except the first joins the cluster in the given role.
 func (c *testCluster) add(ctx context.Context, s nodeSpec, role string) error {
 	s.replay, s.unpinned = true, !c.pinned
 	s.args = append([]string{"--cluster.name", fmt.Sprint("n", len(c.nodes))}, s.args...)
@@ -115,7 +115,7 @@ func (c *testCluster) promoteAll(ctx context.Context) error {
 	})
 }
 
-// await polls check until it returns nil, for at most limit.
+// await polls the check function until it returns nil or the time limit passes.
 func await(ctx context.Context, limit time.Duration, what string, check func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()

@@ -10,8 +10,9 @@ import (
 	"time"
 )
 
-// floorCommand is the first argument with which this program starts itself as the floor: a minimal
-// server whose CPU use is a lower bound for any server that pushes the same bytes.
+// floorCommand is the subcommand with which this program starts itself as the "floor" server. That
+// minimal server only writes bytes, so its CPU use is a lower bound for any server that pushes the
+// same bytes.
 const floorCommand = "serve-floor"
 
 // floorInterval is the duration of a part.
@@ -23,14 +24,15 @@ type floorConfig struct {
 	Bytes int    // per write
 }
 
-// runFloor returns unless this process was started as the floor.
+// runFloor runs the floor server and never returns if this process was started with floorCommand.
+// Otherwise it returns at once.
 func runFloor() {
 	if len(os.Args) == 3 && os.Args[1] == floorCommand {
 		log.Fatal(serveFloor(os.Args[2]))
 	}
 }
 
-// serveFloor does the least that a push server must: one write per connection and part. It returns
+// serveFloor does the minimum work of a push server: one write per connection and part. It returns
 // only if it fails.
 func serveFloor(configFile string) error {
 	var config floorConfig

@@ -83,7 +83,8 @@ func (s *observation) httpsFigures(server string, viewers int) []figure {
 	}
 }
 
-// keptUp reports whether the viewers received mbit Mbit/s of media in total, with CPU to spare.
+// keptUp reports whether the viewers together received the given bit rate, in Mbit/s, without
+// errors and without saturating a CPU core.
 func (s *observation) keptUp(mbit float64) bool {
 	got := float64(s.counts.Bytes.Load()-s.counts.PlaylistBytes.Load()) * 8 / 1e6 / s.server.Wall.Seconds()
 	return got >= minDelivered*mbit && s.counts.Errors.Load() == 0 && max(s.server.Cores(), s.generator.Cores()) <= maxLoad

@@ -99,7 +99,7 @@ func (c *testCluster) lastModified() (newest time.Time, err error) {
 	return newest, err
 }
 
-// activity is what all nodes have done since they started.
+// activity holds the total disk writes and network traffic of all nodes since they started.
 type activity struct {
 	written int64   // bytes, to storage
 	sent    float64 // bytes, to each other

@@ -48,8 +48,8 @@ type mediaMTXJob struct {
 // viewers can rewind.
 var mediaMTXJobs = []mediaMTXJob{{"MediaMTX", true, true}, {"MediaMTX without recording", true, false}, {"MediaMTX without recording or HLS", false, false}}
 
-// compare publishes the same streams with ffmpeg to all servers at the same time, so that other load
-// affects them alike.
+// compare publishes the same streams with ffmpeg to all servers at the same time, so that unrelated
+// load affects all servers equally.
 func (p ingestProtocol) compare(b *bench, ctx context.Context) (err error) {
 	clip, err := b.clipFile(ctx, inputVideoKbps)
 	if err != nil {

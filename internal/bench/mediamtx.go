@@ -27,8 +27,9 @@ paths:
   all_others:
 `
 
-// startMediaMTX runs MediaMTX on the servers' CPU, with a PEM file that holds a certificate and its key.
-// Without one, it serves plain HTTP on the node's https address.
+// startMediaMTX runs MediaMTX on the servers' CPU, with a PEM file that holds a certificate and its
+// key. If pemFile is "", MediaMTX serves plain HTTP on the address in the returned node's https
+// field.
 func (b *bench) startMediaMTX(ctx context.Context, pemFile string, env ...string) (*node, error) {
 	n := &node{log: filepath.Join(b.dir, "mediamtx.log"), lives: []live{{name: "mediamtx"}}}
 	if err := freeAddresses(&n.rtmp, &n.https); err != nil {
@@ -39,8 +40,8 @@ func (b *bench) startMediaMTX(ctx context.Context, pemFile string, env ...string
 	return n, b.startServer(ctx, n, command, filepath.Join(b.dir, "mediamtx.yml"), config, n.rtmp, n.https)
 }
 
-// startServer writes config to file, runs command with that file as its last argument on the
-// servers' CPU, and waits until addrs accept connections.
+// startServer writes a configuration file, and runs the command on the servers' CPU with that file
+// as its last argument. It waits until all the given addresses accept connections.
 func (b *bench) startServer(ctx context.Context, n *node, command []string, file, config string, addrs ...string) error {
 	if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
 		return fmt.Errorf("write the configuration of %s: %w", command[0], err)

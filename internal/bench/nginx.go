@@ -37,7 +37,8 @@ http {
 }
 `
 
-// withNginx runs f while nginx runs with the directives that servers returns for its http block.
+// withNginx runs f while nginx is running. The servers function returns the directives for nginx's
+// http block.
 func (b *bench) withNginx(ctx context.Context, servers func(dir, addr string) (string, error), f func(addr string, pid int) error) error {
 	dir, err := os.MkdirTemp(b.dir, "nginx-")
 	if err != nil {

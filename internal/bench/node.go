@@ -133,7 +133,7 @@ func (b *bench) boot(ctx context.Context, n *node) error {
 	return nil
 }
 
-// exec starts the process, and a goroutine that waits for it until stop.
+// exec starts the process, and a goroutine that waits for the process to exit.
 func (n *node) exec(cmd *exec.Cmd, b *bench) error {
 	log, err := os.OpenFile(n.log, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -157,8 +157,8 @@ func (n *node) exec(cmd *exec.Cmd, b *bench) error {
 	return nil
 }
 
-// awaitListening waits until the node's addresses file differs from before and its ports accept
-// connections.
+// awaitListening waits until the node's addresses file differs from the given earlier content and
+// the node's ports accept connections.
 func (n *node) awaitListening(ctx context.Context, before string, limit time.Duration) error {
 	start := time.Now()
 	var at struct{ HTTP, HTTPS, RTMP, Cluster, WebTransport string }
@@ -232,7 +232,7 @@ func (n *node) logTail() error {
 	return fmt.Errorf("the node's log ends with:\n%s", b[max(0, len(b)-limit):])
 }
 
-// memoryMB is the node's anonymous memory and all of its resident memory in MB.
+// memoryMB returns the node's anonymous memory and its total resident memory, in MB.
 func (n *node) memoryMB() (anon, rss float64, err error) {
 	m, err := proc.ReadMemory(n.pid)
 	return mb(m.Anon), mb(m.RSS), err

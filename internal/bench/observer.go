@@ -70,8 +70,8 @@ func (o *partObserver) longestGap(now time.Time) time.Duration {
 	return max(o.gap, now.Sub(o.last))
 }
 
-// lagBehind returns how many milliseconds after other o received each part that both have. Values
-// are negative where o was first.
+// lagBehind compares two observers. For each part that both received, it returns how many
+// milliseconds later o received the part. A value is negative if o received the part first.
 func (o *partObserver) lagBehind(other *partObserver) (later []float64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -147,7 +147,8 @@ func (p *peers) receive(text []byte, now time.Time) error {
 	return nil
 }
 
-// delivered returns the number of deliveries whose activity type and object start with what.
+// delivered returns the number of deliveries whose activity type and object start with the given
+// prefix.
 func (p *peers) delivered(what string) (n int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -159,7 +160,8 @@ func (p *peers) delivered(what string) (n int) {
 	return n
 }
 
-// awaitDeliveries waits until delivered(what) reaches times.
+// awaitDeliveries waits until the deliveries that match a prefix (see delivered) reach the given
+// count.
 func (p *peers) awaitDeliveries(ctx context.Context, what string, times int, limit time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -171,7 +173,7 @@ func (p *peers) awaitDeliveries(ctx context.Context, what string, times int, lim
 	return nil
 }
 
-// signedRequest builds a peer's signed request to the node's inbox. Each value of from has its own
+// signedRequest builds a peer's signed request to the node's inbox. Each sender index gets its own
 // source address, to avoid the per-address rate limit.
 func (p *peers) signedRequest(ctx context.Context, n *node, from int, a *activitypub.Activity) (*http.Request, error) {
 	text, err := activitypub.Encode(a)

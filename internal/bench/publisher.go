@@ -57,7 +57,8 @@ func (f *publisher) stop() error {
 	return f.err
 }
 
-// publishAll publishes streams, spread over nodes. sent returns the bytes of all of them so far.
+// publishAll publishes streams, spread over nodes. It returns two functions. The first returns the
+// total bytes sent so far, and the second stops publishing.
 func publishAll(ctx context.Context, nodes []*node, lives []live, clip *encoder.Clip) (sent func() int64, stop func() error) {
 	var feeds []*publisher
 	for i, l := range lives {

@@ -24,20 +24,21 @@ import (
 
 const (
 	pushRounds = 3
-	// fullRateViewers is how many viewers of the usual clip the load generator can carry. More share
-	// the same total bit rate.
+	// fullRateViewers is how many viewers of the usual clip the load generator can handle. A larger
+	// audience gets a clip with a lower bit rate, so that the total stays the same.
 	fullRateViewers = 1000
-	// memoryViewers is the audience from which the memory target applies. With fewer, the node's own
-	// fluctuations dominate.
+	// memoryViewers is the smallest audience to which the memory target applies. With fewer
+	// viewers, the node's own fluctuations dominate.
 	memoryViewers = 3000
-	// peerViewers is the largest audience that MediaMTX is measured with. It saturates a core soon after.
+	// peerViewers is the largest audience for measuring MediaMTX, which saturates a core with only
+	// a few more viewers.
 	peerViewers = 150
-	// pushBaseline is the release that WebTransport is compared with.
+	// pushBaseline is the earlier release that serves as the baseline for WebTransport.
 	pushBaseline = "9f09750f"
 )
 
-// pushCase is one way to connect. scheme and floor are the URL schemes (see viewer.Push) of the
-// node and of the minimal server that it is compared with (see floorCommand).
+// pushCase is one way to connect. The scheme field is the node's URL scheme (see viewer.Push). The
+// floor field is the URL scheme of the minimal comparison server (see floorCommand).
 type pushCase struct {
 	name, scheme, floor string
 	env                 []string // of the servers
@@ -60,8 +61,8 @@ type pushRun struct {
 	client  *tls.Config
 }
 
-// push measures moq-lite and, alternating with it, a server that only writes the same bytes,
-// MediaMTX and an earlier release.
+// push measures moq-lite playback. It alternates those measurements with measurements of the floor
+// server (see floorCommand), MediaMTX and an earlier release.
 func (b *bench) push(ctx context.Context) (err error) {
 	r := &pushRun{bench: b, pemFile: filepath.Join(b.dir, "push.pem")}
 	if r.client, err = writeCertificate(r.pemFile, net.IP{127, 0, 0, 1}); err != nil {
@@ -159,7 +160,7 @@ func (r *pushRun) measureCase(ctx context.Context, c pushCase) (err error) {
 	return r.report.add(append(figures, figure{"push", "stalls" + label, float64(stalls), "stalls", zeroTarget, "pauses over 0.4 s, in all rounds"})...)
 }
 
-// pushPeer is another server that a case is compared with.
+// pushPeer is a server to compare with the node.
 type pushPeer struct {
 	name    string
 	target  float64                                     // for the ratio; 0 for none
@@ -208,8 +209,8 @@ func (r *pushRun) delivered(s *observation) float64 {
 	return float64(s.counts.Bytes.Load()-s.counts.PlaylistBytes.Load()) * 8 / 1e6 / s.server.Wall.Seconds() / float64(r.viewers) / bitRateMbit(r.clip)
 }
 
-// measureNode measures a new node with the run's viewers. idle is its usage with the stream but
-// without viewers.
+// measureNode measures a new node with the run's viewers. It also returns the node's idle usage,
+// measured with the stream but without viewers.
 func (r *pushRun) measureNode(ctx context.Context, c pushCase) (s *observation, idle proc.Usage, err error) {
 	args := []string{
 		"--https", "127.0.0.1:0", "--tls.cert", r.pemFile, "--tls.key", r.pemFile, "--webtransport", "127.0.0.1:0",

@@ -62,7 +62,7 @@ func (c writeCost) String() string { return fmt.Sprintf("%d entries, %d KB", c.e
 // streamCost is the cost of starting, running and ending a stream.
 type streamCost struct{ begin, during, end writeCost }
 
-// perEntry is what an entry costs on average, in bytes.
+// perEntry returns the average bytes written per log entry.
 func (c streamCost) perEntry() float64 {
 	entries := c.begin.entries + c.during.entries + c.end.entries
 	if entries == 0 {
@@ -71,7 +71,8 @@ func (c streamCost) perEntry() float64 {
 	return float64(c.begin.bytes+c.during.bytes+c.end.bytes) / float64(entries)
 }
 
-// perDay extrapolates the bytes written for a 24-hour stream from one that ran for duration.
+// perDay extrapolates the bytes written for a 24-hour stream from a stream that ran for the given
+// duration.
 func (c streamCost) perDay(duration time.Duration) float64 {
 	all := float64(c.begin.bytes+c.end.bytes) + float64(c.during.bytes)*day.Seconds()/duration.Seconds()
 	if duration < maxReservationGap {

@@ -21,7 +21,7 @@ type figure struct {
 	Note    string  `json:"note,omitempty"`
 }
 
-// zeroTarget is the value of Target for a limit of zero.
+// zeroTarget is the value of figure.Promise for a limit of zero, because 0 means no target.
 const zeroTarget = math.SmallestNonzeroFloat64
 
 // verdict returns "ok", "miss", or "" if there is no target.

@@ -50,7 +50,7 @@ func (c *corpus) text(words int) string {
 	return strings.Join(all, " ")
 }
 
-// query returns a search for words with ranks from first up to last.
+// query returns a search for words whose ranks are in the range [first, last).
 func (c *corpus) query(words, first, last int) string {
 	all := make([]string, words)
 	for i := range all {

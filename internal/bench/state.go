@@ -40,7 +40,8 @@ func (b *bench) state(ctx context.Context) error {
 	return b.withNode(ctx, s, func(n *node) error { return b.measureAPI(ctx, n) })
 }
 
-// withState opens the state in a stopped node's data directory for f, with the given packages.
+// withState opens the state in a stopped node's data directory, with the given packages registered,
+// and passes it to f.
 func withState(ctx context.Context, data string, f func(context.Context, *cluster.Node) error, packages ...func(*state.Registry)) error {
 	reg := state.NewRegistry()
 	for _, register := range packages {
@@ -165,7 +166,8 @@ func (b *bench) measureAPI(ctx context.Context, n *node) error {
 		figure{"state", "RssAnon", anon, "MB", 60, note})
 }
 
-// timeRequests calls do requestRepetitions times and returns each duration in milliseconds.
+// timeRequests repeats a request requestRepetitions times and returns each duration in
+// milliseconds.
 func timeRequests(do func(i int) error) ([]float64, error) {
 	elapsed := make([]float64, 0, requestRepetitions)
 	for i := range requestRepetitions {

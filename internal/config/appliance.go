@@ -12,8 +12,8 @@ import (
 type Appliance struct {
 	// Helper is the path of shoal-helper's socket, or "" if this is not an appliance.
 	Helper string `yaml:"helper"`
-	// UpdateURL is where an admin can have the node download a bundle. "{board}" stands for the
-	// board's name.
+	// UpdateURL is the URL of the update bundle, which the node downloads at an admin's request.
+	// "{board}" stands for the board's name.
 	UpdateURL string `yaml:"update_url"`
 }
 

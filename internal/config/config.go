@@ -81,7 +81,7 @@ type Config struct {
 	installed    map[string]string // by key; see installerComment
 	file         string
 	warnings     []string // found while loading
-	hostWithPort string   // host:443, if public_url was written so
+	hostWithPort string   // "host:443" if public_url explicitly included that port
 }
 
 // File returns the path of the configuration file that Load read, or "" if it read none.

@@ -5,5 +5,6 @@
 // --log.level as a flag. Flags override the environment, which overrides the file, which overrides
 // the defaults. An unknown key is an error in any of them, and all errors are reported together.
 //
-// The package reads only files that it is given, and never prints a stream key.
+// The package reads only the files that the caller or the configuration names, and never prints a
+// stream key.
 package config

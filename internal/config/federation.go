@@ -10,13 +10,13 @@ import (
 	"strings"
 )
 
-// Federation configures ActivityPub federation. It requires PublicURL, the instance's identity, to
-// be an https URL with a hostname.
+// Federation configures ActivityPub federation. PublicURL is the instance's identity in the
+// fediverse, and must be an https URL with a hostname.
 type Federation struct {
 	Enabled bool `yaml:"enabled"`
 	// Private lists internal networks in which other instances may be reached, even without TLS.
 	Private []netip.Prefix `yaml:"private"`
-	// Roots is a PEM file of CAs for verifying other instances; "" means the system's.
+	// Roots is a PEM file of CAs for verifying other instances; "" means the system's CAs.
 	Roots string `yaml:"roots"`
 }
 

@@ -29,7 +29,8 @@ func (c *Config) checkSRT(report reportFunc) {
 	}
 }
 
-// checkOptionalAddress checks a listener that may be off. taken maps other addresses to their keys.
+// checkOptionalAddress validates the address of a listener that may be off. The map holds the
+// addresses of the other listeners, with their configuration keys.
 func checkOptionalAddress(report reportFunc, key, address string, taken map[string]string) {
 	if address == "" {
 		return

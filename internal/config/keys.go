@@ -32,8 +32,8 @@ type field struct {
 	value reflect.Value
 }
 
-// fields returns the configurable fields of a section. It panics if one has no yaml tag, which
-// every test that loads a configuration would catch.
+// fields returns the configurable fields of a section. It panics if a field has no yaml tag. Any
+// test that loads a configuration would catch that mistake.
 func fields(v reflect.Value) []field {
 	var fs []field
 	for i := range v.NumField() {

@@ -28,7 +28,7 @@ type Live struct {
 	Name  string `yaml:"name"`            // used in links: /w/<name>
 	Key   Secret `yaml:"key"`             // the stream key
 	UUID  string `yaml:"uuid,omitempty"`  // "" to derive one from the name
-	Title string `yaml:"title,omitempty"` // for viewers, "" for the name
+	Title string `yaml:"title,omitempty"` // for viewers, "" to use Name
 	// Replay saves each broadcast as a separate replay.
 	Replay bool `yaml:"replay,omitempty"`
 }
@@ -36,9 +36,9 @@ type Live struct {
 // ID returns the stream's UUID. l must be valid and have a UUID; see AssignStreamIDs.
 func (l Live) ID() media.LiveID { return media.LiveID(strings.ToLower(l.UUID)) }
 
-// AssignStreamIDs derives a UUID from the name of each stream that has none. namespace is specific
-// to the instance, so the UUIDs are the same across restarts and nodes but differ between
-// instances. They are computed as in RFC 9562, section 5.5, but marked as version 4, which
+// AssignStreamIDs gives each stream without a UUID one that is derived from its name. The namespace
+// is specific to the instance, so the UUIDs are the same across restarts and nodes but differ
+// between instances. They are computed as in RFC 9562, section 5.5, but marked as version 4, which
 // media.LiveID requires.
 func (c *Config) AssignStreamIDs(namespace uuid.UUID) {
 	for i := range c.Lives {

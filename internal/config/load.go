@@ -27,8 +27,8 @@ const (
 
 // Load reads and validates the configuration. Its sources are args (without the program and command
 // names), environ ("K=V", as from os.Environ) and the file named by --config or SHOAL_CONFIG. It
-// returns the non-flag arguments as rest. The error is ErrHelp, Problems or a file error, and c is
-// then nil.
+// also returns the arguments that are not flags. On failure, the Config is nil and the error is
+// ErrHelp, Problems or a file error.
 func Load(args, environ []string) (c *Config, rest []string, err error) {
 	env := parseEnv(environ)
 	r := &loader{origins: origins{}, home: env["HOME"]}
@@ -158,7 +158,7 @@ func (r *loader) applyEnv(env map[string]string, known map[string]key) {
 	}
 }
 
-// sortedKeys returns the keys of m plus others in sorted order, so that error reports are
+// sortedKeys returns the keys of m and any extra strings in sorted order, so that error reports are
 // deterministic.
 func sortedKeys[V any](m map[string]V, others ...string) []string {
 	all := slices.AppendSeq(others, maps.Keys(m))

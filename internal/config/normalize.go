@@ -99,6 +99,7 @@ func (c *Config) dropDefaultPort() {
 	}
 }
 
-// IsLegacyDomain reports whether domain is the host of public_url as written, with :443. Earlier
-// releases federated under that name, and an instance loses its followers if its name changes.
+// IsLegacyDomain reports whether domain is the host of public_url followed by an explicitly
+// configured ":443". Earlier releases federated under that name, and an instance loses its
+// followers if its name changes.
 func (c *Config) IsLegacyDomain(domain string) bool { return domain != "" && domain == c.hostWithPort }

@@ -8,18 +8,20 @@ import (
 	"strings"
 )
 
-// installerComment, followed by a value, ends each line of the configuration file in which the
-// installer turns a protocol on. The key counts as the installer's while it still has that value.
-// The marker is a comment rather than a key, so that earlier releases can read the file.
+// installerComment marks the lines of the configuration file in which the installer turned a
+// protocol on. It is a trailing comment, followed by the value that the installer wrote. A key
+// counts as set by the installer for as long as it still has that value. The marker is a comment
+// rather than a key, so that earlier releases can read the file.
 const installerComment = "# Admin can change this while it is "
 
-// minSampleKeys is the number of keys from which a file counts as a copy of the sample file. Every
-// release's sample sets more, and a file written from scratch sets fewer.
+// minSampleKeys distinguishes a copy of the sample file from a file written from scratch. A file
+// that sets at least this many keys counts as a copy. Every release's sample sets more keys than
+// this.
 const minSampleKeys = 40
 
-// LockedBy returns the flag, environment variable or file line that decides a key, or "" if With may
-// set it. Lines that the operator did not write lock nothing: those of the installer, and the default
-// values in a copy of the sample file.
+// LockedBy returns the flag, environment variable or file line that fixes a key's value. It returns
+// "" if With may set the key. A line locks its key only if the operator wrote it. The installer's
+// lines, and the default values in a copy of the sample file, therefore lock nothing.
 func (c *Config) LockedBy(path string) string {
 	source := c.origins[path]
 	switch _, installed := c.installed[path]; {
@@ -33,8 +35,8 @@ func (c *Config) LockedBy(path string) string {
 	return ""
 }
 
-// Installed returns the value that the installer gave a key, or "" if it gave none or the operator
-// has changed it.
+// Installed returns the value that the installer gave a key, or "" if the installer did not set the
+// key or the operator has changed the value.
 func (c *Config) Installed(path string) string {
 	if text, ok := c.installed[path]; ok && c.value(path) == text {
 		return text
@@ -42,7 +44,7 @@ func (c *Config) Installed(path string) string {
 	return ""
 }
 
-// inFile reports whether the file set a key, whose origin then has the form "name:line".
+// inFile reports whether the file set a key. The origin of such a key has the form "name:line".
 func (c *Config) inFile(path string) bool { return strings.Contains(c.origins[path], ":") }
 
 func (c *Config) isSampleCopy() bool {
@@ -59,7 +61,8 @@ func (c *Config) value(path string) any {
 	return nil
 }
 
-// noteInstalled records the value that a line's comment names as the installer's.
+// noteInstalled records the installer's value for a key, if the line's comment starts with
+// installerComment.
 func (r *loader) noteInstalled(path, comment string) {
 	delete(r.installed, path)
 	if text, ok := strings.CutPrefix(comment, installerComment); ok {

@@ -15,8 +15,8 @@ func (s Secret) String() string {
 	return redacted
 }
 
-// GoString hides it from %#v.
+// GoString hides the secret from %#v.
 func (s Secret) GoString() string { return s.String() }
 
-// MarshalText hides it from encoders (YAML, JSON, slog).
+// MarshalText hides the secret from encoders (YAML, JSON, slog).
 func (s Secret) MarshalText() ([]byte, error) { return []byte(s.String()), nil }

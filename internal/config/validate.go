@@ -20,8 +20,8 @@ func (c *Config) Validate() error {
 	return nil
 }
 
-// check validates all values. It skips the keys in known: a value that failed to parse still has
-// its default, and a second error about it would be confusing.
+// check validates all values. It skips the keys that already have a known problem. A value that
+// failed to parse still has its default, and a second error about it would be confusing.
 func (c *Config) check(known Problems) (found Problems) {
 	report := func(key, format string, args ...any) {
 		if slices.ContainsFunc(known, func(m Problem) bool { return m.Key == key }) {
@@ -99,9 +99,8 @@ func (c *Config) checkAddresses(report func(key, format string, args ...any)) {
 	}
 }
 
-// splitSectionError splits a section's error, such as "floor is 3s: ...", into the key that it
-// starts with and the remaining text. An error that starts with no key is attributed to the
-// section.
+// splitSectionError splits a section's error, such as "floor is 3s: ...", into its leading key and
+// the remaining text. An error without a leading key is attributed to the section.
 func (c *Config) splitSectionError(section, message string) (key, text string) {
 	word, text, _ := strings.Cut(message, " ")
 	for _, k := range c.keys() {

@@ -66,7 +66,8 @@ func yamlTag(t reflect.Type) string {
 	return ""
 }
 
-// set assigns n's value to v, the key at path. source formats the origin for a line number.
+// set assigns the value of the YAML node n to v, the field for the key named by path. The source
+// function converts a line number to an origin, such as "shoal.yaml:12".
 func (r *loader) set(n *yaml.Node, v reflect.Value, path string, source func(line int) string) {
 	if n.Kind == yaml.AliasNode {
 		n = n.Alias
@@ -94,7 +95,7 @@ func (r *loader) set(n *yaml.Node, v reflect.Value, path string, source func(lin
 		return
 	}
 	if value == "" && n.Value != "" && v.Kind() != reflect.String {
-		value = n.Value // a blank is a mistake, not zero
+		value = n.Value // report a whitespace-only value as invalid instead of reading it as zero
 	}
 	n = new(*n) // an alias may share the node with another key
 	n.Value = value

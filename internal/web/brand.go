@@ -25,13 +25,14 @@ type Brand struct {
 }
 
 // UseBrand sets the function that returns the brand for each page. It must be called before the
-// first request. origin returns the instance's URL, which link previews need.
+// first request. The origin function returns the instance's URL, which link previews need.
 func (h *Handler) UseBrand(brand func(context.Context) Brand, origin func(*http.Request) (string, error)) {
 	h.brand, h.origin = brand, origin
 }
 
 // AddStylesheets adds stylesheets to every page, after the UI's own and before the brand's colour.
-// It must be called before the first request. paths returns paths on this origin from memory.
+// It must be called before the first request. The function must return paths on this origin, and
+// must not do I/O.
 func (h *Handler) AddStylesheets(paths func(*http.Request) []string) { h.stylesheets = paths }
 
 // customization is everything that makes a response differ from the built page.
@@ -129,7 +130,8 @@ func (c *customization) homeLink() string {
 		class, c.LogoPlate, c.Logo, fmt.Sprint(c.LogoWidth), fmt.Sprint(c.LogoHeight), c.Name)
 }
 
-// addPreview adds the name to a page's title element, and follows it with a link preview.
+// addPreview adds the instance's name to a page's title element, and appends the meta tags for link
+// previews.
 func (c *customization) addPreview(title []byte) []byte {
 	var b strings.Builder
 	b.Write(bytes.TrimSuffix(title, []byte("</title>\n")))

@@ -10,9 +10,9 @@ import (
 	"shoal/internal/network/httpd"
 )
 
-// contentSecurityPolicy returns the Content-Security-Policy, which forbids inline content and other
-// origins, except for media and connections to origins (see AllowMediaFrom). blob: is for the
-// player's MediaSource.
+// contentSecurityPolicy returns the Content-Security-Policy. The policy forbids inline content and
+// other origins, but allows media from and connections to the given origins (see AllowMediaFrom).
+// It allows blob: for the player's MediaSource.
 func contentSecurityPolicy(origins []string, sockets ...string) string {
 	from := strings.Join(append([]string{""}, origins...), " ")
 	rules := []string{
@@ -30,8 +30,8 @@ func contentSecurityPolicy(origins []string, sockets ...string) string {
 }
 
 // AllowMediaFrom lets players load media from the nodes at the returned URLs, such as
-// "https://node2.example.org:8443". Invalid URLs are ignored. urls is called for every response and
-// must not do I/O. Call AllowMediaFrom before the first request.
+// "https://node2.example.org:8443". Invalid URLs are ignored. The function is called for every
+// response and must not do I/O. Call AllowMediaFrom before the first request.
 func (h *Handler) AllowMediaFrom(urls func() []string) { h.mediaOrigins = urls }
 
 // AllowServers lets a page's player use the nodes that the function returns for its request, over
@@ -39,8 +39,8 @@ func (h *Handler) AllowMediaFrom(urls func() []string) { h.mediaOrigins = urls }
 func (h *Handler) AllowServers(urls func(*http.Request) []string) { h.servers = urls }
 
 // AllowMediaOf lets a remote video's page, and no other, load media from the origins of the
-// returned URLs. urls returns none for a local video, and must be as cheap as Pages. Call
-// AllowMediaOf before the first request.
+// returned URLs. The function returns no URLs for a local video, and must be as cheap as Pages.
+// Call AllowMediaOf before the first request.
 func (h *Handler) AllowMediaOf(urls func(ctx context.Context, ref string) []string) {
 	h.remoteOrigins = urls
 }
@@ -50,7 +50,7 @@ func (h *Handler) AllowMediaOf(urls func(ctx context.Context, ref string) []stri
 func (h *Handler) AllowWebTransport(origin func(*http.Request) string) { h.webTransport = origin }
 
 // policy returns the Content-Security-Policy for a request. It also allows media from the origins
-// of the URLs in more.
+// of mediaURLs.
 func (h *Handler) policy(r *http.Request, mediaURLs []string) string {
 	webTransport := ""
 	if h.webTransport != nil {
@@ -128,8 +128,8 @@ func (h *Handler) allowMedia(w http.ResponseWriter, r *http.Request, refs ...str
 	r.Header.Del("If-None-Match")
 }
 
-// allowFraming lets any page show this one in a frame. A policy without frame-ancestors does, while
-// "frame-ancestors *" would still refuse pages opened from a file.
+// allowFraming lets any page embed this page in a frame. It omits frame-ancestors from the policy,
+// because "frame-ancestors *" would still refuse pages opened from a file.
 func (h *Handler) allowFraming(head http.Header, r *http.Request) {
 	head.Set("Content-Security-Policy", h.policy(r, nil))
 }

@@ -9,8 +9,9 @@ import (
 // Playlist is the kind of a playlist's page and embed.
 const Playlist Kind = "playlist"
 
-// playlistBlock is the number of consecutive playlist entries whose remote media one embed page's
-// Content-Security-Policy allows. It must equal block in ui/embed/sequence.ts.
+// playlistBlock is the number of consecutive playlist entries that one embed page can play. The
+// page's Content-Security-Policy allows the remote media of those entries only. It must equal the
+// constant "block" in ui/embed/sequence.ts.
 const playlistBlock = 100
 
 // ListPlaylistsWith sets the function that returns references to some videos of a playlist,
@@ -20,7 +21,7 @@ func (h *Handler) ListPlaylistsWith(videos func(ctx context.Context, ref string,
 }
 
 // playlistPage serves a playlist's page or embed. Whether the playlist exists depends on the user,
-// so the page finds that out itself.
+// so the page's script checks that through the API.
 func (h *Handler) playlistPage(name string) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		ref := r.PathValue("ref")

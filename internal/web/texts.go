@@ -8,8 +8,8 @@ import (
 //go:embed ui/locales/*/problems.json
 var problemTexts embed.FS
 
-// ProblemTexts returns the texts of Admin's list of problems and of alert emails, by key. English
-// fills the gaps of a language, and replaces an unknown one.
+// ProblemTexts returns the texts of Admin's list of problems and of alert emails, by key. Texts
+// fall back to English if a translation is missing or the language is unknown.
 func ProblemTexts(language string) map[string]string {
 	texts := map[string]string{}
 	for _, code := range []string{"en", language} {

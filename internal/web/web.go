@@ -1,7 +1,7 @@
 // Package web serves the web UI: the home, watch, embed, channel, account and login pages, the
 // studio, a user's videos and the admin pages, in several languages. The TypeScript source is in
-// ui. The binary embeds the precompressed bundle in dist, which "npm run build" generates and "npm
-// run check" compares with the source.
+// ui. The binary embeds the precompressed bundle in dist. "npm run build" generates the bundle, and
+// "npm run check" compares it with the source.
 //
 // Pages are the same for every user and contain no secrets. They load their data from the API in
 // federation/rest, which checks access. They load nothing from other hosts except the media of
@@ -38,12 +38,12 @@ type Handler struct {
 	pages        Pages
 	log          *slog.Logger
 	mediaOrigins func() []string // nil for none: see AllowMediaFrom
-	// remoteOrigins is nil for none: see AllowMediaOf.
+	// remoteOrigins may be nil: see AllowMediaOf.
 	remoteOrigins func(ctx context.Context, ref string) []string
 	// webTransport may be nil: see AllowWebTransport.
 	webTransport func(*http.Request) string
 	servers      func(*http.Request) []string // may be nil
-	// describeHead is nil for none: see DescribeWith.
+	// describeHead may be nil: see DescribeWith.
 	describeHead func(r *http.Request, kind Kind, ref string) string
 	// playlistVideos may be nil: see ListPlaylistsWith.
 	playlistVideos func(ctx context.Context, ref string, start, count int) []string
@@ -123,8 +123,8 @@ func New(pages Pages, log *slog.Logger) (*Handler, error) {
 	h.mux.Handle("GET /search-index/{$}", http.RedirectHandler("/search-index", http.StatusFound))
 	h.mux.Handle("GET /my", http.RedirectHandler("/my/videos", http.StatusFound))
 	h.mux.Handle("GET /moderation", http.RedirectHandler("/moderation/reports", http.StatusFound))
-	// Remote instances send users here to follow the account in uri from their account on this
-	// instance.
+	// Remote instances send this instance's users here to follow the account in the "uri"
+	// parameter.
 	h.mux.HandleFunc("GET /remote-interaction", func(w http.ResponseWriter, r *http.Request) {
 		account := strings.TrimPrefix(r.URL.Query().Get("uri"), "acct:")
 		http.Redirect(w, r, "/search?search="+url.QueryEscape(account), http.StatusFound)

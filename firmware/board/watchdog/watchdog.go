@@ -63,7 +63,8 @@ func (w *Watchdog) Progress(activity string) {
 	w.send(fmt.Sprintf("STATUS=%s\nEXTEND_TIMEOUT_USEC=%d", activity, startTimeout.Microseconds()))
 }
 
-// Ready tells systemd that the service has started. From then on, each ping requires check to pass.
+// Ready tells systemd that the service has started. From then on, a ping is sent only if the given
+// check passes.
 func (w *Watchdog) Ready(check Check) {
 	w.check.Store(&check)
 	w.send("STATUS=")

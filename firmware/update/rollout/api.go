@@ -77,8 +77,8 @@ func updateNode(n Node) appliance.UpdateNode {
 	return out
 }
 
-// updateError gives the helper's generic errors one code, because their own codes have other
-// meanings in the REST API.
+// updateError converts a helper error for the API. The helper's generic errors all get the code
+// update_helper_failed, because their own codes have other meanings in the REST API.
 func updateError(e *helper.Error) *appliance.UpdateError {
 	switch {
 	case e == nil:

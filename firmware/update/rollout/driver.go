@@ -24,8 +24,8 @@ const (
 	copyBackoff     = 15 * time.Second
 )
 
-// driver performs this node's steps. It keeps nothing that a reboot could lose: what to do next
-// follows from the plan and the helper's status.
+// driver performs this node's steps. It derives its next action from the plan and the helper's
+// status, so it needs no state that survives a reboot.
 type driver struct {
 	*Service
 	plan         Plan
@@ -58,8 +58,8 @@ func (d *driver) run(ctx context.Context) {
 	}
 }
 
-// poll reloads the plan and advances this node's step if it is its turn. Otherwise it fails the
-// rollout if the current node has been unreachable for nodeLostTimeout.
+// poll reloads the plan and advances the current step if that step belongs to this node. Otherwise
+// it fails the rollout if the current node has been unreachable for nodeLostTimeout.
 func (d *driver) poll(ctx context.Context) error {
 	if index := d.o.State.Index(); index != d.index {
 		plan, err := d.loadPlan(ctx)
@@ -143,7 +143,8 @@ func (d *driver) beginStep(ctx context.Context, stored *update.Bundle) error {
 	})
 }
 
-// copyBundle makes one attempt to copy the bundle, and fails the step if another would not help.
+// copyBundle makes one attempt to copy the bundle, and fails the step if the error is permanent or
+// no attempts remain.
 func (d *driver) copyBundle(ctx context.Context) error {
 	if time.Now().Before(d.nextCopy) {
 		return nil
@@ -161,8 +162,9 @@ func (d *driver) copyBundle(ctx context.Context) error {
 	return fmt.Errorf("copy bundle: %w", err)
 }
 
-// runIfUnblocked calls act, with callTimeout, unless a node is offline, a stream is live and the
-// rollout is not forced, or the plan has changed since it was read.
+// runIfUnblocked runs an action with callTimeout. It skips the action if any node is offline, or if
+// the plan has changed since it was read. Unless the rollout is forced, it also skips the action
+// while a stream is live.
 func (d *driver) runIfUnblocked(ctx context.Context, act func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()

@@ -12,8 +12,8 @@ import (
 	"shoal/internal/network/rpc"
 )
 
-// PeerService names the streams between nodes. Each carries one request and one response: a line of
-// JSON, followed by the bundle in an upload request and in an export response.
+// PeerService names the streams between nodes. Each stream carries one request and one response,
+// each a line of JSON. An upload request and an export response are followed by the bundle's bytes.
 const PeerService = "update"
 
 const (

@@ -69,7 +69,8 @@ type Options struct {
 	Alive   func(node string) bool
 	// Open connects to Handle on another node.
 	Open func(ctx context.Context, node string) (net.Conn, error)
-	// ErrNoService is what such a connection returns if the other node is too old to have Handle.
+	// ErrNoService is the error that a connection from Open returns if the other node is too old to
+	// provide Handle.
 	ErrNoService error
 	// Streaming reports whether any node has a broadcast.
 	Streaming func() bool
@@ -185,7 +186,7 @@ func (s *Service) Download(ctx context.Context, node string) error {
 	return err
 }
 
-// Discard stops a node's transfer, or else removes its bundle.
+// Discard stops a node's active transfer. If there is none, it removes the node's stored bundle.
 func (s *Service) Discard(ctx context.Context, node string) error {
 	_, err := s.changeBundle(ctx, node, request{Op: opDiscard}, nil)
 	return err

@@ -21,7 +21,8 @@ const (
 	FromNode   = "node"
 )
 
-// Transfer is a bundle on its way to a node's helper, or the last one if that failed.
+// Transfer describes the active transfer of a bundle to a node's helper, or the last transfer if it
+// failed.
 type Transfer struct {
 	Source   string        `json:"source"`
 	Active   bool          `json:"active"`
@@ -164,9 +165,9 @@ func (s *Service) startDownload(ctx context.Context) error {
 	return nil
 }
 
-// download does not use package fetch, which buffers responses and refuses private addresses. The
-// URL comes from the configuration and may well be on the local network, and the signature protects
-// the content.
+// download fetches a bundle and passes it to the helper. It does not use package fetch, which
+// buffers responses and refuses private addresses. The URL comes from the configuration and may
+// well be on the local network, and the signature protects the content.
 func (s *Service) download(ctx context.Context, address string) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

@@ -33,11 +33,12 @@ func NewTrial(h *helper.Client, log *slog.Logger, metrics prometheus.Registerer)
 	return t
 }
 
-// Held reports whether the previous slot may still have to open the node's data.
+// Held reports whether migrations are still held back. They are held while a rollback is possible,
+// because the previous release would have to open the node's data.
 func (t *Trial) Held() bool { return !t.released.Load() }
 
-// Run reports the result of healthy until the trial ends, and then calls migrate until it succeeds.
-// It returns early if ctx ends.
+// Run sends the result of the health check to the helper until the trial ends. It then retries the
+// migration until it succeeds. It returns early if ctx ends.
 func (t *Trial) Run(ctx context.Context, healthy, migrate func(context.Context) error) {
 	instance, lastError := rand.Text(), ""
 	for {

@@ -17,7 +17,8 @@ import (
 )
 
 // BoardPath is the root of the board endpoints. Their query parameter "node" selects a cluster
-// member. The API answers only for its own node, so the server must forward the other requests.
+// member. The API answers only for its own node, so the server must forward requests that select a
+// different node.
 const BoardPath = "/api/v1/shoal/appliance/board"
 
 // BoardReporter reports on the node's machine.
@@ -27,7 +28,8 @@ type BoardReporter interface {
 }
 
 // BoardControl performs an appliance's root operations. Its methods return schema.FieldErrors for
-// invalid values, and ErrClockSynchronized where that applies. Admins see the text of other errors.
+// invalid values. SetClock may also return ErrClockSynchronized. The text of any other error is
+// shown to the administrator.
 type BoardControl interface {
 	Reboot(context.Context) error
 	Shutdown(context.Context) error
@@ -98,7 +100,7 @@ func applianceOnly[B, R any](r BoardRoutes, f func(*api.Call, *B) (R, error)) fu
 	}
 }
 
-// boardError converts an error of BoardControl, which may be nil.
+// boardError converts an error from BoardControl to an API error. It returns nil if err is nil.
 func boardError(err error) error {
 	fields, invalid := errors.AsType[schema.FieldErrors](err)
 	switch {
@@ -150,8 +152,8 @@ func (r BoardRoutes) putBoardClock(c *api.Call, b *BoardClock) (api.None, error)
 	return api.None{}, nil
 }
 
-// renewExpiredSession replaces a browser session that was valid when the request began and has
-// expired because the request moved the clock forward.
+// renewExpiredSession issues a new browser session if the request expired the caller's session by
+// moving the clock forward.
 func renewExpiredSession(c *api.Call) {
 	if c.Request.Header.Get("Authorization") != "" {
 		return

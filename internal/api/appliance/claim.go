@@ -20,10 +20,12 @@ type FirstAdmin interface {
 	IsLocal(*http.Request) bool
 	// Unclaimed returns nil if Claim would be accepted, and auth.ErrClaimed once there is a password.
 	Unclaimed(context.Context) error
+	// Claim sets the administrator's first password.
 	Claim(ctx context.Context, password string) error
 }
 
-// ClaimRoutes describes the routes of a FirstAdmin, which is nil unless the node is an appliance.
+// ClaimRoutes describes the routes that set the first password. FirstAdmin is nil unless the node
+// is an appliance.
 type ClaimRoutes struct{ FirstAdmin FirstAdmin }
 
 // Operations implements api.Routes.

@@ -17,8 +17,8 @@ const (
 )
 
 // Updater installs updates on appliances. A bundle is a signed system image, and a rollout installs
-// one on the nodes, one at a time. An empty node ID means this node. A *state.Refusal carries the
-// cause of a failure.
+// a bundle on one node after another. An empty node ID means this node. A *state.Refusal carries
+// the cause of a failure.
 type Updater interface {
 	Overview(context.Context) (Updates, error)
 	Upload(ctx context.Context, node string, size int64, body io.Reader) (UpdateBundle, error)
@@ -100,7 +100,7 @@ func (r UpdateRoutes) putBundle(c *api.Call) error {
 	return c.Finish(bundle)
 }
 
-// updateStatuses are the statuses of refusals other than 409.
+// updateStatuses maps refusal codes to HTTP statuses. A code that is not listed results in 409.
 var updateStatuses = map[string]int{
 	"update_not_bundle":    http.StatusUnprocessableEntity,
 	"update_truncated":     http.StatusUnprocessableEntity,
@@ -111,7 +111,8 @@ var updateStatuses = map[string]int{
 	"update_helper_failed": http.StatusServiceUnavailable,
 }
 
-// withUpdates calls do if this node has an Updater, and converts its refusal to an API error.
+// withUpdates calls the given function with this node's Updater, and converts a refusal to an API
+// error. It returns a 409 error if the node has no Updater.
 func (r UpdateRoutes) withUpdates(do func(Updater) error) (api.None, error) {
 	if r.Updates == nil {
 		return api.None{}, api.CodeErrorf(http.StatusConflict, "update_not_appliance", "This node does not run the appliance image. Update it the way you installed it.")

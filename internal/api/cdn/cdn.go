@@ -1,8 +1,8 @@
 // Package cdn lets a caching proxy or CDN deliver public HLS.
 //
-// The proxy fetches from Prefix, which serves the same files as the HLS routes. It refuses restricted
-// videos whatever credentials a request has, and keeps cache lifetimes short, so that a video that
-// is made private soon leaves the proxy.
+// The proxy fetches from Prefix, which serves the same files as the HLS routes. Under Prefix, the
+// node refuses restricted videos even if the request has credentials. It also keeps cache lifetimes
+// short, so that the proxy soon drops a video that has been made private.
 package cdn
 
 import (
@@ -62,8 +62,9 @@ func (c *CDN) Reachable(r *http.Request) string {
 	return ""
 }
 
-// URLFor returns the URL of Prefix at the proxy, or "" if the sender of r should not use one. Viewers
-// on the node's own network do not use a proxy on the Internet, nor the other way round.
+// URLFor returns the URL of Prefix at the proxy, or "" if the sender of r should not use the proxy.
+// Viewers on the node's own network do not use a proxy on the Internet, and viewers on the Internet
+// do not use a local proxy.
 func (c *CDN) URLFor(r *http.Request) string {
 	s, _ := c.setting(r.Context())
 	if s == nil || !nodes.ViewerOf(r).IsNear(s.URL) {

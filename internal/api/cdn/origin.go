@@ -31,8 +31,9 @@ func (c *CDN) Origin(hls http.Handler, hlsPrefix string, isPublic func(uuid stri
 		case !isPublic(uuid):
 			http.Error(w, "no public video has this UUID", http.StatusNotFound)
 		default:
-			// Without a token, a video that has just become private is refused as well. The proxy is
-			// not a new viewer, so a full node still serves it.
+			// Remove any token, so that the HLS handler also refuses a video that has just become
+			// private. Set "resume", because the proxy is not a new viewer and a full node should
+			// still serve it.
 			query := r.URL.Query()
 			query.Del("videoFileToken")
 			query.Set("resume", "1")
@@ -71,5 +72,5 @@ func (w *cacheLimiter) Write(p []byte) (int, error) {
 	return w.ResponseWriter.Write(p)
 }
 
-// Unwrap serves http.ResponseController.
+// Unwrap returns the underlying writer, for http.ResponseController.
 func (w *cacheLimiter) Unwrap() http.ResponseWriter { return w.ResponseWriter }

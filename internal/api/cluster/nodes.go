@@ -1,6 +1,6 @@
-// Package cluster declares the routes that show and change a cluster's nodes and that spread viewers
-// over them. They cannot be in the cluster component, because the released API of federation/rest
-// must still serve them.
+// Package cluster declares the API routes for managing a cluster. The routes list and change nodes,
+// and assign viewers to nodes. They cannot be in the top-level cluster package, because the
+// released API of federation/rest must still serve them.
 package cluster
 
 import (
@@ -173,7 +173,7 @@ func (r Routes) postJoinToken(c *api.Call, _ *api.None, b *NewJoinToken) (Create
 	}, nil
 }
 
-// manage returns a handler that calls do with the ID in the path.
+// manage returns a handler that calls the given Manager method with the ID from the path.
 func (r Routes) manage(do func(Manager, context.Context, string) error) func(*api.Call, *api.None, *api.None) (api.None, error) {
 	return func(c *api.Call, _, _ *api.None) (api.None, error) {
 		if r.Manager == nil {

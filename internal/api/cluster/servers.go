@@ -18,11 +18,13 @@ type Assigner interface {
 	Self() string
 	// List returns the nodes that the sender of a request may use.
 	List(*http.Request) Servers
-	// Assign picks one of the reachable nodes for a viewer. current is "" for a new viewer.
+	// Assign picks one of the reachable nodes for a viewer. The current argument is the node that
+	// the viewer already uses, or "" for a new viewer.
 	Assign(v *catalog.Video, reachable []string, current string) string
 }
 
-// swarmAssigner is an Assigner that keeps viewers who share a stream peer to peer on the same node.
+// swarmAssigner is an optional extension of Assigner. It keeps a stream's peer-to-peer viewers
+// together on one node.
 type swarmAssigner interface {
 	assign(v *catalog.Video, reachable []string, current string, sharing bool) string
 }
@@ -33,7 +35,7 @@ type serverQuery struct {
 	Sharing bool `json:"sharing" doc:"Whether the player shares the live stream with other viewers."`
 }
 
-// ServerOperations returns the routes for players. a is nil on a standalone node.
+// ServerOperations returns the routes for players. The Assigner is nil on a standalone node.
 func ServerOperations(a Assigner) []api.Operation {
 	return []api.Operation{
 		api.Handle(api.Operation{

@@ -108,7 +108,7 @@ type CreatedJoinToken struct {
 	QR    string `json:"qr" doc:"The token as a QR code, in a PNG data URI."`
 }
 
-// Servers describes the node that replies, and where else a player can play from.
+// Servers describes the responding node and lists the nodes that a player can use.
 type Servers struct {
 	Node    string   `json:"node" doc:"ID of the node that replied."`
 	Full    bool     `json:"full" doc:"Whether it refuses new viewers."`
@@ -122,13 +122,13 @@ type Server struct {
 	OtherVersion bool   `json:"otherVersion,omitempty" doc:"Whether it runs a different version, which may lack this route."`
 }
 
-// ServerRequest asks which node to play from.
+// ServerRequest is a player's request to be assigned a node.
 type ServerRequest struct {
 	Current   *string  `json:"current" rule:"line,max=36" doc:"ID of the node that the player already plays from."`
 	Reachable []string `json:"reachable" rule:"required,max=64" item:"line,min=1,max=36" doc:"IDs of the nodes that have replied to the player."`
 }
 
-// ServerChoice is the node to play from.
+// ServerChoice names the node that the player should use.
 type ServerChoice struct {
 	Node string `json:"node" doc:"One of the reachable nodes, or empty if none of them is online."`
 }

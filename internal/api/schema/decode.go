@@ -20,8 +20,8 @@ type Mode struct {
 	Strict bool
 	// Lenient accepts strings for numbers and booleans, and a single value for a list.
 	Lenient bool
-	// Form marks input from a form or query string, where "null" means null, as does "" for a field
-	// that is not a string.
+	// Form marks input from a form or query string, where the text "null" means null. An empty
+	// value also means null, except in a string field.
 	Form bool
 }
 
@@ -41,8 +41,9 @@ func Decode(tree any, dst any, mode Mode) error {
 	return nil
 }
 
-// decoder copies a parsed tree into a Go value and collects the validation errors. Its methods take
-// the field's path for error messages, the tree value in and the destination out.
+// decoder copies a parsed tree into a Go value and collects the validation errors. In its methods,
+// "path" is the field's path for error messages, "in" is the tree value, and "out" is the
+// destination.
 type decoder struct {
 	Mode
 	errs FieldErrors
@@ -136,7 +137,7 @@ func derefKind(t reflect.Type) reflect.Kind {
 	return t.Kind()
 }
 
-// value decodes in, which is not null, into out.
+// value decodes a non-null tree value into out.
 func (d *decoder) value(path string, in any, out reflect.Value, f *field) {
 	t := out.Type()
 	switch {
@@ -257,7 +258,8 @@ func (d *decoder) boolean(path string, in any, out reflect.Value) {
 	d.invalid(path, "must be true or false")
 }
 
-// numberText returns the text of a number, and whether the mode accepts in as one.
+// numberText returns the text of a number, and reports whether the decoder's mode accepts the value
+// as a number.
 func (d *decoder) numberText(in any) (string, bool) {
 	switch n := in.(type) {
 	case json.Number:

@@ -55,8 +55,8 @@ func fieldsOf(t reflect.Type) []field {
 	return all
 }
 
-// flatten appends the fields of t, whose index path is at. Like encoding/json, it promotes the
-// fields of embedded structs that have no JSON name.
+// flatten appends the fields of t to the list. parentIndex is the index path of t in the outermost
+// struct. Like encoding/json, it promotes the fields of embedded structs that have no JSON name.
 func flatten(all []field, t reflect.Type, parentIndex []int) []field {
 	for i := range t.NumField() {
 		sf := t.Field(i)

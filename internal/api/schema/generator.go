@@ -12,8 +12,8 @@ import (
 // Object is a JSON object in an OpenAPI document.
 type Object = map[string]any
 
-// Generator generates JSON schemas from Go types and collects those of named structs. It is not safe for
-// concurrent use.
+// Generator generates JSON schemas from Go types and collects the schemas of named structs. It is
+// not safe for concurrent use.
 type Generator struct {
 	// RefPrefix is the prefix of references, such as "#/components/schemas/".
 	RefPrefix string

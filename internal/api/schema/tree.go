@@ -15,9 +15,9 @@ import (
 const (
 	maxDepth = 16
 	maxKeys  = 1000
-	// maxSeparators limits the commas and colons in a JSON text; a field has one of each. A
-	// one-byte value takes about 40 bytes once decoded, so limiting the text's length is not
-	// enough.
+	// maxSeparators limits the commas and colons in a JSON text; each field has one comma and one
+	// colon. A one-byte value takes about 40 bytes once decoded, so limiting the text's length is
+	// not enough.
 	maxSeparators = 4 * maxKeys
 )
 
@@ -44,8 +44,8 @@ func FromJSON(data []byte) (any, error) {
 }
 
 // measureJSON returns the nesting depth of a JSON text and the number of commas and colons outside
-// strings, which is at least the number of values minus one per level. The result is meaningless
-// for invalid JSON.
+// strings. That number is at least the number of values, minus one per level. The result is
+// meaningless for invalid JSON.
 func measureJSON(data []byte) (depth, separators int) {
 	var level int
 	var inString, escaped bool
@@ -191,7 +191,7 @@ func (b *formNode) value() (any, bool) {
 	return m, true
 }
 
-// isList reports whether all children are named by an index or by nothing ("a[]").
+// isList reports whether all children have a numeric index ("a[0]") or an empty one ("a[]").
 func (b *formNode) isList() bool {
 	for step := range b.children {
 		if _, err := strconv.ParseUint(step, 10, 31); err != nil && step != "" {

@@ -48,8 +48,8 @@ type emailTestResult struct {
 	Field string `json:"field" doc:"The setting that probably caused the error, or empty."`
 }
 
-// sendTestEmail sends a test email with settings that are not saved yet. A failure to send is part
-// of the reply, not an error.
+// sendTestEmail sends a test email with settings that are not saved yet. A failure to send is
+// reported in the reply, and is not an API error.
 func (m *Monitor) sendTestEmail(c *api.Call, _ *api.None, in *Setting) (emailTestResult, error) {
 	ctx := c.Context()
 	old, err := m.o.Setting(ctx)

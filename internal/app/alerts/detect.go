@@ -15,8 +15,9 @@ import (
 	"shoal/internal/storage/blob"
 )
 
-// lowDiskBytes is the space above the reserve at which a disk is nearly full: three hours at
-// 2 Mbit/s. On a small disk, the threshold is a tenth of its size instead.
+// lowDiskBytes is the threshold for the low-disk warning, measured as free space above the reserve.
+// It holds three hours at 2 Mbit/s. On a small disk, the threshold is a tenth of the disk's size
+// instead.
 const lowDiskBytes = 2_700_000_000
 
 // Detector finds problems in the parts of a running node. All fields are required.

@@ -22,7 +22,8 @@ type history struct {
 	sent map[string]time.Time
 }
 
-// loadHistory treats a missing or damaged file as empty, which repeats an email at worst.
+// loadHistory reads the saved history. It treats a missing or damaged file as empty; at worst, an
+// email is then sent twice.
 func loadHistory(file string) *history {
 	h := &history{file: file, sent: map[string]time.Time{}}
 	var saved map[string]time.Time
@@ -35,7 +36,7 @@ func loadHistory(file string) *history {
 	return h
 }
 
-// ages returns the seconds since each problem was sent, and forgets those sent longer ago than
+// ages returns the seconds since each problem was sent, and removes the entries that are older than
 // reminderInterval.
 func (h *history) ages() map[string]int64 {
 	h.mu.Lock()
@@ -48,7 +49,8 @@ func (h *history) ages() map[string]int64 {
 	return ages
 }
 
-// mergeAges merges the result of ages on another node, keeping the later time for each problem.
+// mergeAges merges another node's history, as returned by its ages method, keeping the later time
+// for each problem.
 func (h *history) mergeAges(ages map[string]int64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -57,15 +57,15 @@ func (m message) encode(s *Setting) []byte {
 
 // sendError is a failure to send. Its text never contains the password.
 type sendError struct {
-	field   string // of the setting that is the likely cause, or ""
+	field   string // the Setting field that probably caused the error, or ""
 	text    string
 	partial bool // other recipients received the email
 }
 
 func (e *sendError) Error() string { return e.text }
 
-// newSendError describes err. Some servers repeat the command that they reject, so it removes the
-// password in the forms in which it was sent.
+// newSendError converts err to a sendError. Some servers echo a rejected command, so the password
+// is redacted from the text, in both its plain and its base64 forms.
 func (s *Setting) newSendError(field, action string, err error) *sendError {
 	text := err.Error()
 	if s.Password != "" {
@@ -77,7 +77,7 @@ func (s *Setting) newSendError(field, action string, err error) *sendError {
 }
 
 type mailer struct {
-	roots *x509.CertPool // nil for the system's
+	roots *x509.CertPool // nil means the system's root certificates
 }
 
 // send delivers a message to the SMTP server. Its error is a *sendError.
@@ -119,7 +119,7 @@ func (m *mailer) runSession(conn net.Conn, s *Setting, msg message) *sendError {
 	if err := c.Mail(s.From, nil); err != nil {
 		return s.newSendError("from", "set sender", err)
 	}
-	// One wrong address must not keep an alert from the others.
+	// One wrong address must not prevent the other recipients from receiving the alert.
 	var rejected *sendError
 	accepted := false
 	for _, to := range s.To {
@@ -147,8 +147,9 @@ func (m *mailer) runSession(conn net.Conn, s *Setting, msg message) *sendError {
 	return rejected
 }
 
-// loginAuth is the LOGIN mechanism, as the answers that remain to be sent. It ignores the prompts,
-// which differ between servers; go-sasl's client accepts only "Password:".
+// loginAuth implements the SASL LOGIN mechanism. The slice holds the answers that remain to be
+// sent. It ignores the prompts, because they differ between servers. The client in go-sasl is not
+// used because it accepts only "Password:".
 type loginAuth []string
 
 func (*loginAuth) Start() (mechanism string, response []byte, err error) { return sasl.Login, nil, nil }
@@ -175,6 +176,7 @@ func (m *mailer) startSession(conn net.Conn, s *Setting) (c *smtp.Client, err er
 			return nil, err
 		}
 	}
-	// Servers often reject a name without a domain, which is all that a board has.
+	// Servers often reject a host name without a domain. A board's host name has no domain, so
+	// greet with the sender's domain.
 	return c, c.Hello(s.senderDomain())
 }

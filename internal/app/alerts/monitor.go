@@ -19,7 +19,7 @@ var peerService = rpc.Service{Name: PeerService, Timeout: 3 * time.Second, MaxSi
 
 const (
 	detectInterval = 2 * time.Second
-	// findingsLifetime is how long the doctor's findings are reused. It runs only while an
+	// findingsLifetime is how long the doctor's findings are reused. The doctor runs only while an
 	// administrator is looking, because it starts ffmpeg.
 	findingsLifetime = 10 * time.Minute
 )
@@ -60,7 +60,7 @@ type Monitor struct {
 	diagnosedAt time.Time
 	checking    bool
 	failure     *trackedProblem // of the last email, if it failed
-	failedFor   *Setting        // the setting that it failed with
+	failedFor   *Setting        // the setting that was used for the failed email
 }
 
 // trackedProblem is a problem with the times at which it was first and last detected.
@@ -94,7 +94,8 @@ func (m *Monitor) withDefaultSubject(p Problem) Problem {
 	return p
 }
 
-// detect updates the active problems, and drops those not seen for their policy's hold time.
+// detect updates the active problems, and drops a problem once it has been absent for its policy's
+// hold time.
 func (m *Monitor) detect(ctx context.Context) {
 	found, now := m.o.Detect(ctx), time.Now()
 	for i, p := range found {
@@ -182,7 +183,7 @@ func (m *Monitor) Handle(_ string, c net.Conn) {
 }
 
 // queryPeer returns a node's report, and merges its history of sent alerts. ok is false if the node
-// does not answer, as those of earlier releases do not.
+// does not answer. Nodes that run an earlier release never answer.
 func (m *Monitor) queryPeer(ctx context.Context, node string, q query) (r report, ok bool) {
 	if peerService.Call(ctx, m.o.Open, node, q, &r) != nil {
 		return report{}, false

@@ -1,9 +1,9 @@
-// Package alerts tracks the problems that need an administrator's attention, lists them for Admin's
-// overview, and sends the urgent ones by email.
+// Package alerts tracks the problems that need an administrator's attention. It lists them on the
+// admin overview page, and sends the urgent ones by email.
 //
 // Problems are not replicated, and sending writes nothing to the Raft log, so alerts also work
 // without quorum and on a full disk. Instead, nodes ask each other what is wrong and what has been
-// sent. Of the nodes that can reach each other, the one with the lowest ID sends.
+// sent. Among the nodes that can reach each other, the node with the lowest ID sends the email.
 package alerts
 
 import (
@@ -12,7 +12,8 @@ import (
 	"time"
 )
 
-// Kind is a type of problem. The web UI's problems.json has its texts, which emails use too.
+// Kind is a type of problem. The texts for each kind are in the web UI's problems.json, and are
+// also used in emails.
 type Kind string
 
 // The kinds of problems.
@@ -35,11 +36,13 @@ type policy struct {
 	email bool
 	delay time.Duration // how long the problem must last to be sent
 	hold  time.Duration // how long it stays listed after it was last seen
-	// ownView is set if every node has its own view of the problem, so that nodes ignore each other's.
+	// ownView is set if the problem depends on the observer, as a lost peer does. A node ignores
+	// other nodes' reports of such a problem.
 	ownView bool
 }
 
-// policies has no entry for the kinds that are only listed.
+// policies holds the policy for each kind of problem. A kind without an entry is listed but never
+// emailed.
 var policies = map[Kind]policy{
 	DeadAir:      {email: true}, // the stream's own setting is the delay
 	SourceLost:   {email: true, delay: 15 * time.Second},
@@ -67,7 +70,8 @@ func (p Problem) key() string { return string(p.Kind) + "/" + p.Subject + "/" + 
 
 func (p Problem) age() time.Duration { return time.Duration(p.Seconds) * time.Second }
 
-// merge sorts problems, failures first, and keeps one of those that several nodes report.
+// merge sorts problems, failures first, and removes the duplicates that arise when several nodes
+// report the same problem.
 func merge(all []Problem) []Problem {
 	rank := map[bool]int{false: 0, true: 1}
 	slices.SortStableFunc(all, func(a, b Problem) int {

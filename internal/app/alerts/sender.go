@@ -13,7 +13,8 @@ import (
 
 const (
 	sendInterval = 5 * time.Second
-	// minEmailInterval limits the emails for different problems, which then share one.
+	// minEmailInterval is the shortest time between two emails. Problems that arise within it share
+	// one email.
 	minEmailInterval = time.Minute
 	// maxRetryDelay limits the wait after a failure. Frequent failed logins can lock an account.
 	maxRetryDelay = 15 * time.Minute
@@ -53,8 +54,8 @@ func (m *Monitor) runSender(ctx context.Context) {
 	}
 }
 
-// isSender reports whether this node has the lowest ID of those that are able to send. If none is,
-// they all keep trying.
+// isSender reports whether this node has the lowest ID among the nodes that are able to send email.
+// If no node is able to send, every node keeps trying.
 func (m *Monitor) isSender(ctx context.Context) bool {
 	failed := m.report(query{}).cannotSend()
 	for _, node := range slices.Sorted(slices.Values(m.o.Peers())) {
@@ -68,8 +69,8 @@ func (m *Monitor) isSender(ctx context.Context) bool {
 	return true
 }
 
-// dueProblems returns the problems to send: new ones, those that have returned after the repeat
-// interval, and those that need a reminder.
+// dueProblems returns the problems that should be emailed now. A problem is due if it is new, if it
+// has recurred after the repeat interval, or if it needs a reminder.
 func (m *Monitor) dueProblems(problems []Problem, s *Setting) []Problem {
 	ages := m.history.ages()
 	return slices.DeleteFunc(problems, func(p Problem) bool {
@@ -81,7 +82,7 @@ func (m *Monitor) dueProblems(problems []Problem, s *Setting) []Problem {
 	})
 }
 
-// sendAlert reports whether anyone received the email.
+// sendAlert emails the problems, and reports whether any recipient received the email.
 func (m *Monitor) sendAlert(ctx context.Context, s *Setting, problems []Problem) bool {
 	err := m.send(ctx, s, m.compose(ctx, s, problems))
 	if ctx.Err() != nil && err != nil {
@@ -107,7 +108,7 @@ func (m *Monitor) sendAlert(ctx context.Context, s *Setting, problems []Problem)
 }
 
 // clearFailure forgets a failed email if the setting has changed since or the failure is a day old.
-// It reports whether it did.
+// It reports whether it cleared a failure.
 func (m *Monitor) clearFailure(current *Setting) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()

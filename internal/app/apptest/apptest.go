@@ -29,8 +29,8 @@ func Config(tb testing.TB, flags ...string) *config.Config {
 	return cfg
 }
 
-// Node is a running node. It restarts when it asks to, as under shoal serve, and keeps its ports.
-// The embedded node is that of the first run.
+// Node is a running node. As under shoal serve, it is restarted on request and keeps its ports. The
+// embedded *app.Node belongs to the first run, and is not replaced on a restart.
 type Node struct {
 	*app.Node
 	URL string // http://host:port
@@ -50,7 +50,7 @@ func StartWithClock(tb testing.TB, cfg *config.Config, now func() time.Time) *No
 	return StartWithOptions(tb, cfg, app.Options{Now: now})
 }
 
-// StartWithOptions is like Start, but takes the node's options. It sets their Version and Log.
+// StartWithOptions is like Start, but takes the node's options. It overrides o.Version and o.Log.
 func StartWithOptions(tb testing.TB, cfg *config.Config, o app.Options) *Node {
 	tb.Helper()
 	o.Version, o.Log = "test", slog.New(slog.NewTextHandler(tb.Output(), nil))
@@ -78,7 +78,7 @@ func StartWithOptions(tb testing.TB, cfg *config.Config, o app.Options) *Node {
 	return n
 }
 
-// run runs a node and its successors until ctx ends.
+// run runs a node until ctx ends, and rebuilds it whenever it requests a restart.
 func run(ctx context.Context, node *app.Node, cfg *config.Config, o app.Options) error {
 	for {
 		err := node.Run(ctx)

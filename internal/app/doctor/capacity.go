@@ -15,9 +15,9 @@ import (
 	"shoal/internal/sys/retry"
 )
 
-// Capacity measures how many viewers this machine's CPU can serve over WebSocket, which is what the
-// player gets from a busy node. It starts a temporary node on loopback and doubles the audience until
-// playback suffers or the machine is busy.
+// Capacity measures how many viewers this machine's CPU can serve over WebSocket, the transport
+// that players use when a node is busy. Capacity starts a temporary node on loopback and doubles
+// the audience until playback suffers or the machine is busy.
 type Capacity struct {
 	Program    string        // path of the shoal binary
 	MaxViewers int           // the largest audience to try
@@ -121,7 +121,8 @@ func (s measurement) print(w io.Writer) {
 
 var errOverloaded = errors.New("playback stalled with the smallest audience; stop other programs and try again")
 
-// printConclusion reports the best audience, and extrapolates from it unless a larger one stalled.
+// printConclusion reports the largest audience that played smoothly. Unless a larger audience
+// stalled, it also estimates the audience that the CPU budget would allow.
 func printConclusion(w io.Writer, best, last measurement, budget float64) error {
 	if best.viewers == 0 {
 		return errOverloaded

@@ -59,7 +59,7 @@ type checker struct {
 	floating *control.FloatingIP // of the running node; may be nil
 
 	inNode        bool // the checks run inside the node
-	skipSpeedTest bool // skip the speed test
+	skipSpeedTest bool // skip the disk's write test
 }
 
 // Run prints the result of every check. It returns an error if a check failed; warnings do not
@@ -80,9 +80,9 @@ func Run(ctx context.Context, w io.Writer, cfg *config.Config) error {
 	return ctx.Err()
 }
 
-// Findings returns a problem for each check that a running node does not pass, for Admin's overview.
-// It leaves out what the node monitors by itself, and the advice, which assumes a shell. It tests the
-// disk's speed only if thorough is set.
+// Findings returns a problem for each check that a running node does not pass, for the admin
+// overview page. It omits the checks that the node already monitors. It also omits the advice,
+// which assumes a shell. It tests the disk's speed only if thorough is set.
 func Findings(ctx context.Context, cfg *config.Config, thorough bool) (problems []alerts.Problem) {
 	c := newChecker(cfg)
 	c.inNode, c.skipSpeedTest = true, !thorough

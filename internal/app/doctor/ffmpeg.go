@@ -41,8 +41,8 @@ func checkFFmpeg(ctx context.Context) result {
 	return newResult(levelOK, "version %s", version)
 }
 
-// checkSandbox reports what applies to the calling user. A service's own restrictions can differ,
-// and the node logs a warning if they weaken the sandbox.
+// checkSandbox reports which sandbox protections are available to the calling user. A service's own
+// restrictions can differ, and the node logs a warning if they weaken the sandbox.
 func checkSandbox(ctx context.Context, data string) result {
 	r, err := sandbox.New(slog.New(slog.DiscardHandler), data).Protections(ctx, "ffmpeg")
 	switch {

@@ -16,7 +16,8 @@ var floatingAdvice = map[string]string{
 	floating.NoStatus:    "Start or upgrade that node.",
 }
 
-// checkFloatingIP reports the running node's view. Without one, it checks the configured address.
+// checkFloatingIP reports the status of the floating IP as the running node sees it. If no such
+// status is available, it checks the configured address.
 func (c *checker) checkFloatingIP() (results []result) {
 	configured, err := listen.ParseFloatingIP(c.cfg.Cluster.VirtualIP)
 	s := c.floating

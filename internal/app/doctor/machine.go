@@ -7,7 +7,8 @@ import (
 	"shoal/firmware/board"
 )
 
-// earliestYear precedes every release. A board without a battery-backed clock starts long before.
+// earliestYear is the lower bound for a plausible clock, because no release is older. A board
+// without a battery-backed clock boots with a much earlier date.
 const earliestYear = 2026
 
 func (c *checker) checkClock() result {

@@ -99,7 +99,8 @@ func (l listener) bind() (err error) {
 	return socket.Close()
 }
 
-// hostnames returns the distinct names among hosts and the hosts of urls, without IP addresses.
+// hostnames returns the distinct DNS names found in the given hosts and URLs. It omits IP
+// addresses.
 func hostnames(hosts []string, urls ...string) []string {
 	hosts = slices.Clone(hosts)
 	for _, raw := range urls {
@@ -111,7 +112,7 @@ func hostnames(hosts []string, urls ...string) []string {
 	return slices.DeleteFunc(slices.Compact(hosts), func(h string) bool { return h == "" || net.ParseIP(h) != nil })
 }
 
-// checkDNS resolves only the names in the configuration: a node needs no other.
+// checkDNS resolves the names in the configuration. A node does not depend on any other name.
 func (c *checker) checkDNS(ctx context.Context) (results []result) {
 	for _, host := range hostnames(c.cfg.TLS.Hosts, c.cfg.PublicURL, c.cfg.Cluster.URL, c.cfg.S3.Endpoint) {
 		results = append(results, c.checkHostname(ctx, host))

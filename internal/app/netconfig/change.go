@@ -30,7 +30,7 @@ const (
 	codeHTTPSRequired  = "https_required"
 )
 
-// Change is a request to change settings. What it omits stays as it is.
+// Change is a request to change settings. Omitted settings are left unchanged.
 type Change struct {
 	Protocols  []ProtocolChange `json:"protocols" rule:"max=16"`
 	HTTPS      *HTTPSChange     `json:"https"`
@@ -62,7 +62,8 @@ func invalid(field, code, text string) error {
 	return e
 }
 
-// lockedBy returns what keeps the administrator from changing a key, or "".
+// lockedBy returns the source that locks a configuration key, such as a flag. It returns "" if the
+// administrator may change the key.
 func (s *Service) lockedBy(key string) string {
 	base := s.store.base
 	switch {
@@ -146,7 +147,7 @@ func (s *Service) check(next settings) error {
 	if _, isPort := next.Ports[p.Key]; isPort {
 		return invalid(p.Key, codePortInUse, p.Text)
 	}
-	return invalid("publicUrl", codeDomainRequired, p.String()) // only tls.hosts is left
+	return invalid("publicUrl", codeDomainRequired, p.String()) // the only other key that can fail is tls.hosts
 }
 
 // isOrigin reports whether a URL consists of a scheme, a host and perhaps a port. The configuration
@@ -170,7 +171,8 @@ func hasPublicDomain(address string) bool {
 	return err != nil && !listen.IsLocalName(u.Hostname())
 }
 
-// checkPorts opens the sockets that next adds, all at once so that it also finds duplicates.
+// checkPorts tests that the newly requested ports can be opened. It holds them all open together,
+// so that it also detects a port that is requested twice.
 func (s *Service) checkPorts(next settings) error {
 	current := s.store.wanted()
 	for _, l := range listeners {
@@ -191,7 +193,8 @@ func (s *Service) checkPorts(next settings) error {
 	return nil
 }
 
-// open opens the listener's sockets. With an error, it returns those that it has opened.
+// open opens the listener's sockets. On an error, it also returns the sockets that it has already
+// opened.
 func (l listener) open(base *config.Config, port int) (sockets []io.Closer, err error) {
 	if l.tcp {
 		tcp, err := net.Listen("tcp", l.address(base, port))

@@ -18,8 +18,9 @@ const (
 	maxCheckBody = 4 << 10 // bytes
 )
 
-// Reachability is the result of a request from the node to its own public URL. It cannot show
-// what a firewall does to others, and some routers do not pass such a request back in.
+// Reachability is the result of a request from the node to its own public URL. It does not show
+// whether a firewall blocks outside clients. It can also fail wrongly behind a router without NAT
+// loopback.
 type Reachability struct {
 	Result string `json:"result" enum:"none,ok,dns,connection,certificate,elsewhere"`
 	Detail string `json:"detail,omitempty"`

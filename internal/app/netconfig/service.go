@@ -34,7 +34,8 @@ type Node struct {
 	Suspended bool
 	// Confirmed is called after an administrator has confirmed the settings.
 	Confirmed func(context.Context)
-	// ClientID returns the instance's public OAuth client ID, which tells it from other servers.
+	// ClientID returns the instance's public OAuth client ID, which distinguishes this instance
+	// from other servers.
 	ClientID func(context.Context) (string, error)
 }
 
@@ -58,9 +59,9 @@ func (s *Service) lock() (unlock func()) {
 	return func() { <-s.sem }
 }
 
-// Run decides the outcome of a change on trial, and returns once it has or ctx ends. A change that
-// leaves the web address alone cannot lock anyone out, so it is kept at once. Any other is undone
-// unless it is confirmed in time.
+// Run keeps or undoes the change on trial, and returns when that is done or ctx ends. A change that
+// does not affect the web address cannot lock anyone out, so it is kept at once. Any other change
+// is undone unless it is confirmed in time.
 func (s *Service) Run(ctx context.Context) {
 	for range retry.Poll(ctx, time.Second) {
 		if s.resolveTrial() {
@@ -108,7 +109,8 @@ func (s *Service) restart() {
 
 var errRestarting = api.CodeErrorf(http.StatusServiceUnavailable, api.CodeServerBusy, "The node is restarting. Try again in a moment.")
 
-// Confirm keeps the change on trial. Without one, it dismisses the report of an undone change.
+// Confirm keeps the change on trial. If no change is on trial, it dismisses the report of an undone
+// change.
 func (s *Service) Confirm() error {
 	defer s.lock()()
 	if s.restarting {
@@ -117,7 +119,8 @@ func (s *Service) Confirm() error {
 	return s.confirmSettings()
 }
 
-// Change checks a change and restarts the node with it, unless it changes nothing.
+// Change validates c and restarts the node to apply it. The node does not restart if c changes
+// nothing.
 func (s *Service) Change(c Change) (restarts bool, err error) {
 	defer s.lock()()
 	if s.restarting {

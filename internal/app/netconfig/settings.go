@@ -1,11 +1,11 @@
 // Package netconfig holds the network settings that an administrator changes in the browser:
 // protocols, HTTPS, the public URL and federation.
 //
-// They belong to one node, and are needed before its database is open, so they are kept in a file
-// in the data directory. Earlier releases ignore that file. The settings only fill in configuration
-// keys that no flag, variable or file has locked, and a node applies them by restarting. A change
-// is on trial at first: it is undone unless the node starts with it and, if the web address
-// changed, an administrator confirms it.
+// The settings belong to one node, and are needed before its database is open, so they are kept in
+// a file in the data directory. Earlier releases ignore that file. The settings only fill in
+// configuration keys that no flag, variable or file has locked, and a node applies them by
+// restarting. Every change begins on trial, and is undone if the node fails to start with it. A
+// change of the web address is also undone unless an administrator confirms it.
 package netconfig
 
 import (
@@ -30,7 +30,7 @@ const (
 // A listener is an optional socket. Its name is also its configuration key.
 type listener struct {
 	name     string
-	port     int // the usual one
+	port     int // the default port
 	tcp      bool
 	udpPorts int
 }
@@ -75,7 +75,8 @@ func (s settings) sameWebAddress(o settings) bool {
 	return s.Certificate == o.Certificate && s.Ports[https.name] == o.Ports[https.name] && s.PublicURL == o.PublicURL
 }
 
-// portOff is stored for a protocol that the installer turned on and an administrator off.
+// portOff is the port that is stored when an administrator turns off a protocol that the installer
+// had turned on.
 const portOff = -1
 
 // withInstalled converts the stored form of settings to the effective one, by adding the protocols
@@ -137,8 +138,9 @@ func (s settings) apply(base *config.Config) (*config.Config, error) {
 	return base.With(values, fileName)
 }
 
-// applyValid is like apply, but leaves out the settings that conflict with base, which may have
-// changed since they were made. It returns their errors by key.
+// applyValid is like apply, but omits the settings that conflict with base. Conflicts arise when
+// the configuration is edited after the settings were saved. It returns the omitted settings'
+// errors by key.
 func (s settings) applyValid(base *config.Config) (*config.Config, map[string]error) {
 	if cfg, err := s.apply(base); err == nil {
 		return cfg, nil
@@ -171,8 +173,9 @@ func httpsLockedBy(base *config.Config) string {
 	return cmp.Or(base.LockedBy(https.name), base.LockedBy("tls.acme"), base.LockedBy("tls.local_ca"))
 }
 
-// address returns where the listener is opened. A node that is confined to one interface stays so.
-// Protocols follow RTMP, because HTTP may be on loopback behind a proxy.
+// address returns the listener's address. It reuses the host of a configured listener, so that a
+// node bound to one interface stays on that interface. Media protocols use RTMP's host instead of
+// HTTP's, because HTTP may be on loopback behind a proxy.
 func (l listener) address(base *config.Config, port int) string {
 	reference := cmp.Or(base.Installed(l.name), base.RTMP)
 	if l == https {
@@ -182,8 +185,8 @@ func (l listener) address(base *config.Config, port int) string {
 	return net.JoinHostPort(host, strconv.Itoa(port))
 }
 
-// defaultPort returns the installer's or the usual port, or 0 for any on a node that is configured to
-// pick free ports.
+// defaultPort returns the port that the installer chose, if any. Otherwise it returns the
+// protocol's usual port, or 0 (any free port) if the node is configured to pick free ports.
 func (l listener) defaultPort(base *config.Config) int {
 	if _, installed, err := net.SplitHostPort(base.Installed(l.name)); err == nil {
 		port, _ := strconv.Atoi(installed) // the configuration is valid

@@ -19,8 +19,8 @@ const fileName = "network.json"
 // settingsFile is the content of fileName.
 //
 // A change is first stored as Trial. The next start replaces Trial with Undone before it uses the
-// change, and only a confirmation moves it to Settings. Whatever ends that run, including a power
-// cut, therefore brings back the settings that last worked.
+// change, and only a confirmation moves it to Settings. So if that run ends unconfirmed for any
+// reason, including a power cut, the node returns to the settings that last worked.
 type settingsFile struct {
 	Settings settings `json:"settings"`
 	Trial    *trial   `json:"trial,omitempty"`
@@ -55,7 +55,7 @@ type Store struct {
 	log   *slog.Logger
 	saved settingsFile
 	trial *trial // the change that this run is trying, or nil
-	// failed holds the errors of the saved settings that this run does without, by key.
+	// failed holds an error for each saved setting that was skipped in this run, by key.
 	failed map[string]string
 }
 
@@ -131,9 +131,10 @@ func (s *Store) Config() *config.Config {
 	return cfg
 }
 
-// Recover is called when a start fails. key names the listener at fault, or is "". If that listener
-// belongs to the confirmed settings, Recover leaves it out until the next start. Otherwise it
-// undoes the change on trial, if any. It reports whether Config now returns something else to try.
+// Recover is called when a start fails. The key names the listener that failed, and is "" if the
+// cause was not a listener. If that listener belongs to the confirmed settings, Recover leaves it
+// out until the next start. Otherwise it undoes the change on trial, if any. It reports whether
+// Config now returns a different configuration to try.
 func (s *Store) Recover(key string, cause error) bool {
 	port, kept := s.saved.Settings.Ports[key]
 	switch {

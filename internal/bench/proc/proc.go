@@ -91,7 +91,8 @@ func cpuOrZero(pid int) time.Duration {
 	return d
 }
 
-// processTree returns pid and its descendants, omitting the subtrees of except.
+// processTree returns pid and its descendants. It omits the excluded processes and their
+// descendants.
 func processTree(pid int, except []int) []int {
 	out := []int{pid}
 	for i := 0; i < len(out); i++ {
@@ -163,7 +164,8 @@ type Sampler struct {
 // sampleInterval is the sampling interval. Shorter memory peaks may be missed.
 const sampleInterval = 100 * time.Millisecond
 
-// Start starts sampling pid and its descendants, omitting the subtrees of except.
+// Start starts sampling pid and its descendants. Any further PIDs are excluded, together with their
+// descendants.
 func Start(pid int, except ...int) *Sampler {
 	s := &Sampler{
 		pid: pid, except: except, start: time.Now(), machineStart: machineCPU(), selfStart: cpuOrZero(os.Getpid()), first: map[int]time.Duration{},

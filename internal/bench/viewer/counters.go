@@ -28,15 +28,15 @@ type Counters struct {
 	// Player is the simulated player's latency, including stalls, when a viewer with
 	// Options.ReadMarks ends. It is recorded even after Off.
 	Player stats.Histogram
-	// PartFetch and PlaylistFetch are the times of whole requests; a playlist's includes the wait
-	// for the part.
+	// PartFetch and PlaylistFetch are the times of whole requests; the time for a playlist includes
+	// the wait for the next part.
 	PartFetch, PlaylistFetch stats.Histogram
 
 	mu     sync.Mutex
 	causes map[string]int
 }
 
-// On begins to count.
+// On starts counting.
 func (c *Counters) On() { c.on.Store(true) }
 
 // Off ends counting.

@@ -3,7 +3,7 @@
 //
 // The caller runs each Run on its own goroutine; only RunHTTPS starts more. A viewer decodes
 // nothing. It reads each frame's send time from the mark that internal/live/encoder/stamp put in
-// it.
+// the frame.
 package viewer
 
 import (
@@ -227,8 +227,8 @@ func (v *Viewer) fetchInit(p playlist) error {
 	return nil
 }
 
-// fetchPart downloads a part and updates the statistics. live means that the part is new, so that
-// its frames' ages measure the server's latency.
+// fetchPart downloads a part and updates the statistics. Set the live argument for a newly
+// published part, whose frames' ages then measure the server's latency.
 func (v *Viewer) fetchPart(q part, live bool) error {
 	if err := v.fetch(q.uri); err != nil {
 		return err
@@ -311,8 +311,8 @@ func (v *Viewer) fetch(uri string) error {
 	return nil
 }
 
-// Await polls a stream's playlists until media is listed, and returns the time at which it was. An
-// error wraps ctx's error or wire.ErrLoopback.
+// Await polls a stream's playlists until media is listed, and returns the time at which it first
+// saw media. An error wraps ctx's error or wire.ErrLoopback.
 func Await(ctx context.Context, addr, playlist string) (time.Time, error) {
 	v, err := New(ctx, Options{Addr: addr, Playlist: playlist}, &Counters{})
 	if err != nil {

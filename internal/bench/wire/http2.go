@@ -17,7 +17,8 @@ import (
 	"golang.org/x/net/http2/hpack"
 )
 
-// Chromium's HTTP/2 settings. It returns flow-control credit at half the window, or after an interval.
+// Chromium's HTTP/2 settings. Chromium returns flow-control credit when half the window is used, or
+// after creditInterval.
 const (
 	headerTable    = 64 << 10
 	streamWindow   = 6 << 20
@@ -41,9 +42,9 @@ var browserFields = []hpack.HeaderField{
 	{Name: "priority", Value: "u=1, i"},
 }
 
-// HTTP2 is a connection that loads a server as Chromium does. net/http's client would not: it
-// accepts larger frames and sends a window update for every few kilobytes. Bodies must fit the
-// stream window. It is safe for concurrent use.
+// HTTP2 is a connection that puts the same load on a server as Chromium does. net/http's client
+// behaves differently: it accepts larger frames and sends a window update for every few kilobytes.
+// Bodies must fit the stream window. It is safe for concurrent use.
 type HTTP2 struct {
 	addr   string
 	conn   net.Conn

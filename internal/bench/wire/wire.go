@@ -107,7 +107,8 @@ func (c *Client) dial(deadline time.Time) error {
 	return nil
 }
 
-// exchange sends one request and reads the response. begun reports whether any of it arrived.
+// exchange sends one request and reads the response. It also reports whether any of the response
+// arrived.
 func (c *Client) exchange(target string, deadline time.Time, sink func([]byte)) (res Response, begun bool, err error) {
 	_ = c.conn.SetDeadline(deadline)
 	if err := c.ctx.Err(); err != nil { // SetDeadline may have overwritten the cancellation

@@ -12,21 +12,22 @@ import (
 	"shoal/internal/sys/obs"
 )
 
-// Address is a hash of a viewer's IP address that is meaningless outside this process. See
-// Audience.Address.
+// Address is a salted hash of a viewer's IP address. The hash is meaningless outside this process.
+// See Audience.Address.
 type Address uint64
 
 // Sign is a viewer heartbeat (a sign of life), which a player sends every HeartbeatInterval.
 type Sign struct {
 	Video    string        // UUID; the caller has checked that the video exists
 	Duration time.Duration // of the video; 0 for a live stream
-	// Session is the player's session ID. A player without one is identified by its address.
+	// Session is the player's session ID. A player without a session ID is identified by its
+	// address.
 	Session  string
 	From     Address
 	Position time.Duration // playback position; currentTime in PeerTube's API
 
 	Transport Transport
-	// Counted reports that the viewer has come from another node, which counted its view.
+	// Counted is true if the viewer has moved here from another node that already counted the view.
 	Counted bool
 }
 
@@ -138,21 +139,23 @@ func (a *Audience) TakeViews(at time.Time) map[string]int64 {
 	return views
 }
 
-// RestoreViews returns views that could not be stored, so that the next TakeViews includes them.
+// RestoreViews puts back views that could not be stored, so that the next TakeViews includes them.
 func (a *Audience) RestoreViews(views map[string]int64) {
 	for video, n := range views {
 		a.Add(video, n)
 	}
 }
 
-// Add adds views that were counted elsewhere.
+// Add adds n views of a video that were counted outside this Audience, such as by a remote
+// instance.
 func (a *Audience) Add(video string, n int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.views[video] += n
 }
 
-// advance expires old entries and returns at, or the latest time seen if that is later.
+// advance moves the Audience's clock forward to the given time and expires old entries. The clock
+// never moves back. advance returns the clock's new value.
 func (a *Audience) advance(at time.Time) time.Time {
 	if at.Before(a.now) {
 		return a.now

@@ -14,14 +14,14 @@ const (
 	// a slightly late one after it.
 	viewerTTL = 2*HeartbeatInterval + time.Second
 	// minWatchTime is the watch time that counts as a view, PeerTube's default for
-	// views.videos.count_view_after. For a shorter video, more than half of it counts
-	// (server/core/lib/views/shared/video-views.ts).
+	// views.videos.count_view_after. A shorter video counts as viewed once more than half of it has
+	// been watched (server/core/lib/views/shared/video-views.ts).
 	minWatchTime = 10 * time.Second
 	// viewDedupPeriod is the minimum time before a session's view can be counted again, PeerTube's
 	// default for views.videos.view_expiration.
 	viewDedupPeriod = time.Hour
-	// limitWindow is the period of the per-address limits, after which the address hashes are
-	// forgotten.
+	// limitWindow is the period of the per-address limits. The address hashes are discarded at the
+	// end of each period.
 	limitWindow = time.Minute
 )
 
@@ -29,8 +29,9 @@ const (
 type Config struct {
 	// MaxViewers limits the viewers of all videos together. Each uses about 150 bytes.
 	MaxViewers int
-	// MaxPerAddress limits the new viewers per minute from one address (for IPv6, one /64). Twelve
-	// times as many heartbeats are allowed. A whole venue or provider may share an address.
+	// MaxPerAddress limits the new viewers per minute from one address (for IPv6, one /64). The
+	// address may send twelve times that many heartbeats per minute. A whole venue or provider may
+	// share an address.
 	MaxPerAddress int
 }
 

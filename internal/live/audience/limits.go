@@ -13,8 +13,9 @@ type addressLimiter struct {
 
 type addressCounts struct{ viewers, heartbeats int32 }
 
-// admit counts a heartbeat and reports whether it is within the limits. Once the table has size
-// entries, new addresses are not tracked, and only the total viewer limit applies to them.
+// admit counts a heartbeat and reports whether it is within the limits. Once the table has
+// maxAddresses entries, new addresses are not tracked, and only the total viewer limit applies to
+// them.
 func (g *addressLimiter) admit(from Address, first bool, limit, size int) bool {
 	seen, known := g.byAddress[from]
 	if int(seen.heartbeats) >= limit*heartbeatsPerWindow || first && int(seen.viewers) >= limit {
@@ -49,7 +50,7 @@ func (g *countedSessions) has(key uint64) bool {
 	return now || before
 }
 
-// add remembers a session. If the current generation has reached limit, the previous one is dropped
+// add remembers a session. If the current generation is full, the previous generation is dropped
 // early.
 func (g *countedSessions) add(key uint64, at time.Time, limit int) {
 	if len(g.current) >= limit {

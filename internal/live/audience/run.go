@@ -18,8 +18,8 @@ type ViewStore interface {
 	AddViews(ctx context.Context, views map[string]int64) error
 }
 
-// Run adds new views to store once a minute, and a last time when ctx ends. Views that could not be
-// stored are retried.
+// Run saves new views in the store once a minute, and once more when ctx ends. Views that could not
+// be stored are retried.
 func (a *Audience) Run(ctx context.Context, store ViewStore, log *slog.Logger) error {
 	tick := time.NewTicker(flushInterval)
 	defer tick.Stop()

@@ -20,7 +20,7 @@ const (
 	RTSP
 )
 
-// ParseTransport returns HLS for an unknown name.
+// ParseTransport returns the Transport with the given name, or HLS if the name is unknown.
 func ParseTransport(name string) Transport {
 	switch name {
 	case "whep":

@@ -59,7 +59,8 @@ func (s *viewerList) add(v *viewer) {
 	s.append(v)
 }
 
-// renew moves a viewer to the end of the list. at must not decrease between calls.
+// renew records a heartbeat and moves the viewer to the end of the list. The time must not decrease
+// between calls.
 func (s *viewerList) renew(v *viewer, at time.Time) {
 	v.lastHeartbeat = at
 	if v == s.newest {
@@ -69,7 +70,7 @@ func (s *viewerList) renew(v *viewer, at time.Time) {
 	s.append(v)
 }
 
-// expire removes the viewers whose last heartbeat was before since.
+// expire removes the viewers whose last heartbeat was before the given time.
 func (s *viewerList) expire(since time.Time) {
 	for v := s.oldest; v != nil && v.lastHeartbeat.Before(since); v = s.oldest {
 		s.remove(v)

@@ -95,7 +95,8 @@ func (l *locker) Lock(ctx context.Context, name string) error {
 	return nil
 }
 
-// reserve admits one goroutine per name, because Unlock identifies a lock only by its name.
+// reserve claims a lock name within this process, and returns false if it is already claimed. Only
+// one goroutine may use a name at a time, because Unlock identifies a lock only by its name.
 func (l *locker) reserve(name string, h *heldLock) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -119,9 +120,10 @@ func (l *locker) remove(name string) *heldLock {
 	return h
 }
 
-// awaitRelease watches another owner's lock without writing to the Raft log. It breaks a lock that
-// goes unrenewed for a whole lease, whatever its expiry time: that may come from a wrong clock, or
-// from an older version of Shoal.
+// awaitRelease waits for another owner to release a lock. It polls the local state, so that waiting
+// adds nothing to the Raft log. If the lock is not renewed for a whole lease, awaitRelease breaks
+// it. The stored expiry time is not trusted, because it may come from a wrong clock or from an
+// older version of Shoal.
 func (l *locker) awaitRelease(ctx context.Context, name string) {
 	var owner string
 	var expires, previous int64
@@ -139,8 +141,8 @@ func (l *locker) awaitRelease(ctx context.Context, name string) {
 	_, _ = l.proposer.Propose(ctx, releaseLock{name, owner}) // Lock retries
 }
 
-// renew extends a lease until ctx ends. It returns errLockLost once another node has, or may have
-// had, the lock.
+// renew extends a lease until ctx ends. It returns errLockLost if another node holds the lock, or
+// if the lease lapsed so that another node could have acquired it.
 func (l *locker) renew(ctx context.Context, request acquireLock) error {
 	for renewed := time.Now(); retry.Sleep(ctx, renewInterval) == nil; {
 		attempt, cancel := context.WithTimeout(ctx, renewInterval)

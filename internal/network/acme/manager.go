@@ -27,7 +27,7 @@ import (
 type Config struct {
 	Directory string   // directory URL (RFC 8555, section 7.1.1); "" for Let's Encrypt
 	Email     string   // contact address; may be ""
-	Roots     string   // PEM file of roots for verifying the directory; "" for the system's
+	Roots     string   // PEM file of roots for verifying the directory; "" uses the system's roots
 	Hosts     []string // names to obtain certificates for
 	HTTPPort  int      // local HTTP port, which public port 80 must reach
 	HTTPSPort int      // local HTTPS port, which public port 443 must reach
@@ -87,7 +87,8 @@ func New(cfg Config, p state.Proposer, r state.Reader, log *slog.Logger) (*Manag
 }
 
 // Run loads or obtains a certificate for each host, and returns when ctx ends. Handshakes for a
-// host fail until it has one. From then on, certmagic renews it in the background.
+// host fail until it has a certificate. From then on, certmagic renews the certificate in the
+// background.
 func (m *Manager) Run(ctx context.Context) error {
 	var hosts sync.WaitGroup
 	for _, host := range m.hosts {
@@ -98,8 +99,9 @@ func (m *Manager) Run(ctx context.Context) error {
 	return nil
 }
 
-// obtainWithRetry never gives up. certmagic retries most errors from the certificate authority
-// itself, but only for 30 days, and not errors from storage.
+// obtainWithRetry tries to obtain a host's certificate until it succeeds or ctx ends. certmagic
+// retries most errors from the certificate authority by itself, but it stops after 30 days and does
+// not retry storage errors.
 func (m *Manager) obtainWithRetry(ctx context.Context, host string) {
 	backoff := retry.Backoff{Min: time.Minute, Max: 6 * time.Hour}
 	for {
@@ -142,8 +144,8 @@ func (m *Manager) obtain(ctx context.Context, host string) error {
 	return err
 }
 
-// Ready returns an error while no host has a valid certificate. One is enough, so that a retired
-// domain does not take the whole cluster out of a load balancer.
+// Ready returns an error while no host has a valid certificate. One certified host is enough, so
+// that a retired domain does not take the whole cluster out of a load balancer.
 func (m *Manager) Ready(context.Context) error {
 	if !slices.ContainsFunc(m.hosts, m.Has) {
 		return fmt.Errorf("waiting for a certificate for %s", strings.Join(m.hosts, ", "))
@@ -160,7 +162,8 @@ func (m *Manager) Problem() error {
 	return err
 }
 
-// recordFailure handles certmagic's events, because certmagic retries without returning the error.
+// recordFailure saves the error of a failed attempt for Problem. It uses certmagic's events,
+// because certmagic retries without returning the error.
 func (m *Manager) recordFailure(_ context.Context, event string, data map[string]any) error {
 	if err, ok := data["error"].(error); ok && event == "cert_failed" {
 		m.failure.Store(&err)

@@ -74,7 +74,7 @@ func (s *storage) Exists(ctx context.Context, key string) bool {
 	return err == nil && len(all) > 0
 }
 
-// keys returns key, if it is a file, and all files below it.
+// keys returns the keys of all files at or below the given key.
 func (s *storage) keys(ctx context.Context, key string) (all []string, err error) {
 	from, to := keyRange(key)
 	query, args := `SELECT key FROM acme_file WHERE key = ? OR key >= ? AND key < ? ORDER BY key`, []any{key, from, to}

@@ -9,14 +9,15 @@ import (
 // Node is the set of operations that a running node offers to the CLI. Error texts are shown to the
 // user unchanged.
 type Node interface {
-	// Status returns this node's view of the cluster. If hash is set, it also computes a checksum
-	// of the state, which reads all of it.
+	// Status returns this node's view of the cluster. If hash is set, it also computes a checksum,
+	// which requires reading the whole state.
 	Status(ctx context.Context, hash bool) (Status, error)
 	// Token creates a join token. The first call also creates the cluster's certificate authority.
 	Token(context.Context, TokenRequest) (Token, error)
 	// Join abandons the node's own state and joins another cluster. The node then restarts.
 	Join(context.Context, Join) error
-	// Pair is like Join, but returns a code with which a member of the other cluster calls Add.
+	// Pair is like Join, but returns a pairing code. A member of the other cluster passes that code
+	// to Add.
 	Pair(ctx context.Context, discard bool) (Pairing, error)
 	// Add dials a node that has a pairing code and adds it to this node's cluster.
 	Add(context.Context, Add) error
@@ -29,8 +30,8 @@ type Node interface {
 	Remove(ctx context.Context, node string) error
 	// Revoke removes stolen nodes and replaces the secrets that they held.
 	Revoke(context.Context, Revoke) (Revoked, error)
-	// Drain moves all streams and recordings off a node and returns when it is empty. If on is
-	// false, the node accepts them again.
+	// Drain moves all streams and recordings off a node and returns when the node is empty. Passing
+	// false ends the drain, so that the node accepts streams and recordings again.
 	Drain(ctx context.Context, node string, on bool) error
 	// Password sets a user's password and ends the user's sessions. If no password is given, it
 	// generates and returns one.
@@ -53,7 +54,7 @@ type Token struct {
 	Addresses []string  `json:"addresses"` // host:port addresses to join through
 }
 
-// Join identifies the cluster to join.
+// Join is a request to join a cluster.
 type Join struct {
 	Token     string   `json:"token"`
 	Addresses []string `json:"addresses"` // host:port; empty for discovery
@@ -68,14 +69,14 @@ type Pairing struct {
 	Addresses []string  `json:"addresses"` // the node's own, as host:port
 }
 
-// Add identifies the node to add.
+// Add is a request to add a node that has a pairing code.
 type Add struct {
 	Code    string `json:"code"`
 	Address string `json:"address"` // host with an optional port; empty for discovery
 	Role    string `json:"role"`    // "media", "witness" or "" for media
 }
 
-// Revoke lists the stolen nodes.
+// Revoke is a request to remove stolen nodes and replace the cluster's secrets.
 type Revoke struct {
 	Nodes []string `json:"nodes"` // IDs; may be empty
 	// Force also removes the nodes that cannot get new credentials now.
@@ -86,8 +87,8 @@ type Revoke struct {
 // Revoked is the result of a revocation.
 type Revoked struct {
 	Pending   bool            `json:"pending"` // the node is still working on it
-	Removed   []string        `json:"removed"` // names
-	Kept      []string        `json:"kept"`
+	Removed   []string        `json:"removed"` // names of the removed nodes
+	Kept      []string        `json:"kept"`    // names of the remaining nodes
 	Checklist []ChecklistItem `json:"checklist"`
 }
 
@@ -130,7 +131,7 @@ type FloatingIP struct {
 
 // FloatingIPProblem is why a node cannot hold the floating IP.
 type FloatingIPProblem struct {
-	Node string `json:"node"` // its name
+	Node string `json:"node"` // the node's name
 	Code string `json:"code"`
 	Text string `json:"text"`
 }
@@ -147,7 +148,7 @@ type Member struct {
 	Site     string   `json:"site"`
 	URL      string   `json:"url"`
 	RTMP     []string `json:"rtmp"`
-	Address  string   `json:"address"` // of the current link
+	Address  string   `json:"address"` // the remote address of the current connection
 	RTT      float64  `json:"rtt_ms"`
 	Commands int      `json:"commands"`           // highest command set version that it supports
 	Expected bool     `json:"expected,omitempty"` // admitted, but not seen yet

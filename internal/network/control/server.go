@@ -70,7 +70,7 @@ func Listen(dataDir string) (net.Listener, error) {
 }
 
 // shortPath returns a path to the socket that fits the 107-byte limit of unix(7), however long the
-// directory's path is. The path is valid until done is called.
+// directory's path is. The path is valid until the caller calls the returned function.
 func shortPath(dataDir string) (path string, done func(), err error) {
 	path = filepath.Join(dataDir, File)
 	if len(path) <= 100 {

@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// Dialer returns a dialer for addresses that users name, such as cameras and restream targets.
-// Unless allowPrivate is set, it refuses private and internal addresses with ErrForbidden. It checks
-// each address after name resolution, so DNS cannot bypass the check.
+// Dialer returns a dialer for user-supplied addresses, such as cameras and restream targets. Unless
+// allowPrivate is set, it refuses private and internal addresses with ErrForbidden. It checks each
+// address after name resolution, so DNS cannot bypass the check.
 func Dialer(allowPrivate bool) *net.Dialer {
 	d := &net.Dialer{Timeout: 10 * time.Second}
 	if !allowPrivate {
@@ -19,8 +19,9 @@ func Dialer(allowPrivate bool) *net.Dialer {
 	return d
 }
 
-// CheckHost returns ErrForbidden if host is localhost or a private IP address. It resolves no names:
-// it gives a form an early error, and does not replace Dialer.
+// CheckHost returns ErrForbidden if host is localhost or a private IP address. It does not resolve
+// names, so it is only suitable for rejecting form input early. The connection must still be made
+// with Dialer.
 func CheckHost(host string) error {
 	if strings.EqualFold(host, "localhost") {
 		host = "127.0.0.1"

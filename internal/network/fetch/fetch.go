@@ -56,8 +56,8 @@ func IsGone(err error) bool {
 }
 
 // Temporary reports whether a request that failed with err is worth retrying. This package's own
-// rejections are permanent. So are 4xx responses, except those that mean "try later", and 401 and
-// 403, because the remote server may not know our key yet.
+// rejections are permanent. Most 4xx responses are permanent too. The exceptions are 408, 425 and
+// 429, which mean "try later", and 401 and 403, because the remote server may not know our key yet.
 func Temporary(err error) bool {
 	if s := (*StatusError)(nil); errors.As(err, &s) {
 		switch s.Status {
@@ -72,7 +72,7 @@ func Temporary(err error) bool {
 // Options configures a Client.
 type Options struct {
 	UserAgent string
-	// Roots are the trusted certificate authorities; nil means the system's.
+	// Roots are the trusted certificate authorities; nil means the system's roots.
 	Roots *x509.CertPool
 	// Private lists internal networks that may be reached anyway, even without TLS.
 	Private []netip.Prefix
@@ -127,8 +127,8 @@ type Request struct {
 	ContentType string
 	Body        []byte
 	Range       string        // such as "bytes=0-99", or ""; the server may ignore it
-	Limit       int64         // maximum response size in bytes; 0 for Limit
-	Timeout     time.Duration // for the whole request; 0 for Timeout
+	Limit       int64         // maximum response size in bytes; 0 means the constant Limit
+	Timeout     time.Duration // for the whole request; 0 means the constant Timeout
 	// NoRedirects disables redirects.
 	NoRedirects bool
 	// Sign, if not nil, signs the request. It is called again after each redirect.
@@ -144,7 +144,7 @@ type Response struct {
 }
 
 // Do sends a request and reads the whole response. A GET follows up to three redirects, checking
-// each destination. Other methods follow none.
+// each destination. Other methods do not follow redirects.
 func (c *Client) Do(ctx context.Context, r Request) (*Response, error) {
 	limit := r.Limit
 	if limit == 0 {

@@ -57,7 +57,7 @@ func interfaceAddrs() []net.Addr {
 
 // isOnLink reports whether an IPv6 address is on one of this host's networks. Home devices have
 // public IPv6 addresses and rely on the router's firewall, which does not protect them from this
-// host. A neighbor that also has a public IPv4 address stays reachable through it.
+// host. A neighbor that also has a public IPv4 address can still be reached at that address.
 func isOnLink(ip netip.Addr, own []net.Addr) bool {
 	return slices.ContainsFunc(own, func(a net.Addr) bool {
 		n, ok := a.(*net.IPNet)

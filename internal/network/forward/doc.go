@@ -1,5 +1,6 @@
-// Package forward proxies HTTP requests to other nodes of the cluster and serves the requests that
-// they proxy to this one. Each request uses HTTP/1.1 (RFC 9112) on its own stream.
+// Package forward proxies HTTP requests between the nodes of a cluster. Proxy sends a request to
+// another node, and Server handles it there. Each request uses HTTP/1.1 (RFC 9112) on its own
+// stream.
 //
 // The other node receives the method, the URL, the host that the viewer requested and the
 // end-to-end headers, within size limits, and authorizes the request like any other. It never
@@ -7,5 +8,5 @@
 // request look proxied.
 //
 // The caller chooses the node. No second node is tried once the body has been read. Serve runs a
-// goroutine for each stream and waits for all that it starts.
+// goroutine for each stream and waits for those goroutines before it returns.
 package forward

@@ -21,10 +21,10 @@ import (
 const Service = "http"
 
 const (
-	// maxHeader limits request and response headers. The client's request already met a lower
-	// limit.
+	// maxHeader limits request and response headers. The public HTTP server has already applied a
+	// lower limit to the client's request.
 	maxHeader = 64 << 10
-	// openTimeout is the timeout for opening a stream, and responseTimeout the timeout for the
+	// openTimeout is the timeout for opening a stream, and responseTimeout is the timeout for the
 	// response header. The other node is known to be reachable and is no slower than this one.
 	openTimeout     = 3 * time.Second
 	responseTimeout = 20 * time.Second
@@ -34,7 +34,7 @@ const (
 	copyBufferSize = 64 << 10
 )
 
-// Errors returned by Pass, which has then written nothing to the client.
+// Errors returned by Pass. In both cases, Pass has written nothing to the client.
 var (
 	// ErrLoop reports that the request was already forwarded once.
 	ErrLoop = errors.New("request was already forwarded")

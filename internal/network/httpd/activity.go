@@ -7,13 +7,14 @@ import (
 	"sync"
 )
 
-// activity is implemented by connections of a listener that evicts idle ones (listen.TCP).
+// activity records whether a connection is busy. The connections of listen.TCP implement it, so
+// that the listener can evict idle connections.
 type activity interface {
 	// AddBusy adds to the number of requests in progress. A delta of 0 only records activity.
 	AddBusy(delta int)
 }
 
-// untracked is the activity of all other connections.
+// untracked is a no-op activity, for connections that do not implement the interface.
 type untracked struct{}
 
 func (untracked) AddBusy(int) {}
@@ -48,7 +49,7 @@ func activityFrom(ctx context.Context) activity {
 }
 
 // trackedBody makes a connection busy only once the request body has arrived. Until then the server
-// is waiting for the client, and the connection is as idle as the time since its last bytes.
+// is waiting for the client, and the connection counts as idle since it last received data.
 type trackedBody struct {
 	io.ReadCloser
 	conn activity

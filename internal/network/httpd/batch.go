@@ -13,8 +13,8 @@ const (
 	// batchSize bounds the bytes that a connection holds back. It fits one LL-HLS part of a 2.5
 	// Mbit/s stream.
 	batchSize = 64 << 10
-	// batchTimeout bounds how long they are held if the rest of a response does not follow, as when
-	// an HTTP/2 stream is reset or runs out of flow-control credit.
+	// batchTimeout bounds how long bytes are held back if the rest of a response does not follow.
+	// That happens when an HTTP/2 stream is reset or runs out of flow-control credit.
 	batchTimeout = 10 * time.Millisecond
 	// recordOverhead is room for what TLS adds to the records of one batch.
 	recordOverhead = 512
@@ -36,8 +36,9 @@ func (l batchListener) Accept() (net.Conn, error) {
 // batchConn sits below TLS and merges the records of a response into one write. Otherwise each
 // record costs a system call and a pass through the TCP stack, far more than its encryption.
 //
-// An HTTP/2 response ends after its handler has returned, so the handler cannot flush. It announces
-// the size with expect instead. The count affects only when bytes are sent, never their order.
+// An HTTP/2 response ends after its handler has returned, so the handler cannot flush. Instead, the
+// handler announces the response's size by calling expect. The count affects only when bytes are
+// sent, never their order.
 type batchConn struct {
 	net.Conn
 	expected atomic.Int64 // bytes announced but not yet written
@@ -131,7 +132,8 @@ func WriteBuffers(c net.Conn, b *net.Buffers) error {
 	return err
 }
 
-// writeRecords joins the buffers, each of which would otherwise start a record.
+// writeRecords copies the buffers into large writes. Otherwise each buffer would start a new TLS
+// record.
 func writeRecords(c *tls.Conn, b *net.Buffers) error {
 	buf := batchPool.Get().(*[batchSize]byte)
 	defer batchPool.Put(buf)

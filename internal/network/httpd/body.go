@@ -11,18 +11,19 @@ import (
 
 const (
 	// tailSize is how many bytes at the end of a body stay in net/http's 4 KiB buffer, so that
-	// HTTP/2 sends them in the frame that ends the stream. It is more than the header, frame and
+	// HTTP/2 sends them in the frame that ends the stream. The size exceeds the header, frame and
 	// TLS overhead of an LL-HLS part. A batchConn therefore reaches its expected byte count only
 	// with that last frame, and sends the whole response in one write.
 	tailSize = 4000
 	// maxBufferedBodies bounds the buffers that stalled readers can hold. Further bodies are
 	// written piece by piece.
 	maxBufferedBodies = 128
-	// paceTimeout is the wait after which a response no longer yields to other goroutines.
+	// paceTimeout limits pacing: a response that has waited this long in yieldToActive proceeds
+	// without yielding.
 	paceTimeout = 30 * time.Millisecond
 )
 
-// These are process-wide, like the memory and the scheduler that they protect.
+// These variables are process-wide, because the memory and the scheduler are shared by all servers.
 var (
 	bufferedBodies atomic.Int32
 	yieldMu        sync.Mutex
@@ -61,9 +62,9 @@ func WriteBody(w http.ResponseWriter, r *http.Request, bufs net.Buffers) (int64,
 }
 
 // yieldToActive lets the responses in progress finish before another one starts. All viewers
-// request a part at once, and HTTP/2 switches goroutines for every frame. Unpaced, hundreds of
-// responses advance in turn, and their buffers evict each other from the CPU cache. A response that
-// waits for its client is not runnable, so it delays nobody.
+// request a part at once, and HTTP/2 switches goroutines for every frame. Without pacing, hundreds
+// of responses advance in turn, and their buffers evict each other from the CPU cache. A response
+// that waits for its client is not runnable, so it does not delay other responses.
 func yieldToActive() {
 	arrived := time.Now()
 	yieldMu.Lock()

@@ -6,7 +6,7 @@ import (
 )
 
 // Direct is a fast path for the most frequent requests, live playlists and parts. It bypasses
-// net/http, whose overhead roughly equals the kernel's cost for such a request.
+// net/http, which would roughly double the cost of such a request.
 //
 // A Server's fast path reads each request head (the request line and header fields), and passes a
 // plain GET or HEAD under Options.DirectPrefix to the Direct. For any other request, or anything
@@ -26,20 +26,20 @@ type Head struct {
 	Path           string
 	Query          string
 	AcceptEncoding string
-	Range          string // empty where the request has an If-Range
+	Range          string // empty if the request has an If-Range header
 }
 
 // Raw is a response in wire format.
 type Raw struct {
 	Status int
-	// Fields are header lines, each with its CRLF, Content-Length among them. Date, Connection and
-	// nosniff are added by the Server.
+	// Fields holds the header lines, each ending in CRLF. It must include Content-Length. The
+	// Server adds Date, Connection and X-Content-Type-Options.
 	Fields []byte
 	// Body holds the content's buffers in order, for HEAD as well as GET. They are not modified.
 	Body net.Buffers
 	// Size is the length of Body in bytes.
 	Size int64
-	// Done, if set, is called when Body is no longer needed. A Direct that declines must not set
-	// it.
+	// Done, if set, is called when Body is no longer needed. A Direct must not set Done if it
+	// returns false.
 	Done func()
 }

@@ -11,7 +11,7 @@ import (
 // Error is an HTTP error response.
 type Error struct {
 	Status  int           // 400 to 599
-	Message string        // safe to show; says what to do next, where there is something to do
+	Message string        // safe to show to the client; should say what to do next
 	Cause   error         // for the log, never shown; may be nil
 	MaxAge  time.Duration // cache lifetime, in whole seconds; 0 disables caching
 

@@ -21,8 +21,8 @@ const (
 	// headBufferSize is the size of a connection's read buffer. Longer request heads go to
 	// net/http, which has its own limit. Browsers send about 600 bytes.
 	headBufferSize = 2 << 10
-	// deadlineUpdateInterval is the minimum interval between updates of the idle deadline, each of
-	// which takes a runtime lock.
+	// deadlineUpdateInterval is the minimum interval between updates of the idle deadline. Each
+	// update takes a runtime lock.
 	deadlineUpdateInterval = 10 * time.Second
 )
 
@@ -30,7 +30,7 @@ const (
 // Direct can answer and hands other connections to net/http. It runs one goroutine per connection.
 type fastPath struct {
 	routes       []*directRoute
-	ctx          context.Context // of every request
+	ctx          context.Context // the context of every request
 	log          *slog.Logger
 	writeTimeout time.Duration
 	metrics      *middleware
@@ -59,7 +59,8 @@ func newFastPath(ctx context.Context, o Options, m *middleware) *fastPath {
 	}
 }
 
-// wrap returns a listener for net/http that yields the connections that the fast path hands over.
+// wrap starts serving ln on the fast path. The returned listener is for net/http, and yields the
+// connections that the fast path hands over.
 func (f *fastPath) wrap(ln net.Listener) net.Listener {
 	h := &handoffListener{Listener: ln, conns: make(chan net.Conn), failed: make(chan error, 1), closed: make(chan struct{})}
 	f.running.Go(func() { f.accept(ln, h) })
@@ -190,7 +191,7 @@ type fastConn struct {
 
 	buf      []byte
 	buffered int      // unconsumed bytes in buf
-	header   []byte   // of the response; this, bufs and raw are reused
+	header   []byte   // the response header; header, bufs and raw are reused
 	bufs     [][]byte // header and body
 	raw      Raw
 	route    *directRoute // of the current request
@@ -331,8 +332,9 @@ func (c *fastConn) respond(r *plainRequest) (handled bool, err error) {
 	return true, err
 }
 
-// extendWriteDeadline sets a deadline that allows the write timeout per 256 KiB, minus at most an
-// eighth (see response.extendDeadline).
+// extendWriteDeadline allows the client one write timeout for each 256 KiB of the response. To save
+// updates, it may keep a deadline that is up to an eighth of the timeout old (see
+// response.extendDeadline).
 func (c *fastConn) extendWriteDeadline(size int64) {
 	timeout := c.fastPath.writeTimeout
 	now := time.Now()

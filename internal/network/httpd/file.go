@@ -16,7 +16,8 @@ type FileRange struct {
 	pos        int64 // read position relative to from; never negative
 }
 
-// NewFileRange returns the range of size bytes at offset from, and seeks to its start.
+// NewFileRange returns the range of f with the given offset and size in bytes, and seeks to its
+// start.
 func NewFileRange(f *os.File, from, size int64) (*FileRange, error) {
 	r := &FileRange{file: f, from: from, size: size}
 	_, err := r.Seek(0, io.SeekStart)

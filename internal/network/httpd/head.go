@@ -12,10 +12,10 @@ type plainRequest struct {
 	close bool // the client sent "Connection: close"
 }
 
-// parseHead parses b, a request head including its final empty line. It returns false for anything
-// but a plain GET or HEAD under prefix: a body, an upgrade, an expectation, a repeated or folded
-// field, a path that needs decoding or another HTTP version. Those requests, and invalid ones, are
-// left to net/http.
+// parseHead parses b, a request head including its final empty line. It returns true only for a
+// plain GET or HEAD whose path starts with prefix. A request is not plain if it has a body, an
+// Upgrade or Expect header, a repeated or folded field, a path that needs decoding, or a version
+// other than HTTP/1.1. Those requests, and invalid ones, are left to net/http.
 func parseHead(b []byte, prefix string) (r plainRequest, plain bool) {
 	head := string(b) // the only copy; all fields are substrings of it
 	line, rest, _ := strings.Cut(head, "\r\n")
@@ -101,8 +101,9 @@ func parseHead(b []byte, prefix string) (r plainRequest, plain bool) {
 }
 
 // headLength returns the length of the request head at the start of b, including its empty line, or
-// 0 if it is incomplete. The first from bytes were scanned before. Bare line feeds count as line
-// ends: such a head is not plain, but net/http accepts it.
+// 0 if it is incomplete. The second argument is the number of bytes that an earlier call has
+// scanned. A bare line feed also ends a line, because net/http accepts it, although the fast path
+// does not.
 func headLength(b []byte, from int) int {
 	for i := max(0, from-2); ; i++ {
 		n := bytes.IndexByte(b[i:], '\n')

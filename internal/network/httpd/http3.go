@@ -25,8 +25,8 @@ const (
 	altSvcMaxAge = time.Hour
 )
 
-// HTTP3TLS derives an HTTP/3 TLS configuration from a TLS listener's. It looks up the same
-// certificates at each handshake.
+// HTTP3TLS derives an HTTP/3 TLS configuration from the configuration of a TLS listener. The result
+// looks up the same certificates at each handshake.
 func HTTP3TLS(cfg *tls.Config) *tls.Config {
 	cfg = http3.ConfigureTLSConfig(cfg)
 	cfg.MinVersion = tls.VersionTLS13 // RFC 9001, section 4.2
@@ -109,8 +109,8 @@ func (s *http3Server) remove(c *quicConn) {
 	delete(s.conns, c)
 }
 
-// shutdown rejects new connections and drains the others. If ctx ends first, it closes them and
-// returns ctx's error.
+// shutdown rejects new connections and drains the existing ones. If ctx ends first, it closes them
+// and returns ctx's error.
 func (s *http3Server) shutdown(ctx context.Context) error {
 	s.mu.Lock()
 	s.stopped = true
@@ -221,9 +221,9 @@ func (c *quicConn) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	c.server.handler.ServeHTTP(w, r)
 }
 
-// detectBody determines whether a request has a body, which HTTP/1.1 and HTTP/2 show up front.
-// Nearly all request streams end right after the header and have none. detectBody waits at most
-// timeout for the first byte or the end.
+// detectBody determines whether a request has a body. Unlike in HTTP/1.1 and HTTP/2, the header
+// alone does not reveal this. Nearly all request streams end right after the header. detectBody
+// waits up to the given timeout for the body's first byte or the end of the stream.
 func detectBody(w http.ResponseWriter, r *http.Request, timeout time.Duration) error {
 	if r.ContentLength > 0 || r.Method == http.MethodConnect {
 		return nil

@@ -18,11 +18,12 @@ const (
 	maxHTTP3PerAddress = 96
 )
 
-// HTTP3Acceptor takes HTTP/3 connections from a QUIC socket that may be open before the Server is.
+// HTTP3Acceptor passes HTTP/3 connections from a QUIC socket to a Server. The socket may be opened
+// before the Server exists.
 type HTTP3Acceptor struct {
 	limiter *listen.Places
 	tls     atomic.Pointer[tls.Config] // nil while connections are rejected
-	server  atomic.Pointer[Server]     // set before tls is
+	server  atomic.Pointer[Server]     // must be stored before the tls field
 }
 
 // NewHTTP3Acceptor returns an acceptor of at most limit connections. It rejects them until Run is called.
@@ -49,7 +50,7 @@ func (a *HTTP3Acceptor) Serve(conn *quic.Conn) {
 	a.server.Load().ServeQUIC(conn)
 }
 
-// Run accepts connections until ctx ends. s is responsible for closing the accepted ones.
+// Run accepts connections until ctx ends. The Server is responsible for closing the accepted ones.
 func (a *HTTP3Acceptor) Run(ctx context.Context, s *Server, c *tls.Config) error {
 	a.server.Store(s)
 	a.tls.Store(HTTP3TLS(c))

@@ -14,9 +14,10 @@ const (
 	spareFiles = 1024
 )
 
-// ConnectionLimits returns two limits for each of a node's HTTP listeners. limit is the number of
-// connections: configured, or fewer if file descriptors are short. idle is how many of them one
-// client may leave idle, which is as many as fit in an eighth of the memory budget.
+// ConnectionLimits returns two limits that apply to each of a node's HTTP listeners. The first is
+// the maximum number of connections. It is the configured value, reduced if there are too few file
+// descriptors. The second is the number of idle connections that one client may keep. It is as many
+// as fit in an eighth of the memory budget, but at least 1024.
 func ConnectionLimits(configured, listeners int, memory int64, log *slog.Logger) (limit, idle int) {
 	limit = configured
 	// Without descriptors, the listener could not accept the connection that evicts an idle one.

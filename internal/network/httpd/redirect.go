@@ -8,10 +8,10 @@ import (
 	"strings"
 )
 
-// RedirectToHTTPS wraps pages to redirect plain HTTP requests to HTTPS if they are for the host of
-// base, such as https://live.example.org. It does not redirect requests for an IP address or
-// another name, or those from a proxy, which may terminate TLS. If ready is not nil, it redirects
-// only while ready reports a certificate for the name.
+// RedirectToHTTPS returns a handler that redirects plain HTTP requests to HTTPS if they are for the
+// host of the base URL, such as https://live.example.org. It passes all other requests to the pages
+// handler. That includes requests from a proxy, which may terminate TLS. If the ready function is
+// not nil, the handler redirects only while that function reports a certificate for the host.
 func RedirectToHTTPS(base string, ready func(name string) bool, pages http.Handler) http.Handler {
 	u, err := url.Parse(base)
 	if err != nil || u.Scheme != "https" {

@@ -31,9 +31,9 @@ type response struct {
 	revoked func() bool // see AbortWhen; may be nil
 }
 
-// AbortWhen breaks off a response as soon as revoked reports true. The handler's goroutine calls
-// revoked before each write of up to 256 KiB, so it must be cheap. AbortWhen does nothing for a
-// writer that does not come from a Server.
+// AbortWhen aborts a response as soon as the given function returns true. The handler's goroutine
+// calls the function before each write of up to 256 KiB, so it must be cheap. AbortWhen does
+// nothing for a writer that does not come from a Server.
 func AbortWhen(w http.ResponseWriter, revoked func() bool) {
 	if r := unwrapResponse(w); r != nil {
 		r.revoked = revoked
@@ -74,7 +74,7 @@ func (w *response) WriteHeader(status int) {
 	w.ResponseWriter.WriteHeader(status)
 }
 
-// Write allows the client timeout for each 256 KiB.
+// Write writes p in chunks of 256 KiB, and extends the write deadline for each chunk.
 func (w *response) Write(p []byte) (int, error) {
 	if w.status == 0 {
 		w.status = http.StatusOK

@@ -32,7 +32,7 @@ const (
 	// does not apply while a request blocks.
 	pingAfter   = 15 * time.Second
 	pingTimeout = 15 * time.Second
-	// During Shutdown, requests are canceled after cancelAfter, and connections closed after
+	// During Shutdown, requests are canceled after cancelAfter, and connections are closed after
 	// closeAfter.
 	cancelAfter = 2 * time.Second
 	closeAfter  = 3 * time.Second
@@ -156,9 +156,9 @@ func serveResult(err error, ln net.Listener) error {
 }
 
 // Shutdown stops accepting connections, notifies blocking handlers (see Stopping) and waits for
-// running requests. It cancels and then disconnects those that take too long, which is no error: a
-// download can last for hours. If ctx ends first, it disconnects them and returns ctx's error.
-// Idle HTTP/3 clients get up to a second to close their connections.
+// running requests. It cancels and then disconnects those that take too long, which is not an
+// error, because a download can last for hours. If ctx ends first, it disconnects them and returns
+// ctx's error. Idle HTTP/3 clients get up to a second to close their connections.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.stop()
 	s.closeUnusedConns()

@@ -35,8 +35,8 @@ func IsLocalName(name string) bool {
 		slices.ContainsFunc(localDomains, func(domain string) bool { return strings.HasSuffix("."+name, "."+domain) })
 }
 
-// dnsName is a host name of the preferred syntax (RFC 1123, section 2.1), in lower case as
-// certificates have it.
+// dnsName is a host name in the preferred syntax (RFC 1123, section 2.1). It must be in lower case,
+// as in certificates.
 var dnsName = regexp.MustCompile(`^([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.)*[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)
 
 // checkHost validates an entry of tls.hosts.
@@ -90,7 +90,8 @@ func (a *localCA) wantedNames() (altNames, error) {
 	return n, nil
 }
 
-// addAliases skips what the CA's name constraints forbid, which would invalidate the certificate.
+// addAliases adds the aliases that are local addresses or .local names. It skips any other alias,
+// because violating the CA's name constraints would invalidate the certificate.
 func (n *altNames) addAliases(aliases []string) {
 	for _, alias := range aliases {
 		ip, _ := netip.ParseAddr(alias)

@@ -38,12 +38,12 @@ var (
 	caExpiry    = caNotBefore.AddDate(20, 0, 0)
 )
 
-// Shared stores a secret for the whole cluster. It returns the value stored under name or, if there
-// is none, stores and returns created.
+// Shared is a function that gets or creates a cluster-wide secret. It returns the value that is
+// stored under name. If there is none, it stores and returns its second argument.
 type Shared func(name, created string) (string, error)
 
-// localCA is the local certificate authority (CA), shared by all nodes of an instance, which
-// issues this node's certificate. Its directory contains:
+// localCA is the local certificate authority (CA) that issues this node's certificate. All nodes of
+// an instance share one CA. Its directory contains:
 //
 //	ca.pem          the CA certificate, to install on viewers' devices
 //	server.pem      the node's certificate
@@ -72,8 +72,8 @@ func (a *localCA) clampedNow() time.Time {
 	return caNotBefore.Add(clockSkew)
 }
 
-// load returns the node's stored certificate. It issues a new one if that is missing, past half its
-// lifetime, or lacks one of the node's current names or addresses.
+// load returns the node's stored certificate. It issues a new certificate if the stored one is
+// missing, is past half its lifetime, or lacks one of the node's current names or addresses.
 func (a *localCA) load() (*loadedCert, error) {
 	if err := os.MkdirAll(a.dir, 0o700); err != nil {
 		return nil, fmt.Errorf("create local CA directory: %w", err)
@@ -96,8 +96,8 @@ func (a *localCA) load() (*loadedCert, error) {
 	return a.withStaleCheck(leaf, ca.Leaf, shared), nil
 }
 
-// withStaleCheck pairs leaf with a check that reports when to replace it: if its CA is temporary or
-// was replaced, or the certificate is no longer usable.
+// withStaleCheck pairs leaf with a check that reports when to replace it. The certificate is stale
+// if its CA is temporary, its CA was replaced, or it is no longer usable.
 func (a *localCA) withStaleCheck(leaf *tls.Certificate, ca *x509.Certificate, shared bool) *loadedCert {
 	return &loadedCert{cert: leaf, stale: func() bool {
 		wanted, err := a.wantedNames()
@@ -114,8 +114,8 @@ func (a *localCA) isReplaced(ca *x509.Certificate) bool {
 // isUsable reports whether leaf covers all wanted names and is in the first half of its lifetime.
 func (a *localCA) isUsable(leaf *x509.Certificate, wanted altNames) bool {
 	half := leaf.NotBefore.Add(leaf.NotAfter.Sub(leaf.NotBefore) / 2)
-	// A certificate that is not valid yet was issued while the clock was ahead. That can be judged
-	// only if the clock is set now.
+	// A certificate that is not valid yet was issued while the clock was ahead. This can be
+	// detected only if the clock has been set.
 	premature := a.now().After(caNotBefore) && a.now().Before(leaf.NotBefore)
 	return wanted.coveredBy(leaf) && a.clampedNow().Before(half) && !premature
 }

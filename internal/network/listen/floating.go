@@ -8,7 +8,7 @@ import (
 )
 
 // ParseFloatingIP parses an address that a cluster can share on its local network. It ignores a
-// prefix length, which keepalived's users are used to adding.
+// prefix length, which users of keepalived often add.
 func ParseFloatingIP(text string) (netip.Addr, error) {
 	text = strings.TrimSpace(text)
 	addr, err := netip.ParseAddr(strings.TrimSuffix(strings.TrimPrefix(text, "["), "]"))
@@ -24,8 +24,8 @@ func ParseFloatingIP(text string) (netip.Addr, error) {
 	return addr.Unmap(), nil
 }
 
-// ParseLocalName returns the mDNS name of a floating IP in lower case, with the suffix ".local".
-// An empty text gives the default, which differs from the name of a board.
+// ParseLocalName returns the mDNS name of a floating IP in lower case, with the suffix ".local". An
+// empty text gives the default, shoal-cluster.local, which differs from a board's default name.
 func ParseLocalName(text string) (string, error) {
 	text = cmp.Or(strings.ToLower(strings.TrimSpace(text)), "shoal-cluster")
 	label := strings.TrimSuffix(strings.TrimSuffix(text, "."), ".local")

@@ -9,21 +9,21 @@ import (
 	"time"
 )
 
-// When every connection is busy, clients with fewer than lightClientConns connections may exceed
-// the limit by one part in reserveDivisor, so that health checks and administrators still get
-// through.
+// When every connection is busy, the pool may exceed its limit by limit/reserveDivisor connections.
+// This reserve is only for clients with fewer than lightClientConns connections, so that health
+// checks and administrators still get through.
 const lightClientConns, reserveDivisor = 8, 100
 
 // requestGrace is how long a connection may be idle before its first or next request without being
 // evicted, if its client has few idle connections.
 const requestGrace = time.Second
 
-// pool counts a listener's connections and chooses which to close when there is no room: the
-// connection that has been idle longest, of the client that has the most idle connections.
+// pool counts a listener's connections and chooses which to close when there is no room. It picks
+// the client with the most idle connections, and closes that client's longest-idle connection.
 //
-// Busy connections do not count against a client, because all viewers at a venue share one
-// address. If a program that holds many idle connections shares it too, its connections are closed
-// first, because the viewers' were used more recently.
+// Busy connections do not count against a client, because all viewers at a venue share one address.
+// If a program at the same address holds many idle connections, those are closed first, because the
+// viewers' connections were used more recently.
 type pool struct {
 	limit int
 	// maxIdle bounds one client's idle connections. If it is 0, nothing is evicted.
@@ -43,8 +43,8 @@ type client struct {
 	index   int // in byIdle
 }
 
-// add registers c, and reports whether there is room. victim is the idle connection that was
-// evicted for it, or nil. The caller must close it.
+// add registers c, and reports whether there is room. If an idle connection was evicted to make
+// room, add returns it, and the caller must close it.
 func (p *pool) add(c *conn, from net.Addr) (victim *conn, ok bool) {
 	tcp, _ := from.(*net.TCPAddr)
 	network := Network(tcp.AddrPort().Addr(), SiteBits)
@@ -78,13 +78,14 @@ func (p *pool) add(c *conn, from net.Addr) (victim *conn, ok bool) {
 	return victim, true
 }
 
-// reserveAdmits reports whether a client, nil if it is new, may connect beyond the limit.
+// reserveAdmits reports whether a client may connect beyond the limit. The argument is nil for a
+// new client.
 func (p *pool) reserveAdmits(owner *client) bool {
 	return p.open < p.limit+p.limit/reserveDivisor && (owner == nil || owner.conns.Len() < lightClientConns)
 }
 
-// canEvict reports whether one of the client's idle connections may be evicted. A client with few
-// of them keeps each for requestGrace, because it may be about to send a request.
+// canEvict reports whether one of the client's idle connections may be evicted. If the client has
+// few idle connections, each is spared for requestGrace, because a request may be about to arrive.
 func (cl *client) canEvict() bool {
 	return cl.idle > lightClientConns || cl.idle > 0 && time.Since(cl.longestIdle().lastActive) >= requestGrace
 }

@@ -9,13 +9,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// ResetStale ends a connection that peer still believes it has to this listener's port at local,
-// after that address has moved to this machine or the machine has restarted. It does not wait for
-// the result, and must not be called concurrently.
+// ResetStale resets a half-open connection between a peer and this listener's port on the given
+// local address. A peer is left with such a connection after the address has moved to this machine,
+// or after the machine has restarted. ResetStale does not wait for the result, and must not be
+// called concurrently.
 //
 // A reset needs the connection's sequence number, which was lost. ResetStale therefore sends one
 // SYN, which needs no privileges. The peer answers it with an ACK, and this kernel answers the ACK
-// with a valid reset (RFC 9293, section 3.5.1). A connection that this machine has is not affected.
+// with a valid reset (RFC 9293, section 3.5.1). A connection that is really open on this machine is
+// not affected.
 func (l *TCP) ResetStale(local netip.Addr, peer netip.AddrPort) error {
 	family := unix.AF_INET
 	if local.Is6() {

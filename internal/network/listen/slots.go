@@ -19,7 +19,8 @@ type SlotCounter struct {
 	byNetwork map[netip.Prefix]int
 }
 
-// Take reserves a slot unless a limit is reached. release releases it and is idempotent.
+// Take reserves a slot for the client at addr, or returns false if a limit is reached. The returned
+// function frees the slot, and may be called more than once.
 func (c *SlotCounter) Take(addr net.Addr) (release func(), ok bool) {
 	from := clientNetwork(addr)
 	c.mu.Lock()
@@ -52,7 +53,8 @@ func (c *SlotCounter) InUse() int {
 // clientNetwork returns the network that counts as one client.
 func clientNetwork(addr net.Addr) netip.Prefix { return Network(HostOf(addr), MachineBits) }
 
-// HostOf is the IP address of a TCP or UDP address, without a zone; the zero Addr for others.
+// HostOf returns the IP address of a TCP or UDP address, without a zone. For any other kind of
+// address, it returns the zero Addr.
 func HostOf(addr net.Addr) netip.Addr {
 	if a, ok := addr.(interface{ AddrPort() netip.AddrPort }); ok {
 		return a.AddrPort().Addr().Unmap().WithZone("")
@@ -78,7 +80,8 @@ func (m *Metrics) Places(name string, maxTotal, maxPerClient int) *Places {
 	}
 }
 
-// Take reserves a slot unless a limit is reached. release releases it and is idempotent.
+// Take reserves a slot for the client at addr, or returns false if a limit is reached. The returned
+// function frees the slot, and may be called more than once.
 func (p *Places) Take(addr net.Addr) (release func(), ok bool) {
 	releaseSlot, ok := p.slots.Take(addr)
 	if !ok {

@@ -45,9 +45,9 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 	}
 }
 
-// TCP is a listener with a limit. Its connections have TCP_NODELAY (so that an LL-HLS part is sent
-// as soon as it is written), keep-alive probes, and a limit on how long sent bytes may stay
-// unacknowledged.
+// TCP is a listener that limits its number of open connections. Its connections have TCP_NODELAY
+// (so that an LL-HLS part is sent as soon as it is written), keep-alive probes, and a limit on how
+// long sent bytes may stay unacknowledged.
 type TCP struct {
 	inner net.Listener
 	pool  pool
@@ -57,8 +57,9 @@ type TCP struct {
 }
 
 // ListenTCP listens on address, "host:port". Port 0 picks a free port, and an empty host means all
-// addresses. limit, at least 1, is the maximum number of open connections. Further ones are
-// accepted and closed immediately, so that clients do not wait in the kernel's backlog.
+// addresses. The limit is the maximum number of open connections, and must be at least 1. Further
+// connections are accepted and closed immediately, so that clients do not wait in the kernel's
+// backlog.
 func ListenTCP(ctx context.Context, name, address string, limit int, m *Metrics) (*TCP, error) {
 	if limit < 1 {
 		return nil, fmt.Errorf("listen for %s: connection limit must be at least 1, got %d", name, limit)
@@ -108,9 +109,10 @@ func (l *TCP) Accept() (net.Conn, error) {
 	}
 }
 
-// EvictIdle makes the listener close an idle connection, instead of refusing a new one, at the
-// limit or when the new one's client already has perClient idle connections. The server must report
-// requests with its connections' AddBusy method. EvictIdle must be called before Accept.
+// EvictIdle makes the listener close an idle connection to make room for a new one. This happens
+// when the listener is at its limit, or when the connecting client already has perClient idle
+// connections. The server must report requests with its connections' AddBusy method. EvictIdle must
+// be called before Accept.
 func (l *TCP) EvictIdle(perClient int) { l.pool.maxIdle = perClient }
 
 // Close stops listening. Accepted connections stay open.
@@ -133,8 +135,8 @@ type conn struct {
 	lastActive time.Time
 }
 
-// AddBusy adds to the number of requests in progress. A connection without any can be evicted. A
-// delta of 0 only records activity.
+// AddBusy adds to the number of requests in progress. A connection with no request in progress can
+// be evicted. A delta of 0 only records activity.
 func (c *conn) AddBusy(delta int) { c.listener.pool.addBusy(c, delta) }
 
 // Close closes the connection and frees its slot.

@@ -10,31 +10,33 @@ import (
 )
 
 const (
-	// arrivalTimeout is how long an assigned viewer counts if its node does not report it.
+	// arrivalTimeout is how long a newly assigned viewer is counted while waiting for the node to
+	// report that viewer.
 	arrivalTimeout = 10 * time.Second
 	maxArrivals    = 4096 // per node
 
-	// A node is overloaded from overloadThreshold on, if another has less load by at least
-	// loadMargin.
+	// A node is overloaded if its load is at least overloadThreshold and exceeds another node's
+	// load by at least loadMargin.
 	overloadThreshold = 0.9
 	loadMargin        = 0.5
-	// One in shedOneIn viewers leaves an overloaded node each time they ask. Load is a one-minute
-	// average, so if all left at once, all would come back.
+	// When viewers of an overloaded node ask for a node, one in shedOneIn is moved. Load is a
+	// one-minute average, so moving every viewer would overshoot, and they would all move back.
 	shedOneIn = 4
 
-	// A swarm is the viewers on one node who share a stream peer to peer. swarmSize is how many a
-	// node gets before the next node starts a swarm. Each swarm takes at least one copy of the
-	// stream from its node, which at this size is 2% of what its viewers receive. Any node can also
-	// serve that many alone, if none of them uploads.
+	// A swarm is the group of viewers on one node who share a stream peer to peer. swarmSize is the
+	// number of such viewers that a node gets before the next node starts a swarm. Each swarm
+	// downloads at least one copy of the stream from its node. At this size, that copy is 2% of the
+	// data that the swarm's viewers receive. Any node can also serve a whole swarm directly if none
+	// of its viewers uploads.
 	swarmSize = 50
 )
 
-// Balancer assigns viewers to nodes. Nodes report their viewers with a delay, so it also counts
-// those that it has just assigned. The zero value is ready for concurrent use.
+// Balancer assigns viewers to nodes. Nodes report their viewers with a delay, so the Balancer also
+// counts the viewers that it has just assigned. The zero value is ready for concurrent use.
 type Balancer struct {
 	mu                 sync.Mutex
 	arrivals           map[string]*arrivals // by node
-	overloadedRequests int                  // by viewers of overloaded nodes
+	overloadedRequests int                  // counts requests from viewers of overloaded nodes
 }
 
 // arrivals tracks the viewers who were assigned to one node, until its reported count includes
@@ -48,9 +50,10 @@ type arrivals struct {
 type Assignment struct {
 	// Routes are the nodes that the viewer can reach.
 	Routes []Route
-	// Site is that of the node at which the viewer arrived. Its nodes are preferred.
+	// Site is the site of the node that received the viewer's request. Nodes at this site are
+	// preferred.
 	Site string
-	// Holders are the IDs of the nodes that store the recording. They are preferred above all.
+	// Holders are the IDs of the nodes that store the recording. This preference outranks Site.
 	Holders []string
 	// Current is the ID of the node that the viewer already uses, or "".
 	Current string
@@ -62,8 +65,8 @@ type Assignment struct {
 // Assign returns the ID of the node with the fewest viewers per core among the preferred nodes, or
 // "" if none is online. A current viewer stays unless its node is draining or overloaded.
 //
-// A viewer who shares joins the largest swarm that has room instead, and leaves its own if all of
-// its viewers fit there.
+// A peer-to-peer viewer is instead assigned to the largest swarm that has room. Such a viewer
+// leaves its current swarm if that whole swarm would fit into the larger one.
 func (b *Balancer) Assign(a Assignment) string {
 	routes := slices.DeleteFunc(slices.Clone(a.Routes), func(route Route) bool { return !route.Alive })
 	if len(routes) == 0 {

@@ -12,8 +12,8 @@ import (
 	"shoal/internal/sys/retry"
 )
 
-// SampleInterval is how often a node samples its own status and reads the others'. Heartbeats carry
-// the changes.
+// SampleInterval is how often a node samples its own status and reads the other nodes' statuses.
+// Heartbeats carry the changes.
 const SampleInterval = time.Second
 
 // systemSampleEvery is the number of samples that share one reading of /proc and /sys. Linux updates
@@ -79,7 +79,7 @@ type Link struct {
 
 // Network distributes each node's encoded SoftState. cluster/transport.Transport implements it.
 type Network interface {
-	// SetSoft publishes this node's status.
+	// SetSoft publishes this node's status (its soft state).
 	SetSoft([]byte)
 	// Soft returns a node's latest status, or nil, and when the node was last heard from.
 	Soft(node string) ([]byte, time.Time)
@@ -111,19 +111,20 @@ type Options struct {
 	Network Network       // may be nil
 	Quorum  func() Quorum // may be nil
 	Links   func() []Link // may be nil
-	// Claim returns a stream's owner and its standby node ("" for none). May be nil.
+	// Claim returns the IDs of the node that ingests a stream and of its standby node ("" for
+	// none). May be nil.
 	Claim func(live string) (owner, shadow string, ok bool)
 
 	Log *slog.Logger
 }
 
-// Board is the cluster's status table: it samples this node's status and collects that of the
-// others. It is safe for concurrent use.
+// Board is the cluster's status table: it samples this node's status and collects the statuses of
+// the other nodes. It is safe for concurrent use.
 type Board struct {
-	// Held, if set before Run, lists the streams in this node's memory.
+	// Held lists the live streams in this node's memory. It may be nil, and must be set before Run.
 	Held func() []HeldStream
-	// Told, if set before Run, returns the viewer counts that remote instances have reported to
-	// this node.
+	// Told returns the remote viewer counts, which other instances have reported to this node. It
+	// may be nil, and must be set before Run.
 	Told func() []Told
 
 	o      Options
@@ -241,7 +242,7 @@ func (c *statusCache) get(node string, raw []byte) (SoftState, bool) {
 	return k.soft, k.ok
 }
 
-// retain removes the entries of nodes that are not in all.
+// retain removes the entries of nodes that are no longer members.
 func (c *statusCache) retain(all []Member) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

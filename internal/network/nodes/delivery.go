@@ -23,13 +23,14 @@ func (d Delivery) plus(o Delivery) Delivery {
 	}
 }
 
-// Delivery adds the other nodes' figures for a stream to this node's. It answers from memory.
+// Delivery adds the other nodes' figures for a stream to this node's. It does no I/O.
 func (b *Board) Delivery(video string, local Delivery) Delivery {
 	return local.plus((*b.remoteViewers.Load())[video].delivery)
 }
 
 // fields returns the counts that an encoded SoftState carries under a field number. They are spread
-// over two fields, because a released field's entries cannot grow.
+// over two fields, because older releases expect a fixed number of counts in each entry of the
+// first field.
 func (d *Delivery) fields(field uint64) []*int {
 	if field == fieldPlayers {
 		return []*int{&d.Icecast, &d.RTSP}
@@ -37,8 +38,8 @@ func (d *Delivery) fields(field uint64) []*int {
 	return []*int{&d.WHEP, &d.Mesh, &d.SavedBitrate, &d.WebTransport, &d.WebSocket}
 }
 
-// deliveries encodes the streams' Delivery counts as one field, with as many entries as fit in room
-// bytes.
+// deliveries encodes the streams' Delivery counts as one field. It omits the entries that do not
+// fit in the available bytes.
 func (f *encoder) deliveries(field uint64, all []HeldStream, room int) {
 	const header, maxEntry = 3, 2 + 5*binary.MaxVarintLen32
 	f.field = f.field[:0]

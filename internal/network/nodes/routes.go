@@ -14,7 +14,7 @@ type Route struct {
 	Site string
 	URL  string   // base URL for viewers; "" if it has none
 	RTMP []string // rtmp://host:port, the best first
-	// Alive reports that the node is reachable, and Draining that clients should leave it.
+	// Alive means that the node is reachable. Draining means that clients should leave the node.
 	Alive, Draining bool
 	Load            float64 // see SoftState; 0 if it is not known
 	Full            bool    // it refuses new viewers

@@ -49,7 +49,7 @@ type LinkStats struct {
 // Live is a stream that at least one node has in memory.
 type Live struct {
 	ID            string
-	Owner, Shadow string // IDs of nodes; "" for none
+	Owner, Shadow string // IDs of the ingest node and its standby; "" for none
 	Holders       []Holder
 	Viewers       int // summed over all reachable nodes
 }
@@ -64,8 +64,8 @@ type Holder struct {
 // maxStreams limits the streams in a Picture.
 const maxStreams = 1000
 
-// Picture returns a current snapshot. It rereads the members, and falls back to the previous list
-// if that fails.
+// Picture returns a current snapshot of the cluster. It rereads the members, and falls back to the
+// previous list if that fails.
 func (b *Board) Picture(ctx context.Context) (Picture, error) {
 	members := *b.members.Load()
 	if b.o.Members != nil {
@@ -96,8 +96,8 @@ func (b *Board) Picture(ctx context.Context) (Picture, error) {
 	return p, nil
 }
 
-// withSelf returns members sorted by ID, adding this node if it is missing, as it is when
-// standalone.
+// withSelf returns members sorted by ID, and adds this node if it is missing. A standalone node is
+// never in the member list.
 func (b *Board) withSelf(members []Member) []Member {
 	all := slices.Clone(members)
 	if !slices.ContainsFunc(all, func(m Member) bool { return m.ID == b.o.Self }) {

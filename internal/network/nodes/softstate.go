@@ -51,8 +51,8 @@ type SoftState struct {
 	Viewers int
 	// Held lists up to MaxHeld streams in this node's memory.
 	Held []HeldStream
-	// Told lists the viewer counts that remote instances have reported to this node, as many as
-	// fit.
+	// Told lists the remote viewer counts, which other instances have reported to this node. The
+	// encoding omits the counts that do not fit.
 	Told []Told
 	// Connectivity is nil if the node's release does not report it.
 	Connectivity *Connectivity
@@ -77,8 +77,8 @@ type Told struct {
 	Video   string // its UUID, in the canonical form
 	Viewers int
 	// Until is the expiry time of a total reported by the video's origin instance, which includes
-	// the viewers here. Of two totals, the one that expires later is newer. Counts with a zero
-	// Until are summed, because each node hears of different viewers.
+	// the viewers here. The total with the later expiry time is the newer one. Counts with a zero
+	// Until are summed, because each node receives reports about different viewers.
 	Until time.Time
 }
 
@@ -249,11 +249,11 @@ func (f *encoder) sources(all []HeldStream) {
 	}
 }
 
-// maxRemoteCountSize is the maximum size of a Told entry, and remoteCountHeaderSize that of the
-// field's header.
+// maxRemoteCountSize is the maximum size of a Told entry, and remoteCountHeaderSize is the size of
+// the field's header. Both are in bytes.
 const maxRemoteCountSize, remoteCountHeaderSize = 16 + 5 + 6, 1 + 2
 
-// remoteViewers writes the remote viewer counts that fit in room bytes, largest first.
+// remoteViewers writes the remote viewer counts that fit in the available bytes, largest first.
 func (f *encoder) remoteViewers(all []Told, room int) {
 	all = slices.DeleteFunc(slices.Clone(all), func(t Told) bool { _, ok := parseUUID(t.Video); return !ok })
 	slices.SortFunc(all, func(a, b Told) int { return cmp.Or(-cmp.Compare(a.Viewers, b.Viewers), cmp.Compare(a.Video, b.Video)) })
@@ -387,7 +387,7 @@ func (r *decoder) held() []HeldStream {
 	return all
 }
 
-// sources sets the upstream nodes of all.
+// sources decodes each stream's upstream node into its From field.
 func (r *decoder) sources(all []HeldStream) {
 	n := int(r.number(maxSources))
 	if r.failed || len(r.b) < 16*n {

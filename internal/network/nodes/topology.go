@@ -55,7 +55,7 @@ type Vertex struct {
 	*Connectivity
 }
 
-// Topology returns the media nodes, sorted by ID, and answers from memory. It returns false while a
+// Topology returns the media nodes, sorted by ID. It does no I/O. It returns false while a
 // reachable node runs a release that does not report its links.
 func (b *Board) Topology() (all []Vertex, ok bool) {
 	for _, m := range b.withSelf(*b.members.Load()) {
@@ -73,7 +73,7 @@ func (b *Board) Topology() (all []Vertex, ok bool) {
 	return all, true
 }
 
-// sampleConnectivity returns nil on a standalone node.
+// sampleConnectivity measures this node's bandwidth and links. It returns nil on a standalone node.
 func (b *Board) sampleConnectivity() *Connectivity {
 	if b.o.Links == nil {
 		return nil
@@ -98,9 +98,9 @@ func (b *Board) sampleConnectivity() *Connectivity {
 	return c
 }
 
-// behindNAT reports whether a peer is on a private network that this node is not on. announced are
-// the addresses that the peer announces, from is the source of its packets, and own are this node's
-// addresses. It returns false for a peer that announces a host name or a public IPv4 address.
+// behindNAT reports whether a peer is on a private network and this node is outside that network.
+// The arguments are the peer's announced addresses, the source address of its packets, and this
+// node's addresses. It returns false if the peer announces a host name or a public IPv4 address.
 func behindNAT(announced []string, from string, own []string) bool {
 	remote, err := netip.ParseAddrPort(from)
 	if err != nil {
@@ -119,7 +119,8 @@ func behindNAT(announced []string, from string, own []string) bool {
 	if source.Is4() {
 		return private && translated && !source.IsLoopback()
 	}
-	// IPv6 is not translated, but leaves through the same router.
+	// IPv6 addresses are not translated. A peer with private IPv4 addresses is still behind its
+	// router's firewall, unless this node shares its IPv6 subnet.
 	subnet := netip.PrefixFrom(source, 64)
 	return private && scopeOf(source) == publicScope && !slices.ContainsFunc(own, func(text string) bool {
 		a, _ := netip.ParseAddrPort(text)
@@ -127,7 +128,7 @@ func behindNAT(announced []string, from string, own []string) bool {
 	})
 }
 
-// connectivity writes c, unless it is nil or needs more than room bytes.
+// connectivity writes c, unless it is nil or does not fit in the available bytes.
 func (f *encoder) connectivity(c *Connectivity, room int) {
 	if c == nil {
 		return

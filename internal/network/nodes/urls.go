@@ -65,7 +65,7 @@ type Viewer struct {
 var proxyHeaders = []string{"Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-Ip"}
 
 // ViewerOf classifies a request. A viewer is local only if both its address and the requested host
-// are, because port forwarding can give an Internet viewer a private source address.
+// are local, because port forwarding can give an Internet viewer a private source address.
 func ViewerOf(r *http.Request) Viewer {
 	host := (&url.URL{Host: r.Host}).Hostname()
 	remote, _ := netip.ParseAddrPort(r.RemoteAddr)
@@ -82,7 +82,7 @@ func ViewerOf(r *http.Request) Viewer {
 	case source == publicScope && !onLink(r, from):
 		v.scope = publicScope
 	case source == loopbackScope && v.scope == localScope:
-		v.scope = loopbackScope // a proxy on this machine could be hiding anybody
+		v.scope = loopbackScope // a proxy on this machine could be forwarding for any client
 	}
 	return v
 }
@@ -94,7 +94,8 @@ func onLink(r *http.Request, from netip.Addr) bool {
 	return ok && from.Is6() && netip.PrefixFrom(from, 64).Contains(local.AddrPort().Addr())
 }
 
-// IsNear reports whether the viewer and the server at origin are both on the Internet, or both not.
+// IsNear reports whether the viewer and the server at origin are both on the Internet or both on a
+// private network.
 func (v Viewer) IsNear(origin string) bool {
 	u, err := url.Parse(origin)
 	return err == nil && (v.scope == publicScope) == (scopeOfHost(u.Hostname()) == publicScope)
@@ -149,8 +150,8 @@ func httpAddresses(m *Member, s *SoftState) (all []netip.AddrPort) {
 	return all
 }
 
-// URLsFor returns every node URL that a page's player may be given later, so it includes offline
-// nodes.
+// URLsFor returns every node URL that the player on the requested page might need. It includes
+// offline nodes, which may come back while the page is open.
 func (b *Board) URLsFor(r *http.Request) (urls []string) {
 	routes, viewer := b.Routes(), ViewerOf(r)
 	for _, route := range routes {

@@ -37,7 +37,8 @@ func (b *Board) sumViewers() {
 	b.remoteViewers.Store(&t)
 }
 
-// add sums a count without an expiry time. Of the origin's totals, it keeps the newest.
+// add merges one count into c. A count without an expiry time is added to the sum. A count with an
+// expiry time is the origin instance's total, and replaces an older total.
 func (c viewerCounts) add(count Told) {
 	e := c[count.Video]
 	switch {

@@ -1,5 +1,5 @@
-// Package rendezvous implements rendezvous hashing, with which all nodes choose the same node for a
-// key without communicating. It is stateless: each call receives the candidates.
+// Package rendezvous implements rendezvous hashing. It lets all nodes choose the same node for a
+// key without communicating. The package is stateless: each call receives the candidates.
 package rendezvous
 
 import (

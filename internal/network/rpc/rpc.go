@@ -27,7 +27,8 @@ type Line string
 // Service describes one kind of call.
 type Service struct {
 	Name string
-	// Timeout limits opening a stream, and then its use. If it is 0, only the context does.
+	// Timeout limits the time to open a stream, and separately the time to use it. If it is 0, only
+	// the context limits a call.
 	Timeout time.Duration
 	// MaxSize limits each received message, in bytes.
 	MaxSize int
@@ -37,8 +38,8 @@ type Service struct {
 	NoNewline bool
 }
 
-// Call sends request to a node and decodes the answer into reply. Either is nil if the service has
-// no such message.
+// Call sends request to a node and decodes the answer into reply. Pass nil for the request or the
+// reply if the service has no such message.
 func (s Service) Call(ctx context.Context, open Open, node string, request, reply any) error {
 	openCtx := ctx
 	if s.Timeout > 0 {
@@ -71,8 +72,8 @@ func (s Service) Accept(stream net.Conn, message any) error {
 	return c.Receive(message)
 }
 
-// Serve reads a request, sends the result of handle unless that is nil, and closes the stream. It
-// reports no errors, because the caller notices a missing reply.
+// Serve reads a request, passes it to the handler, sends the reply unless it is nil, and closes the
+// stream. It reports no errors, because the caller notices a missing reply.
 func Serve[Request any](s Service, stream net.Conn, handle func(Request) (reply any)) {
 	c := s.Attach(context.Background(), stream)
 	defer c.Close()

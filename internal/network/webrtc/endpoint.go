@@ -103,7 +103,7 @@ func (e *Endpoint) Advertised() (all []string) {
 	return all
 }
 
-// STUNURI returns where the sender of r reaches the STUN server, or "" if e is nil.
+// STUNURI returns the URI at which the sender of r can reach the STUN server, or "" if e is nil.
 func (e *Endpoint) STUNURI(r *http.Request) string {
 	if e == nil {
 		return ""
@@ -152,7 +152,8 @@ func (e *Endpoint) Answer(ctx context.Context, pc *pion.PeerConnection, offer *s
 	return answer.Marshal()
 }
 
-// publicCandidates rank below the machine's own addresses, so LAN clients bypass the router.
+// publicCandidates returns ICE candidates for the advertised addresses. They have a lower priority
+// than the machine's own addresses, so that LAN clients bypass the router.
 func (e *Endpoint) publicCandidates(ctx context.Context) (all []sdp.Attribute) {
 	const udpPriority, tcpPriority = 110<<24 | 255, 80<<24 | 255
 	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)

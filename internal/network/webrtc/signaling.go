@@ -18,8 +18,8 @@ const (
 	maxSDPSize   = 32 << 10                          // browsers send under 10 KiB
 )
 
-// SetHeaders sets the headers of every response, which let any page use the endpoint. methods are
-// announced in the response to OPTIONS.
+// SetHeaders sets the headers of every response, which let any page use the endpoint. The given
+// methods are listed in the response to OPTIONS.
 func SetHeaders(h http.Header, r *http.Request, methods string) {
 	h.Set("Access-Control-Allow-Origin", "*")
 	h.Set("Access-Control-Expose-Headers", "Location, Retry-After")

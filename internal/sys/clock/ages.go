@@ -11,8 +11,8 @@ import (
 	"shoal/internal/sys/atomicfile"
 )
 
-// The interval between saves doubles from the first to the last, so that a board that always loses
-// power early still makes progress.
+// The interval between saves starts at firstSaveInterval and doubles up to lastSaveInterval. The
+// early saves let ages grow even on a board that always loses power soon after it starts.
 const (
 	firstSaveInterval = 5 * time.Minute
 	lastSaveInterval  = time.Hour
@@ -20,8 +20,8 @@ const (
 
 // Ages measures how long items, such as recordings, have existed, so that they can be deleted by
 // age. An age is never too high, whatever the wall clock does. It counts the time that this node
-// has been running. Time switched off counts only if the clock was confirmed (see Clock.Confirmed)
-// both before and after. Losing the file only makes items younger.
+// has been running. The time that the node was switched off counts only if the clock was confirmed
+// (see Clock.Confirmed) both before and after. Losing the file only makes items younger.
 //
 // Ages is not safe for concurrent use.
 type Ages struct {
@@ -31,7 +31,7 @@ type Ages struct {
 	entries      map[string]age
 	isNew        bool // there is no file yet
 	stored       int  // entries in the file
-	dirty        bool // the file lacks something that a confirmed clock could not restore
+	dirty        bool // there are unsaved changes that the wall clock could not reconstruct
 	countedAt    time.Time
 	saved        time.Time
 	interval     time.Duration
@@ -44,8 +44,8 @@ type age struct {
 	Existed int64 `json:"existed,omitempty"`
 }
 
-// OpenAges reads the ages that are stored at path. If there is no such file yet, the first Update
-// trusts the items' creation dates, and gives each the age that it had at the time trusted.
+// OpenAges reads the ages that are stored at path. If the file does not exist yet, the first Update
+// trusts the items' creation dates. Each item then starts with the age that it had at trustedUntil.
 func OpenAges(path string, c *Clock, trusted time.Time) *Ages {
 	now := time.Now()
 	a := &Ages{path: path, clock: c, trustedUntil: trusted, countedAt: now, saved: now, interval: firstSaveInterval}
@@ -89,7 +89,7 @@ func (a *Ages) Update(dates map[string]time.Time) error {
 // Age returns an item's age at the last Update, or 0 if it is unknown.
 func (a *Ages) Age(key string) time.Duration { return a.entries[key].Elapsed }
 
-// Save stores the ages, unless there are none to store or remove.
+// Save stores the ages, unless both the set of items and the file are empty.
 func (a *Ages) Save() error {
 	a.advance()
 	if a.saved = time.Now(); len(a.entries) == 0 && a.stored == 0 {

@@ -1,5 +1,6 @@
-// Package clock wraps the system's wall clock, which on a board without a real-time clock may be
-// wrong or jump at any time, and measures ages without relying on it.
+// Package clock provides timekeeping that tolerates a wrong wall clock. On a board without a
+// real-time clock, the wall clock may be wrong or jump at any time. Clock detects when the time can
+// be trusted, and Ages measures the age of items without relying on the wall clock.
 package clock
 
 import (
@@ -17,8 +18,8 @@ const (
 // Plausible reports whether t could have come from a clock that was ever set.
 func Plausible(t time.Time) bool { return t.UTC().Year() >= 2026 }
 
-// Clock is a wall clock. The zero value is the system's, and is never confirmed. It is safe for
-// concurrent use.
+// Clock is a wall clock. The zero value reads the system clock, and never reports the time as
+// confirmed. It is safe for concurrent use.
 type Clock struct {
 	// Wall replaces time.Now in tests.
 	Wall func() time.Time
@@ -38,8 +39,8 @@ func (c *Clock) Now() time.Time {
 	return time.Now()
 }
 
-// Confirmed returns the wall time, and whether the calls of the last ConfirmAfter all found the clock
-// synchronized and without a step.
+// Confirmed returns the wall time and reports whether it can be trusted. The time is trusted once
+// every call for at least ConfirmAfter has found the clock synchronized and without a step.
 func (c *Clock) Confirmed() (now time.Time, ok bool) {
 	var synchronized *bool
 	if c.Synchronized != nil {
@@ -58,7 +59,7 @@ func (c *Clock) Confirmed() (now time.Time, ok bool) {
 	return r.Wall, !c.syncedSince.IsZero() && r.takenAt.Sub(c.syncedSince) >= ConfirmAfter
 }
 
-// Reading is a wall time, and when it was read by the monotonic clock.
+// Reading pairs a wall time with the monotonic time at which it was read.
 type Reading struct {
 	Wall    time.Time
 	takenAt time.Time
@@ -70,7 +71,8 @@ func Read(now func() time.Time) Reading { return Reading{now().Round(0), time.No
 // At returns the wall time that r predicts for the moment of another reading, assuming no step.
 func (r Reading) At(other Reading) time.Time { return r.Wall.Add(other.takenAt.Sub(r.takenAt)) }
 
-// StepSince returns how far r is ahead of what another reading predicts, or 0 within Tolerance.
+// StepSince returns how far the wall clock jumped between an earlier reading and r. A forward jump
+// is positive. It returns 0 if the jump is within Tolerance.
 func (r Reading) StepSince(other Reading) time.Duration {
 	if step := r.Wall.Sub(other.At(r)); step.Abs() > Tolerance {
 		return step

@@ -23,8 +23,8 @@ import (
 
 // Encoder is an H.264 encoder, set up for low latency.
 type Encoder struct {
-	Name    string   // as ffmpeg knows it
-	Devices []string // that the sandbox must allow
+	Name    string   // ffmpeg's name for the encoder
+	Devices []string // device files that the sandbox must allow
 	Global  []string // options that precede the inputs
 	Filter  string   // the last filter before the encoder
 	options []string
@@ -55,8 +55,8 @@ func Software() Encoder {
 	}}
 }
 
-// BitRate returns a bit rate in bit/s for live video with that many lines and frames per second.
-// It is 2.5 Mbit/s for 720p30.
+// BitRate returns a bit rate in bit/s for live video with the given height in pixels and frame
+// rate. It is 2.5 Mbit/s for 720p30.
 func BitRate(height, frameRate int) int {
 	rate := 2500 * math.Pow(float64(height)/720, 1.7) * math.Sqrt(float64(frameRate)/30)
 	return max(int(rate), 50) * 1000
@@ -99,7 +99,8 @@ func NewEncoders(box *sandbox.Sandbox, log *slog.Logger) *Encoders {
 	return &Encoders{sandbox: box, log: log}
 }
 
-// Best returns the first hardware encoder that passes a trial, or else Software.
+// Best returns the first hardware encoder that passes a test encode. If there is none, it returns
+// Software.
 func (e *Encoders) Best(ctx context.Context) Encoder {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -103,8 +103,8 @@ func writeInput(ctx context.Context, w io.WriteCloser, input <-chan []byte) {
 	}
 }
 
-// eofReader records whether ffmpeg closed its output. If so, its own error explains a truncated
-// stream better than the parser's.
+// eofReader records whether ffmpeg closed its output. In that case, ffmpeg's error explains a
+// truncated stream better than the parser's error does.
 type eofReader struct {
 	io.Reader
 	eof bool

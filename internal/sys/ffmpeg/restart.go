@@ -13,11 +13,12 @@ import (
 const (
 	// restartInterval is the least time between two starts.
 	restartInterval = time.Second
-	// maxSilentRuns is how many processes in a row may exit without output. Then the input is at fault.
+	// maxSilentRuns is how many processes in a row may exit without output. After that many, the
+	// input is assumed to be at fault and ffmpeg is not restarted.
 	maxSilentRuns = 3
 )
 
-// Restarter runs the successive processes of a live conversion, which must outlast an ffmpeg that
+// Restarter restarts ffmpeg for a live conversion, so that the conversion survives if ffmpeg
 // crashes or is killed. The zero value is ready to use. It is not safe for concurrent use.
 type Restarter struct {
 	started    time.Time

@@ -21,8 +21,8 @@ type Limiter[K comparable] struct {
 	buckets map[K]*rate.Limiter
 }
 
-// NewLimiter returns a Limiter that allows each key burst events at once, and one more per
-// interval. It remembers at most maxKeys keys, at about 120 bytes each.
+// NewLimiter returns a Limiter that allows each key an initial burst of events, and then one more
+// event per interval. It remembers at most maxKeys keys, at about 120 bytes each.
 func NewLimiter[K comparable](burst int, interval time.Duration, maxKeys int) *Limiter[K] {
 	return &Limiter[K]{burst: burst, interval: interval, maxKeys: maxKeys, buckets: map[K]*rate.Limiter{}}
 }
@@ -50,8 +50,8 @@ func (l *Limiter[K]) Delay(key K, now time.Time) time.Duration {
 	return 0
 }
 
-// evict forgets the fullest of a few arbitrary buckets. A client cannot choose which, and a key
-// that is over its limit is the last to go.
+// evict samples a few arbitrary buckets and removes the bucket with the most tokens. A client
+// cannot influence the sample, and a key that is over its limit is the least likely to be removed.
 func (l *Limiter[K]) evict(now time.Time) {
 	var fullest K
 	mostTokens, seen := 0.0, 0

@@ -7,8 +7,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Factory creates metrics and registers each at once, so that none is forgotten. It is not safe for
-// concurrent use.
+// Factory creates metrics and registers each at once, so that no metric is left unregistered. It is
+// not safe for concurrent use.
 type Factory struct {
 	reg  prometheus.Registerer
 	fail func(error)
@@ -70,7 +70,7 @@ func (f *Factory) Histogram(name, help string, buckets []float64) prometheus.His
 	return register(f, name, prometheus.NewHistogram(prometheus.HistogramOpts{Name: name, Help: help, Buckets: buckets}))
 }
 
-// OneIf returns the value of a gauge that shows a condition.
+// OneIf returns 1 if condition is true and 0 otherwise, for use as the value of a gauge.
 func OneIf(condition bool) float64 {
 	if condition {
 		return 1

@@ -18,8 +18,8 @@ func Sleep(ctx context.Context, d time.Duration) error {
 	return ctx.Err()
 }
 
-// Grid is the common step of periodic work. Waking an idle process costs more than most polls do, so
-// loops whose intervals are multiples of Grid run at the same moments.
+// Grid aligns the timers of periodic work. Waking an idle process costs more than most polls do, so
+// loops whose intervals are multiples of Grid wake at the same moments.
 const Grid = 250 * time.Millisecond
 
 // Tick is like time.Tick, but if interval is a multiple of Grid, it delays the ticks by less than
@@ -32,12 +32,13 @@ func Tick(interval time.Duration) <-chan time.Time {
 	return ticker.C
 }
 
-// Every runs a loop at each Tick until ctx ends. It skips the turns that a slow iteration misses.
+// Every returns an iterator that yields at each Tick until ctx ends. Ticks that a slow iteration
+// misses are skipped.
 func Every(ctx context.Context, interval time.Duration) iter.Seq[struct{}] {
 	return ticks(ctx, interval, false)
 }
 
-// Poll is like Every, but starts at once, even if ctx has ended.
+// Poll is like Every, but also yields once immediately, even if ctx has ended.
 func Poll(ctx context.Context, interval time.Duration) iter.Seq[struct{}] {
 	return ticks(ctx, interval, true)
 }

@@ -2,11 +2,12 @@ package sandbox
 
 import "golang.org/x/sys/unix"
 
-// networkCapabilities are those that a node in a container needs for a floating IP.
+// networkCapabilities are the capabilities that a node in a container needs for a floating IP.
 const networkCapabilities = 1<<unix.CAP_NET_ADMIN | 1<<unix.CAP_NET_RAW
 
 // dropInheritedCapabilities keeps the calling thread's children from inheriting its ambient
-// capabilities, and, if they stay root, its network capabilities. The thread must have no_new_privs.
+// capabilities. It also drops the network capabilities, which a child that stays root would keep.
+// The thread must have no_new_privs.
 func dropInheritedCapabilities() error {
 	_ = unix.Prctl(unix.PR_CAP_AMBIENT, unix.PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0) // absent before Linux 4.3
 	header := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}

@@ -9,7 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// driverFiles returns what the libraries for some devices must be able to read.
+// driverFiles returns the extra paths that ffmpeg's libraries must read in order to use the given
+// devices.
 func driverFiles(devices []string) (paths []string) {
 	uses := func(dir string) bool {
 		return slices.ContainsFunc(devices, func(d string) bool { return strings.HasPrefix(d, dir) })
@@ -24,7 +25,8 @@ func driverFiles(devices []string) (paths []string) {
 	return paths
 }
 
-// allowDevices adds the Landlock rules for devices. handled has the rights that this kernel knows.
+// allowDevices adds the Landlock rules for devices. The handled mask holds the access rights that
+// this kernel supports.
 func allowDevices(rules uintptr, handled uint64, devices []string) error {
 	if len(devices) == 0 {
 		return nil
@@ -45,8 +47,8 @@ func allowDevices(rules uintptr, handled uint64, devices []string) error {
 	return err
 }
 
-// deviceGroups returns the groups that own devices, other than root's. A program needs them if the
-// node is root. Otherwise it keeps the node's groups.
+// deviceGroups returns the groups that own the given devices, except root's group. A program must
+// be added to them if the node runs as root. Otherwise the program keeps the node's groups.
 func deviceGroups[ID int | uint32](devices []string) (groups []ID) {
 	for _, path := range devices {
 		var stat unix.Stat_t

@@ -2,11 +2,11 @@
 // cannot read the node's files or write any, and has limited memory and CPU. It receives files as
 // open descriptors, never as paths in the node's directories.
 //
-// The sandbox uses whichever of these the kernel or container allows: another user (if the node
-// runs as root), namespaces, Landlock, a system call filter and resource limits. A trial run before
-// a program's first start finds out which work, and missing ones are logged once. Where Landlock is
-// missing or not enough, the program gets a root directory of its own in a mount namespace.
-// Sandbox.Protections reports what applies.
+// The sandbox uses whichever of these protections the kernel or container allows: another user (if
+// the node runs as root), namespaces, Landlock, a system call filter and resource limits. A trial
+// run before a program's first start detects which protections work, and the missing ones are
+// logged once. Where Landlock is missing or not enough, the program gets a root directory of its
+// own in a mount namespace. Sandbox.Protections reports what applies.
 //
 // Start runs a goroutine for each program, on a thread that enters the sandbox and never leaves it.
 // Wait waits for that goroutine.

@@ -32,7 +32,8 @@ func landlockVersion() (uintptr, error) {
 }
 
 // landlockProtects reports whether Landlock alone protects the private directories from a program.
-// It cannot exclude part of an allowed directory, nor deny truncation before version 3 (Linux 6.2).
+// Landlock cannot exclude part of an allowed directory, and it cannot deny truncation before
+// version 3 (Linux 6.2).
 func landlockProtects(path string, private []string) (bool, error) {
 	version, err := landlockVersion()
 	if err != nil {

@@ -72,8 +72,8 @@ func (p protection) String() string {
 }
 
 // Path returns the path at which a program can open ExtraFiles[n]. If the node runs as root, the
-// program runs as another user, so the file must be world-readable, though its directory need not
-// be. The file must not be deleted or renamed while the program starts.
+// program runs as another user, so the file must be world-readable. The permissions of its
+// directory do not matter. The file must not be deleted or renamed while the program starts.
 func Path(n int) string { return "/proc/self/fd/" + strconv.Itoa(3+n) }
 
 // Process is a running program.
@@ -103,5 +103,5 @@ func (p *Process) Wait() error {
 }
 
 // probeTimeout is the timeout for a probe, in which a program prints its version. A busy board
-// needs much of it when ffmpeg's two hundred libraries are not cached.
+// needs much of this time when ffmpeg's two hundred libraries are not cached.
 const probeTimeout = time.Minute

@@ -25,8 +25,8 @@ const (
 )
 
 // start runs cmd with the given protections. Most of them apply to a thread and are inherited by
-// its children, so start restricts a dedicated thread. That thread must outlive the program, which
-// Pdeathsig would otherwise kill.
+// its children, so start restricts a dedicated thread. That thread must outlive the program,
+// because Pdeathsig kills the program when the thread exits.
 func start(cmd *exec.Cmd, l Limits, protections protection, private ...string) (*Process, error) {
 	p := &Process{cmd: cmd, exited: make(chan struct{}), ended: make(chan struct{})}
 	started := make(chan error)
@@ -109,8 +109,9 @@ func (p *Process) restrictAndStart(l Limits, protections protection, private []s
 	return nil
 }
 
-// lowerPriority adds to the calling thread's nice value, which only a privileged process could
-// reduce. A negative value is meant for the node alone, so it counts as 0.
+// lowerPriority increases the calling thread's nice value. It adds to the current value, because
+// only a privileged process may set a lower one. If the node runs with a negative nice value, the
+// increase starts from 0, because that priority is meant for the node alone.
 func lowerPriority(by int) error {
 	priority, err := unix.Getpriority(unix.PRIO_PROCESS, 0) // the system call returns 20 - nice
 	if err != nil {

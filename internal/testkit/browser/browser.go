@@ -40,7 +40,7 @@ type Browser struct {
 	close func()
 }
 
-// Start runs Chromium until the test ends. flags are added to the defaults, as "name" or
+// Start runs Chromium until the test ends. The flags are added to the defaults, as "name" or
 // "name=value" without dashes.
 func Start(tb testing.TB, flags ...string) *Browser {
 	tb.Helper()

@@ -30,7 +30,7 @@ type Look struct {
 	Language      string // Accept-Language and navigator.language; "" for "en"
 }
 
-// Page is one tab, with storage of its own. Its methods fail the test that it was opened for.
+// Page is one tab, with storage of its own. On an error, its methods fail the test that opened it.
 type Page struct {
 	tb   testing.TB
 	ctx  context.Context
@@ -41,7 +41,8 @@ type Page struct {
 	requests   []string
 }
 
-// Open creates a tab that emulates look. It is closed when the test ends.
+// Open creates a tab that emulates the given device and preferences. It is closed when the test
+// ends.
 func (b *Browser) Open(tb testing.TB, look Look) *Page {
 	tb.Helper()
 	p := &Page{tb: tb}
@@ -149,9 +150,9 @@ func (p *Page) Do(expression string) {
 	p.do("evaluate "+expression, chromedp.Evaluate[chromedp.Void](expression, chromedp.EvalAwaitPromise))
 }
 
-// Wait waits until a JavaScript expression is true, and fails the test after limit. An exception
-// counts as false, and the wait continues across navigations. Unlike chromedp.Poll, it does not
-// count as a user gesture, which would allow audio to play.
+// Wait waits until a JavaScript expression is true, and fails the test if the time limit passes
+// first. An exception counts as false, and the wait continues across navigations. Unlike
+// chromedp.Poll, it does not count as a user gesture, which would allow audio to play.
 func (p *Page) Wait(limit time.Duration, condition string) {
 	p.tb.Helper()
 	deadline := time.Now().Add(limit)
@@ -179,8 +180,8 @@ const playbackState = `[...document.querySelectorAll('video')].map((v) => ' ' + 
 	readyState: v.readyState, error: v.error?.message, hidden: document.hidden,
 })).join()`
 
-// await polls a JavaScript condition inside the page. failure is "" if it became true within limit,
-// and otherwise describes the page's state.
+// await polls a JavaScript condition inside the page. It returns "" if the condition became true
+// within the time limit, and otherwise a description of the page's state.
 func (p *Page) await(limit time.Duration, condition string) (failure string, err error) {
 	return evaluate[string](p, `new Promise((done) => {
 		const until = performance.now() + `+Milliseconds(max(limit, 0))+`;

@@ -61,7 +61,8 @@ type Program struct {
 	log bytes.Buffer
 }
 
-// Start starts c and waits until up returns true. It fails the test after within.
+// Start starts c and waits until the ready function returns true. It fails the test if that takes
+// longer than the timeout.
 func Start(tb testing.TB, c *exec.Cmd, ready func() bool, timeout time.Duration) *Program {
 	tb.Helper()
 	p := &Program{ended: make(chan struct{})}

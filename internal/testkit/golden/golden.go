@@ -12,8 +12,8 @@ import (
 
 var update = flag.Bool("update", false, "rewrite testdata/*.golden")
 
-// Lines compares lines with a file in the package's testdata. advice is printed on a mismatch, and
-// should say what to do.
+// Lines compares lines with a file in the package's testdata. The advice text is printed on a
+// mismatch, and should say what to do.
 func Lines(t testing.TB, name string, lines []string, advice string) {
 	t.Helper()
 	path := filepath.Join("testdata", name)

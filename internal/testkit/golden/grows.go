@@ -11,7 +11,7 @@ import (
 )
 
 // Grows compares a set of lines with a file in the package's testdata that records a compatibility
-// promise. A recorded line that is missing from lines fails the test, even with -update. A new line
+// promise. A recorded line that is no longer present fails the test, even with -update. A new line
 // fails the test until -update has recorded it. Order and duplicates do not matter.
 func Grows(t testing.TB, name string, lines []string) {
 	t.Helper()

@@ -22,8 +22,8 @@ type classicFollower struct {
 	segments map[uint64]segment // all that were listed
 }
 
-// followClassic reloads the classic playlists once a second, faster than players do, until done is
-// closed.
+// followClassic reloads the classic playlists once a second, faster than players do, until the done
+// channel is closed.
 func (w *session) followClassic(ctx context.Context, done <-chan struct{}) error {
 	u := w.siblingURL(classicFile)
 	variants, err := w.loadMaster(ctx, u)
@@ -124,7 +124,7 @@ func (c *classicFollower) compareWith(f, main *follower) {
 			want.duration = s.duration // each was truncated
 		}
 		want.number, want.uri, want.parts = s.number, s.uri, nil
-		// It omits discontinuities across which the media continues.
+		// The classic playlist omits a discontinuity if the media continues across it.
 		want.disc, want.discSeq = want.disc && s.disc, min(want.discSeq, s.discSeq)
 		if !s.equal(&want) {
 			c.fault(ruleClassic, segmentLabel(&s), "it is %v; in %s it is %v", &s, f.file, &want)
@@ -143,14 +143,14 @@ func (c *classicFollower) compareWith(f, main *follower) {
 	}
 }
 
-// split returns the names of the low-latency segments that a classic segment consists of.
+// split returns the names of the low-latency segments that make up a classic segment.
 func (s *segment) split() []m3u8.Name {
 	n, _ := m3u8.ParseName(s.uri)
 	return n.Split()
 }
 
-// hasMergedSegments reports whether a playlist has a merged segment, and so follows the keyframe
-// interval.
+// hasMergedSegments reports whether a playlist has a merged segment. The target duration of such a
+// playlist follows the keyframe interval.
 func (p *playlist) hasMergedSegments() bool {
 	return slices.ContainsFunc(p.segments, func(s segment) bool { return len(s.split()) > 1 })
 }

@@ -108,8 +108,8 @@ func (c *client) checkCommonHeaders(r *response, length int) {
 	}
 }
 
-// maxAge returns a response's cache lifetime in seconds. ok is false if there is none, which lets
-// caches choose.
+// maxAge returns a response's cache lifetime in seconds. It returns false if the header sets no
+// lifetime, which would let caches choose their own.
 func maxAge(cacheControl string) (seconds int, ok bool) {
 	for _, d := range strings.Split(cacheControl, ",") {
 		switch d = strings.TrimSpace(d); {
@@ -124,7 +124,7 @@ func maxAge(cacheControl string) (seconds int, ok bool) {
 }
 
 // checkPlaylistHeaders checks a playlist response's headers. The response to a blocking reload may
-// be cached for 12 s, and others not at all.
+// be cached for 12 s, and other responses must not be cached.
 func (c *client) checkPlaylistHeaders(r *response, blocking, ended bool, useGzip bool) {
 	h := r.header
 	if ct := h.Get("Content-Type"); ct != "application/vnd.apple.mpegurl" {

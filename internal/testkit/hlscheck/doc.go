@@ -3,7 +3,7 @@
 // draft-pantos-hls-rfc8216bis ("the draft" in comments).
 //
 // Follow starts two goroutines per rendition, one per preload hint and one for the classic
-// playlists, and waits for them. A classic playlist is the plain HLS one, without parts. The
-// validator shares only the file name grammar with the playlist writer, and parses media with a
-// different library from the one that writes it.
+// playlists. It waits for all of them before it returns. A classic playlist is the plain HLS one,
+// without parts. The validator shares only the file name grammar with the playlist writer, and it
+// parses media with a different library than Shoal uses to write it.
 package hlscheck

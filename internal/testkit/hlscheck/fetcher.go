@@ -11,7 +11,8 @@ import (
 	"shoal/internal/live/m3u8"
 )
 
-// fetcher fetches what a rendition lists, in order, and checks the media. One goroutine uses it.
+// fetcher fetches the files in a rendition's playlist, in order, and checks the media. One
+// goroutine uses it.
 type fetcher struct {
 	checker *checker
 	client  *client
@@ -47,7 +48,7 @@ type segmentRate struct {
 	duration time.Duration
 }
 
-// fetchNew fetches what v lists beyond the previous version.
+// fetchNew fetches the parts and segments that are new in this version of the playlist.
 func (t *fetcher) fetchNew(ctx context.Context, v playlistVersion) {
 	t.checkHint(v)
 	for i := range v.p.segments {
@@ -59,8 +60,8 @@ func (t *fetcher) fetchNew(ctx context.Context, v playlistVersion) {
 			continue
 		}
 		if t.pauses && (s.number > t.segment || s.complete() && len(s.parts) == 0 && !s.gap) {
-			// A resuming encoder can send more at once than the playlist lists parts for.
-			// Resynchronize at the next part.
+			// A resuming encoder can send a burst that is longer than the playlist's window of
+			// parts. Resynchronize at the next part.
 			t.resetTimeline()
 			t.reset(s.number)
 		}
@@ -205,7 +206,7 @@ func (t *fetcher) fetchPart(ctx context.Context, v playlistVersion, s *segment, 
 	t.checkChunks(init, chunks, s, n, v.p.partTarget)
 }
 
-// checkChunks checks the chunks of a part; target is the longest that it may be.
+// checkChunks checks the chunks of part n of a segment. The target is the part's maximum duration.
 func (t *fetcher) checkChunks(init *initSegment, chunks []chunk, s *segment, n int, target time.Duration) {
 	where, q := partLabel(s, n), &s.parts[n]
 	if !isOrdered(chunks) {
@@ -279,7 +280,8 @@ func (t *fetcher) endSegment(ctx context.Context, s *segment, p *playlist) {
 	t.segments = append(t.segments, fetchedSegment{*s, t.chunks})
 	t.rates = append(t.rates, segmentRate{len(res.body), s.duration})
 	// A part must remain for three target durations after its tag is removed (the draft, section
-	// 6.2.2). The newest segment without parts lost them only just now.
+	// 6.2.2). Test this on the newest segment without parts, because its part tags were removed
+	// most recently.
 	for i := len(p.segments) - 1; i >= 0; i-- {
 		if old := &p.segments[i]; len(old.parts) == 0 && !old.gap && old.number >= t.segments[0].number {
 			part := firstPart(old.uri)

@@ -86,7 +86,7 @@ type chunk struct {
 	duration    uint64
 	timescale   uint32
 	key         bool // a sample is an IDR picture, or marked as sync
-	independent bool // that, or a recovery point
+	independent bool // key is true, or a sample is a recovery point
 	checksum    [sha256.Size]byte
 }
 

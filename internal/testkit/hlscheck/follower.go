@@ -14,8 +14,8 @@ import (
 	"shoal/internal/sys/retry"
 )
 
-// follower follows one rendition: one goroutine reloads its playlist, another fetches and checks
-// what it lists.
+// follower follows one rendition. One goroutine reloads the playlist, and another fetches and
+// checks the listed files.
 type follower struct {
 	checker
 	opts   *Options
@@ -102,7 +102,7 @@ func (f *follower) run(ctx context.Context, deadline time.Time) error {
 }
 
 // reload reloads the playlist part by part, and sends each version to the fetching goroutine. It
-// also requests the preload hints, on goroutines that hinting tracks.
+// also requests the preload hints, on goroutines that it adds to the given WaitGroup.
 func (f *follower) reload(ctx context.Context, deadline time.Time, versions chan<- playlistVersion, hinting *sync.WaitGroup) error {
 	p, res, err := f.load(ctx, "", false)
 	if err != nil {

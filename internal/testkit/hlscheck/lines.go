@@ -56,8 +56,8 @@ func cutAttribute(s string) (name, value, rest string, ok bool) {
 	return name, s[:end], rest, end > 0 && comma == (rest != "")
 }
 
-// parseAttributes parses an attribute list (the draft, section 4.2). Attributes with quoted values
-// must be listed in quoted, and all others in plain.
+// parseAttributes parses an attribute list (the draft, section 4.2). The two lists name the allowed
+// attributes: first those with quoted values, and then those with unquoted values.
 func parseAttributes(s string, quoted, plain []string) (attributes, error) {
 	a := attributes{}
 	for s != "" {

@@ -15,7 +15,7 @@ const withoutParts = "?parts=no"
 // variant is an EXT-X-STREAM-INF.
 type variant struct {
 	listed             string // the URI as it appears
-	uri                string // without withoutParts: renditions are followed part by part
+	uri                string // the URI with the withoutParts suffix removed
 	bandwidth, average uint64
 	codecs             []string
 	resolution         string

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// probe sends invalid requests, and others that must be answered without blocking.
+// probe sends invalid requests, and valid requests that must be answered without blocking.
 func (w *session) probe(ctx context.Context) error {
 	u, err := resolve(w.masterURL, w.variants[0].uri)
 	if err != nil {

@@ -30,7 +30,7 @@ type Report struct {
 	Ended      bool // the stream ended while it was followed
 }
 
-// Stats count what was checked of a rendition.
+// Stats counts the playlists and files of one rendition that were checked.
 type Stats struct {
 	Playlists, Deltas, DeltasCompared int
 	Segments, Parts                   int // that were fetched and checked

@@ -61,7 +61,8 @@ func (c *checker) checkUnchanged(s, t *segment, b *playlist) {
 	}
 }
 
-// position is the last segment and its last part; -1 if it has none.
+// position returns the number of the last segment and the index of its last part. The index is -1
+// if the segment has no parts.
 func (p *playlist) position() (segment uint64, part int) {
 	s := p.last()
 	return s.number, len(s.parts) - 1

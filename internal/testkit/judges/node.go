@@ -34,7 +34,7 @@ type PlaylistResult struct {
 
 	Variants int `json:"variants"` // 0 unless it is a multivariant playlist
 
-	Segments        int     `json:"segments"` // one that is still open included
+	Segments        int     `json:"segments"` // includes a segment that is still open
 	Parts           int     `json:"parts"`    // preload hints not included
 	PartTarget      float64 `json:"partTarget"`
 	Target          int     `json:"target"`
@@ -43,8 +43,9 @@ type PlaylistResult struct {
 	Ended           bool    `json:"ended"`
 
 	// SetAside reports that hls-parser rejected the playlist because more than three segments have
-	// parts, and reparsed it without the older parts. No rule forbids that: parts are listed by
-	// time, and segments may be short.
+	// parts, and that the playlist was parsed again without the older parts. The rejection is a
+	// false alarm. The specification limits the listed parts by time, so short segments can exceed
+	// that count.
 	SetAside bool `json:"setAside"`
 }
 

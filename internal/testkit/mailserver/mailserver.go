@@ -15,7 +15,8 @@ import (
 	"github.com/emersion/go-smtp"
 )
 
-// The only login that the server accepts. It requires one.
+// Username and Password are the only credentials that the server accepts. The server requires a
+// login.
 const (
 	Username = "radio"
 	Password = "open sesame 42"
@@ -84,7 +85,8 @@ func (s *session) Auth(mechanism string) (sasl.Server, error) {
 	}
 	return sasl.NewPlainServer(func(_, username, password string) error {
 		if s.loggedIn = username == Username && password == Password; !s.loggedIn {
-			// A careless server, whose reply must not reach a log.
+			// Imitate a careless server that echoes the password. Shoal must keep this reply out of
+			// its log.
 			return &smtp.SMTPError{Code: 535, Message: "wrong password " + password}
 		}
 		return nil

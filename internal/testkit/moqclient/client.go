@@ -28,7 +28,7 @@ type Client struct {
 	Request func([]byte)
 	// Close disconnects.
 	Close func()
-	// Pause stops the client from reading while it is locked.
+	// The client stops reading while Pause is locked.
 	Pause sync.RWMutex
 
 	mu      sync.Mutex

@@ -9,7 +9,7 @@
 // passes through the test process, so the switch handles about 100 Mbit/s and is not suitable for
 // measuring throughput.
 //
-// A Network has one goroutine that delivers packets. Each host has one that reads packets and one
-// that starts programs. Close stops them all. The package needs root and Linux. It does not change
-// the machine's own network, and hosts can reach only each other.
+// A Network has one goroutine that delivers packets. Each host has two more goroutines: one reads
+// packets, and the other starts programs. Close stops them all. The package needs root and Linux.
+// It does not change the machine's own network, and hosts can reach only each other.
 package testnet

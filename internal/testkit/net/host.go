@@ -46,7 +46,7 @@ func (h *Host) open() error {
 }
 
 // runThread creates the namespace and starts programs in it. It runs on a dedicated thread that
-// ends with the host, at which point the kernel kills those programs.
+// ends with the host. The kernel kills those programs when the thread ends.
 func (h *Host) runThread(opened chan<- error) {
 	defer close(h.threadDone)
 	err := unix.Unshare(unix.CLONE_NEWNET)

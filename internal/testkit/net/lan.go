@@ -44,8 +44,8 @@ func (l *LAN) Host(name string) *Host {
 	return l.attach(name, l.hosts)
 }
 
-// Replace removes a host and returns a new one with its addresses. Like a machine that has
-// restarted, the new host knows none of the old one's connections.
+// Replace removes a host and returns a new host with the same addresses. Like a machine that has
+// restarted, the new host knows none of the old host's connections.
 func (l *LAN) Replace(old *Host) *Host {
 	l.tb.Helper()
 	l.IP(l.bridge, "link delete "+portName(old))

@@ -66,7 +66,7 @@ func portsOffset(p []byte) (at int, ok bool) {
 	return 0, false
 }
 
-// translateOut translates an outbound packet and reports whether it could.
+// translateOut translates an outbound packet and reports whether the packet could be translated.
 func (n *nat) translateOut(p []byte, now time.Time) bool {
 	at, ok := portsOffset(p)
 	if !ok || [4]byte(p[12:16]) != n.inside {
@@ -108,8 +108,8 @@ func (n *nat) translateIn(p []byte, now time.Time) bool {
 	return true
 }
 
-// rewrite puts an address and a port into a packet whose transport header begins at header, and
-// corrects its checksums.
+// rewrite replaces an address and a port in packet p, and corrects the checksums. The integer
+// arguments are the offsets of the transport header, the address and the port.
 func rewrite(p []byte, header, addrOffset, portOffset int, to [4]byte, number uint16) {
 	sum := header + 6
 	if p[9] == tcp {

@@ -140,7 +140,7 @@ func (n *Network) Heal() {
 	n.each(func(_, _ *Host, d *direction) { d.cut = false })
 }
 
-// Traffic returns what one direction has carried so far.
+// Traffic returns the packet and byte counts of one direction so far.
 func (n *Network) Traffic(from, to *Host) Traffic {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Rule is what happens to packets of one direction between two hosts. The zero value passes
-// everything at once.
+// Rule sets the delay, loss and rate limit for one direction between two hosts. The zero value
+// passes everything at once.
 type Rule struct {
 	Delay     time.Duration
 	Jitter    time.Duration // maximum extra delay, uniformly distributed; reorders packets
@@ -16,7 +16,7 @@ type Rule struct {
 	Queue     time.Duration // maximum queueing delay before a packet is dropped; 0 for 200 ms
 }
 
-// Traffic is what one direction has carried.
+// Traffic counts the packets and bytes of one direction between two hosts.
 type Traffic struct {
 	Packets    int64 // sent, including lost ones
 	Bytes      int64 // sent, including IP headers
@@ -41,7 +41,8 @@ func newDirection(seed uint64, from, to int) *direction {
 	return &direction{random: rand.New(rand.NewPCG(seed, uint64(from)<<32|uint64(to)))}
 }
 
-// arrivalTimes returns the zero, one or two arrival times of a packet of size bytes sent at now.
+// arrivalTimes returns the zero, one or two arrival times of a packet, given its send time and its
+// size in bytes.
 func (d *direction) arrivalTimes(now time.Time, size int) (arrivals []time.Time) {
 	// Always draw four numbers, so that changing a rule does not shift the random sequence.
 	lost, duplicated := d.random.Float64() < d.rule.Loss, d.random.Float64() < d.rule.Duplicate

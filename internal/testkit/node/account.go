@@ -75,9 +75,9 @@ func (e *StatusError) Error() string { return fmt.Sprintf("status %d: %s", e.Sta
 // Files is a multipart form body with file contents by field name.
 type Files map[string][]byte
 
-// Call sends an API request. body is sent as a form (url.Values, Files), unchanged ([]byte) or as
-// JSON, and the JSON response is decoded into reply. Both may be nil. For a non-2xx response the
-// error wraps a *StatusError.
+// Call sends an API request. A body of type url.Values or Files is sent as a form, a []byte is sent
+// unchanged, and any other value is sent as JSON. The JSON response is decoded into reply. The body
+// and the reply may both be nil. For a non-2xx response the error wraps a *StatusError.
 func (a *Account) Call(ctx context.Context, method, path string, body, reply any) error {
 	status, text, err := a.roundTrip(ctx, method, path, body)
 	switch {

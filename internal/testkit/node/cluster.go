@@ -35,7 +35,8 @@ func (n *Node) ClusterStatus(ctx context.Context) (control.Status, error) {
 	return control.Dial(n.Data).Status(ctx, true)
 }
 
-// Joins makes the node join other's cluster through the CLI, and waits until it listens again.
+// Joins makes the node join the other node's cluster through the CLI, and waits until the node
+// listens again.
 func (n *Node) Joins(ctx context.Context, other *Node, role string) {
 	n.tb.Helper()
 	token, err := other.Shoal(ctx, "cluster", "token", "--role", role)
@@ -63,7 +64,7 @@ func (n *Node) awaitRestart(began time.Time) {
 	n.tb.Fatalf("the node did not restart\n%s", n.log)
 }
 
-// Await polls holds until it returns nil or ctx ends.
+// Await polls the check function until it returns nil or ctx ends.
 func Await(ctx context.Context, what string, check func() error) error {
 	var last error
 	for delay := 20 * time.Millisecond; ; delay = min(delay*3/2, 250*time.Millisecond) {

@@ -2,6 +2,6 @@
 // loopback ports. A node can have its own disk, which a test can fill or hang. Tests see only what
 // an operator could see: JSON replies, metrics, the log, memory use and CPU time.
 //
-// Each Node and each Disk is a process that ends with the test at the latest. A node that does not
-// exit cleanly fails the test.
+// Each Node and each Disk runs a process, which is stopped no later than the end of the test. A
+// node that does not exit cleanly fails the test.
 package node

@@ -87,8 +87,8 @@ func (n *Node) AwaitState(ctx context.Context, name string, want State) error {
 	return fmt.Errorf("live %s is %q, not %q: %w", name, seen, want, ctx.Err())
 }
 
-// Metric is the sum of all samples of a metric whose labels have the given values (name, value,
-// ...); 0 if there is none.
+// Metric returns the sum of a metric's samples, or 0 if there are none. The labels are pairs of a
+// name and a value, and only samples that match all pairs are counted.
 func (n *Node) Metric(ctx context.Context, name string, labels ...string) (float64, error) {
 	status, body, err := n.Get(ctx, n.URL("/metrics"))
 	if err != nil {
@@ -119,7 +119,7 @@ func (n *Node) Metric(ctx context.Context, name string, labels ...string) (float
 	return sum, nil
 }
 
-// Memory is the node's anonymous memory (RssAnon) in bytes.
+// Memory returns the node's anonymous memory (RssAnon) in bytes.
 func (n *Node) Memory() (int64, error) {
 	m, err := proc.ReadMemory(n.PID())
 	if err == nil && m.RSS == 0 {
@@ -134,7 +134,7 @@ func (n *Node) Goroutines(ctx context.Context) (int, error) {
 	return int(v), err
 }
 
-// CPU is the processor time that the node has taken so far.
+// CPU returns the CPU time that the node has used so far.
 func (n *Node) CPU() (time.Duration, error) { return proc.ReadCPU(n.PID()) }
 
 // Written returns how many bytes the node has written to storage.

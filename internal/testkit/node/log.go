@@ -56,7 +56,7 @@ func (n *Node) logWarnings() {
 	}
 }
 
-// AwaitLog waits for a log line that contains all of words, and returns it.
+// AwaitLog waits for a log line that contains all of the given words, and returns it.
 func (n *Node) AwaitLog(ctx context.Context, words ...string) (string, error) {
 	for {
 		text, grown := n.log.state()

@@ -181,9 +181,10 @@ func (n *Node) Signal(s os.Signal) {
 	}
 }
 
-// AllowDroppedRequests makes Stop accept a failure to finish HTTP requests in time. It is for
-// released binaries: there, a write that coincides with a change of leader can wait ten seconds for
-// its outcome, and a request that outlasts SIGTERM by five seconds makes the exit status 1.
+// AllowDroppedRequests makes Stop accept a failure to finish HTTP requests in time. Tests of
+// earlier releases need it. In those releases, a write that coincides with a change of leader can
+// wait ten seconds for its outcome. They exit with status 1 if a request is still running five
+// seconds after SIGTERM.
 func (n *Node) AllowDroppedRequests() { n.mayDropRequests = true }
 
 // Stop sends SIGTERM and checks that the node exits within stopTimeout, with status 0, and removes
@@ -219,7 +220,7 @@ func (n *Node) Kill() {
 	n.checkNoPanics()
 }
 
-// finish stops the node if the test has not.
+// finish stops the node if the test has not already stopped it.
 func (n *Node) finish() {
 	n.tb.Helper()
 	defer n.http.CloseIdleConnections()

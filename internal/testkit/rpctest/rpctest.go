@@ -1,4 +1,4 @@
-// Package rpctest plays a node of an earlier release, to check the bytes of node-to-node calls.
+// Package rpctest imitates a node of an earlier release, to check the bytes of node-to-node calls.
 package rpctest
 
 import (
@@ -24,8 +24,8 @@ func (*stream) SetDeadline(time.Time) error      { return nil }
 func (*stream) SetReadDeadline(time.Time) error  { return nil }
 func (*stream) SetWriteDeadline(time.Time) error { return nil }
 
-// Peer returns a function that opens one stream, on which reply arrives. The test fails unless
-// exactly request has been sent to service by its end.
+// Peer returns a function that opens a fake stream, which yields the given reply. When the test
+// ends, it fails unless exactly the given request was sent to the given service.
 func Peer(t testing.TB, service, request, reply string) func(ctx context.Context, node, service string) (net.Conn, error) {
 	s, called := &stream{in: strings.NewReader(reply)}, ""
 	t.Cleanup(func() {
@@ -39,7 +39,8 @@ func Peer(t testing.TB, service, request, reply string) func(ctx context.Context
 	}
 }
 
-// Ask sends request from node "old" to a handler, and fails the test unless it writes exactly reply.
+// Ask sends a request to a handler, as if from a node named "old". It fails the test unless the
+// handler writes exactly the given reply.
 func Ask(t testing.TB, handler func(node string, c net.Conn), request, reply string) {
 	t.Helper()
 	s := &stream{in: strings.NewReader(request)}

@@ -55,8 +55,9 @@ func Start(tb testing.TB) *Server {
 // URL returns the server's endpoint.
 func (s *Server) URL() string { return "http://" + s.address }
 
-// Proxy returns the URL of a proxy that passes each request to handle, with a handler that forwards
-// it to the server.
+// Proxy starts a proxy in front of the server and returns its URL. The proxy calls the given
+// function for each request. That function can answer the request itself, or forward it through the
+// handler that it receives.
 func (s *Server) Proxy(handle func(w http.ResponseWriter, r *http.Request, server http.Handler)) string {
 	forward := &httputil.ReverseProxy{
 		Rewrite:   func(r *httputil.ProxyRequest) { r.Out.URL.Scheme, r.Out.URL.Host = "http", s.address },

@@ -32,7 +32,8 @@ func actor(origin, path, name string) Object {
 	return Object{"name": name, "displayName": name, "host": host, "url": origin + path + name, "avatars": []any{}}
 }
 
-// Video returns a public video of alice on origin (scheme://host), changed by pairs of field and value.
+// Video returns a public video of the account alice on origin (scheme://host). The remaining
+// arguments are pairs of a field name and a value, which override the defaults.
 func Video(origin string, n int, name string, fields ...any) Object {
 	v := Object{
 		"uuid": UUID(n), "name": name, "url": origin + "/videos/watch/" + UUID(n), "privacy": Object{"id": 1, "label": "Public"},

@@ -1,5 +1,5 @@
-// Package segments gives the tests of other components the real segmenter, for when the layout of
-// its chunks matters.
+// Package segments exposes the real segmenter to the tests of other components. Those tests use it
+// when the layout of the chunks matters.
 package segments
 
 import (

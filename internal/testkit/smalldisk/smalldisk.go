@@ -1,6 +1,6 @@
 // Package smalldisk provides small file systems for testing full disks. The test continues in a
-// child process with its own mount namespace, so the file system disappears however the process
-// ends.
+// child process with its own mount namespace, so the file system disappears even if the process is
+// killed.
 package smalldisk
 
 import (
@@ -21,9 +21,9 @@ import (
 // childEnv names the test that a child process runs.
 const childEnv = "SHOAL_SMALL_DISK_TEST"
 
-// Run calls test in a child process, with a directory on which a file system of the given size is
-// mounted. It must be called from a top-level test, not a subtest. It calls testenv.Missing if
-// mounting is not permitted.
+// Run calls the test function in a child process, and passes it a directory with a file system of
+// the given size. It must be called from a top-level test, not a subtest. It calls testenv.Missing
+// if mounting is not permitted.
 func Run(t *testing.T, bytes int64, test func(t *testing.T, folder string)) {
 	t.Helper()
 	if os.Getenv(childEnv) == t.Name() {
@@ -43,8 +43,8 @@ func Run(t *testing.T, bytes int64, test func(t *testing.T, folder string)) {
 		c.SysProcAttr.UidMappings = []syscall.SysProcIDMap{{ContainerID: 0, HostID: os.Getuid(), Size: 1}}
 		c.SysProcAttr.GidMappings = []syscall.SysProcIDMap{{ContainerID: 0, HostID: os.Getgid(), Size: 1}}
 	}
-	// Pdeathsig fires when the starting thread exits. Keep that thread from parallel tests, whose
-	// sandboxes and network namespaces end the threads that they use.
+	// Pdeathsig fires when the starting thread exits. Lock that thread so that parallel tests
+	// cannot use it, because sandboxes and network namespaces end the threads that they use.
 	runtime.LockOSThread()
 	out, err := c.CombinedOutput()
 	runtime.UnlockOSThread()

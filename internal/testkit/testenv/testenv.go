@@ -1,4 +1,5 @@
-// Package testenv tells a test which suite it runs in and where its prerequisites are.
+// Package testenv describes the test environment: the selected suite and the location of
+// prerequisites.
 //
 // The environment variable TEST_SUITE selects the suite. When it is unset (make test), scenarios
 // are short, seeds are fixed and speed is not asserted. "soak" enables long runs and random
@@ -29,7 +30,7 @@ func SoakOnly(tb testing.TB) {
 	}
 }
 
-// Scale returns long in the soak suite and short otherwise.
+// Scale returns its second argument in the soak suite, and its first argument otherwise.
 func Scale[T any](short, long T) T {
 	if Soak() {
 		return long
@@ -37,8 +38,8 @@ func Scale[T any](short, long T) T {
 	return short
 }
 
-// Seed returns and logs the seed for a randomized test: TEST_SEED if it is set, a random seed in
-// the soak suite, and fixed otherwise.
+// Seed returns and logs the seed for a randomized test. It uses TEST_SEED if that is set. Otherwise
+// it uses a random seed in the soak suite, and the given fixed seed in the other suites.
 func Seed(tb testing.TB, fixed uint64) uint64 {
 	tb.Helper()
 	seed := Scale(fixed, rand.Uint64())

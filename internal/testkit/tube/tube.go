@@ -1,7 +1,7 @@
-// Package tube models a PeerTube 6.3 instance that follows the node under test (see PeerTube's
-// lib/activitypub and middlewares/activitypub.ts). Built on actorstest, it verifies signatures,
-// fetches announced objects and everything that they refer to, and records whatever PeerTube would
-// reject as a fault of the node.
+// Package tube simulates a PeerTube 6.3 instance for tests. The instance follows the node under
+// test, and is built on actorstest. It verifies signatures, and fetches announced objects together
+// with the objects that they reference. Anything that PeerTube would reject is recorded as a fault
+// of the node. See PeerTube's lib/activitypub and middlewares/activitypub.ts.
 //
 // Like PeerTube, it responds once the signature is verified and then processes activities one at a
 // time. Each activity has a goroutine, which ends with the test at the latest.
@@ -50,8 +50,8 @@ type Heard struct {
 	Video *activitypub.Video // the video that it concerns, as of that time, or nil
 }
 
-// CacheFile returns the CacheFile (a mirror announcement) for video that the activity creates or
-// undoes, or nil.
+// CacheFile returns the CacheFile (a mirror announcement) that the activity creates or undoes for
+// the given video. It returns nil if there is none.
 func (h Heard) CacheFile(video string) *activitypub.CacheFile {
 	object := h.Object.Object
 	if undone, ok := object.(*activitypub.Activity); ok {
@@ -79,7 +79,7 @@ type Tube struct {
 	last   chan struct{}                 // closed when all received activities are processed
 }
 
-// New starts an instance that trusts the certificates in the PEM file roots.
+// New starts an instance that trusts the certificates in the given PEM file.
 func New(tb testing.TB, roots string) *Tube {
 	tb.Helper()
 	text, err := os.ReadFile(roots)
@@ -317,8 +317,8 @@ func (t *Tube) verify(r *http.Request) (h Heard, _ error) {
 	return Heard{Activity: a, Inbox: r.URL.Path, At: time.Now()}, nil
 }
 
-// isForwarded reports whether PeerTube forwards a to its followers unchanged, as it does when a
-// CacheFile is created or undone.
+// isForwarded reports whether PeerTube forwards the activity to its followers unchanged. PeerTube
+// does that when a CacheFile is created or undone.
 func isForwarded(a *activitypub.Activity) bool {
 	if undone, ok := a.Object.Object.(*activitypub.Activity); ok {
 		a = undone

@@ -57,7 +57,8 @@ type Board struct {
 	booted   string
 }
 
-// NewBoard returns a board that is off, has version in slot A and trusts s.
+// NewBoard returns a board that is switched off. It has the given version in slot A, and trusts the
+// bundles that s signs.
 func (s *Signer) NewBoard(name, version string) *Board {
 	s.tb.Helper()
 	root, err := os.MkdirTemp("", "board") // TempDir can be too long for a socket
@@ -149,7 +150,7 @@ func (b *Board) Install(bundle []byte) {
 	b.AwaitState(update.Installed)
 }
 
-// Await returns the helper's first status that satisfies done.
+// Await returns the helper's first status for which the given function returns true.
 func (b *Board) Await(what string, done func(update.Status) bool) update.Status {
 	b.tb.Helper()
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(5 * time.Millisecond) {

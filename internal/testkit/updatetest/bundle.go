@@ -46,7 +46,8 @@ func NewSigner(tb testing.TB) *Signer {
 	return s
 }
 
-// Bundle returns a verity bundle whose root image is size incompressible bytes.
+// Bundle returns a verity bundle whose root image is incompressible and has the given size in
+// bytes.
 func (s *Signer) Bundle(board, version string, size int) []byte {
 	s.tb.Helper()
 	content, file := s.tb.TempDir(), filepath.Join(s.tb.TempDir(), "test.raucb")

@@ -6,8 +6,9 @@ import (
 	"strings"
 )
 
-// licenceHeaders names, for modules without a licence file, the source file whose first comment is
-// the licence of all the code that Shoal links from them.
+// licenceHeaders covers the modules that have no licence file. It maps each module to a source file
+// that starts with a licence comment. That licence applies to all the code that Shoal links from
+// the module.
 var licenceHeaders = map[string]string{
 	"github.com/benburkert/openpgp": "aes/keywrap/keywrap.go", // BSD-2-Clause; gosrt imports only this package
 }

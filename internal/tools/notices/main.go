@@ -125,7 +125,7 @@ func modules(root string) ([]licensedModule, error) {
 	return mods, nil
 }
 
-// licences reads the licence files of folders, each text once.
+// licences reads the licence files in the given directories, and omits duplicate texts.
 func licences(dirs []string) (texts []string, err error) {
 	for _, dir := range dirs {
 		entries, err := os.ReadDir(dir)

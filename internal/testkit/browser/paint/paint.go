@@ -1,7 +1,7 @@
-// Package paint measures how old a frame is when a page displays it. It generates clips whose
-// frames show their number as black and white blocks, and reads the number from a playing video
-// element in the callback that announces the frame. The result depends only on what is on screen,
-// not on the stream's timestamps.
+// Package paint measures how old a frame is when a page displays it. It generates clips in which
+// each frame shows its number as black and white blocks. A script reads the number back from the
+// playing video element, using requestVideoFrameCallback. The result depends only on what is on
+// screen, not on the stream's timestamps.
 package paint
 
 import (
@@ -35,8 +35,8 @@ const checkBits = 4
 // withChecksum appends a checksum to a frame number, so that misread frames can be discarded.
 func withChecksum(n int) int { return n<<checkBits | (n^n>>4^n>>8)&(1<<checkBits-1) }
 
-// Clip uses ffmpeg to create a clip with H.264 video, without B-frames, and AAC audio. options are
-// extra ffmpeg output options.
+// Clip uses ffmpeg to create a clip with H.264 video, without B-frames, and AAC audio. Any further
+// arguments are passed to ffmpeg as output options.
 func Clip(tb testing.TB, length time.Duration, rate, keyframeDistance int, options ...string) *encoder.Clip {
 	tb.Helper()
 	frames := int(length.Seconds() * float64(rate))
@@ -192,7 +192,7 @@ func (s Seen) LatencyOverTime(sent map[int]time.Time, interval time.Duration) it
 	}
 }
 
-// Percentile returns the pth percentile of sorted, or 0 if it is empty.
+// Percentile returns the pth percentile of a sorted slice, or 0 if it is empty.
 func Percentile(sorted []time.Duration, p float64) time.Duration {
 	if len(sorted) == 0 {
 		return 0
