@@ -58,7 +58,8 @@ func (s *Service) recordDomain(ctx context.Context, onTrial bool) error {
 	return s.follows.Settle(ctx, s.addrs.Host())
 }
 
-// ConfirmDomain records a domain that was on trial. If that fails, the next start does it.
+// ConfirmDomain records the instance's domain once it is no longer provisional (see
+// Options.OnTrial). If that fails, the domain is recorded at the next start.
 func (s *Service) ConfirmDomain(ctx context.Context) {
 	if !s.enabled() || !s.o.OnTrial || s.Suspended() {
 		return
@@ -150,8 +151,8 @@ func (o outbox) Post(ctx context.Context, inbox, actor string, body []byte) erro
 	return o.s.delivery.Post(ctx, inbox, actor, body)
 }
 
-// urgentOutbox is an outbox for follows and their answers. A user is waiting for those, so it also
-// ends the backoff of a failing host.
+// urgentOutbox is an outbox for follows and their answers. A user is waiting for those activities,
+// so posting one also ends the backoff of a failing host.
 type urgentOutbox struct{ outbox }
 
 func (o urgentOutbox) Post(ctx context.Context, inbox, actor string, body []byte) error {
@@ -162,7 +163,8 @@ func (o urgentOutbox) Post(ctx context.Context, inbox, actor string, body []byte
 	return err
 }
 
-// activityHandler processes authenticated activities, each of which shows that its sender is up.
+// activityHandler processes authenticated incoming activities. It also tells delivery that the
+// sender is reachable.
 type activityHandler struct{ s *Service }
 
 func (h activityHandler) Take(ctx context.Context, sender string, a *activitypub.Activity) error {

@@ -8,8 +8,8 @@ import (
 	"shoal/internal/storage/replica"
 )
 
-// Downloads computes the download sizes of replays. It reads their indexes, locally or
-// on the node that would serve them.
+// Downloads computes the download sizes of replays. It reads each replay's index, either locally or
+// from the node that would serve the replay.
 type Downloads struct{ Movies *replica.Movies }
 
 // Size implements rest.Downloads.

@@ -16,7 +16,7 @@ import (
 type followStore = follows.Follows
 
 // followSources combines the instance's follows with users' subscriptions to remote channels.
-// Content from either is imported.
+// Content from both sources is imported.
 type followSources struct {
 	*followStore
 	subscriptions *subscriptions.Subscriptions

@@ -50,7 +50,8 @@ func (s *Service) ConfigureAPI(o *rest.Options) {
 }
 
 // Mount registers the feeds and, if federation is active, the ActivityPub and mirror routes. It
-// returns pages wrapped so that a request for ActivityPub at a page's URL gets the object.
+// returns a wrapper around the pages handler. The wrapper serves the ActivityPub object when a
+// client requests that format at a page's URL.
 func (s *Service) Mount(mux Mux, api *rest.API, pages http.Handler) http.Handler {
 	mux.Handle(feeds.Pattern, feeds.New(feeds.Options{
 		Facts: s.o.Catalog, Subscriptions: s.subscriptions, Faces: s.o.Faces.All,

@@ -1,10 +1,10 @@
-// Package federation assembles and runs the packages below it, which make an instance a
-// PeerTube-compatible member of the fediverse.
+// Package federation makes an instance a PeerTube-compatible member of the fediverse. It assembles
+// and runs the components in its subpackages.
 //
-// Exported names in those packages are released API and keep some older terms. Facts is the catalog
-// or the replicated state. At is the instance's URL scheme (activitypub.Addresses). Faces are
-// avatars and banners, and Remarks are comments and ratings. A Letter is an activity queued for one
-// inbox, and a Teller builds the activities that announce a change. Elsewhere means on a remote
+// Exported names in the subpackages are released API and keep some older terms. Facts is the
+// catalog or the replicated state. At is the instance's URL scheme (activitypub.Addresses). Faces
+// are avatars and banners, and Remarks are comments and ratings. A Letter is an activity queued for
+// one inbox, and a Teller builds the activities that announce a change. Elsewhere means on a remote
 // instance.
 package federation
 
@@ -70,8 +70,8 @@ type Options struct {
 	// BaseURL is the instance's public https URL. If it is empty, the Service contacts no remote
 	// instance and provides only local comments, subscriptions, playlists and moderation.
 	BaseURL string
-	// OnTrial means that BaseURL may still be undone. Other nodes adopt the recorded domain, so a new
-	// one is then recorded only by ConfirmDomain.
+	// OnTrial means that BaseURL is provisional and may still be reverted. Other nodes adopt the
+	// recorded domain, so a provisional domain is not recorded until ConfirmDomain is called.
 	OnTrial bool
 	Version string
 	Roots   *x509.CertPool // nil for the system's roots
@@ -86,7 +86,8 @@ type Options struct {
 	EarliestTime func() time.Time
 	// Busy reports whether the node is serving live streams, in which case deliveries slow down.
 	Busy func() bool
-	// ListedSegments returns how many segments a running stream lists, and whether that is known.
+	// ListedSegments returns the number of segments in a running stream's playlist, and whether
+	// that number is known.
 	ListedSegments func(ctx context.Context, video string) (int, bool)
 	// Viewers counts a stream's current viewers on all nodes and remote instances.
 	Viewers func(video string) int
@@ -125,8 +126,9 @@ type Service struct {
 	playlists     *playlists.Playlists
 	follows       *follows.Follows
 
-	// suspendedReason explains why federation is suspended, or is "". That happens when followers
-	// know the instance by another domain, until an admin restores it or removes all follows.
+	// suspendedReason explains why federation is suspended, or is "". Federation is suspended when
+	// followers know the instance by another domain. It resumes when an admin restores that domain
+	// or removes all follows.
 	suspendedReason string
 
 	// The remaining fields are zero if federation is disabled.

@@ -51,10 +51,11 @@ type Activity struct {
 	Published Time `json:"published,omitzero"` // Mastodon
 
 	// Creator is the creator of the linked-data signature, or "" if there is none. Do not trust it
-	// unless the signature was verified, which the inbox does for activities that may be forwarded.
+	// unless the signature was verified. The inbox verifies the signature of activities that may be
+	// forwarded.
 	Creator string `json:"-"`
-	// Text is the activity as received, for forwarding. It is empty unless it came through the
-	// inbox.
+	// Text is the activity's raw JSON as received, for forwarding. It is empty unless it came
+	// through the inbox.
 	Text []byte `json:"-"`
 
 	invalidAudience bool // to or cc had an entry without an ID
@@ -102,7 +103,7 @@ func (t Target) MarshalJSON() ([]byte, error) {
 // URL returns a Target that refers to id.
 func URL(id string) Target { return Target{IDs: []string{id}} }
 
-// Whole returns a Target that embeds o.
+// Whole returns a Target that embeds the object o instead of referring to it by URL.
 func Whole(o Object) Target { return Target{IDs: []string{o.ObjectID()}, Object: o} }
 
 // Counter is the number of viewers or views reported by a View.
@@ -135,16 +136,16 @@ func (a *Activity) ViewForm() ViewForm {
 	return ViewCounter
 }
 
-// Together sets the weight of a View to n of the sender's views or viewers, and returns a.
-// PeerTube, and the instances it forwards the View to, count it as one: they read a Counter only if
-// its type is WatchAction.
+// Together sets the weight of a View and returns the activity. The View then represents n views or
+// viewers instead of one. PeerTube instances, including those that receive it by forwarding, still
+// count it as one, because they read a Counter only if its type is WatchAction.
 func (a *Activity) Together(n int64) *Activity {
 	a.Result = &Counter{Type: typeCounter, InteractionType: interactionView, Count: n}
 	return a
 }
 
-// Stands returns the weight of a View other than a ViewCounter: the number of views or viewers that
-// it represents (see Together).
+// Stands returns the weight of a View, which is the number of views or viewers that it represents
+// (see Together). It does not apply to the ViewCounter form.
 func (a *Activity) Stands() int64 {
 	if a.Result == nil || a.Result.InteractionType != interactionView {
 		return 1

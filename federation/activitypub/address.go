@@ -136,8 +136,8 @@ func (a Addresses) AcceptID(id string) string { return a.base + "/accepts/follow
 // RejectID returns the ID of the Reject for the follow with the given local ID.
 func (a Addresses) RejectID(id string) string { return a.base + "/rejects/follows/" + id }
 
-// LikeID returns the ID of an account's Like. Ratings are not served, so the ID is a fragment:
-// PeerTube fetches other IDs weekly and deletes the ratings that it cannot find
+// LikeID returns the ID of an account's Like. Ratings are not served, so the ID is a URL fragment.
+// PeerTube refetches IDs without a fragment every week, and deletes the ratings that it cannot find
 // (activitypub-cleaner.ts).
 func LikeID(account, id string) string { return account + "#likes/" + id }
 

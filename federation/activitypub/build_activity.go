@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// Follow builds actor's request to follow object. id is the follow's local ID.
+// Follow builds a follow request. The actor argument is the follower, object is the actor to
+// follow, and id is the follow's local ID.
 func (b Builder) Follow(actor, object, id string) *Activity {
 	return &Activity{Context: contextPlain, Type: TypeFollow, ID: FollowID(actor, id), Actor: actor, Object: URL(object)}
 }
@@ -28,7 +29,8 @@ func (b Builder) answerFollow(kind, id string, follow *Activity) *Activity {
 	return &Activity{Context: contextPlain, Type: kind, ID: id, Actor: follow.Object.ID(), Object: Whole(embedded)}
 }
 
-// Undo builds the reversal of a local activity. It embeds undone and has the same audience.
+// Undo builds the reversal of a local activity. It embeds the original activity and has the same
+// audience.
 func (b Builder) Undo(undone *Activity) *Activity {
 	embedded := *undone
 	embedded.Context = nil
@@ -38,7 +40,8 @@ func (b Builder) Undo(undone *Activity) *Activity {
 }
 
 // Announce builds the share of a local video by the instance or a channel. id is the actor's local
-// ID, which keeps the share's ID stable. followers are additional collections to address.
+// ID, which keeps the share's ID stable. The followers argument lists additional collections to
+// address.
 func (b Builder) Announce(actor, videoUUID, id string, followers ...string) *Activity {
 	return &Activity{
 		Context: contextPlain, To: append([]string{Public}, followers...), Cc: []string{}, Type: TypeAnnounce,
@@ -62,7 +65,8 @@ func (b Builder) Update(actor string, o Object, at time.Time) (*Activity, error)
 	return b.wrap(TypeUpdate, UpdateID(o.ObjectID(), At(at)), actor, o)
 }
 
-// wrap wraps o in an activity, which takes over the object's @context and copies its audience.
+// wrap wraps o in an activity. It moves the object's @context to the activity and copies the
+// object's audience.
 func (b Builder) wrap(kind, id, actor string, o Object) (*Activity, error) {
 	a := &Activity{Type: kind, ID: id, Actor: actor}
 	hoist := func(context *json.RawMessage, to, cc []string) {
@@ -126,8 +130,8 @@ func (b Builder) rating(kind, id, account, video, owner string) *Activity {
 }
 
 // ViewCount builds a View that adds one view. id is the video's local ID, and viewer is a string
-// that makes the activity's ID unique. to is the owner of a remote video, or Public and the
-// followers for a local one.
+// that makes the activity's ID unique. For a remote video, the recipient is the video's owner. For
+// a local video, the recipients are Public and the followers.
 func (b Builder) ViewCount(video, id, viewer string, to ...string) *Activity {
 	return &Activity{
 		Context: contextView, To: append([]string{}, to...), Cc: []string{}, ID: ViewID(b.At.Instance(), id, viewer), Type: TypeView,
@@ -144,16 +148,16 @@ func (b Builder) ViewViewer(video, id, viewer string, until time.Time, to ...str
 }
 
 // ViewCounter builds a View that reports a local stream's viewer count, which may be 0. The count
-// replaces the previous one and expires at until.
+// replaces the previous one and expires at the given time.
 func (b Builder) ViewCounter(video, id, viewer string, count int64, until time.Time, to ...string) *Activity {
 	a := b.ViewViewer(video, id, viewer, until, to...)
 	a.Result = &Counter{Type: typeCounter, InteractionType: interactionWatch, Count: count}
 	return a
 }
 
-// Report builds a local account's Flag of object. owner is the reported account, and categories are
-// PeerTube's predefined reasons, such as spamOrMisleading. from and until are optional offsets in
-// seconds.
+// Report builds a local account's Flag, which reports an object to its instance's moderators. The
+// owner is the reported account, and the categories are PeerTube's predefined reasons, such as
+// spamOrMisleading. startSeconds and endSeconds optionally mark the reported part of a video.
 func (b Builder) Report(id, account, object, owner, content string, categories []string, from, until *int64) *Activity {
 	a := &Activity{
 		Context: contextFlag, To: []string{owner}, Cc: []string{}, ID: b.At.ReportID(id), Actor: account, Type: TypeFlag,

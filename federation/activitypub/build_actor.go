@@ -31,7 +31,7 @@ func (b Builder) actor(kind, id string, f ActorFacts) *Actor {
 	}
 }
 
-// withImageType returns a copy of in with Type set.
+// withImageType returns a copy of the images with Type set.
 func withImageType(in []Image) []Image {
 	out := make([]Image, 0, len(in))
 	for _, p := range in {
@@ -41,7 +41,8 @@ func withImageType(in []Image) []Image {
 	return out
 }
 
-// Collection builds a collection of total items. If hasPages is set, it links to "?page=1".
+// Collection builds a collection with the given total number of items. If hasPages is set, it links
+// to "?page=1".
 func (b Builder) Collection(id string, total int64, hasPages bool) *Collection {
 	c := &Collection{Context: contextPlain, ID: id, Type: TypeCollection, TotalItems: &total}
 	if hasPages {
@@ -50,8 +51,9 @@ func (b Builder) Collection(id string, total int64, hasPages bool) *Collection {
 	return c
 }
 
-// Page builds a page of a collection. number starts at 1, and more says whether another page
-// follows. Activities in items lose their @context, so they must need no terms beyond the page's.
+// Page builds a page of a collection. The page number starts at 1, and hasNext reports whether
+// another page follows. Embedded activities lose their @context, so they must use only terms that
+// the page's context defines.
 func (b Builder) Page(collection string, number int, total int64, items []Item, more bool) *Collection {
 	c := &Collection{
 		Context: contextPlain, ID: pageURL(collection, number), Type: TypePage, PartOf: collection, TotalItems: &total,

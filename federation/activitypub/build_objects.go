@@ -50,8 +50,8 @@ func (b Builder) LivePost(channel, videoUUID, id, line, page string, at time.Tim
 }
 
 // CacheFile builds the offer of a mirror. id is from Addresses.Redundancy, optionally with a
-// suffix. video is the mirrored video's ID and folder the base URL of its files, without a trailing
-// slash. A zero expires means no expiry.
+// suffix. The video argument is the mirrored video's ID. The folder is the base URL of its files,
+// without a trailing slash. A zero expiry time means that the offer does not expire.
 func (b Builder) CacheFile(id, video, folder string, expires time.Time) *CacheFile {
 	c := &CacheFile{
 		Context: contextCache, Type: TypeCacheFile, ID: id, Object: video,

@@ -50,7 +50,7 @@ func (b Builder) Video(f VideoFacts) (*Video, error) {
 	if page == "" {
 		page = id
 	}
-	v.URL = []Link{{Type: TypeLink, MediaType: MediaHTML, Href: page}} // first, for Mastodon
+	v.URL = []Link{{Type: TypeLink, MediaType: MediaHTML, Href: page}} // Mastodon needs the page link to come first
 	if playable != nil {
 		hls, err := playable.link(f.UUID)
 		if err != nil {
@@ -91,7 +91,8 @@ func (l *LiveFacts) state() int {
 	return StateWaiting
 }
 
-// link builds the HLS entry of url. Tag is never nil, or PeerTube would drop the entry.
+// link builds the HLS entry of a video's "url" property. Its Tag field is never nil, because
+// PeerTube would drop the entry.
 func (h *HLSFacts) link(uuid string) (Link, error) {
 	l := Link{Type: TypeLink, MediaType: MediaHLS, Href: h.Playlist, Tag: []Link{}}
 	for _, hash := range h.Infohashes {
@@ -112,7 +113,8 @@ func (h *HLSFacts) link(uuid string) (Link, error) {
 	return l, nil
 }
 
-// audience returns the to and cc lists. For an unlisted object both are empty but not nil.
+// audience returns an object's "to" and "cc" lists. For an unlisted object both are empty but not
+// nil.
 func audience(unlisted bool, cc ...string) (to, ccList []string) {
 	if unlisted {
 		return []string{}, []string{}

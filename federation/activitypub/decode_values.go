@@ -83,8 +83,8 @@ func (n jsonObject) tags(key string) []Tag {
 	return out
 }
 
-// identifier reads a category, licence or language. One without an identifier is returned with an
-// empty ID, which Rules rejects.
+// identifier reads a category, licence or language. An entry without an identifier is returned with
+// an empty ID, which Rules rejects.
 func (n jsonObject) identifier(key string) *Identifier {
 	if n[key] == nil {
 		return nil

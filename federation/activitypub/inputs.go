@@ -44,14 +44,14 @@ type VideoFacts struct {
 	Downloads   bool
 
 	Published  time.Time // for a stream, its start time
-	Originally time.Time // zero if not known
+	Originally time.Time // original publication date; zero if unknown
 	Updated    time.Time
-	Seconds    int64 // 0 for a stream
+	Seconds    int64 // duration; 0 for a live stream
 	Views      int64
 
 	Page       string     // watch page URL; "" for the video's ID
 	Embed      string     // embedded player URL, or ""
-	Pictures   []Image    // JPEG, ideally 280x157 and 850x480; MediaType and Type are filled in
+	Pictures   []Image    // thumbnails: JPEG, ideally 280x157 and 850x480; MediaType and Type are filled in
 	Storyboard *TileSheet // nil if there is none
 	Captions   []Subtitle
 	Aspect     float64 // width divided by height; 0 if unknown
@@ -80,7 +80,7 @@ type HLSFacts struct {
 }
 
 // FileFacts describes one resolution of a recording. Remote instances list only the qualities that
-// have one.
+// have a file.
 type FileFacts struct {
 	// The last path segment must contain the video's UUID, because PeerTube requires file names to
 	// be unique across all videos.

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// MaxDepth limits a document's nesting. PeerTube's deepest, a Create of a Video with files, has
-	// 8 levels.
+	// MaxDepth limits a document's nesting. PeerTube's deepest document, a Create of a Video with
+	// files, has 8 levels.
 	MaxDepth = 32
 	// MaxValues limits the values in a document, counted as commas and opening brackets. The Update
 	// of a Video with ten resolutions, captions and tags has 800, and a page of 100 items about
@@ -80,9 +80,10 @@ func checkLimits(text []byte) error {
 }
 
 // first returns a value, or the first non-null element if it is an array. In JSON-LD, and thus for
-// a linked-data signature, a value equals an array of it (with or without nulls and duplicates),
-// and a typed number or boolean equals its string form. An instance that forwards a document can
-// choose any of these forms, so all must be accepted.
+// a linked-data signature, a single value is equivalent to an array that contains it, even if the
+// array also has nulls and duplicates. Likewise, a typed number or boolean is equivalent to its
+// string form. An instance that forwards a document can choose any of these forms, so all must be
+// accepted.
 func (n jsonObject) first(key string) any {
 	list, ok := n[key].([]any)
 	if !ok {
@@ -135,7 +136,8 @@ func (n jsonObject) numberText(key string) string {
 	return ""
 }
 
-// integer returns an integer written as an integer, a whole float or a string, or else nil.
+// integer returns an integer value, or nil if there is none. The value may be encoded as an
+// integer, a whole float or a string.
 func (n jsonObject) integer(key string) *int64 {
 	s := n.numberText(key)
 	if i, err := strconv.ParseInt(s, 10, 64); err == nil {

@@ -68,8 +68,9 @@ func (a *Actor) ObjectType() string { return a.Type }
 // ObjectID implements Object.
 func (a *Actor) ObjectID() string { return a.ID }
 
-// SharedInbox returns the actor's shared inbox, or else its own inbox. A shared inbox on another
-// host is ignored, so that an actor cannot direct deliveries at a third party.
+// SharedInbox returns the actor's shared inbox. If the actor has none, it returns the actor's own
+// inbox. A shared inbox on another host is ignored, so that an actor cannot direct deliveries at a
+// third party.
 func (a *Actor) SharedInbox() string {
 	if a.Endpoints != nil && SameHost(a.ID, a.Endpoints.SharedInbox) {
 		return a.Endpoints.SharedInbox

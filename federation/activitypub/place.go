@@ -31,10 +31,11 @@ type Place struct {
 	Below []string
 }
 
-// maxBelow limits the length of Below. The longest in use is {"comments", id, "updates", time}.
+// maxBelow limits the number of segments in Place.Below. The longest path in use is {"comments",
+// id, "updates", time}.
 const maxBelow = 6
 
-// At returns Below[i], or "" if Below is too short.
+// At returns the path segment p.Below[i], or "" if there is no such segment.
 func (p Place) At(i int) string {
 	if i < len(p.Below) {
 		return p.Below[i]

@@ -86,7 +86,7 @@ func (r Rules) validHost(s string) bool {
 // validOptionalURL is like validURL but also accepts "".
 func (r Rules) validOptionalURL(s string) bool { return s == "" || r.validURL(s) }
 
-// charCount counts as PeerTube's validators do (validator.js, isLength): an emoji is one
+// charCount counts characters as PeerTube's validators do (validator.js, isLength): an emoji is one
 // character, even with a variation selector.
 func charCount(s string) int {
 	n := 0

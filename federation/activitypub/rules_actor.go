@@ -14,9 +14,9 @@ const (
 // usernamePattern matches a valid preferredUsername.
 var usernamePattern = regexp.MustCompile(`^[A-Za-z0-9\-_.:]+$`)
 
-// Actor validates an actor fetched from the URL requested, which is "" for a local actor. It also
-// normalizes a: a summary is dropped if too short and truncated if too long, and the name defaults
-// to the username.
+// Actor validates an actor. requestedURL is the URL from which it was fetched, or "" for a local
+// actor. Actor also normalizes the document. The summary is dropped if too short and truncated if
+// too long, and the name defaults to the username.
 func (r Rules) Actor(a *Actor, requested string) error {
 	var v validation
 	switch a.Type {

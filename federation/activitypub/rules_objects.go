@@ -57,8 +57,8 @@ func (r Rules) WatchAction(o *WatchAction) error {
 	return v.err(o)
 }
 
-// Playlist validates and normalizes a playlist. Unless host is "", it is a URL on the host that the
-// playlist must belong to.
+// Playlist validates and normalizes a playlist. If sourceURL is not empty, the playlist must be on
+// the same host as that URL.
 func (r Rules) Playlist(o *Playlist, host string) error {
 	var v validation
 	v.require(o.Type == TypePlaylist, "type")

@@ -13,9 +13,9 @@ const (
 	lastState    = 11 // the highest of PeerTube's video states
 )
 
-// Video validates a video. Unless host is "", it is a URL on the host that the video must belong
-// to: the URL that was fetched, or the sending actor. Video also normalizes o by dropping unusable
-// links and tags, filling in defaults and truncating text.
+// Video validates a video. If sourceURL is not empty, the video must be on the same host as that
+// URL. Callers pass the URL that was fetched, or the ID of the sending actor. Video also normalizes
+// o by dropping unusable links and tags, filling in defaults and truncating text.
 func (r Rules) Video(o *Video, host string) error {
 	var v validation
 	v.require(o.Type == TypeVideo, "type")
@@ -84,7 +84,8 @@ func (r Rules) normalize(o *Video) {
 	}
 }
 
-// validLink reports whether an entry of url is usable. PeerTube silently drops the others.
+// validLink reports whether an entry of a video's "url" property is usable. PeerTube silently drops
+// the others.
 func (r Rules) validLink(l Link) bool {
 	if l.Type != TypeLink {
 		return false

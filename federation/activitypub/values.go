@@ -70,7 +70,7 @@ type Image struct {
 	Height    int    `json:"height,omitempty"`
 }
 
-// Link is one entry of a Video's url, or one tag of its HLS entry.
+// Link is one entry of a Video's "url" property, or one tag of the video's HLS entry.
 type Link struct {
 	Type       string     `json:"type,omitempty"` // Link, or Infohash in a tag
 	Name       string     `json:"name,omitempty"`
@@ -86,7 +86,7 @@ type Link struct {
 }
 
 // MarshalJSON implements json.Marshaler. A file link always has a height: PeerTube recognizes
-// audio-only files by height 0 and cannot store a video whose file has none
+// audio-only files by height 0 and cannot store a video whose file has no height
 // (object-to-model-attributes.ts).
 func (l Link) MarshalJSON() ([]byte, error) {
 	type plain Link
@@ -115,7 +115,7 @@ type Property struct {
 	Value string `json:"value"`
 }
 
-// Tag is an entry of tag, such as a Hashtag or a Mention.
+// Tag is an entry of an object's "tag" property, such as a Hashtag or a Mention.
 type Tag struct {
 	Type string `json:"type"`
 	Name string `json:"name,omitempty"`

@@ -134,7 +134,8 @@ func (v *Video) Page() string {
 // IsPublic reports whether To contains Public. PeerTube sends unlisted videos with empty to and cc.
 func (v *Video) IsPublic() bool { return containsPublic(v.To) }
 
-// containsPublic reports whether to contains Public in any of the forms of ActivityPub section 5.6.
+// containsPublic reports whether a list of recipients contains Public in any of the forms of
+// ActivityPub section 5.6.
 func containsPublic(to []string) bool {
 	for _, id := range to {
 		if id == Public || id == "as:Public" || id == "Public" {

@@ -63,8 +63,8 @@ func New(o Options) *Actors {
 	return &Actors{o: o, actors: newCache[actor](o.Now), byHandle: newCache[string](o.Now)}
 }
 
-// Get returns the actor with the given ID. refresh forces a refetch, at most once a minute. The
-// result is shared and must not be modified.
+// Get returns the actor with the given ID. Setting refresh forces a refetch, at most once a minute.
+// The result is shared and must not be modified.
 func (a *Actors) Get(ctx context.Context, id string, refresh bool) (*activitypub.Actor, error) {
 	cached, err := a.get(ctx, id, refresh)
 	return cached.Actor, err
@@ -81,8 +81,8 @@ func (a *Actors) get(ctx context.Context, id string, refresh bool) (actor, error
 	})
 }
 
-// maxActorSize limits the size of an actor document. PeerTube's are 3 kB, and Mastodon's up to 10
-// kB.
+// maxActorSize limits the size of an actor document. PeerTube's documents are 3 kB, and Mastodon's
+// are up to 10 kB.
 const maxActorSize = 64 << 10
 
 // fetch fetches and validates an actor. It also returns the document's size in bytes.
@@ -127,7 +127,7 @@ func keyError(err error) error {
 	return fmt.Errorf("%w: %w", httpsig.ErrKey, err)
 }
 
-// Near reports whether Key would answer from the cache, without a fetch.
+// Near reports whether a key lookup is cached, so that Key would return without a fetch.
 func (a *Actors) Near(name string, refresh bool) bool {
 	if strings.HasPrefix(name, "acct:") {
 		id, ok := a.byHandle.getCached(name, refresh)
@@ -158,8 +158,8 @@ func (a *Actors) Known(name string) (owner string, key *rsa.PublicKey, ok bool) 
 // Changed invalidates a cached actor, so that it is refetched when it is next needed.
 func (a *Actors) Changed(id string) { a.actors.invalidate(id) }
 
-// Told caches an actor document sent by that actor. The caller must have validated it with Rules.
-// Told returns ErrRefused if the public key is invalid.
+// Told stores an actor document in the cache, after the actor has sent it in an Update. The caller
+// must have validated it with Rules. Told returns ErrRefused if the public key is invalid.
 func (a *Actors) Told(doc *activitypub.Actor) error {
 	key, err := httpsig.ParsePublicKey(doc.PublicKey.PEM)
 	if err != nil {

@@ -33,8 +33,8 @@ type cache[V any] struct {
 
 	mu       sync.Mutex
 	recent   *simplelru.LRU[string, *entry[V]] // entries with a value
-	failed   *simplelru.LRU[string, *entry[V]] // entries without one
-	bytes    int                               // total size of recent
+	failed   *simplelru.LRU[string, *entry[V]] // entries without a value
+	bytes    int                               // total size of the entries in the recent LRU
 	inFlight map[string]chan struct{}          // fetches in progress; closed when done
 }
 
@@ -58,8 +58,8 @@ func newCache[V any](now func() time.Time) *cache[V] {
 	return m
 }
 
-// get returns the cached value for name, or calls fetchFunc, which returns a value and its size in
-// bytes. refresh requests a refetch even if a value is cached.
+// get returns the cached value for name. On a cache miss it calls fetchFunc, which returns a value
+// and its size in bytes. Setting refresh requests a refetch even if a value is cached.
 func (c *cache[V]) get(ctx context.Context, name string, refresh bool, fetchFunc func(context.Context) (V, int, error)) (V, error) {
 	for {
 		c.mu.Lock()
@@ -166,7 +166,7 @@ func (c *cache[V]) store(name string, value V, bytes int, err error) {
 	}
 }
 
-// lruFor returns the LRU that e belongs in.
+// lruFor returns the LRU that should hold e.
 func (c *cache[V]) lruFor(e *entry[V]) *simplelru.LRU[string, *entry[V]] {
 	if e.hasValue {
 		return c.recent

@@ -14,7 +14,7 @@ import (
 // maxJRDSize limits the size of WebFinger and NodeInfo discovery responses.
 const maxJRDSize = 64 << 10
 
-// Finger finds an actor by its handle, "name@host", by WebFinger (RFC 7033).
+// Finger looks up an actor with WebFinger (RFC 7033). The handle has the form "name@host".
 func (a *Actors) Finger(ctx context.Context, handle string) (*activitypub.Actor, error) {
 	name, host, ok := activitypub.ParseHandle(handle)
 	if !ok {
@@ -52,9 +52,9 @@ func (a *Actors) queryWebFinger(ctx context.Context, account string) (string, er
 	return id, nil
 }
 
-// Instance returns a host's instance actor: the one that its NodeInfo links to, or else the account
-// "peertube". It returns ErrNoInstance if the host has neither. Discovery is not cached, because
-// the admin who asks may have just fixed the remote host.
+// Instance returns a host's instance actor. It follows the link in the host's NodeInfo, and falls
+// back to the account "peertube". It returns ErrNoInstance if the host has neither. Discovery is
+// not cached, because the admin who asks may have just fixed the remote host.
 func (a *Actors) Instance(ctx context.Context, host string) (*activitypub.Actor, error) {
 	host = strings.ToLower(host)
 	id, err := a.nodeInfoActorID(ctx, host)
@@ -77,7 +77,7 @@ func (a *Actors) Instance(ctx context.Context, host string) (*activitypub.Actor,
 	return found, nil
 }
 
-// nodeInfoActorID returns the ID of the actor that a host's NodeInfo links to, or "".
+// nodeInfoActorID returns the ID of the instance actor named in a host's NodeInfo, or "".
 func (a *Actors) nodeInfoActorID(ctx context.Context, host string) (string, error) {
 	links, err := a.fetchJRD(ctx, host, a.baseURL(host)+"/.well-known/nodeinfo", "application/json")
 	switch {

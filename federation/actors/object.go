@@ -12,9 +12,9 @@ import (
 	"shoal/internal/network/fetch"
 )
 
-// Object fetches an object by ID. The host must serve the object under the ID that it claims: if
-// that is another URL on the same host, Object fetches that URL once. The result is not otherwise
-// validated (see activitypub.Rules) and is not cached.
+// Object fetches an object by ID. The returned object's ID must be the URL from which it was
+// fetched. If the response claims another URL on the same host, Object fetches that URL once. The
+// result is not otherwise validated (see activitypub.Rules) and is not cached.
 func (a *Actors) Object(ctx context.Context, id string) (activitypub.Object, error) {
 	o, _, err := a.fetchObject(ctx, id, fetch.Limit)
 	return o, err
@@ -40,8 +40,8 @@ func (a *Actors) fetchObject(ctx context.Context, id string, limit int64) (activ
 }
 
 // doConfirming404 sends a request for an object. A 404 may come from a reverse proxy while the
-// instance restarts, so it counts only if the instance serves NodeInfo and then responds with 404
-// again. A 404 for the instance actor never counts.
+// instance restarts, so it is treated as a deletion only if the instance serves NodeInfo and then
+// responds with 404 again. A 404 for the instance actor is never treated as a deletion.
 func (a *Actors) doConfirming404(ctx context.Context, host string, r fetch.Request) (*fetch.Response, error) {
 	resp, err := a.o.Client.Do(ctx, r)
 	if s := (*fetch.StatusError)(nil); !errors.As(err, &s) || s.Status != http.StatusNotFound {

@@ -26,17 +26,17 @@ const (
 	// maxBytes is the cache size, enough for a few hundred images. Browsers cache them
 	// indefinitely, so requests are rare.
 	maxBytes = 8 << 20
-	// maxFileSize limits one file. PeerTube's previews are up to 200 kB, as are three hours of
-	// captions.
+	// maxFileSize limits one file. PeerTube's previews are up to 200 kB, which is also the size of
+	// three hours of captions.
 	maxFileSize = 1 << 20
 	// entryOverhead is the approximate overhead of a cache entry in bytes.
 	entryOverhead = 512
 	// failureTTL is how long a failed fetch is cached.
 	failureTTL = 5 * time.Minute
-	// maxFetches limits concurrent fetches, and maxFetchesPerHost those from one host, so that an
-	// unresponsive host cannot block the images of others.
+	// maxFetches limits concurrent fetches, and maxFetchesPerHost limits them per host, so that an
+	// unresponsive host cannot block images from other hosts.
 	maxFetches, maxFetchesPerHost = 8, 3
-	// busyTTL is how long a failure to get a fetch slot is cached.
+	// busyTTL replaces failureTTL if the fetch timed out while waiting for a free slot.
 	busyTTL = 5 * time.Second
 )
 

@@ -12,7 +12,8 @@ import (
 	"shoal/internal/catalog/avatars"
 )
 
-// Facts is the part of the catalog that Cards reads. catalog.Catalog implements it.
+// Facts is the read-only catalog interface from which Cards looks up videos, channels, accounts and
+// settings. catalog.Catalog implements it.
 type Facts interface {
 	Video(ctx context.Context, ref string) (catalog.Video, error)
 	Channel(ctx context.Context, name string) (catalog.Channel, error)
@@ -20,12 +21,13 @@ type Facts interface {
 	Settings(ctx context.Context) (catalog.Settings, error)
 }
 
-// Faces lists the avatars and banners of accounts and channels. avatars.Store implements it.
+// Faces is the avatar store. It lists the avatars and banners of accounts and channels.
+// avatars.Store implements it.
 type Faces interface {
 	All(ctx context.Context) (map[avatars.Slot]avatars.Image, error)
 }
 
-// Cards generates link previews. It is safe for concurrent use.
+// Cards generates link previews, also known as social media cards. It is safe for concurrent use.
 type Cards struct {
 	catalog Facts
 	avatars Faces
@@ -35,15 +37,16 @@ type Cards struct {
 	owners    Owners
 }
 
-// New returns a Cards. origin returns the instance's origin as the client sees it, such as
-// "https://live.example.org".
+// New returns a Cards. The origin function returns the instance's origin as the client sees it,
+// such as "https://live.example.org".
 func New(f Facts, images Faces, origin func(*http.Request) (string, error)) *Cards {
 	return &Cards{catalog: f, avatars: images, origin: origin}
 }
 
-// isViewable reports whether anyone with a link containing ref may see v. Otherwise not even its
-// title may be revealed. An unlisted video requires its UUID, because numeric IDs can be guessed. A
-// video that is processing or has failed is visible only to its owner.
+// isViewable reports whether an anonymous client may see a preview of v. If not, even the title
+// must stay hidden. The ref argument is the ID, UUID or alias that the client used in the link. An
+// unlisted video is viewable only by its UUID, because numeric IDs can be guessed. A video that is
+// processing or has failed is visible only to its owner.
 func isViewable(v *catalog.Video, ref string) bool {
 	switch {
 	case v.State == catalog.Processing || v.State == catalog.ProcessingFailed:
@@ -54,8 +57,8 @@ func isViewable(v *catalog.Video, ref string) bool {
 	return v.Privacy == catalog.Public || v.Privacy == catalog.RemotePublic
 }
 
-// Video returns the HTML elements for the head of a video's page, title first, or "" if the video
-// is unknown or not visible.
+// Video returns the HTML elements for the <head> of a video's page, starting with <title>. It
+// returns "" if the video is unknown or not visible.
 func (c *Cards) Video(r *http.Request, ref string) string {
 	v, err := c.catalog.Video(r.Context(), ref)
 	if err != nil || !isViewable(&v, ref) {
@@ -65,7 +68,7 @@ func (c *Cards) Video(r *http.Request, ref string) string {
 	if !ok {
 		return ""
 	}
-	page, embed, preview := h.origin+links.Page(&v), h.origin+links.Embed(&v), h.origin+links.Picture(&v, true)
+	page, embed, preview := h.origin+links.Page(&v), h.origin+links.Embed(&v), h.origin+links.Picture(&v, true) // large thumbnail
 	if v.Privacy == catalog.Unlisted {
 		h.meta("name", "robots", "noindex")
 	}
@@ -81,7 +84,8 @@ func (c *Cards) Video(r *http.Request, ref string) string {
 	return h.String()
 }
 
-// Channel is like Video, for a channel.
+// Channel returns the HTML elements for the <head> of a channel's page, or "" if the channel is
+// unknown.
 func (c *Cards) Channel(r *http.Request, name string) string {
 	ch, err := c.catalog.Channel(r.Context(), name)
 	if err != nil {
@@ -99,7 +103,8 @@ func (c *Cards) Channel(r *http.Request, name string) string {
 	return h.String()
 }
 
-// Account is like Video, for an account.
+// Account returns the HTML elements for the <head> of an account's page, or "" if the account is
+// unknown.
 func (c *Cards) Account(r *http.Request, name string) string {
 	a, err := c.catalog.Account(r.Context(), name)
 	if err != nil {
@@ -117,14 +122,14 @@ func (c *Cards) Account(r *http.Request, name string) string {
 // addAvatar adds an avatar as the preview image. Errors are ignored, since the image is optional.
 func (c *Cards) addAvatar(ctx context.Context, h *head, slot avatars.Slot) {
 	all, err := c.avatars.All(ctx)
-	if path := links.FaceOf(all, slot); err == nil && path != "" {
-		fit := slot.Kind.Sizes()[0]
+	if path := links.FaceOf(all, slot); err == nil && path != "" { // the avatar's URL path
+		fit := slot.Kind.Sizes()[0] // the largest size
 		h.image(h.origin+path, fit.Width, fit.Height)
 	}
 }
 
-// newHead writes the elements common to all pages. If text is empty, the description names the
-// owner and the instance.
+// newHead writes the elements common to all pages. If the description is empty, the names of the
+// owner and the instance are used instead.
 func (c *Cards) newHead(r *http.Request, name, text, owner string) (*head, bool) {
 	origin, err := c.origin(r)
 	if err != nil {

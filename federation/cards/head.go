@@ -31,7 +31,8 @@ func (h *head) meta(attribute, name, content string) {
 // platform tells clients that the instance has PeerTube's API.
 //
 // yt-dlp looks for the exact text that PeerTube writes, and then only tries HTTPS on port 443. On
-// other origins the attributes are swapped, so that it falls back to the page's schema.org data.
+// other origins the attributes are swapped, so that yt-dlp falls back to the page's schema.org
+// data.
 func (h *head) platform() {
 	if host, ok := strings.CutPrefix(h.origin, "https://"); ok && !strings.Contains(host, ":") {
 		h.meta("property", "og:platform", "PeerTube")

@@ -148,7 +148,7 @@ func (c *Cards) buildOEmbed(r *http.Request, origin, ref string) (*oEmbed, error
 }
 
 // scaleToFit scales the player to the limits, keeping its aspect ratio, and builds the iframe. As
-// oEmbed requires, it omits a thumbnail that exceeds them.
+// oEmbed requires, it omits a thumbnail that exceeds the limits.
 func (e *oEmbed) scaleToFit(maxWidth, maxHeight int) {
 	if maxWidth != 0 && maxWidth < e.Width {
 		e.Width, e.Height = maxWidth, max(maxWidth*playerHeight/playerWidth, 1)

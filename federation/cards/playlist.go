@@ -37,7 +37,7 @@ type Owners interface {
 // DescribePlaylists enables previews and oEmbed for playlists. It must be called before the first request.
 func (c *Cards) DescribePlaylists(p Playlists, o Owners) { c.playlists, c.owners = p, o }
 
-// playlistCard is what anyone with the link may learn about a playlist.
+// playlistCard holds the playlist details that may be shown to anyone who has the link.
 type playlistCard struct {
 	playlists.Playlist
 	author, authorPath string

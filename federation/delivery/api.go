@@ -11,13 +11,14 @@ import (
 
 // Reporter lists the status of all inboxes. Delivery implements it.
 type Reporter interface {
+	// Health returns the delivery status of every remote inbox.
 	Health(context.Context) ([]Inbox, error)
 }
 
 // Routes describes the routes that show and retry unreachable inboxes.
 type Routes struct {
 	Federated  bool
-	Stranded   string   // why federation is suspended, or ""
+	Stranded   string   // the reason why federation is suspended, or ""
 	Deliveries Reporter // may be nil; only a *Delivery can retry
 }
 

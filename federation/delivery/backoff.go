@@ -9,7 +9,8 @@ const (
 	// daily and its direct activities are dropped.
 	lostAfter         = 7 * 24 * time.Hour
 	lostRetryInterval = 24 * time.Hour
-	// maxLateness is how overdue an attempt may be for the wait to count towards lostAfter.
+	// maxLateness is the longest that an attempt may be overdue. If it is later than that, the
+	// overdue time does not count towards lostAfter.
 	maxLateness = time.Hour
 )
 
@@ -19,9 +20,9 @@ type failureState struct {
 	since, next time.Time
 	error       string
 
-	// An extra attempt is one made before next, on request or for a running stream. It does not
-	// count as a failure or lengthen the backoff.
-	retryRequested bool      // Retry has asked for one
+	// An extra attempt is made before the next scheduled attempt, either on request or to announce
+	// a running stream. It does not count as a failure or lengthen the backoff.
+	retryRequested bool      // Retry has requested an extra attempt
 	lastAttempt    time.Time // the latest attempt; zero after a change of leader
 	retryAfter     time.Time // the host has asked for no attempt before this
 
@@ -29,9 +30,9 @@ type failureState struct {
 	dirty bool // not yet committed
 }
 
-// recordFailure records a failure and schedules the next attempt with exponential backoff, at least
-// minimum from now. random, from 0 to 1, adds jitter. It reports whether the host or inbox has just
-// become lost.
+// recordFailure records a failure and schedules the next attempt with exponential backoff. The next
+// attempt is at least minDelay from now. The jitter argument is a random number from 0 to 1.
+// recordFailure reports whether the host or inbox has just become lost.
 func (t *failureState) recordFailure(now time.Time, reason string, minimum time.Duration, random float64) (lost bool) {
 	t.retryRequested, t.lastAttempt, t.retryAfter = false, now, now.Add(minimum)
 	if t.isExtraAttempt(now) {
@@ -62,8 +63,8 @@ func (t *failureState) isExtraAttempt(now time.Time) bool {
 	return t.failures > 0 && tooEarly(now, t.next)
 }
 
-// nextAttempt returns the time of the next attempt, extra or not. urgent reports that a running
-// stream is waiting to be announced.
+// nextAttempt returns the time of the next attempt, extra or not. The urgent argument is true if a
+// running stream is waiting to be announced.
 func (t *failureState) nextAttempt(urgent bool) time.Time {
 	if t.retryRequested {
 		return time.Time{}
@@ -78,8 +79,8 @@ func (t *failureState) nextAttempt(urgent bool) time.Time {
 	return t.next
 }
 
-// tooEarly reports whether an attempt that is due at next must still wait. A time that is further
-// away than any pause means that the clock was set back.
+// tooEarly reports whether an attempt scheduled for dueAt must still wait. If dueAt is more than
+// maxBackoff in the future, the clock was set back, and the attempt does not wait.
 func tooEarly(now, next time.Time) bool { return now.Before(next) && next.Sub(now) <= maxBackoff }
 
 // clear resets t after a success.

@@ -2,8 +2,8 @@ package delivery
 
 import "time"
 
-// uncommittedSince returns the time of the oldest uncommitted change, or zero, and whether a host
-// is blocked until the next checkpoint.
+// uncommittedSince returns the time of the oldest uncommitted change, or the zero time if there is
+// none. urgent is true if delivery to a host is blocked until the next checkpoint.
 func (s *scheduler) uncommittedSince() (since time.Time, urgent bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -70,8 +70,8 @@ func (d queueDirect) Apply(tx *state.Tx) (any, error) {
 	case hostCount >= maxDirectPerHost:
 		return nil, ErrFull
 	case total >= maxDirectTotal:
-		// Drop the oldest direct activity. Its host is unreachable, since the others are sent
-		// within seconds.
+		// Drop the oldest direct activity. Its host must be unreachable, because activities for
+		// reachable hosts are sent within seconds.
 		if _, err := tx.Exec(`DELETE FROM delivery_letter WHERE id = (SELECT min(id) FROM delivery_letter)`); err != nil {
 			return nil, err
 		}

@@ -22,6 +22,7 @@ const maxURL = 2000
 
 // Leader reports whether this node leads the cluster. cluster.Node implements it.
 type Leader interface {
+	// Leads reports whether this node is the leader.
 	Leads() bool
 	// Changed returns a channel that is closed when leadership may have changed.
 	Changed() <-chan struct{}
@@ -29,9 +30,11 @@ type Leader interface {
 	Consistent(ctx context.Context) error
 }
 
-// Catalog is what delivery needs of the catalog.
+// Catalog is the part of the catalog that delivery uses.
 type Catalog interface {
+	// News returns the change log entries after the given sequence number.
 	News(ctx context.Context, after int64, limit int) ([]catalog.News, error)
+	// LastNews returns the latest sequence number in the change log.
 	LastNews(ctx context.Context) (int64, error)
 	Videos(ctx context.Context, f catalog.VideoFilter) (videos []catalog.Video, total int, err error)
 }
@@ -40,13 +43,14 @@ type Catalog interface {
 type Follows interface {
 	Audience(ctx context.Context) ([]follows.Receiver, error)
 	Followers(ctx context.Context, by follows.Filter) ([]follows.Follow, int, error)
+	// Forget removes all follows that involve a remote actor.
 	Forget(ctx context.Context, remoteActor string) error
 }
 
-// Teller builds the activities that announce a change. Tell returns the messages, if any, that an
-// inbox at the given cursor gets for a change log entry, built from the current state. The result
-// may depend on cursor only through whether n.Since is after it. Tell may be slow.
-// publish.Publisher implements it.
+// Teller builds the activities that announce a change. Tell renders a change log entry as zero or
+// more messages, using the current state. The cursor is the receiving inbox's position in the log.
+// The result may depend on the cursor only through the comparison n.Since > cursor. Tell may be
+// slow. publish.Publisher implements it.
 type Teller interface {
 	Tell(ctx context.Context, n catalog.News, cursor int64) ([]publish.Message, error)
 }
@@ -79,9 +83,10 @@ type Options struct {
 	Hosts int
 
 	// Viewers, if not nil, counts a stream's current viewers on all nodes. The count is sent to
-	// followers, in activities whose URLs come from At, this instance's URL scheme.
+	// followers.
 	Viewers func(video string) int
-	At      activitypub.Addresses
+	// At builds this instance's URLs.
+	At activitypub.Addresses
 
 	Log     *slog.Logger
 	Metrics prometheus.Registerer
@@ -107,15 +112,16 @@ func New(o Options) (*Delivery, error) {
 	return &Delivery{o, m, contacts}, nil
 }
 
-// Post queues a direct activity: one for a single inbox, signed by a local actor. It returns when
-// the activity is committed. Direct activities to an inbox are delivered in order and dropped after
-// a week of failures. Post returns ErrInvalid or ErrFull if it cannot queue the activity.
+// Post queues a direct activity, which goes to a single inbox and is signed by a local actor. It
+// returns when the activity is committed. Direct activities to an inbox are delivered in order and
+// dropped after a week of failures. Post returns ErrInvalid or ErrFull if it cannot queue the
+// activity.
 func (d *Delivery) Post(ctx context.Context, inbox, actor string, body []byte) error {
 	_, err := d.o.Proposer.Propose(ctx, queueDirect{activitypub.HostOf(inbox), inbox, actor, body})
 	return err
 }
 
-// Run delivers while this node leads, until ctx ends.
+// Run delivers activities whenever this node is the leader. It returns when ctx ends.
 func (d *Delivery) Run(ctx context.Context) error {
 	for ctx.Err() == nil {
 		changed := d.o.Leader.Changed()

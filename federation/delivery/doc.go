@@ -4,9 +4,9 @@
 // Public changes form the catalog's change log (catalog.News), with one entry per subject. Each
 // inbox has a cursor into the log, so a change costs nothing per follower until it is sent, and an
 // instance that was offline gets the latest version of each subject, in order. A subject is the
-// video, comment, playlist, mirror or actor that changed. Direct activities, which stored and
-// exported names call letters, go to one inbox, in the order in which they were queued and before
-// any change log entries.
+// video, comment, playlist, mirror or actor that changed. A direct activity (a "letter" in stored
+// and exported names) goes to a single inbox. Direct activities are delivered in the order in which
+// they were queued, and before any change log entries.
 //
 // The cluster's leader delivers, and commits its progress at most every 2 s. After a change of
 // leader an activity may be repeated, but none is lost.

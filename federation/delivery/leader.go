@@ -52,8 +52,8 @@ type leader struct {
 
 	streamsCheckedAt time.Time // when findStreams last ran
 
-	// signLock allows one signature at a time. Each takes 6 ms of CPU time on a Raspberry Pi-class
-	// board, and live streams need the other cores.
+	// signLock allows one signature at a time. Each signature takes 6 ms of CPU time on a Raspberry
+	// Pi-class board, and live streams need the other cores.
 	signLock     chan struct{}
 	renderFailed atomic.Bool // the last message failed to render
 
@@ -149,8 +149,9 @@ func (l *leader) refresh(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("read delivery state: %w", err)
 	}
-	// Read the audience last. It then includes every follower that a direct activity accepts, and
-	// that follower's cursor starts no later than the position read here.
+	// Read the audience last. If a direct activity read above is the Accept for a new follower, the
+	// audience then includes that follower. The follower's cursor starts no later than the position
+	// read here.
 	last, err := l.o.Catalog.LastNews(ctx)
 	if err != nil {
 		return fmt.Errorf("read latest outbox position: %w", err)

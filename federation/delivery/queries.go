@@ -18,7 +18,7 @@ type directActivity struct {
 	inbox string
 }
 
-// scanEach runs a query, scans each row into the same destinations and calls row.
+// scanEach runs a query, scans each row into the same destinations and calls onRow after each scan.
 func scanEach(ctx context.Context, q state.Querier, row func(), dst []any, query string, args ...any) error {
 	return state.Each(ctx, q, "delivery queue", func(r state.Row) error {
 		err := r.Scan(dst...)
@@ -35,7 +35,8 @@ func readCursors(ctx context.Context, q state.Querier) (all []cursor, err error)
 	return all, err
 }
 
-// readFailures returns the failure records that are due by a time, in Unix milliseconds.
+// readFailures returns the failure records whose next attempt is due by the given time, in Unix
+// milliseconds.
 func readFailures(ctx context.Context, q state.Querier, due int64) (map[string]failureState, error) {
 	all := map[string]failureState{}
 	var subject string
@@ -66,7 +67,7 @@ func (d *Delivery) loadDirect(ctx context.Context, id int64) (actor string, body
 type Inbox struct {
 	URL     string
 	Host    string
-	Seen    int64 // its position in the change log; 0 if it receives no public changes
+	Seen    int64 // cursor: its position in the change log; 0 if it receives no public changes
 	Letters int   // number of queued direct activities
 	// Failures counts consecutive failed attempts to reach the inbox or its host. The remaining
 	// fields are set only if it is positive.
@@ -74,7 +75,7 @@ type Inbox struct {
 	Since    time.Time
 	Next     time.Time // time of the next attempt
 	Error    string    // short description
-	Lost     bool      // it has failed for a week and is retried daily
+	Lost     bool      // the inbox has failed for a week and is retried daily
 }
 
 // Health lists the committed status of all inboxes, which may lag by 2 s.

@@ -14,8 +14,9 @@ import (
 const (
 	// renderCacheSize is the number of cached renderings. A video's messages take 10 to 30 kB.
 	renderCacheSize = 64
-	// renderCacheTTL is the cache lifetime. It limits how long changes that create no change log
-	// entry, such as a channel's avatar, are missing from messages.
+	// renderCacheTTL is the cache lifetime. Some changes, such as a channel's new avatar, create no
+	// change log entry for the video. The lifetime limits how long such changes are missing from
+	// messages.
 	renderCacheTTL = 10 * time.Second
 	// maxRenderAttempts is how many times rendering may fail before the entry is skipped for all
 	// inboxes.
@@ -75,8 +76,9 @@ func newRenderer(o Options) *renderer {
 	return &renderer{builder: o.Teller, log: o.Log, cache: map[renderKey]*rendering{}, failures: map[renderKey]int{}}
 }
 
-// render returns the messages for a change log entry. unknown selects those for an inbox that does
-// not know the subject. A failure is cached too, and is retried when the cache entry expires.
+// render returns the messages for a change log entry. If isNewToInbox is true, it returns the
+// messages for an inbox that does not know the subject yet. A failure is cached too, and is retried
+// when the cache entry expires.
 func (r *renderer) render(ctx context.Context, n catalog.News, unknown bool) ([]publish.Message, error) {
 	key := renderKey{n.Seq, unknown}
 	r.mu.Lock()

@@ -18,7 +18,8 @@ const (
 	maxStreamBackoff = 2 * time.Minute
 	// streamsInterval is how often the leader looks for such streams while an inbox fails.
 	streamsInterval = 15 * time.Second
-	// contactInterval limits the retries that a host's own requests cause, on each node.
+	// contactInterval is the minimum time between retries that are triggered by incoming requests
+	// from one host. Each node applies it separately.
 	contactInterval = 30 * time.Second
 	maxContacts     = 1024
 	retryTimeout    = 2 * time.Second
@@ -43,8 +44,9 @@ func (r retryHost) Apply(tx *state.Tx) (any, error) {
 	return nil, err
 }
 
-// Retry asks the leader to try a failing host and its inboxes now, or all of them if host is empty.
-// It does nothing if none is in backoff, and returns state.ErrNotYet until all nodes are upgraded.
+// Retry asks the leader to try a failing host and its inboxes now, or all failing hosts if host is
+// empty. It does nothing if the host and its inboxes are not in backoff, and returns
+// state.ErrNotYet until all nodes are upgraded.
 func (d *Delivery) Retry(ctx context.Context, host string) error {
 	_, err := d.retry(ctx, host)
 	return err
@@ -107,8 +109,8 @@ func (s *scheduler) failureOf(subject string) *failureState {
 	return nil
 }
 
-// findStreams gives the scheduler the change log entries of running streams that failing inboxes
-// have not received.
+// findStreams finds the running streams that have not been announced to failing inboxes, and passes
+// their change log entries to the scheduler.
 func (l *leader) findStreams(ctx context.Context) error {
 	if time.Since(l.streamsCheckedAt) < streamsInterval {
 		return nil
@@ -138,8 +140,8 @@ func (l *leader) findStreams(ctx context.Context) error {
 	return nil
 }
 
-// oldestFailingCursor returns the lowest cursor of the failing inboxes that are not lost, if there
-// is one.
+// oldestFailingCursor returns the lowest cursor of the failing inboxes that are not lost. ok is
+// false if there is no such inbox.
 func (s *scheduler) oldestFailingCursor() (seen int64, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

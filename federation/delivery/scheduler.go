@@ -14,8 +14,8 @@ const (
 	// maxRefusals is how many times a reachable inbox may refuse a message, over about an hour,
 	// before the message is skipped. This keeps one message from blocking the rest forever.
 	maxRefusals = 8
-	// maxCheckpointEntries limits the cursors, and the failure records, that one checkpoint takes
-	// from the inboxes.
+	// maxCheckpointEntries limits the number of cursors in one checkpoint. The same limit applies
+	// separately to failure records.
 	maxCheckpointEntries = 1000
 )
 
@@ -75,7 +75,8 @@ type inbox struct {
 	lastTurn           uint64    // value of scheduler.turns when it was last served
 }
 
-// item is a direct activity to deliver or, if directID is 0, the change log entry after cursor.
+// item is one unit of delivery work. If directID is set, it is that direct activity. Otherwise it
+// is the first change log entry after the cursor.
 type item struct {
 	inbox         string
 	follows       []string
@@ -142,7 +143,7 @@ func (s *scheduler) markDirty(now time.Time) {
 }
 
 // refresh updates the audience and the log position, and queues new direct activities. The cursor
-// of a new inbox starts at last.
+// of a new inbox starts at logEnd, the latest position in the change log.
 func (s *scheduler) refresh(audience []follows.Receiver, direct []directActivity, last int64, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -182,8 +183,8 @@ func (s *scheduler) setLogPosition(last int64) {
 	s.logPosition = last
 }
 
-// removeIfUnused removes an inbox that is not subscribed and has no direct activities, and its host
-// if that has no other inbox.
+// removeIfUnused removes an inbox that is not subscribed and has no direct activities. It also
+// removes the host if this was the host's last inbox.
 func (s *scheduler) removeIfUnused(in *inbox, now time.Time) {
 	if in.subscribed || len(in.direct) > 0 || s.inboxes[in.url] != in {
 		return
@@ -204,8 +205,8 @@ func (s *scheduler) forgetFailure(subject string, t *failureState, now time.Time
 	}
 }
 
-// enqueueDue queues the hosts that have work due. It returns the numbers of inboxes that have
-// pending work and that are failing.
+// enqueueDue queues the hosts that have work due. It returns the number of inboxes with pending
+// work and the number of failing inboxes.
 func (s *scheduler) enqueueDue(now time.Time) (waiting, failing int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -240,7 +241,7 @@ func queueFor(h *host) int {
 	return 0
 }
 
-// pending reports whether the inbox has anything to receive. last is the end of the change log.
+// pending reports whether the inbox has anything to receive. logEnd is the end of the change log.
 func (in *inbox) pending(last int64) bool {
 	return len(in.direct) > 0 || in.subscribed && in.seen < last
 }
@@ -310,9 +311,10 @@ func (s *scheduler) nextItem(h *host, now time.Time) (item, bool) {
 	return i, true
 }
 
-// recordResult records the result of a delivery. lost reports that the host or inbox has just
-// exceeded lostAfter. deleted reports that the inbox answered 410 Gone after an earlier failure. A
-// first 410 is retried a day later, so that one mistaken response does not remove followers.
+// recordResult records the result of a delivery. The lost result is true if the host or inbox has
+// just exceeded lostAfter. The deleted result is true if the inbox answered 410 Gone after an
+// earlier failure. A first 410 is retried a day later, so that one mistaken response does not
+// remove followers.
 func (s *scheduler) recordResult(h *host, i item, r result, now time.Time) (lost, deleted bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -23,9 +23,9 @@ import (
 const (
 	// mediaType is the Content-Type that PeerTube sends, without a charset.
 	mediaType = "application/activity+json"
-	// slowThreshold is the response time beyond which a host counts as slow, and the timeout for
-	// forwarded activities. An inbox that hits that timeout gets no forwarded activities for the
-	// next skipForwardedPeriod, because they would delay its other activities.
+	// slowThreshold is the response time beyond which a host counts as slow. It is also the timeout
+	// for forwarded activities. An inbox that hits that timeout gets no forwarded activities for
+	// the next skipForwardedPeriod, because they would delay its other activities.
 	slowThreshold, skipForwardedPeriod = 3 * time.Second, 10 * time.Minute
 	// maxResponse limits how much of a response body is read. The body is not used.
 	maxResponse = 64 << 10
@@ -114,7 +114,8 @@ func (l *leader) messages(ctx context.Context, i *item, n catalog.News) (all []p
 	return all, err
 }
 
-// followsAny reports whether an inbox follows any of the local actors that a message is for.
+// followsAny reports whether an inbox follows any of the local actors whose followers should
+// receive a message.
 func followsAny(locals, follows []string) bool {
 	return slices.ContainsFunc(locals, func(name string) bool { return slices.Contains(follows, name) })
 }
@@ -135,8 +136,8 @@ type signError struct{ error }
 func (e signError) Unwrap() error { return e.error }
 
 // send posts a message to an inbox. A forwarded activity is not retried after an error status or a
-// timeout, and neither counts against the inbox. The cause may be a third party, for example an
-// author whose key the recipient cannot fetch.
+// timeout, and such errors do not count as failures of the inbox. The cause may be a third party,
+// for example an author whose key the recipient cannot fetch.
 func (l *leader) send(ctx context.Context, inbox string, m publish.Message) result {
 	start, forwarded := time.Now(), m.Except != ""
 	var timeout time.Duration
@@ -180,8 +181,8 @@ func (l *leader) send(ctx context.Context, inbox string, m publish.Message) resu
 }
 
 // yieldCPU pauses after a signature, the main cost of a message, to leave CPU time for this node's
-// live streams. On one core, 10,000 messages then take three minutes instead of 24 s and delay
-// frames by 4 ms instead of 130 ms (measured by the fediverse benchmark).
+// live streams. With the pause, 10,000 messages take three minutes instead of 24 s on one core, but
+// they delay frames by only 4 ms instead of 130 ms (measured by the fediverse benchmark).
 func (l *leader) yieldCPU(ctx context.Context, elapsed time.Duration) {
 	if l.o.Busy == nil || !l.o.Busy() {
 		return

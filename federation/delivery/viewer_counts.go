@@ -18,7 +18,7 @@ const (
 	countInterval = 90 * time.Second
 	countLifetime = 2 * time.Minute
 	// countPollInterval is the interval for detecting that a stream got its first viewer or lost
-	// its last.
+	// its last viewer.
 	countPollInterval = 15 * time.Second
 	// countWorkers is the number of counts sent concurrently.
 	countWorkers = 8

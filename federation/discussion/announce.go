@@ -85,7 +85,7 @@ func (d *Discussion) Tell(ctx context.Context, n catalog.News, cursor int64) ([]
 		actor := d.o.At.Account(cmp.Or(author, n.Account))
 		a = d.build.Delete(actor, d.commentID(&c), activitypub.Followers(actor))
 	case c.URL != "":
-		if m.Body, err = d.Letter(ctx, id); err != nil || m.Body == nil {
+		if m.Body, err = d.Letter(ctx, id); err != nil || m.Body == nil { // the original activity
 			return nil, err
 		}
 		m.Actor, m.Except = d.o.At.Instance(), activitypub.HostOf(c.URL)
@@ -100,9 +100,9 @@ func (d *Discussion) Tell(ctx context.Context, n catalog.News, cursor int64) ([]
 	return []publish.Message{m}, err
 }
 
-// Object returns a local comment as a *Note, or as a *Tombstone if it was deleted. uuid and number
-// are the video's UUID and the comment's number from the URL. It returns catalog.ErrNotFound if
-// there is no such visible comment.
+// Object returns a local comment as a *Note, or as a *Tombstone if it was deleted. The arguments
+// are the video's UUID and the comment's numeric ID, both taken from the URL. It returns
+// catalog.ErrNotFound if there is no such visible comment.
 func (d *Discussion) Object(ctx context.Context, uuid, number string) (activitypub.Object, error) {
 	id, err := strconv.ParseInt(number, 10, 64)
 	if err != nil {

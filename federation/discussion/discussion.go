@@ -17,6 +17,7 @@ import (
 // Videos looks up local and remote videos. catalog.Catalog implements it.
 type Videos interface {
 	Video(ctx context.Context, ref string) (catalog.Video, error)
+	// VideoElsewhere returns the remote video with the given ActivityPub ID.
 	VideoElsewhere(ctx context.Context, url string) (catalog.Video, error)
 }
 
@@ -75,7 +76,8 @@ func New(o Options) *Discussion {
 // resolveTimeout is the timeout for resolving a recipient's inbox while a user waits.
 const resolveTimeout = 10 * time.Second
 
-// resolveInbox returns the shared inbox of an actor's instance, or else the actor's own.
+// resolveInbox returns the shared inbox of an actor's instance. If there is none, it returns the
+// actor's own inbox.
 func (d *Discussion) resolveInbox(ctx context.Context, actor string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
@@ -100,9 +102,9 @@ func (d *Discussion) signAndQueue(ctx context.Context, inbox string, a *activity
 	return d.o.Letters.Post(ctx, inbox, a.Actor, body)
 }
 
-// sendDirect sends an activity to a remote actor that it concerns, even if that instance is not a
-// follower. err is any error from building a. Failures are only logged, because the local change is
-// kept either way.
+// sendDirect sends an activity to an affected remote actor, even if the actor's instance is not a
+// follower. The err argument is the error, if any, from building the activity. Failures are only
+// logged, because the local change is kept either way.
 func (d *Discussion) sendDirect(ctx context.Context, actor string, a *activitypub.Activity, err error) {
 	var inbox string
 	if err == nil {

@@ -5,6 +5,6 @@
 // signature. A local comment on a remote video is sent to the origin, signed so that the origin can
 // forward it. Other comments on a remote video are accepted only from its origin.
 //
-// Package comments stores them (exported names call comments and ratings remarks), and package
-// delivery sends the activities. Remote HTML is never treated as plain text.
+// Package comments stores the comments and ratings, and package delivery sends the activities. In
+// exported names, "remarks" means comments and ratings. Remote HTML is never treated as plain text.
 package discussion

@@ -71,7 +71,8 @@ func (d *Discussion) notifyParentAuthor(ctx context.Context, v *catalog.Video, c
 	}
 }
 
-// parentActor returns the ID of the remote actor that c replies to, or "".
+// parentActor returns the ID of the author of c's parent comment if that author is remote.
+// Otherwise it returns "".
 func (d *Discussion) parentActor(ctx context.Context, c *comments.Comment) string {
 	if c.ReplyTo == 0 {
 		return ""

@@ -11,10 +11,11 @@ import (
 const (
 	maxWritesPerHost = 300
 	limitWindow      = time.Minute
-	// maxForwardsPerHost limits the comments forwarded per host in that time. maxForwardsTotal
-	// limits the total, because host names are cheap to create. Each comment is a message to every
-	// follower, about 2 s per hundred followers, and stream announcements queue behind it.
-	// Followers find the other comments in the video's collection.
+	// maxForwardsPerHost limits the comments forwarded per host in each limitWindow.
+	// maxForwardsTotal limits the total, because host names are cheap to create. Each forwarded
+	// comment is sent to every follower. That takes about 2 s per hundred followers and delays
+	// stream announcements. Followers can find the comments that were not forwarded in the video's
+	// collection.
 	maxForwardsPerHost, maxForwardsTotal = 10, 30
 )
 

@@ -95,9 +95,9 @@ func (d *Discussion) resolveTarget(ctx context.Context, id string) (v catalog.Vi
 	return v, 0, err
 }
 
-// mayDeliver reports whether sender may deliver actor's activity about v. For a local video, which
-// must be public or unlisted, that is the actor itself. For a remote video it is the origin
-// instance.
+// mayDeliver reports whether the sender is allowed to deliver an actor's activity about video v.
+// For a local video, the sender must be the actor itself, and the video must be public or unlisted.
+// For a remote video, the sender must be on the video's origin instance.
 func mayDeliver(v *catalog.Video, sender, actor string) bool {
 	if v.Remote != nil {
 		return activitypub.SameHost(sender, v.Remote.URL)
@@ -203,7 +203,7 @@ func (d *Discussion) recordEarlyRemoval(ctx context.Context, sender, actor, id s
 	return d.Retract(ctx, authorByID(actor), id)
 }
 
-// authorByID returns an Author for a remote actor of which only the ID matters.
+// authorByID returns an Author for a remote actor when only the actor's ID is needed.
 func authorByID(actor string) comments.Author {
 	return comments.Author{Name: "?@" + activitypub.HostOf(actor), URL: actor}
 }
@@ -254,7 +254,7 @@ func (d *Discussion) handleDecision(ctx context.Context, sender string, a *activ
 		return err
 	}
 	// Resend the comment with the approval. Other instances show the forwarded comment only if it
-	// has one.
+	// includes the approval.
 	create, err := d.buildCreate(ctx, &v, &c)
 	if err != nil {
 		return err

@@ -11,7 +11,8 @@ import (
 	"shoal/federation/activitypub"
 )
 
-// noteText returns a note's content as text. PeerTube sends the Markdown source and Mastodon HTML.
+// noteText returns a note's content as text. PeerTube sends the Markdown source and Mastodon sends
+// HTML.
 func noteText(n *activitypub.Note) string {
 	if strings.HasPrefix(n.MediaType, activitypub.Markdown) || n.MediaType == "text/plain" {
 		return n.Content
@@ -23,8 +24,8 @@ func noteText(n *activitypub.Note) string {
 	return text
 }
 
-// stripMentions strips the leading mentions of names that microblogging software adds to replies,
-// since the thread already shows whom a comment answers. The last word is never stripped.
+// stripMentions removes leading @mentions of the given names. Microblogging software adds them to
+// replies, but the thread already shows who is being answered. The last word is never stripped.
 func stripMentions(text string, names []string) string {
 	rest := strings.TrimSpace(text)
 	for strings.HasPrefix(rest, "@") {

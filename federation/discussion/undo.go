@@ -13,12 +13,13 @@ import (
 // out of order.
 const reorderWindow = 2 * time.Second
 
-// undoableID returns the ID by which an Undo that arrived earlier cancels a rating, or "" if the
-// rating counts regardless.
+// undoableID returns the ID under which to look for an Undo that arrived before this rating. It
+// returns "" if an earlier Undo must not cancel the rating.
 //
 // PeerTube uses one ID for all of a user's likes of a video, and one for the dislikes. If a rating
-// is lost, its Undo would cancel the next rating, whose Undo would cancel the next, and so on. An
-// Undo therefore cancels such a rating only if the two were plausibly reordered in transit.
+// were lost in transit, its Undo would cancel the next rating, and the error would carry over to
+// every later rating. An Undo therefore cancels such a rating only if the two were plausibly
+// reordered in transit.
 func (d *Discussion) undoableID(ctx context.Context, rating *activitypub.Activity) (string, error) {
 	reused := strings.HasPrefix(rating.ID, rating.Actor+"/likes/") ||
 		strings.HasPrefix(rating.ID, rating.Actor+"/dislikes/")

@@ -21,7 +21,7 @@ import (
 // avatar or name that it shows.
 const artworkPrefix = Pattern + "podcast/artwork/"
 
-// artworkCacheSize is how many rendered images are kept, of at most 300 kB each.
+// artworkCacheSize is how many rendered images are cached. Each is at most 300 kB.
 const artworkCacheSize = 16
 
 // artworkOf returns the path of a channel's artwork, and its avatar if it has one.
@@ -57,7 +57,7 @@ func (h *Handler) serveArtwork(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return httpError(err)
 	}
-	if path != r.URL.Path { // from a feed that an app has cached
+	if path != r.URL.Path { // an outdated URL from a feed that an app has cached
 		http.Redirect(w, r, path, http.StatusFound)
 		return nil
 	}
@@ -83,8 +83,9 @@ func (h *Handler) serveArtwork(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// renderArtwork returns a channel's podcast artwork: its avatar or, without one, a card with its
-// name. An avatar that predates the stored artwork size is enlarged.
+// renderArtwork returns a channel's podcast artwork. That is the channel's avatar if it has one,
+// and otherwise a generated image with the channel's name. An older avatar that was not stored at
+// artwork size is enlarged.
 func (h *Handler) renderArtwork(ctx context.Context, c *catalog.Channel, avatar avatars.Image) ([]byte, error) {
 	if avatar.Name == "" || h.FaceFile == nil {
 		if accent, ok := h.Accent(); ok {

@@ -10,8 +10,8 @@ import (
 	"shoal/internal/catalog"
 )
 
-// typeM4A is the type that Apple Podcasts lists for audio in MP4. It also requires the extension
-// .m4a.
+// typeM4A is the type that Apple Podcasts lists for audio in MP4. Apple Podcasts also requires the
+// extension .m4a.
 const typeM4A = "audio/x-m4a"
 
 // loadPodcast adds a channel's podcast settings and artwork to its feed.
@@ -30,7 +30,8 @@ func (h *Handler) loadPodcast(ctx context.Context, f *feed) (err error) {
 	return err
 }
 
-// mediaFiles returns a replay or upload as one file, and its audio as another if it also has video.
+// mediaFiles returns the main file of a replay or upload. If the main file contains video, it also
+// returns an audio-only file.
 func (h *Handler) mediaFiles(origin string, v *catalog.Video) (main, audio mediaFile) {
 	size, audioSize := h.Sizes(v)
 	if size == 0 {

@@ -28,7 +28,7 @@ const (
 	maxEpisodes = 100
 )
 
-// Facts is the part of the catalog that a Handler reads. catalog.Catalog implements it.
+// Facts is the read-only catalog interface that a Handler uses. catalog.Catalog implements it.
 type Facts interface {
 	Videos(ctx context.Context, f catalog.VideoFilter) (videos []catalog.Video, total int, err error)
 	Account(ctx context.Context, name string) (catalog.Account, error)
@@ -61,7 +61,8 @@ type Options struct {
 	// Origin returns the instance's origin as the client sees it, such as
 	// "https://live.example.org".
 	Origin func(*http.Request) (string, error)
-	// FaceFile reads an avatar at the given width. If it is nil, artwork shows the channel's name.
+	// FaceFile reads an avatar's image data at the given width. If it is nil, artwork shows the
+	// channel's name.
 	FaceFile func(ctx context.Context, name string, kind avatars.Kind, width int) ([]byte, error)
 	// Podcast returns a channel's podcast settings. If it is nil, the defaults apply.
 	Podcast func(ctx context.Context, channel int64) (podcasts.Settings, error)
@@ -71,7 +72,7 @@ type Options struct {
 	Size func(*catalog.Video) int64
 	// Sizes returns the lengths in bytes of a replay's file and of its audio-only file; 0 if unknown.
 	Sizes   func(*catalog.Video) (main, audio int64)
-	Version string // of the program
+	Version string // the software version
 }
 
 // Handler serves feeds. It is safe for concurrent use.
@@ -120,7 +121,7 @@ type feedKind int
 
 const (
 	videosFeed        feedKind = iota
-	podcastFeed                // a channel's
+	podcastFeed                // a channel's podcast
 	subscriptionsFeed          // videos from a user's subscriptions
 )
 

@@ -20,8 +20,9 @@ func newResponse(body []byte, kind string) *response {
 	return &response{body, kind, `"` + base64.RawURLEncoding.EncodeToString(sum[:12]) + `"`}
 }
 
-// send writes the feed. private marks a personal feed, which shared caches must not store. Feeds
-// may be cached for a minute, because apps poll often and many do so on the hour.
+// send writes the feed. The private flag marks a personal feed, which shared caches must not store.
+// Feeds may be cached for a minute, because apps poll often and many of them poll at the top of the
+// hour.
 func (a *response) send(w http.ResponseWriter, r *http.Request, private bool) {
 	visibility := "public"
 	if private {

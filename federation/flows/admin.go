@@ -26,8 +26,8 @@ func hostError(text string, args ...any) error {
 	return &state.Refusal{Code: ErrHost.Code, Text: fmt.Sprintf(text, args...)}
 }
 
-// FollowHost sends a Follow to an instance. host is an admin's input: a host name or the URL of a
-// page on it. FollowHost may return ErrHost.
+// FollowHost sends a Follow to an instance. The host argument is text entered by an admin. It can
+// be a host name or the URL of any page on the instance. FollowHost may return ErrHost.
 func (f *Flows) FollowHost(ctx context.Context, host string) (follows.Follow, error) {
 	host, err := f.parseHost(host)
 	if err != nil {
@@ -55,8 +55,8 @@ func (f *Flows) FollowHost(ctx context.Context, host string) (follows.Follow, er
 	return f.sendFollow(ctx, actor, f.o.Follows.Follow)
 }
 
-// FollowActor sends a Follow to an account or channel. handle is an admin's input, "name@host".
-// FollowActor may return ErrHost.
+// FollowActor sends a Follow to an account or channel. The handle is text entered by an admin, in
+// the form "name@host". FollowActor may return ErrHost.
 func (f *Flows) FollowActor(ctx context.Context, handle string) (follows.Follow, error) {
 	name, host, ok := activitypub.ParseHandle(strings.TrimSpace(handle))
 	if !ok {
@@ -135,7 +135,8 @@ func (f *Flows) parseHost(text string) (string, error) {
 	return host, nil
 }
 
-// sendFollow records an outgoing follow with record and sends the instance's Follow.
+// sendFollow stores an outgoing follow by calling the record function, and then sends the
+// instance's Follow.
 func (f *Flows) sendFollow(ctx context.Context, actor *activitypub.Actor, record func(context.Context, follows.Actor, string) (follows.Follow, error)) (follows.Follow, error) {
 	stored, err := record(ctx, follows.ActorOf(actor), activitypub.InstanceName)
 	if err != nil {
@@ -162,7 +163,7 @@ func (f *Flows) Unfollow(ctx context.Context, id int64) error {
 	return errors.Join(err, f.removeImported(ctx, &stored.Remote))
 }
 
-// removeImported removes the videos imported through following r.
+// removeImported removes the videos that were imported because this instance followed the actor r.
 func (f *Flows) removeImported(ctx context.Context, r *follows.Actor) error {
 	if r.Type == activitypub.TypeApplication {
 		return f.o.Videos.Forgotten(ctx, r.Host)
@@ -181,7 +182,7 @@ func (f *Flows) Reject(ctx context.Context, id int64) error {
 }
 
 func (f *Flows) decide(ctx context.Context, id int64, s follows.State) error {
-	stored, err := f.o.Follows.Judge(ctx, id, s)
+	stored, err := f.o.Follows.Judge(ctx, id, s) // store the decision
 	if err != nil {
 		return err
 	}

@@ -9,7 +9,7 @@ import (
 // Remarks handles comments and ratings. *discussion.Discussion implements it.
 type Remarks interface {
 	// Take processes an activity and reports whether it concerned a comment or rating. Errors are
-	// as for Videos.
+	// classified as described at Videos.
 	Take(ctx context.Context, sender string, a *activitypub.Activity) (handled bool, err error)
 	// Forget removes all comments and ratings by an actor.
 	Forget(ctx context.Context, actor string) error

@@ -43,9 +43,10 @@ func handlerKey(a *activitypub.Activity) string {
 	return a.Type
 }
 
-// Take processes an activity that the caller has authenticated as its actor's. sender is the actor
-// that delivered it. Forwarded activities are ignored unless they concern comments, ratings,
-// mirrors or views, so that a third party cannot replay an old follow or an old version of a video.
+// Take handles an incoming activity. The caller must have verified that the activity comes from its
+// actor. The sender is the actor that delivered it, which differs for a forwarded activity.
+// Forwarded activities are ignored unless they concern comments, ratings, mirrors or views, so that
+// a third party cannot replay an old follow or an old version of a video.
 //
 // Take returns only temporary errors. An activity that can never have an effect is not an error.
 func (f *Flows) Take(ctx context.Context, sender string, a *activitypub.Activity) error {
@@ -93,7 +94,7 @@ func (f *Flows) unlessBlocked(ctx context.Context, a *activitypub.Activity, hand
 }
 
 // isBlocked reports whether an activity's actor or its host is blocked. A blocked account on an
-// unblocked host may still delete and undo.
+// unblocked host may still send Delete and Undo activities.
 func (f *Flows) isBlocked(ctx context.Context, a *activitypub.Activity) (bool, error) {
 	host := activitypub.HostOf(a.Actor)
 	if blocked, err := f.onBlocklist(ctx, host); err != nil || blocked || f.o.Muted == nil || a.Type == activitypub.TypeDelete || a.Type == activitypub.TypeUndo {
@@ -200,8 +201,8 @@ func (f *Flows) handleReject(ctx context.Context, a *activitypub.Activity) error
 }
 
 // localFollower returns the name of the local actor whose Follow an Accept or Reject answers. The
-// answer has the embedded Follow or its ID, which is below the actor's URL. The default is the
-// instance actor.
+// answer contains either the Follow itself or the Follow's ID, which starts with the local actor's
+// URL. If neither identifies a local actor, the result is the instance actor.
 func (f *Flows) localFollower(a *activitypub.Activity) string {
 	id := a.Object.ID()
 	if follow, ok := a.Object.Object.(*activitypub.Activity); ok {
@@ -231,7 +232,7 @@ func (f *Flows) handleCreateVideo(ctx context.Context, a *activitypub.Activity) 
 }
 
 // handleUpdateVideo applies a host's update of its own video. Any actor on the host may send it,
-// because PeerTube reports a change of ownership as the former owner.
+// because PeerTube sends the Update for a change of ownership on behalf of the former owner.
 func (f *Flows) handleUpdateVideo(ctx context.Context, a *activitypub.Activity) error {
 	return f.o.Videos.Updated(ctx, a.Actor, a.Object.Object.(*activitypub.Video))
 }
@@ -246,7 +247,7 @@ func (f *Flows) handleDelete(ctx context.Context, a *activitypub.Activity) error
 	if err := f.o.Videos.Deleted(ctx, a.Actor, id); err != nil || id != a.Actor {
 		return err
 	}
-	f.o.Actors.Changed(id)
+	f.o.Actors.Changed(id) // invalidate the cached actor
 	if f.o.Remarks != nil {
 		if err := f.o.Remarks.Forget(ctx, id); err != nil {
 			return err
@@ -275,8 +276,8 @@ func (f *Flows) handleView(ctx context.Context, sender string, a *activitypub.Ac
 }
 
 func (f *Flows) handleUpdateActor(ctx context.Context, a *activitypub.Activity) error {
-	actor := a.Object.Object.(*activitypub.Actor) // Rules checked that it is the sender
-	if err := f.o.Actors.Told(actor); err != nil {
+	actor := a.Object.Object.(*activitypub.Actor)  // Rules checked that it is the sender
+	if err := f.o.Actors.Told(actor); err != nil { // update the cached actor
 		return err
 	}
 	return f.o.Videos.Renamed(ctx, actor)

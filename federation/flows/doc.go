@@ -1,7 +1,7 @@
-// Package flows handles incoming activities and an admin's federation actions: follows in both
-// directions, and announcements of remote videos.
+// Package flows dispatches incoming activities and implements the follow protocol. It handles
+// follows in both directions, announcements of remote videos, and an admin's follow actions.
 //
-// It stores nothing itself. It calls the packages that do, and queues the replies. Every handler is
-// idempotent, because activities can arrive more than once. A host is never trusted about another
-// host. Signatures must already have been verified.
+// It stores nothing itself. It calls the packages that own the data, and queues the replies. Every
+// handler is idempotent, because activities can arrive more than once. A host's statements about
+// objects on other hosts are never trusted. Signatures must already have been verified.
 package flows

@@ -16,7 +16,9 @@ import (
 // Actors looks up and caches remote actors. *actors.Actors implements it.
 type Actors interface {
 	Get(ctx context.Context, id string, refresh bool) (*activitypub.Actor, error)
+	// Instance returns a host's instance actor.
 	Instance(ctx context.Context, host string) (*activitypub.Actor, error)
+	// Finger looks up an actor by "name@host", using WebFinger.
 	Finger(ctx context.Context, handle string) (*activitypub.Actor, error)
 	// Changed invalidates a cached actor.
 	Changed(id string)
@@ -24,42 +26,58 @@ type Actors interface {
 	Told(now *activitypub.Actor) error
 }
 
-// Follows stores follow relationships. *follows.Follows implements it and documents the methods.
+// Follows stores follow relationships. *follows.Follows implements it.
 type Follows interface {
+	// Followed records an incoming follow.
 	Followed(ctx context.Context, remote follows.Actor, local, activity string, s follows.State) (follows.Follow, error)
+	// Unfollowed removes an incoming follow.
 	Unfollowed(ctx context.Context, remote, local, activity string) error
+	// Judge accepts or rejects an incoming follow.
 	Judge(ctx context.Context, id int64, s follows.State) (follows.Follow, error)
 
+	// Follow records an outgoing follow.
 	Follow(ctx context.Context, remote follows.Actor, local string) (follows.Follow, error)
+	// FollowQuietly records an outgoing follow that is hidden from public lists.
 	FollowQuietly(ctx context.Context, remote follows.Actor, local string) (follows.Follow, error)
+	// Answered records the remote Accept or Reject of an outgoing follow.
 	Answered(ctx context.Context, remote, local string, s follows.State) error
+	// Unfollow removes an outgoing follow.
 	Unfollow(ctx context.Context, id int64) (follows.Follow, error)
+	// Following lists outgoing follows.
 	Following(ctx context.Context, actor follows.Filter) ([]follows.Follow, int, error)
 
+	// Forget removes all follows that involve a deleted remote actor.
 	Forget(ctx context.Context, remoteActor string) error
 }
 
-// Letters queues an activity for a single inbox, signed by a local actor. *delivery.Delivery
-// implements it.
+// Letters is the outgoing queue for direct activities. Each activity goes to a single inbox and is
+// signed by a local actor. *delivery.Delivery implements it.
 type Letters interface {
 	Post(ctx context.Context, inbox, actor string, body []byte) error
 }
 
-// Videos handles activities about remote videos. *intake.Intake implements it and documents the
-// methods. An error is permanent, and the sender is not asked to retry, if it wraps
-// activitypub.ErrRefused, is a *state.Refusal or is not fetch.Temporary.
+// Videos handles activities about remote videos. *intake.Intake implements it. The sender is not
+// asked to retry after a permanent error. An error is permanent if it wraps activitypub.ErrRefused,
+// if it is a *state.Refusal, or if fetch.Temporary reports false.
 type Videos interface {
+	// Announced imports a video that an actor has shared or created.
 	Announced(ctx context.Context, actor *activitypub.Actor, video string) error
+	// Updated applies an Update of a video.
 	Updated(ctx context.Context, signer string, v *activitypub.Video) error
+	// Deleted applies a Delete of a video or an actor.
 	Deleted(ctx context.Context, signer, id string) error
+	// Renamed updates the stored profile of an account or channel.
 	Renamed(ctx context.Context, actor *activitypub.Actor) error
+	// Followed starts importing the existing videos of a newly followed actor.
 	Followed(ctx context.Context, actor *activitypub.Actor) error
+	// Forgotten removes the videos of a host that is no longer followed.
 	Forgotten(ctx context.Context, host string) error
+	// ForgottenActor removes the videos of an actor that is no longer followed.
 	ForgottenActor(ctx context.Context, id string) error
 }
 
 // Playlists handles activities about remote playlists. *selections.Selections implements it. Errors
-// are as for Videos.
+// are classified as described at Videos.
 type Playlists interface {
 	// Told stores a playlist that actor has created or updated.
 	Told(ctx context.Context, actor string, p *activitypub.Playlist) error
@@ -67,14 +85,17 @@ type Playlists interface {
 	Gone(ctx context.Context, actor, id string) error
 }
 
-// Views handles View activities. *views.Views implements it. Errors are as for Videos.
+// Views handles View activities. *views.Views implements it. Errors are classified as described at
+// Videos.
 type Views interface {
 	// Heard counts the views or viewers in a View that sender has delivered.
 	Heard(ctx context.Context, sender string, a *activitypub.Activity) error
 }
 
-// Reports handles remote abuse reports. *moderation.Flags implements it. Errors are as for Videos.
+// Reports handles remote abuse reports. *moderation.Flags implements it. Errors are classified as
+// described at Videos.
 type Reports interface {
+	// Reported stores the abuse report in a Flag activity.
 	Reported(ctx context.Context, actor *activitypub.Actor, a *activitypub.Activity) error
 }
 

@@ -8,8 +8,8 @@ import (
 
 // Mirrors handles activities about video mirrors. *mirrors.Exchange implements it.
 type Mirrors interface {
-	// Take processes an activity and reports whether it concerned a mirror. Errors are as for
-	// Videos.
+	// Take processes an activity and reports whether it concerned a mirror. Errors are classified
+	// as described at Videos.
 	Take(ctx context.Context, sender string, a *activitypub.Activity) (handled bool, err error)
 }
 

@@ -28,7 +28,8 @@ CREATE TRIGGER follow_inbox_joined AFTER INSERT ON delivery_inbox BEGIN` + remov
 CREATE TRIGGER follow_inbox_told AFTER UPDATE OF seen ON delivery_inbox WHEN NEW.seen > OLD.seen BEGIN` + removeDepartedSQL + `END;
 `
 
-// removeDepartedSQL removes an inbox's follows of the local actors whose deletion it has received.
+// removeDepartedSQL removes the followers of a deleted local actor once their inbox has received
+// the deletion.
 const removeDepartedSQL = `
 	DELETE FROM follow WHERE ours = 0 AND via = NEW.url AND local IN (
 		SELECT account || channel FROM news WHERE video > 'actor/' AND video < 'actor0' AND gone = 1 AND seq <= NEW.seen);

@@ -1,7 +1,7 @@
-// Package follows stores follow relationships between instances: the remote actors that follow this
-// instance, its accounts and its channels, and the actors that this instance follows. They
-// determine the audience of outgoing activities. It also stores the name by which remote instances
-// know this one.
+// Package follows stores follow relationships between instances. An incoming follow is a remote
+// actor following this instance or one of its accounts or channels. An outgoing follow is this
+// instance following a remote actor. The incoming follows determine the audience of outgoing
+// activities. The package also stores the domain by which remote instances know this instance.
 //
 // The package does no network I/O. Callers authenticate requests and notify the other side. Local
 // actors are stored by name, never by URL.

@@ -7,8 +7,8 @@ import (
 	"shoal/cluster/state"
 )
 
-// Domain returns the host name recorded by Settle, or "", and whether it may belong to another
-// instance (see Doubt).
+// Domain returns the instance's recorded domain (see Settle), or "" if there is none. unconfirmed
+// is true if the domain may belong to another instance (see Doubt).
 func (f *Follows) Domain(ctx context.Context) (host string, unconfirmed bool, err error) {
 	err = f.reader.Read(ctx, func(q state.Querier) (err error) {
 		if host, err = state.Value[string](ctx, q, "follows", `SELECT coalesce((SELECT host FROM follow_domain), '')`); err == nil {
@@ -28,15 +28,15 @@ func (f *Follows) CanChangeDomain(ctx context.Context) (can bool, err error) {
 	return can, err
 }
 
-// Doubt marks the recorded host name as unconfirmed until the next Settle. The state may be a copy
-// of another instance that still uses the name.
+// Doubt marks the recorded host name as unconfirmed until the next Settle. It is used when the
+// replicated state may have been copied from another instance that still uses the name.
 func (f *Follows) Doubt(ctx context.Context) error {
 	_, err := state.Do[bool](ctx, f.proposer, markDomainUnconfirmed{})
 	return err
 }
 
-// markDomainUnconfirmed marks the host name as unconfirmed. Its result reports whether one is
-// recorded.
+// markDomainUnconfirmed marks the host name as unconfirmed. Its result reports whether a host name
+// is recorded.
 type markDomainUnconfirmed struct{}
 
 func (markDomainUnconfirmed) Kind() string { return "follows.domain.doubt/1" }
@@ -47,8 +47,8 @@ func (markDomainUnconfirmed) Apply(tx *state.Tx) (any, error) {
 }
 
 // Settle records the instance's domain: the host, including any port, by which remote instances
-// know this one. They keep its URLs forever, so Settle returns ErrDomain with an explanation if
-// another host is recorded and any follow exists.
+// know this one. Remote instances keep this instance's URLs forever, so the domain cannot change
+// while any follow exists. In that case Settle returns ErrDomain with an explanation.
 func (f *Follows) Settle(ctx context.Context, host string) error {
 	same := false
 	if err := f.reader.Read(ctx, func(q state.Querier) (err error) {

@@ -8,10 +8,11 @@ import (
 	"shoal/federation/activitypub"
 )
 
-// Followed records that a remote actor follows a local one, and returns the follow. A pair of
-// actors has one follow, and a later activity replaces the earlier one. If s is Pending, an
-// existing follow keeps its state. A rejected follow stays rejected until Judge or Unfollowed.
-// Followed returns ErrUndone if the activity's Undo arrived first, ErrInvalid or ErrFull.
+// Followed records an incoming follow, in which a remote actor follows a local actor, and returns
+// it. A pair of actors has at most one follow, and a later Follow activity replaces the earlier
+// activity. If s is Pending, an existing follow keeps its state. A rejected follow stays rejected
+// until Judge or Unfollowed is called. Followed returns ErrUndone if the activity's Undo arrived
+// first. It can also return ErrInvalid or ErrFull.
 func (f *Follows) Followed(ctx context.Context, remote Actor, local, activity string, s State) (Follow, error) {
 	remote, err := remote.normalize()
 	if err != nil {
@@ -99,9 +100,9 @@ func (p putFollower) Apply(tx *state.Tx) (any, error) {
 	return putFollowerResult{Follow: created}, err
 }
 
-// checkLimits returns ErrFull if the follower exceeds a limit. A host may have at most as many
-// followers as there is still room for, both per local actor and in total, so a few hosts cannot
-// use up a limit.
+// checkLimits returns ErrFull if the follower exceeds a limit. The number of followers from one
+// host may not exceed the remaining capacity, either for the local actor or in total. This keeps a
+// few hosts from using up a limit.
 func (p putFollower) checkLimits(tx *state.Tx) error {
 	full, err := queryInt(tx, `SELECT (SELECT count(*) FROM follow WHERE ours = 0 AND host = ?1) >= min(?2, ?5 - (SELECT count(*) FROM follow WHERE ours = 0)) OR
 		(SELECT count(*) FROM follow WHERE ours = 0 AND host = ?1 AND local = ?3) >= ?4 - (SELECT count(*) FROM follow WHERE ours = 0 AND local = ?3)`,
@@ -112,9 +113,9 @@ func (p putFollower) checkLimits(tx *state.Tx) error {
 	return err
 }
 
-// Unfollowed removes a remote actor's follow of a local one. activity is the ID of the Follow, or
-// "" if unknown. Activities can arrive out of order, so an Undo without a matching follow is
-// remembered for an hour.
+// Unfollowed removes an incoming follow. The activity argument is the ID of the Follow, or "" if
+// unknown. Activities can arrive out of order, so an Undo without a matching follow is remembered
+// for an hour.
 func (f *Follows) Unfollowed(ctx context.Context, remote, local, activity string) error {
 	if len(remote) > maxURL || len(local) > maxName || len(activity) > maxURL {
 		return ErrInvalid
@@ -176,7 +177,8 @@ func (u undoFollower) storeEarlyUndo(tx *state.Tx) error {
 	return err
 }
 
-// Judge accepts or rejects a follower. It returns ErrNotFound if there is none.
+// Judge accepts or rejects a follower. It returns ErrNotFound if there is no incoming follow with
+// that ID.
 func (f *Follows) Judge(ctx context.Context, id int64, s State) (Follow, error) {
 	return state.Do[Follow](ctx, f.proposer, decideFollower{id, s})
 }

@@ -9,9 +9,10 @@ import (
 	"shoal/cluster/state"
 )
 
-// Follow records that a local actor wants to follow a remote one, and returns the follow to send.
-// An existing follow keeps its state, except that a rejected one becomes pending with a new
-// activity ID. Follow may return ErrInvalid or ErrFull.
+// Follow records an outgoing follow, in which a local actor follows a remote actor. It returns the
+// follow, and the caller must send the Follow activity. An existing follow keeps its state, except
+// that a rejected one becomes pending with a new activity ID. Follow may return ErrInvalid or
+// ErrFull.
 func (f *Follows) Follow(ctx context.Context, remote Actor, local string) (Follow, error) {
 	remote, err := remote.normalize()
 	if err != nil {

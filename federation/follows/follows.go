@@ -7,8 +7,9 @@ import (
 	"shoal/federation/activitypub"
 )
 
-// Limits on remote input, which every node stores in rows of about 500 and at most 2,500 bytes.
-// Raft commands enforce the counts, so changing a released one requires a new command.
+// Limits on remote input. Every node stores each follow in a row of typically 500 bytes and at most
+// 2,500 bytes. Raft commands enforce the counts, so changing a released limit requires a new
+// command.
 const (
 	maxURL               = 500    // bytes; typical URLs have about 100
 	maxName              = 255    // bytes

@@ -10,7 +10,7 @@ import (
 	"shoal/federation/activitypub"
 )
 
-// Follow directions, as stored in the column ours.
+// Follow directions, as stored in the "ours" column.
 const (
 	incoming = 0 // a remote actor follows a local one
 	outgoing = 1 // a local actor follows a remote one
@@ -34,7 +34,7 @@ type Filter struct {
 	Search string // substring of the remote "name@host"
 
 	Start int
-	Count int  // 1 to 100; 0 for 15
+	Count int  // 1 to 100; 0 means the default of 15
 	Old   bool // oldest first instead of newest first
 }
 
@@ -91,8 +91,8 @@ func (filter *Filter) where(direction int) (where string, args []any) {
 	return " WHERE " + strings.Join(conditions, " AND "), args
 }
 
-// Count returns a local actor's numbers of accepted followers and of accepted follows that are not
-// quiet.
+// Count returns the number of a local actor's accepted followers, and the number of its accepted
+// outgoing follows. Quiet follows are not counted.
 func (f *Follows) Count(ctx context.Context, local string) (followers, following int, err error) {
 	err = f.reader.Read(ctx, func(q state.Querier) error {
 		const query = `SELECT (SELECT count(*) FROM follow WHERE ours = 0 AND local = ?1 AND state = ?2),
@@ -105,8 +105,8 @@ func (f *Follows) Count(ctx context.Context, local string) (followers, following
 	return followers, following, err
 }
 
-// Follows reports whether there is an accepted or pending follow of the host's instance or of one
-// of the given actor IDs.
+// Follows reports whether this instance follows the host's instance actor or one of the given
+// actors, which are identified by ID. Both accepted and pending follows count.
 func (f *Follows) Follows(ctx context.Context, host string, actors ...string) (bool, error) {
 	args := []any{Rejected, activitypub.TypeApplication, host}
 	for _, a := range actors {
@@ -125,7 +125,8 @@ func (f *Follows) Related(ctx context.Context, host string) (bool, error) {
 	})
 }
 
-// HowMany returns the number of accepted followers of each local actor, by name.
+// HowMany returns follower counts. The result maps each local actor's name to its number of
+// accepted followers.
 func (f *Follows) HowMany(ctx context.Context, locals ...string) (map[string]int, error) {
 	all := make(map[string]int, len(locals))
 	err := f.reader.Read(ctx, func(q state.Querier) (err error) {
@@ -139,8 +140,9 @@ func (f *Follows) HowMany(ctx context.Context, locals ...string) (map[string]int
 	return all, err
 }
 
-// Stands returns, for each remote actor ID, the best state (Accepted, then Pending, then Rejected)
-// among the follows of that actor and of its instance. It is Pending if there is no follow yet.
+// Stands returns the outgoing follow state for each remote actor ID. It considers both the follow
+// of that actor and the follow of its instance, and returns the better state (Accepted, then
+// Pending, then Rejected). The state is Pending if there is no follow yet.
 func (f *Follows) Stands(ctx context.Context, actors ...string) (map[string]State, error) {
 	all := make(map[string]State, len(actors))
 	err := f.reader.Read(ctx, func(q state.Querier) (err error) {
@@ -162,8 +164,8 @@ func (f *Follows) Ours(ctx context.Context) ([]Follow, error) {
 	})
 }
 
-// Actors returns the IDs of the actors on a host with an accepted or pending outgoing follow, and
-// whether they include its instance actor.
+// Actors returns the IDs of a host's actors that this instance follows, including pending follows.
+// hasInstance is true if one of them is the host's instance actor.
 func (f *Follows) Actors(ctx context.Context, host string) (ids []string, hasInstance bool, err error) {
 	err = f.reader.Read(ctx, func(q state.Querier) (err error) {
 		ids, err = queryMany(ctx, q, func(s scanner) (id string, err error) {
@@ -181,7 +183,7 @@ func (f *Follows) Actors(ctx context.Context, host string) (ids []string, hasIns
 type Receiver struct {
 	Inbox  string   // the shared inbox, if there is one
 	Host   string   // host of the inbox
-	Locals []string // names of the local actors that its followers follow
+	Locals []string // names of the local actors that are followed through this inbox
 }
 
 // Audience lists the inboxes of all accepted followers, sorted by URL.

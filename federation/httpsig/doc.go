@@ -3,6 +3,6 @@
 // middlewares/activitypub.ts). RFC 9421 is not supported, because the servers that Shoal federates
 // with reject it.
 //
-// The package does no I/O and stores no keys: they come from a KeySource, and the time comes from
+// The package does no I/O and stores no keys. Keys come from a KeySource, and the time comes from
 // the caller. Headers that the signature does not cover are not trusted.
 package httpsig

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	maxHeader        = 8 << 10 // bytes of a Signature header; that of an 8192-bit key is 1.5 KB
+	maxHeader        = 8 << 10 // bytes of a Signature header, which is 1.5 KB for an 8192-bit key
 	maxParams        = 16
 	maxNames         = 32
 	maxKeyID         = 2000 // PeerTube's limit on IDs
@@ -146,8 +146,8 @@ func (h *Header) setParameters(p map[string]string) error {
 	return err
 }
 
-// parseUnixTime parses a Unix time. If fraction is set, as for expires (section 2.1.5), a
-// fractional part is allowed and truncated.
+// parseUnixTime parses a Unix time. If allowFraction is set, a fractional part is accepted and
+// truncated. The "expires" parameter may have one (section 2.1.5).
 func parseUnixTime(s string, fraction bool) (time.Time, error) {
 	if s == "" {
 		return time.Time{}, nil

@@ -17,9 +17,9 @@ import (
 const Skew = 1800 * time.Second
 
 // A KeySource looks up actors' keys. Key returns the named key (see KeyName) and its owner's ID.
-// refresh means that a cached key failed to verify and should be refetched. The source may
-// rate-limit that and return the cached key. Key should return ErrKeyUnavailable for a temporary
-// failure and ErrKey for an unusable key.
+// The refresh argument is true if a cached key failed to verify and should be refetched. The source
+// may rate-limit refetches and return the cached key. Key should return ErrKeyUnavailable for a
+// temporary failure and ErrKey for an unusable key.
 type KeySource interface {
 	Key(ctx context.Context, name string, refresh bool) (owner string, key *rsa.PublicKey, err error)
 }
@@ -142,7 +142,7 @@ func (v *Verifier) checkTimestamps(h Header, r *http.Request) error {
 		return fmt.Errorf("%w: (created) or (expires) is signed but missing", ErrMalformed)
 	}
 	if (created || slices.Contains(h.Names, "(expires)")) && strings.HasPrefix(h.Algorithm, "rsa") {
-		// Section 2.3: with these algorithms both are an error.
+		// Section 2.3 forbids (created) and (expires) with the RSA algorithms.
 		return fmt.Errorf("%w: (created) and (expires) require the hs2019 algorithm", ErrMalformed)
 	}
 	if created {
@@ -159,8 +159,8 @@ func (v *Verifier) checkTimestamps(h Header, r *http.Request) error {
 	return nil
 }
 
-// signedHashes returns the hashes that may have been signed: with the full target and, if there is
-// a query, without it.
+// signedHashes returns the candidate hashes that the sender may have signed. The first uses the
+// full request target. If the target has a query, a second hash omits the query.
 func (h Header) signedHashes(r *http.Request) ([][sha256.Size]byte, error) {
 	target := r.RequestURI
 	if !strings.HasPrefix(target, "/") {

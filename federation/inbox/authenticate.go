@@ -12,7 +12,7 @@ import (
 	"shoal/internal/network/fetch"
 )
 
-// errActor means that an activity could not be authenticated as its actor's.
+// errActor means that an activity could not be proven to come from its actor.
 var errActor = errors.New("activity was not signed by its actor")
 
 // authenticate authenticates an activity and returns the actor that delivered it. sender is "" if
@@ -35,9 +35,9 @@ func (in *Inbox) authenticate(r *http.Request, body []byte, a *activitypub.Activ
 	return signer.Owner, nil
 }
 
-// authenticateDeletion authenticates an actor's deletion of itself, whose signature cannot be
-// verified because the key is gone too. It returns actor if the actor's host confirms the deletion,
-// and "" otherwise.
+// authenticateDeletion authenticates a Delete in which an actor deletes itself. The signature
+// cannot be verified, because the key was deleted with the actor. It returns the actor's ID if the
+// actor's host confirms the deletion, and "" otherwise.
 func (in *Inbox) authenticateDeletion(ctx context.Context, actor string, keys keyFetcher) (sender string) {
 	name, _, err := httpsig.KeyName(actor)
 	if err != nil || name != actor {
@@ -104,8 +104,8 @@ func authStatus(err error) int {
 	return httpsig.Status(err)
 }
 
-// publicErrors lists the errors whose text is safe to send to the client. Their causes are not,
-// because they may reveal details of this node's network.
+// publicErrors lists the errors whose text is safe to send to the client. Their underlying causes
+// are not sent, because they may reveal details of this node's network.
 var publicErrors = []error{
 	errActor, errBusy, httpsig.ErrMalformed, httpsig.ErrUnsigned, httpsig.ErrAlgorithm, httpsig.ErrSkew, httpsig.ErrDigest, httpsig.ErrHost,
 	httpsig.ErrSignature, httpsig.ErrKeyUnavailable, httpsig.ErrKey,

@@ -21,8 +21,8 @@ import (
 	"shoal/internal/sys/obs"
 )
 
-// maxBody limits an activity's size in bytes. PeerTube's largest, the Update of a video with ten
-// resolutions, is 60 kB.
+// maxBody limits an activity's size in bytes. PeerTube's largest activity, the Update of a video
+// with ten resolutions, is 60 kB.
 const maxBody = 1 << 20
 
 // retryAfter is the Retry-After delay of 429 and 503 responses.
@@ -35,16 +35,17 @@ var Patterns = []string{"POST /inbox", "POST /accounts/{name}/inbox", "POST /vid
 // Keys looks up actors' public keys. *actors.Actors implements it.
 type Keys interface {
 	httpsig.KeySource
-	// Near reports whether Key would answer from the cache, without a fetch.
+	// Near reports whether a key lookup is cached, so that Key would return without a fetch.
 	Near(name string, refresh bool) bool
 	// Known returns the cached key, however old, without fetching. ok is false if there is none or
 	// it was invalidated.
 	Known(name string) (owner string, key *rsa.PublicKey, ok bool)
 }
 
-// Taker processes an activity that is authenticated as its actor's. sender is the actor that
-// delivered it: the author or a forwarder. An activity without effect is not an error. Take must
-// return only temporary errors, because the sender is told to retry.
+// Taker is the handler for incoming activities. Take receives an activity that is verified to come
+// from its actor. The sender is the actor that delivered it, either the author or a forwarder. An
+// activity without effect is not an error. Take must return only temporary errors, because the
+// sender is told to retry.
 type Taker interface {
 	Take(ctx context.Context, sender string, a *activitypub.Activity) error
 }
@@ -190,8 +191,8 @@ func (in *Inbox) isBlocked(ctx context.Context, a *activitypub.Activity) (bool, 
 	return in.o.Muted(ctx, activitypub.HostOf(a.Actor))
 }
 
-// process processes an activity after earlier ones about the same object, within the concurrency
-// limit of the sender's host.
+// process passes an activity to the handler. It first waits for earlier activities about the same
+// object, and for a free slot of the sender's host.
 func (in *Inbox) process(r *http.Request, body []byte, a *activitypub.Activity, sender string) (outcome string, _ error) {
 	// The key includes the sender, so that a forwarded copy cannot displace the actor's own
 	// delivery.

@@ -84,8 +84,8 @@ func (in *Inbox) addressKey(r *http.Request) uint64 {
 	return in.networkKey("address", r, listen.MachineBits)
 }
 
-// networkKey hashes kind with the client's IPv4 address, or with its IPv6 prefix of the given
-// length.
+// networkKey returns a table key for the client's network. It hashes the kind label together with
+// the client's IPv4 address, or with its IPv6 prefix of the given length.
 func (in *Inbox) networkKey(kind string, r *http.Request, bits int) uint64 {
 	var ip netip.Addr
 	if addrPort, err := netip.ParseAddrPort(r.RemoteAddr); err == nil {

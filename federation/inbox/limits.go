@@ -17,10 +17,11 @@ const (
 	// bytes have lower limits, per address and in total, because a slow upload holds memory.
 	maxBodiesPerAddress, maxLargePerAddress, maxLargeTotal, largeBodySize = 64, 4, 32, 64 << 10
 
-	// An unknown signer costs a key fetch from a host that the sender chooses. The first line
-	// limits fetches per keyRateWindow, and the second concurrent fetches. One address or site (an
-	// IPv6 /48) that forges key IDs cannot exhaust a host's allowance or the total, and unrelated
-	// hosts cannot use the capacity reserved for related ones.
+	// An unknown signer costs a key fetch from a host that the sender chooses. The keyRate
+	// constants limit fetches per keyRateWindow, and the keyFetches constants limit concurrent
+	// fetches. One address or site (an IPv6 /48) that forges key IDs cannot exhaust a host's
+	// allowance or the total. Some capacity is reserved for hosts that have a follow relationship
+	// with this instance.
 	keyRateByAddress, keyRateBySite, keyRateByHost, keyRateWindow                                    = 60, 120, 240, time.Minute
 	keyFetchesPerAddress, keyFetchesPerSite, keyFetchesPerHost, keyFetchesUnrelated, keyFetchesTotal = 4, 16, 4, 48, 64
 
@@ -42,7 +43,7 @@ const (
 )
 
 // putBounded sets a value in a bounded table. If the table is full it evicts an arbitrary entry, so
-// that an attacker cannot choose which.
+// that an attacker cannot choose the evicted entry.
 func putBounded[K comparable, V any](table map[K]V, key K, value V) {
 	if _, found := table[key]; !found && len(table) >= maxEntries {
 		for victim := range table {
@@ -53,7 +54,7 @@ func putBounded[K comparable, V any](table map[K]V, key K, value V) {
 	table[key] = value
 }
 
-// newLimiter returns a limiter that allows each key limit events per period.
+// newLimiter returns a limiter that allows the given number of events per period for each key.
 func newLimiter(limit int, period time.Duration) *keyed.Limiter[uint64] {
 	return keyed.NewLimiter[uint64](limit, period/time.Duration(limit), maxEntries)
 }
@@ -64,7 +65,8 @@ type slotTable struct {
 	used map[uint64]int
 }
 
-// acquire acquires one of limit slots for key. On success the caller must call release.
+// acquire takes a slot for key, unless limit slots are already in use. On success the caller must
+// call release.
 func (t *slotTable) acquire(key uint64, limit int) (release func(), ok bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

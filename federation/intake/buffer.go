@@ -11,7 +11,7 @@ import (
 
 const (
 	// writeInterval is the minimum interval between writes. Batching a burst of updates into one
-	// write spares the SD cards of all nodes.
+	// write reduces SD card wear on all nodes.
 	writeInterval = 2 * time.Second
 	// writeBufferSize is the capacity of the write buffer. Callers block while it is full.
 	writeBufferSize = 500
@@ -115,8 +115,8 @@ func (b *writeBuffer) endWrite(written bool) {
 	b.written = nil
 }
 
-// discard discards the buffered entries for which matches returns true, and waits for any write in
-// progress to end.
+// discard discards the buffered entries selected by the matches function, and waits for any write
+// in progress to end.
 func (b *writeBuffer) discard(ctx context.Context, matches func(id string, v *catalog.Video) bool) error {
 	b.mu.Lock()
 	for _, all := range []map[string]*catalog.Video{b.waiting, b.writing} {

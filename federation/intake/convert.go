@@ -121,8 +121,8 @@ func (i *Intake) selectFile(all []activitypub.Link) catalog.RemoteFile {
 	return catalog.RemoteFile{URL: l.Href, MediaType: l.MediaType, Width: l.Width, Height: l.Height, Bytes: l.Size}
 }
 
-// bestFit returns the smallest element whose size is at least minSize, or else the largest. It
-// returns the zero value for an empty slice.
+// bestFit returns the smallest element whose size is at least minSize. If no element is that large,
+// it returns the largest element. It returns the zero value for an empty slice.
 func bestFit[T any](all []T, minSize int, size func(T) int) (best T) {
 	for n, c := range all {
 		if candidateSize, bestSize := size(c), size(best); n == 0 || bestSize < minSize && candidateSize > bestSize || candidateSize >= minSize && candidateSize < bestSize {

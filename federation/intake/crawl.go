@@ -15,7 +15,8 @@ const (
 	// A crawl imports only the newest videos. PeerTube lists ten per page.
 	maxPages, maxVideos = 200, 1000
 	crawlTimeout        = 30 * time.Minute
-	// maxFailures consecutive failures end a crawl: the host is down or blocks this instance.
+	// A crawl ends after maxFailures consecutive failures, because the host is then down or blocks
+	// this instance.
 	maxFailures = 10
 )
 
@@ -115,7 +116,7 @@ func (i *Intake) scheduleCrawls(ctx context.Context) {
 }
 
 // importOutbox imports the videos in an actor's outbox, page by page, and returns their number. It
-// adds the IDs of the pages and videos to seen.
+// records the IDs of the pages and videos in the seen set.
 func (i *Intake) importOutbox(ctx context.Context, actor *activitypub.Actor, seen map[string]bool) (n int, err error) {
 	ctx, cancel := context.WithTimeout(ctx, crawlTimeout)
 	defer cancel()
@@ -169,7 +170,8 @@ func (i *Intake) importOutbox(ctx context.Context, actor *activitypub.Actor, see
 	return n, nil
 }
 
-// videoIDOf returns the ID of the possible video that an outbox item announces or creates, or "".
+// videoIDOf returns the ID of the object that an outbox item announces or creates. It returns "" if
+// that object is known not to be a video.
 func videoIDOf(item activitypub.Item) string {
 	a, ok := item.Object.(*activitypub.Activity)
 	if !ok || a.Type != activitypub.TypeAnnounce && a.Type != activitypub.TypeCreate {

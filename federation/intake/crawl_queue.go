@@ -13,9 +13,9 @@ import (
 const (
 	// crawlQueueSize is the capacity of the crawl queue. Admins follow instances one at a time.
 	crawlQueueSize = 1000
-	// Each Accept triggers a crawl, and a remote actor can repeat it at will. Crawls of one actor
-	// are therefore limited to a burst of crawlBurst, enough for an admin who is experimenting, and
-	// then one every crawlCooldown.
+	// Each Accept triggers a crawl, and a remote actor can send an Accept as often as it likes.
+	// Crawls of one actor are therefore limited to a burst of crawlBurst, enough for an admin who
+	// is experimenting, and then one every crawlCooldown.
 	crawlBurst    = 3
 	crawlCooldown = 20 * time.Minute
 )
@@ -25,7 +25,7 @@ const (
 type crawlQueue struct {
 	mu        sync.Mutex
 	waiting   []*activitypub.Actor
-	busy      map[string]bool      // hosts
+	busy      map[string]bool      // hosts that are being crawled
 	drainedAt map[string]time.Time // by actor ID; see next
 
 	added chan struct{} // signaled when there may be work
@@ -53,8 +53,8 @@ func (q *crawlQueue) add(actor *activitypub.Actor) error {
 // next dequeues the first actor that may be crawled. If there is none, wait is the time until one
 // is due, or 0 if the caller should wait for q.added.
 //
-// The rate limit is a leaky bucket. Each crawl moves the actor's entry in drainedAt crawlCooldown
-// further into the future, and a crawl must wait while that time is too far ahead.
+// The rate limit is a leaky bucket. Each crawl adds crawlCooldown to the actor's time in drainedAt.
+// A crawl must wait while that time is too far in the future.
 func (q *crawlQueue) next(now time.Time) (actor *activitypub.Actor, wait time.Duration) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -5,6 +5,6 @@
 // that crawl newly followed actors, one that crawls all followed actors daily, and one that
 // refreshes stale videos when they are viewed.
 //
-// A host is never trusted about another host. A video is stored only if it is followed or a user
-// has looked it up. Media is never fetched.
+// A host's statements about objects on other hosts are never trusted. A video is stored only if it
+// is followed or a user has looked it up. Media is never fetched.
 package intake

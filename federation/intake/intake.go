@@ -18,7 +18,8 @@ import (
 // ErrRefused means that a remote video is invalid or not allowed, and was not imported.
 var ErrRefused = fmt.Errorf("video not imported: %w", activitypub.ErrRefused)
 
-// World fetches objects from remote instances. actors.Actors implements it.
+// World is the ActivityPub client that fetches objects from remote instances. actors.Actors
+// implements it.
 type World interface {
 	// Object fetches an object from the host of its ID.
 	Object(ctx context.Context, id string) (activitypub.Object, error)
@@ -26,22 +27,24 @@ type World interface {
 	Get(ctx context.Context, id string, refresh bool) (*activitypub.Actor, error)
 }
 
-// Shelf stores remote videos. catalog.Catalog implements it. In method names, Elsewhere means
-// remote.
+// Shelf is the store of remote videos. catalog.Catalog implements it. In method names, Elsewhere
+// means remote.
 type Shelf interface {
 	PutElsewhere(ctx context.Context, videos []catalog.Video) (skipped []string, err error)
 	DropElsewhere(ctx context.Context, urls ...string) (int, error)
-	// The Forget methods keep the videos of the accounts and channels listed in except.
+	// The Forget methods delete all videos of a host or an actor. The except argument lists
+	// accounts and channels whose videos are kept.
 	ForgetElsewhere(ctx context.Context, host string, except ...string) (int, error)
 	ForgetActorElsewhere(ctx context.Context, url string, except ...string) (int, error)
 	VideoElsewhere(ctx context.Context, url string) (catalog.Video, error)
+	// VideoOfElsewhere returns an arbitrary video of a remote account or channel.
 	VideoOfElsewhere(ctx context.Context, actor string) (catalog.Video, error)
 }
 
 // Follows reports which remote actors this instance follows.
 type Follows interface {
-	// Follows reports whether there is an accepted or pending follow of the host's instance or of
-	// one of the given actor IDs. It is called for every video, so it must be cheap.
+	// Follows reports whether this instance follows the host's instance actor or one of the given
+	// actors. Pending follows count. It is called for every video, so it must be cheap.
 	Follows(ctx context.Context, host string, actors ...string) (bool, error)
 	// Actors returns the IDs of the followed actors on a host, and whether they include its
 	// instance actor.
@@ -54,7 +57,7 @@ type Options struct {
 	Shelf   Shelf
 	Follows Follows
 	// Rounds returns the IDs of the followed actors to crawl daily, to recover activities missed
-	// during downtime. It returns none unless this node is the leader. It may be nil.
+	// during downtime. It returns an empty list unless this node is the leader. It may be nil.
 	Rounds func(ctx context.Context) ([]string, error)
 	// Finger resolves a handle to an actor. If it is nil, channels cannot be looked up by handle.
 	Finger func(ctx context.Context, handle string) (*activitypub.Actor, error)
@@ -126,8 +129,8 @@ func (i *Intake) admits(ctx context.Context, host string, accounts ...string) (b
 	return i.o.Admits(ctx, host, accounts...)
 }
 
-// importVideo fetches a video and buffers it, or its deletion if the origin has deleted it. See
-// acceptVideo for keepUnfollowed.
+// importVideo fetches a video and adds it to the write buffer. If the origin has deleted the video,
+// importVideo buffers a deletion instead. See acceptVideo for keepUnfollowed.
 func (i *Intake) importVideo(ctx context.Context, id string, keepUnfollowed bool) error {
 	if ok, err := i.admits(ctx, activitypub.HostOf(id)); err != nil || !ok {
 		return err
@@ -148,8 +151,9 @@ func (i *Intake) importVideo(ctx context.Context, id string, keepUnfollowed bool
 	return fmt.Errorf("%w: %.200s has type %.40s, expected a video", ErrRefused, id, o.ObjectType())
 }
 
-// acceptVideo validates a video received from the URL from and buffers it. It buffers a deletion
-// instead if the video is not public, is blocked or, unless keepUnfollowed is set, is not followed.
+// acceptVideo validates a video received from sourceURL and adds it to the write buffer. It buffers
+// a deletion instead if the video is not public or is blocked. It also buffers a deletion if the
+// video's owner is not followed, unless keepUnfollowed is set.
 func (i *Intake) acceptVideo(ctx context.Context, from string, o *activitypub.Video, keepUnfollowed bool) error {
 	if err := i.o.Rules.Video(o, from); err != nil {
 		return fmt.Errorf("%w: %w", ErrRefused, err)
@@ -182,7 +186,7 @@ func (i *Intake) acceptVideo(ctx context.Context, from string, o *activitypub.Vi
 }
 
 // Updated applies a video update sent by its host. An unknown video is imported if its owner is
-// followed, and one that a user has looked up is kept without a follow.
+// followed. A video that a user has looked up is kept even without a follow.
 func (i *Intake) Updated(ctx context.Context, signer string, v *activitypub.Video) error {
 	if !activitypub.SameHost(signer, v.ID) {
 		return fmt.Errorf("%w: %.200s is not on the same host as %.200s", ErrRefused, v.ID, signer)
@@ -243,9 +247,10 @@ func (i *Intake) Renamed(ctx context.Context, actor *activitypub.Actor) error {
 	return i.buffer.put(ctx, v) // profiles are stored along with a video
 }
 
-// Deleted handles a Delete. It removes a video if signer is its account, or all of an actor's
-// videos if the actor deleted itself. A Delete from another actor on the host only triggers a
-// refresh, because PeerTube transfers videos between owners without notice.
+// Deleted handles a Delete activity. If the signer is the video's account, it removes the video. If
+// an actor deleted itself, it removes all of that actor's videos. A Delete from another actor on
+// the host only triggers a refresh, because PeerTube transfers videos between owners without
+// notice.
 func (i *Intake) Deleted(ctx context.Context, signer, id string) error {
 	if !activitypub.SameHost(signer, id) {
 		return fmt.Errorf("%w: %.200s is not on the same host as %.200s", ErrRefused, id, signer)
@@ -274,8 +279,8 @@ func (i *Intake) Followed(_ context.Context, actor *activitypub.Actor) error {
 	return i.crawls.add(actor)
 }
 
-// Forgotten removes the videos of a host that was unfollowed or blocked. Unless it is blocked,
-// videos of its followed channels and accounts are kept.
+// Forgotten removes the videos of a host that was unfollowed or blocked. Unless the host is
+// blocked, the videos of its followed channels and accounts are kept.
 func (i *Intake) Forgotten(ctx context.Context, host string) error {
 	keep, keepAll, err := i.actorsToKeep(ctx, host)
 	if err != nil || keepAll {
@@ -304,8 +309,8 @@ func (i *Intake) ForgottenActor(ctx context.Context, id string) error {
 	return err
 }
 
-// actorsToKeep returns the actors on a host whose videos must be kept. keepAll means that all must
-// be.
+// actorsToKeep returns the actors on a host whose videos must be kept. keepAll is true if all of
+// the host's videos must be kept.
 func (i *Intake) actorsToKeep(ctx context.Context, host string) (actors []string, keepAll bool, err error) {
 	if ok, err := i.admits(ctx, host); err != nil || !ok {
 		return nil, false, err
@@ -319,8 +324,8 @@ func belongsTo(v *catalog.Video, actors ...string) bool {
 	return v != nil && (slices.Contains(actors, v.Channel.URL) || slices.Contains(actors, v.Channel.Account.URL))
 }
 
-// Look must be called when a video is viewed. It queues a background refresh if the video is remote
-// and stale.
+// Look queues a background refresh of a video if it is remote and stale. It must be called whenever
+// a video is viewed.
 func (i *Intake) Look(v *catalog.Video) {
 	if v.Remote == nil {
 		return
@@ -349,7 +354,8 @@ const (
 	// staleAfter is the age at which a video is refreshed, as in PeerTube
 	// (ACTIVITY_PUB.VIDEO_REFRESH_INTERVAL).
 	staleAfter = 2 * 24 * time.Hour
-	// liveStaleAfter is the same for a live stream, whose end may have been missed.
+	// liveStaleAfter replaces staleAfter for a live stream. It is short because the end of the
+	// stream may have been missed.
 	liveStaleAfter = 10 * time.Minute
 	// refreshInterval is the minimum interval between attempts to refresh a video.
 	refreshInterval = time.Hour

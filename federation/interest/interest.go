@@ -13,19 +13,22 @@ import (
 	"shoal/internal/sys/retry"
 )
 
-// Subscriptions lists the remote channels that local users subscribe to.
-// subscriptions.Subscriptions implements it.
+// Subscriptions lists the remote channels that have local subscribers. subscriptions.Subscriptions
+// implements it.
 type Subscriptions interface {
+	// Elsewhere returns the subscribed remote channels.
 	Elsewhere(ctx context.Context) ([]subscriptions.Channel, error)
 }
 
 // Follows lists outgoing follows. follows.Follows implements it.
 type Follows interface {
+	// Ours returns all outgoing follows.
 	Ours(ctx context.Context) ([]follows.Follow, error)
 }
 
 // Flows starts and ends follows and notifies the remote actor. flows.Flows implements it.
 type Flows interface {
+	// FollowQuietly follows a channel without listing the follow publicly.
 	FollowQuietly(ctx context.Context, id string) error
 	Unfollow(ctx context.Context, id int64) error
 }
@@ -35,7 +38,7 @@ type Leader interface {
 	Leads() bool
 	// Changed returns a channel that is closed when leadership may have changed.
 	Changed() <-chan struct{}
-	// Index changes whenever the state does.
+	// Index returns the index of the last change to the replicated state.
 	Index() uint64
 }
 
@@ -57,7 +60,7 @@ const (
 	// planningDutyDivisor limits the time spent planning to 1/planningDutyDivisor when the state
 	// changes constantly.
 	planningDutyDivisor = 20
-	// maxConcurrentHosts is the number of hosts contacted concurrently, and followTimeout the
+	// maxConcurrentHosts is the number of hosts contacted concurrently, and followTimeout is the
 	// timeout per channel.
 	maxConcurrentHosts = 8
 	followTimeout      = 10 * time.Second
@@ -116,7 +119,7 @@ func (i *Interest) lead(ctx context.Context) {
 		if ctx.Err() != nil || !i.o.Leader.Leads() {
 			return
 		}
-		// read first, so that the queries see at least this index
+		// Get the index first, so that the queries see at least this state.
 		start, index := time.Now(), i.o.Leader.Index()
 		if (index != lastIndex || !i.o.Now().Before(next)) && !start.Before(notBefore) {
 			cost, err := l.reconcile(ctx)
@@ -142,7 +145,7 @@ type plan struct {
 	unfollow []int64             // follow IDs
 }
 
-// reconcile computes and executes a plan. cost is the time spent on planning.
+// reconcile computes and executes a plan. It returns the time spent on planning.
 func (l *leader) reconcile(ctx context.Context) (cost time.Duration, err error) {
 	start := time.Now()
 	p, err := l.plan(ctx)

@@ -19,9 +19,10 @@ const (
 	maxList       = 200
 	maxBlankNodes = 1024 // blank nodes (nodes without an ID)
 
-	// maxAmbiguous limits the indistinguishable blank nodes that are adjacent to other such nodes,
-	// for which URDNA2015 tries all permutations. Blank nodes form trees here, so such nodes come
-	// in at least two identical groups, and 12 of them cost at most 5! = 120 permutations.
+	// maxAmbiguous limits the number of indistinguishable blank nodes that are adjacent to other
+	// indistinguishable nodes. URDNA2015 tries all permutations of such nodes. Blank nodes form
+	// trees here, so such nodes come in at least two identical groups, and 12 of them cost at most
+	// 5! = 120 permutations.
 	maxAmbiguous = 12
 )
 
@@ -119,8 +120,9 @@ var languagePattern = regexp.MustCompile(`^[a-zA-Z]+(-[a-zA-Z0-9]+)*$`)
 
 // checkCovered checks that everything in an expanded document becomes an RDF statement. JSON-LD
 // drops what it does not understand, which could then be changed without breaking the signature.
-// Each node must also be described in only one place, so that its properties cannot be moved out of
-// the reader's sight. described holds the IDs of the nodes seen so far.
+// Each node must also be described in only one place, so that its properties cannot be moved to
+// where a plain JSON reader would miss them. The described set holds the IDs of the nodes seen so
+// far.
 func checkCovered(v any, described map[string]bool) error {
 	switch v := v.(type) {
 	case []any:
@@ -242,7 +244,8 @@ func checkComplexity(set *ld.RDFDataset) error {
 	return nil
 }
 
-// formatNode formats one end of a statement from the viewpoint of the blank node from.
+// formatNode formats the subject or object of a statement, relative to the blank node with the ID
+// selfID.
 func formatNode(node ld.Node, from string) string {
 	switch {
 	case !ld.IsBlankNode(node):

@@ -9,6 +9,6 @@
 // only if all of its terms are defined and every known term has its expected meaning. The JSON can
 // then be read as it is.
 //
-// The package does no I/O. Contexts are embedded, and a document that refers to any other is
-// rejected. Size, depth, the number of statements and the work of URDNA2015 are limited.
+// The package does no I/O. Contexts are embedded, and a document that refers to any other context
+// is rejected. Size, depth, the number of statements and the work of URDNA2015 are limited.
 package ldsig

@@ -16,8 +16,8 @@ import (
 	"shoal/federation/httpsig"
 )
 
-// MaxSize limits the size of a signed document in bytes. The largest that PeerTube signs, a Video
-// with ten resolutions, is 60 KB.
+// MaxSize limits the size of a signed document in bytes. The largest document that PeerTube signs,
+// a Video with ten resolutions, is 60 KB.
 const MaxSize = 256 << 10
 
 const signatureType = "RsaSignature2017"
@@ -101,8 +101,8 @@ func (d *Document) Verify(key *rsa.PublicKey, minBits int) error {
 }
 
 // Sign encodes doc as JSON and appends a signature. Its @context (see Context) must define every
-// term, or both Verify and PeerTube (in jsonld "safe" mode) would reject it. creator is the ID of
-// the actor's publicKey.
+// term. Otherwise both Verify and PeerTube (in jsonld "safe" mode) would reject it. creator is the
+// ID of the actor's publicKey.
 func Sign(doc any, creator string, key *rsa.PrivateKey, now time.Time) ([]byte, error) {
 	text, err := marshal(doc)
 	if err != nil {
@@ -143,7 +143,7 @@ func Sign(doc any, creator string, key *rsa.PrivateKey, now time.Time) ([]byte, 
 }
 
 // optionsQuads returns the signature options as N-Quads. They are already canonical: one node with
-// sorted statements. expires, which Mastodon sets, may be "".
+// sorted statements. The expiry time may be "", because only Mastodon sets it.
 func optionsQuads(creator, created, expires string) string {
 	const typed = `"^^<http://www.w3.org/2001/XMLSchema#dateTime> .` + "\n"
 	quads := `_:c14n0 <http://purl.org/dc/terms/created> "` + created + typed + `_:c14n0 <http://purl.org/dc/terms/creator> <` + creator + "> .\n"

@@ -1,7 +1,8 @@
-// Package links builds the URL paths of a video's page, playlist, file and images, and of its
-// author's images, so that the REST API and ActivityPub use the same ones.
+// Package links builds the URL paths of videos and avatars. It covers a video's page, playlist,
+// files and images, so that the REST API and ActivityPub use the same paths.
 //
-// Callers add the instance's origin and, after checking access, any media token.
+// Callers prepend the instance's origin. They also add a media token where one is needed, after
+// checking access.
 package links
 
 import (
@@ -34,8 +35,8 @@ func Page(v *catalog.Video) string { return "/w/" + catalog.ShortUUID(v.UUID) }
 
 var tabPath = regexp.MustCompile(`^(/(?:a|c|accounts|video-channels)/[^/]+)/(?:videos|video-channels|video-playlists)/?$`)
 
-// TrimTab turns the path of a tab of PeerTube's account and channel pages, such as /c/NAME/videos,
-// into the path of the page. It returns other paths unchanged.
+// TrimTab removes the tab name from the path of a PeerTube account or channel page. For example,
+// /c/NAME/videos becomes /c/NAME. It returns other paths unchanged.
 func TrimTab(path string) string { return tabPath.ReplaceAllString(path, "$1") }
 
 // Embed returns the path of a video's embeddable player.
@@ -55,8 +56,9 @@ func Playlist(v *catalog.Video) string {
 }
 
 // FederatedQuery returns the query string, including the "?", to append to the Playlist and Hashes
-// URLs that are sent to remote instances: m3u8.RewindQuery for a stream, and m3u8.MirrorQuery for
-// an audio-only replay, whose segments may be MPEG-TS. It is empty for a replay with video.
+// URLs that are sent to remote instances. For a live stream it is m3u8.RewindQuery. For an
+// audio-only replay, whose segments may be MPEG-TS, it is m3u8.MirrorQuery. It is empty for a
+// replay with video.
 func FederatedQuery(v *catalog.Video) string {
 	switch {
 	case v.IsLive:
@@ -105,8 +107,8 @@ func fileStem(v *catalog.Video) string {
 	return v.UUID + "-" + strconv.Itoa(height)
 }
 
-// ShownBytes estimates the size in bytes of the part of recording r that v plays. It is less than
-// r.Bytes if the replay is trimmed.
+// ShownBytes estimates the size in bytes of recording r as video v plays it. The result is less
+// than r.Bytes if the replay is trimmed.
 func ShownBytes(v *catalog.Video, r catalog.Recording) int64 {
 	if v.Duration <= 0 || v.Duration >= r.Duration {
 		return r.Bytes
@@ -126,7 +128,8 @@ type Quality struct {
 	Size               int64 // in bytes
 }
 
-// Of returns a copy of v for which File, Download, Torrent and TorrentDownload give q's paths.
+// Of returns a copy of v that has only the quality q. Pass the copy to File, Download, Torrent or
+// TorrentDownload to get that quality's path.
 func (q Quality) Of(v *catalog.Video) *catalog.Video {
 	c := *v
 	c.Recordings = []catalog.Recording{{Width: q.Width, Height: q.Height, Rate: q.FPS, Bytes: q.Size, HasVideo: true}}
@@ -165,8 +168,8 @@ func Face(f avatars.Image, width int) string {
 	return prefix + f.Name + "-" + strconv.Itoa(width) + ".jpg"
 }
 
-// FaceOf returns the path of the largest size of an avatar or banner in all (see avatars.Store), or
-// "" if there is none.
+// FaceOf returns the path of the avatar or banner in the given slot, at its largest size. It
+// returns "" if the slot has no image. The images come from avatars.Store.All.
 func FaceOf(all map[avatars.Slot]avatars.Image, slot avatars.Slot) string {
 	img, ok := all[slot]
 	if !ok {
@@ -175,8 +178,8 @@ func FaceOf(all map[avatars.Slot]avatars.Image, slot avatars.Slot) string {
 	return Face(img, slot.Kind.Sizes()[0].Width)
 }
 
-// Picture returns the path of a video's thumbnail or preview. Each version has a new path, so it
-// can be cached indefinitely.
+// Picture returns the path of a video's thumbnail. If preview is true, it returns the path of the
+// larger preview image. Each version has a new path, so the image can be cached indefinitely.
 func Picture(v *catalog.Video, preview bool) string {
 	prefix := Thumbnails
 	if preview {

@@ -22,15 +22,16 @@ const (
 	// an error.
 	pollInterval, retryDelay = time.Second, 30 * time.Second
 	// offersPerStream is the number of offers sent for a live stream. For each segment, PeerTube's
-	// player chooses randomly among the origin and all offers. One offer takes a fifth of the
-	// segments off the origin, and three take almost half.
+	// player chooses randomly among the origin and all offers. With one offer, this mirror serves a
+	// fifth of the segments. With three offers, it serves almost half.
 	offersPerStream = 3
 )
 
 // Leader reports whether this node leads the cluster. cluster.Node implements it.
 type Leader interface{ Leads() bool }
 
-// Letters queues an activity for a single inbox, signed by a local actor.
+// Letters is the outgoing queue for direct activities. Each activity goes to a single inbox and is
+// signed by a local actor.
 type Letters interface {
 	Post(ctx context.Context, inbox, actor string, body []byte) error
 }
@@ -48,7 +49,8 @@ type HeraldOptions struct {
 	Log    *slog.Logger
 }
 
-// Herald notifies remote instances of the videos that this instance mirrors for them.
+// Herald is the mirror announcer. It notifies remote instances when this instance starts or stops
+// mirroring their videos.
 type Herald struct{ HeraldOptions }
 
 // NewHerald returns a Herald.
@@ -77,9 +79,9 @@ func (h *Herald) Run(ctx context.Context) error {
 	return nil
 }
 
-// reconcile updates the stored offers to match the wanted ones and notifies the origins. An offer
-// is committed before it is announced, so that every node can serve it. The announcement is
-// recorded afterwards, because repeating it is harmless.
+// reconcile updates the stored offers to match the videos that should be mirrored, and notifies the
+// origins. An offer is committed before it is announced, so that every node can serve it. The
+// announcement is recorded afterwards, because repeating it is harmless.
 func (h *Herald) reconcile(ctx context.Context) (changed bool, err error) {
 	m := h.Mirrors
 	all, err := m.offers(ctx)
@@ -142,8 +144,8 @@ func (m *Mirrors) commitOffers(ctx context.Context, w writeOffers) error {
 	return err
 }
 
-// sendOffer sends the Create or Update of an offer to the video's origin, or its Undo if active is
-// false.
+// sendOffer sends the Create or Update of an offer to the video's origin. If active is false, it
+// sends an Undo instead.
 func (h *Herald) sendOffer(ctx context.Context, o offer, active bool) error {
 	key, err := h.Key(ctx)
 	if err != nil {

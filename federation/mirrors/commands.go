@@ -10,8 +10,8 @@ import (
 	"shoal/internal/catalog"
 )
 
-// Put adds or updates a mirror. Only its actor may update it. activity is the activity to forward
-// to followers, or nil. Put may return ErrInvalid, ErrVideo or ErrFull.
+// Put adds or updates a mirror. Only its actor may update it. The activity argument is the raw
+// activity to forward to followers, or nil. Put may return ErrInvalid, ErrVideo or ErrFull.
 func (m *Mirrors) Put(ctx context.Context, mirror Mirror, activity []byte) error {
 	if mirror.URL == "" || mirror.Host() == "" || mirror.Base == "" || max(len(mirror.URL), len(mirror.Actor), len(mirror.Base)) > maxURL || len(mirror.Name) > maxName {
 		return ErrInvalid
@@ -82,8 +82,9 @@ func errOr(r *state.Refusal, err error) error {
 	return r
 }
 
-// storeActivity stores a mirror's activity for forwarding in one of its video's maxPerVideo slots:
-// the mirror's current slot, else an unused one, else one whose mirror is gone.
+// storeActivity stores a mirror's activity for forwarding in one of the video's maxPerVideo slots.
+// It prefers the mirror's current slot, then an unused slot, and finally a slot whose mirror no
+// longer exists.
 func storeActivity(tx *state.Tx, video, url, host string, activity []byte) error {
 	if len(activity) == 0 {
 		return nil
@@ -110,8 +111,8 @@ func storeActivity(tx *state.Tx, video, url, host string, activity []byte) error
 	return err
 }
 
-// Drop removes a mirror that belongs to actor, or returns ErrNotFound. activity is the Undo to
-// forward to followers, or nil.
+// Drop removes a mirror that belongs to the given actor, or returns ErrNotFound. The activity
+// argument is the raw Undo to forward to followers, or nil.
 func (m *Mirrors) Drop(ctx context.Context, url, actor string, activity []byte) error {
 	if previous, err := m.get(ctx, url); err != nil || previous.Actor != actor {
 		return errOr(ErrNotFound, err)

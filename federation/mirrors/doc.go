@@ -1,16 +1,16 @@
-// Package mirrors manages video mirrors, which PeerTube calls redundancies and announces with
+// Package mirrors manages video mirrors. PeerTube calls them redundancies and announces them with
 // CacheFile objects. A mirror is a directory on another host from which players fetch some
 // segments, to reduce the load on the origin.
 //
-// Mirrors receive viewers' requests, so an admin chooses the hosts from which they are accepted.
-// The default is none. Triggers delete a mirror when its video is deleted, its broadcast ends or
-// its host is no longer trusted, so this package's tables must be registered after those of
-// catalog, follows and moderation. A mirror of a local video is forwarded to followers unchanged,
-// with its signature.
+// Mirrors receive viewers' requests, so an admin chooses which hosts may mirror this instance's
+// videos. By default, no host may do so. Triggers delete a mirror when its video is deleted, its
+// broadcast ends or its host is no longer trusted, so this package's tables must be registered
+// after those of catalog, follows and moderation. A mirror of a local video is forwarded to
+// followers unchanged, with its signature.
 //
 // An admin also chooses the instances that this one mirrors. Package relay/edge serves their live
-// streams and newest videos. The leader announces these mirrors (see Herald) and records that in
-// the replicated state, so the next leader knows what was announced.
+// streams and newest videos. The leader announces these mirrors (see Herald) and records the
+// announcements in the replicated state for the next leader.
 //
 // Package delivery sends the activities. Mirrors are not probed, because players fall back to the
 // origin if a mirror fails.

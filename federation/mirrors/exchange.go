@@ -13,6 +13,7 @@ import (
 // Videos looks up mirrored videos. catalog.Catalog implements it.
 type Videos interface {
 	Video(ctx context.Context, ref string) (catalog.Video, error)
+	// VideoElsewhere returns the remote video with the given ActivityPub ID.
 	VideoElsewhere(ctx context.Context, url string) (catalog.Video, error)
 }
 
@@ -94,9 +95,9 @@ func (x *Exchange) findVideo(ctx context.Context, id string) (catalog.Video, err
 	return v, err
 }
 
-// mayDeliver reports whether sender may deliver a mirror activity for v. For a local video, which
-// must be public or unlisted, that is the offering actor. For a remote video it is the origin
-// instance, which forwards offers.
+// mayDeliver reports whether sender may deliver a mirror activity for v. For a local video, the
+// sender must be the offering actor, and the video must be public or unlisted. For a remote video,
+// the sender must be on the origin instance, which forwards offers.
 func mayDeliver(v *catalog.Video, sender, actor string) bool {
 	if v.Remote != nil {
 		return activitypub.SameHost(sender, v.Remote.URL)
@@ -128,7 +129,8 @@ func (x *Exchange) handleOffer(ctx context.Context, sender string, a *activitypu
 	return x.Put(ctx, mirror, activityToForward(&v, a))
 }
 
-// isUsableBase reports whether an HTTPS page can load media from base with file names appended.
+// isUsableBase reports whether an HTTPS page can load media from URLs that consist of this base URL
+// and a file name.
 func (x *Exchange) isUsableBase(base string) bool {
 	return (strings.HasPrefix(base, "https://") || x.o.Rules.Local) && !strings.ContainsAny(base, "?#")
 }
@@ -141,8 +143,8 @@ func (x *Exchange) handleUndo(ctx context.Context, sender string, a *activitypub
 	return x.Drop(ctx, file.ID, a.Actor, activityToForward(&v, a))
 }
 
-// activityToForward returns the activity to forward to followers, or nil unless the video is local
-// and the activity has a linked-data signature.
+// activityToForward returns the activity to forward to followers. It returns nil if the video is
+// remote or the activity has no linked-data signature.
 func activityToForward(v *catalog.Video, a *activitypub.Activity) []byte {
 	if v.Remote != nil || a.Creator == "" {
 		return nil

@@ -12,7 +12,7 @@ type Mirrored struct {
 	ID         int64
 	UUID, Name string
 	URL        string   // ActivityPub ID of a remote video; "" for a local one
-	Mirrors    []Mirror // only Base and Expires are set, and neither for this instance's own mirror
+	Mirrors    []Mirror // only Base and Expires are set; both are zero for this instance's own mirror
 }
 
 // ListLocal lists the local videos that remote instances mirror, by name.

@@ -11,7 +11,8 @@ import (
 )
 
 // Limits on remote offers, which every node stores in rows of about 500 bytes plus their
-// activities. Raft commands enforce the counts, so changing a released one requires a new command.
+// activities. Raft commands enforce the counts, so changing a released limit requires a new
+// command.
 const (
 	maxURL          = 500 // bytes
 	maxName         = 500 // bytes of name@host

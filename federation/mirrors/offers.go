@@ -14,7 +14,7 @@ import (
 
 // Limits on mirroring remote instances.
 const (
-	maxMirroredHosts = 20 // hosts
+	maxMirroredHosts = 20
 	// maxMirroredPerHost limits the videos mirrored per host. Live streams come first, then the
 	// newest videos, which are watched most.
 	maxMirroredPerHost = 20
@@ -22,14 +22,14 @@ const (
 	maxCandidates = 100
 )
 
-// Errors returned by Help: ErrStranger if the host is not followed, and ErrHelps if too many hosts
-// are mirrored.
+// Errors returned by Help. ErrStranger means that the host is not followed. ErrHelps means that the
+// limit on mirrored hosts has been reached.
 var (
 	ErrStranger = &state.Refusal{Code: "host_not_followed", Text: "To mirror an instance, follow it first and wait for it to accept."}
 	ErrHelps    = &state.Refusal{Code: "helps_enough", Text: "The limit on mirrored instances has been reached. Stop mirroring another instance first."}
 )
 
-// Carried is a remote video that this instance mirrors.
+// Carried describes a mirrored video: a remote video that this instance mirrors.
 type Carried struct {
 	Playlist string // URL at the origin
 	Live     bool
@@ -50,7 +50,8 @@ func (m *Mirrors) Helped(ctx context.Context) ([]string, error) {
 	})
 }
 
-// Help starts or stops mirroring a followed host. It may return ErrStranger or ErrHelps.
+// Help enables or disables mirroring of a followed host's videos. It may return ErrStranger or
+// ErrHelps.
 func (m *Mirrors) Help(ctx context.Context, host string, on bool) error {
 	_, err := state.Do[bool](ctx, m.offerProposer, mirrorHost{strings.ToLower(host), on})
 	return err
@@ -187,7 +188,7 @@ func (m *Mirrors) Carried(uuid string) (Carried, bool) {
 		return c, ok // fall back to the cached value
 	}
 	byUUID := make(map[string]Carried, len(all))
-	// the later of two broadcasts wins
+	// If a stream has offers for two broadcasts, the later broadcast wins.
 	slices.SortFunc(all, func(a, b offer) int { return cmp.Compare(a.Since, b.Since) })
 	for _, o := range all {
 		byUUID[o.Video] = Carried{o.Playlist, o.Live, time.UnixMilli(o.Since)}

@@ -38,7 +38,7 @@ func (m *Mirrors) Rules(ctx context.Context) (r Rules, err error) {
 	return r, err
 }
 
-// Wanted reports whether mirrors are accepted from any host.
+// Wanted reports whether the policy accepts mirrors at all, that is, whether it is not Nobody.
 func (m *Mirrors) Wanted(ctx context.Context) (bool, error) {
 	r, err := m.Rules(ctx)
 	return err == nil && r.Accept != Nobody, err

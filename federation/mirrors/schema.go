@@ -2,7 +2,7 @@ package mirrors
 
 import "shoal/cluster/state"
 
-// Register adds the tables and commands. Those of catalog, follows and moderation must be
+// Register adds the tables and commands. The tables of catalog, follows and moderation must be
 // registered first.
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "mirrors", Steps: []string{tables, offerTables, mp3ResetSQL}})
@@ -105,13 +105,13 @@ END;
 `
 
 // mp3ResetSQL is schema version 3, a one-time migration. Earlier releases listed MP3 replays as
-// MP4, so remote mirrors of them must be downloaded again. The step runs once every node lists them
-// as MPEG-TS.
+// MP4, so remote mirrors of them must be downloaded again. The step runs once every node lists
+// these replays as MPEG-TS.
 //
-// It adds a change log entry with slot 0, which Exchange.Tell passes to Options.Publisher, for each
-// public audio-only replay that has a mirror. Mirrors that were not accepted are unknown, so it
-// also adds one for the newest 100 such replays. More would delay the announcements of live
-// streams.
+// It adds a change log entry with slot 0 for each public audio-only replay that has a mirror.
+// Exchange.Tell passes such entries to Options.Publisher. This instance does not know about mirrors
+// that it did not accept, so the step also adds entries for the newest 100 public audio-only
+// replays. Adding more entries would delay the announcements of live streams.
 const mp3ResetSQL = `
 INSERT INTO news (video, seq, first, since, gone, account, channel)
 	SELECT uuid || '` + subjectSeparator + `0', n, n, n, 0, account, channel FROM (

@@ -18,12 +18,12 @@ const (
 // Deed is an audit log entry: an action by a moderator or admin.
 type Deed struct {
 	ID      int64
-	At      time.Time
-	Who     string // username
-	Deed    string // machine-readable action, such as "blockUser"
-	About   string // target, such as "user alice" or "video 6b1f3a52-…"
-	Account string // the owner, if the target is a video
-	Text    string // the reason or the new value
+	At      time.Time // time of the action
+	Who     string    // username
+	Deed    string    // machine-readable action, such as "blockUser"
+	About   string    // target, such as "user alice" or "video 6b1f3a52-…"
+	Account string    // the owner, if the target is a video
+	Text    string    // the reason or the new value
 }
 
 // addLogEntry appends an audit log entry.
@@ -37,7 +37,8 @@ type addLogEntry struct {
 
 func (addLogEntry) Kind() string { return "moderation.log.note/1" }
 
-// Note appends d to the audit log, ignoring ID and At. Entries cannot be changed or deleted.
+// Note appends an entry to the audit log. It ignores the entry's ID and At fields. Entries cannot
+// be changed or deleted.
 func (m *Moderation) Note(ctx context.Context, d Deed) error {
 	n := addLogEntry{d.Who, d.Deed, sanitize(d.About, maxLine), sanitize(d.Account, maxURL), sanitize(d.Text, maxText)}
 	_, err := state.Newest(ctx, m.proposer, addLogEntryV2(n), n)

@@ -16,7 +16,8 @@ const (
 // Instance is the Owner of instance-wide blocks.
 const Instance = 0
 
-// Block is an instance-wide block, or a user's mute, of an account or a whole instance.
+// Block blocks one account or one remote instance. It is either an instance-wide block or one
+// user's personal mute, depending on Owner.
 type Block struct {
 	ID      int64
 	Owner   int64  // a user's ID, or Instance
@@ -129,7 +130,8 @@ func (f deleteMutes) Apply(tx *state.Tx) (any, error) {
 	return n > 0, err
 }
 
-// Muted reports whether the instance blocks the host or one of the named accounts.
+// Muted reports whether an instance-wide block covers the host or one of the named accounts. It
+// ignores users' personal mutes.
 func (m *Moderation) Muted(ctx context.Context, host string, accounts ...string) (bool, error) {
 	args := []any{strings.ToLower(host)}
 	for _, a := range accounts {

@@ -1,6 +1,6 @@
-// Package moderation stores abuse reports and their messages, instance-wide blocks and per-user
-// mutes of accounts and instances, registration requests, the hosts whose videos need review, and
-// the audit log of moderators and admins.
+// Package moderation stores the instance's moderation data. That data consists of abuse reports
+// with their messages, instance-wide blocks, users' mutes, registration requests, hosts awaiting
+// review, and the audit log of moderators and admins.
 //
 // Code that accepts, shows or forwards content checks it here first (Muted, Admits, Mutes, Quiet).
 // Office is the service that ends existing relationships with blocked accounts and instances. Flags

@@ -11,7 +11,8 @@ import (
 	"shoal/internal/catalog"
 )
 
-// Facts looks up reportable videos and actors. catalog.Catalog implements it.
+// Facts is the read-only catalog interface for looking up reportable videos and actors.
+// catalog.Catalog implements it.
 type Facts interface {
 	Video(ctx context.Context, ref string) (catalog.Video, error)
 	Account(ctx context.Context, name string) (catalog.Account, error)
@@ -29,8 +30,8 @@ type Comment struct {
 
 // Comments looks up and removes comments.
 type Comments interface {
-	// Comment returns a comment by ActivityPub ID or, if id is "", by number. It returns a
-	// *state.Refusal if there is none.
+	// Comment looks up a comment by its ActivityPub ID. If id is "", it uses the comment's numeric
+	// ID instead. It returns a *state.Refusal if there is none.
 	Comment(ctx context.Context, number int64, id string) (Comment, error)
 	// RemoveComments deletes all of an account's comments and returns their number.
 	RemoveComments(ctx context.Context, account string) (int, error)
@@ -97,8 +98,9 @@ func (f *Flags) bestSubject(ctx context.Context, ids []string) (Subject, error) 
 	return account, nil
 }
 
-// resolveSubject resolves an ID to a subject. Microblogging users report channels and "is live"
-// posts, which map to the channel's account and the stream.
+// resolveSubject resolves an ID to a subject. Users of microblogging software can also report a
+// channel or an "is live" post. A channel resolves to its account, and a post resolves to its
+// stream.
 func (f *Flags) resolveSubject(ctx context.Context, id string) (Subject, error) {
 	p, ok := f.At.Place(id)
 	switch {
@@ -138,8 +140,8 @@ func (f *Flags) Account(ctx context.Context, name string) (Subject, error) {
 	return Subject{Kind: OfAccount, Ref: a.Name, Title: a.DisplayName, Account: a.Name, URL: a.URL}, err
 }
 
-// Comment returns the subject for a comment, found by ActivityPub ID or, if id is "", by number. It
-// returns catalog.ErrNotFound if there is none.
+// Comment returns the subject for a comment. It looks the comment up by its ActivityPub ID, or by
+// its numeric ID if id is "". It returns catalog.ErrNotFound if there is none.
 func (f *Flags) Comment(ctx context.Context, number int64, id string) (Subject, error) {
 	if f.Comments == nil {
 		return Subject{}, catalog.ErrNotFound

@@ -13,7 +13,7 @@ import (
 )
 
 // Limits on reports, which are untrusted input of at most 10 kB per row. Raft commands enforce the
-// counts, so changing a released one requires a new command.
+// counts, so changing a released limit requires a new command.
 const (
 	maxPerOrigin     = 200  // per remote host or local user
 	maxRemoteReports = 2000 // from all remote hosts
@@ -89,8 +89,8 @@ type putReport struct {
 func (putReport) Kind() string { return "moderation.report.put/1" }
 
 // Report stores a report and assigns its ID. If the activity is already stored, it returns the
-// existing report. An origin at its limit loses its oldest resolved report. Report may return
-// ErrInvalid or ErrFull.
+// existing report. If the reporting host or user has reached the limit, its oldest resolved report
+// is deleted. Report may return ErrInvalid or ErrFull.
 func (m *Moderation) Report(ctx context.Context, r Report) (Report, error) {
 	r.Text = sanitize(r.Text, maxText)
 	// remote instances may not require a reason
@@ -143,8 +143,8 @@ func (p putReport) Apply(tx *state.Tx) (any, error) {
 }
 
 // makeRoom makes room for a report or returns ErrFull. When remote reports reach their total limit,
-// the host with the most loses its oldest, so a sender with many hosts cannot keep other reports
-// out.
+// it deletes the oldest report of the host that has the most reports. That way, a sender with many
+// hosts cannot keep other reports out.
 func (p putReport) makeRoom(tx *state.Tx) error {
 	ctx := context.Background()
 	n, err := state.Value[int](ctx, tx, "moderation data", `SELECT count(*) FROM moderation_report WHERE origin = ?`, p.Origin)

@@ -30,7 +30,8 @@ type Rules struct {
 // DefaultRules apply until an admin changes them.
 var DefaultRules = Rules{Registration: Closed, MostUsers: 100}
 
-// Registers reports whether visitors may register or request an account.
+// Registers reports whether registration is enabled, so that visitors may register or request an
+// account.
 func (m *Moderation) Registers(ctx context.Context) (bool, error) {
 	rules, err := m.Rules(ctx)
 	return rules.Registration != Closed, err
@@ -77,8 +78,8 @@ func (s setRules) Apply(tx *state.Tx) (any, error) {
 	return true, err
 }
 
-// maxHosts limits the hosts awaiting review. Callers have already decided that a host's videos are
-// wanted before it is queued.
+// maxHosts limits the hosts awaiting review. A host is queued only after the caller has decided to
+// import its videos.
 const maxHosts = 1000
 
 // Host is a remote instance with the review state of its videos.
@@ -88,9 +89,9 @@ type Host struct {
 	Created time.Time
 }
 
-// Admits reports whether videos from a host and the given accounts may be shown: none of them is
-// blocked, and the host is neither rejected nor awaiting review. If Rules.NewHosts is set, Admits
-// queues an unknown host for review.
+// Admits reports whether videos from a host and the given accounts may be shown. That requires that
+// neither the host nor any of the accounts is blocked, and that the host is not rejected or
+// awaiting review. If Rules.NewHosts is set, Admits queues an unknown host for review.
 func (m *Moderation) Admits(ctx context.Context, host string, accounts ...string) (bool, error) {
 	host = strings.ToLower(host)
 	if blocked, err := m.Muted(ctx, host, accounts...); err != nil || blocked {

@@ -18,6 +18,7 @@ import (
 type Follows interface {
 	Followers(context.Context, follows.Filter) ([]follows.Follow, int, error)
 	Following(context.Context, follows.Filter) ([]follows.Follow, int, error)
+	// Unfollowed removes an incoming follow.
 	Unfollowed(ctx context.Context, remote, local, activity string) error
 }
 
@@ -29,23 +30,28 @@ type Flows interface {
 
 // Videos imports and removes remote videos. intake.Intake implements it.
 type Videos interface {
+	// Followed starts importing the existing videos of a followed actor.
 	Followed(ctx context.Context, by *activitypub.Actor) error
+	// Forgotten removes the videos of a host.
 	Forgotten(ctx context.Context, host string) error
 }
 
-// Shelf stores remote videos. catalog.Catalog implements it.
+// Shelf is the store of remote videos. catalog.Catalog implements it.
 type Shelf interface {
 	Videos(ctx context.Context, f catalog.VideoFilter) ([]catalog.Video, int, error)
+	// DropElsewhere deletes remote videos by ActivityPub ID.
 	DropElsewhere(ctx context.Context, urls ...string) (int, error)
 }
 
 // Actors looks up remote actors. actors.Actors implements it.
 type Actors interface {
 	Get(ctx context.Context, id string, refresh bool) (*activitypub.Actor, error)
+	// Finger looks up an actor by "name@host", using WebFinger.
 	Finger(ctx context.Context, handle string) (*activitypub.Actor, error)
 }
 
-// Letters queues an activity for a single inbox. delivery.Delivery implements it.
+// Letters is the outgoing queue for activities that go to a single inbox. delivery.Delivery
+// implements it.
 type Letters interface {
 	Post(ctx context.Context, inbox, actor string, body []byte) error
 }
@@ -66,14 +72,14 @@ type Office struct {
 	Letters    Letters
 }
 
-// maxRejects limits how many of a blocked host's followers are sent a Reject, which costs one write
-// each. The others also stop receiving activities (see Quiet), and are rejected if they follow
-// again.
+// maxRejects limits how many of a blocked host's followers are sent a Reject, because each Reject
+// costs one write. The remaining followers also stop receiving activities (see Quiet), and are
+// rejected if they follow again.
 const maxRejects = 100
 
-// Block blocks an instance or account. For a remote one it also ends the follows in both directions
-// and removes its videos. The videos are deleted rather than hidden, so that no list, search or
-// feed can leak them and they use no space.
+// Block blocks an instance or account. If the target is remote, Block also ends the follows in both
+// directions and removes its videos. The videos are deleted rather than hidden, so that no list,
+// search or feed can leak them and they use no space.
 func (o *Office) Block(ctx context.Context, b Block) (Block, error) {
 	b, err := o.Moderation.Block(ctx, b)
 	if err != nil {
@@ -177,9 +183,9 @@ func (o *Office) Admit(ctx context.Context, host string, s State) error {
 	return err
 }
 
-// Pass forwards a report to the instance of its subject. It is signed by the local account signer,
-// which should be a moderator's, so the reporter stays anonymous. Pass may return ErrOurs or
-// ErrNotFound.
+// Pass forwards a report to the instance of its subject. The signer argument names the local
+// account that signs it. That should be a moderator's account, so that the reporter stays
+// anonymous. Pass may return ErrOurs or ErrNotFound.
 func (o *Office) Pass(ctx context.Context, id int64, signer string) error {
 	r, err := o.Moderation.ReportByID(ctx, id)
 	if err != nil {
@@ -206,11 +212,11 @@ func (o *Office) Pass(ctx context.Context, id int64, signer string) error {
 	if err := o.Letters.Post(ctx, owner.SharedInbox(), flag.Actor, body); err != nil {
 		return err
 	}
-	_, err = o.Moderation.Passed(ctx, id)
+	_, err = o.Moderation.Passed(ctx, id) // mark the report as forwarded
 	return err
 }
 
-// Quiet returns the receivers whose host is not blocked.
+// Quiet filters a delivery audience. It returns the receivers whose host is not blocked.
 func (m *Moderation) Quiet(ctx context.Context, all []follows.Receiver) ([]follows.Receiver, error) {
 	_, hosts, err := m.blockedBy(ctx, Instance)
 	if err != nil || len(hosts) == 0 {

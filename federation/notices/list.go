@@ -94,11 +94,11 @@ const storedSQL = `SELECT n.id * 2, n.kind, n.at <= coalesce((SELECT at FROM not
 		AND coalesce(v.id, f.id, m.id, q.id, h.created, u.id, l.id) IS NOT NULL
 		AND (n.kind <> 11 OR v.privacy <> 3)`
 
-// publishedSQL selects the videos that appeared in a user's subscribed channels since the
-// subscription, except the user's own and those of muted accounts. A remote video may be imported
-// later than it was published. The numbers are the values of video.class for published videos that
-// are public, internal or remote. The tally table says which of those classes a channel has (see
-// the catalog's schema).
+// publishedSQL selects the videos that appeared in a user's subscribed channels since the user
+// subscribed. It omits the user's own videos and the videos of muted accounts. A remote video may
+// be imported later than it was published. The numbers are the values of video.class for published
+// videos that are public, internal or remote. The tally table says which of those classes a channel
+// has (see the catalog's schema).
 const publishedSQL = `SELECT id, kind, at <= coalesce((SELECT at FROM notice_reader WHERE user = ?1), 0)
 		OR EXISTS (SELECT 1 FROM notice_read r WHERE r.user = ?1 AND r.id = new.id AND r.at >= new.at), at, who, ref, state, uuid, 0, channel
 	FROM (SELECT v.id * 2 + 1 AS id, CASE v.is_live WHEN 0 THEN 1 ELSE 21 END AS kind, max(v.published, v.created) AS at, a.name AS who, v.id AS ref,

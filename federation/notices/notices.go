@@ -59,8 +59,8 @@ type Notice struct {
 	Video string // UUID of the related video, which no longer exists for Removed
 	// Thread is the thread of a comment.
 	Thread int64
-	// Name is the followed local actor, the registering user, the host awaiting review, the title
-	// of the removed video or the channel of a new video.
+	// Name depends on the kind. It is the followed local actor, the registering user, the host
+	// awaiting review, the title of the removed video or the channel of a new video.
 	Name string
 }
 

@@ -8,16 +8,17 @@ import (
 	"shoal/federation/activitypub"
 )
 
-// Limits on the notifications stored per user, and for all moderators together, in rows of about 60
-// bytes. Triggers enforce them, so changing a released limit requires a new schema step.
+// Limits on stored notifications, which take about 60 bytes each. They apply to each user, and
+// separately to the notifications that all moderators share. Triggers enforce them, so changing a
+// released limit requires a new schema step.
 const (
 	maxPerUser = 300
 	maxPerHost = 100 // per remote host, so that one host cannot evict all others
 	retention  = 90 * 24 * time.Hour
 )
 
-// Register adds the tables and commands. Those of catalog, comments, follows and moderation must be
-// registered first.
+// Register adds the tables and commands. The tables of catalog, comments, follows and moderation
+// must be registered first.
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "notices", Steps: []string{tables + triggers, countLimitTrigger}})
 	reg.Add(markRead{}, markAllRead{}, setDisabledKinds{})
@@ -97,9 +98,9 @@ type triggerSpec struct {
 	recipients      string // selects the account a to notify; "" for all moderators
 }
 
-// triggers create the notifications. A user's new notification is never dated before their previous
-// one or their "read all" mark, because a comment may arrive late and a broadcast's end may be
-// recorded long afterwards.
+// triggers create the notifications. A comment may arrive late, and a broadcast's end may be
+// recorded long afterwards. The triggers therefore never date a notification before the user's
+// previous notification or the user's "read all" mark.
 var triggers = func() (all string) {
 	for _, e := range []triggerSpec{
 		{

@@ -19,8 +19,9 @@ const (
 // command enforces it, so changing it requires a new command.
 const streamInterval = 10 * time.Minute
 
-// AboutStream notifies a stream's owner, unless that was done in the last ten minutes. The kind is
-// NoSource, Silence or RungDropped. It returns state.ErrNotYet until all nodes support it.
+// AboutStream notifies a stream's owner of a problem with the stream. It does nothing if the same
+// kind of notification was sent in the last ten minutes. The kind is NoSource, Silence or
+// RungDropped. It returns state.ErrNotYet until all nodes support it.
 func (n *Notices) AboutStream(ctx context.Context, stream string, kind Kind) error {
 	return n.propose(ctx, notifyStreamOwner{stream, kind})
 }

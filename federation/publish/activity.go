@@ -34,7 +34,8 @@ func (p *Publisher) Create(ctx context.Context, v *catalog.Video) (*activitypub.
 	return p.build.Create(p.At().Account(v.Channel.Account.Name), o)
 }
 
-// followerCollections returns the followers collections that a video's activities are addressed to.
+// followerCollections returns the followers collections to which a video's activities are
+// addressed.
 func (p *Publisher) followerCollections(account, channel string) []string {
 	return []string{
 		activitypub.Followers(p.At().Channel(channel)), activitypub.Followers(p.At().Instance()),

@@ -22,9 +22,9 @@ type Message struct {
 	Except string // for a forwarded activity, its origin host, which is skipped
 }
 
-// Tell returns the messages, in order, that change log entry n produces for an inbox at cursor.
-// There may be none. They reflect the current state, not the state when n was written, and are safe
-// to resend because an entry's activity IDs are stable.
+// Tell renders a change log entry as an ordered list of messages, which may be empty. The cursor is
+// the receiving inbox's position in the log. The messages reflect the current state, not the state
+// when the entry was written. They are safe to resend, because an entry's activity IDs are stable.
 //
 // A subject that the inbox does not know is announced, and the recipient fetches it. A known
 // subject gets an Update with the whole object, or a Delete.
@@ -106,8 +106,9 @@ func (p *Publisher) deleteVideo(ctx context.Context, n *catalog.News) ([]Message
 	return batch.messages, batch.err
 }
 
-// deleteActor builds the Delete of an account or channel, signed as that actor, which works because
-// all local actors share one key. It sends nothing about a new actor with the same name.
+// deleteActor builds the Delete of an account or channel. The Delete can be signed as the deleted
+// actor, because all local actors share one key. If a new actor has taken the name, nothing is
+// sent.
 func (p *Publisher) deleteActor(n *catalog.News) ([]Message, error) {
 	if !n.Gone {
 		return nil, nil
@@ -123,8 +124,8 @@ func (p *Publisher) deleteActor(n *catalog.News) ([]Message, error) {
 
 // replacesStream reports whether v is a recent replay with the same ID as its stream. Like
 // PeerTube, Shoal announces it again, so that instances that missed the stream find it. Instances
-// that saw the stream get the same share again, which has no effect. This stops after a day, or
-// every edit or view would put an old replay in new followers' timelines.
+// that saw the stream get the same share again, which has no effect. Replays are re-announced for
+// only a day. Otherwise every edit or view would put an old replay in new followers' timelines.
 func (p *Publisher) replacesStream(ctx context.Context, v *catalog.Video) (bool, error) {
 	if v.IsLive || p.now().Sub(v.Published) > v.Duration+24*time.Hour {
 		return false, nil
@@ -146,7 +147,8 @@ type messageBatch struct {
 	err      error
 }
 
-// add encodes a for the followers of the named local actors. err is any error from building a.
+// add encodes an activity as a message for the followers of the named local actors. The err
+// argument is the error, if any, from building the activity.
 func (b *messageBatch) add(a *activitypub.Activity, err error, locals ...string) {
 	if b.err != nil {
 		return

@@ -8,10 +8,11 @@ import (
 )
 
 // DropCopies returns the messages that make PeerTube discard its mirrored copy of an MP3 replay,
-// which an earlier release listed as MP4. It returns none for other videos.
+// which an earlier release listed as MP4. It returns no messages for other videos.
 //
-// PeerTube never downloads a copy again, but deletes it with the video's playlist. An Update without
-// the playlist therefore precedes the real one, after which its scheduler can make a new copy.
+// PeerTube never downloads a mirrored copy again, but it deletes the copy when the video loses its
+// playlist. The first Update therefore omits the playlist, and the second Update restores it.
+// PeerTube's scheduler can then make a new copy.
 func (p *Publisher) DropCopies(ctx context.Context, uuid string) ([]Message, error) {
 	v, err := p.store.Video(ctx, uuid)
 	if err != nil || v.Privacy != catalog.Public || p.IsMP3 == nil || !p.IsMP3(&v) {

@@ -154,7 +154,7 @@ func optionalFloat(n *int64) *float64 {
 func (p *Publisher) PlaylistsOf(ctx context.Context, account string, start, count int) (ids []string, total int, err error) {
 	a, err := p.store.Account(ctx, account)
 	if err != nil {
-		return nil, 0, catalog.IgnoreNotFound(err) // the instance has none
+		return nil, 0, catalog.IgnoreNotFound(err) // the instance actor has no playlists
 	}
 	all, total, err := p.playlists.List(ctx, playlists.Filter{Account: a.ID, Start: start, Count: count})
 	for _, list := range all {

@@ -26,8 +26,8 @@ func announcement(language, channel, name string) string {
 }
 
 // Post builds the channel's Note announcing the start of a broadcast to microblogging software.
-// Each broadcast of a public stream has one, with a stable ID. Post returns catalog.ErrNotFound if
-// the video had no such broadcast.
+// Each broadcast of a public stream has one such Note, with a stable ID. Post returns
+// catalog.ErrNotFound if the video had no such broadcast.
 func (p *Publisher) Post(ctx context.Context, v *catalog.Video, session string) (*activitypub.Note, error) {
 	if v.Privacy != catalog.Public {
 		return nil, catalog.ErrNotFound

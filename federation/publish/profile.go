@@ -17,9 +17,9 @@ import (
 // nodes.
 const debounceDelay = 3 * time.Second
 
-// debounce waits until the subject of n has been unchanged for debounceDelay, or only for
-// propagationDelay if other entries are waiting. It reports whether n is still the subject's latest
-// entry. If not, a later entry announces the change.
+// debounce waits until the subject of change log entry n has been unchanged for debounceDelay. If
+// other entries are waiting, it uses the shorter propagationDelay. It reports whether n is still
+// the subject's latest entry. If not, a later entry announces the change.
 func (p *Publisher) debounce(ctx context.Context, n *catalog.News, changed time.Time) (latest bool, err error) {
 	age, start := max(p.now().Sub(changed), 0), time.Now()
 	for {
@@ -42,8 +42,8 @@ func (p *Publisher) debounce(ctx context.Context, n *catalog.News, changed time.
 }
 
 // updateProfile builds the Update of a local actor's profile. n.Video holds the path of the actor's
-// ID (see internal/catalog/avatars). Followers of the instance also get it, because they store the
-// actor's videos.
+// ID (see internal/catalog/avatars). Followers of the instance also receive the Update, because
+// they store the actor's videos.
 func (p *Publisher) updateProfile(ctx context.Context, n catalog.News) ([]Message, error) {
 	changed, err := p.changedAt(ctx, n)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	"shoal/internal/catalog/playlists"
 )
 
-// Facts is the part of the catalog that a Publisher reads. catalog.Catalog implements it.
+// Facts is the read-only catalog interface that a Publisher uses. catalog.Catalog implements it.
 type Facts interface {
 	Video(ctx context.Context, ref string) (catalog.Video, error)
 	Account(ctx context.Context, name string) (catalog.Account, error)
@@ -26,13 +26,15 @@ type Facts interface {
 	AccountByID(ctx context.Context, id int64) (catalog.Account, error)
 	ChannelByID(ctx context.Context, id int64) (catalog.Channel, error)
 	Settings(ctx context.Context) (catalog.Settings, error)
+	// News returns the change log entries after the given sequence number.
 	News(ctx context.Context, after int64, limit int) ([]catalog.News, error)
 	Captions(ctx context.Context, uuid string) ([]catalog.Caption, error)
 	Event(ctx context.Context, uuid string) (catalog.Event, error)
 	Secret(ctx context.Context, name string, create func() string) (string, error)
 }
 
-// Faces lists the avatars and banners of local actors. avatars.Store implements it.
+// Faces is the avatar store. It lists the avatars and banners of local actors. avatars.Store
+// implements it.
 type Faces interface {
 	All(ctx context.Context) (map[avatars.Slot]avatars.Image, error)
 }
@@ -46,18 +48,19 @@ type Playlists interface {
 
 // Publisher builds objects and messages. It is safe for concurrent use.
 type Publisher struct {
-	// Copied reports whether remote instances may mirror videos. If so, videos list segment hashes,
-	// without which players do not use mirrors. Nil means never.
+	// Copied reports whether remote instances may mirror videos. If so, videos list their segment
+	// hashes, because players need them to use mirrors. If Copied is nil, mirroring is off.
 	Copied func(context.Context) (bool, error)
-	// ListedSegments returns how many segments a running stream lists, and whether that is known. If
-	// nil, streams are announced without waiting.
+	// ListedSegments returns the number of segments in a running stream's playlist, and whether
+	// that number is known. If nil, streams are announced without waiting.
 	ListedSegments func(ctx context.Context, uuid string) (int, bool)
-	// FileSizes returns the sizes in bytes of a replay's MP4 file and of its separate audio-only file,
-	// or 0 for one that is unknown or does not exist. It may be nil.
+	// FileSizes returns the sizes in bytes of a replay's MP4 file and of its separate audio-only
+	// file. A size is 0 if it is unknown or the file does not exist. FileSizes may be nil.
 	FileSizes func(*catalog.Video) (main, audio int64)
 	// Qualities returns a replay's files in other resolutions. It may be nil.
 	Qualities func(*catalog.Video) []links.Quality
-	// IsMP3 reports whether a replay has no video, and is MP3 or cannot be read right now. It may be nil.
+	// IsMP3 reports whether a replay is audio-only MP3. It also reports true for an audio-only
+	// replay that cannot be read right now. It may be nil.
 	IsMP3 func(*catalog.Video) bool
 
 	build     activitypub.Builder
@@ -142,7 +145,7 @@ func (p *Publisher) Channel(ctx context.Context, name string) (*activitypub.Acto
 	return p.build.Group(f), nil
 }
 
-// isLocal reports whether name can be a local actor's. Remote names include their host.
+// isLocal reports whether a name could belong to a local actor. Remote names include their host.
 func isLocal(name string) bool { return name != "" && !strings.Contains(name, "@") }
 
 // addKeyAndImages adds the public key, avatar and banner to f.

@@ -10,8 +10,9 @@ import (
 )
 
 const (
-	// startSegments is how many segments a stream lists before it is announced, as on PeerTube. Waiting
-	// viewers start at once, and stall repeatedly with fewer.
+	// startSegments is how many segments a stream's playlist must have before the stream is
+	// announced, as on PeerTube. Waiting viewers start playing at once, and would stall repeatedly
+	// with fewer segments.
 	startSegments = 4
 	// startTimeout bounds the wait, which also delays later activities.
 	startTimeout = time.Minute

@@ -85,7 +85,7 @@ func (p *Publisher) addSharing(ctx context.Context, v *catalog.Video, settings *
 	f.Tracker = links.Shared(v, settings)
 	listsHashes := f.Tracker
 	if !listsHashes && p.Copied != nil {
-		if listsHashes, err = p.Copied(ctx); err != nil {
+		if listsHashes, err = p.Copied(ctx); err != nil { // true if mirroring is allowed
 			return err
 		}
 	}

@@ -62,7 +62,8 @@ func (a *API) getMyAbuses(c *call, q *abusesQuery, _ *None) (shape.Page[shape.Ab
 	return c.listAbuses(q, f, false)
 }
 
-// listAbuses returns a page of reports. asModerator includes the fields that only moderators see.
+// listAbuses returns a page of reports. If asModerator is true, it includes the fields that only
+// moderators see.
 func (c *call) listAbuses(q *abusesQuery, f moderation.ReportFilter, asModerator bool) (shape.Page[shape.Abuse], error) {
 	all, total, err := c.api.Moderator.Moderation.Reports(c.Context(), f)
 	if err != nil {
@@ -87,7 +88,8 @@ func (c *call) abuseOf(r *moderation.Report, asModerator bool) (s shape.Abuse, e
 		if err != nil && !errors.Is(err, catalog.ErrNotFound) {
 			return s, err
 		}
-		// The video's ID may have been guessed, or the video hidden since, so reveal nothing.
+		// The video's ID may have been guessed, or the video may have been hidden since the report,
+		// so reveal nothing.
 		if err != nil || !c.CanList(&v) {
 			s.Shoal = shape.AbuseExtra{Kind: s.Shoal.Kind}
 			if r.About.Kind == moderation.OfVideo {

@@ -43,8 +43,8 @@ type API struct {
 // IsUpload). The HTTP server must allow this size.
 const MaxBody = api.MaxText + 2*api.MaxImage + api.FormOverhead
 
-// passwordSlots limits the requests that hash video passwords at once. Each hashes one password at
-// a time, which leaves the rest of auth's queue for logins.
+// passwordSlots limits the requests that hash video passwords at once. Each request hashes one
+// password at a time, which leaves the rest of auth's queue for logins.
 const passwordSlots = 2
 
 // Prefixes are the paths at which an API must be mounted.
@@ -103,7 +103,7 @@ func (a *API) clusterStatus(ctx context.Context) (nodes.Picture, error) {
 	}, nil
 }
 
-// jobStatus returns the status of the background work that a stream's named setting causes.
+// jobStatus returns the status of the background jobs that run for one of a stream's settings.
 func (a *API) jobStatus(ctx context.Context, stream media.LiveID, name string) (all []api.JobStatus) {
 	for _, j := range a.Jobs.Status(ctx, stream, name) {
 		all = append(all, api.JobStatus{

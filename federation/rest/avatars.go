@@ -88,14 +88,15 @@ func deleteImage(slotOf func(*call) avatars.Slot) func(*call, *None, *None) (Non
 	return func(c *call, _, _ *None) (None, error) { return None{}, c.api.Faces.Drop(c.Context(), slotOf(c)) }
 }
 
-// Each image takes about 200 kB on every node, so a user may upload avatarBurst in a burst and then
-// one per avatarInterval.
+// Each image takes about 200 kB on every node, so uploads are rate-limited. A user may upload
+// avatarBurst images in a burst, and then one image per avatarInterval.
 const (
 	avatarBurst    = 20
 	avatarInterval = time.Minute
 )
 
-// putImage stores an avatar or banner. field is its name in the body, for error messages.
+// putImage stores an avatar or banner. The field argument is the image's field name in the request
+// body, for error messages.
 func (c *call) putImage(slot avatars.Slot, file *schema.File, field string) ([]shape.Image, error) {
 	if err := c.api.avatarLimiter.allow(c.User.ID, c.Now); err != nil {
 		return nil, err
@@ -113,7 +114,7 @@ func (c *call) putImage(slot avatars.Slot, file *schema.File, field string) ([]s
 }
 
 // localImageSizes returns the sizes of a local avatar or banner, smallest first, because old
-// clients use the first.
+// clients use the first entry.
 func (c *call) localImageSizes(f avatars.Image) []shape.Image {
 	fits := f.Kind.Sizes()
 	all := make([]shape.Image, len(fits))
@@ -124,8 +125,8 @@ func (c *call) localImageSizes(f avatars.Image) []shape.Image {
 	return all
 }
 
-// imageSizes returns the sizes of an avatar or banner. remote is the image's URL for a remote
-// owner, or "".
+// imageSizes returns the sizes of an avatar or banner. remoteURL is the image's URL if the owner is
+// remote, and "" otherwise.
 func (c *call) imageSizes(slot avatars.Slot, remote string, updated time.Time) []shape.Image {
 	if remote != "" {
 		path, fit := remoteImagePath(slot, remote), slot.Kind.Sizes()[0]

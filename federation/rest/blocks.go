@@ -42,8 +42,8 @@ func (c *call) mutes() (catalog.Muted, error) {
 	return catalog.Muted{Accounts: accounts, Hosts: hosts}, err
 }
 
-// blockOwner returns the owner of the blocks in question: the caller for a personal mute, or else
-// the instance.
+// blockOwner returns the value for moderation.Block.Owner. That is the caller's ID for a personal
+// mute, and moderation.Instance for an instance-wide block.
 func (c *call) blockOwner(personal bool) int64 {
 	if personal {
 		return c.User.ID
@@ -51,9 +51,9 @@ func (c *call) blockOwner(personal bool) int64 {
 	return moderation.Instance
 }
 
-// listBlocks returns a page of the caller's mutes if personal is set, or else of the instance's
-// blocks. It lists blocked hosts if hosts is set, or else accounts. convert receives each block and
-// the account that set it.
+// listBlocks returns a page of blocks. If personal is set, it lists the caller's mutes instead of
+// the instance-wide blocks. If listHosts is set, it lists blocked hosts instead of accounts. The
+// convert function receives each block and the account that set it.
 func listBlocks[S any](c *call, q *blocksQuery, personal, hosts bool, convert func(*moderation.Block, *shape.Account, shape.BlockExtra) (S, error)) (shape.Page[S], error) {
 	f := moderation.BlockFilter{Owner: c.blockOwner(personal), Hosts: hosts, Search: q.Search}
 	f.Start, f.Count = q.bounds()
@@ -120,7 +120,7 @@ func (a *API) postServerBlock(personal bool) func(*call, *None, *shape.NewServer
 	}
 }
 
-// block adds an instance-wide block or, if personal is set, a mute for the caller.
+// block adds an instance-wide block. If personal is set, it adds a mute for the caller instead.
 func (c *call) block(b moderation.Block, personal bool) (None, error) {
 	c.Audit(blockTarget(&b), b.Reason)
 	b.Owner, b.Setter = c.blockOwner(personal), c.User.Name
@@ -143,8 +143,8 @@ func blockTarget(b *moderation.Block) string {
 	return "account " + b.Account
 }
 
-// deleteBlock returns the handler that removes a personal mute or an instance-wide block, of a host
-// or an account.
+// deleteBlock returns the handler that removes a personal mute or an instance-wide block. The
+// target is a host if isHost is set, and an account otherwise.
 func (a *API) deleteBlock(personal, isHost bool) func(*call, *None, *None) (None, error) {
 	return func(c *call, _ *None, _ *None) (None, error) {
 		b := moderation.Block{Owner: c.blockOwner(personal)}

@@ -53,8 +53,9 @@ func peertube(all ...api.Operation) []api.Operation {
 	return all
 }
 
-// A subject is the kind of resource that {id} names in an operation's path. These add to the
-// subjects of package api. Handlers look up the ones that have no Load function.
+// A subject is the kind of resource that {id} names in an operation's path. These subjects are in
+// addition to those of package api. If a subject has no Load function, the handler looks up the
+// resource itself.
 var (
 	playlistSubject     = &api.Subject{Load: func(c *api.Call, id string) error { return callOf(c).findPlaylist(id) }}
 	reportSubject       = &api.Subject{Description: "Report ID.", Load: loadReport}

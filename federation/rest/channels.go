@@ -89,7 +89,7 @@ func (a *API) deleteChannel(c *call, _ *None, _ *None) (None, error) {
 }
 
 // removeFiles deletes the files of deleted videos. Failures are only logged, because a later scan
-// of the store finds the leftovers.
+// of the store finds the leftover files.
 func (a *API) removeFiles(removed catalog.Removed) {
 	for _, session := range removed.Recordings {
 		if err := a.Storage.Remove(session); err != nil {

@@ -22,6 +22,7 @@ type Remarks interface {
 	List(context.Context, comments.Filter) ([]comments.Listed, int, error)
 	Comment(ctx context.Context, id int64) (comments.Comment, error)
 	Count(context.Context) (all, local int, err error)
+	// Tallies returns the comment and rating counts of videos, by UUID.
 	Tallies(ctx context.Context, videos ...string) (map[string]comments.Tally, error)
 	RatingOf(ctx context.Context, video string, by comments.Author) (comments.Rating, error)
 
@@ -193,8 +194,8 @@ func (a *API) getThread(c *call, _ *None, _ *None) (shape.CommentTree, error) {
 	return c.commentTree(&all[0], replies), nil
 }
 
-// commentTree returns a comment with its replies, omitting deleted ones that have no replies. The
-// recursion ends because a reply is always newer than its parent.
+// commentTree returns a comment with its replies, omitting deleted comments that have no replies.
+// The recursion ends because a reply is always newer than its parent.
 func (c *call) commentTree(r *comments.Comment, replies map[int64][]*comments.Comment) shape.CommentTree {
 	t := shape.CommentTree{Comment: c.commentOf(r, &c.Video), Children: []shape.CommentTree{}}
 	for _, reply := range replies[r.ID] {
@@ -221,7 +222,8 @@ func (a *API) postReply(c *call, _ *None, b *shape.NewComment) (shape.CreatedCom
 	return c.postComment(b.Text, parent.ID)
 }
 
-// postComment posts the caller's comment. parent is the parent comment's ID, or 0.
+// postComment posts the caller's comment. parentID is the ID of the parent comment, or 0 for a
+// top-level comment.
 func (c *call) postComment(text string, parent int64) (reply shape.CreatedComment, err error) {
 	if c.Video.Comments == commentsOff {
 		return reply, api.CodeErrorf(http.StatusConflict, codeCommentsDisabled, "Comments are disabled for this video.")

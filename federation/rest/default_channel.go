@@ -23,7 +23,8 @@ func (c *call) makeDefault(ch *catalog.Channel) error {
 	return nil // setup must work during a rolling upgrade
 }
 
-// channelsOf lists a user's channels: the default, then the others, oldest first.
+// channelsOf lists a user's channels. The default channel comes first, and the others follow,
+// oldest first.
 func (c *call) channelsOf(u *catalog.User) ([]catalog.Channel, error) {
 	channels, _, err := c.api.catalog.Channels(c.Context(), catalog.ChannelFilter{Account: u.Account.Name, Count: maxChannels, Sort: "createdAt"})
 	if err != nil || len(channels) < 2 || c.api.SiteConfig == nil {

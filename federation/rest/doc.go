@@ -1,12 +1,13 @@
-// Package rest serves PeerTube's routes under /api/v1, images under /lazy-static, and the routes
-// under /api/v1/shoal that share their state, such as the studio's. It is built on package
-// internal/api, and API.Mount adds the routes that features declare with that package.
+// Package rest implements the PeerTube-compatible REST API under /api/v1. It also serves images
+// under /lazy-static, and related routes under /api/v1/shoal, such as the studio's routes. It is
+// built on package internal/api, and API.Mount adds the routes that features declare with that
+// package.
 //
 // Each file lists the routes of one area in an Operations method, and their handlers follow. A
-// handler receives the request (a call), the decoded query and the decoded body, where None stands
-// for an absent one. Package api has already validated them, checked the route's Access, and loaded
-// the Subject that {id} names into a field such as call.Video. Replies are types of package shape,
-// and a method such as accountOf converts a stored value to its reply.
+// handler receives the request (a call), the decoded query and the decoded body. The type None
+// means that the route has no query or no body. Package api has already validated them, checked the
+// route's Access, and loaded the Subject that {id} names into a field such as call.Video. Replies
+// are types of package shape, and a method such as accountOf converts a stored value to its reply.
 //
 // The package does not serve media (see relay/hls) or pages. It never logs keys, tokens or a
 // client's identity, and never stores an address that a client supplied.

@@ -23,7 +23,7 @@ type Field struct {
 	// Name selects the label; see shape.EndpointField.
 	Name string
 	// Value may contain {host}, {port}, {addr} (host:port), {origin} (the site's URL), {uuid} and
-	// {key}. A passphrase is used as it is.
+	// {key}. Placeholders are not expanded in the field named "passphrase".
 	Value string
 }
 

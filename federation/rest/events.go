@@ -70,8 +70,8 @@ func (c *call) paused(v *catalog.Video) bool {
 }
 
 // eventChange validates the event settings of a request: rehearsal, absence timeout and start
-// times. It returns nil if they would leave old as it is, so that clients that send empty values
-// keep working during a rolling upgrade.
+// times. It returns nil if the request would not change the existing settings, so that clients that
+// send empty values keep working during a rolling upgrade.
 func (c *call) eventChange(b *shape.LiveChange, old catalog.Event) (*catalog.EventChange, error) {
 	var e catalog.EventChange
 	if b.Rehearsal != nil && *b.Rehearsal != old.Rehearsal {
@@ -108,7 +108,7 @@ func (c *call) eventChangeForUpdate(b *shape.LiveChange) (*catalog.EventChange, 
 	}
 	e, err := c.eventChange(b, old)
 	if err == nil && e != nil && e.Rehearsal != nil {
-		err = c.CheckConfigure() // turning it off publishes a running rehearsal
+		err = c.CheckConfigure() // turning rehearsal off publishes a running rehearsal
 	}
 	return e, err
 }
@@ -159,9 +159,9 @@ func (c *call) addEventStatus(l *shape.Live, v *catalog.Video, s *broadcast.Stat
 	return err
 }
 
-// rehearsalStatus returns the status of a stream's rehearsal, if that is more recent than any
-// broadcast. enabled says whether the stream is set to rehearse; if not, other nodes are not asked
-// about a rehearsal that this one does not know.
+// rehearsalStatus returns the status of a stream's rehearsal, if the rehearsal is more recent than
+// any broadcast. The enabled argument is true if the stream is set to rehearse. If it is false and
+// this node knows of no rehearsal, other nodes are not asked.
 func (c *call) rehearsalStatus(v *catalog.Video, enabled bool) (broadcast.Status, bool) {
 	id := catalog.RehearsalID(v.LiveID())
 	if _, known := c.api.Lives.Get(id); !known && !enabled || !c.mayRehearse(v) {
@@ -175,8 +175,8 @@ func (c *call) rehearsalStatus(v *catalog.Video, enabled bool) (broadcast.Status
 	return s, s.State == broadcast.Running || last.Started.IsZero() || s.Since.After(last.Since)
 }
 
-// addRehearsalHealth adds the health of a rehearsal's encoder. It leaves the stream's state as
-// viewers see it.
+// addRehearsalHealth adds the health of a rehearsal's encoder. It does not change the stream's
+// state, which still shows what viewers see.
 func (c *call) addRehearsalHealth(s *shape.Studio) error {
 	status, ok := c.rehearsalStatus(&c.Video, s.Rehearsal || s.Paused)
 	if !ok {

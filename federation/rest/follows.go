@@ -40,8 +40,8 @@ type followsQuery struct {
 // followStates maps follow states to PeerTube's names.
 var followStates = map[follows.State]string{follows.Pending: "pending", follows.Accepted: "accepted", follows.Rejected: "rejected"}
 
-// followFilter converts a query to a filter. empty means that nothing can match. Callers other than
-// admins see only the accepted follows of the instance actor.
+// followFilter converts a query to a filter. The empty result is true if nothing can match. Callers
+// other than admins see only the accepted follows of the instance actor.
 func (c *call) followFilter(q *followsQuery) (f follows.Filter, empty bool) {
 	f = follows.Filter{Search: q.Search, Type: q.ActorType, Old: !strings.HasPrefix(q.Sort, "-")}
 	f.Start, f.Count = q.bounds()
@@ -139,8 +139,8 @@ func (a *API) postFollowing(c *call, _ *None, b *shape.NewFollows) (None, error)
 // maxFollowsPerRequest limits the follows that one request changes.
 const maxFollowsPerRequest = 100
 
-// followsFromPath returns the follows of the "name@host" in the path, or of all actors on a bare
-// host.
+// followsFromPath returns the follows of the remote actor in the path, given as "name@host". If the
+// path has only a host, it returns the follows of all actors on that host.
 func (c *call) followsFromPath(list func(follows.Filter) ([]follows.Follow, int, error)) ([]follows.Follow, error) {
 	f := follows.Filter{Host: c.Request.PathValue("id"), Count: maxFollowsPerRequest}
 	if name, host, ok := strings.Cut(f.Host, "@"); ok {

@@ -32,7 +32,8 @@ func (c *call) guestOrigin() api.Origin {
 	name := o.Hostname()
 	ip, _ := netip.ParseAddr(name)
 	localName := !ip.IsValid() && listen.IsLocalName(name) && !isLoopback(name)
-	// Only the node's own HTTPS port is judged, because the certificate of a proxy is unknown.
+	// Only the node's own HTTPS port can be known to be untrusted, because a proxy's certificate is
+	// unknown.
 	untrusted := o.Scheme == "https" && portOf(o) == l.HTTPS.Port() && (l.LocalCA || localName || ip.IsPrivate())
 	if !untrusted && !(localName && o.Scheme == "http") || !l.HTTP.IsValid() || c.Request.Header.Get("X-Forwarded-For") != "" {
 		return o
@@ -43,7 +44,7 @@ func (c *call) guestOrigin() api.Origin {
 		}
 		name = ip.String()
 	}
-	port := portOf(o) // keep the request's port, which may be forwarded to the listener's
+	port := portOf(o) // keep the request's port, which may be forwarded to the listener
 	if untrusted {
 		port = l.HTTP.Port()
 	}
@@ -88,7 +89,7 @@ func (c *call) usesLoopbackListener() bool {
 	return closed(c.api.listeners.HTTP) || closed(c.api.listeners.HTTPS)
 }
 
-// secureOrigin returns where the caller can open the pages over HTTPS, or "".
+// secureOrigin returns the origin at which the caller can open the pages over HTTPS, or "".
 func (c *call) secureOrigin() string {
 	if l := c.api.listeners; l.LocalCA && l.HTTPS.IsValid() {
 		return newOrigin("https", api.Origin{Host: c.Request.Host}.Hostname(), l.HTTPS.Port()).String()

@@ -24,8 +24,8 @@ func (a *API) instanceOperations() []api.Operation {
 // features.
 const compatibleVersion = "6.3.3"
 
-// maxChannels is the number of channels allowed per user: the catalog's limit and PeerTube's
-// default.
+// maxChannels is the number of channels allowed per user. It equals the catalog's limit and
+// PeerTube's default.
 const maxChannels = 20
 
 func (a *API) getConfig(c *call, _ *None, _ *None) (shape.Config, error) {

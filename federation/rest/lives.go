@@ -39,7 +39,7 @@ func (a *API) postLive(c *call, _ *None, b *shape.NewLive) (shape.CreatedVideo, 
 	if n.Event, err = c.eventChange(&b.LiveChange, catalog.Event{}); err != nil {
 		return shape.CreatedVideo{}, err
 	}
-	// Store the thumbnail first, so that an invalid one leaves no stream behind.
+	// Store the thumbnail first, so that no stream is created if the image is invalid.
 	n.UUID = string(media.NewLiveID())
 	var change catalog.VideoChange
 	if err := c.addThumbnailChange(&change, &b.VideoText, n.UUID); err != nil {
@@ -99,14 +99,15 @@ func replayPrivacy(b *shape.LiveChange, streamPrivacy catalog.Privacy) (catalog.
 	return p, nil
 }
 
-// replayStatus describes how the privacy of a stream's next replay relates to the stream's.
+// replayStatus describes how the privacy of a stream's next replay relates to the stream's privacy.
 func replayStatus(v *catalog.Video) shape.ReplayStatus {
 	return shape.ReplayStatus{ReplayFollowsStream: !v.Live.ReplayExplicit, ReplayMorePublic: v.ReplayMorePublic()}
 }
 
 // endInterruptedIfMorePublic ends the broadcast of a permanent stream whose encoder has
-// disconnected, if next is more public than the stream. The owner considers that broadcast over,
-// but until its end is committed, its media and its replay would take on the new privacy.
+// disconnected, if newPrivacy is more public than the stream's current privacy. The owner considers
+// that broadcast over. Unless its end is committed first, its media and its replay would take on
+// the new privacy.
 func (c *call) endInterruptedIfMorePublic(next *catalog.Privacy) error {
 	v := &c.Video
 	if next == nil || v.Live == nil || !v.Live.Permanent || !next.MorePublicThan(v.Privacy) {
@@ -156,7 +157,7 @@ func (a *API) getLive(c *call, _ *None, _ *None) (shape.LiveVideo, error) {
 		}
 		s.Shoal.RTMPURLs = c.publishURLs()
 		s.RTMPURL = &s.Shoal.RTMPURLs[0]
-		if a.RTMPSPort != 0 { // under a name that the certificate covers
+		if a.RTMPSPort != 0 { // use a host name that the certificate covers
 			s.RTMPSURL = new("rtmps://" + net.JoinHostPort(c.shareOrigin().Hostname(), strconv.Itoa(a.RTMPSPort)) + "/live")
 		}
 	}

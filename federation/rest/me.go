@@ -58,8 +58,8 @@ func wrongPasswordAs401(err error) error {
 	return err
 }
 
-// changePassword sets the caller's password and applies change. field is the new password's name in
-// the body, for error messages.
+// changePassword sets the caller's password and applies the other updates in change. The field
+// argument is the new password's field name in the request body, for error messages.
 func (c *call) changePassword(current, next, field string, change catalog.UserChange) error {
 	_, err := c.api.auth.ChangePassword(c.Context(), auth.FromRequest(c.Request), current, next, api.RemoteAddr(c.Request), change)
 	if errors.Is(err, auth.ErrPassword) {

@@ -30,7 +30,7 @@ func (c *call) meshOffer() *shape.Mesh {
 	return &shape.Mesh{URL: path, Preferred: preferred}
 }
 
-// swarmOffer is like meshOffer for a replay or an upload, which viewers share on the same
+// swarmOffer is like meshOffer for a replay or an upload, which viewers share under the same
 // conditions as a live stream.
 func (c *call) swarmOffer() *shape.Swarm {
 	v := &c.Video

@@ -69,7 +69,7 @@ func (a *API) putRedundancy(c *call, _ *None, b *shape.RedundancyChange) (None, 
 		text = "its videos are carried here no more"
 	}
 	c.Audit("instance "+host, text)
-	return None{}, a.Mirrors.Help(c.Context(), host, *b.Allowed)
+	return None{}, a.Mirrors.Help(c.Context(), host, *b.Allowed) // enable or disable mirroring
 }
 
 // markMirrored marks the hosts that this instance mirrors in a list of outgoing follows.
@@ -77,7 +77,7 @@ func (c *call) markMirrored(list []shape.Follow) error {
 	if c.api.Mirrors == nil || len(list) == 0 {
 		return nil
 	}
-	hosts, err := c.api.Mirrors.Helped(c.Context())
+	hosts, err := c.api.Mirrors.Helped(c.Context()) // the mirrored hosts
 	for i := range list {
 		remote := &list[i].Following
 		remote.HostRedundancyAllowed = slices.Contains(hosts, remote.Host)

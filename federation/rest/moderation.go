@@ -51,8 +51,8 @@ func (a *API) moderationOperations() []api.Operation {
 	}
 }
 
-// audit writes the audit log entry for a moderator's or admin's action. Changes to their own content
-// are not logged, and reads only if their handler has named a target.
+// audit writes the audit log entry for a moderator's or admin's action. Changes to the user's own
+// content are not logged. A read request is logged only if its handler has set an audit target.
 func (c *call) audit() error {
 	reads := c.Request.Method == http.MethodGet || c.Request.Method == http.MethodHead
 	if reads && c.AuditTarget == "" || c.User == nil || c.api.Moderator.Moderation == nil {
@@ -85,7 +85,7 @@ func (c *call) audit() error {
 }
 
 // describeSubject returns the audit log's target for the resource in the path, such as "video
-// UUID", and its title, if it has one.
+// UUID". It also returns the resource's title, if it has one.
 func (c *call) describeSubject() (about, text string) {
 	switch c.Op.Subject {
 	case nil:
@@ -138,7 +138,7 @@ func (a *API) postForward(c *call, _ *None, _ *None) (None, error) {
 	if a.Moderator.Office == nil {
 		return None{}, api.ErrNotFederated
 	}
-	return None{}, a.Moderator.Office.Pass(c.Context(), c.report.ID, c.User.Account.Name)
+	return None{}, a.Moderator.Office.Pass(c.Context(), c.report.ID, c.User.Account.Name) // forward the report
 }
 
 func (a *API) postPurge(c *call, _ *None, b *shape.Purge) (removed shape.Purged, err error) {
@@ -229,7 +229,7 @@ func (a *API) putRules(c *call, _ *None, b *shape.ModerationRules) (None, error)
 }
 
 // acceptFollowedHosts accepts the instances that are already followed, so that turning on the
-// review of new instances does not hide their videos. Rejected ones stay rejected.
+// review of new instances does not hide their videos. Rejected instances stay rejected.
 func (c *call) acceptFollowedHosts() error {
 	if c.api.Follows == nil {
 		return nil

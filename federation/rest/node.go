@@ -90,7 +90,7 @@ func (a *API) getLives(c *call, _ *None, _ *None) (shape.Lives, error) {
 	return all, nil
 }
 
-// addLive appends a stream to all if it exists and may be listed for the caller.
+// addLive appends a stream to the list if the stream exists and may be listed for the caller.
 func (a *API) addLive(c *call, all *shape.Lives, id string, status *broadcast.Status, known bool) error {
 	v, err := a.catalog.Video(c.Context(), id)
 	if err != nil {
@@ -134,8 +134,9 @@ func (a *API) getPlayback(c *call, q *shownQuery, _ *None) (shape.Live, error) {
 	return l, err
 }
 
-// lastReplay returns the UUID of the replay of a stream's last broadcast, or "" unless the caller
-// may list or manage it. A public stream must not reveal the link to an unlisted replay.
+// lastReplay returns the UUID of the replay of a stream's last broadcast. It returns "" if the
+// caller may neither list nor manage that replay. A public stream must not reveal the link to an
+// unlisted replay.
 func (c *call) lastReplay(live *catalog.Video) (string, error) {
 	s, err := c.api.catalog.SessionOf(c.Context(), live.UUID)
 	if err != nil || s.Replay == "" {
@@ -163,8 +164,8 @@ func (a *API) postUnlock(c *call, _ *None, b *shape.Unlock) (shape.Token, error)
 	return shape.Token{Token: token, Expires: expires}, err
 }
 
-// getAccessLink returns the access key as a URL fragment, because browsers send that to no server
-// and omit it from Referer.
+// getAccessLink returns the access key as a URL fragment, because browsers never send a fragment to
+// a server, not even in the Referer header.
 func (a *API) getAccessLink(c *call, _ *None, _ *None) (shape.AccessLink, error) {
 	key, err := a.auth.AccessKey(c.Context(), &c.Video)
 	if err != nil {

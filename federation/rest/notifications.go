@@ -180,8 +180,8 @@ func (c *call) notificationFollow(n *notices.Notice) (*shape.NoticedFollow, erro
 	return s, err
 }
 
-// notificationSetting is one of PeerTube's notification settings with the kinds that it controls.
-// Those without kinds do not occur in Shoal.
+// notificationSetting is one of PeerTube's notification settings with the kinds that it controls. A
+// setting without kinds is for notifications that Shoal never sends.
 type notificationSetting struct {
 	name  string
 	value **int64

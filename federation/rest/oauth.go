@@ -25,7 +25,7 @@ func (a *API) oauthOperations() []api.Operation {
 }
 
 // OAuthClient returns the instance's client credentials, and creates them on first use. As in
-// PeerTube, all programs share them, and they are public.
+// PeerTube, all client applications share the same credentials, which are public.
 func OAuthClient(ctx context.Context, cat *catalog.Catalog) (s shape.OAuthClient, err error) {
 	if s.ClientID, err = cat.Secret(ctx, "oauth.id", randomCredential); err != nil {
 		return s, err

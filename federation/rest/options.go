@@ -51,7 +51,8 @@ type Options struct {
 	Trims     *trim.Store // may be nil
 	Plugins   *plugins.Store
 	Webhooks  *webhooks.Store
-	// Offline keeps Go live working while Isolated reports that there is no quorum. Both may be nil.
+	// Offline lets users go live while the node has no quorum. Isolated reports whether the node
+	// has no quorum. Both may be nil.
 	Offline  *offline.Store
 	Isolated func() bool
 	// FirstAdmin lets the first visitor claim the admin account. It is nil unless the node is an
@@ -87,7 +88,8 @@ type Options struct {
 	// Hosts returns the addresses at which other devices can reach this node, in order of
 	// preference. May be nil.
 	Hosts func() []string
-	// FloatingIP returns the cluster's floating IP, or the zero Addr unless a node holds it. May be nil.
+	// FloatingIP returns the cluster's floating IP, or the zero Addr if no node holds it. May be
+	// nil.
 	FloatingIP func() netip.Addr
 	// Board reports the status of the machine, and may be nil. BoardControl changes its settings.
 	// It is nil unless the node is an appliance, and requires Board.
@@ -100,8 +102,8 @@ type Options struct {
 	Nodes   Nodes
 	Cluster Cluster
 	// Ways returns the addresses at which encoders and viewers reach the cluster's nodes. It omits
-	// nodes that handle no media or are draining, and returns none on a standalone node. May be
-	// nil.
+	// nodes that handle no media or are draining, and returns an empty list on a standalone node.
+	// May be nil.
 	Ways func() []Way
 	// Servers assigns viewers to the cluster's nodes. May be nil.
 	Servers Servers
@@ -123,8 +125,8 @@ type Options struct {
 	SearchIndex SearchIndex
 	// FindPlaylist imports the remote playlist at a URL. May be nil.
 	FindPlaylist func(ctx context.Context, url string) error
-	// InboxStats counts received activities, and MirrorBytes the cached bytes of mirrored videos.
-	// Both may be nil.
+	// InboxStats counts received activities, and MirrorBytes returns the cached bytes of mirrored
+	// videos. Both may be nil.
 	InboxStats  func() inbox.Stats
 	MirrorBytes func() int64
 	// Follows lists follow relationships, Flows changes them, and Deliveries reports unreachable
@@ -163,15 +165,16 @@ type Lives interface {
 	// Running lists the streams that have an encoder or are waiting for it to reconnect.
 	Running() []broadcast.Status
 	// End ends a broadcast and returns when that is committed. It returns broadcast.ErrNotRunning
-	// if there is none.
+	// if no broadcast is running.
 	End(context.Context, media.LiveID) error
 	// EndInterrupted ends a broadcast if there is one and its encoder has disconnected.
 	EndInterrupted(context.Context, media.LiveID) error
-	// Expel disconnects the encoder. The broadcast waits for another.
+	// Expel disconnects the encoder. The broadcast stays open and waits for another encoder.
 	Expel(media.LiveID)
 }
 
-// Jobs reports the background work that settings cause. jobs.Supervisor implements it.
+// Jobs reports the status of the background jobs that run for stream settings. jobs.Supervisor
+// implements it.
 type Jobs interface {
 	Status(ctx context.Context, stream media.LiveID, name string) []jobs.Status
 }
@@ -237,8 +240,8 @@ type Follows interface {
 	Unfollowed(ctx context.Context, remote, local, activity string) error
 }
 
-// Flows changes follows and notifies the remote actor. flows.Flows implements it. Rejections are a
-// *state.Refusal.
+// Flows changes follows and notifies the remote actor. flows.Flows implements it. A rejected
+// request returns a *state.Refusal.
 type Flows interface {
 	FollowHost(ctx context.Context, host string) (follows.Follow, error)
 	FollowActor(ctx context.Context, handle string) (follows.Follow, error)

@@ -44,7 +44,7 @@ type playlistsQuery struct {
 }
 
 // newPlaylist is the request to create a playlist. PeerTube's clients also send a thumbnail, which
-// is ignored in favor of the first video's.
+// is ignored in favor of the first video's thumbnail.
 type newPlaylist struct {
 	DisplayName string `json:"displayName" rule:"required,line,min=1,max=120"`
 	Description string `json:"description" rule:"max=1000"`

@@ -22,7 +22,8 @@ func (c *call) floatingIP() (netip.Addr, bool) {
 }
 
 // preferredFloatingIP returns the floating IP if it should replace the request's host in URLs for
-// other devices. A DNS name or a public address stays: its users may be outside the local network.
+// other devices. A DNS name or a public address is not replaced, because its users may be outside
+// the local network.
 func (c *call) preferredFloatingIP() (netip.Addr, bool) {
 	addr, ok := c.floatingIP()
 	if !ok || c.api.PublicURL != "" {
@@ -45,7 +46,8 @@ func (c *call) shareOrigin() api.Origin {
 	return api.Origin{Scheme: c.Origin.Scheme, Host: strings.TrimSuffix(net.JoinHostPort(addr.String(), port), ":")}
 }
 
-// withFloatingIP adds the floating IP to RTMP URLs: first if it is preferred, and otherwise second.
+// withFloatingIP adds the floating IP's RTMP URL to a list. It goes first if the floating IP is
+// preferred, and second otherwise.
 func (c *call) withFloatingIP(urls []string) []string {
 	addr, ok := c.floatingIP()
 	if !ok {
@@ -82,8 +84,8 @@ func (c *call) backupServers() []shape.BackupServer {
 	return all
 }
 
-// Way holds the addresses at which encoders and viewers reach a media node. Draining nodes have
-// none.
+// Way holds the addresses at which encoders and viewers reach a media node. Draining nodes have no
+// Way.
 type Way struct {
 	Node string
 	Name string // display name
@@ -96,8 +98,8 @@ type Way struct {
 // maxPublishURLs limits the RTMP URLs shown for the whole cluster.
 const maxPublishURLs = 64
 
-// publishURLs returns the RTMP URLs for encoders, this node's first. A draining node is omitted
-// unless there is no other.
+// publishURLs returns the RTMP URLs for encoders, starting with this node's URLs. A draining node
+// is omitted unless no other node is available.
 func (c *call) publishURLs() []string {
 	var servers []Way
 	if c.api.Ways != nil {

@@ -29,7 +29,7 @@ func (a *API) registrationOperations() []api.Operation {
 // codeSignupClosed is PeerTube's error code for closed registration.
 const codeSignupClosed = "signup_not_allowed"
 
-// checkCanRegister returns an error unless registration is currently possible in the given way.
+// checkCanRegister returns an error unless registration is currently possible in the given mode.
 func (c *call) checkCanRegister(mode moderation.Registration) error {
 	rules, err := c.api.Moderator.Moderation.Rules(c.Context())
 	if err != nil {
@@ -184,10 +184,10 @@ func (a *API) deleteRegistration(c *call, _ *None, _ *None) (None, error) {
 
 const (
 	// signupsPerAddress limits the registrations from one address per signupWindow. That allows for
-	// a household, or a class in stages.
+	// a household, or a school class that registers in several groups.
 	signupsPerAddress, signupWindow = 10, time.Hour
-	// signupsPerSite is the limit for an IPv6 /48. One customer may own one, and its 65,536
-	// networks could otherwise fill the table.
+	// signupsPerSite is the limit for an IPv6 /48. One ISP customer may own a whole /48, and its
+	// 65,536 networks could otherwise fill the table.
 	signupsPerSite = 30
 	// maxSignupAddresses limits the number of tracked addresses.
 	maxSignupAddresses = 4096

@@ -14,7 +14,7 @@ import (
 // refreshIfStale reports that c.Video is being viewed, so that a stale remote video is refreshed.
 func (c *call) refreshIfStale() {
 	if c.Video.Remote != nil && c.api.Elsewhere != nil {
-		c.api.Elsewhere.Look(&c.Video)
+		c.api.Elsewhere.Look(&c.Video) // queues a background refresh if needed
 	}
 }
 
@@ -46,7 +46,7 @@ func (c *call) renderRemote(v *catalog.Video) shape.Live {
 	}
 	playlist := r.Playlist
 	if c.api.Carried != nil {
-		playlist = cmp.Or(c.api.Carried(v.UUID), playlist)
+		playlist = cmp.Or(c.api.Carried(v.UUID), playlist) // prefer the local mirror
 	}
 	switch {
 	case !v.IsLive:

@@ -172,7 +172,7 @@ func (c *call) videoDetails(v *catalog.Video) (shape.VideoDetails, error) {
 	if d.LiveSchedules, err = c.schedules(v); err != nil {
 		return d, err
 	}
-	d.Shoal.Unmade = c.uploadFailure(v)
+	d.Shoal.Unmade = c.uploadFailure(v) // the processing error, if any
 	if v.Remote != nil {
 		d.Files = remoteFiles(v)
 		return d, nil
@@ -224,7 +224,8 @@ func (c *call) absolute(path string) string {
 }
 
 // streamingPlaylists returns the HLS playlist for third-party players, if there is one. For a
-// remote video it is the origin's. The URL has no media token, because PeerTube's clients add that.
+// remote video it is the origin's playlist. The URL has no media token, because PeerTube's clients
+// add that.
 func (c *call) streamingPlaylists(v *catalog.Video) []shape.StreamingPlaylist {
 	playlistURL := c.absolute(links.Playlist(v))
 	if v.Remote != nil {

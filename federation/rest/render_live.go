@@ -36,7 +36,7 @@ func (c *call) renderLive(v *catalog.Video) (shape.Live, error) {
 }
 
 // renderLiveWithStatus is like renderLive, for a local video whose broadcast status the caller
-// already has. known is false if the stream has not been live recently.
+// already has. The known argument is false if the stream has not been live recently.
 func (c *call) renderLiveWithStatus(v *catalog.Video, s *broadcast.Status, known bool) (shape.Live, error) {
 	l := shape.Live{
 		UUID: v.UUID, ShortUUID: catalog.ShortUUID(v.UUID), Alias: v.Alias, Name: v.Name, Description: v.Description,
@@ -161,7 +161,7 @@ func stateOf(v *catalog.Video, s *broadcast.Status, known bool) string {
 	case known:
 		return s.State.String()
 	case v.State == catalog.Published:
-		// its encoder is on another node, or has not reconnected after a restart
+		// The stream's encoder is on another node, or has not reconnected after a restart.
 		return broadcast.Interrupted.String()
 	case v.State == catalog.LiveEnded:
 		return stateEnded

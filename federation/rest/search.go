@@ -22,8 +22,8 @@ type Finder interface {
 	FindChannel(ctx context.Context, text string) (*activitypub.Actor, error)
 }
 
-// Rate limit per user for remote lookups, whose results every node stores: the burst and the refill
-// interval.
+// The burst and refill interval of the per-user rate limit for remote lookups. Lookups are limited
+// because every node stores their results.
 const (
 	lookupBurst    = 20
 	lookupInterval = 20 * time.Second
@@ -181,8 +181,8 @@ func (c *call) findChannel(text string) (catalog.Channel, error) {
 	return ch, err
 }
 
-// stubChannel returns a stub for a remote channel that is not in the catalog because none of its
-// videos are.
+// stubChannel returns a stub for a remote channel that is not in the catalog, because the catalog
+// has none of its videos.
 func stubChannel(name, display, url string, since time.Time) catalog.Channel {
 	if display == "" {
 		display, _, _ = strings.Cut(name, "@")

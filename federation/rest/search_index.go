@@ -54,7 +54,7 @@ type playlistSearchQuery struct {
 }
 
 // searchIndexOrLocal returns results from the search index if the caller asked for them and the
-// index answers, and otherwise the results of the function local. A URL or a handle is always
+// index answers. Otherwise it returns the results of searchLocal. A URL or a handle is always
 // resolved locally.
 func searchIndexOrLocal[T any](c *call, target searchTarget, kind sepia.Kind, q sepia.Query,
 	convert func(imageSigner, sepia.Item) T, local func() (shape.Page[T], error),
@@ -76,7 +76,7 @@ func searchIndexOrLocal[T any](c *call, target searchTarget, kind sepia.Kind, q 
 }
 
 // searchIndex queries the search index, and returns the valid results that neither the instance nor
-// the caller has blocked. signer builds the proxy paths of their images.
+// the caller has blocked. The returned signer builds the proxy paths of their images.
 func (c *call) searchIndex(kind sepia.Kind, q *sepia.Query) (signer imageSigner, items []sepia.Item, total int, err error) {
 	indexURL, err := c.searchIndexURL()
 	if err != nil || indexURL == "" {

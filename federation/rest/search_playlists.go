@@ -29,7 +29,7 @@ func (a *API) searchCatalogPlaylists(c *call, q *playlistsQuery, _ *None) (page 
 }
 
 // playlistByURL returns a public playlist, or playlists.ErrNotFound. For a logged-in user, it first
-// imports or refreshes a remote one.
+// imports or refreshes the playlist if it is remote.
 func (c *call) playlistByURL(text string) (p playlists.Playlist, err error) {
 	u, err := url.Parse(strings.TrimSpace(text))
 	if err != nil || !playlistPath.MatchString(u.Path) {

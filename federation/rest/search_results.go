@@ -34,7 +34,8 @@ func (a *API) searchAllPlaylists(c *call, q *playlistSearchQuery, _ *None) (shap
 		func() (shape.Page[shape.Playlist], error) { return a.searchCatalogPlaylists(c, &q.playlistsQuery, nil) })
 }
 
-// indexSort returns the requested sort without the default of local lists: an index sorts by relevance.
+// indexSort returns the sort key exactly as requested. It does not apply the default of local
+// lists, because a search index sorts by relevance by default.
 func (c *call) indexSort() string { return c.Request.URL.Query().Get("sort") }
 
 // The following functions convert results of the index. Their images are served by this node, so

@@ -61,7 +61,7 @@ func (a *API) getStudio(c *call, _ *None, _ *None) (shape.Studio, error) {
 }
 
 // inspect returns a stream's status. If a.Lives is an inspector, the status includes the health
-// that another node measures.
+// data from the ingest node, which may be another node.
 func (a *API) inspect(ctx context.Context, id media.LiveID) (broadcast.Status, bool) {
 	if l, ok := a.Lives.(inspector); ok {
 		return l.Inspect(ctx, id)

@@ -100,7 +100,7 @@ func (c *call) subscriptionsOf(channels ...catalog.Channel) ([]shape.Subscriptio
 	states := map[string]follows.State{}
 	if c.api.Follows != nil && len(remote) > 0 {
 		var err error
-		if states, err = c.api.Follows.Stands(c.Context(), remote...); err != nil {
+		if states, err = c.api.Follows.Stands(c.Context(), remote...); err != nil { // follow states
 			return nil, err
 		}
 	}
@@ -241,9 +241,9 @@ func (a *API) postFeedToken(c *call, _ *None, _ *None) (shape.ScopedTokens, erro
 	return shape.ScopedTokens{FeedToken: token}, err
 }
 
-// loadFollowerCounts sets c.followers to the follower counts of local channels, as local
-// subscribers plus remote followers. Remote channels get none: their totals are unknown, and local
-// subscriptions are private.
+// loadFollowerCounts sets c.followers to the follower counts of local channels. Each count is the
+// sum of local subscribers and remote followers. Remote channels get no count, because their totals
+// are unknown and local subscriptions are private.
 func (c *call) loadFollowerCounts(channels ...catalog.Channel) error {
 	var names []string
 	for i := range channels {
@@ -259,7 +259,7 @@ func (c *call) loadFollowerCounts(channels ...catalog.Channel) error {
 		return err
 	}
 	if c.api.Follows != nil {
-		remote, err := c.api.Follows.HowMany(c.Context(), names...)
+		remote, err := c.api.Follows.HowMany(c.Context(), names...) // follower counts
 		if err != nil {
 			return err
 		}

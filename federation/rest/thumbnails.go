@@ -24,9 +24,9 @@ func (a *API) thumbnailOperations() []api.Operation {
 	}
 }
 
-// thumbnailPath returns the path of a video's thumbnail or preview for the caller. These need a
-// token whenever the media does, so a caller admitted by a token or password gets the token
-// appended.
+// thumbnailPath returns the path of a video's thumbnail or preview for the caller. The images need
+// a token whenever the media needs one. If a token or password admitted the caller, the token is
+// appended to the path.
 func (c *call) thumbnailPath(v *catalog.Video, preview bool) string {
 	path := links.Picture(v, preview)
 	if c.Grant.Token != "" && v.UUID == c.Video.UUID {
@@ -114,8 +114,9 @@ type frameStore interface {
 	PutFrame(uuid string, img io.Reader) (version int64, err error)
 }
 
-// storeThumbnail stores a video's thumbnail. field is its name in the body, or "" if it is the
-// whole body. captured is true for a frame that was captured automatically.
+// storeThumbnail stores a video's thumbnail. The field argument is the image's field name in the
+// request body, or "" if the image is the whole body. The captured argument is true for a frame
+// that was captured automatically.
 func (c *call) storeThumbnail(video string, img []byte, field string, captured bool) (version int64, err error) {
 	put := c.api.Posters.Put
 	if frames, ok := c.api.Posters.(frameStore); ok && captured {

@@ -25,12 +25,12 @@ import (
 // Upload routes.
 const (
 	// ResumablePath accepts files in chunks. Its query parameter UploadKey identifies the upload as
-	// ID.NODE, where NODE stores the data received so far.
+	// ID.NODE, where NODE is the node that stores the data received so far.
 	ResumablePath       = "/api/v1/videos/upload-resumable"
 	UploadKey           = uploads.IDParam
 	multipartUploadPath = "/api/v1/videos/upload"
-	// MakingPath is the route for an upload's processing status, which only the node that has the
-	// file can answer.
+	// MakingPath is the route for an upload's processing (transcoding) status. Only the node that
+	// has the file can answer it.
 	MakingPath = "/api/v1/videos/{id}/transcoding"
 )
 
@@ -40,16 +40,17 @@ func IsUpload(r *http.Request) bool {
 	return (path == ResumablePath || path == appliance.BundlePath) && r.Method == http.MethodPut || path == multipartUploadPath && r.Method == http.MethodPost
 }
 
-// Uploads receives files and processes them into videos. Have reports how much of a file has been
-// received, and Again retries failed processing. uploads.Uploads implements it, and uploadStatuses
-// maps its errors to HTTP statuses.
+// Uploads receives files and processes them into videos. uploads.Uploads implements it, and
+// uploadStatuses maps its errors to HTTP statuses.
 type Uploads interface {
 	Begin(ctx context.Context, user, size int64, v catalog.NewUpload) (id string, err error)
+	// Have reports how many bytes of a file have been received, and the file's total size.
 	Have(user int64, id string) (received, size int64, err error)
 	Write(ctx context.Context, user int64, id string, at int64, r io.Reader) (received int64, err error)
 	Complete(ctx context.Context, user int64, id string, v *catalog.NewUpload) (catalog.Video, error)
 	Cancel(user int64, id string) error
 	Progress(ctx context.Context, video string) (uploads.Progress, error)
+	// Again retries the processing of an upload that failed.
 	Again(ctx context.Context, video string) error
 }
 
@@ -193,7 +194,7 @@ func (a *API) putUpload(c *call) error {
 			c.Writer.Header().Set("Range", fmt.Sprintf("bytes=0-%d", received-1))
 		}
 		c.Writer.Header().Set("Cache-Control", "no-store")
-		// means "Resume Incomplete" in Google's resumable upload protocol
+		// Status 308 means "Resume Incomplete" in Google's resumable upload protocol
 		c.Writer.WriteHeader(http.StatusPermanentRedirect)
 		return nil
 	}
@@ -311,7 +312,7 @@ func (a *API) postMultipartUpload(c *call) error {
 }
 
 // completeWithThumbnail is like completeUpload, with a thumbnail. It stores the image first, so
-// that an invalid one leaves no video behind. An upload's ID is the UUID of its video.
+// that no video is created if the image is invalid. An upload's ID is the UUID of its video.
 func (c *call) completeWithThumbnail(id string, n *catalog.NewUpload, image []byte) error {
 	release, err := c.api.server.Images.Acquire(c.Context(), c.User.ID)
 	if err != nil {

@@ -21,9 +21,9 @@ type page struct {
 // as its default of 15.
 func (p *page) bounds() (start, count int) { return p.Start, max(p.Count, 1) }
 
-// pageReply builds the reply to a list request, passing each item to convert. list is the page's
-// items and total the number of all matches, which is omitted if skipCount is set. A query with
-// count=0 gets only the total.
+// pageReply builds the reply to a list request, passing each item to convert. The list holds the
+// page's items. The total is the number of all matches, and is omitted if skipCount is set. A query
+// with count=0 gets only the total.
 func pageReply[T, S any](p *page, skipCount bool, total int, list []T, convert func(*T) S) shape.Page[S] {
 	result := shape.Page[S]{Data: make([]S, 0, len(list))}
 	if !skipCount {
@@ -62,11 +62,12 @@ type videosQuery struct {
 	IncludeScheduledLive bool `json:"includeScheduledLive" doc:"Also list waiting streams that have an upcoming start time."`
 }
 
-// includeUnpublished is the bit of include that adds videos in all other states, such as waiting
-// and ended streams (packages/models/src/videos/video-include.enum.ts).
+// includeUnpublished is the flag in the include query parameter that adds videos in all other
+// states, such as waiting and ended streams (packages/models/src/videos/video-include.enum.ts).
 const includeUnpublished = 1
 
-// videoFilter converts a query to a catalog filter. empty means that nothing can match.
+// videoFilter converts a query to a catalog filter. The result empty is true if no video can match
+// the query.
 func (c *call) videoFilter(q *videosQuery) (f catalog.VideoFilter, empty bool, err error) {
 	f = catalog.VideoFilter{
 		Viewer: c.Viewer(), IsLive: q.IsLive, Search: q.Search, Sort: q.Sort,
@@ -118,7 +119,7 @@ func allStates() []catalog.VideoState {
 	return []catalog.VideoState{catalog.Published, catalog.WaitingForLive, catalog.LiveEnded, catalog.Processing, catalog.ProcessingFailed}
 }
 
-// listVideos returns a page of videos for q, with the filter further restricted by narrow.
+// listVideos returns a page of videos for q. The narrow callback adds restrictions to the filter.
 func (c *call) listVideos(q *videosQuery, narrow func(*catalog.VideoFilter)) (shape.Page[shape.Video], error) {
 	f, empty, err := c.videoFilter(q)
 	if err != nil {

@@ -130,8 +130,8 @@ func commentPolicyOf(t *shape.VideoText) int {
 	return commentsOff
 }
 
-// checkCanPublish rejects a channel that the caller may not publish to, since its videos count
-// toward its owner's quota.
+// checkCanPublish returns an error if the caller is not allowed to publish in the channel. The
+// check matters because a channel's videos count toward the channel owner's quota.
 func (c *call) checkCanPublish(id int64) error {
 	ch, err := c.channelForID(id)
 	if err == nil && !auth.CanPublish(c.Caller(), &ch) {
@@ -160,7 +160,7 @@ func (c *call) channelForID(id int64) (catalog.Channel, error) {
 }
 
 // hashPasswords hashes the given passwords if a video is or becomes password protected, and returns
-// nil if there is nothing to change. A video that becomes protected needs at least one.
+// nil if there is nothing to change. A video that becomes protected needs at least one password.
 func (c *call) hashPasswords(given *[]string, previous, next catalog.Privacy) ([]string, error) {
 	if next != catalog.Protected {
 		return nil, nil

@@ -42,8 +42,9 @@ func SiteOf(c *catalog.Catalog, originOf func(*http.Request) (string, error)) fu
 }
 
 // HasRoom reports whether the index may grow. It requires 2 GiB of free space above the disk's
-// reserve, or a tenth of a small disk. That is twice the level at which 24/7 broadcasts start to
-// delete their replays, so the index neither displaces replays nor stops recordings.
+// reserve; on a small disk, a tenth of the disk's size is enough. That is twice the level at which
+// 24/7 broadcasts start to delete their replays, so the index neither displaces replays nor stops
+// recordings.
 func HasRoom(d blob.Disk) bool {
 	return d.Err != nil || d.Free-d.Reserve >= min(2<<30, d.Total/10)
 }

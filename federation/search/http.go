@@ -21,7 +21,8 @@ import (
 // those paths search this instance's own videos.
 const Prefix = "/search-index"
 
-// Patterns are where Handler is to be mounted. Prefix itself is a web page.
+// Patterns lists the URL patterns at which the caller must mount Handler. Prefix itself is a web
+// page.
 var Patterns = []string{Prefix + "/api/", Prefix + "/opensearch.xml"}
 
 // maxBody leaves room for the block lists that PeerTube sends with each search.

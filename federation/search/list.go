@@ -60,7 +60,8 @@ func parseWebURL(text string) (*url.URL, error) {
 
 // parseList parses a list of instances into a map from host to scheme://host. Entries are separated
 // by spaces, commas or semicolons, and may be quoted. The error names the first invalid entry; the
-// valid ones are still returned. It stops once it has more than maxInstances, which callers refuse.
+// valid entries are still returned. Parsing stops once there are more than maxInstances entries,
+// because callers reject a list of that length.
 func parseList(text string) (origins map[string]string, err error) {
 	origins = map[string]string{}
 	separator := func(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(",;\"'\ufeff\u200b", r) }

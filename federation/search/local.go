@@ -144,7 +144,7 @@ func (l *localIndex) updateList(ctx context.Context) error {
 	return l.index.SetMeta(ctx, "list", list)
 }
 
-// cachedPlan is a plan with the inputs that it was made from.
+// cachedPlan is a crawl plan together with the inputs that produced it.
 type cachedPlan struct {
 	crawl.Plan
 	settings *Settings
@@ -174,7 +174,8 @@ func (l *localIndex) planAndBlocks(ctx context.Context) (*crawl.Plan, []string, 
 	p := &cachedPlan{settings: settings, list: list, blocked: hosts, Plan: crawl.Plan{
 		Origins:  map[string]string{},
 		Interval: time.Duration(settings.IntervalHours) * time.Hour,
-		// A mistyped list URL must not cost days of crawling.
+		// The plan is partial until the list has been fetched, so that a mistyped list URL does not
+		// discard the results of days of crawling.
 		Partial: settings.ListURL != "" && (list.URL != settings.ListURL || list.Origins == nil),
 	}}
 	if list.URL == settings.ListURL {

@@ -11,8 +11,8 @@ import (
 	"shoal/internal/network/rpc"
 )
 
-// PeerService is the name of the streams on which nodes query the index. Each carries one request
-// and one reply, as JSON.
+// PeerService is the name of the streams on which nodes query the index. Each stream carries one
+// request and one reply, as JSON.
 const PeerService = "search"
 
 // maxRequests bounds the requests that run or wait for one of the index's connections.
@@ -22,8 +22,8 @@ var peerService = rpc.Service{Name: PeerService, Timeout: searchTimeout, MaxSize
 
 var errBusy = errors.New("the search index is busy")
 
-// request asks for a search if it has a query, for a new crawl if Refresh is set, and otherwise for
-// the status.
+// request is a message to the node that stores the index. If it has a query, it asks for a search.
+// If Refresh is set, it asks for a new crawl. Otherwise it asks for the status.
 type request struct {
 	Kind    sepia.Kind
 	Query   *sepia.Query

@@ -1,5 +1,5 @@
-// Package search lets an instance search the fediverse, either through a remote index that has
-// SepiaSearch's API or by being such an index.
+// Package search lets an instance search the fediverse. The instance either queries a remote index
+// that has SepiaSearch's API, or builds and serves its own index.
 //
 // One node of a cluster crawls and stores the index, and the others forward their requests to it.
 // Remote instances are therefore crawled once, and every node returns the same results. While the
@@ -93,7 +93,8 @@ func New(o Options) *Service {
 	}}
 }
 
-// Prepare validates new settings and chooses the node for the index. old may be nil.
+// Prepare validates new settings and chooses the node for the index. The previous settings, old,
+// may be nil.
 func (s *Service) Prepare(ctx context.Context, settings Settings, old *Settings) (Settings, error) {
 	if err := settings.Normalize(); err != nil {
 		return settings, err
@@ -162,7 +163,8 @@ func (s *Service) Run(ctx context.Context) error {
 	}
 }
 
-// recordFailure records a failure for the Admin page, and logs the first of a series.
+// recordFailure records a failure for the Admin page. Only the first of several consecutive
+// failures is logged.
 func (s *Service) recordFailure(err error) {
 	if s.failure.Swap(&failure{err.Error(), time.Now()}) == nil {
 		s.o.Log.Warn("fediverse search failed", "error", err)

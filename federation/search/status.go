@@ -19,7 +19,7 @@ type Listing struct {
 	CrawledAt *time.Time `json:"crawledAt" doc:"When the last complete crawl ended."`
 }
 
-// InstanceStatus is what administrators see of an indexed instance.
+// InstanceStatus is the crawl status of an indexed instance, as shown to administrators.
 type InstanceStatus struct {
 	Listing
 	State   string     `json:"state" enum:"crawling,indexed,failing,disallowed" doc:"disallowed: by its robots.txt."`

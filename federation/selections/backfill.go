@@ -10,11 +10,12 @@ import (
 const (
 	// maxBackfill is how many playlists are fetched per account.
 	maxBackfill = 100
-	// maxFailures is how many of them may fail before the rest are skipped.
+	// maxFailures is how many playlist imports may fail before the rest are skipped.
 	maxFailures = 10
 )
 
-// Backfill imports an account's public playlists, with those of their videos that are stored.
+// Backfill imports an account's public playlists. It keeps only the entries whose videos are
+// already in the catalog.
 func (s *Selections) Backfill(ctx context.Context, account *activitypub.Actor) error {
 	ids, err := s.fetchItemIDs(ctx, account.ID, account.Playlists, maxBackfill)
 	if err != nil {

@@ -23,8 +23,8 @@ func (s *Selections) fetchObject(ctx context.Context, id string) (activitypub.Ob
 	return s.o.World.Object(ctx, id)
 }
 
-// fetchItemIDs returns up to limit IDs from a collection or its first page. Pages must be on
-// owner's host.
+// fetchItemIDs returns up to limit IDs from a collection or its first page. Pages must be on the
+// same host as the owner URL.
 func (s *Selections) fetchItemIDs(ctx context.Context, owner, next string, limit int) (ids []string, err error) {
 	seen := map[string]bool{}
 	for !seen[next] && activitypub.SameHost(next, owner) && len(seen) < maxPages && len(ids) < limit {
@@ -45,8 +45,8 @@ func (s *Selections) fetchItemIDs(ctx context.Context, owner, next string, limit
 	return ids, nil
 }
 
-// fetchPlaylist fetches a public playlist. It removes the stored copy of one that was deleted or
-// hidden.
+// fetchPlaylist fetches a public playlist. If the playlist was deleted or hidden, it removes the
+// stored copy.
 func (s *Selections) fetchPlaylist(ctx context.Context, id string) (*activitypub.Playlist, error) {
 	o, err := s.fetchObject(ctx, id)
 	if err != nil && !fetch.IsGone(err) {

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// findTimeout bounds Find, for which a user waits.
+	// findTimeout limits the duration of Find, because a user is waiting for the result.
 	findTimeout = 12 * time.Second
 	// firstVideos is how many videos Find imports before it returns.
 	firstVideos = 5

@@ -3,8 +3,8 @@
 // whose videos are in the catalog too.
 //
 // Run fetches one playlist at a time, some time after its activity arrives, because the origin
-// sends an activity for every video that is added. Only Find fetches videos. A host is never
-// trusted about another host.
+// sends an activity for every video that is added. Only Find fetches videos. A host's statements
+// about objects on other hosts are never trusted.
 package selections
 
 import (
@@ -27,8 +27,8 @@ const (
 	// fetchDelay is the delay between a playlist's activity and its fetch. refetchInterval is the
 	// minimum interval between fetches of one playlist.
 	fetchDelay, refetchInterval = 10 * time.Second, 5 * time.Minute
-	// maxWaiting limits the fetch queue, and maxWaitingPerHost its entries per host. A playlist
-	// that does not fit is dropped until its next activity.
+	// maxWaiting limits the length of the fetch queue, and maxWaitingPerHost limits the entries per
+	// host. A playlist that does not fit is dropped until its next activity.
 	maxWaiting, maxWaitingPerHost = 500, 50
 	// Limits per playlist. PeerTube lists ten elements per page, and each takes a request.
 	maxPages, maxVideos = 20, 200
@@ -38,7 +38,7 @@ const (
 
 var errDeleted = fmt.Errorf("%w: the playlist was deleted or hidden during the import", activitypub.ErrRefused)
 
-// World fetches objects from remote instances. actors.Actors implements it.
+// World is the fetcher that retrieves objects from remote instances. actors.Actors implements it.
 type World interface {
 	Object(ctx context.Context, id string) (activitypub.Object, error)
 }
@@ -46,13 +46,17 @@ type World interface {
 // Videos looks up stored videos. catalog.Catalog implements it.
 type Videos interface {
 	Video(ctx context.Context, ref string) (catalog.Video, error)
+	// VideoElsewhere returns the stored remote video with the given URL.
 	VideoElsewhere(ctx context.Context, url string) (catalog.Video, error)
+	// VideoOfElsewhere returns one stored video of a remote account or channel.
 	VideoOfElsewhere(ctx context.Context, actor string) (catalog.Video, error)
 }
 
-// Shelf stores remote playlists. playlists.Playlists implements it.
+// Shelf is the store for remote playlists. playlists.Playlists implements it.
 type Shelf interface {
+	// PutElsewhere creates or replaces a remote playlist.
 	PutElsewhere(ctx context.Context, list playlists.Playlist, videos []playlists.Element) error
+	// DropElsewhere deletes the remote playlist with the given URL.
 	DropElsewhere(ctx context.Context, url string) error
 }
 
@@ -103,8 +107,9 @@ func New(o Options) *Selections {
 	}
 }
 
-// Told queues a playlist that actor, an account, has created or updated. The caller must have
-// validated it with Rules.
+// Told handles an incoming Create or Update of a playlist by queuing the playlist for fetching. The
+// actor argument is the account that sent the activity. The caller must have validated the playlist
+// with Rules.
 func (s *Selections) Told(ctx context.Context, actor string, p *activitypub.Playlist) error {
 	if !activitypub.SameHost(actor, p.ID) {
 		return nil

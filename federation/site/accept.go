@@ -10,9 +10,9 @@ import (
 	"shoal/internal/catalog"
 )
 
-// wantsObject reports whether a request prefers ActivityPub to HTML: Accept has an ActivityPub type
-// that no HTML type outweighs or, at equal weight, precedes (RFC 9110, section 12.5.1). "*/*" alone
-// means HTML.
+// wantsObject reports whether a request prefers ActivityPub to HTML. The type with the higher
+// weight in the Accept header wins. At equal weight, the type that is listed first wins (RFC 9110,
+// section 12.5.1). "*/*" alone means HTML.
 func wantsObject(header http.Header) bool {
 	best, object := 0.0, false
 	for entry := range strings.SplitSeq(strings.Join(header.Values("Accept"), ","), ",") {

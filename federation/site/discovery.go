@@ -94,8 +94,8 @@ func (h *Handler) actorFor(r *http.Request, resource string) (*activitypub.Actor
 	return h.Publisher.Actor(r.Context(), name)
 }
 
-// isLocalHost reports whether host is this instance's, with or without the port. Users omit the
-// port, and PeerTube may add the default one.
+// isLocalHost reports whether host is this instance's host name, with or without the port. Users
+// omit the port, and PeerTube may add the default port.
 func (h *Handler) isLocalHost(host string) bool {
 	defaultPort := ":80"
 	if strings.HasPrefix(h.addrs.Base(), "https:") {

@@ -142,8 +142,9 @@ func (h *Handler) serveMissingActor(w http.ResponseWriter, r *http.Request, p ac
 	return h.serveTombstone(w, h.build.Tombstone(strings.Join(append([]string{id}, p.Below...), "/")))
 }
 
-// serveOutbox serves an actor's outbox, newest first: Announces for the instance and channels, and
-// Creates for accounts. New followers crawl it.
+// serveOutbox serves an actor's outbox, newest first. The outboxes of the instance and of channels
+// contain Announce activities, and an account's outbox contains Create activities. New followers
+// crawl the outbox.
 func (h *Handler) serveOutbox(w http.ResponseWriter, r *http.Request, a *activitypub.Actor) error {
 	f := catalog.VideoFilter{
 		Privacies: []catalog.Privacy{catalog.Public}, States: []catalog.VideoState{catalog.Published, catalog.WaitingForLive, catalog.LiveEnded},

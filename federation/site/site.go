@@ -20,11 +20,14 @@ import (
 // /accounts/{name}/inbox" overlap them and take precedence.
 var Patterns = []string{nodeInfoLinksPath, nodeInfoPath, webFingerPath, hostMetaPath, "/accounts/", "/video-channels/", "/videos/watch/", "/video-playlists/"}
 
-// Facts is the part of the catalog that a Handler reads. catalog.Catalog implements it.
+// Facts is the read-only catalog interface that a Handler uses. catalog.Catalog implements it.
 type Facts interface {
 	Video(ctx context.Context, ref string) (catalog.Video, error)
 	Videos(ctx context.Context, f catalog.VideoFilter) (videos []catalog.Video, total int, err error)
+	// Withdrawn reports whether a video that was once public has been deleted or is no longer
+	// public.
 	Withdrawn(ctx context.Context, uuid string) (bool, error)
+	// HasDeparted reports whether the name belongs to a deleted account or channel.
 	HasDeparted(ctx context.Context, name string) (bool, error)
 	Settings(ctx context.Context) (catalog.Settings, error)
 	Stats(ctx context.Context) (catalog.Stats, error)
@@ -40,6 +43,7 @@ type Follows interface {
 // Remarks provides comments and ratings. discussion.Discussion implements it.
 type Remarks interface {
 	Count(context.Context) (all, local int, err error)
+	// Tallies returns the rating and comment counts of the given videos.
 	Tallies(ctx context.Context, videos ...string) (map[string]comments.Tally, error)
 	// Comments returns a page of the comment IDs of a local video.
 	Comments(ctx context.Context, video string, start, count int) (ids []string, total int, err error)
@@ -55,7 +59,7 @@ type Options struct {
 	Follows   Follows
 	// Open reports whether visitors may register or request an account.
 	Open    func(context.Context) (bool, error)
-	Version string // of the program
+	Version string // Shoal's version
 }
 
 // Handler serves an instance's discovery and ActivityPub documents. It is safe for concurrent use.
@@ -93,8 +97,8 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}).ServeHTTP(w, r)
 }
 
-// Pages wraps pages so that an ActivityPub request for a page's URL gets the object, as in
-// PeerTube. Users paste page URLs to find a video from another instance.
+// Pages wraps the handler of the web pages so that an ActivityPub request for a page's URL gets the
+// object, as in PeerTube. Users paste page URLs to find a video from another instance.
 func (h *Handler) Pages(pages http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		kind, ref := parsePagePath(links.TrimTab(r.URL.Path))
@@ -127,8 +131,8 @@ func parsePagePath(path string) (kind activitypub.Kind, ref string) {
 	return 0, ""
 }
 
-// handleCORS sets the CORS header and handles methods other than GET and HEAD, for which it returns
-// true.
+// handleCORS sets the CORS header and handles methods other than GET and HEAD. It returns true if
+// it has handled the request.
 func handleCORS(w http.ResponseWriter, r *http.Request) (done bool, err error) {
 	allowOrigins(w.Header())
 	switch r.Method {

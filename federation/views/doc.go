@@ -3,8 +3,9 @@
 //
 // PeerTube repeatedly sends one View activity per viewer. In Shoal a View represents a numbered
 // slot instead of a person. The first few slots are sent individually, because PeerTube counts
-// those. The first also carries the number of additional viewers, which other Shoal instances
-// understand. A large audience thus costs no more activities than a dozen viewers.
+// individual View activities. The first slot's View also carries the number of additional viewers,
+// in a field that other Shoal instances understand. A large audience thus costs no more activities
+// than a dozen viewers.
 //
 // Remote counts are limited per sender. They are kept in memory and shared between nodes through
 // internal/network/nodes. Views that must be stored go to the same counter as local views.

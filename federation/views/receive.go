@@ -7,9 +7,11 @@ import (
 	"shoal/internal/catalog"
 )
 
-// Heard processes a View that the caller has authenticated as its actor's. sender is the actor that
-// delivered it. For a local video, each instance reports its own viewers. For a remote video, the
-// origin reports its count and forwards the Views of other instances.
+// Heard processes an incoming View activity. The caller must have verified that the activity comes
+// from its actor. The sender argument is the actor that delivered it. One View can represent
+// several viewers or views, and Activity.Stands returns that number. For a local video, each
+// instance reports its own viewers. For a remote video, the origin reports its count and forwards
+// the Views of other instances.
 func (v *Views) Heard(ctx context.Context, sender string, a *activitypub.Activity) error {
 	now, id := v.o.Now(), a.Object.ID()
 	if a.ViewForm() != activitypub.ViewCount && !a.Expires.After(now) {

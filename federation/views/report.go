@@ -170,7 +170,7 @@ func (v *Views) buildMessages(remoteVideo *catalog.Video, r *report, viewers int
 		a := build.ViewViewer(remoteVideo.Remote.URL, number, fmt.Sprintf("%s-%d", r.idPrefix, i+1), now.Add(viewerTTL), owner)
 		if i == 0 {
 			if n = firstSlotWeight(viewers); n > 1 {
-				a.Together(int64(n))
+				a.Together(int64(n)) // sets the count that this activity represents
 			}
 		}
 		all = append(all, message{a, func() {
@@ -190,7 +190,7 @@ func (v *Views) buildMessages(remoteVideo *catalog.Video, r *report, viewers int
 		a := build.ViewCount(remoteVideo.Remote.URL, number, uuid.NewString(), owner)
 		if i == 0 {
 			if n = r.views - count + 1; n > 1 {
-				a.Together(n)
+				a.Together(n) // sets the count that this activity represents
 			}
 		}
 		all = append(all, message{a, func() { r.views -= n }})

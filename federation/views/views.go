@@ -19,6 +19,7 @@ import (
 // Videos looks up local and remote videos. catalog.Catalog implements it.
 type Videos interface {
 	Video(ctx context.Context, ref string) (catalog.Video, error)
+	// VideoElsewhere returns the stored remote video with the given URL.
 	VideoElsewhere(ctx context.Context, url string) (catalog.Video, error)
 }
 

@@ -13,10 +13,10 @@ const (
 	deadAirInterval = time.Minute // identical dead air events within it are dropped
 )
 
-// ErrLimit refuses another webhook.
+// ErrLimit is returned when the maximum number of webhooks already exists.
 var ErrLimit = &state.Refusal{Code: "webhook_limit", Text: "You can have at most 10 webhooks. Delete one first."}
 
-// execChange runs a statement, and returns refusal if it affects no row.
+// execChange runs a statement. If the statement affects no row, it returns the given refusal error.
 func execChange(tx *state.Tx, refusal error, query string, args ...any) error {
 	if err := tx.RequireTable("webhook"); err != nil {
 		return err
@@ -42,7 +42,7 @@ func (c createWebhook) Apply(tx *state.Tx) (any, error) {
 		c.ID, c.Name, c.URL, c.Secret, c.Events, c.Origin, tx.Now().UnixMilli(), maxWebhooks)
 }
 
-// updateWebhook changes the fields that are not nil.
+// updateWebhook is the command that updates a webhook. Nil fields are left unchanged.
 type updateWebhook struct {
 	ID      string  `json:"id"`
 	Name    *string `json:"name,omitempty"`
@@ -105,8 +105,8 @@ func (c reportDeadAir) Apply(tx *state.Tx) (any, error) {
 		tx.Now().UnixMilli(), c.Stream, c.Reason, deadAirInterval.Milliseconds())
 }
 
-// setNodeState records that a node is lost or back. Only the change to lost is an event, so a new
-// leader does not report the same outage again.
+// setNodeState records that a node is lost or has recovered. Only the transition to the lost state
+// emits an event, so a new leader does not report the same outage again.
 type setNodeState struct {
 	ID   string `json:"id"`
 	Name string `json:"name,omitempty"`

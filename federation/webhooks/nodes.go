@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// lostTimeout is how long a node must be unreachable to be lost. A restart takes less.
+// lostTimeout is how long a node must be unreachable before it counts as lost. A normal restart
+// takes less time.
 const lostTimeout = 20 * time.Second
 
 // Node is a member of the cluster.

@@ -78,8 +78,8 @@ func onAirSQL(row string) string {
 	return fmt.Sprintf(`%[1]s.is_live AND %[1]s.state = 1 AND %[1]s.privacy <> 9`, row)
 }
 
-// videoDataSQL returns an expression for the JSON payload about a video row. more adds arguments to
-// json_object, and starts with a comma.
+// videoDataSQL returns an expression for the JSON payload about a video row. The more argument
+// holds extra arguments for json_object, and starts with a comma.
 func videoDataSQL(row, more string) string {
 	return fmt.Sprintf(`json_object('uuid', %[1]s.uuid, 'name', %[1]s.name, 'url', '/w/' || %[1]s.uuid,
 		'channel', (SELECT name FROM channel WHERE id = %[1]s.channel_id),

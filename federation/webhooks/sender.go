@@ -48,7 +48,7 @@ func (s *Sender) Run(ctx context.Context) error {
 		watcher = nodeWatcher{store: s.Store, nodes: s.Nodes}
 		busy    sync.Map  // IDs of the webhooks that have a worker
 		heads   []message // the next delivery of each webhook
-		index   uint64    // of the state that heads was read from
+		index   uint64    // the state's log index when heads was read
 	)
 	for range retry.Every(ctx, pollInterval) {
 		if !s.Cluster.Leads() {

@@ -32,7 +32,7 @@ const (
 	Test          = "webhook.test" // needs no subscription, and is not retried
 )
 
-// Events lists the types that a webhook can subscribe to.
+// Events lists the event types available to webhooks.
 var Events = []string{StreamStarted, StreamEnded, ReplayReady, DeadAir, ReportCreated, NodeLost}
 
 // States of a delivery.
@@ -94,7 +94,8 @@ type Change struct {
 	Enabled   *bool
 }
 
-// Create adds a webhook and returns its signing secret. Links in payloads start with origin.
+// Create adds a webhook and returns its signing secret. The origin argument is the base URL for
+// links in payloads.
 func (s *Store) Create(ctx context.Context, name, target string, events []string, origin string) (id, secret string, err error) {
 	c := createWebhook{ID: strings.ToLower(rand.Text()), Name: name, Secret: newSecret(), Origin: origin}
 	if c.URL, err = cleanURL(target); err != nil {

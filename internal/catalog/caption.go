@@ -30,7 +30,8 @@ type Caption struct {
 
 // storedCaptionLanguage returns the language code under which a video's captions are stored.
 // Earlier releases stored codes as typed, so a video may have both fr and FR. An exact match is
-// preferred to another spelling. If the video has neither, the result is the canonical code.
+// preferred to another spelling. If the video has no captions in the language, the result is the
+// canonical code.
 func (c *Catalog) storedCaptionLanguage(ctx context.Context, uuid, code string) (string, error) {
 	tracks, err := c.Captions(ctx, uuid)
 	canonical := canonicalLanguage(code)

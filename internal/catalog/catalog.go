@@ -33,7 +33,7 @@ func New(p state.Proposer, r state.Reader) *Catalog {
 	return &Catalog{
 		proposer: p, reader: r,
 		videos:   memo[string, Video]{limit: memoSize},
-		users:    memo[int64, User]{limit: 4096}, // every viewer of a restricted stream
+		users:    memo[int64, User]{limit: 4096}, // room for all viewers of a restricted stream
 		settings: memo[struct{}, Settings]{limit: 1},
 		stats:    memo[struct{}, Stats]{limit: 1},
 
@@ -48,7 +48,7 @@ func (c *Catalog) Index() uint64 { return c.reader.Index() }
 
 // readCached is like state.Get, but caches the result under key until the state changes.
 func readCached[K comparable, T any](ctx context.Context, c *Catalog, m *memo[K, T], key K, f func(state.Querier) (T, error)) (T, error) {
-	index := c.reader.Index() // first, so the read sees this index or a later one
+	index := c.reader.Index() // get the index first, so the query sees at least this state
 	if v, ok := m.get(index, key); ok {
 		return v, nil
 	}
@@ -62,7 +62,7 @@ func readCached[K comparable, T any](ctx context.Context, c *Catalog, m *memo[K,
 // Page selects part of a list, like PeerTube's start and count parameters.
 type Page struct {
 	Start int // number of items to skip
-	Count int // 1 to 100; 0 for 15
+	Count int // 1 to 100; 0 means the default of 15
 }
 
 // Default and maximum of Page.Count (PeerTube's server/core/initializers/constants.ts, PAGINATION).
@@ -81,8 +81,8 @@ func (p Page) limits() (limit, offset int) {
 }
 
 // orderBy builds an ORDER BY clause from a sort key such as "-createdAt", or from fallback if sort
-// is empty. columns maps the allowed keys to SQL. The column unique breaks ties, so the order is
-// total.
+// is empty. The columns map translates the allowed keys to SQL. Ties are broken by uniqueColumn, so
+// the order is deterministic.
 func orderBy(sort, fallback string, columns map[string]string, unique string) (string, error) {
 	if sort == "" {
 		sort = fallback
@@ -98,7 +98,7 @@ func orderBy(sort, fallback string, columns map[string]string, unique string) (s
 	return " ORDER BY " + column + direction + ", " + unique + direction, nil
 }
 
-// list runs a query and scans all its rows. what names the rows in error messages.
+// list runs a query and scans all its rows. The label describes the rows in error messages.
 func list[T any](ctx context.Context, q state.Querier, what string, scan func(scanner) (T, error), query string, args ...any) ([]T, error) {
 	all, err := state.List(ctx, q, what, scan, query, args...)
 	if err == nil && all == nil {
@@ -127,7 +127,7 @@ func toArgs[T any](values []T) []any {
 	return all
 }
 
-// setIfPresent copies *change to *to, unless change is nil.
+// setIfPresent copies *change to *dst, unless change is nil.
 func setIfPresent[T any](to *T, change *T) {
 	if change != nil {
 		*to = *change

@@ -10,9 +10,9 @@ import (
 // notifies remote instances. It has one row for each video that is or was public. Later steps and
 // other packages add rows for actors, comments and playlists.
 //
-// Triggers maintain it, so every command that changes a video is covered, including future ones.
-// The row with the highest sequence number is never deleted, so a number is never reused. A row
-// stores the account and channel names, because deleting an account removes the account's row
+// Triggers maintain the table, so every command that changes a video is covered, including future
+// ones. The row with the highest sequence number is never deleted, so a number is never reused. A
+// row stores the account and channel names, because deleting an account removes the account's row
 // before its videos.
 const changeLogTables = `
 CREATE TABLE news (
@@ -87,20 +87,21 @@ END;`
 type News struct {
 	Seq   int64  // starts at 1 and increases with each change
 	Video string // UUID
-	// Since is the Seq at which the video became public: a follower that has not reached it does
-	// not know the video. For a video that was gone and came back, it is the Seq of its return. For
-	// one that is gone, it equals First, because a follower that was offline may know it from that
-	// time.
+	// Since is the Seq at which the video became public. A follower that has not reached this Seq
+	// does not know the video. If the video was withdrawn and later made public again, Since is the
+	// Seq of that return. If the video is currently gone, Since equals First, because a follower
+	// that was offline may still have the video from its first publication.
 	Since   int64
 	Gone    bool   // deleted, or no longer Public
 	Account string // name of the current or last owner
 	Channel string
 	// First is the Seq at which the video first became public. If it is less than Since, the video
-	// was gone and came back, and a follower that missed this still has the old version.
+	// was withdrawn and later made public again. A follower that missed both changes still has the
+	// old version.
 	First int64
 }
 
-// News returns up to limit entries with a Seq greater than after, in order.
+// News returns up to limit change log entries whose Seq is greater than afterSeq, in order.
 func (c *Catalog) News(ctx context.Context, after int64, limit int) ([]News, error) {
 	return state.Get(ctx, c.reader, func(q state.Querier) ([]News, error) {
 		if ok, err := hasChangeLog(ctx, q); err != nil || !ok {
@@ -116,7 +117,7 @@ func scanChange(s scanner) (n News, err error) {
 	return n, err
 }
 
-// LastNews returns the latest Seq, or 0 if there are no entries.
+// LastNews returns the latest Seq in the change log, or 0 if there are no entries.
 func (c *Catalog) LastNews(ctx context.Context) (int64, error) {
 	return state.Get(ctx, c.reader, func(q state.Querier) (int64, error) {
 		if ok, err := hasChangeLog(ctx, q); err != nil || !ok {

@@ -7,16 +7,16 @@ import (
 	"shoal/cluster/state"
 )
 
-// A compound is a command that applies several older commands, its steps, in one transaction, so
-// that a request cannot be applied in part.
+// A compound is a command that applies several older commands in one transaction, so that a request
+// cannot be applied in part. The older commands are called its steps.
 type compound interface {
 	state.Command
-	steps() []state.Command // the first returns a Video
+	steps() []state.Command // the first step returns a Video
 }
 
-// proposeCompound proposes a compound and returns the video as its last step left it. While the
-// cluster has older nodes, it proposes the steps one by one. If a later one fails then, it returns
-// both a video and an error.
+// proposeCompound proposes a compound command and returns the video as it is after the last step.
+// While the cluster has nodes that do not support the command, it proposes the steps one by one. In
+// that case, if a step after the first fails, it returns both a video and an error.
 func (c *Catalog) proposeCompound(ctx context.Context, cmd compound) (Video, error) {
 	if len(cmd.steps()) > 1 {
 		if v, err := state.Do[Video](ctx, c.proposer, cmd); !errors.Is(err, state.ErrNotYet) {

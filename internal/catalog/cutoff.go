@@ -22,9 +22,9 @@ CREATE TABLE broadcast_end (
 `
 
 // deletedReplayTrigger is schema version 14. When the replay of a stream's last broadcast is
-// deleted, it stops that broadcast's buffered media from being served (see Cutoff). It records a
-// Video.Access of -1, which no video has, so Cutoff sees a change of privacy although no media
-// token is revoked.
+// deleted, the trigger stops that broadcast's buffered media from being served (see Cutoff). It
+// does so by recording an access version (Video.Access) of -1, which no video has. Cutoff then
+// treats the stream as if its privacy had changed, but no media token is revoked.
 const deletedReplayTrigger = `
 CREATE TRIGGER last_replay_deleted AFTER UPDATE OF replay ON session WHEN OLD.replay <> '' AND NEW.replay = '' BEGIN
 	UPDATE broadcast_end SET access = -1 WHERE video_id = NEW.video_id
@@ -33,22 +33,23 @@ END;
 `
 
 // Cutoff determines which of a stream's buffered media may be served. An ended broadcast stays
-// available, so that viewers can play its last seconds, until the stream's privacy or passwords
-// change, its replay is withdrawn or the next broadcast starts. The zero value allows everything.
+// available so that viewers can play its last seconds. It becomes unavailable when the stream's
+// privacy or passwords change, when its replay is withdrawn, or when the next broadcast starts. The
+// zero value allows everything.
 type Cutoff struct {
 	through media.Epoch // this epoch and earlier ones are withheld
-	ended   bool        // media that is known to have ended is withheld in any epoch
+	ended   bool        // withhold every broadcast that has ended, whatever its epoch
 
 	buffered, recorded uint64 // see FirstSegment
 }
 
 // FirstSegment returns the lowest media sequence numbers that a stream may serve from memory and
-// from its recordings. Earlier segments belong to a replay that an earlier part of the broadcast
-// became (see RollOver), and that the stream's viewers may no longer watch.
+// from its recordings. Earlier segments were split off into a replay (see RollOver) that the
+// stream's viewers are no longer allowed to watch.
 func (c Cutoff) FirstSegment() (buffered, recorded uint64) { return c.buffered, c.recorded }
 
-// Allows reports whether media of an epoch may be served. ended is true if this node has seen the
-// broadcast end.
+// Allows reports whether media of an epoch may be served. The ended argument is true if this node
+// has seen the broadcast end.
 func (c Cutoff) Allows(epoch media.Epoch, ended bool) bool {
 	if ended && c.ended {
 		return false
@@ -73,15 +74,16 @@ func (c *Catalog) Cutoff(ctx context.Context, uuid string) (Cutoff, error) {
 			if r.withdrawn() {
 				cut.buffered = max(cut.buffered, r.next)
 			}
-			if r.deleted || r.restricted { // recordings apply their trims themselves
+			if r.deleted || r.restricted { // a trim is already applied when a recording is read
 				cut.recorded = max(cut.recorded, r.next)
 			}
 		}
 		end, err := lastBroadcastEnd(ctx, q, v.ID)
 		switch {
 		case isNotFound(err):
-			// Ends are not recorded until a rolling upgrade completes. Assume that any change of
-			// privacy came after the end, unless the stream has become its own replay.
+			// The ends of broadcasts are not recorded until a rolling upgrade completes. Assume
+			// that any privacy change came after the broadcast ended, unless the stream has become
+			// its own replay.
 			cut.ended = v.IsLive && v.Access > 0
 		case err != nil:
 			return Cutoff{}, err
@@ -94,18 +96,19 @@ func (c *Catalog) Cutoff(ctx context.Context, uuid string) (Cutoff, error) {
 	})
 }
 
-// replayStatus compares a session's replay with its stream. It is zero if the session has no replay
-// of its own.
+// replayStatus compares a session's replay with its stream. It is the zero value if the session has
+// no separate replay video.
 type replayStatus struct {
-	next       uint64 // first segment of the session that it rolled over into, or 0
+	next       uint64 // first segment of the next session after a rollover, or 0
 	deleted    bool
 	trimmed    bool
-	restricted bool // it excludes viewers whom the stream admits
-	edited     bool // its privacy or passwords have changed since it was created
+	restricted bool // the replay excludes some viewers who may watch the stream
+	edited     bool // the replay's privacy or passwords changed after its creation
 }
 
 // withdrawn reports whether media was removed after the replay was created. A replay that is
-// restricted from the start does not count: live viewers are still playing its last seconds.
+// restricted from the start does not count as withdrawn, because live viewers are still playing its
+// last seconds.
 func (r replayStatus) withdrawn() bool { return r.deleted || r.trimmed || r.restricted && r.edited }
 
 // recentReplays returns the status of the replays of a stream's latest sessions, newest first. It
@@ -128,8 +131,8 @@ func recentReplays(ctx context.Context, q state.Querier, stream *Video) ([]repla
 		return r, err
 	}
 	// An empty replay column proves a deletion only for a session that rolled over, because the
-	// last session of a broadcast may have produced no replay. deletedReplayTrigger covers that
-	// session.
+	// last session of a broadcast may have produced no replay. deletedReplayTrigger handles
+	// deletion of the last session's replay.
 	return list(ctx, q, "recent replays", scan, `SELECT coalesce(k.segment, 0), s.save_replay AND s.replay = '' AND k.segment IS NOT NULL,
 			`+trimmed+`, coalesce(r.privacy, 0), coalesce(r.access, 0) > 0
 		FROM session s LEFT JOIN session_continuation k ON k.previous = s.uuid
@@ -174,7 +177,7 @@ func (e endSessionV2) Apply(tx *state.Tx) (any, error) {
 	}
 	replay, err := e.endSession.Apply(tx)
 	if err != nil || !s.End.IsZero() {
-		return replay, err // a repeated command must not record a later access count
+		return replay, err // a repeated command must not record a later access version
 	}
 	if ok, err := state.HasTable(ctx, tx, "broadcast_end"); err != nil || !ok {
 		return replay, err

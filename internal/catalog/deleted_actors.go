@@ -9,11 +9,11 @@ import (
 
 // deletedActorTables is schema version 6. It records the deletion of a local account or channel in
 // the news table (see changeLogTables), so that followers of the instance or of the actor are
-// notified however long they were offline. If the name is reused, the new owner is a different
-// actor, and the deletion is no longer announced.
+// notified no matter how long they were offline. If the name is reused, the new owner is a
+// different actor, and the deletion is no longer announced.
 //
-// It also records the last 20 broadcasts of a stream that is deleted or stops being public. Each
-// was announced with a post, which must be deleted too.
+// It also records the last 20 broadcasts of a stream that is deleted or stops being public. Each of
+// those broadcasts was announced with a post, and the post must be deleted too.
 const deletedActorTables = `
 CREATE TABLE withdrawn_broadcast (
 	video TEXT NOT NULL, -- UUID, as the other
@@ -56,8 +56,8 @@ const (
 // is then in Account or Channel.
 func (n *News) IsActor() bool { return strings.HasPrefix(n.Video, actorKeyPrefix) }
 
-// HasDeparted reports whether a local account or channel with this name was deleted, and the name
-// has not been reused.
+// HasDeparted reports whether name belongs to a deleted local account or channel and has not been
+// reused.
 func (c *Catalog) HasDeparted(ctx context.Context, name string) (bool, error) {
 	return state.Get(ctx, c.reader, func(q state.Querier) (bool, error) {
 		if ok, err := hasChangeLog(ctx, q); err != nil || !ok {
@@ -67,7 +67,8 @@ func (c *Catalog) HasDeparted(ctx context.Context, name string) (bool, error) {
 	})
 }
 
-// WithdrawnBroadcasts returns the UUIDs of the last broadcasts of a stream that is Withdrawn.
+// WithdrawnBroadcasts returns the UUIDs of the last broadcasts of a stream that was deleted or is
+// no longer public (see Withdrawn).
 func (c *Catalog) WithdrawnBroadcasts(ctx context.Context, uuid string) ([]string, error) {
 	return state.Get(ctx, state.TableReader(c.reader, "withdrawn_broadcast"), func(q state.Querier) ([]string, error) {
 		return list(ctx, q, "broadcasts of deleted video", state.Column[string], `SELECT session FROM withdrawn_broadcast WHERE video = ? ORDER BY session`, uuid)

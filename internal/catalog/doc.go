@@ -1,6 +1,6 @@
-// Package catalog stores users, accounts, channels, videos, live streams and their keys,
-// broadcasts, logins and settings in the replicated state. Writes are commands that go through the
-// Raft log. Reads use this node's database.
+// Package catalog is the instance's database of users and videos. It stores users, accounts,
+// channels, videos, live streams, stream keys, broadcasts, logins and settings in the replicated
+// state. Writes are commands that go through the Raft log. Reads use this node's database.
 //
 // The catalog holds no media (see internal/storage/blob) and checks no passwords (see
 // internal/catalog/auth). Callers are responsible for authorization.

@@ -7,8 +7,8 @@ import (
 	"shoal/cluster/state"
 )
 
-// Errors returned by commands and queries. errors.Is compares their codes, so an error with a
-// different text, such as one from invalid, still matches.
+// Errors returned by commands and queries. errors.Is compares only their codes, so an error with
+// the same code and a more specific text still matches.
 var (
 	ErrNotFound = &state.Refusal{Code: "not_found", Text: "The requested item was not found."}
 	ErrInvalid  = &state.Refusal{Code: "invalid", Text: "Invalid value."}

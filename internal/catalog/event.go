@@ -15,7 +15,8 @@ const (
 	MaxAbsence   = 24 * time.Hour
 )
 
-// lateStartWindow is how long after a start time a stream that has not started is still expected.
+// lateStartWindow is how long a scheduled start time still counts as upcoming after it has passed
+// without a broadcast.
 const lateStartWindow = 6 * time.Hour
 
 // RegisterEvents adds the tables and commands of start times, rehearsals and breaks. The catalog
@@ -27,10 +28,10 @@ func RegisterEvents(reg *state.Registry) {
 
 // eventTables stores each stream's Event and its open rehearsal.
 //
-// The triggers set Event.Released when a session begins and clear it when one ends, which returns
-// the stream to rehearsal. A rollover fires both, which changes nothing. A stream that runs
-// unattended, such as a pulled camera, stays released, because nobody would press Go live after an
-// outage.
+// The triggers set Event.Released when a session begins and clear it when the session ends.
+// Clearing it returns the stream to rehearsal. A rollover fires both triggers, so it has no net
+// effect. A stream that runs unattended, such as a pulled camera, stays released, because nobody
+// would press Go live after an outage.
 const eventTables = `
 CREATE TABLE live_event (
 	video_id INTEGER PRIMARY KEY REFERENCES live ON DELETE CASCADE,
@@ -71,9 +72,11 @@ type Event struct {
 	Rehearsal bool
 	// Released is true once the owner has pressed Go live, and is cleared when the broadcast ends.
 	Released bool
-	// Absence is how long a broadcast stays open without an encoder, even after a clean stop.
+	// Absence is the reconnect timeout: how long a broadcast stays open without an encoder, even
+	// after a clean stop.
 	Absence time.Duration
-	// Schedules are the announced start times in ascending order. Remote streams have only these.
+	// Schedules are the announced start times in ascending order. This is the only setting that
+	// remote streams have.
 	Schedules []time.Time
 	// Unattended is set if the stream stays released when its broadcast ends. See eventTables.
 	Unattended bool
@@ -84,14 +87,14 @@ type Event struct {
 	Paused       bool
 	BreakMessage string
 
-	lastEnd time.Time // of the latest broadcast
+	lastEnd time.Time // end time of the latest broadcast
 }
 
 // Rehearsing reports whether an encoder that connects now starts a rehearsal.
 func (e Event) Rehearsing() bool { return e.Rehearsal && !e.Released }
 
-// NextStart returns the first start time that is still expected, or the zero time. It can be up to
-// six hours in the past if no broadcast has ended since.
+// NextStart returns the next scheduled start time, or the zero time if there is none. The result
+// can be up to six hours in the past, provided that no broadcast has ended since that time.
 func (e Event) NextStart(now time.Time) time.Time {
 	for _, t := range e.Schedules {
 		if t.After(now.Add(-lateStartWindow)) && t.After(e.lastEnd) {
@@ -102,7 +105,7 @@ func (e Event) NextStart(now time.Time) time.Time {
 }
 
 // nextStartSQL is the SQL form of NextStart, for the video v of a list query. Its format argument
-// is the time, in Unix milliseconds, up to which start times are ignored.
+// is a time in Unix milliseconds. Start times at or before that time are ignored.
 const nextStartSQL = `(SELECT min(start_at) FROM live_schedule WHERE video_id = v.id
 	AND start_at > max(%d, (SELECT coalesce(max(end_at), 0) FROM session WHERE video_id = v.id)))`
 

@@ -42,12 +42,12 @@ type VideoFilter struct {
 	States []VideoState
 	// OnlyScheduled leaves out the waiting streams that have no upcoming start time.
 	OnlyScheduled bool
-	// ByNextStart replaces Sort and lists only streams: scheduled ones first, the earliest first, and
-	// then the others, the newest first.
+	// ByNextStart overrides Sort and lists only live streams. Scheduled streams come first, in
+	// order of start time. Unscheduled streams follow, newest first.
 	ByNextStart bool
-	// Privacies lists the privacy settings to include. The default is all that the viewer may list:
-	// Public, also Internal if logged in, and everything for owners listing their own videos. Only
-	// moderators and administrators can list more than that.
+	// Privacies lists the privacy settings to include. By default, anonymous viewers get Public
+	// videos, logged-in viewers also get Internal videos, and owners get all of their own videos.
+	// Only moderators and administrators can list more than the default.
 	Privacies []Privacy
 
 	// Muted omits the videos of muted accounts and hosts, unless the list is for one account,
@@ -72,8 +72,8 @@ type VideoFilter struct {
 	Count int // see Page
 	// Sort is publishedAt, createdAt, name, duration, views or originallyPublishedAt, with a "-"
 	// prefix for descending order. The default is -publishedAt. With -match, videos whose names
-	// contain all the search words come first. PeerTube's other sort keys map to the nearest of
-	// these.
+	// contain all the search words come first. PeerTube's other sort keys are mapped to the most
+	// similar supported key.
 	Sort string
 }
 
@@ -116,11 +116,11 @@ const (
 	tallyChannel = 2
 )
 
-// scope is the set of videos that a list draws from: all videos, or those of one account, one
+// scope is the set of candidate videos for a list: all videos, or the videos of one account, one
 // channel or several channels.
 type scope struct {
 	kind       int     // tallyAll, tallyAccount or tallyChannel
-	id         int64   // of the account or channel
+	id         int64   // ID of the account or channel
 	channelIDs []int64 // for several channels; nil to use id
 }
 
@@ -138,8 +138,9 @@ func (s scope) condition() (sql, index string) {
 	return "", "video_published"
 }
 
-// class is a group of videos with the same privacy, state, is_live and nsfw. id is their value of
-// the video.class column (see tables), and n is the number of such videos in the scope.
+// class is a group of videos with the same privacy, state, is_live and nsfw. The id field is their
+// value in the video.class column (see tables), and count is the number of such videos in the
+// scope.
 type class struct {
 	id, count int64
 }
@@ -298,7 +299,7 @@ func (l *lister) classes(listScope scope, own bool) ([]class, error) {
 		privacy, state, isLive, nsfw := Privacy(c.id/256), VideoState(c.id%256/4), c.id&2 != 0, c.id&1 != 0
 		remote := privacy == RemotePublic
 		if remote {
-			privacy = Public // on its own instance
+			privacy = Public // the video is public on its origin instance
 		}
 		if remote && f.Locality == LocalOnly || !remote && (f.Locality == RemoteOnly || f.Host != "") {
 			return true
@@ -308,8 +309,8 @@ func (l *lister) classes(listScope scope, own bool) ([]class, error) {
 	}), nil
 }
 
-// mutedAccounts returns the IDs of the muted accounts. For a muted host, those are the accounts
-// that have videos here.
+// mutedAccounts returns the IDs of the muted accounts. For a muted host, it includes each of the
+// host's accounts that has videos on this instance.
 func (l *lister) mutedAccounts() ([]int64, error) {
 	m := l.filter.Muted
 	if len(m.Accounts)+len(m.Hosts) == 0 {
@@ -435,11 +436,11 @@ func (l *lister) listMatching(listScope scope, classes []class, w conditions) ([
 	if w.ranksByName && strings.TrimPrefix(l.filter.Sort, "-") == "match" {
 		order = ` ORDER BY found.named DESC, v.published DESC, v.id DESC`
 	}
-	if w.bounded { // a window function costs more than reading the few IDs
+	if w.bounded { // with few matches, reading all IDs is cheaper than a window function
 		all, err := list(l.ctx, l.q, "a list of videos", state.Column[int64], `SELECT v.id`+from+order, w.args...)
 		return all[min(offset, len(all)):min(offset+limit, len(all))], len(all), err
 	}
-	// Count the matches in the same query, because searching twice would double the cost.
+	// Count the matches in the same query, because running the search twice would double the cost.
 	total := 0
 	found, err := list(l.ctx, l.q, "a list of videos", func(s scanner) (id int64, err error) {
 		err = s.Scan(&id, &total)
@@ -452,9 +453,10 @@ func (l *lister) listMatching(listScope scope, classes []class, w conditions) ([
 	return nil, total, err
 }
 
-// listFiltered lists the videos that pass conditions on their own columns. These can match most
-// videos, which a window function would all sort. Counting sorts nothing, and if many match, the
-// sort's index fills the page after a few rows.
+// listFiltered lists the videos that satisfy conditions on columns of the video table. Such
+// conditions can match most videos, and counting them with a window function would sort every
+// match. A separate count query needs no sorting. If many videos match, scanning the sort key's
+// index then fills the page after a few rows.
 func (l *lister) listFiltered(classes []class, conditions string, args []any) ([]int64, int, error) {
 	limit, offset := Page{l.filter.Start, l.filter.Count}.limits()
 	total, err := queryOne(l.ctx, l.q, "the number of videos", state.Column[int], `SELECT count(*) FROM video v`+conditions, args...)

@@ -12,13 +12,14 @@ import (
 	"shoal/cluster/state"
 )
 
-// maxWaiting limits an account's waiting streams. It allows one per evening for most of a year.
+// maxWaiting limits an account's waiting streams. It is enough to schedule a daily stream for most
+// of a year.
 const maxWaiting = 300
 
 // NewLive describes a live stream to create.
 type NewLive struct {
-	// UUID is generated if empty. If the channel already has a stream with it, that stream is
-	// returned unchanged.
+	// UUID is generated if empty. If the channel already has a stream with this UUID, that stream
+	// is returned unchanged.
 	UUID      string
 	ChannelID int64
 
@@ -210,7 +211,7 @@ func insertLive(tx *state.Tx, v *Video) error {
 	return err
 }
 
-// keyTaken reports whether a stream other than the one with ID except has the key.
+// keyTaken reports whether a stream other than exceptID has the key.
 func keyTaken(tx *state.Tx, key string, except int64) (taken bool, err error) {
 	err = tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM live WHERE key_hash = ? AND video_id <> ?)`, keyHash(key), except).Scan(&taken)
 	if err != nil {
@@ -255,8 +256,9 @@ type updateLive struct {
 func (updateLive) Kind() string { return "catalog.live.update/1" }
 
 // UpdateLive updates a stream's live settings. Permanent and SaveReplay cannot change during a
-// broadcast (ErrLiveRunning) or for a stream from a configuration file (ErrDeclared), but the
-// replay's privacy can. It can also return ErrNotFound, ErrInvalid, or ErrQuota as CreateLive does.
+// broadcast (ErrLiveRunning) or for a stream from a configuration file (ErrDeclared). The replay's
+// privacy can change at any time. UpdateLive can also return ErrNotFound, ErrInvalid, or ErrQuota
+// as CreateLive does.
 func (c *Catalog) UpdateLive(ctx context.Context, uuid string, u LiveChange) (Video, error) {
 	var check checker
 	if u.ReplayPrivacy != nil && *u.ReplayPrivacy != FollowStream {
@@ -377,7 +379,8 @@ func (c *Catalog) LiveByKey(ctx context.Context, key string) (Video, error) {
 	if key == "" {
 		return Video{}, ErrNotFound
 	}
-	// Look up only the UUID. That makes a wrong key cheap, and a valid one uses Video's cache.
+	// Look up only the UUID. Rejecting a wrong key is then cheap, and for a valid key the rest
+	// comes from the cache of Catalog.Video.
 	uuid, err := state.Get(ctx, c.reader, func(q state.Querier) (string, error) {
 		return queryOne(ctx, q, "stream by key", state.Column[string],
 			`SELECT v.uuid FROM live l JOIN video v ON v.id = l.video_id WHERE l.key_hash = ?`, keyHash(key))
@@ -387,7 +390,7 @@ func (c *Catalog) LiveByKey(ctx context.Context, key string) (Video, error) {
 	}
 	v, err := c.Video(ctx, uuid)
 	if err == nil && (v.Live == nil || v.Live.Key != key) {
-		err = ErrNotFound // changed between the two reads
+		err = ErrNotFound // the key changed between the two reads
 	}
 	return v, err
 }

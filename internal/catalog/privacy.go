@@ -11,9 +11,9 @@ import (
 // stream has when the broadcast ends.
 const FollowStream Privacy = 0
 
-// MorePublicThan reports whether p reaches viewers that other excludes. The order is Public,
-// Unlisted, Internal and Protected, Private. Internal and Protected admit different viewers, so
-// each is more public than the other.
+// MorePublicThan reports whether p admits any viewer that the other setting excludes. From most to
+// least public, the order is Public, then Unlisted, then Internal and Protected, then Private.
+// Internal and Protected admit different viewers, so each is more public than the other.
 func (p Privacy) MorePublicThan(other Privacy) bool {
 	switch {
 	case p == other, p == Private, other == Public:
@@ -35,9 +35,10 @@ func (v *Video) ReplayMorePublic() bool {
 // stream's thumbnail outlives the broadcast and becomes visible if the stream is made public later.
 func (v *Video) AllowsFrameCapture() bool { return !v.IsLive || v.Privacy == Public }
 
-// tightenReplay returns the command that restricts the privacy of v's next replay when v's own
-// privacy changes to next, and reports whether one is needed. The new setting is never more public
-// than the owner's choice, whatever privacy the stream gets later.
+// tightenReplay is called when the privacy of stream v is about to change to next. It returns the
+// command that restricts the privacy of the stream's next replay, and reports whether that command
+// is needed. The replay's new setting is never more public than the owner's choice, even if the
+// stream's privacy changes again later.
 func tightenReplay(v *Video, next Privacy) (updateLive, bool) {
 	l := v.Live
 	if l == nil || !l.ReplayExplicit || !v.Privacy.MorePublicThan(next) || !l.ReplayPrivacy.MorePublicThan(next) {
@@ -74,8 +75,8 @@ func (u updateVideoV2) Apply(tx *state.Tx) (any, error) {
 	return u.updateVideo.Apply(tx)
 }
 
-// proposeVideoUpdate applies u and tightens the pending replay. During a rolling upgrade that takes
-// two commands. The replay goes first, so that a failure in between exposes nothing.
+// proposeVideoUpdate applies u and tightens the pending replay. During a rolling upgrade, this
+// needs two commands. The replay is restricted first, so that a failure in between exposes nothing.
 func (c *Catalog) proposeVideoUpdate(ctx context.Context, u updateVideo) (Video, error) {
 	v, err := state.Do[Video](ctx, c.proposer, updateVideoV2{u})
 	if !errors.Is(err, state.ErrNotYet) {
@@ -86,7 +87,8 @@ func (c *Catalog) proposeVideoUpdate(ctx context.Context, u updateVideo) (Video,
 			return Video{}, err
 		}
 		if tighten, ok := tightenReplay(&v, *u.Privacy); ok {
-			// ErrNotFound means that the stream has just become its replay, which u then updates.
+			// ErrNotFound means that the stream has just been converted into its replay. In that
+			// case u updates the replay.
 			if _, err := c.proposer.Propose(ctx, tighten); err != nil && !isNotFound(err) {
 				return Video{}, err
 			}

@@ -12,7 +12,7 @@ import (
 // systemAccount owns the streams from configuration files until there is an administrator.
 const systemAccount = "shoal"
 
-// Declared is a stream that is defined in a node's configuration file.
+// Declared describes a live stream that is defined ("declared") in a node's configuration file.
 type Declared struct {
 	UUID       string
 	Name       string // the alias in links
@@ -41,12 +41,14 @@ type declaredData struct {
 func (provisionStreams) Kind() string { return "catalog.live.provision/1" }
 
 // Provision updates the streams to match a node's configuration, and proposes no command if nothing
-// differs. It leaves other nodes' streams alone, unless lives reuses their UUID or key.
+// differs. It leaves other nodes' streams alone, unless this node's configuration reuses their UUID
+// or key.
 //
-// A new stream belongs to the first channel of the first administrator. Until there is one, it
-// belongs to the instance's own account, and a later call moves it. A stream that is no longer
-// declared becomes an ordinary stream without a key. A local video that has one of the UUIDs but is
-// not a stream, such as the replay of a non-permanent one, is left as it is.
+// A new stream belongs to the first channel of the first administrator. Until an administrator
+// exists, the stream belongs to the instance's own account, and a later call moves it. A stream
+// that is no longer declared becomes an ordinary stream without a key. If a configured UUID belongs
+// to a local video that is not a stream, that video is left unchanged. This happens when a
+// non-permanent stream has become its replay.
 //
 // Provision can return ErrInvalid, or ErrKeyTaken if an undeclared stream has one of the keys.
 func (c *Catalog) Provision(ctx context.Context, node string, lives []Declared) error {
@@ -79,7 +81,7 @@ func (c *Catalog) Provision(ctx context.Context, node string, lives []Declared) 
 }
 
 // UndeclareOrphans turns the streams declared by former nodes into ordinary streams, and changes
-// nothing else about them. nodes lists the nodes that still exist.
+// nothing else about them. The nodes argument lists the nodes that still exist.
 func (c *Catalog) UndeclareOrphans(ctx context.Context, nodes []string) error {
 	none, err := state.Get(ctx, c.reader, func(q state.Querier) (bool, error) {
 		return queryOne(ctx, q, "streams configured on other nodes", state.Column[bool], `SELECT NOT EXISTS (SELECT 1 FROM live WHERE `+declaredByOtherNodes(nodes)+`)`, toArgs(nodes)...)
@@ -103,8 +105,8 @@ func (r undeclareOrphans) Apply(tx *state.Tx) (any, error) {
 	return nil, err
 }
 
-// declaredByOtherNodes returns the SQL condition that a stream is declared by a node that is not in
-// nodes. It has one placeholder for each of them.
+// declaredByOtherNodes returns an SQL condition that matches the streams declared by any node
+// outside the given list. The condition has one placeholder for each node in the list.
 func declaredByOtherNodes(nodes []string) string {
 	return `declared <> '' AND declared NOT IN (` + placeholders(len(nodes)) + `)`
 }
@@ -118,8 +120,8 @@ type declaredState struct {
 	isLive, systemOwned bool
 }
 
-// readDeclared reads, by UUID, the streams that node declares now or declared before. It also
-// includes other nodes' declared streams that have one of the wanted keys.
+// readDeclared reads, by UUID, the streams that the given node declares now or declared before. It
+// also includes other nodes' declared streams that have one of the wanted keys.
 func readDeclared(ctx context.Context, q state.Querier, node string, want []declaredData) (map[string]declaredState, error) {
 	uuids, keys := make([]string, len(want)), make([]string, len(want))
 	for i, d := range want {
@@ -144,8 +146,9 @@ func readDeclared(ctx context.Context, q state.Querier, node string, want []decl
 	return byUUID, nil
 }
 
-// matches reports whether the stream needs no update: it matches d and is recorded as declared by
-// node, or it has become a replay. adminChannel is the first administrator's channel, or 0.
+// matches reports whether the stream needs no update. That is the case if it equals d and is
+// recorded as declared by this node, or if it has become a replay. adminChannel is the first
+// administrator's channel, or 0.
 func (s declaredState) matches(node string, d declaredData, adminChannel int64) bool {
 	return !s.isLive || s.declaredBy == node && s.declaredData == d && !(s.systemOwned && adminChannel != 0)
 }

@@ -15,8 +15,8 @@ func (c *Catalog) Recording(ctx context.Context, session string) (Recording, err
 	})
 }
 
-// Recordings lists the recordings that videos use, in byte order of their session UUIDs. It returns
-// up to limit that sort after the given session.
+// Recordings lists the recordings that belong to videos, in byte order of their session UUIDs. It
+// returns up to limit recordings whose UUIDs sort after afterSession.
 func (c *Catalog) Recordings(ctx context.Context, after string, limit int) ([]Recording, error) {
 	return state.Get(ctx, c.reader, func(q state.Querier) ([]Recording, error) {
 		return list(ctx, q, "recordings", scanRecording,
@@ -24,7 +24,7 @@ func (c *Catalog) Recordings(ctx context.Context, after string, limit int) ([]Re
 	})
 }
 
-// correctRecording updates a recording that is longer than was known when its broadcast ended.
+// correctRecording updates a recording whose duration was underestimated when its broadcast ended.
 type correctRecording struct {
 	Session   string        `json:"session"`
 	Recording recordingData `json:"recording"`
@@ -32,9 +32,9 @@ type correctRecording struct {
 
 func (correctRecording) Kind() string { return "catalog.recording.correct/1" }
 
-// CorrectRecording records that a recording is longer than was known, because another node had
-// parts of it, and updates the video's duration. It changes nothing and returns false if r is not
-// longer or no video uses it.
+// CorrectRecording increases the stored duration of a recording and of its video. It is needed when
+// another node turns out to have further parts of the recording. It changes nothing and returns
+// false if r is not longer than the stored recording, or if no video uses the recording.
 func (c *Catalog) CorrectRecording(ctx context.Context, r Recording) (changed bool, err error) {
 	return state.Do[bool](ctx, c.proposer, correctRecording{r.Session, recordingData{
 		int64(r.Duration), r.Bytes, r.Width, r.Height, r.Rate, r.HasVideo, r.HasAudio,

@@ -11,11 +11,11 @@ import (
 	"shoal/internal/media"
 )
 
-// RehearsalID returns the stream ID for a stream's rehearsal, which is the encoder's media before
-// the owner presses Go live. That media never has the stream's own ID, so no output, cache or
-// recording of the stream can contain it.
+// RehearsalID returns the stream ID for a stream's rehearsal. A rehearsal is the media that the
+// encoder sends before the owner presses Go live. That media never has the stream's own ID, so no
+// output, cache or recording of the stream can contain it.
 //
-// The function is its own inverse: given a rehearsal's ID, it returns the stream's.
+// The function is its own inverse: given a rehearsal's ID, it returns the stream's ID.
 func RehearsalID(id media.LiveID) media.LiveID {
 	u, err := uuid.Parse(string(id))
 	if err != nil {
@@ -27,8 +27,8 @@ func RehearsalID(id media.LiveID) media.LiveID {
 	return media.LiveID(u.String())
 }
 
-// Rehearsal returns the video that stands for v's rehearsal in access checks. It is private, and
-// media tokens for v do not open it.
+// Rehearsal returns the video that represents v's rehearsal in access checks. It is private, and
+// media tokens for v do not grant access to it.
 func (v *Video) Rehearsal() Video {
 	r := *v
 	r.UUID, r.Alias, r.Poster = string(RehearsalID(v.LiveID())), "", 0

@@ -9,9 +9,9 @@ import (
 	"shoal/cluster/state"
 )
 
-// remoteTables is schema version 3. "Elsewhere" means remote: these tables hold the extra fields
-// of videos, accounts and channels from other instances, whose main rows share the tables of local
-// ones. A remote account or channel is kept only while it has a video here.
+// remoteTables is schema version 3. These tables hold the extra fields of videos, accounts and
+// channels from remote instances ("elsewhere" means remote). Their main rows are in the same tables
+// as the local rows. A remote account or channel is kept only while it has a video here.
 const remoteTables = `
 CREATE TABLE elsewhere_account (
 	account_id INTEGER PRIMARY KEY REFERENCES account ON DELETE CASCADE,
@@ -45,18 +45,18 @@ CREATE INDEX channel_ours ON channel (id) WHERE instr(name, '@') = 0;
 `
 
 const (
-	// maxRemoteVideos limits the videos kept per remote host; the newest are kept. Most take 1 to 4
-	// kB on every node.
+	// maxRemoteVideos limits the videos kept per remote host; the newest are kept. Most videos use
+	// 1 to 4 kB on every node.
 	maxRemoteVideos = 10_000
-	// maxRemoteText is the length that remote descriptions are truncated to, in UTF-16 code
-	// units. It is PeerTube's limit.
+	// maxRemoteText is the length at which remote descriptions are truncated, in UTF-16 code units.
+	// It is PeerTube's limit.
 	maxRemoteText = 10_000
-	// putBatchSize and deleteBatchSize limit the videos per command, because other commands wait
-	// for it.
+	// putBatchSize and deleteBatchSize limit the videos per command, because a long command delays
+	// all other commands.
 	putBatchSize    = 25
 	deleteBatchSize = 100
 	// fetchTimeMaxAge is how old a video's fetch time must be before an unchanged video is
-	// rewritten just to update it.
+	// rewritten just to update that time.
 	fetchTimeMaxAge = 24 * time.Hour
 )
 
@@ -112,7 +112,7 @@ func requireStep(tx *state.Tx, step int) error {
 }
 
 // loadRemoteFields fills in the extra fields of the remote videos in the slice. It queries the
-// remote tables only if there is such a video, because they may not exist otherwise.
+// remote tables only if there is such a video, because the tables may not exist otherwise.
 func loadRemoteFields(ctx context.Context, q state.Querier, videos []Video) error {
 	byID := map[int64]*Video{}
 	for i := range videos {
@@ -193,7 +193,7 @@ func remoteByID(ctx context.Context, q state.Querier, kind string, id int64) (re
 	}, `SELECT url, avatar, banner FROM elsewhere_`+kind+` WHERE `+kind+`_id = ?`, id)
 }
 
-// VideoElsewhere returns the remote video with an ActivityPub ID, or ErrNotFound.
+// VideoElsewhere returns the remote video with the given ActivityPub ID, or ErrNotFound.
 func (c *Catalog) VideoElsewhere(ctx context.Context, url string) (Video, error) {
 	return state.Get(ctx, c.reader, func(q state.Querier) (Video, error) {
 		if hasRemote, err := hasRemoteVideos(ctx, q); err != nil || !hasRemote {
@@ -207,8 +207,8 @@ func (c *Catalog) VideoElsewhere(ctx context.Context, url string) (Video, error)
 	})
 }
 
-// VideoOfElsewhere returns any one video of the remote account or channel with an ActivityPub ID,
-// or ErrNotFound.
+// VideoOfElsewhere returns an arbitrary video of a remote account or channel, or ErrNotFound. The
+// actor argument is the ActivityPub ID of the account or channel.
 func (c *Catalog) VideoOfElsewhere(ctx context.Context, actor string) (Video, error) {
 	return state.Get(ctx, c.reader, func(q state.Querier) (Video, error) {
 		if hasRemote, err := hasRemoteVideos(ctx, q); err != nil || !hasRemote {

@@ -8,7 +8,7 @@ import (
 	"shoal/cluster/state"
 )
 
-// removeRemote deletes remote videos. It uses one statement for all, because preparing a
+// removeRemote deletes remote videos. It uses one statement for all of them, because preparing a
 // statement costs as much as a deletion.
 func removeRemote(tx *state.Tx, ids ...int64) error {
 	if len(ids) == 0 {
@@ -93,7 +93,8 @@ func (d dropRemote) Apply(tx *state.Tx) (any, error) {
 	return len(ids), removeRemote(tx, ids...)
 }
 
-// pruneRemote deletes up to Most videos of one remote host, account or channel.
+// pruneRemote deletes a batch of the videos of one remote host, account or channel. Most is the
+// maximum batch size.
 type pruneRemote struct {
 	Host  string `json:"host,omitempty"`
 	Actor string `json:"actor,omitempty"` // ActivityPub ID
@@ -123,15 +124,15 @@ func (f pruneRemote) selectIDs(ctx context.Context, q state.Querier) ([]int64, e
 
 func (pruneRemote) Kind() string { return "catalog.elsewhere.forget/1" }
 
-// ForgetElsewhere deletes a host's videos, along with their channels and accounts, and returns how
-// many videos it deleted. It keeps those of the accounts and channels whose ActivityPub IDs are in
-// except. It works in batches, so other commands can run in between.
+// ForgetElsewhere deletes a remote host's videos, along with their channels and accounts, and
+// returns how many videos it deleted. The except argument lists the ActivityPub IDs of accounts and
+// channels whose videos are kept. It works in batches, so other commands can run in between.
 func (c *Catalog) ForgetElsewhere(ctx context.Context, host string, except ...string) (n int, err error) {
 	return c.prune(ctx, pruneRemote{Host: strings.ToLower(host), Most: deleteBatchSize, But: except})
 }
 
-// ForgetActorElsewhere is like ForgetElsewhere, for the remote account or channel with an
-// ActivityPub ID.
+// ForgetActorElsewhere is like ForgetElsewhere, but deletes the videos of one remote account or
+// channel, identified by its ActivityPub ID.
 func (c *Catalog) ForgetActorElsewhere(ctx context.Context, url string, except ...string) (n int, err error) {
 	return c.prune(ctx, pruneRemote{Actor: url, Most: deleteBatchSize, But: except})
 }

@@ -19,7 +19,7 @@ CREATE TABLE elsewhere_files (
 const (
 	filesStep = 8
 	// maxCaptionURLs limits the total length of a video's caption URLs, in bytes. A PeerTube
-	// caption URL has about 100.
+	// caption URL is about 100 bytes long.
 	maxCaptionURLs = 4000
 )
 

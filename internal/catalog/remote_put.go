@@ -60,9 +60,9 @@ type remoteActorData struct {
 	Banner      string `json:"banner,omitempty"`
 }
 
-// Sanitize makes remote text meet the rules for local text, because nobody can be asked to
-// correct it. It removes control characters and bidirectional controls, and truncates the text to
-// limit UTF-16 code units. Newlines become spaces unless lines is set.
+// Sanitize makes remote text meet the rules for local text, because a remote author cannot be asked
+// to correct it. It removes control characters and bidirectional controls, and truncates the text
+// to limit UTF-16 code units. Newlines become spaces unless keepNewlines is set.
 func Sanitize(text string, limit int, lines bool) string {
 	text = strings.Map(func(r rune) rune {
 		switch {
@@ -144,8 +144,9 @@ func (putRemote) Kind() string { return "catalog.elsewhere.put/1" }
 // have Remote set, and its actors must have URLs and names of the form name@host. A video that is
 // unchanged, or older than the stored version, causes no write.
 //
-// It returns the ActivityPub IDs of the videos that it skipped because they are invalid, their UUID
-// belongs to another video, or their host has reached its limit with newer videos.
+// It returns the ActivityPub IDs of the videos that it skipped. A video is skipped if it is
+// invalid, if its UUID belongs to another video, or if its host has reached the video limit and all
+// of the host's stored videos are newer.
 func (c *Catalog) PutElsewhere(ctx context.Context, videos []Video) (skipped []string, err error) {
 	all := make([]remoteVideoData, 0, len(videos))
 	for i := range videos {
@@ -284,7 +285,7 @@ func (d remoteVideoData) put(tx *state.Tx) (ok bool, err error) {
 }
 
 // makeRoom reports whether a new video can be stored. If its host is at the limit, makeRoom deletes
-// the host's oldest video, unless the new one is no newer than that.
+// the host's oldest video, provided that the new video was published later.
 func (d remoteVideoData) makeRoom(tx *state.Tx) (bool, error) {
 	var n, oldest, published int64
 	if err := tx.QueryRow(`SELECT count(*) FROM elsewhere_video WHERE host = ?`, d.Host).Scan(&n); err != nil {
@@ -303,8 +304,8 @@ func (d remoteVideoData) makeRoom(tx *state.Tx) (bool, error) {
 	return true, removeRemote(tx, oldest)
 }
 
-// put inserts or updates an actor and returns its ID. The actor is an account if account is 0, and
-// otherwise a channel of that account.
+// put inserts or updates an actor and returns its ID. If accountID is 0, the actor is an account.
+// Otherwise it is a channel of the account with that ID.
 func (a remoteActorData) put(tx *state.Tx, account int64) (id int64, err error) {
 	table, same := "account", `display = ?1 AND description = ?2 AND ?3 = '' AND ?4 = 0`
 	if account != 0 {

@@ -12,9 +12,9 @@ import (
 // a replay, and a new session continues it. The broadcast is thus a chain of sessions, each with
 // its own replay. Every session but the first has a row here.
 //
-// Only the first session is announced with a post. The triggers record those posts for deletion,
-// because the triggers of deletedActorTables record only the last 20 sessions, which may all be
-// continuations.
+// Only the first session is announced with a post. The triggers below record those posts for
+// deletion. The triggers of deletedActorTables are not enough, because they record only the last 20
+// sessions, which may all be continuations.
 const rolloverTables = `
 CREATE TABLE session_continuation (
 	session TEXT PRIMARY KEY REFERENCES session (uuid) ON DELETE CASCADE,
@@ -36,16 +36,17 @@ const withdrawFirstSessions = ` BEGIN
 END;
 `
 
-// Continuation links a session to the one that rolled over into it.
+// Continuation links a session that was started by a rollover to the previous session.
 type Continuation struct {
-	Previous      string    // UUID of the session before
-	PreviousBytes int64     // size of its recording
+	Previous      string    // UUID of the previous session
+	PreviousBytes int64     // size of the previous session's recording
 	First         string    // UUID of the broadcast's first session
 	FirstStart    time.Time // start of the broadcast
 	Segment       uint64    // media sequence number at which the session's recording starts
 }
 
-// Continuation returns the link of a session, or the zero value for a broadcast's first session.
+// Continuation returns a session's link to the previous session, or the zero value for a
+// broadcast's first session.
 func (c *Catalog) Continuation(ctx context.Context, session string) (Continuation, error) {
 	return readCached(ctx, c, &c.continuations, session, func(q state.Querier) (Continuation, error) {
 		return continuationOf(ctx, q, session)
@@ -87,7 +88,7 @@ type Rollover struct {
 	Recording     Recording // of Session
 	Error         string    // why a part of the recording is missing
 	ReplayName    string    // as in EndSession
-	NoReplay      bool      // Next saves no replay, whatever the stream's setting
+	NoReplay      bool      // save no replay of the next session, whatever the stream's setting
 }
 
 // rollOver ends a session and begins the next, and leaves the stream as it is.
@@ -100,10 +101,10 @@ type rollOver struct {
 
 func (rollOver) Kind() string { return "catalog.session.rollover/1" }
 
-// RollOver turns a running session's recording into a replay and opens the next session in one step.
-// The stream stays live and is not announced again. It returns the replay, or nil if the session
-// saves none. Repeating the call has no further effect. The error is ErrNotFound, ErrLiveEnded if
-// the session has ended otherwise, or state.ErrNotYet.
+// RollOver turns a running session's recording into a replay and opens the next session in one
+// step. The stream stays live and is not announced again. It returns the replay, or nil if the
+// session saves none. Repeating the call has no further effect. The error is ErrNotFound,
+// ErrLiveEnded if the session ended without a rollover, or state.ErrNotYet.
 func (c *Catalog) RollOver(ctx context.Context, r Rollover) (*Video, error) {
 	var check checker
 	r.Next = check.uuid(r.Next)
@@ -158,7 +159,7 @@ func (r rollOver) Apply(tx *state.Tx) (any, error) {
 	return r.End.loadReplay(tx, replay)
 }
 
-// beginNextSession opens the session that follows previous. The owner's quota is checked again.
+// beginNextSession opens the next session after a rollover. The owner's quota is checked again.
 func (r rollOver) beginNextSession(tx *state.Tx, v *Video, previous *Session) error {
 	saveReplay, reason := v.Live.SaveReplay && !r.NoReplay, ""
 	if saveReplay {
@@ -192,8 +193,9 @@ func (r rollOver) beginNextSession(tx *state.Tx, v *Video, previous *Session) er
 	return err
 }
 
-// RolledSessions lists the sessions of a stream that rolled over and still have their replay,
-// oldest first. It omits broadcasts shorter than minLength; a running one is measured up to now.
+// RolledSessions lists a stream's sessions that ended in a rollover and still have their replay,
+// oldest first. It omits broadcasts shorter than minLength. The length of a running broadcast is
+// measured up to now.
 func (c *Catalog) RolledSessions(ctx context.Context, stream string, minLength time.Duration, now time.Time) ([]Session, error) {
 	return state.Get(ctx, c.reader, func(q state.Querier) ([]Session, error) {
 		if ok, err := hasContinuations(ctx, q); err != nil || !ok {
@@ -209,7 +211,7 @@ func (c *Catalog) RolledSessions(ctx context.Context, stream string, minLength t
 	})
 }
 
-// MaxReplayBytes returns the size at which a recording rolls over early, or 0 if there is none. It
-// is a quarter of the storage limit, so that deleting the oldest replay leaves most of the
-// recordings.
+// MaxReplayBytes returns the size at which a recording rolls over early, or 0 if there is no such
+// limit. It is a quarter of the storage limit, so that deleting the oldest replay leaves most of
+// the recordings.
 func (l ReplayLimits) MaxReplayBytes() int64 { return max(l.MaxBytes/4, 0) }

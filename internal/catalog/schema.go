@@ -28,8 +28,8 @@ func Register(reg *state.Registry) {
 // A video's class packs the fields that most lists filter by: privacy, state, whether it is live
 // and whether it is sensitive. A list is a union of classes, each read in order from an index. The
 // tally table counts the videos in each class overall (kind 0), per account (1) and per channel
-// (2), so a list of any length is counted without a scan. Long text columns come last in a row,
-// where a scan does not read them.
+// (2), so a list of any length is counted without a scan. Long text columns come last in a row, so
+// that a scan does not have to read them.
 const tables = `
 CREATE TABLE user (
 	id INTEGER PRIMARY KEY,

@@ -71,7 +71,7 @@ const indexFoldedText = `INSERT INTO video_text (rowid, name, tags, description,
 const maxSearchMatches = 5000
 
 // indexFeatures reports whether textTables and foldedTextTables have been applied. During a rolling
-// upgrade, a step waits until every node has it.
+// upgrade, a schema step is not applied until every node supports it.
 func indexFeatures(ctx context.Context, q state.Querier) (full, folded bool, err error) {
 	trigger, err := queryOne(ctx, q, "search index", state.Column[string],
 		`SELECT coalesce(max(name), '') FROM sqlite_schema WHERE name IN ('video_rewritten', 'video_text_update')`)
@@ -79,8 +79,8 @@ func indexFeatures(ctx context.Context, q state.Querier) (full, folded bool, err
 }
 
 // search adds the conditions for a search text. Words are matched by prefix in the full-text index.
-// In scripts without spaces, a whole name is indexed as one word, so those are matched anywhere in
-// the name with LIKE.
+// In scripts without spaces, a whole name is indexed as one word, so words in those scripts are
+// matched anywhere in the name with LIKE.
 func (l *lister) search(w *conditions, listScope scope, text string) error {
 	full, folded, err := indexFeatures(l.ctx, l.q)
 	if err != nil {

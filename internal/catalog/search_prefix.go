@@ -7,18 +7,19 @@ import (
 	"shoal/cluster/state"
 )
 
-// termTables is schema version 13. It adds a view of the words in the search index, which stores
-// nothing.
+// termTables is schema version 13. It adds a virtual table that lists the words in the search
+// index. The table uses no storage.
 const termTables = `CREATE VIRTUAL TABLE video_term USING fts5vocab (video_text, instance);`
 
-// maxCompletions bounds the words that replace a prefix. Each costs a lookup, and slows every
-// step through the matches.
+// maxCompletions limits the number of whole words that may replace a prefix in a query. Each word
+// costs a lookup and makes iterating over the matches slower.
 const maxCompletions = 16
 
 // matchPrefix returns an FTS5 expression for the words that start with prefix.
 //
 // For a prefix query, FTS5 merges all matches in memory before it returns the first. For whole
-// words it reads only as far as needed, so a prefix with few completions is replaced by them.
+// words, it reads only as far as needed. If only a few indexed words start with the prefix, the
+// expression therefore lists those words instead.
 func matchPrefix(ctx context.Context, q state.Querier, prefix string) (string, error) {
 	match := `"` + strings.ReplaceAll(prefix, `"`, ` `) + `"*`
 	if ok, err := state.HasTable(ctx, q, "video_term"); err != nil || !ok {

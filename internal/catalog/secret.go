@@ -15,8 +15,8 @@ type createSecret struct {
 
 func (createSecret) Kind() string { return "catalog.secret.create/1" }
 
-// Secret returns an instance secret, such as "media.token". If it does not exist, Secret stores the
-// result of create. Concurrent callers on all nodes get the same value.
+// Secret returns an instance secret, such as "media.token". If it does not exist, Secret calls the
+// create function and stores its result. Concurrent callers on all nodes get the same value.
 func (c *Catalog) Secret(ctx context.Context, name string, create func() string) (string, error) {
 	v, err := state.Get(ctx, c.reader, func(q state.Querier) (string, error) { return readSecret(ctx, q, name) })
 	if !isNotFound(err) {

@@ -32,7 +32,8 @@ type EndSession struct {
 	ReplayName string
 	// Epoch is the broadcast's last epoch. It is zero if no node can still have its media in memory.
 	Epoch media.Epoch
-	// Empty keeps the stream waiting for an encoder, because the broadcast carried no media.
+	// Empty means that the broadcast carried no media. The stream then goes back to waiting for an
+	// encoder.
 	Empty bool
 }
 
@@ -59,9 +60,9 @@ type beginSession struct {
 
 func (beginSession) Kind() string { return "catalog.session.begin/1" }
 
-// BeginSession starts a broadcast. A stream has one at a time, so if one is already open,
-// BeginSession returns it. If the owner's quota is used up, the broadcast still starts, but the
-// session records that there will be no replay and why.
+// BeginSession starts a broadcast. A stream has at most one broadcast at a time. If a broadcast is
+// already open, BeginSession returns it. If the owner's quota is used up, the broadcast still
+// starts, but the session records that there will be no replay and why.
 //
 // It can return ErrNotFound, ErrLiveEnded, ErrLimitLives, ErrLimitUserLives, or ErrBlocked if the
 // owner is blocked and the stream is not from a configuration file.
@@ -80,8 +81,8 @@ func (n beginSession) Apply(tx *state.Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Return the open session, if any. If the command is a repeat, return its session even if that
-	// has since ended.
+	// Return the open session, if any. If the command is a repeat, return its session even if the
+	// session has since ended.
 	s, err := sessionBy(ctx, tx, `s.video_id = ? AND (s.end_at = 0 OR s.uuid = ?) ORDER BY s.end_at, s.id LIMIT 1`, v.ID, n.UUID)
 	if !isNotFound(err) {
 		return s, err

@@ -32,7 +32,7 @@ func (c *Catalog) Session(ctx context.Context, uuid string) (Session, error) {
 	return state.Get(ctx, c.reader, func(q state.Querier) (Session, error) { return sessionBy(ctx, q, `s.uuid = ?`, uuid) })
 }
 
-// SessionOf returns the session that a replay was recorded in, or a stream's latest session. It
+// SessionOf returns the session in which a replay was recorded, or a stream's latest session. It
 // returns ErrNotFound if there is none.
 func (c *Catalog) SessionOf(ctx context.Context, replayOrLiveUUID string) (Session, error) {
 	return state.Get(ctx, c.reader, func(q state.Querier) (Session, error) {

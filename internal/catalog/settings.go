@@ -17,8 +17,8 @@ type updateSettings struct {
 
 func (updateSettings) Kind() string { return "catalog.settings.update/1" }
 
-// DefaultSettings returns the settings of a new instance. Limits that PeerTube also has use its
-// defaults.
+// DefaultSettings returns the settings of a new instance. Where PeerTube has the same limit, the
+// default is PeerTube's.
 func DefaultSettings() Settings {
 	return Settings{
 		Name:     "Shoal",

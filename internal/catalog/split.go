@@ -24,10 +24,10 @@ func videoOfRecording(ctx context.Context, q state.Querier, session string) (Vid
 	return videoBy(ctx, q, `v.id = (SELECT video_id FROM recording WHERE session = ?)`, session)
 }
 
-// SplitReplay splits a replay. kept describes the recording that stays in it, and each part becomes
-// a new video with the replay's details, passwords and age. The replay gets kept's dimensions and
-// tracks. The parts' sizes are deducted from its size, so that a split never makes a storage limit
-// delete anything.
+// SplitReplay splits a replay. The remaining argument describes the recording that stays in the
+// replay, including its new dimensions and tracks. Each part becomes a new video with the replay's
+// details, passwords and age. The parts' sizes are deducted from the replay's size, so that a split
+// never makes a storage limit delete anything.
 //
 // SplitReplay is called by a Raft command, so its effect must not change once it is released.
 func SplitReplay(tx *state.Tx, kept Recording, parts []ReplayPart) error {
@@ -50,8 +50,8 @@ func SplitReplay(tx *state.Tx, kept Recording, parts []ReplayPart) error {
 	return err
 }
 
-// create inserts the part's video and recording. session identifies the recording of the replay
-// that it is split from.
+// create inserts the part's video and recording. The session argument identifies the recording of
+// the original replay.
 func (p *ReplayPart) create(tx *state.Tx, replay Video, session string) error {
 	v, r, suffix := replay, &p.Recording, " ("+p.Label+")"
 	v.ID, v.UUID, v.Alias, v.Views, v.Access, v.Poster = 0, p.Video, "", 0, 0, 0

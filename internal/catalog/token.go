@@ -17,9 +17,10 @@ type NewToken struct {
 }
 
 const (
-	// maxTokens limits the logins per user. A new one beyond that replaces the oldest.
+	// maxTokens limits the logins per user. At the limit, a new login replaces the oldest.
 	maxTokens = 100
-	// expiredSweepLimit is the most expired logins that are deleted each time one is stored.
+	// expiredSweepLimit is the maximum number of expired logins to delete each time a new login is
+	// stored.
 	expiredSweepLimit = 16
 )
 
@@ -84,9 +85,9 @@ type refreshToken struct {
 
 func (refreshToken) Kind() string { return "catalog.token.refresh/1" }
 
-// Refresh replaces the login that has a refresh hash with a new one, and invalidates the old one
-// immediately. It returns ErrNotFound if that login is unknown or expired, and ErrBlocked if its
-// user is blocked.
+// Refresh replaces the login identified by oldRefreshHash with a new login. The old login becomes
+// invalid immediately. Refresh returns ErrNotFound if the old login is unknown or expired, and
+// ErrBlocked if its user is blocked.
 func (c *Catalog) Refresh(ctx context.Context, oldRefreshHash string, n NewToken) (Token, error) {
 	// Check locally first, so that guessing tokens cannot cause writes. Accept the new hash too,
 	// because the call may be a retry.

@@ -13,7 +13,7 @@ type Role int
 // The roles.
 const (
 	Admin       Role = 0 // may do everything
-	Moderator   Role = 1 // manages others' videos and streams, but not settings or higher users
+	Moderator   Role = 1 // manages others' videos and streams, but not settings or staff accounts
 	RegularUser Role = 2 // manages only their own content
 )
 
@@ -56,8 +56,8 @@ const (
 	ProcessingFailed VideoState = 7 // processing failed; see Upload.Error
 )
 
-// Latency is a stream's latency mode. The values are those of PeerTube's API. Shoal's own player
-// uses low latency in every mode.
+// Latency is a live stream's latency mode. The values are those of PeerTube's API. Shoal's own
+// player uses low latency in every mode.
 type Latency int
 
 // The latency modes.
@@ -72,8 +72,8 @@ type Takeover int
 
 // The takeover policies.
 const (
-	RefuseSecond Takeover = 0 // unless the first has been silent for a while
-	NewestWins   Takeover = 1 // the first is disconnected
+	RefuseSecond Takeover = 0 // reject it, unless the first encoder has stopped sending
+	NewestWins   Takeover = 1 // disconnect the first encoder
 )
 
 // Unlimited disables a limit or quota, as in PeerTube's API.
@@ -122,7 +122,7 @@ type Channel struct {
 	Created     time.Time
 	Updated     time.Time
 	URL         string `json:",omitempty"` // ActivityPub ID, if remote
-	Avatar      string `json:",omitempty"` // URL, if remote; likewise Banner
+	Avatar      string `json:",omitempty"` // URL, if remote; the same applies to Banner
 	Banner      string `json:",omitempty"`
 }
 
@@ -146,8 +146,8 @@ type Video struct {
 	IsLive      bool
 	Duration    time.Duration // 0 for a live stream
 	Views       int64
-	// Access counts the changes to the video's privacy and passwords. Media tokens issued at an
-	// earlier count are invalid.
+	// Access is the access version, which increases with each change to the video's privacy or
+	// passwords. Media tokens issued for an earlier version are invalid.
 	Access  int64
 	Channel Channel
 	// Live holds the settings of a local live stream, and is nil for other videos.
@@ -200,8 +200,8 @@ type Remote struct {
 	Permanent bool   // a stream that can go live again
 	Fetched   time.Time
 	RemoteFiles
-	// Found means that the video is stored because of a search, not a follow. Of the read methods,
-	// only VideoElsewhere sets it.
+	// Found means that the video is stored because a user searched for it, not because of a follow.
+	// VideoElsewhere is the only read method that sets this field.
 	Found bool
 	// Schedules are a stream's start times, as input to PutElsewhere. Read methods leave them
 	// empty; use Catalog.Event.
@@ -231,7 +231,7 @@ type Session struct {
 	SaveReplay    bool
 	ReplayPrivacy Privacy
 	Replay        string // the replay's UUID; "" for none
-	Error         string // why the replay is missing or incomplete; "" if it is not
+	Error         string // why the replay is missing or incomplete, or ""
 }
 
 // Settings holds the instance-wide settings that administrators change. They are replicated.
@@ -259,7 +259,7 @@ type Sharing string
 // The sharing modes.
 const (
 	SharingOff   Sharing = "off"
-	SharingLocal Sharing = "local" // within one network, which no address leaves
+	SharingLocal Sharing = "local" // only within one network, so addresses stay inside it
 	SharingOn    Sharing = "on"
 )
 

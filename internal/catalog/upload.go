@@ -16,8 +16,8 @@ import (
 // are recreated.
 //
 // Captions are in the replicated state because they are small (about 30 KB per hour, compressed),
-// are written once, and belong to the video as its description does. They are thus on every node
-// and in every backup, and are deleted with their video.
+// are written once, and are part of the video's metadata, like its description. They are thus on
+// every node and in every backup, and are deleted with their video.
 const uploadTables = `
 CREATE TABLE upload (
 	video_id INTEGER PRIMARY KEY REFERENCES video ON DELETE CASCADE,
@@ -56,7 +56,7 @@ const uploadStep = 4
 // Upload holds the fields that only uploaded videos have.
 type Upload struct {
 	Video   string // UUID
-	Session string // UUID that its recording is or will be stored under
+	Session string // UUID under which the recording is or will be stored
 	Node    string // the node that has, or had, the uploaded file
 	Error   string // why processing failed; "" if it has not
 }
@@ -89,8 +89,8 @@ type NewUpload struct {
 	AsMP3        bool `json:",omitempty"` // an audio file is stored as MP3 instead of AAC
 }
 
-// Check normalizes the metadata and returns the first error, as CreateUpload does. It lets a client
-// be refused before it sends gigabytes.
+// Check normalizes the metadata and returns the first error, as CreateUpload does. It allows
+// invalid metadata to be rejected before the client sends the file.
 func (n *NewUpload) Check() error {
 	var check checker
 	n.UUID, n.Session = check.uuid(n.UUID), check.uuid(n.Session)
@@ -140,7 +140,7 @@ func (c *Catalog) CreateUpload(ctx context.Context, n NewUpload) (Video, error) 
 	}
 	v, err := c.proposeCompound(ctx, createUploadV2{create, video})
 	if v.UUID != "" {
-		return v, nil // at worst without its thumbnail; an error would make the caller discard the file
+		return v, nil // only the thumbnail can be missing; an error would make the caller discard the file
 	}
 	return v, err
 }
@@ -324,9 +324,9 @@ type takeOverUpload struct {
 
 func (takeOverUpload) Kind() string { return "catalog.upload.take/1" }
 
-// TakeOverUpload reassigns an upload from the lost node from to the node by. The upload gets a new
-// session, because it is unknown what the lost node has written. TakeOverUpload returns ErrNotFound
-// if from no longer has the upload or processing has finished.
+// TakeOverUpload reassigns an upload from lostNode to newNode. The upload gets a new session,
+// because it is unknown what the lost node has written. TakeOverUpload returns ErrNotFound if
+// lostNode no longer has the upload or processing has finished.
 func (c *Catalog) TakeOverUpload(ctx context.Context, video, from, by string) (Upload, error) {
 	return state.Do[Upload](ctx, c.proposer, takeOverUpload{video, from, by, uuid.NewString()})
 }

@@ -36,13 +36,13 @@ type UserChange struct {
 	MustChange   *bool
 	Display      *string // of the account
 	Description  *string // of the account
-	// KeepToken is the access hash of one login to keep, that of the user who is changing the
-	// password. It may be empty.
+	// KeepToken is the access hash of a login that stays valid, so that users who change their own
+	// password stay logged in. It may be empty.
 	KeepToken string
 }
 
-// Removed lists what a deletion leaves outside the catalog: the videos' thumbnails and the
-// recordings' files.
+// Removed lists the videos and recordings that a deletion removed from the catalog. The caller must
+// delete their thumbnails and media files.
 type Removed struct {
 	Videos     []string // UUIDs
 	Recordings []string // UUIDs of their sessions
@@ -89,8 +89,9 @@ func (n *NewUser) Check() error {
 	return check.err()
 }
 
-// CreateUser creates a user with an account of the same name and a channel. It can return ErrInvalid,
-// ErrNameTaken or ErrEmailTaken, and state.ErrNotYet for a chosen handle until all nodes support it.
+// CreateUser creates a user with an account of the same name and a channel. It can return
+// ErrInvalid, ErrNameTaken or ErrEmailTaken. If n.Channel is set, it returns state.ErrNotYet until
+// all nodes support choosing the channel's handle.
 func (c *Catalog) CreateUser(ctx context.Context, n NewUser) (User, error) {
 	if err := n.Check(); err != nil {
 		return User{}, err
@@ -174,7 +175,7 @@ func nameTaken(tx *state.Tx, name string) (taken bool, err error) {
 	return taken, nil
 }
 
-// emailTaken reports whether a user other than the one with ID except has the address.
+// emailTaken reports whether a user other than exceptID has the address.
 func emailTaken(tx *state.Tx, email string, except int64) (taken bool, err error) {
 	err = tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM user WHERE email = ?1 AND email <> '' AND id <> ?2)`, email, except).Scan(&taken)
 	if err != nil {

@@ -106,8 +106,8 @@ func (c *Catalog) Users(ctx context.Context, f UserFilter) (users []User, total 
 	return readPage(ctx, c, "the users", scanUser, userColumns, ` FROM user u JOIN account a ON a.user_id = u.id`+where, args, order, limit, offset)
 }
 
-// readPage reads one page of a list and its total length from the same snapshot. from holds the
-// FROM and WHERE clauses, args their arguments, and order the ORDER BY clause.
+// readPage reads one page of a list and its total length from the same snapshot. fromClause holds
+// the FROM and WHERE clauses, and args holds their arguments. orderClause is the ORDER BY clause.
 func readPage[T any](ctx context.Context, c *Catalog, what string, scan func(scanner) (T, error), columns, from string, args []any, order string, limit, offset int) (all []T, total int, err error) {
 	all, err = state.Get(ctx, c.reader, func(q state.Querier) ([]T, error) {
 		if total, err = queryOne(ctx, q, what, state.Column[int], `SELECT count(*)`+from, args...); err != nil {

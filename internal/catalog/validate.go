@@ -49,7 +49,7 @@ const (
 )
 
 // checker validates input and records the first error. Some of its methods also normalize the value
-// in place. Those that take a pointer accept nil, which means that the field is unchanged.
+// in place. Methods that take a pointer accept nil, which means that the field is unchanged.
 type checker struct{ refusal *state.Refusal }
 
 // err returns the first error, or nil.
@@ -123,7 +123,7 @@ func (c *checker) line(what string, text *string, minimum, limit int) {
 // text does not need them.
 func isBidiControl(r rune) bool { return r >= 0x202A && r <= 0x202E || r >= 0x2066 && r <= 0x2069 }
 
-// characters rejects invalid UTF-8, and control characters other than those in allowed. Such
+// characters rejects invalid UTF-8, and control characters that are not in the allowed set. Such
 // characters cannot be displayed, and would not survive encoding and federation unchanged.
 func (c *checker) characters(what, text, allowed string) {
 	if !utf8.ValidString(text) {

@@ -182,8 +182,8 @@ func writePasswords(tx *state.Tx, video int64, hashes []string) error {
 	return nil
 }
 
-// writeVideo updates a video's row. If v.ID is 0, it inserts the row and sets v.ID. Of v.Channel,
-// it uses only the channel and account IDs.
+// writeVideo updates a video's row. If v.ID is 0, it inserts the row and sets v.ID. It reads only
+// the channel and account IDs from v.Channel.
 func writeVideo(tx *state.Tx, v *Video) (err error) {
 	tags, err := json.Marshal(v.Tags)
 	if err != nil {
@@ -269,8 +269,8 @@ func isRunning(tx *state.Tx, video int64) (running bool, err error) {
 	return running, nil
 }
 
-// removeVideo deletes a video, and unlinks it from the sessions whose replay it was. A non-empty
-// reason becomes their error text.
+// removeVideo deletes a video, and clears the reference to it in any session that has it as its
+// replay. A non-empty reason becomes the error text of those sessions.
 func removeVideo(tx *state.Tx, v *Video, reason string) error {
 	if _, err := tx.Exec(`UPDATE session SET replay = '', error = CASE WHEN ?1 <> '' THEN ?1 ELSE error END WHERE replay = ?2 AND replay <> ''`, reason, v.UUID); err != nil {
 		return err
@@ -320,8 +320,8 @@ func (addViews) Kind() string { return "catalog.video.views/1" }
 // viewsBatchSize limits the videos per command.
 const viewsBatchSize = 250
 
-// AddViews adds to the view counts of videos, given by UUID. It skips deleted videos, and remote
-// ones, whose own instances count their views.
+// AddViews adds to the view counts of videos, given by UUID. It skips deleted videos. It also skips
+// remote videos, because their origin instances count their views.
 func (c *Catalog) AddViews(ctx context.Context, views map[string]int64) error {
 	all := make([]videoViews, 0, len(views))
 	for u, n := range views {

@@ -202,7 +202,7 @@ func (c *Catalog) ReplayUsage(ctx context.Context) (bytes int64, oldest []Video,
 		if bytes, err = queryOne(ctx, q, "the size of recordings", state.Column[int64], query); err != nil {
 			return nil, err
 		}
-		// A replay with several recordings is as old as its last one.
+		// A replay with several recordings has the age of its last recording.
 		ids, err := list(ctx, q, "the oldest replays", state.Column[int64], `SELECT r.video_id FROM recording r
 			WHERE NOT EXISTS (SELECT 1 FROM recording o WHERE o.video_id = r.video_id AND o.position > r.position)`+replay+`
 			ORDER BY r.made, r.video_id LIMIT 20`)

@@ -22,7 +22,7 @@ import (
 	"shoal/internal/network/fetch"
 )
 
-// Key returns the key of all actors, and Other a key that belongs to none.
+// Key returns the key of all actors, and Other returns a key that belongs to no actor.
 var (
 	Key   = sync.OnceValue(newKey)
 	Other = sync.OnceValue(newKey)
@@ -154,8 +154,8 @@ func (i *Instance) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// Signed returns a POST of doc, a document or its encoded bytes, to an inbox, signed by actor at
-// the given time.
+// Signed returns a POST request to an inbox, signed by the actor at the given time. The body is
+// doc, which is either a document or its encoded bytes.
 func Signed(t testing.TB, inbox, actor string, doc any, key *rsa.PrivateKey, now time.Time) *http.Request {
 	t.Helper()
 	body, ok := doc.([]byte)

@@ -203,7 +203,7 @@ type WaitingHost struct {
 	CreatedAt time.Time `json:"createdAt"`
 }
 
-// Deed is an audit log entry.
+// Deed is an audit log entry. Who is the acting user, Deed is the action, and About is its target.
 type Deed struct {
 	ID    int64     `json:"id"`
 	At    time.Time `json:"at"`

@@ -1,6 +1,6 @@
 package shape
 
-// Subscription is a channel that the caller subscribes to.
+// Subscription is one of the caller's subscribed channels.
 type Subscription struct {
 	Channel
 	Shoal SubscriptionExtra `json:"shoal"`

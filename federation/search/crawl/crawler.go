@@ -1,8 +1,8 @@
-// Package crawl keeps a search index in step with the public lists of PeerTube instances.
+// Package crawl keeps a search index synchronized with the public lists of PeerTube instances.
 //
 // A crawl is a series of steps, each of which makes at most one request and then saves its
 // position. A pass is one complete crawl of an instance's lists. Instances take turns, so a large
-// or slow one does not hold up the others, and a restart repeats at most one request for each.
+// or slow one does not hold up the others, and a restart repeats at most one request per instance.
 package crawl
 
 import (
@@ -44,7 +44,8 @@ type Options struct {
 	Index  *index.Index
 	Client Client
 	Plan   func(context.Context) (*Plan, error)
-	// HasRoom reports whether the disk has room. While it has none, the crawler only deletes.
+	// HasRoom reports whether the disk has room. While the disk is too full, the crawler only
+	// deletes.
 	HasRoom func() bool
 	Log     *slog.Logger
 }
@@ -95,7 +96,8 @@ func (c *Crawler) Wake() {
 	}
 }
 
-// Refresh starts a new pass over every instance, and retries failed ones unless they asked to wait.
+// Refresh starts a new pass over every instance. It also retries failed instances, except those
+// that asked the crawler to wait.
 func (c *Crawler) Refresh() {
 	c.mu.Lock()
 	for _, t := range c.tasks {
@@ -192,8 +194,8 @@ func (c *Crawler) addInstances(ctx context.Context, plan *Plan) error {
 	return nil
 }
 
-// claim marks the tasks that have waited longest as busy and returns copies of them, with the time
-// until the next task is due.
+// claim marks the tasks that have waited longest as busy and returns copies of them. It also
+// returns the time until the next task is due.
 func (c *Crawler) claim(plan *Plan, hasRoom bool) (claimed []task, wait time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -225,7 +227,8 @@ func (c *Crawler) claim(plan *Plan, hasRoom bool) (claimed []task, wait time.Dur
 	return claimed, wait
 }
 
-// dueAt returns the time of the task's next step. An idle instance is due when its next pass is.
+// dueAt returns the time of the task's next step. For an idle instance, this is the start of its
+// next pass.
 func (t *task) dueAt(interval time.Duration) time.Time {
 	if next := t.Finished.Add(interval); !t.Running && !t.requested && t.hasAllDetails && next.After(t.NotBefore) {
 		return next

@@ -14,11 +14,12 @@ const maxRobotsRules = 4 << 10
 // robotsLine matches the lines that the crawler obeys.
 var robotsLine = regexp.MustCompile(`(?i)^(?:user-agent\s*:\s*([^\s#]+)|((?:dis)?allow)\s*:\s*([^\s#]*)|crawl-delay\s*:\s*(\d{1,9}(?:\.\d+)?)\s*(?:#|$))`)
 
-// parseRobots returns the rules for Agent. The library gets only valid rules of the group that
-// applies: it rejects a whole file for one invalid line, contrary to RFC 9309, section 2.3.1.5, and
-// its memory grows with the number of agents times the number of rules.
+// parseRobots returns the rules for Agent. It passes only the valid rules of the applicable group
+// to the robotstxt library, for two reasons. The library rejects a whole file for one invalid line,
+// contrary to RFC 9309, section 2.3.1.5, and its memory grows with the number of agents times the
+// number of rules.
 func parseRobots(body []byte) *robotstxt.Group {
-	// own collects the rules for Agent, and general those for "*".
+	// The rules for Agent are collected in own, and the rules for "*" in general.
 	var own, general strings.Builder
 	var hasOwnGroup, inOwn, inGeneral, inRules bool
 	text := strings.TrimPrefix(string(body), "\ufeff")

@@ -124,7 +124,7 @@ func statusOf(err error) int {
 }
 
 // readRobots follows RFC 9309, section 2.3.1: a missing file allows everything, and an unreachable
-// one allows nothing for now.
+// file forbids everything until it can be fetched.
 func (c *Crawler) readRobots(ctx context.Context, s *site) error {
 	res, err := c.o.Client.Do(ctx, fetch.Request{URL: s.origin + "/robots.txt", Accept: "text/plain", Timeout: requestTimeout})
 	if status := statusOf(err); err != nil && (status/100 != 4 || status == http.StatusTooManyRequests) {
@@ -170,7 +170,8 @@ func (c *Crawler) fetchPage(ctx context.Context, s *site) (page sepia.Page, err 
 	return page, nil
 }
 
-// readPage stores the next page of a list. After the last page, it deletes what was not listed.
+// readPage stores the next page of a list. After the last page, it deletes the indexed items that
+// no page listed.
 func (c *Crawler) readPage(ctx context.Context, s *site) error {
 	page, err := c.fetchPage(ctx, s)
 	if err != nil {
@@ -180,8 +181,9 @@ func (c *Crawler) readPage(ctx context.Context, s *site) error {
 		return err
 	}
 	s.clearFailures()
-	// Deletions move items to pages that were already read. New items are at the top and move them
-	// the other way, so going back by the decrease of the total is enough to miss none.
+	// Deletions move items to pages that were already read. New items appear at the top and shift
+	// the rest toward later pages. Moving the offset back by the decrease in the total is therefore
+	// enough to avoid missing an item.
 	removed := s.Total - page.Total
 	s.Total = page.Total
 	s.Pages++
@@ -206,8 +208,8 @@ func (c *Crawler) readPage(ctx context.Context, s *site) error {
 	return nil
 }
 
-// store adds a page's items to the index. It skips invalid items, and those of other instances,
-// which PeerTube includes in its lists of channels and playlists.
+// store adds a page's items to the index. It skips invalid items. It also skips items from other
+// instances, which PeerTube includes in its lists of channels and playlists.
 func (c *Crawler) store(ctx context.Context, s *site, items []json.RawMessage) error {
 	var entries []index.Entry
 	for _, data := range items {

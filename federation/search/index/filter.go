@@ -93,7 +93,7 @@ func (f *filter) require(oneOf ...string) {
 	}
 }
 
-// requireFlag requires the term if set is true, and excludes it otherwise.
+// requireFlag requires the term if the set argument is true, and excludes it otherwise.
 func (f *filter) requireFlag(term string, set bool) {
 	if set {
 		f.require(term)
@@ -102,8 +102,8 @@ func (f *filter) requireFlag(term string, set bool) {
 	}
 }
 
-// requireRange limits a column to the range from minimum to limit, inclusive. The facets of the
-// buckets that cover the range narrow the search first, and SQL checks the exact value.
+// requireRange limits a column to the range [minimum, limit], inclusive. The facets of the buckets
+// that cover the range narrow the search first, and SQL checks the exact value.
 func (f *filter) requireRange(column string, minimum, limit, firstBucket, lastBucket int64) {
 	buckets := []int64{firstBucket}
 	for b := firstBucket + 1; b <= lastBucket; b++ {

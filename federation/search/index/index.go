@@ -25,12 +25,14 @@ const Version = 2
 // Readers is the number of searches that run at once.
 const Readers = 3
 
-// schema creates the tables. An item (a video, channel or playlist) has a row in each of these:
-// document holds its JSON; item holds the few columns that ranking reads; source holds its crawl
-// state, and is the only row written when a crawl finds it unchanged; text holds its search terms.
+// schema creates the tables. An item (a video, channel or playlist) has a row in each of four
+// tables. The document table holds its JSON. The item table holds the few columns that ranking
+// reads. The source table holds its crawl state, and is the only table written when a crawl finds
+// the item unchanged. The text table holds its search terms.
 //
-// popular repeats the rows of text whose viewsBucket is at least popularBucket. Its posting lists
-// (the IDs that match each term) are much shorter. total counts the items per instance and kind.
+// The popular table repeats the rows of the text table whose viewsBucket is at least popularBucket.
+// Its posting lists (the IDs that match each term) are much shorter. The total table counts the
+// items per instance and kind.
 const schema = `
 CREATE TABLE meta (name TEXT PRIMARY KEY, value TEXT NOT NULL);
 CREATE TABLE instance (id INTEGER PRIMARY KEY, host TEXT NOT NULL UNIQUE, progress TEXT NOT NULL);

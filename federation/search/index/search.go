@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// MaxResults is the largest total, and the end of the last page.
+	// MaxResults caps the reported total of a search. Pagination also ends at this offset.
 	MaxResults = 1000
 	// extraCandidates is how many title matches, and how many most viewed matches, are ranked in
 	// addition to the newest matches. See collect.
@@ -116,7 +116,8 @@ func (x *Index) Search(ctx context.Context, kind sepia.Kind, q *sepia.Query, sco
 }
 
 // collect finds the candidates. If there are at most MaxResults matches, all are candidates.
-// Otherwise the newest are, together with those that are most likely to rank high.
+// Otherwise the candidates are the newest matches and the matches that are most likely to rank
+// high.
 func (s *search) collect(terms []string, field string, descending bool) error {
 	byDate := field == "publishedAt" || field == "createdAt"
 	n, err := s.addCandidates("text", terms, MaxResults, byDate && !descending)
@@ -136,7 +137,8 @@ func (s *search) collect(terms []string, field string, descending bool) error {
 	return s.addMostViewed(title, popularBucket, extraCandidates)
 }
 
-// addMostViewed adds matches by descending viewsBucket, until there are enough. It adds at most limit.
+// addMostViewed adds matches by descending viewsBucket, until there are enough. It adds no more
+// than limit matches.
 func (s *search) addMostViewed(terms []string, lowest int64, limit int) error {
 	for bucket, found := int64(maxViewsBucket), 0; bucket >= lowest && found < extraCandidates; bucket-- {
 		table := "text"
@@ -172,8 +174,9 @@ func (s *search) addCandidates(table string, terms []string, limit int, oldest b
 	return n, err
 }
 
-// score rates a match by its title, then by its views. A million views are worth a little more
-// than a title without other words, and much less than having all words in the title.
+// score rates a match by its title, then by its views. A million views add slightly more to the
+// score than a title that consists only of the search terms. They add much less than having all
+// search terms in the title.
 func score(c *candidate, terms, languages []string) float64 {
 	title := splitWords(c.name, false)
 	found := 0.0

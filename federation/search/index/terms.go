@@ -19,8 +19,8 @@ import (
 const titlePrefix = "_"
 
 // splitWords splits text into words, folded by state.SearchFold and without a plural s. Scripts
-// without spaces, such as Chinese, yield overlapping pairs of characters. If singles is true, each
-// of their characters is also a word.
+// without spaces, such as Chinese, yield overlapping pairs of characters. If the singles argument
+// is true, each character of such a script is also a word.
 func splitWords(text string, singles bool) []string {
 	var all []string
 	separator := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsNumber(r) && !unicode.IsMark(r) }

@@ -219,8 +219,8 @@ func (x *Index) NextIncomplete(ctx context.Context, instance int64) (*sepia.Vide
 	return v, err
 }
 
-// queryVideo returns the video that where selects, or nil. It uses the writer's connection, so that
-// crawling never takes one away from searches.
+// queryVideo returns the video that matches the SQL condition, or nil. It uses the writer's
+// connection, so that crawling never occupies a connection that searches need.
 func (x *Index) queryVideo(ctx context.Context, where string, args ...any) (v *sepia.Video, incomplete bool, err error) {
 	err = forEachRow(ctx, x.writer, func(rows *sql.Rows) error {
 		var data []byte

@@ -15,7 +15,8 @@ import (
 	"shoal/internal/catalog"
 )
 
-// Limits of stored text, in characters, and of lists. Longer values are cut.
+// Maximum lengths of stored text (in characters) and of stored lists (in entries). Longer values
+// are cut.
 const (
 	maxName        = 120
 	maxDescription = 500
@@ -275,7 +276,8 @@ func parseURL(address string) *url.URL {
 	return u
 }
 
-// resolve returns address if it is valid, else origin + *path, else "". It sets *path to match.
+// resolve returns address if it is a valid URL. Otherwise it returns origin + *path, or "" if that
+// is invalid too. It updates *path to match the result.
 func resolve(origin, address string, path *string) string {
 	u := parseURL(address)
 	if u == nil && strings.HasPrefix(*path, "/") {

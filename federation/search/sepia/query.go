@@ -29,8 +29,9 @@ func (k Kind) String() string {
 // SearchPath returns the path of the kind's search endpoint, relative to an index's URL.
 func (k Kind) SearchPath() string { return "/api/v1/search/" + k.String() }
 
-// Query is a search request. PeerTube sends it as the JSON body of a POST, and other clients as a
-// query string. The tags are those of package schema. Filters that do not apply to a kind are ignored.
+// Query is a search request. PeerTube sends it as the JSON body of a POST, and other clients send
+// it as a query string. The tags are those of package schema. Filters that do not apply to a kind
+// are ignored.
 type Query struct {
 	Search string `json:"search,omitempty" rule:"max=1000"`
 	Start  int    `json:"start" rule:"min=0,max=9000" default:"0"`

@@ -35,7 +35,8 @@ type Options struct {
 	Viewers func(video string) int
 	// Leads reports whether this node is the leader.
 	Leads func() bool
-	// Now returns the cluster's time, which also dates broadcasts. It defaults to time.Now.
+	// Now returns the cluster's time, which is also the source of broadcast timestamps. It defaults
+	// to time.Now.
 	Now func() time.Time
 	Log *slog.Logger
 }
@@ -44,7 +45,7 @@ type Options struct {
 // they are saved, and only the leader saves them, so no counts are lost when one node fails.
 type Recorder struct {
 	o     Options
-	index uint64 // of the state that open was read from
+	index uint64 // state index at which the open sessions were read
 	open  []catalog.Session
 
 	mu      sync.Mutex
@@ -54,7 +55,7 @@ type Recorder struct {
 // batch holds the unsaved counts of one broadcast.
 type batch struct {
 	counts Counts
-	due    time.Time // of the next attempt to save
+	due    time.Time // time of the next attempt to save
 	ended  bool
 }
 
@@ -76,9 +77,9 @@ func (r *Recorder) Run(ctx context.Context) error {
 	return nil
 }
 
-// Counts returns a broadcast's history, including what is not saved yet.
+// Counts returns a broadcast's history, including the counts that are not saved yet.
 func (r *Recorder) Counts(ctx context.Context, session string) (Counts, error) {
-	unsaved := r.pending(session) // first, because saving removes it
+	unsaved := r.pending(session) // read first, because a concurrent save removes them
 	counts, err := loadCounts(ctx, r.o.Reader, session, 0)
 	for minute, viewers := range unsaved {
 		counts[minute] = max(counts[minute], viewers)
@@ -95,8 +96,8 @@ func (r *Recorder) pending(session string) Counts {
 	return nil
 }
 
-// sample records the current viewers of every running broadcast. It makes the counts of a broadcast
-// that has ended due at once.
+// sample records the current viewers of every running broadcast. If a broadcast has ended, its
+// counts are scheduled to be saved immediately.
 func (r *Recorder) sample(ctx context.Context, now time.Time) {
 	if index := r.o.Reader.Index(); index != r.index {
 		if open, err := r.o.Sessions(ctx); err == nil { // otherwise the next sample tries again
@@ -131,8 +132,8 @@ func (r *Recorder) flush(ctx context.Context, now time.Time) {
 	r.mu.Lock()
 	batches := maps.Clone(r.unsaved)
 	r.mu.Unlock()
-	for session, b := range batches { // only this goroutine changes them
-		if wait := b.due.Sub(now); wait > 0 && wait <= saveInterval { // longer if the clock was set back
+	for session, b := range batches { // only this goroutine modifies a batch
+		if wait := b.due.Sub(now); wait > 0 && wait <= saveInterval { // a longer wait means the clock was set back
 			continue
 		}
 		through, err := r.save(ctx, session, b.counts)
@@ -149,8 +150,8 @@ func (r *Recorder) flush(ctx context.Context, now time.Time) {
 	}
 }
 
-// save proposes counts if this node is the leader, and otherwise checks which of them the leader
-// has saved. It returns the last minute that is in the replicated state.
+// save proposes the counts if this node is the leader. On any other node, it checks which of the
+// counts the leader has saved. It returns the last minute that is in the replicated state.
 func (r *Recorder) save(ctx context.Context, session string, counts Counts) (through int64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, saveTimeout)
 	defer cancel()
@@ -158,7 +159,7 @@ func (r *Recorder) save(ctx context.Context, session string, counts Counts) (thr
 	if !r.o.Leads() {
 		saved, err := loadCounts(ctx, r.o.Reader, session, minutes[0])
 		for minute, viewers := range saved {
-			if viewers >= counts[minute] { // if lower, it was saved before the minute was over
+			if viewers >= counts[minute] { // a lower count was saved before the minute was over
 				through = max(through, minute)
 			}
 		}

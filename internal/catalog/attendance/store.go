@@ -15,9 +15,9 @@ func Register(reg *state.Registry) {
 	reg.AddSince(6, saveCounts{})
 }
 
-// tables is schema version 1. A broadcast's rows are deleted with its recording or, if it has none,
-// with its session. A replay outlives the session row when its permanent stream is deleted, so
-// there is no foreign key.
+// tables is schema version 1. A broadcast's rows are deleted with its recording. If it has no
+// recording, they are deleted with its session. A replay outlives the session row when its
+// permanent stream is deleted, so there is no foreign key.
 const tables = `
 CREATE TABLE attendance (
 	session TEXT NOT NULL,
@@ -33,12 +33,13 @@ CREATE TRIGGER attendance_session AFTER DELETE ON session WHEN NOT EXISTS (SELEC
 	DELETE FROM attendance WHERE session = OLD.uuid;
 END;`
 
-// Counts maps minutes since 1970 to the highest number of viewers. Minutes without any are omitted.
+// Counts maps minutes since 1970 to the highest number of viewers. Minutes without viewers are
+// omitted.
 type Counts map[int64]int
 
 func minuteOf(t time.Time) int64 { return t.Unix() / 60 }
 
-// loadCounts returns a broadcast's saved counts, starting at the minute from.
+// loadCounts returns a broadcast's saved counts, starting at firstMinute.
 func loadCounts(ctx context.Context, r state.Reader, session string, from int64) (Counts, error) {
 	counts := Counts{}
 	err := state.TableReader(r, "attendance").Read(ctx, func(q state.Querier) error {

@@ -42,7 +42,7 @@ type Auth struct {
 	hasher    *hasher
 	dummySalt []byte // salt for the dummy hash of an unknown user
 	logins    *throttle
-	unlocks   *throttle // of video passwords
+	unlocks   *throttle // throttles attempts at video passwords
 	sessions  sessionCache
 	mediaKey  atomic.Pointer[cachedSecret] // signs media tokens
 	metrics   metrics
@@ -115,8 +115,8 @@ func (a *Auth) HashAll(ctx context.Context, passwords []string) ([]string, error
 	return hashes, nil
 }
 
-// Verify reports whether a password matches one of the hashes. It takes as long with no hashes as
-// with one. It returns *ErrThrottled if too many hashes are pending.
+// Verify reports whether a password matches one of the hashes. It takes the same time even if the
+// list of hashes is empty. It returns *ErrThrottled if too many hashes are pending.
 func (a *Auth) Verify(ctx context.Context, password string, hashes ...string) (bool, error) {
 	if len(password) > maxPassword { // cannot match, but must take the usual time
 		password, hashes = password[:maxPassword], nil

@@ -9,7 +9,7 @@ import (
 	"shoal/internal/catalog"
 )
 
-// Authentication errors. They use PeerTube's codes where it has one
+// Authentication errors. They use PeerTube's codes where PeerTube has an equivalent error
 // (packages/models/src/server/server-error-code.enum.ts).
 var (
 	// ErrInvalidCredentials does not say whether the name or the password is wrong, so that it does
@@ -37,5 +37,6 @@ func (e *ErrThrottled) Error() string {
 	return fmt.Sprintf("Too many attempts. Try again in %s.", e.RetryAfter.Round(time.Second))
 }
 
-// ErrClaimed refuses to set the first password of an appliance that already has one.
+// ErrClaimed is returned for an attempt to set the initial password of an appliance that already
+// has a password.
 var ErrClaimed = errors.New("the administrator already has a password")

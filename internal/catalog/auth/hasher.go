@@ -12,8 +12,8 @@ import (
 const (
 	// maxConcurrent limits the concurrent hashes. Each takes 19 MiB and a core.
 	maxConcurrent = 2
-	// maxWaiting limits the queue of hashes. A board could not finish a longer one before a browser
-	// times out.
+	// maxWaiting limits the queue of hashes. A board could not finish a longer queue before a
+	// browser times out.
 	maxWaiting = 32
 	// retryBusy is the retry delay given to clients when the queue is full.
 	retryBusy = 5 * time.Second
@@ -64,8 +64,9 @@ func (h *hasher) acquire() bool {
 	return true
 }
 
-// release ends a computation, and schedules free if it was the last. Otherwise the runtime would
-// hold on to the hash's memory, which a small board needs for other things.
+// release ends a computation, and schedules a call to free if no other computation is active.
+// Otherwise the runtime would hold on to the hash's memory, which a small board needs for other
+// things.
 func (h *hasher) release() {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -107,9 +107,10 @@ func (a *Auth) LogOut(ctx context.Context, access string) error {
 	return nil
 }
 
-// ChangePassword sets the password of the user with an access token, applies change in the same
-// command, and ends the user's other logins. It can return ErrInvalidCredentials if current is
-// wrong, ErrPassword if next is not acceptable, or *ErrThrottled.
+// ChangePassword sets a new password for the user identified by accessToken, and ends the user's
+// other logins. The other updates in the UserChange are applied in the same command. It can return
+// ErrInvalidCredentials if currentPassword is wrong, ErrPassword if nextPassword is not acceptable,
+// or *ErrThrottled.
 func (a *Auth) ChangePassword(ctx context.Context, access, current, next string, from netip.Addr, change catalog.UserChange) (catalog.User, error) {
 	u, err := a.Check(ctx, access)
 	if err != nil {

@@ -23,7 +23,8 @@ const (
 	expirySize, userSize, macSize = 5, 6, 16
 )
 
-// ErrMediaTokenExpired is the ErrMediaToken of a token that is valid except for its age.
+// ErrMediaTokenExpired means that a token has expired but is otherwise valid. It wraps
+// ErrMediaToken.
 var ErrMediaTokenExpired = fmt.Errorf("%w", ErrMediaToken)
 
 // mediaToken is a decoded token.
@@ -33,13 +34,14 @@ type mediaToken struct {
 	mac     [macSize]byte
 }
 
-// BindMediaTokensWhen makes UserMediaToken issue tokens without a user until ready reports true.
-// Older releases reject tokens that name one. It must be called before first use.
+// BindMediaTokensWhen makes UserMediaToken issue tokens without a user ID until the ready function
+// returns true. Older releases reject tokens that contain a user ID. This method must be called
+// before first use.
 func (a *Auth) BindMediaTokensWhen(ready func() bool) { a.bindsMedia = ready }
 
-// MediaToken returns a token that opens a video's media to a viewer who gave its password. It is
-// valid until expires, or until the video's privacy or passwords change. A ttl of 0 selects the
-// configured lifetime.
+// MediaToken returns a token that grants access to a video's media, for a viewer who entered the
+// video's password. The token is valid until the returned expiry time, or until the video's privacy
+// or passwords change. A ttl of 0 selects the configured lifetime.
 func (a *Auth) MediaToken(ctx context.Context, v *catalog.Video, ttl time.Duration) (token string, expires time.Time, err error) {
 	if ttl <= 0 {
 		ttl = a.cfg.Media
@@ -67,8 +69,8 @@ func (a *Auth) issueMediaToken(ctx context.Context, v *catalog.Video, user int64
 	return t.encode(), time.Unix(t.expires, 0).UTC(), nil
 }
 
-// CheckMediaToken returns nil if a token opens a video's media, ErrMediaToken if it does not, or an
-// error from the catalog. Its lookups are cached until the state changes.
+// CheckMediaToken returns nil if a token grants access to a video's media, ErrMediaToken if it does
+// not, or an error from the catalog. Its lookups are cached until the state changes.
 func (a *Auth) CheckMediaToken(ctx context.Context, v *catalog.Video, token string) error {
 	t, ok := parseMediaToken(token)
 	if !ok {
@@ -89,8 +91,8 @@ func (a *Auth) CheckMediaToken(ctx context.Context, v *catalog.Video, token stri
 			return ErrMediaToken
 		}
 	}
-	// A token from a clock that was far ahead must not outlive the correction. The margin allows for
-	// nodes whose clocks differ.
+	// A token that was issued while the clock was far ahead must become invalid once the clock is
+	// corrected. The margin allows for nodes whose clocks differ.
 	if now := a.now(); t.expires <= now.Unix() || t.expires > now.Add(2*maxMediaTTL).Unix() {
 		return ErrMediaTokenExpired
 	}
@@ -145,7 +147,7 @@ func (t *mediaToken) sign(secret []byte, v *catalog.Video) []byte {
 	b = binary.BigEndian.AppendUint64(b, uint64(v.Access))
 	b = binary.BigEndian.AppendUint64(b, uint64(t.expires))
 	if v.Privacy == catalog.RemotePublic {
-		// Its origin chose the UUID, which could be that of a local rehearsal.
+		// The remote instance chose the UUID, so it could equal the ID of a local rehearsal.
 		b = append(b, "remote"...)
 	}
 	if t.user != 0 {
@@ -163,7 +165,7 @@ type cachedSecret struct {
 
 // mediaSecret returns the signing key, which all nodes share. An administrator can replace it.
 func (a *Auth) mediaSecret(ctx context.Context) ([]byte, error) {
-	index := a.cat.Index() // first, so the read sees this index or a later one
+	index := a.cat.Index() // get the index first, so the query sees at least this state
 	if s := a.mediaKey.Load(); s != nil && s.index == index {
 		return s.value, nil
 	}

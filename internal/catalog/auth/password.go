@@ -73,7 +73,8 @@ func parsePHC(s string) (h phc, ok bool) {
 	return h, h.String() == s
 }
 
-// parseParam parses name followed by a decimal number from 1 to limit.
+// parseParam parses a parameter such as "m=19456". Its value must be a decimal number from 1 to
+// limit.
 func parseParam(s, name string, limit uint32) (uint32, bool) {
 	digits, ok := strings.CutPrefix(s, name)
 	n, err := strconv.ParseUint(digits, 10, 32)

@@ -15,14 +15,14 @@ const (
 	// the Secure cookies over HTTP nor lets HTTP replace them, so without the copies, logging in
 	// over HTTP would fail.
 	plainSuffix = "_http"
-	// refreshPath is the only path that the refresh cookie is sent to.
+	// refreshPath is the only path to which the browser sends the refresh cookie.
 	refreshPath = "/api/v1/shoal/session"
 )
 
-// FromRequest returns a request's access token, from the Authorization header (RFC 6750, section
-// 2.1) or else from the web UI's cookie. It returns "" if there is none. To prevent cross-site
-// request forgery, the cookie counts for methods other than GET and HEAD only if the request is
-// same-origin.
+// FromRequest returns a request's access token, or "" if there is none. It reads the Authorization
+// header (RFC 6750, section 2.1). If that header is absent, it reads the web UI's cookie. To
+// prevent cross-site request forgery, the cookie is accepted for methods other than GET and HEAD
+// only if the request is same-origin.
 func FromRequest(r *http.Request) string {
 	if h := r.Header.Get("Authorization"); h != "" {
 		if scheme, token, ok := strings.Cut(h, " "); ok && strings.EqualFold(scheme, "Bearer") {
@@ -50,7 +50,7 @@ func fromCookie(r *http.Request, name string) string {
 
 // isSameOrigin reports whether a request is read-only or comes from a page of this node. Browsers
 // report a request's origin (Fetch Metadata, section 2.3; RFC 6454, section 7.3), and pages cannot
-// forge it. A client that reports none is not a browser and should not use cookies.
+// forge it. A client that reports no origin is not a browser and should not use cookies.
 func isSameOrigin(r *http.Request) bool {
 	if r.Method == http.MethodGet || r.Method == http.MethodHead {
 		return true
@@ -75,8 +75,8 @@ func ClearCookies(w http.ResponseWriter, r *http.Request) {
 	setCookie(w, r, refreshCookie, refreshPath, "", 0)
 }
 
-// isSecure reports whether the browser uses HTTPS. A proxy may terminate TLS, and a client that forges
-// its header harms only itself.
+// isSecure reports whether the browser uses HTTPS. It trusts X-Forwarded-Proto, because a proxy may
+// terminate TLS and a client that forges the header harms only itself.
 func isSecure(r *http.Request) bool {
 	return r.TLS != nil || strings.EqualFold(r.Header.Get("X-Forwarded-Proto"), "https")
 }

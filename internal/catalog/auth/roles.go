@@ -17,9 +17,9 @@ const (
 	Closed                      // a different user's login
 )
 
-// CanWatch returns what a user needs in order to watch a video. Open does not mean that no token is
-// needed: the media of a video that is not public or unlisted always requires a media token, which
-// is issued to those who may watch it.
+// CanWatch returns what a user needs in order to watch a video. A result of Open does not mean that
+// no token is needed. Unless a video is public or unlisted, its media always requires a media
+// token. Every viewer who may watch the video can get a token.
 func CanWatch(u catalog.User, v *catalog.Video) Access {
 	if CanEdit(u, v) {
 		return Open
@@ -95,6 +95,6 @@ func CanGrant(u catalog.User, r catalog.Role) bool {
 	return CanAdminister(u) || CanModerate(u) && r == catalog.RegularUser
 }
 
-// CanManage reports whether a user may edit, block or delete another. The catalog ensures that an
-// administrator remains.
+// CanManage reports whether a user may edit, block or delete another user. The catalog ensures that
+// at least one administrator remains.
 func CanManage(u, other catalog.User) bool { return other.ID != 0 && CanGrant(u, other.Role) }

@@ -15,11 +15,12 @@ import (
 const rootName = "root"
 
 // EnsureRoot creates the administrator root if there are no users. It uses the given password
-// (SHOAL_ROOT_PASSWORD) or, if that is empty, a random one that must be changed at the first login.
+// (SHOAL_ROOT_PASSWORD). If that is empty, it generates a random password that must be changed at
+// the first login.
 //
-// A random password is returned, and the caller must print it, because it cannot be recovered. It
-// is also returned with state.ErrUnknownOutcome, when the user may have been created, and must be
-// printed then too.
+// A random password is returned, and the caller must print it, because it cannot be recovered. The
+// password is also returned together with state.ErrUnknownOutcome. The caller must print it in that
+// case too, because the user may have been created.
 func (a *Auth) EnsureRoot(ctx context.Context, password string) (printed string, err error) {
 	_, total, err := a.cat.Users(ctx, catalog.UserFilter{Count: 1})
 	if err != nil {

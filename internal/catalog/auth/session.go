@@ -56,14 +56,14 @@ func (s *sessionCache) put(index uint64, d digest, t catalog.Token) {
 // Check calls it before it rejects an unknown token. It must be set before first use.
 func (a *Auth) CatchUpWith(wait func(context.Context)) { a.catchUp = wait }
 
-// Check returns the user that an access token belongs to. It returns ErrToken if the token is
-// unknown or expired, and ErrBlocked if the user is blocked.
+// Check returns the user who owns an access token. It returns ErrToken if the token is unknown or
+// expired, and ErrBlocked if the user is blocked.
 func (a *Auth) Check(ctx context.Context, access string) (catalog.User, error) {
 	d, ok := digestOf(access)
 	if !ok {
 		return catalog.User{}, ErrToken
 	}
-	index := a.cat.Index() // first, so the read sees this index or a later one
+	index := a.cat.Index() // get the index first, so the query sees at least this state
 	t, ok := a.sessions.get(index, d)
 	if !ok {
 		var err error

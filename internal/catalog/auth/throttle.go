@@ -18,8 +18,8 @@ type backoffPolicy struct {
 	decay time.Duration // time for one failure to expire
 }
 
-// The delay starts at firstDelay after the last free failure, and doubles with each further one up
-// to longestDelay.
+// The delay starts at firstDelay after the last free failure, and doubles with each further
+// failure, up to longestDelay.
 const firstDelay, longestDelay = time.Second, 15 * time.Minute
 
 var (
@@ -32,7 +32,8 @@ var (
 	// addressBackoff applies to one address across all names. A whole venue may share that address.
 	addressBackoff = backoffPolicy{free: 20, decay: time.Minute}
 	// siteBackoff applies to all the addresses that one ISP customer may have, across all names.
-	// With IPv6 that is 65,536 networks, each of which would otherwise get its own allowance.
+	// With IPv6, a customer may have 65,536 networks, and each network would otherwise get its own
+	// allowance.
 	siteBackoff = backoffPolicy{free: 100, decay: time.Minute}
 )
 
@@ -40,8 +41,9 @@ const (
 	// attackThreshold is the number of failures from other addresses at which a name is under
 	// attack.
 	attackThreshold = 10
-	// maxEntries limits the entries in each table. At 100 bytes each, an attacker can fill about 1
-	// MB, and needs that many addresses to gain attempts by eviction.
+	// maxEntries limits the entries in each table. An entry takes 100 bytes, so an attacker can
+	// fill about 1 MB. To gain attempts by evicting entries, the attacker needs maxEntries
+	// addresses.
 	maxEntries = 8192
 )
 
@@ -79,7 +81,7 @@ func (c failureCount) levelAt(at time.Time, p backoffPolicy) float64 {
 // wait returns how much of the delay after the last failure remains at a given time, or 0.
 func (c failureCount) wait(at time.Time, p backoffPolicy) time.Duration {
 	excess := int(math.Round(c.levelAt(at, p))) - p.free
-	if excess < 0 || c.last.Sub(at) > longestDelay { // or the clock was set back
+	if excess < 0 || c.last.Sub(at) > longestDelay { // the latter means that the clock was set back
 		return 0
 	}
 	delay := longestDelay
@@ -128,8 +130,8 @@ func (t *throttle) delay(name string, from netip.Addr, at time.Time) time.Durati
 	return wait
 }
 
-// check returns how long the client must wait. If it need not and count is set, check also starts
-// an attempt.
+// check returns how long the client must wait. If there is no wait and startAttempt is true, check
+// also starts an attempt.
 func (t *throttle) check(name string, from netip.Addr, at time.Time, startAttempt bool) (attempt, time.Duration) {
 	address := listen.Network(from, listen.MachineBits)
 	a := attempt{
@@ -167,8 +169,8 @@ func (t *throttle) check(name string, from netip.Addr, at time.Time, startAttemp
 }
 
 // succeeded ends an attempt with the correct password. The address's earlier failures still count
-// towards its overall limit, or an attacker could reset that by logging in to their own account
-// between guesses.
+// towards its overall limit. Otherwise an attacker could reset the count by logging in to their own
+// account between guesses.
 func (a attempt) succeeded() {
 	t := a.throttle
 	t.mu.Lock()
@@ -180,8 +182,8 @@ func (a attempt) succeeded() {
 }
 
 // forgiveOne ends a successful attempt at a shared password and cancels one earlier failure of the
-// same address at the same name. Resetting the count would let a guesser start afresh whenever a
-// neighbor gets in.
+// same address at the same name. Resetting the count would let a guesser start afresh whenever
+// someone else at the same address enters the correct password.
 func (a attempt) forgiveOne() {
 	t := a.throttle
 	t.mu.Lock()

@@ -35,7 +35,8 @@ func digestOf(token string) (digest, bool) {
 	return sha256.Sum256([]byte(token)), true
 }
 
-// CreateSecrets commits the secrets that are otherwise created on first use, which needs quorum.
+// CreateSecrets creates the instance's secrets in advance. They would otherwise be created on first
+// use, which fails if the cluster has no quorum at that time.
 func (a *Auth) CreateSecrets(ctx context.Context) error {
 	_, err := a.mediaSecret(ctx)
 	return err

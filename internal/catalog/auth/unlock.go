@@ -49,8 +49,9 @@ func (a *Auth) Unlock(ctx context.Context, v *catalog.Video, password string, fr
 	}, func() (bool, error) { return a.Verify(ctx, password, hashes...) }))
 }
 
-// AccessKey returns a key that Unlock accepts in place of v's passwords until they are changed. It
-// also opens the replays that inherit them. It returns "" if v has no password.
+// AccessKey returns a key that Unlock accepts in place of v's passwords until they are changed. The
+// key also works for replays that inherit those passwords. AccessKey returns "" if v has no
+// password.
 func (a *Auth) AccessKey(ctx context.Context, v *catalog.Video) (string, error) {
 	hashes, err := a.cat.PasswordHashes(ctx, v.UUID)
 	if err != nil {
@@ -59,8 +60,8 @@ func (a *Auth) AccessKey(ctx context.Context, v *catalog.Video) (string, error) 
 	return a.accessKey(ctx, hashes)
 }
 
-// accessKey derives the key from a video's password hashes. They get a new salt whenever a password
-// is set, so the key changes too.
+// accessKey derives the key from a video's password hashes. The hashes get a new salt whenever a
+// password is set, so the key changes too.
 func (a *Auth) accessKey(ctx context.Context, hashes []string) (string, error) {
 	if len(hashes) == 0 {
 		return "", nil

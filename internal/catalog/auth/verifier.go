@@ -42,13 +42,14 @@ func (vs *verifiers) get(hashes []string) *verifier {
 
 // verifier checks one video's passwords for many viewers at once. Argon2 takes 0.2 s on a Raspberry
 // Pi, so each correct password is hashed once and then recognized by an HMAC that exists only in
-// memory. Once all of them are known, wrong passwords need no hashing either.
+// memory. Once all of the video's passwords are known, wrong passwords need no hashing either.
 type verifier struct {
 	key       []byte // for the HMACs
 	passwords int    // number of distinct passwords
 	// A throttle counts an attempt as failed until it ends. These semaphores keep few attempts open
-	// at a time, so that 300 simultaneous correct passwords do not look like guessing. hashing
-	// admits the attempts that need Argon2, and cached those that do not.
+	// at a time, so that 300 simultaneous correct passwords do not look like guessing. The hashing
+	// semaphore admits the attempts that need Argon2. The cached semaphore admits the attempts that
+	// can be answered from the cache.
 	hashing, cached chan struct{}
 
 	mu              sync.Mutex
@@ -56,9 +57,9 @@ type verifier struct {
 	verifiedChanged chan struct{}   // closed and replaced when verified grows
 }
 
-// check waits for a free slot, calls attempt and returns its result. attempt receives a function
-// that reports whether the password is correct. That function uses the cache if it can, and
-// otherwise calls verifySlowly.
+// check waits for a free slot, calls the attempt callback and returns its result. The callback
+// receives a verify function that reports whether the password is correct. The verify function uses
+// the cache if it can, and otherwise calls verifySlowly.
 func (v *verifier) check(ctx context.Context, password string, attempt func(verify func() (bool, error)) error, verifySlowly func() (bool, error)) error {
 	mac := hmac.New(sha256.New, v.key)
 	mac.Write([]byte(password))
@@ -90,8 +91,9 @@ func (v *verifier) check(ctx context.Context, password string, attempt func(veri
 	}
 }
 
-// lookup reports whether the password with an HMAC is correct. known is false if only hashing can
-// tell. changed is closed when another password has been verified.
+// lookup reports whether the password with an HMAC is correct. The known result is false if the
+// answer requires hashing the password. The returned channel is closed when another password has
+// been verified.
 func (v *verifier) lookup(digest string) (correct, known bool, changed <-chan struct{}) {
 	v.mu.Lock()
 	defer v.mu.Unlock()

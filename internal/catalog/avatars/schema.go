@@ -59,8 +59,8 @@ const (
 	instanceKey = accountKeyPrefix + "peertube"
 )
 
-// SQL fragments that add a local actor to the change log. Followers already know the actor, so
-// first and since are 0.
+// SQL fragments that add a local actor to the change log. Followers already know the actor, so the
+// columns "first" and "since" are 0.
 const (
 	logAccount = `
 	INSERT INTO news (video, seq, first, since, gone, account, channel)

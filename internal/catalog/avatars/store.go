@@ -120,7 +120,7 @@ func (f *Store) Drop(ctx context.Context, slot Slot) error {
 // All returns the descriptions of all images. The caller must not modify the result. It is cached
 // until an image changes, because lists show many images and each entry takes only 150 bytes.
 func (f *Store) All(ctx context.Context) (map[Slot]Image, error) {
-	index := f.reader.Index() // first, so the read sees this index or a later one
+	index := f.reader.Index() // get the index first, so the query sees at least this state
 	f.mu.Lock()
 	cached := f.cache
 	f.mu.Unlock()

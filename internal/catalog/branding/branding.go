@@ -1,5 +1,6 @@
 // Package branding derives the instance's appearance from its name, logo and colour, and serves the
-// resulting files. They are named by their content, which is the same on every node.
+// resulting files. Each file name contains a hash of the file's content, so the names are the same
+// on every node.
 package branding
 
 import (
@@ -44,7 +45,7 @@ type Appearance struct {
 type Brand struct {
 	Appearance
 	Name    string
-	Tagline string // empty unless the owner wrote one
+	Tagline string // empty unless the owner changed the default
 	Custom  bool   // the instance has its own name or logo
 	Logo    *Logo  // may be nil
 

@@ -29,7 +29,8 @@ func NewLogo(r io.Reader) (*Logo, error) {
 	if l.Image, err = poster.LogoPNG(img); err != nil {
 		return nil, err
 	}
-	// Tab bars and link previews have unknown backgrounds.
+	// The icon includes the background, because the colors of tab bars and link previews are
+	// unknown.
 	backgrounds := map[string]color.Color{"": color.Transparent, "light": white, "dark": darkBackground}
 	l.Icon, err = poster.LogoPNG(poster.LogoIcon(img, backgrounds[l.Plate]))
 	return l, err
@@ -38,7 +39,7 @@ func NewLogo(r io.Reader) (*Logo, error) {
 // choosePlate returns the value of Logo.Plate. It judges by the contrast of the logo's outline: the
 // opaque pixels next to transparent ones.
 func choosePlate(img *image.NRGBA) string {
-	const minContrast = 2 // contrast
+	const minContrast = 2 // WCAG contrast ratio
 	var outline, lostOnLight, lostOnDark int
 	opaque := func(x, y int) bool { return !image.Pt(x, y).In(img.Rect) || img.NRGBAAt(x, y).A >= 0x80 }
 	for y := range img.Rect.Dy() {

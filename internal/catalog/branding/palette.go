@@ -78,8 +78,9 @@ func withContrast(c, background color.RGBA, minimum float64) color.RGBA {
 // OnDark returns the shade of c that is used on dark backgrounds.
 func OnDark(c color.RGBA) color.RGBA { return withContrast(c, darkBackground, textContrast) }
 
-// tint returns a colour with the hue of c and the luminance of base, so that base's contrasts hold.
-// It is about as muted as base, and grey if c is.
+// tint returns a colour with the hue of c and the luminance of base, so that it has the same
+// contrast ratios as base. The result is about as saturated as base. If c is grey, the result is
+// grey too.
 func tint(base, c color.RGBA) color.RGBA {
 	strength := max(12, int(max(base.R, base.G, base.B)-min(base.R, base.G, base.B)))
 	mean := (int(c.R) + int(c.G) + int(c.B)) / 3
@@ -103,8 +104,8 @@ var neutrals = []struct{ name, light, dark string }{
 
 const darkTheme = "@media screen and (prefers-color-scheme:dark)"
 
-// surfaceCSS replaces Shoal's blue-green backgrounds with tints of c. Its selector is stronger than
-// that of base.css, and weaker than a theme's :root.
+// surfaceCSS replaces Shoal's blue-green backgrounds with tints of c. Its selector overrides the
+// defaults in base.css, but a theme's :root rule still takes precedence.
 func surfaceCSS(c color.RGBA) []byte {
 	var light, dark string
 	declare := func(name, hex string) string {

@@ -16,13 +16,14 @@ type NewComment struct {
 	Author  Author
 	Text    string // see Sanitize
 	Held    bool   // needs approval; an approved comment whose text changes is held again
-	// For a remote comment: its ActivityPub ID, its creation time and, if it should be forwarded
-	// unchanged, the activity that created it.
+	// These fields are set only for a remote comment. URL is its ActivityPub ID, and At is its
+	// creation time. Activity is the raw activity that created it, and is set only if that activity
+	// should be forwarded unchanged.
 	URL      string
 	At       time.Time
 	Activity []byte
-	// Origin is the video's host, or "" for a local video. Like the author, that host may have
-	// deleted the comment before it arrived.
+	// Origin is the video's host, or "" for a local video. A deletion of the comment by that host
+	// or by the author can arrive before the comment itself.
 	Origin string
 }
 
@@ -164,7 +165,8 @@ func (p putComment) applyEdit(tx *state.Tx, existing *Comment) (any, error) {
 	return commentBy(tx, `id = ?`, existing.ID)
 }
 
-// storeActivity stores the activity for forwarding, and deletes those of old comments.
+// storeActivity stores the activity for forwarding, and deletes the stored activities of old
+// comments.
 func (p putComment) storeActivity(tx *state.Tx, id int64) error {
 	if len(p.Letter) == 0 {
 		return nil
@@ -246,7 +248,8 @@ func (d deleteComment) Apply(tx *state.Tx) (any, error) {
 }
 
 // pruneTombstones removes the oldest tombstones beyond maxDeleted, except those that have replies.
-// If a tombstone's parent is also one, its replies move to the parent, so that it can be removed.
+// If a tombstone's parent is also a tombstone, the replies move up to the parent, so that the child
+// tombstone can be removed.
 func pruneTombstones(tx *state.Tx) error {
 	old, err := queryRows(context.Background(), tx, state.Column[int64], `SELECT id FROM remark WHERE state = 2 ORDER BY updated DESC, id DESC LIMIT -1 OFFSET ?`, maxDeleted)
 	if err != nil {
@@ -278,8 +281,8 @@ func (r *Store) DeleteByAuthor(ctx context.Context, author Author) error {
 	return err
 }
 
-// ForgetNamed deletes the comments and ratings of everyone who commented under a name, "name" or
-// "name@host". It returns the number of comments deleted.
+// ForgetNamed deletes the comments and ratings of everyone who commented under the given name,
+// which has the form "name" or "name@host". It returns the number of comments deleted.
 func (r *Store) ForgetNamed(ctx context.Context, name string) (n int, err error) {
 	var all []string
 	if err := r.reader.Read(ctx, func(q state.Querier) (err error) {

@@ -19,8 +19,8 @@ CREATE TRIGGER remark_former_come AFTER UPDATE OF state ON remark WHEN NEW.state
 END;
 `
 
-// FormerAuthor returns the local account that wrote a deleted comment, in whose name the deletion
-// is federated. It returns "" if the author was remote or has been deleted.
+// FormerAuthor returns the local account that wrote a deleted comment. The deletion is federated on
+// behalf of that account. FormerAuthor returns "" if the author was remote or has been deleted.
 func (r *Store) FormerAuthor(ctx context.Context, id int64) (name string, err error) {
 	err = r.reader.Read(ctx, func(q state.Querier) error {
 		exists, err := state.HasTable(ctx, q, "remark_former")

@@ -1,6 +1,6 @@
-// Package comments stores threaded comments and ratings, by local and remote accounts on local and
-// remote videos. It maintains their counts, so that a list can show them by reading one row per
-// video.
+// Package comments stores threaded comments and ratings. Both the authors and the videos can be
+// local or remote. The package maintains each video's counts, so that a list can show them by
+// reading one row per video.
 //
 // Triggers delete comments and ratings with their video or account. They also add a comment on a
 // public local video to the change log (see catalog.News and ChangeKey), unless it is a remote

@@ -37,8 +37,8 @@ const (
 	MostReplies
 )
 
-// Threads returns a page of a video's top-level comments, and their total number. A deleted one is
-// included while its thread has visible replies.
+// Threads returns a page of a video's top-level comments, and their total number. A deleted comment
+// is included as long as its thread has visible replies.
 func (r *Store) Threads(ctx context.Context, video string, viewer Viewer, order Order, start, count int) (all []Comment, total int, err error) {
 	const from = ` FROM remark r WHERE r.video = ?1 AND r.id = r.thread AND (` + visibleCondition + `
 		OR r.state = 2 AND EXISTS (SELECT 1 FROM remark a WHERE a.video = r.video AND a.thread = r.id AND a.state = 0))`
@@ -57,7 +57,7 @@ func (r *Store) Threads(ctx context.Context, video string, viewer Viewer, order 
 	return all, total, err
 }
 
-// Thread returns the comments of a thread, starting with the top-level one and with every reply
+// Thread returns the comments of a thread, starting with the top-level comment. Every reply comes
 // after its parent. Tombstones are included so that their replies have a parent. It returns
 // ErrNotFound if the thread does not exist.
 func (r *Store) Thread(ctx context.Context, video string, thread int64, viewer Viewer) (all []Comment, err error) {
@@ -88,7 +88,7 @@ type Filter struct {
 	Title       string // substring of the video's name
 	OldestFirst bool   // the default is newest first
 	Start       int
-	Count       int // 1 to 100; 0 for 15
+	Count       int // 1 to 100; 0 means the default of 15
 }
 
 // Listed is a comment with details of its video.
@@ -168,8 +168,8 @@ func (r *Store) Public(ctx context.Context, video string, start, count int) (all
 	return all, total, err
 }
 
-// Letter returns the activity that created a remote comment, exactly as received, or nil if it is
-// not stored.
+// Letter returns the raw ActivityPub activity that created a remote comment, exactly as received,
+// or nil if it is not stored.
 func (r *Store) Letter(ctx context.Context, id int64) (body []byte, err error) {
 	err = r.reader.Read(ctx, func(q state.Querier) error {
 		err := q.QueryRowContext(ctx, `SELECT body FROM remark_letter WHERE remark = ?`, id).Scan(&body)

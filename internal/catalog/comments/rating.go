@@ -21,7 +21,7 @@ const (
 
 // Rating is an author's rating of a video. The zero value means no rating.
 type Rating struct {
-	ID    int64 // changes whenever the rating does
+	ID    int64 // changes whenever the rating changes
 	Value Value
 }
 
@@ -150,7 +150,7 @@ func (r *Store) Tallies(ctx context.Context, videos ...string) (map[string]Tally
 // Count returns the number of comments on all videos, including held ones, and how many of them are
 // by local accounts.
 func (r *Store) Count(ctx context.Context) (all, local int, err error) {
-	err = r.reader.Read(ctx, func(q state.Querier) error { // indexes only, since anyone can request this
+	err = r.reader.Read(ctx, func(q state.Querier) error { // anyone can request this, so it reads only indexes
 		return q.QueryRowContext(ctx, `SELECT n, n - (SELECT count(*) FROM remark WHERE host <> '')
 			FROM (SELECT (SELECT count(*) FROM remark) - (SELECT count(*) FROM remark WHERE state = 2) AS n)`).Scan(&all, &local)
 	})

@@ -29,7 +29,7 @@ func (r *Store) RetractedAt(ctx context.Context, author Author, id string) (time
 	return time.UnixMilli(at), err
 }
 
-// retract records a deletion that arrived early.
+// retract records a deletion that arrived before the object that it deletes.
 type retract struct {
 	Who  string `json:"who"`
 	Host string `json:"host"`
@@ -47,8 +47,8 @@ func (r retract) Apply(tx *state.Tx) (any, error) {
 		id, r.Who, r.Host, r.What, tx.Now().UnixMilli()); err != nil {
 		return nil, err
 	}
-	// Delete the oldest records. The per-host limit keeps one host from evicting those of others,
-	// unless there are very many hosts.
+	// Delete the oldest records. The per-host limit keeps one host from evicting the records of
+	// other hosts, unless there are very many hosts.
 	return tx.Exec(`DELETE FROM remark_undone WHERE at < ?1 OR id <= ?2
 		OR id IN (SELECT id FROM remark_undone WHERE host = ?3 ORDER BY id DESC LIMIT -1 OFFSET ?4)`, oldestRetraction(tx), id-maxUndone, r.Host, maxUndonePerHost)
 }

@@ -119,9 +119,9 @@ var onVisibleSQL = `
 ` + logChangeSQL("NEW.id")
 
 // logChangeSQL returns trigger SQL that adds a visible comment on a public local video to the
-// change log. A remote comment is added only if its activity is stored for forwarding. The deletion
-// of any other comment is not logged either, so creating and deleting those causes no federation
-// traffic.
+// change log. A remote comment is added only if its activity is stored for forwarding. If a
+// comment's creation is not logged, its deletion is not logged either, so such comments cause no
+// federation traffic.
 func logChangeSQL(id string) string {
 	return `
 	INSERT INTO news (video, seq, first, since, gone, account, channel)
@@ -134,8 +134,8 @@ func logChangeSQL(id string) string {
 }
 
 // onHiddenSQL is trigger SQL that stops counting a comment that is no longer visible. It does not
-// notify remote instances, which keep their copy: the comment may only be held again, with a new
-// text that they have not seen.
+// notify remote instances, so they keep their copy. The comment may just be awaiting approval again
+// after an edit, and they have not seen the new text.
 const onHiddenSQL = `
 	UPDATE remark_tally SET comments = comments - 1 WHERE video = OLD.video;
 `

@@ -13,29 +13,30 @@ import (
 // MaxText is the maximum length of a comment, in characters. Longer remote comments are truncated.
 const MaxText = 3000
 
-// Limits. Remote comments are stored on every node, in rows of about 400 bytes and at most 13,000.
-// No author or host can use so much that others have no room. Released commands enforce these
-// values, so changing one requires a new command.
+// Limits. Remote comments are stored on every node, in rows of typically 400 bytes and at most
+// 13,000 bytes. The limits keep any one author or host from using up all the space. Released
+// commands enforce these values, so changing one requires a new command.
 const (
 	maxURL      = 2000  // characters, as in other ActivityPub servers
 	maxName     = 500   // of name@host
 	maxDisplay  = 120   // of a display name
 	maxPerVideo = 5_000 // comments per video
-	// Remote comments are refused from this count on, so that someone who controls many hosts
-	// cannot crowd out local users.
+	// Remote comments are refused once a video has this many comments, so that someone who controls
+	// many hosts cannot crowd out local users.
 	remoteCutoffPerVideo = 4_000
 	maxPerAuthor         = 200   // per author and video
 	maxPerHostAndVideo   = 1_000 // per host and video
 	maxPerHost           = 20_000
-	// Tombstones to keep, besides those with replies. They do not count towards the other limits.
+	// maxDeleted is the number of tombstones to keep, in addition to tombstones that have replies.
+	// Tombstones do not count towards the other limits.
 	maxDeleted        = 10_000
 	commentsPerSweep  = 1_000   // comments between two sweeps of tombstones
 	maxRatings        = 100_000 // per video
 	maxRatingsPerHost = 50_000  // per host
 	maxRatingsTotal   = 500_000
 	// maxActivitySize is the maximum size of an activity that is stored for forwarding, and
-	// maxStoredActivities is how many of the latest comments keep theirs. Instances that miss one
-	// find the comment in the video's collection.
+	// maxStoredActivities is how many of the latest comments keep their activity. An instance that
+	// misses a forwarded activity can find the comment in the video's collection.
 	maxActivitySize     = 32 << 10
 	maxStoredActivities = 1_000
 	// A deletion that arrives before its comment or rating is remembered for undoneTTL. The other
@@ -74,8 +75,8 @@ type Author struct {
 	Name string
 	// URL is the ActivityPub ID of a remote actor, or "" for a local account.
 	URL string
-	// Display is the display name. For a local account, it and ID are read from the catalog, and
-	// any stored value is ignored.
+	// Display is the display name. For a local account, Display and ID are read from the catalog,
+	// and any stored value is ignored.
 	Display string
 	ID      int64
 }
@@ -114,7 +115,7 @@ type Comment struct {
 	Created  time.Time
 	Updated  time.Time // time of the last edit, or of the deletion
 	// For a top-level comment, Replies counts the visible replies in its thread, and OwnerReplies
-	// those by the video's owner.
+	// counts the visible replies by the video's owner.
 	Replies      int
 	OwnerReplies int
 }

@@ -24,7 +24,7 @@ const (
 
 // table describes rows that expire. Their IDs only grow.
 type table struct {
-	name, date string // of the table, and of its timestamp column
+	name, date string // names of the table and of its timestamp column
 	filter     string // SQL condition; the remove command uses it, so it must not change
 	maxAge     time.Duration
 }
@@ -54,7 +54,8 @@ func (c remove) Apply(tx *state.Tx) (any, error) {
 	return tx.Exec(`DELETE FROM `+tables[i].name+` WHERE id <= ? AND `+tables[i].filter, c.Through)
 }
 
-// Job measures ages on every node, and deletes on the leader.
+// Job deletes expired rows. It tracks the rows' ages on every node, but only the leader proposes
+// deletions.
 type Job struct {
 	Proposer state.Proposer
 	Reader   state.Reader
@@ -76,8 +77,8 @@ func (j *Job) Run(ctx context.Context) error {
 	return nil
 }
 
-// group holds the rows of one table that were written on one day. They expire together, when the
-// newest does.
+// group holds the rows of one table that were written on one day. They all expire when the newest
+// row in the group expires.
 type group struct {
 	table
 	lastID int64

@@ -1,5 +1,5 @@
-// Package library provides the lookups that every media request needs: whether the video exists,
-// whether it is public or the request's token grants access, and which recordings it consists of.
+// Package library provides the catalog lookups that every media request needs. It determines
+// whether a video exists, whether the request may access it, and which recordings belong to it.
 //
 // Results are cached until the replicated state changes. The package never learns a viewer's
 // identity.
@@ -24,8 +24,7 @@ import (
 const (
 	// maxCached limits the cached videos, which take about 1 kB each. A full cache is cleared.
 	maxCached = 4096
-	// lookupTimeout is the timeout of a lookup, and so the longest that a media request waits for
-	// one.
+	// lookupTimeout limits how long a media request waits for a catalog lookup.
 	lookupTimeout = 10 * time.Second
 )
 
@@ -50,7 +49,7 @@ type Library struct {
 	loads singleflight.Group
 
 	mu    sync.RWMutex
-	index uint64 // of the state that cache was read from
+	index uint64 // state index at which the cache was filled
 	cache map[string]*entry
 }
 
@@ -97,11 +96,11 @@ func (l *Library) load(uuid string, index uint64) (*entry, error) {
 	defer cancel()
 	v := new(entry)
 	var err error
-	// The cutoff is read second, so that it is never older than the privacy it is used with.
+	// The cutoff is read second, so that it is never older than the video's privacy setting.
 	if v.Video, err = l.catalog.Video(ctx, uuid); err == nil {
 		v.cutoff, err = l.catalog.Cutoff(ctx, v.UUID)
 	}
-	if errors.Is(err, catalog.ErrNotFound) || err == nil && v.Remote != nil { // remote instances choose their UUIDs
+	if errors.Is(err, catalog.ErrNotFound) || err == nil && v.Remote != nil { // a remote video must not shadow a rehearsal ID
 		if stream, streamErr := l.catalog.Video(ctx, string(catalog.RehearsalID(media.LiveID(uuid)))); streamErr == nil && stream.Live != nil {
 			v, err = &entry{Video: stream.Rehearsal()}, nil
 		}
@@ -142,7 +141,7 @@ const (
 	Admitted                  // the token is valid
 	Forbidden                 // the token is missing, wrong or revoked
 	Unavailable               // the catalog could not be read
-	Expired                   // the token is valid except for its age
+	Expired                   // the token has expired but is otherwise valid
 )
 
 // Admit checks access to a video's media. token is a media token, or "" for none.

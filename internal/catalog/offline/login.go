@@ -9,7 +9,8 @@ import (
 	"shoal/internal/catalog"
 )
 
-// maxLogins is how many uncommitted logins a user may have. Another one replaces the oldest.
+// maxLogins is how many uncommitted logins a user may have. At the limit, a new login replaces the
+// oldest.
 const maxLogins = 20
 
 // login is a session that began or ended without quorum. It contains only the hashes of its tokens.
@@ -66,7 +67,8 @@ func (s *Store) TokenByAccess(ctx context.Context, hash string) (catalog.Token, 
 	return catalog.Token{User: u, AccessExpires: l.Token.AccessExpires, RefreshExpires: l.Token.RefreshExpires}, nil
 }
 
-// Revoke is like Catalog.Revoke. Without quorum, the session ends on this node first.
+// Revoke is like Catalog.Revoke. Without quorum, the session ends on this node immediately, and on
+// the other nodes once quorum returns.
 func (s *Store) Revoke(ctx context.Context, accessHash string) error {
 	if s.pending.Load().loginIndex(accessHash) < 0 {
 		if err := s.Catalog.Revoke(ctx, accessHash); !errors.Is(err, state.ErrNoQuorum) {

@@ -2,7 +2,7 @@
 // example because it is cut off from the other nodes.
 //
 // A Store keeps those changes in a file, applies them on top of the catalog, and commits them when
-// quorum returns. Each change records the state that it relied on. A change is ignored once the
+// quorum returns. Each change records the state on which it was based. A change is ignored once the
 // node learns that the rest of the cluster has changed that state.
 package offline
 
@@ -45,7 +45,7 @@ type changes struct {
 	Logins   []login   `json:"logins"` // the oldest first
 	Releases []release `json:"releases"`
 
-	updates uint64 // since Open
+	updates uint64 // number of updates since Open
 }
 
 // Open loads the changes that are waiting in the file at path. With an empty path they are kept in
@@ -129,8 +129,9 @@ func (s *Store) Run(ctx context.Context, c Cluster, endPending func(video string
 }
 
 // Commit proposes the pending changes that are still valid and drops the others. The catalog must
-// have caught up with the leader. A stream is skipped while endPending reports that the end of one
-// of its broadcasts is uncommitted, because that end would undo a later Go live.
+// have caught up with the leader. The endPending function reports whether the end of one of a
+// stream's broadcasts is still uncommitted. Such a stream is skipped, because committing that end
+// would undo a later Go live.
 func (s *Store) Commit(ctx context.Context, endPending func(video string) bool) error {
 	pending := s.pending.Load()
 	for _, l := range pending.Logins {

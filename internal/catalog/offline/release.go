@@ -10,15 +10,18 @@ import (
 	"shoal/internal/catalog/auth"
 )
 
-// release is an uncommitted Go live or return to rehearsal: a change of a stream's Event.Released.
+// release is an uncommitted change to a stream's Event.Released. It means that the owner pressed Go
+// live, or that the stream returned to rehearsal.
 type release struct {
 	Video    string `json:"video"`
 	Released *bool  `json:"released"` // nil if only Ended has changed
-	// By and Access are who pressed Go live, and the stream's Video.Access at that time.
+	// By identifies the user who pressed Go live. Access is the stream's access version
+	// (Video.Access) at that time.
 	By     credential `json:"by"`
 	Access int64      `json:"access"`
-	// Ended lists the last committed broadcast and those that have ended here since. Any other
-	// broadcast ran on the nodes that had quorum, and makes this change obsolete.
+	// Ended lists the last committed broadcast and the broadcasts that have ended on this node
+	// since then. Any other broadcast ran on the nodes that had quorum, and makes this change
+	// obsolete.
 	Ended []string `json:"ended"`
 }
 
@@ -32,7 +35,7 @@ func (c *changes) releaseIndex(video string) int {
 
 // Event is like Catalog.Event, and includes an uncommitted Go live or return to rehearsal.
 func (s *Store) Event(ctx context.Context, uuid string) (catalog.Event, error) {
-	c := s.pending.Load() // first: Commit changes the catalog before it drops a release
+	c := s.pending.Load() // load first, because Commit updates the catalog before it drops a release
 	e, err := s.Catalog.Event(ctx, uuid)
 	i := c.releaseIndex(uuid)
 	if err != nil || i < 0 {
@@ -45,8 +48,9 @@ func (s *Store) Event(ctx context.Context, uuid string) (catalog.Event, error) {
 	return e, err
 }
 
-// applies reports whether r should override e.Released: no other broadcast has run since and, for
-// Go live, the user and the stream's privacy and passwords are unchanged.
+// applies reports whether r should override e.Released. This requires that no other broadcast has
+// run since r was recorded. For Go live, the user's credential and the stream's privacy and
+// passwords must also be unchanged.
 func (s *Store) applies(ctx context.Context, r release, e catalog.Event) (bool, error) {
 	if r.Released == nil || !e.Rehearsal || !slices.Contains(r.Ended, e.LastBroadcast) {
 		return false, nil
@@ -76,7 +80,8 @@ func (s *Store) SetReleased(ctx context.Context, v *catalog.Video, user int64, r
 	if err != nil {
 		return err
 	}
-	// A pending change is replaced instead, so that it cannot be committed after this one.
+	// If a change is already pending, replace it instead of proposing directly. Otherwise the older
+	// change could be committed last.
 	if s.pending.Load().releaseIndex(v.UUID) < 0 {
 		if err := s.UpdateEvent(ctx, v.UUID, catalog.EventChange{Released: &released}); !errors.Is(err, state.ErrNoQuorum) {
 			return err
@@ -102,8 +107,8 @@ func (s *Store) BroadcastEnded(ctx context.Context, video, session string) error
 	return nil
 }
 
-// updateRelease applies change to a stream's pending release. It starts a new one if there is none
-// or it is obsolete.
+// updateRelease applies change to a stream's pending release. It creates a new release if the
+// stream has none or the pending release is obsolete.
 func (s *Store) updateRelease(video string, e catalog.Event, change func(*release)) {
 	s.update(func(c *changes) {
 		r := release{Video: video, Ended: []string{e.LastBroadcast}}

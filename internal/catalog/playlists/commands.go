@@ -77,7 +77,7 @@ func checkChannel(tx *state.Tx, account, channel int64, privacy catalog.Privacy)
 	return nil
 }
 
-// change updates the fields that are not nil.
+// change is the command that updates a playlist. It sets the fields that are not nil.
 type change struct {
 	ID          int64            `json:"id"`
 	Channel     *int64           `json:"channel,omitempty"` // 0 for none
@@ -207,8 +207,9 @@ func (r remove) Apply(tx *state.Tx) (any, error) {
 	return nil, errors.Join(err, touch(tx, r.Playlist))
 }
 
-// move moves Count consecutive elements, starting at position From, to follow position After.
-// Positions start at 1, and After is 0 for the beginning.
+// move is the command that reorders a playlist. From is the position of the first element to move,
+// and Count is the number of elements. They are inserted after the position given by After, or at
+// the beginning if After is 0. Positions start at 1.
 type move struct {
 	Playlist int64 `json:"playlist"`
 	From     int   `json:"from"`

@@ -112,8 +112,9 @@ func (p *Playlists) Remove(ctx context.Context, playlist, element int64) error {
 	return p.propose(ctx, remove{playlist, element})
 }
 
-// Move moves count elements, starting at position from, to follow position after. Positions start
-// at 1, and after is 0 for the beginning. It returns ErrNotFound if a position is out of range.
+// Move moves count consecutive elements that start at fromPosition, and inserts them after
+// afterPosition. Positions start at 1. An afterPosition of 0 moves the elements to the beginning.
+// It returns ErrNotFound if a position is out of range.
 func (p *Playlists) Move(ctx context.Context, playlist int64, from, count, after int) error {
 	return p.propose(ctx, move{playlist, from, count, after})
 }
@@ -249,7 +250,7 @@ func (p *Playlists) Occurrences(ctx context.Context, account int64, videos ...in
 }
 
 // SharedVideos returns a page of the video IDs in a playlist that anyone may see (see SharedAs). It
-// returns nil on any error, which it leaves to the playlist's web page to report.
+// returns nil on any error, because the playlist's web page reports the error itself.
 func (p *Playlists) SharedVideos(ctx context.Context, ref string, start, count int) (videos []string) {
 	list, err := p.Get(ctx, ref)
 	if err != nil || !list.SharedAs(ref) {

@@ -86,8 +86,8 @@ END;`
 )
 
 // The UUID of a "Watch later" playlist is derived from its ID, because a trigger cannot use random
-// values. No other playlist may have this prefix, or a collision would block the creation of an
-// account.
+// values. No other playlist may have this prefix, because a collision would block the creation of
+// an account.
 const (
 	watchLaterPrefix = `00000000-0000-4000-8000-`
 	watchLaterUUID   = `printf('` + watchLaterPrefix + `%012x', last)`

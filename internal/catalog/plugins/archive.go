@@ -86,7 +86,7 @@ func (u *unpacker) readTarGzip(archive []byte) error {
 	if err != nil {
 		return err
 	}
-	// Skipped entries and headers count too, so that no archive takes long to inflate.
+	// Skipped entries and headers count too, so that decompression time is bounded.
 	limited := &io.LimitedReader{R: z, N: maxUnpackedSize + 1}
 	r := bufio.NewReader(limited)
 	if head, err := r.Peek(262); !isTar(head) && (err == nil || errors.Is(err, io.EOF)) {

@@ -40,7 +40,7 @@ CREATE TABLE plugin_data (
 	PRIMARY KEY (video_id, plugin)
 ) STRICT, WITHOUT ROWID;`
 
-// execChange runs a statement, and returns refusal if it affects no row.
+// execChange runs a statement, and returns the given refusal error if the statement affects no row.
 func execChange(tx *state.Tx, refusal error, query string, args ...any) error {
 	if err := tx.RequireTable("plugin"); err != nil {
 		return err
@@ -84,7 +84,7 @@ func (c install) Apply(tx *state.Tx) (any, error) {
 	return nil, disableOtherThemes(tx, c.Name)
 }
 
-// configure changes the fields that are not nil.
+// configure is the command that updates a plugin. It sets the fields that are not nil.
 type configure struct {
 	Name     string  `json:"name"`
 	Enabled  *bool   `json:"enabled,omitempty"`

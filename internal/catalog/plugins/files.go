@@ -16,8 +16,9 @@ import (
 // FilePattern is the route of ServeFile.
 const FilePattern = "GET /plugins/{name}/{revision}/{path...}"
 
-// ServeFile serves a file of an enabled plugin. No file can run in the site's origin: modules are
-// sent as plain text, and the sandbox directive disarms SVG images that are opened directly.
+// ServeFile serves a file of an enabled plugin. No file can run code in the site's origin. Modules
+// are sent as plain text, and the sandbox directive disables scripts in SVG images that are opened
+// directly.
 func (s *Store) ServeFile(w http.ResponseWriter, r *http.Request) {
 	name := cleanPath(r.PathValue("path"))
 	p, err := s.Get(r.Context(), r.PathValue("name"))
@@ -48,7 +49,8 @@ func (s *Store) ServeFile(w http.ResponseWriter, r *http.Request) {
 	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(content))
 }
 
-// customProperties returns a theme's settings as CSS. Text becomes a string, and booleans 0 or 1.
+// customProperties returns a theme's settings as CSS. Text becomes a string, and a boolean becomes
+// 0 or 1.
 func (p *Plugin) customProperties() string {
 	var css strings.Builder
 	for _, s := range p.Settings {

@@ -12,7 +12,8 @@ import (
 	"golang.org/x/text/encoding/unicode"
 )
 
-// maxInstalledSize bounds the files that are kept of one plugin, which travel in one Raft command.
+// maxInstalledSize limits the total size in bytes of a plugin's installed files, because they are
+// replicated in a single Raft command.
 const maxInstalledSize = 1 << 20
 
 // assetTypes are the files that a theme can include.
@@ -54,7 +55,8 @@ func ReadArchive(archive []byte) (Package, error) {
 	return p, nil
 }
 
-// findManifest returns the plugin.json that is nearest to the top, below any wrapping folders.
+// findManifest returns the plugin.json that is closest to the archive's root. It may be inside one
+// or more wrapper folders.
 func findManifest(files map[string][]byte) (string, error) {
 	names := slices.Sorted(maps.Keys(files))
 	found := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !strings.EqualFold(path.Base(name), manifestName) })

@@ -1,5 +1,6 @@
-// Package plugins validates plugin archives, and stores plugins, their settings and their per-video
-// data in the replicated state. Every node, and every backup, therefore has them.
+// Package plugins installs and stores web UI plugins and themes. It validates their archives, and
+// keeps their files, settings and per-video data in the replicated state. Every node and every
+// backup therefore has them.
 //
 // The server never runs a plugin. The web UI runs modules in a sandbox and links themes.
 package plugins
@@ -19,7 +20,7 @@ import (
 	"shoal/internal/catalog"
 )
 
-// MaxDataSize is the most JSON, in bytes, that one plugin can store for one video.
+// MaxDataSize is the maximum size, in bytes, of the JSON that one plugin can store for one video.
 const MaxDataSize = 64 << 10
 
 // Store reads and changes plugins. It is safe for concurrent use. Changes return state.ErrNotYet
@@ -45,7 +46,7 @@ func New(p state.Proposer, r state.Reader) *Store {
 type Plugin struct {
 	Manifest
 	Enabled  bool
-	Values   map[string]any // of every setting
+	Values   map[string]any // the value of every setting, by key
 	Revision string         // changes with the files and the settings
 }
 

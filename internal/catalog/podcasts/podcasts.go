@@ -40,7 +40,7 @@ type Settings struct {
 	OwnerEmail  string `json:"ownerEmail"`  // published in the feed; may be empty
 }
 
-// Default applies to a channel that has chosen nothing.
+// Default holds the settings of a channel whose owner has not set any.
 var Default = Settings{Category: "TV & Film"}
 
 // Errors of Store.Set.
@@ -79,7 +79,7 @@ func (s *Store) Get(ctx context.Context, channel int64) (Settings, error) {
 }
 
 // Set replaces a channel's settings. The error is ErrCategory, ErrSubcategory, ErrEmail,
-// catalog.ErrNotFound, or state.ErrNotYet until all nodes support them.
+// catalog.ErrNotFound, or state.ErrNotYet until all nodes support podcast settings.
 func (s *Store) Set(ctx context.Context, channel int64, p Settings) error {
 	i := slices.IndexFunc(Categories, func(c Category) bool { return c.Name == p.Category })
 	if i < 0 {
@@ -96,7 +96,7 @@ func (s *Store) Set(ctx context.Context, channel int64, p Settings) error {
 		return err
 	}
 	var command state.Command = setV2{channel, p.Category, p.Subcategory, p.AudioOnly, p.OwnerEmail}
-	if p.OwnerEmail == "" && old.OwnerEmail == "" { // this also works during an upgrade
+	if p.OwnerEmail == "" && old.OwnerEmail == "" { // the older command also works during a rolling upgrade
 		command = set{channel, p.Category, p.Subcategory, p.AudioOnly}
 	}
 	_, err = s.proposer.Propose(ctx, command)

@@ -12,8 +12,9 @@ import (
 // Register adds the package's command.
 func Register(reg *state.Registry) { reg.AddSince(7, shift{}) }
 
-// shift is the command that corrects dates after a clock step. It adds By to the dates between From
-// and To, and to the start of every running broadcast. Times are Unix milliseconds.
+// shift is the command that corrects dates after a clock step. It adds the offset By to every date
+// in the range [From, To], and to the start of every running broadcast. Times are Unix
+// milliseconds.
 type shift struct {
 	From int64 `json:"from"`
 	To   int64 `json:"to"`
@@ -86,7 +87,7 @@ func (c shift) Apply(tx *state.Tx) (any, error) {
 	return nil, nil
 }
 
-// renameReplays corrects the date in the names that replays of permanent streams get by default.
+// renameReplays corrects the date in the default names of permanent streams' replays.
 func (c shift) renameReplays(tx *state.Tx) error {
 	type replay struct {
 		id, start int64

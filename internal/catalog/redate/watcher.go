@@ -1,10 +1,11 @@
-// Package redate corrects the replicated state's dates when the system clock is stepped, as happens
-// when a board without a clock battery first reaches a time server.
+// Package redate corrects stored dates after a jump (step) of the system clock. A step happens, for
+// example, when a board without a clock battery first reaches a time server.
 //
 // The monotonic clock shows exactly how long ago this process saw something happen. After a step,
-// the leader therefore shifts the timestamps written since the process started by the size of the
-// step, unless a time server had confirmed them. The leader also moves the cluster's time back,
-// which otherwise only advances.
+// the leader can therefore correct the timestamps that were written since the process started, by
+// adding the size of the step. Timestamps that a time server had confirmed are left unchanged. The
+// leader can also move the cluster's time back. Apart from this correction, the cluster's time only
+// advances.
 //
 // A step may be a mistake, so nothing may be deleted because of a date. See clock.Ages.
 package redate
@@ -23,7 +24,8 @@ import (
 
 const (
 	pollInterval = 2 * time.Second
-	// rewindWindow is how long after the clock was set back the cluster's time may follow it.
+	// rewindWindow is the period after the system clock is set back during which the cluster's time
+	// may be moved back to match it.
 	rewindWindow = time.Minute
 	maxPending   = 16 // shifts that wait to be committed
 )
@@ -36,8 +38,8 @@ type Cluster interface {
 	Consistent(context.Context) error
 }
 
-// Watcher detects steps of the cluster's time, which dates Raft commands. On the leader, it
-// proposes the corrections.
+// Watcher detects steps of the cluster's time, which is the source of the timestamps of Raft
+// commands. On the leader, it proposes the corrections.
 type Watcher struct {
 	cluster  Cluster
 	clock    *clock.Clock
@@ -45,15 +47,15 @@ type Watcher struct {
 	clockSet chan struct{}
 
 	last, lastSystem clock.Reading // the cluster's time and the system clock at the last check
-	earliest         clock.Reading // known to have passed; a step back to before it needs confirmation
+	earliest         clock.Reading // lower bound on the true time; stepping below it needs confirmation
 	unconfirmedSince time.Time     // the first unconfirmed date; zero while the cluster's time is confirmed
 	rewindUntil      time.Time     // until then, the cluster's time may follow an unconfirmed clock back
 	leading          bool          // this node is the leader and has caught up with the log
 	pending          []shift       // steps that are not committed yet
 }
 
-// New returns a Watcher of the dates that are written from now on. earliest is a time that is known
-// to have passed.
+// New returns a Watcher of the dates that are written from now on. The earliest argument is a lower
+// bound on the true time.
 func New(c Cluster, system *clock.Clock, earliest time.Time, log *slog.Logger) *Watcher {
 	w := &Watcher{
 		cluster: c, clock: system, log: log, clockSet: make(chan struct{}, 1),
@@ -63,7 +65,8 @@ func New(c Cluster, system *clock.Clock, earliest time.Time, log *slog.Logger) *
 	return w
 }
 
-// ClockSet reports that an admin has set the system clock, so it may move the cluster's time back.
+// ClockSet reports that an admin has set the system clock, which allows the Watcher to move the
+// cluster's time back.
 func (w *Watcher) ClockSet() {
 	select {
 	case w.clockSet <- struct{}{}:
@@ -94,7 +97,7 @@ func (w *Watcher) check(ctx context.Context) {
 	wasLeading := w.leading
 	w.leading = w.cluster.Leads() && (wasLeading || w.cluster.Consistent(ctx) == nil)
 	now, system := clock.Read(w.cluster.Now), clock.Read(w.clock.Now)
-	_, confirmed := w.clock.Confirmed() // after the readings, so that it sees any step that they saw
+	_, confirmed := w.clock.Confirmed() // call this last, so that it accounts for any step in the readings
 	if step := now.StepSince(w.last); step != 0 {
 		w.noteStep(now, step, wasLeading && w.leading)
 	}
@@ -143,7 +146,8 @@ func (w *Watcher) rewind(ctx context.Context, system clock.Reading, offset time.
 		from = w.unconfirmedSince
 	}
 	if err := w.propose(ctx, shift{from.UnixMilli(), math.MaxInt64, offset.Milliseconds(), system.Wall.UnixMilli()}); err != nil {
-		// If it was applied after all, the next check must not take it for a step and shift again.
+		// The shift may have been applied despite the error. The next check must not mistake its
+		// effect for a clock step and shift the dates again.
 		w.leading = !errors.Is(err, state.ErrUnknownOutcome)
 		return
 	}

@@ -71,7 +71,7 @@ func (s Routes) remove(c *api.Call, _, _ *api.None) (api.None, error) {
 // Redirect returns the handler of Pattern. It passes unknown names to notFound.
 func (s *Store) Redirect(notFound http.Handler) http.Handler {
 	return httpd.HandlerFunc(func(w http.ResponseWriter, r *http.Request) error {
-		// A link at the end of a sentence often takes the punctuation along.
+		// A link at the end of a sentence is often copied together with the punctuation.
 		uuid, err := s.Resolve(r.Context(), strings.TrimRight(r.PathValue("name"), "/.,!)"))
 		if err != nil {
 			return err

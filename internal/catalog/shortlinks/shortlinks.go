@@ -54,7 +54,7 @@ type Link struct {
 	AnyPrivacy bool
 }
 
-// Opens reports whether the link leads to a video of the given privacy.
+// Opens reports whether the link is active for a video with the given privacy.
 func (l Link) Opens(p catalog.Privacy) bool { return l.AnyPrivacy || p == catalog.Public }
 
 // Store reads and changes links. It is safe for concurrent use.
@@ -68,8 +68,8 @@ func New(p state.Proposer, r state.Reader) *Store {
 	return &Store{p, state.TableReader(r, "short_link")}
 }
 
-// Add gives a video a link, or updates the one it has by that name. An empty name is replaced by a
-// random one. Add returns state.ErrNotYet until all nodes support links.
+// Add gives a video a link, or updates the video's existing link with that name. An empty name is
+// replaced by a random one. Add returns state.ErrNotYet until all nodes support links.
 func (s *Store) Add(ctx context.Context, v *catalog.Video, l Link) error {
 	if l.Name == "" {
 		l = Link{randomName(), true}
@@ -102,7 +102,8 @@ func (s *Store) List(ctx context.Context, video int64) ([]Link, error) {
 	})
 }
 
-// Resolve returns the UUID of the video that a name leads to, or "" if it leads nowhere.
+// Resolve returns the UUID of the video that has the given link name. It returns "" if the name is
+// unknown or the video's privacy disables the link.
 func (s *Store) Resolve(ctx context.Context, name string) (uuid string, err error) {
 	var l Link
 	var privacy catalog.Privacy

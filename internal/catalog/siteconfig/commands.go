@@ -18,8 +18,8 @@ CREATE TABLE site_config (
 	value TEXT NOT NULL -- JSON
 ) STRICT;`
 
-// set stores a setting, or deletes it if Value is empty. If Old is not nil, the setting must still
-// have that value, or be absent if it is empty.
+// set stores a setting, or deletes it if Value is empty. If Old is not nil, the command succeeds
+// only if the setting still has that value. An empty Old means that the setting must not exist.
 type set struct {
 	Name  string  `json:"name"`
 	Value string  `json:"value,omitempty"`

@@ -57,8 +57,9 @@ func (s *Store) Delete(ctx context.Context, name string) error {
 	return err
 }
 
-// Update stores the result of change, which receives nil if the setting is not set. If the setting
-// is changed concurrently, Update calls change again.
+// Update passes a setting's current value to the modify function and stores the result. The value
+// is nil if the setting is not set. If the setting is changed concurrently, Update calls modify
+// again.
 func Update[T any](ctx context.Context, s *Store, name string, change func(old *T) (T, error)) (value T, err error) {
 	for attempt := 1; ; attempt++ {
 		text, err := s.read(ctx, name)
@@ -81,8 +82,8 @@ func Update[T any](ctx context.Context, s *Store, name string, change func(old *
 	}
 }
 
-// Watch calls changed with the setting, at first and after every change, until ctx ends. The value
-// is nil if the setting is not set or cannot be decoded.
+// Watch calls onChange with the setting's initial value and again after every change, until ctx
+// ends. The value is nil if the setting is not set or cannot be decoded.
 func Watch[T any](ctx context.Context, s *Store, name string, changed func(*T)) {
 	read := func() (string, error) { return s.read(ctx, name) }
 	watch.Run(ctx, s.reader, read, func(a, b string) bool { return a == b }, func(text string) {

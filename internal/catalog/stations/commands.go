@@ -4,8 +4,8 @@ import (
 	"shoal/cluster/state"
 )
 
-// maxPlays is how many entries a stream's log keeps: a year of songs. The limit is a number,
-// because nothing may be deleted by a date that can be wrong.
+// maxPlays is the maximum number of entries in a stream's play log, which is about a year of songs.
+// The limit is a count instead of an age, because a wrong clock must not cause deletions.
 const maxPlays = 150_000
 
 // Register adds the tables and commands. The catalog must be registered first.

@@ -7,13 +7,15 @@ import (
 )
 
 // SetEpisode records the name of the show that a session is recording, or "" between shows. The
-// session's date cannot tell, because it moves when the clock is corrected.
+// show cannot be derived from the session's start time, because that time changes when the clock is
+// corrected.
 func (s *Store) SetEpisode(ctx context.Context, session, name string) error {
 	_, err := s.proposer.Propose(ctx, setEpisode{session, name})
 	return err
 }
 
-// Episode returns what SetEpisode has recorded for a session, and whether it has.
+// Episode returns the show name that SetEpisode recorded for a session. ok is false if SetEpisode
+// was never called for the session.
 func (s *Store) Episode(ctx context.Context, session string) (name string, ok bool, err error) {
 	names, err := state.Get(ctx, state.TableReader(s.reader, "episode"), func(q state.Querier) ([]string, error) {
 		return state.List(ctx, q, "episode", state.Column[string],
@@ -26,7 +28,7 @@ func (s *Store) Episode(ctx context.Context, session string) (name string, ok bo
 }
 
 // BetweenShows returns the IDs of a channel's replays that were recorded between scheduled shows.
-// It omits those that the owner has renamed, because renaming one makes it an episode.
+// It omits replays that the owner has renamed, because a renamed replay counts as an episode.
 func (s *Store) BetweenShows(ctx context.Context, channel int64) ([]int64, error) {
 	return state.Get(ctx, state.TableReader(s.reader, "episode"), func(q state.Querier) ([]int64, error) {
 		return state.List(ctx, q, "replays between shows", state.Column[int64], `SELECT v.id

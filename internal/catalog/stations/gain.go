@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	// targetLoudness, in LUFS, is what a station plays its tracks at.
+	// targetLoudness is the playback loudness of a station's tracks, in LUFS.
 	targetLoudness = -16
 	// maxPeak, in dBFS, limits how far a quiet track is amplified. It leaves room for rounding the
 	// gain of an MP3.
@@ -24,7 +24,8 @@ func (s *Store) SetLoudness(ctx context.Context, video string, loudness, peak fl
 	return err
 }
 
-// Gain returns by how many dB a station must amplify a video, which is 0 if it was not measured.
+// Gain returns the gain in dB that a station must apply to a video. It returns 0 if the video's
+// loudness was not measured.
 func (s *Store) Gain(ctx context.Context, video int64) (float64, error) {
 	return state.Get(ctx, state.TableReader(s.reader, "gain"), func(q state.Querier) (float64, error) {
 		return state.Value[float64](ctx, q, "gain", `SELECT total(millibels) / 100 FROM gain WHERE video_id = ?`, video)

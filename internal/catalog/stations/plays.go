@@ -17,7 +17,7 @@ const pageSize = 1000
 // The values of Play.Source.
 const (
 	SourcePresenter = "presenter"
-	SourceEncoder   = "encoder" // one that uses the stream key
+	SourceEncoder   = "encoder" // an encoder that uses the stream key
 	SourceSchedule  = "schedule"
 	SourceFallback  = "fallback"
 )
@@ -31,11 +31,12 @@ type Play struct {
 	Listeners int       `json:"listeners" doc:"On all nodes, when the title started."`
 
 	Session  string        `json:"-"`
-	Position time.Duration `json:"-"` // in the session's recording
+	Position time.Duration `json:"-"` // offset into the session's recording
 	seq      int64         `json:"-"`
 }
 
-// AddPlays appends to a stream's log. It may be repeated with the same entries, or with more.
+// AddPlays appends entries to a stream's play log. A call can safely be retried with the same
+// entries, and the retry may include additional entries.
 func (s *Store) AddPlays(ctx context.Context, id media.LiveID, plays []Play) error {
 	c := addPlays{Stream: string(id)}
 	for _, p := range plays {

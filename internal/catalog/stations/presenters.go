@@ -33,10 +33,10 @@ func (p Presenter) ID() string {
 	return hex.EncodeToString(sum[:8])
 }
 
-// login is what a presenter's password resolves to.
+// login is the result of looking up a presenter's password.
 type login struct {
 	Presenter
-	key string // the stream's
+	key string // the stream key
 }
 
 // Login looks up a presenter by password, and returns their name and their stream's key. Both are

@@ -35,7 +35,7 @@ type Consent struct {
 	Playlists []string `json:"playlists,omitempty"`
 }
 
-// HasPlaylist reports whether a slot has a playlist. s may be nil.
+// HasPlaylist reports whether any slot has a playlist. s may be nil.
 func (s *Schedule) HasPlaylist() bool {
 	return s != nil && slices.ContainsFunc(s.Slots, func(slot Slot) bool { return slot.Playlist != "" })
 }
@@ -81,8 +81,8 @@ func (s *Schedule) Location() (*time.Location, error) {
 	if zone, ok := zones.Load(s.TimeZone); ok {
 		return zone.(*time.Location), nil
 	}
-	// "" and "Local" would differ between nodes. A dot or an empty element could spell one zone in
-	// endless ways, and fill the cache.
+	// "" and "Local" would differ between nodes. Dots and empty path elements would allow unlimited
+	// spellings of one zone, which could fill the cache.
 	zone, err := time.LoadLocation(s.TimeZone)
 	if err != nil || s.TimeZone == "" || s.TimeZone == "Local" || strings.Contains(s.TimeZone, ".") || strings.Contains(s.TimeZone, "//") {
 		return time.UTC, fmt.Errorf("unknown time zone %q", s.TimeZone)
@@ -134,8 +134,8 @@ func (s *Slot) period() (start, length time.Duration) {
 	return start, end - start
 }
 
-// At returns what is scheduled at t, or nil. It also returns nil if t comes from a clock that was
-// never set. s may be nil.
+// At returns the airing that is scheduled at t, or nil. It also returns nil if t comes from a clock
+// that was never set. s may be nil.
 func (s *Schedule) At(t time.Time) *Airing {
 	if all := s.Between(t, t); len(all) > 0 {
 		return &all[0]
@@ -143,7 +143,8 @@ func (s *Schedule) At(t time.Time) *Airing {
 	return nil
 }
 
-// Between returns the airings that end after from and start no later than to, in order. s may be nil.
+// Between returns the airings that overlap the time range [from, to], in order. An airing that ends
+// exactly at the start of the range is excluded. s may be nil.
 func (s *Schedule) Between(from, to time.Time) (all []Airing) {
 	if s == nil || !clock.Plausible(from) {
 		return nil
@@ -172,10 +173,10 @@ func (s *Schedule) Between(from, to time.Time) (all []Airing) {
 	return all
 }
 
-// firstReached converts a local time, passed in wall as if it were UTC, to the first instant at
-// which the zone's clock shows that time or a later one. A time that daylight saving skips thus
-// becomes the instant of the change, and a time that repeats becomes its first occurrence. Unlike
-// time.Date, this keeps slots in order and leaves no gap between adjacent ones.
+// firstReached returns the first instant at which the zone's clock has reached a local time. The
+// wall argument holds that local time, expressed as if it were UTC. A time that daylight saving
+// skips thus becomes the instant of the change, and a time that repeats becomes its first
+// occurrence. Unlike time.Date, this keeps slots in order and leaves no gap between adjacent ones.
 func firstReached(wall time.Time, zone *time.Location) time.Time {
 	for t := wall.Add(-day).In(zone); ; {
 		_, offset := t.Zone()

@@ -1,6 +1,9 @@
-// Package stations stores what makes a stream a radio station: its name, presenters and weekly
-// schedule, which are stream settings, and its play log, episodes and the loudness of uploads, which
-// have tables of their own. Package ingest/station puts them on the air.
+// Package stations stores the data of radio stations. A station is a live stream that has a mount
+// name, presenters and a weekly schedule.
+//
+// The name, presenters and schedule are stored as stream settings (see package streamconfig). The
+// play log, episodes and loudness of uploads are stored in this package's own tables. Package
+// ingest/station uses this data to run the broadcast.
 package stations
 
 import (
@@ -20,18 +23,19 @@ const (
 	StationSetting  = "station"
 	ScheduleSetting = "schedule"
 	fallbackSetting = "fallback"
-	// Each presenter is a setting of their own, so that no concurrent change can undo a revocation.
+	// Each presenter is stored as a separate setting, so that no concurrent change can undo a
+	// revocation.
 	presenterPrefix = "presenter/"
 )
 
-// Settings marks a stream as a station.
+// Settings holds a station's name and codec. A stream is a station if it has these settings.
 type Settings struct {
 	Name  string `json:"name" rule:"line,max=100" doc:"The mount point on the Icecast port, and the name under /listen/. May be empty."`
 	Codec string `json:"codec" enum:"mp3,aac" doc:"What the station broadcasts: MP3 at 44.1 kHz (the default) or AAC at 48 kHz, in stereo."`
 }
 
-// Format returns the format to which the station converts all audio. Each is one in which uploads
-// are stored.
+// Format returns the format to which the station converts all audio. Uploads are stored in one of
+// the same two formats.
 func (s *Settings) Format() mpegaudio.Format {
 	if s.Codec == "aac" {
 		return mpegaudio.Format{Codec: mpegaudio.AAC, SampleRate: 48000, Channels: 2}
@@ -58,8 +62,8 @@ type Store struct {
 	cached *snapshot
 }
 
-// snapshot holds all stations at one index of the state. Listeners, sources and every segment need
-// them, so they are not read each time.
+// snapshot holds all stations at one index of the state. It is cached because the settings are
+// needed for every listener, source and segment.
 type snapshot struct {
 	index   uint64
 	streams map[media.LiveID]Stream
@@ -106,7 +110,7 @@ func (all *snapshot) add(e streamconfig.Entry) (err error) {
 	case e.Name == StationSetting:
 		stream.Station = new(Settings)
 		err = e.Decode(stream.Station)
-		// If two requests took a name at the same moment, the older stream has it.
+		// If two requests took a name at the same moment, the older stream keeps the name.
 		if name := strings.ToLower(stream.Station.Name); name != "" && all.names[name] == "" {
 			all.names[name] = e.Stream
 		}

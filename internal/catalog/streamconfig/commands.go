@@ -49,7 +49,8 @@ func (c set) Apply(tx *state.Tx) (any, error) {
 		ON CONFLICT DO UPDATE SET value = excluded.value, admin = excluded.admin`, c.Stream, c.Name, c.Value, c.Admin)
 }
 
-// assign moves a setting's job to node To, if it is still assigned to From.
+// assign moves a setting's job from one node (From) to another (To). It does nothing if the job is
+// no longer assigned to the first node.
 type assign struct {
 	Stream string `json:"stream"`
 	Name   string `json:"name"`

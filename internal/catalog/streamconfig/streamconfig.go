@@ -92,8 +92,8 @@ func (s *Store) List(ctx context.Context, name string) ([]Entry, error) {
 	return s.query(ctx, `?1 IN ('', c.name)`, name)
 }
 
-// Watch calls changed with the result of List, at first and after every change, until ctx ends.
-// Failed reads are retried.
+// Watch calls onChange with the result of List, once at the start and again after every change,
+// until ctx ends. Failed reads are retried.
 func (s *Store) Watch(ctx context.Context, name string, changed func([]Entry)) {
 	list := func() ([]Entry, error) { return s.List(ctx, name) }
 	watch.Run(ctx, s.reader, list, slices.Equal, func(entries []Entry) { changed(slices.Clone(entries)) })

@@ -28,8 +28,7 @@ func (s *Subscriptions) List(ctx context.Context, user int64) ([]Subscription, e
 	})
 }
 
-// Names returns the names of the channels that a user subscribes to, in order. The result is never
-// nil.
+// Names returns the names of a user's subscribed channels, in order. The result is never nil.
 func (s *Subscriptions) Names(ctx context.Context, user int64) ([]string, error) {
 	names := []string{}
 	err := s.reader.Read(ctx, func(q state.Querier) error {
@@ -40,8 +39,8 @@ func (s *Subscriptions) Names(ctx context.Context, user int64) ([]string, error)
 	return names, err
 }
 
-// Has reports which of the channels a user subscribes to. The result is keyed by the names as
-// given.
+// Has reports for each of the channels whether the user is subscribed. The result is keyed by the
+// names as given.
 func (s *Subscriptions) Has(ctx context.Context, user int64, channels ...string) (map[string]bool, error) {
 	return queryEach[bool](ctx, s, channels, `SELECT EXISTS (SELECT 1 FROM subscription WHERE channel = ?1 AND user = ?2)`, user)
 }

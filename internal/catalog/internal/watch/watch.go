@@ -11,8 +11,9 @@ import (
 
 const interval = 250 * time.Millisecond
 
-// Run calls changed with the result of read, at first and whenever the result differs from the last
-// one, until ctx ends. It reads only after the state has changed, and retries failed reads.
+// Run polls the read function until ctx ends. It calls onChange with the first result, and then
+// with each result that differs from the previous result. It reads only after the replicated state
+// has changed, and retries failed reads.
 func Run[T any](ctx context.Context, r state.Reader, read func() (T, error), equal func(a, b T) bool, changed func(T)) {
 	var last T
 	var seen uint64
