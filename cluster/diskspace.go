@@ -19,9 +19,9 @@ const (
 	// programs cannot use.
 	ballastFile = "ballast"
 	ballastSize = 8 << 20
-	// headroom is how many bytes are released from the ballast at a time when the disk is full. The
-	// rest stays allocated, in case the program that filled the disk is still writing.
-	headroom = 2 << 20
+	// ballastStepBytes is how many bytes are released from the ballast at a time when the disk is
+	// full. The rest stays allocated, in case the program that filled the disk is still writing.
+	ballastStepBytes = 2 << 20
 	// minEssentialSpace is the number of free bytes that an essential command needs, counting the
 	// ballast as free.
 	minEssentialSpace = 512 << 10
@@ -60,13 +60,13 @@ func (n *Node) checkSpaceFor(c state.Command) error {
 
 // requireSpace returns an ErrDiskFull if the free space plus the extra bytes is less than the
 // required number of bytes.
-func (n *Node) requireSpace(need, extra int64) error {
+func (n *Node) requireSpace(needBytes, extraBytes int64) error {
 	if n.logFull.Load() || n.stateFull.Load() {
 		return fmt.Errorf("%w: free up space in %s", ErrDiskFull, n.dir)
 	}
 	free, err := freeSpace(n.dir)
-	if err == nil && free+extra < need {
-		return fmt.Errorf("%w: %d MiB free in %s, but %d MiB required. Free up disk space", ErrDiskFull, free>>20, n.dir, (need+1<<20-1)>>20)
+	if err == nil && free+extraBytes < needBytes {
+		return fmt.Errorf("%w: %d MiB free in %s, but %d MiB required. Free up disk space", ErrDiskFull, free>>20, n.dir, (needBytes+1<<20-1)>>20)
 	}
 	return err
 }
@@ -76,14 +76,14 @@ func (n *Node) requireSpace(need, extra int64) error {
 func (n *Node) openBallast() {
 	if info, err := os.Stat(filepath.Join(n.dir, ballastFile)); err == nil {
 		n.ballast.size.Store(info.Size())
-		n.adjustBallast(headroom)
+		n.adjustBallast(ballastStepBytes)
 	}
 }
 
 // adjustBallast shrinks the ballast until the wanted number of bytes is free, or restores the
 // ballast to its full size if the disk has plenty of space. Failures are only logged, because the
 // write that follows may still succeed.
-func (n *Node) adjustBallast(want int64) {
+func (n *Node) adjustBallast(wantFreeBytes int64) {
 	b := &n.ballast
 	b.resizeMu.Lock()
 	defer b.resizeMu.Unlock()
@@ -92,8 +92,8 @@ func (n *Node) adjustBallast(want int64) {
 	switch {
 	case err != nil:
 		return
-	case free < want/2 && size > 0:
-		size = max(0, size-(want-free))
+	case free < wantFreeBytes/2 && size > 0:
+		size = max(0, size-(wantFreeBytes-free))
 		n.log.Warn("disk is full; using reserved space", "folder", n.dir, "remaining_bytes", size)
 	case size < ballastSize && free >= n.reserve+2*ballastSize:
 		size = ballastSize

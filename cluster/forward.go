@@ -78,13 +78,13 @@ func (n *Node) sendToLeader(ctx context.Context, leader string, data []byte) (an
 
 // submitAndWait sends an entry to the leader and waits until the entry's result has been delivered
 // or can no longer arrive. The returned error applies only if no result was delivered.
-func (n *Node) submitAndWait(ctx context.Context, leader string, s stamp, data []byte) error {
+func (n *Node) submitAndWait(ctx context.Context, leader string, s stamp, entry []byte) error {
 	var resp response
 	var err error
 	if leader == n.id {
-		resp.index, err = n.applyAsLeader(ctx, s, data)
+		resp.index, err = n.applyAsLeader(ctx, s, entry)
 	} else {
-		resp, err = n.request(ctx, leader, []byte{requestPropose}, s.bytes(), data)
+		resp, err = n.request(ctx, leader, []byte{requestPropose}, s.bytes(), entry)
 	}
 	switch {
 	case err == nil:

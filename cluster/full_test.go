@@ -175,7 +175,7 @@ func TestEssentialCommandsUseTheBallast(t *testing.T) {
 		for i := range 1000 {
 			set(t, n, "a", fmt.Sprint(i))
 		}
-		if left := n.ballast.size.Load(); left < headroom || left >= ballastSize {
+		if left := n.ballast.size.Load(); left < ballastStepBytes || left >= ballastSize {
 			t.Errorf("ballast has %d bytes left", left)
 		}
 		relief()

@@ -53,8 +53,8 @@ func (n *Node) yieldLeadership(reason error) {
 	if n.link == nil || n.raft.State() != raft.Leader || n.isOnlyMember() {
 		return
 	}
-	last, now := n.lastYield.Load(), int64(time.Since(n.openedAt))
-	if last != 0 && now-last < int64(yieldInterval) || !n.lastYield.CompareAndSwap(last, max(now, 1)) {
+	lastAttempt, now := n.lastYieldNanos.Load(), int64(time.Since(n.openedAt))
+	if lastAttempt != 0 && now-lastAttempt < int64(yieldInterval) || !n.lastYieldNanos.CompareAndSwap(lastAttempt, max(now, 1)) {
 		return
 	}
 	n.goTracked(func() {

@@ -66,7 +66,7 @@ type Node struct {
 	severed            atomic.Bool   // disconnected from Raft; see updateIsolation
 	removed            atomic.Bool   // removed from the cluster; see checkMembership
 	wasMember          atomic.Bool   // has been a member since Open
-	lastYield          atomic.Int64  // time since openedAt of the last yield attempt; 0 if none
+	lastYieldNanos     atomic.Int64  // time since openedAt of the last yield attempt; 0 if none
 	committedTerm      atomic.Uint64 // the last term in which this node committed as leader
 	logFull, stateFull atomic.Bool   // a write is waiting for disk space
 

@@ -56,7 +56,7 @@ func (g *guardedLog) retryWhileFull(write func() error) error {
 	backoff := retry.Backoff{Min: minRetryDelay, Max: maxRetryDelay}
 	for {
 		done := g.n.watchdog.watch("log")
-		g.n.adjustBallast(headroom)
+		g.n.adjustBallast(ballastStepBytes)
 		err := write()
 		done()
 		if !logstore.IsFull(err) {

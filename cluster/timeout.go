@@ -76,13 +76,13 @@ func (n *Node) withStallTimeout(ctx context.Context, request func(context.Contex
 // awaitAbortReason waits until a request should be abandoned, and returns the reason. It returns
 // nil if ctx ends first. It is called quorumGrace after the request began.
 func (n *Node) awaitAbortReason(ctx context.Context) error {
-	lastProgress, writes := time.Now().Add(-quorumGrace), n.watchdog.finished.Load()
+	lastProgress, writes := time.Now().Add(-quorumGrace), n.watchdog.finishedWrites.Load()
 	ticker := time.NewTicker(stallPollInterval)
 	defer ticker.Stop()
 	for !n.Isolated() {
 		// The only voter commits in order, so each finished write brings the request closer.
 		before, onlyVoter := writes, n.isOnlyVoter()
-		writes = n.watchdog.finished.Load()
+		writes = n.watchdog.finishedWrites.Load()
 		progressing := n.machine.Migrating() || onlyVoter && (writes != before || ctx.Value(waitForDiskKey{}) != nil)
 		switch {
 		case progressing && n.checkReserve() == nil:

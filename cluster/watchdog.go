@@ -24,8 +24,8 @@ type watchdog struct {
 	timeout time.Duration
 	changed func()
 
-	stalledWrites atomic.Int32  // stalled writes that have not returned
-	finished      atomic.Uint64 // number of writes that have returned
+	stalledWrites  atomic.Int32  // stalled writes that have not returned
+	finishedWrites atomic.Uint64 // number of writes that have returned
 }
 
 // stalled reports whether a write has been running for longer than timeout.
@@ -52,7 +52,7 @@ func (w *watchdog) watch(target string) (done func()) {
 	})
 	return func() {
 		finished.Store(true)
-		w.finished.Add(1)
+		w.finishedWrites.Add(1)
 		warn.Stop()
 		if !stall.Stop() && !stalled.CompareAndSwap(false, true) {
 			// The timer may increment the count after this decrement. That is harmless, because the

@@ -173,13 +173,13 @@ func requestJoin(ctx context.Context, t ca.Token, addresses []string, discovered
 	for _, a := range addresses {
 		got, err := requestJoinAt(ctx, t, a, key, self)
 		var refusal *join.RefusedError
-		other := errors.Is(err, join.ErrOtherCluster)
+		isOtherCluster := errors.Is(err, join.ErrOtherCluster)
 		switch {
 		case err == nil || errors.As(err, &refusal):
 			return got, err
-		case other && !discovered:
+		case isOtherCluster && !discovered:
 			return got, fmt.Errorf("%s: %w", a, join.ErrOtherCluster)
-		case !other:
+		case !isOtherCluster:
 			all = append(all, fmt.Errorf("%s: %w", a, err))
 		}
 	}
@@ -197,9 +197,9 @@ func requestJoinAt(ctx context.Context, t ca.Token, address string, key *ecdsa.P
 		return join.Credentials{}, err
 	}
 	defer func() { _ = pc.Close() }()
-	dialing, cancel := context.WithTimeout(ctx, joinDialTimeout)
+	dialCtx, cancel := context.WithTimeout(ctx, joinDialTimeout)
 	defer cancel()
-	conn, err := transport.DialJoin(dialing, pc, address, join.Verify(t))
+	conn, err := transport.DialJoin(dialCtx, pc, address, join.Verify(t))
 	if err != nil {
 		return join.Credentials{}, err
 	}

@@ -51,7 +51,7 @@ type pairingOffer struct {
 // immediately, and a second time when the member dials. It can reject the join. As with Join, the
 // node becomes a member only at the next Open, so the callback for a successful join must restart
 // the node.
-func (a *Agent) AwaitPairing(ctx context.Context, check func(context.Context) error, joined func()) (control.Pairing, error) {
+func (a *Agent) AwaitPairing(ctx context.Context, check func(context.Context) error, onJoined func()) (control.Pairing, error) {
 	if err := a.checkCanJoin(ctx); err != nil {
 		return control.Pairing{}, err
 	}
@@ -62,7 +62,7 @@ func (a *Agent) AwaitPairing(ctx context.Context, check func(context.Context) er
 	if err != nil {
 		return control.Pairing{}, err
 	}
-	p := &pairingOffer{code: join.NewCode(), cert: cert, expires: time.Now().Add(pairingCodeTTL), checkJoin: check, onJoined: joined}
+	p := &pairingOffer{code: join.NewCode(), cert: cert, expires: time.Now().Add(pairingCodeTTL), checkJoin: check, onJoined: onJoined}
 	if old := a.currentPairing(); old != nil {
 		p.code, p.expires = old.code, old.expires
 	}
@@ -164,9 +164,9 @@ func (a *Agent) addAt(ctx context.Context, address string, code join.Code, role 
 		return false, err
 	}
 	defer func() { _ = pc.Close() }()
-	dialing, cancel := context.WithTimeout(ctx, joinDialTimeout)
+	dialCtx, cancel := context.WithTimeout(ctx, joinDialTimeout)
 	defer cancel()
-	conn, err := transport.DialPair(dialing, pc, address)
+	conn, err := transport.DialPair(dialCtx, pc, address)
 	if errors.Is(err, transport.ErrNotPairing) {
 		return false, errNotWaiting
 	}

@@ -87,16 +87,16 @@ func errOutdated(name string) error {
 
 // isMajority reports whether the nodes include a majority of the voters.
 func (a *Agent) isMajority(ids []string) bool {
-	margin := 0
+	voteMargin := 0
 	for _, s := range a.node.Servers() {
 		switch {
 		case s.Voter && slices.Contains(ids, s.ID):
-			margin++
+			voteMargin++
 		case s.Voter:
-			margin--
+			voteMargin--
 		}
 	}
-	return margin > 0
+	return voteMargin > 0
 }
 
 // Rotate removes the members in drop, and replaces the CA and the join tokens. When it has

@@ -23,12 +23,12 @@ const (
 // of the state does not wait for quorum. If there is no quorum, AwaitState returns true, and the
 // caller must complete its set-up later.
 func (a *Agent) AwaitState(ctx context.Context, setUp func(context.Context) error) (deferred bool, err error) {
-	waiting, cancel := context.WithCancel(ctx)
+	waitCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if a.Several() && a.node.Index() > 0 {
-		go a.enforceStateTimeout(waiting, cancel)
+		go a.enforceStateTimeout(waitCtx, cancel)
 	}
-	err = a.node.Ready(waiting)
+	err = a.node.Ready(waitCtx)
 	ready := err == nil
 	if ready {
 		err = setUp(ctx)

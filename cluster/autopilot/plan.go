@@ -68,9 +68,9 @@ func Plan(self string, members []Member, servers []Server, replaceAfter time.Dur
 		return Step{} // a single node that has not founded a cluster
 	}
 	isVoter := map[string]bool{}
-	var voters, nonMembers, dead []string
+	var voters, nonMembers, deadVoters []string
 	needsReplacement := false // a voter needs replacing
-	alive := 0
+	aliveVoters := 0
 	for _, s := range servers {
 		m, known := byID[s.ID]
 		isVoter[s.ID] = s.Voter
@@ -78,13 +78,13 @@ func Plan(self string, members []Member, servers []Server, replaceAfter time.Dur
 		case !known && s.ID != self:
 			nonMembers = append(nonMembers, s.ID)
 		case s.Voter && m.Healthy == 0 && s.ID != self:
-			dead = append(dead, s.ID)
+			deadVoters = append(deadVoters, s.ID)
 			needsReplacement = needsReplacement || m.Gone >= replaceAfter
 		}
 		if s.Voter {
 			voters = append(voters, s.ID)
 			if known && m.Healthy > 0 || s.ID == self {
-				alive++
+				aliveVoters++
 			}
 		}
 	}
@@ -96,7 +96,7 @@ func Plan(self string, members []Member, servers []Server, replaceAfter time.Dur
 	// Remove servers that are no longer members. Remove a voter only if the remaining reachable
 	// voters are a majority.
 	for _, id := range nonMembers {
-		if !isVoter[id] || alive > len(voters)/2 {
+		if !isVoter[id] || aliveVoters > len(voters)/2 {
 			return Step{Remove, id}
 		}
 	}
@@ -108,15 +108,15 @@ func Plan(self string, members []Member, servers []Server, replaceAfter time.Dur
 		}
 	}
 	// Demote the voter that has been unreachable longest first.
-	slices.SortStableFunc(dead, func(a, b string) int { return cmp.Compare(byID[b].Gone, byID[a].Gone) })
+	slices.SortStableFunc(deadVoters, func(a, b string) int { return cmp.Compare(byID[b].Gone, byID[a].Gone) })
 	// Media nodes first, then by ID.
 	slices.SortStableFunc(candidates, func(a, b string) int { return promotionRank(byID[a]) - promotionRank(byID[b]) })
 	switch n := len(voters); {
-	case alive <= n/2: // no quorum, so no change is safe
+	case aliveVoters <= n/2: // no quorum, so no change is safe
 	case n%2 == 0 && len(candidates) > 0 && n < maxVoters:
 		return Step{Promote, candidates[0]} // reach an odd number
-	case n%2 == 0 && n > 1 && len(dead) > 0:
-		return Step{Demote, dead[0]} // there is no replacement for it
+	case n%2 == 0 && n > 1 && len(deadVoters) > 0:
+		return Step{Demote, deadVoters[0]} // there is no replacement for it
 	case n%2 == 0 && n > 1:
 		// No candidate can make the number odd, so demote a healthy voter.
 		if id := pickDemotion(voters, self, byID); id != "" {
@@ -169,27 +169,27 @@ func pickDemotion(voters []string, self string, member map[string]Member) string
 // Advice tells the operator what the cluster needs in order to survive the loss of any node. It
 // returns "" if nothing is needed.
 func Advice(all []Member, servers []Server) string {
-	voters, unreachable := 0, []string(nil)
+	voterCount, unreachable := 0, []string(nil)
 	for _, s := range servers {
 		if !s.Voter {
 			continue
 		}
-		voters++
+		voterCount++
 		if i := slices.IndexFunc(all, func(m Member) bool { return m.ID == s.ID }); i >= 0 && all[i].Healthy == 0 {
 			unreachable = append(unreachable, cmp.Or(all[i].Name, all[i].ID))
 		}
 	}
 	switch nodes := len(all); {
-	case voters >= 3 && len(unreachable) > 0 && voters-len(unreachable) == voters/2+1:
+	case voterCount >= 3 && len(unreachable) > 0 && voterCount-len(unreachable) == voterCount/2+1:
 		return fmt.Sprintf("The cluster has %d voters and cannot reach %d (%s). One more failure will break quorum and block all changes. Bring unreachable nodes back online. "+
-			"To replace a node permanently, join a new node, then remove the old one (shoal cluster remove).", voters, len(unreachable), strings.Join(unreachable, ", "))
+			"To replace a node permanently, join a new node, then remove the old one (shoal cluster remove).", voterCount, len(unreachable), strings.Join(unreachable, ", "))
 	case nodes <= 1:
 		return ""
-	case nodes == 2 && voters < 3:
+	case nodes == 2 && voterCount < 3:
 		return "This cluster has one voter and one standby. If the voter fails, live streams continue, but changes are blocked until you run " +
 			"\"shoal cluster promote --force\" on the standby. A second voter would not help, because quorum would need both. Add a third node for automatic failover; " +
 			"a small witness node is enough (shoal cluster token --role witness)."
-	case voters < 3:
+	case voterCount < 3:
 		return fmt.Sprintf("The cluster has one voter and %d nodes awaiting promotion. Promotion starts once two of them have been reachable for 30 seconds.", nodes-1)
 	}
 	return ""
@@ -199,7 +199,7 @@ func Advice(all []Member, servers []Server) string {
 // waiting for the Patience delay. If that is impossible, it returns an explanation for the
 // operator.
 func Promotion(node string, all []Member, servers []Server) (nodes []string, reason string) {
-	voters, others := 0, []string(nil)
+	voterCount, others := 0, []string(nil)
 	for _, s := range servers {
 		m := Member{}
 		if i := slices.IndexFunc(all, func(m Member) bool { return m.ID == s.ID }); i >= 0 {
@@ -209,7 +209,7 @@ func Promotion(node string, all []Member, servers []Server) (nodes []string, rea
 		case s.Voter && s.ID == node:
 			return nil, ""
 		case s.Voter:
-			voters++
+			voterCount++
 		case s.ID == node && m.Healthy == 0:
 			return nil, "The node is unreachable."
 		case s.ID == node:
@@ -221,13 +221,13 @@ func Promotion(node string, all []Member, servers []Server) (nodes []string, rea
 	switch {
 	case len(nodes) == 0:
 		return nil, "The node is not in the Raft configuration yet: it has just joined or is not connected. Try again in a few seconds."
-	case voters >= maxVoters:
+	case voterCount >= maxVoters:
 		return nil, "The cluster already has the maximum of five voters. More voters would slow down every change."
-	case voters%2 == 0:
+	case voterCount%2 == 0:
 		return nodes, ""
 	case len(others) == 0:
 		return nil, fmt.Sprintf("Cannot have %d voters: an even number needs a larger quorum and tolerates no more failures. Add one more node "+
-			"(a small witness node is enough), and both will be promoted.", voters+1)
+			"(a small witness node is enough), and both will be promoted.", voterCount+1)
 	}
 	return append(nodes, others[0]), ""
 }

@@ -53,7 +53,7 @@ func New(c Cluster, replaceAfter time.Duration, log *slog.Logger) *Pilot {
 
 // Run adjusts the cluster until ctx ends. It is idle while the node is not the leader.
 func (p *Pilot) Run(ctx context.Context) error {
-	var checked uint64
+	var checkedIndex uint64
 	tick := retry.Tick(stepInterval)
 	for {
 		changed := p.cluster.Changed()
@@ -66,7 +66,7 @@ func (p *Pilot) Run(ctx context.Context) error {
 			}
 			continue
 		}
-		checked = p.step(ctx, checked)
+		checkedIndex = p.step(ctx, checkedIndex)
 		select {
 		case <-tick:
 		case <-changed:

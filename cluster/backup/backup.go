@@ -69,40 +69,40 @@ type Summary struct {
 // Write writes a backup to the given writer. The node can keep recording and changing its state in
 // the meantime. Each recording file is copied with the contents that it has when Write reaches it,
 // and is omitted if it has been deleted by then. The backup is complete only if the error is nil.
-func Write(ctx context.Context, to io.Writer, s Source) (summary Summary, err error) {
+func Write(ctx context.Context, out io.Writer, s Source) (summary Summary, err error) {
 	summary.Header = Header{Format: formatVersion, Cluster: s.Cluster, Generation: s.Generation, Made: s.Now.UTC().Truncate(time.Second), Program: s.Program}
-	b, err := newWriter(ctx, to)
+	records, err := newWriter(ctx, out)
 	if err == nil {
-		err = b.writeJSON(kindHeader, summary.Header)
+		err = records.writeJSON(kindHeader, summary.Header)
 	}
 	if err != nil {
 		return summary, err
 	}
-	end, err := b.writeSection(section{What: stateSection}, func(w io.Writer) (e sectionEnd, err error) {
+	trailer, err := records.writeSection(section{What: stateSection}, func(w io.Writer) (e sectionEnd, err error) {
 		e.Index, err = s.State(w)
 		return e, err
 	})
 	if err != nil {
 		return summary, fmt.Errorf("back up database: %w", err)
 	}
-	summary.Index, summary.State = end.Index, end.Bytes
+	summary.Index, summary.State = trailer.Index, trailer.Bytes
 	if s.Secret != nil {
 		summary.Secret = true
-		if err := b.writeBytes(section{What: secretSection}, s.Secret); err != nil {
+		if err := records.writeBytes(section{What: secretSection}, s.Secret); err != nil {
 			return summary, fmt.Errorf("back up cluster secret: %w", err)
 		}
 	}
 	if s.Pictures != nil {
-		if err := b.writeThumbnails(s, &summary); err != nil {
+		if err := records.writeThumbnails(s, &summary); err != nil {
 			return summary, fmt.Errorf("back up images: %w", err)
 		}
 	}
 	if s.Recordings != nil {
-		if err := b.writeRecordings(s, &summary); err != nil {
+		if err := records.writeRecordings(s, &summary); err != nil {
 			return summary, fmt.Errorf("back up recordings: %w", err)
 		}
 	}
-	return summary, b.writeLast()
+	return summary, records.writeLast()
 }
 
 // writeBytes writes content as one section.
@@ -116,18 +116,18 @@ func (b *writer) writeBytes(s section, content []byte) error {
 
 // writeRecordings writes the list of recordings and, if s.Include is set, their files.
 func (b *writer) writeRecordings(s Source, summary *Summary) error {
-	remote := map[string]bool{}
+	isRemoteDir := map[string]bool{}
 	for _, r := range s.Remote {
-		remote[r.Dir] = true
+		isRemoteDir[r.Dir] = true
 	}
 	err := fs.WalkDir(s.Recordings, ".", func(path string, d fs.DirEntry, err error) error {
-		if err == nil && d.IsDir() && remote[path] {
+		if err == nil && d.IsDir() && isRemoteDir[path] {
 			return fs.SkipDir
 		}
 		if err == nil && d.Type().IsRegular() {
-			var i fs.FileInfo
-			if i, err = d.Info(); err == nil {
-				summary.Recordings = append(summary.Recordings, Recording{path, i.Size()})
+			var info fs.FileInfo
+			if info, err = d.Info(); err == nil {
+				summary.Recordings = append(summary.Recordings, Recording{path, info.Size()})
 			}
 		}
 		if errors.Is(err, fs.ErrNotExist) {
@@ -138,7 +138,7 @@ func (b *writer) writeRecordings(s Source, summary *Summary) error {
 	if err != nil {
 		return err
 	}
-	local := summary.Recordings
+	localFiles := summary.Recordings
 	for _, r := range s.Remote {
 		summary.Recordings = append(summary.Recordings, r.Files...)
 	}
@@ -153,16 +153,16 @@ func (b *writer) writeRecordings(s Source, summary *Summary) error {
 	if err := b.writeBytes(section{What: recordingsSection}, list.Bytes()); err != nil || !s.Include {
 		return err
 	}
-	add := func(name string, write func(io.Writer) error) error {
-		end, err := b.writeSection(section{fileSection, name}, func(w io.Writer) (sectionEnd, error) { return sectionEnd{}, write(w) })
+	addFile := func(name string, write func(io.Writer) error) error {
+		trailer, err := b.writeSection(section{fileSection, name}, func(w io.Writer) (sectionEnd, error) { return sectionEnd{}, write(w) })
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
 		summary.Included++
-		summary.Media += end.Bytes
+		summary.Media += trailer.Bytes
 		return nil
 	}
-	for _, r := range local {
+	for _, r := range localFiles {
 		f, err := s.Recordings.Open(r.Name)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
@@ -170,13 +170,13 @@ func (b *writer) writeRecordings(s Source, summary *Summary) error {
 		if err != nil {
 			return err
 		}
-		err = add(r.Name, func(w io.Writer) error { _, err := io.Copy(w, f); return err })
+		err = addFile(r.Name, func(w io.Writer) error { _, err := io.Copy(w, f); return err })
 		if err := errors.Join(err, f.Close()); err != nil {
 			return err
 		}
 	}
 	for _, r := range s.Remote {
-		if err := r.Fetch(add); err != nil {
+		if err := r.Fetch(addFile); err != nil {
 			return err
 		}
 	}
@@ -202,14 +202,14 @@ func (discard) Close() error { return nil }
 // readBackup verifies and summarizes a backup. It calls the open function for each section and
 // copies the section to the returned writer. The list of recordings and the thumbnail summary are
 // parsed instead of copied.
-func readBackup(ctx context.Context, r io.Reader, open func(section) (io.WriteCloser, error)) (summary Summary, err error) {
-	b, h, err := newReader(ctx, r)
+func readBackup(ctx context.Context, r io.Reader, openSection func(section) (io.WriteCloser, error)) (summary Summary, err error) {
+	records, h, err := newReader(ctx, r)
 	if err != nil {
 		return summary, err
 	}
 	summary.Header = h
 	lastRank := -1
-	err = b.walk(func(s section) (io.WriteCloser, error) {
+	err = records.walk(func(s section) (io.WriteCloser, error) {
 		rank := slices.Index(sectionOrder, s.What)
 		switch {
 		case rank < 0:
@@ -220,12 +220,12 @@ func readBackup(ctx context.Context, r io.Reader, open func(section) (io.WriteCl
 		lastRank = rank
 		switch s.What {
 		case recordingsSection:
-			return &listParser{all: &summary.Recordings}, nil
+			return &listParser{recordings: &summary.Recordings}, nil
 		case thumbnailSummarySection:
-			return &summaryParser{missing: &summary.Missing}, nil
+			return &summaryParser{missingCount: &summary.Missing}, nil
 		}
-		to, err := open(s)
-		return &trailerWriter{to, func(e sectionEnd) {
+		sectionWriter, err := openSection(s)
+		return &trailerWriter{sectionWriter, func(e sectionEnd) {
 			switch s.What {
 			case stateSection:
 				summary.Index, summary.State = e.Index, e.Bytes
@@ -263,8 +263,8 @@ const maxListSize = 64 << 20
 
 // listParser buffers the list of recordings and parses it on Close.
 type listParser struct {
-	text bytes.Buffer
-	all  *[]Recording
+	text       bytes.Buffer
+	recordings *[]Recording
 }
 
 func (l *listParser) Write(p []byte) (int, error) {
@@ -284,7 +284,7 @@ func (l *listParser) Close() error {
 		if err := json.Unmarshal(lines.Bytes(), &r); err != nil {
 			return damagedError("invalid recording list: %v", err)
 		}
-		*l.all = append(*l.all, r)
+		*l.recordings = append(*l.recordings, r)
 	}
 	if err := lines.Err(); err != nil {
 		return damagedError("invalid recording list: %v", err)

@@ -142,7 +142,7 @@ func (b *writer) writeSection(s section, fill func(io.Writer) (sectionEnd, error
 	if err != nil {
 		return end, err
 	}
-	end.Bytes = d.bytes
+	end.Bytes = d.writtenBytes
 	return end, b.writeJSON(kindEnd, end)
 }
 
@@ -151,8 +151,8 @@ func (b *writer) writeLast() error { return b.writeRecord(kindLast, b.hash.Sum(n
 
 // recordWriter splits a section's bytes into data records.
 type recordWriter struct {
-	b     *writer
-	bytes int64
+	b            *writer
+	writtenBytes int64
 }
 
 func (p *recordWriter) Write(content []byte) (n int, err error) {
@@ -162,7 +162,7 @@ func (p *recordWriter) Write(content []byte) (n int, err error) {
 			return n, err
 		}
 		n += len(chunk)
-		p.bytes += int64(len(chunk))
+		p.writtenBytes += int64(len(chunk))
 		content = content[len(chunk):]
 	}
 	return n, nil
@@ -265,7 +265,7 @@ func (b *reader) readFull(p []byte) error {
 }
 
 // walk reads all sections after the header, and copies each to the writer that open returns.
-func (b *reader) walk(open func(section) (io.WriteCloser, error)) error {
+func (b *reader) walk(openSection func(section) (io.WriteCloser, error)) error {
 	for {
 		kind, content, err := b.next()
 		switch {
@@ -289,7 +289,7 @@ func (b *reader) walk(open func(section) (io.WriteCloser, error)) error {
 		if (s.What == fileSection || s.What == thumbnailSection) && (!fs.ValidPath(s.Name) || s.Name == ".") {
 			return damagedError("invalid file name %q", s.Name)
 		}
-		w, err := open(s)
+		w, err := openSection(s)
 		if err != nil {
 			return err
 		}

@@ -22,7 +22,7 @@ const (
 // moves it into place. The commit callback runs last and can cancel the restore by returning an
 // error. Prepare returns the same errors as Restore, and removes the unpacked files after an error.
 // t.Recordings must not be empty.
-func Prepare(ctx context.Context, from io.Reader, t Target, commit func() error) (err error) {
+func Prepare(ctx context.Context, in io.Reader, t Target, commit func() error) (err error) {
 	data := t.Data
 	t.Data, t.mediaDir = filepath.Join(data, unpackingDir), filepath.Join(data, t.Recordings, preparedMediaDir)
 	cleanUp := func() error { return errors.Join(os.RemoveAll(t.Data), os.RemoveAll(t.mediaDir)) }
@@ -34,7 +34,7 @@ func Prepare(ctx context.Context, from io.Reader, t Target, commit func() error)
 	if err := errors.Join(cleanUp(), os.MkdirAll(t.mediaDir, 0o700)); err != nil {
 		return fmt.Errorf("restore backup: %w", err)
 	}
-	if _, err := Restore(ctx, from, t); err != nil {
+	if _, err := Restore(ctx, in, t); err != nil {
 		return err
 	}
 	if err := errors.Join(syncFileSystem(t.mediaDir), commit()); err != nil {

@@ -62,7 +62,7 @@ const stagingDir = "restoring"
 // It can return ErrNotEmpty, any error of Check, or a file system error. If the database is corrupt
 // or too new, it returns an error from package fsm. After an error it removes the staged files, so
 // that it can be retried.
-func Restore(ctx context.Context, from io.Reader, t Target) (result Restored, err error) {
+func Restore(ctx context.Context, in io.Reader, t Target) (result Restored, err error) {
 	if err := os.MkdirAll(t.Data, 0o700); err != nil {
 		return result, fmt.Errorf("restore backup: %w", err)
 	}
@@ -84,8 +84,8 @@ func Restore(ctx context.Context, from io.Reader, t Target) (result Restored, er
 			err = errors.Join(err, fmt.Errorf("restore backup: %w", rerr))
 		}
 	}()
-	u := unpacker{stage: stage, mediaDir: cmp.Or(t.mediaDir, filepath.Join(stage, mediaFolder)), restoreRecordings: t.Recordings != "", restoreThumbnails: t.Pictures != ""}
-	if result.Summary, err = readBackup(ctx, from, u.open); err != nil {
+	u := unpacker{stage: stage, mediaDir: cmp.Or(t.mediaDir, filepath.Join(stage, mediaDirName)), restoreRecordings: t.Recordings != "", restoreThumbnails: t.Pictures != ""}
+	if result.Summary, err = readBackup(ctx, in, u.open); err != nil {
 		return result, err
 	}
 	result.Generation = result.Header.Generation + 1
@@ -118,7 +118,7 @@ func checkEmpty(folder string) error {
 // Names in the staging directory.
 const (
 	stateFile       = "state.copy"
-	mediaFolder     = "media"
+	mediaDirName    = "media"
 	thumbnailFolder = "pictures"
 )
 
@@ -292,7 +292,7 @@ func laterOf(a, b time.Time) time.Time {
 // moveIntoPlace moves the staged files into place. The cluster directory goes last, because its
 // presence marks the data directory as belonging to a node.
 func (t Target) moveIntoPlace(stage string) error {
-	for staged, folder := range map[string]string{mediaFolder: t.Recordings, thumbnailFolder: t.Pictures} {
+	for staged, folder := range map[string]string{mediaDirName: t.Recordings, thumbnailFolder: t.Pictures} {
 		from, dst := filepath.Join(stage, staged), filepath.Join(t.Data, filepath.FromSlash(folder))
 		if _, err := os.Stat(from); errors.Is(err, fs.ErrNotExist) {
 			continue

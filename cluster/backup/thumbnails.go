@@ -69,8 +69,8 @@ func (p *Picture) read() ([]byte, error) {
 
 // summaryParser buffers the thumbnail summary and parses it on Close.
 type summaryParser struct {
-	text    bytes.Buffer
-	missing *int
+	text         bytes.Buffer
+	missingCount *int
 }
 
 func (sp *summaryParser) Write(p []byte) (int, error) {
@@ -85,6 +85,6 @@ func (sp *summaryParser) Close() error {
 	if err := json.Unmarshal(sp.text.Bytes(), &s); err != nil || s.Missing < 0 {
 		return damagedError("invalid image summary")
 	}
-	*sp.missing = s.Missing
+	*sp.missingCount = s.Missing
 	return nil
 }

@@ -23,8 +23,8 @@ const (
 	Life     = 10 * 365 * 24 * time.Hour
 	NodeLife = 365 * 24 * time.Hour
 	// A certificate identifies its node with the URI shoal://node/<id>.
-	scheme = "shoal"
-	host   = "node"
+	uriScheme = "shoal"
+	uriHost   = "node"
 )
 
 // validFrom is the start of every CA's validity. It is fixed, because the clock of the node that
@@ -142,13 +142,13 @@ func (a *Authority) Issue(csr []byte, node string, now time.Time) (der []byte, e
 	if !ok || k.Curve != elliptic.P256() {
 		return nil, errors.New("verify certificate request: key must be ECDSA P-256")
 	}
-	until := now.Add(NodeLife)
-	if end := a.Certificate.NotAfter; until.After(end) {
-		until = end
+	notAfter := now.Add(NodeLife)
+	if end := a.Certificate.NotAfter; notAfter.After(end) {
+		notAfter = end
 	}
 	c := &x509.Certificate{
-		SerialNumber: newSerialNumber(), Subject: pkix.Name{CommonName: node}, URIs: []*url.URL{{Scheme: scheme, Host: host, Path: "/" + node}},
-		NotBefore: a.Certificate.NotBefore, NotAfter: until,
+		SerialNumber: newSerialNumber(), Subject: pkix.Name{CommonName: node}, URIs: []*url.URL{{Scheme: uriScheme, Host: uriHost, Path: "/" + node}},
+		NotBefore: a.Certificate.NotBefore, NotAfter: notAfter,
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}
 	if der, err = x509.CreateCertificate(rand.Reader, c, a.Certificate, k, a.key); err != nil {
@@ -159,7 +159,7 @@ func (a *Authority) Issue(csr []byte, node string, now time.Time) (der []byte, e
 
 // Seal encrypts the CA's key with secret, which must be SecretSize bytes long.
 func (a *Authority) Seal(secret []byte) ([]byte, error) {
-	box, err := chacha20poly1305.NewX(secret)
+	aead, err := chacha20poly1305.NewX(secret)
 	if err != nil {
 		return nil, fmt.Errorf("encrypt cluster CA key: %w", err)
 	}
@@ -167,19 +167,19 @@ func (a *Authority) Seal(secret []byte) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("encrypt cluster CA key: %w", err)
 	}
-	nonce := make([]byte, box.NonceSize())
+	nonce := make([]byte, aead.NonceSize())
 	_, _ = rand.Read(nonce)
-	return box.Seal(nonce, nonce, raw, a.Certificate.Raw), nil
+	return aead.Seal(nonce, nonce, raw, a.Certificate.Raw), nil
 }
 
 // Open loads an Authority from its certificate and encrypted key. It returns ErrSealed if secret
 // does not decrypt the key.
 func Open(certificate, sealed, secret []byte) (*Authority, error) {
-	box, err := chacha20poly1305.NewX(secret)
+	aead, err := chacha20poly1305.NewX(secret)
 	if err != nil || len(sealed) < chacha20poly1305.NonceSizeX {
 		return nil, ErrSealed
 	}
-	raw, err := box.Open(nil, sealed[:box.NonceSize()], sealed[box.NonceSize():], certificate)
+	raw, err := aead.Open(nil, sealed[:aead.NonceSize()], sealed[aead.NonceSize():], certificate)
 	if err != nil {
 		return nil, ErrSealed
 	}

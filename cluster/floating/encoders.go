@@ -65,7 +65,7 @@ func (s *encoderResetter) step(ctx context.Context, addr netip.Addr) {
 	if value != nil {
 		stored = *value
 	}
-	own, remaining, busy := s.localConns(addr), map[encoderConn]int{}, false
+	own, remaining, sentReset := s.localConns(addr), map[encoderConn]int{}, false
 	for _, c := range own {
 		remaining[c] = 0
 	}
@@ -76,12 +76,12 @@ func (s *encoderResetter) step(ctx context.Context, addr netip.Addr) {
 		}
 		if resets > 0 && !slices.Contains(own, c) {
 			s.reset(addr, c)
-			busy = true
+			sentReset = true
 		}
 		remaining[c] = max(resets-1, 0)
 	}
 	s.remaining = remaining
-	if busy || slices.Equal(own, stored) || !s.m.agent.Node().Quorum() {
+	if sentReset || slices.Equal(own, stored) || !s.m.agent.Node().Quorum() {
 		return
 	}
 	if err := s.m.agent.Node().Consistent(ctx); err != nil {

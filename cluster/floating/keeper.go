@@ -65,13 +65,13 @@ type Keeper struct {
 
 // election is the state of the election for one address.
 type election struct {
-	current       Setting
-	holding       bool
-	problem       Problem   // of the last attempt or probe
-	attemptAfter  time.Time // earliest time of the next attempt to take the address
-	probeAfter    time.Time
-	announceUntil time.Time
-	peers         reports // of the previous step
+	currentSetting Setting
+	holding        bool
+	problem        Problem   // of the last attempt or probe
+	attemptAfter   time.Time // earliest time of the next attempt to take the address
+	probeAfter     time.Time
+	announceUntil  time.Time
+	peers          reports // of the previous step
 
 	responder      io.Closer // of the mDNS name; may be nil
 	responderIndex int       // its interface, or 0 if none was started
@@ -111,13 +111,13 @@ func (k *Keeper) Run(ctx context.Context) error {
 		var tick <-chan time.Time
 		var peersChanged <-chan struct{}
 		s := k.Setting()
-		if s.Address != k.current.Address {
+		if s.Address != k.currentSetting.Address {
 			k.withdraw(ctx)
 			k.attemptAfter = time.Now().Add(settleDelay)
-		} else if s.Name != k.current.Name {
+		} else if s.Name != k.currentSetting.Name {
 			k.stopResponder()
 		}
-		if k.current = s; s.Address.IsValid() {
+		if k.currentSetting = s; s.Address.IsValid() {
 			tick, peersChanged = time.After(renewInterval), k.o.PeersChanged()
 			k.step(ctx)
 		}
@@ -133,11 +133,11 @@ func (k *Keeper) Run(ctx context.Context) error {
 
 // step takes, renews or releases the address, and reports to the other nodes.
 func (k *Keeper) step(ctx context.Context) {
-	self, addr := k.o.Self, k.current.Address
+	self, addr := k.o.Self, k.currentSetting.Address
 	iface, me := k.localReport()
 	all := k.peerReports(addr)
 	all[self] = me
-	held := k.holding
+	wasHolding := k.holding
 	if all.shouldHold(self) {
 		k.acquire()
 	} else {
@@ -162,7 +162,7 @@ func (k *Keeper) step(ctx context.Context) {
 	}
 	all[self], k.peers = me, all
 	k.publish(all)
-	if k.holding && !held && k.o.Acquired != nil {
+	if k.holding && !wasHolding && k.o.Acquired != nil {
 		k.o.Acquired()
 	}
 	k.send(ctx, me)
@@ -170,7 +170,7 @@ func (k *Keeper) step(ctx context.Context) {
 
 // localReport returns the interface for the address and the node's report before the step.
 func (k *Keeper) localReport() (iface *net.Interface, me report) {
-	me.Address = k.current.Address
+	me.Address = k.currentSetting.Address
 	if me.Activity, me.Problem = k.o.Local(); me.Problem.Code == "" {
 		var err error
 		if iface, err = findInterface(me.Address); err == nil {
@@ -193,7 +193,7 @@ func (k *Keeper) acquire() {
 	if !k.holding && time.Now().Before(k.attemptAfter) {
 		return
 	}
-	switch problem := problemOf(k.device.do(opHold, k.current.Address)); {
+	switch problem := problemOf(k.device.do(opHold, k.currentSetting.Address)); {
 	case problem.Code != "":
 		k.release()
 		k.problem, k.attemptAfter = problem, time.Time{}
@@ -203,7 +203,7 @@ func (k *Keeper) acquire() {
 	case !k.holding:
 		k.holding, k.problem = true, Problem{}
 		k.announceUntil, k.probeAfter = time.Now().Add(announcePeriod), time.Now().Add(conflictInterval)
-		k.o.Log.Info("floating IP acquired", "address", k.current.Address)
+		k.o.Log.Info("floating IP acquired", "address", k.currentSetting.Address)
 	}
 }
 
@@ -222,14 +222,14 @@ func (k *Keeper) checkConflicts(all reports) {
 	if contested || now.After(k.announceUntil) && now.Before(k.probeAfter) {
 		return
 	}
-	k.problem, k.probeAfter = problemOf(k.device.do(opProbe, k.current.Address)), now.Add(conflictInterval)
+	k.problem, k.probeAfter = problemOf(k.device.do(opProbe, k.currentSetting.Address)), now.Add(conflictInterval)
 	switch me := all[k.o.Self]; {
 	case k.problem.Code == InUse && me.Streams == 0 && !me.Viewers:
 		k.release()
 	case k.problem.Code == InUse:
 		k.announceUntil = now.Add(announcePeriod)
 	case now.Before(k.announceUntil):
-		_ = k.device.do(opAnnounce, k.current.Address) // the next renewal reports a broken interface
+		_ = k.device.do(opAnnounce, k.currentSetting.Address) // the next renewal reports a broken interface
 	}
 }
 
@@ -238,14 +238,14 @@ func (k *Keeper) release() {
 		return
 	}
 	k.stopResponder()
-	_ = k.device.do(opRelease, k.current.Address) // it expires anyway
+	_ = k.device.do(opRelease, k.currentSetting.Address) // it expires anyway
 	k.holding = false
-	k.o.Log.Info("floating IP released", "address", k.current.Address)
+	k.o.Log.Info("floating IP released", "address", k.currentSetting.Address)
 }
 
 // withdraw releases the address and lets the next node take it at once.
 func (k *Keeper) withdraw(ctx context.Context) {
-	if k.current.Address.IsValid() {
+	if k.currentSetting.Address.IsValid() {
 		k.release()
 		k.device.close()
 		k.send(ctx, report{})
@@ -262,8 +262,8 @@ func (k *Keeper) startResponder(iface *net.Interface) {
 	k.stopResponder()
 	k.responderIndex = iface.Index
 	var err error
-	if k.responder, err = serveName(iface, k.current); err != nil {
-		k.o.Log.Warn("failed to publish the floating IP's mDNS name", "name", k.current.Name, "error", err)
+	if k.responder, err = serveName(iface, k.currentSetting); err != nil {
+		k.o.Log.Warn("failed to publish the floating IP's mDNS name", "name", k.currentSetting.Name, "error", err)
 	}
 }
 

@@ -93,7 +93,7 @@ func TestTakeover(t *testing.T) {
 			lan := testnet.NewLAN(t)
 			a, b, client := lan.Host("a"), lan.Host("b"), lan.Host("client")
 			first, stop := runAlone(t, a, addr)
-			await(t, "a holds the address", func() bool { return first.Status().Holder == "a" && lan.Has(a, addr) })
+			await(t, "a holds the address", func() bool { return first.Status().Holder == "a" && lan.HasAddress(a, addr) })
 			await(t, "the name resolves", func() bool { return resolves(t, client, addr) })
 			_ = on(t, a, func() error {
 				if hosts := strings.Join(listen.Hosts(), " "); hosts != "10.98.0.1 fd98::1" {
@@ -118,7 +118,7 @@ func TestTakeover(t *testing.T) {
 			// The client sends nothing, so only an announcement can change its cache.
 			lan.IP(client, "neighbor replace "+addr.String()+" lladdr "+conflict.Detail+" dev eth0 nud stale")
 			stop()
-			if lan.Has(a, addr) {
+			if lan.HasAddress(a, addr) {
 				t.Error("a kept the address after it stopped")
 			}
 			await(t, "b holds the address", func() bool { return second.Status().Holder == b.Name })
@@ -127,7 +127,7 @@ func TestTakeover(t *testing.T) {
 			await(t, "b answers for the name", func() bool { return resolves(t, client, addr) })
 
 			lan.Unplug(b)
-			await(t, "b releases the address", func() bool { return second.Status().Problem(b.Name).Code == NoSubnet && !lan.Has(b, addr) })
+			await(t, "b releases the address", func() bool { return second.Status().Problem(b.Name).Code == NoSubnet && !lan.HasAddress(b, addr) })
 		})
 	}
 }
@@ -139,9 +139,9 @@ func TestAddressExpires(t *testing.T) {
 			lan := testnet.NewLAN(t)
 			h := lan.Host("a")
 			await(t, "the address is added", func() bool {
-				return on(t, h, func() error { return new(kernelDevice).do(opHold, addr) }) == nil && lan.Has(h, addr)
+				return on(t, h, func() error { return new(kernelDevice).do(opHold, addr) }) == nil && lan.HasAddress(h, addr)
 			})
-			await(t, "the address expires", func() bool { return !lan.Has(h, addr) })
+			await(t, "the address expires", func() bool { return !lan.HasAddress(h, addr) })
 		})
 	}
 }
@@ -183,9 +183,9 @@ func TestHelperReleasesWhenTheNodeExits(t *testing.T) {
 	if err := client.do(opHold, netip.MustParseAddr("10.98.1.50")); problemOf(err).Code != NoSubnet {
 		t.Errorf("holding an address of another subnet: %v", err)
 	}
-	await(t, "the address is added", func() bool { return client.do(opHold, addr) == nil && lan.Has(h, addr) })
+	await(t, "the address is added", func() bool { return client.do(opHold, addr) == nil && lan.HasAddress(h, addr) })
 	client.close()
-	if err := <-served; err != nil || lan.Has(h, addr) {
+	if err := <-served; err != nil || lan.HasAddress(h, addr) {
 		t.Errorf("the helper returned %v and left:\n%s", err, lan.IP(h, "address"))
 	}
 }
@@ -197,7 +197,7 @@ func TestIdleHolderYieldsAfterPartition(t *testing.T) {
 	lan.Isolate(b)
 	runAlone(t, a, addr)
 	runAlone(t, b, addr)
-	await(t, "each side has a holder", func() bool { return lan.Has(a, addr) && lan.Has(b, addr) })
+	await(t, "each side has a holder", func() bool { return lan.HasAddress(a, addr) && lan.HasAddress(b, addr) })
 	lan.Reconnect(b)
-	await(t, "one holder remains", func() bool { return lan.Has(a, addr) != lan.Has(b, addr) })
+	await(t, "one holder remains", func() bool { return lan.HasAddress(a, addr) != lan.HasAddress(b, addr) })
 }

@@ -13,9 +13,9 @@ import (
 
 // kernelDevice is the device of a process with CAP_NET_ADMIN and CAP_NET_RAW.
 type kernelDevice struct {
-	addr    netip.Addr
-	iface   *net.Interface // nil unless addr is held
-	renewed time.Time
+	addr      netip.Addr
+	iface     *net.Interface // nil unless addr is held
+	renewedAt time.Time
 }
 
 // privileged reports whether the process has the capabilities that kernelDevice needs.
@@ -52,7 +52,7 @@ func (k *kernelDevice) do(op operation, addr netip.Addr) error {
 // holds reports whether addr is still assigned to iface. It is false after a pause in which the
 // address expired and another node may have taken it.
 func (k *kernelDevice) holds(iface *net.Interface, addr netip.Addr) bool {
-	return k.iface != nil && k.iface.Index == iface.Index && k.addr == addr && time.Since(k.renewed) < addressLifetime
+	return k.iface != nil && k.iface.Index == iface.Index && k.addr == addr && time.Since(k.renewedAt) < addressLifetime
 }
 
 // hold renews addr if the device already holds it. Otherwise it probes for conflicts, adds the
@@ -65,7 +65,7 @@ func (k *kernelDevice) hold(iface *net.Interface, addr netip.Addr) error {
 			return err
 		}
 	}
-	k.addr, k.iface, k.renewed = addr, iface, time.Now()
+	k.addr, k.iface, k.renewedAt = addr, iface, time.Now()
 	if err := k.sendNetlink(unix.RTM_NEWADDR, netlink.Create|netlink.Replace); err != nil {
 		k.close()
 		return fmt.Errorf("add %s to %s: %w", addr, iface.Name, err)

@@ -36,11 +36,11 @@ func (s Status) Problem(node string) Problem {
 // publish makes the nodes' reports available to Status, and logs a new problem.
 func (k *Keeper) publish(all reports) {
 	k.mu.Lock()
-	if k.setting.Address == k.current.Address {
+	if k.setting.Address == k.currentSetting.Address {
 		k.lastReports = all
 	}
 	k.mu.Unlock()
 	if p := all[k.o.Self].Problem; p.Code != k.sent.Problem.Code && p.Code != "" && p.Code != Witness {
-		k.o.Log.Warn("floating IP has a problem on this node", "address", k.current.Address, "error", p)
+		k.o.Log.Warn("floating IP has a problem on this node", "address", k.currentSetting.Address, "error", p)
 	}
 }

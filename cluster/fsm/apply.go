@@ -92,13 +92,13 @@ func (m *Machine) decodeEntries(logs []*raft.Log, results []any) []entry {
 // applyWithRetry applies entries, retrying while the disk is full or the database is locked. An
 // error means that the machine has stopped or is closed.
 func (m *Machine) applyWithRetry(entries []entry, results []any) error {
-	full := false
+	wasBlocked := false
 	backoff := retry.Backoff{Min: minRetryDelay, Max: maxRetryDelay}
 	for {
 		err := m.tryBatch(entries, results)
 		if err != nil && isTransient(err, m.path) {
-			if !full {
-				full = true
+			if !wasBlocked {
+				wasBlocked = true
 				m.log.Warn("cannot write to the database; changes are paused", "err", err)
 				m.onFull(err)
 			}
@@ -109,7 +109,7 @@ func (m *Machine) applyWithRetry(entries []entry, results []any) error {
 				return ErrClosed
 			}
 		}
-		if full {
+		if wasBlocked {
 			m.log.Info("database is writable again; changes resumed")
 			m.onFull(nil)
 		}

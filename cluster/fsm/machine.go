@@ -203,12 +203,12 @@ func (m *Machine) Versions() state.Versions { return m.current.Load().versions }
 // Upgrade returns the command that raises the state to the highest versions that this program
 // supports, but no higher than the given versions. It returns false if the state already has those
 // versions. The string argument is the ID of the node that will propose the command.
-func (m *Machine) Upgrade(by string, supported state.Versions) (Upgrade, bool) {
+func (m *Machine) Upgrade(proposerID string, supported state.Versions) (Upgrade, bool) {
 	active, program := m.current.Load().versions, m.reg.Versions()
 	if supported = program.Common(supported); active.Covers(supported) {
 		return Upgrade{}, false
 	}
-	u := Upgrade{By: by, Program: program.Program, Commands: max(active.Commands, supported.Commands)}
+	u := Upgrade{By: proposerID, Program: program.Program, Commands: max(active.Commands, supported.Commands)}
 	for _, s := range m.reg.Schemas() {
 		if n := supported.Schemas[s.Package]; n > active.Schemas[s.Package] {
 			u.Schemas = append(u.Schemas, Raise{s.Package, n})

@@ -165,8 +165,8 @@ var errTooManyFailures = &RefusedError{"Too many invalid tokens from this addres
 // admit reads and verifies a join request, adds the node to the members and returns its
 // credentials.
 func (s *Server) admit(ctx context.Context, c Conn) (*response, error) {
-	from := listen.Network(listen.HostOf(c.RemoteAddr()), listen.MachineBits)
-	if !s.failures.allow(from, time.Now()) {
+	network := listen.Network(listen.HostOf(c.RemoteAddr()), listen.MachineBits)
+	if !s.failures.allow(network, time.Now()) {
 		return nil, errTooManyFailures
 	}
 	var req request
@@ -181,7 +181,7 @@ func (s *Server) admit(ctx context.Context, c Conn) (*response, error) {
 	key, err := s.verifyProof(ctx, c, &req)
 	if err != nil {
 		if errors.Is(err, members.ErrNoToken) {
-			s.failures.recordFailure(from, time.Now())
+			s.failures.recordFailure(network, time.Now())
 		}
 		return nil, err
 	}

@@ -66,8 +66,8 @@ type Store struct {
 	current *Credentials // nil if there are none
 	cert    *tls.Certificate
 	roots   *x509.CertPool
-	// renewed is issueTime at the last renewal.
-	renewed time.Time
+	// renewedAt is issueTime at the last renewal.
+	renewedAt time.Time
 }
 
 // Open returns the Store for dir and loads its credentials, if there are any.
@@ -100,7 +100,7 @@ func Open(dir string) (*Store, error) {
 		return nil, s.damagedError("node.pem", err)
 	}
 	if c.next, err = readSuccessor(dir); err != nil {
-		return nil, s.damagedError(nextFile, err)
+		return nil, s.damagedError(successorFile, err)
 	}
 	// Save writes ca.pem first, so if that file holds the successor's CA, a switch was interrupted.
 	c.adoptSuccessor(c.Authority)
@@ -271,7 +271,7 @@ func (s *Store) Due() bool {
 	now := s.issueTime().Round(0)
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return s.cert != nil && now.After(s.cert.Leaf.NotAfter.Add(-ca.NodeLife/2)) && now.Sub(s.renewed).Abs() > 24*time.Hour
+	return s.cert != nil && now.After(s.cert.Leaf.NotAfter.Add(-ca.NodeLife/2)) && now.Sub(s.renewedAt).Abs() > 24*time.Hour
 }
 
 // renewalRequest returns a certificate request for a new key. While the CA is being replaced it
@@ -305,6 +305,6 @@ func (s *Store) renew(leaf []byte, key *ecdsa.PrivateKey, now time.Time) error {
 	renewed := s.issueTime()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.renewed = renewed
+	s.renewedAt = renewed
 	return nil
 }

@@ -12,8 +12,8 @@ import (
 	"shoal/internal/sys/atomicfile"
 )
 
-// nextFile holds the successor. It is deleted only when the other files have been replaced.
-const nextFile = "next.json"
+// successorFile holds the successor. It is deleted only when the other files have been replaced.
+const successorFile = "next.json"
 
 // successor is a node's credentials from a CA that may replace the current CA. Leaf certifies the
 // node's current key, so the node can present both certificates at once.
@@ -26,7 +26,7 @@ type successor struct {
 
 // readSuccessor reads the successor credentials from dir. It returns nil if none are stored.
 func readSuccessor(dir string) (next *successor, err error) {
-	raw, err := os.ReadFile(filepath.Join(dir, nextFile))
+	raw, err := os.ReadFile(filepath.Join(dir, successorFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -64,7 +64,7 @@ func (s *Store) Switch(authority []byte) (changed bool, err error) {
 	if err := s.Save(c); err != nil {
 		return changed, err
 	}
-	if err := os.Remove(filepath.Join(s.dir, nextFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := os.Remove(filepath.Join(s.dir, successorFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return changed, err
 	}
 	c.next = nil
@@ -104,7 +104,7 @@ func (s *Store) setSuccessor(next successor, committed func() (members.Authority
 	}
 	raw, err := json.Marshal(next)
 	if err == nil {
-		err = atomicfile.Write(filepath.Join(s.dir, nextFile), raw, 0o600)
+		err = atomicfile.Write(filepath.Join(s.dir, successorFile), raw, 0o600)
 	}
 	if err != nil {
 		return err

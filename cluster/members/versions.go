@@ -22,13 +22,13 @@ func (n nodeInfo) supported() state.Versions {
 // versionGuard is the state.Guard that requires every member to support the new versions. That
 // includes non-voters, and offline nodes, which will return with their old program. The proposer is
 // assumed to support the new versions.
-func versionGuard(tx *state.Tx, to state.Versions, by string) error {
+func versionGuard(tx *state.Tx, target state.Versions, proposerID string) error {
 	if tx.Versions().Schemas["members"] == 0 {
 		return nil // the member table does not exist yet
 	}
-	members, err := state.List(context.Background(), tx, "node versions", scanNodeInfo, `SELECT facts FROM member WHERE id <> ? ORDER BY id`, by)
+	members, err := state.List(context.Background(), tx, "node versions", scanNodeInfo, `SELECT facts FROM member WHERE id <> ? ORDER BY id`, proposerID)
 	for _, info := range members {
-		if !info.supported().Covers(to) {
+		if !info.supported().Covers(target) {
 			return ErrBehind
 		}
 	}

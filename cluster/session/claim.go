@@ -156,7 +156,7 @@ func (s *Store) propose(ctx context.Context, c claimCommand) (media.Epoch, media
 	defer s.mu.Unlock()
 	h := s.heldClaimFor(c.Live)
 	if e := (media.Epoch{N: m.Epoch}); h.epoch.Compare(e) < 0 {
-		h.epoch, h.reserved, h.nonce = e, m.Segment+reservationSize, ""
+		h.epoch, h.reservedBelow, h.nonce = e, m.Segment+reservationSize, ""
 	}
 	if h.position.Segment < m.Segment { // the encoder being replaced may have advanced in the meantime
 		h.position = m.position()

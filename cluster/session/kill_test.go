@@ -60,7 +60,7 @@ func own(data string) error {
 func (s *Store) left() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.held[live].reserved - s.held[live].position.Segment
+	return s.held[live].reservedBelow - s.held[live].position.Segment
 }
 
 // TestAnOwnerThatIsKilledUsesNoNumberTwice kills a node that owns a live, again and again.

@@ -57,7 +57,7 @@ func (s *Store) Provisional(ctx context.Context, live media.LiveID) (media.Epoch
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	h := s.heldClaimFor(live)
-	h.epoch, h.position, h.reserved = e, at, at.Segment+reservationSize
+	h.epoch, h.position, h.reservedBelow = e, at, at.Segment+reservationSize
 	if h.nonce == "" {
 		h.nonce = uuid.NewString()
 	}
@@ -78,7 +78,7 @@ func (s *Store) adoptLateClaim(live media.LiveID, r *claimRow) (media.Epoch, med
 	reserved := r.Segment
 	r.Segment, r.Discontinuities = r.startSegment, r.startDiscontinuities
 	at = maxPosition(at, r.position())
-	h.epoch, h.position, h.reserved, h.nonce = e, at, reserved, ""
+	h.epoch, h.position, h.reservedBelow, h.nonce = e, at, reserved, ""
 	if h.needsReservation() {
 		s.wakeUp()
 	}
@@ -187,7 +187,7 @@ func (s *Store) extendProvisional() error {
 		}
 		s.mu.Lock()
 		if h.epoch.N == m.Epoch && h.epoch.P == p {
-			h.reserved = max(h.reserved, m.Segment+reservationSize)
+			h.reservedBelow = max(h.reservedBelow, m.Segment+reservationSize)
 		}
 		s.mu.Unlock()
 	}

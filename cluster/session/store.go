@@ -84,10 +84,10 @@ type Store struct {
 
 // heldClaim is a claim that this process holds.
 type heldClaim struct {
-	epoch    media.Epoch
-	position media.Position
-	reserved uint64 // sequence numbers below this are reserved in the state or the provisional file
-	nonce    string // of a claim that is not known to be committed
+	epoch         media.Epoch
+	position      media.Position
+	reservedBelow uint64 // sequence numbers below this are reserved in the state or the provisional file
+	nonce         string // of a claim that is not known to be committed
 }
 
 // New returns a Store with no claims. The registry behind o.Proposer must include the commands of
@@ -121,20 +121,20 @@ func (s *Store) localSource() Local {
 func (s *Store) Reached(live media.LiveID, at media.Position) {
 	s.mu.Lock()
 	h := s.held[live]
-	low := false
+	needsReservation := false
 	if h != nil && at.Segment >= h.position.Segment {
 		h.position = at
-		low = h.needsReservation()
+		needsReservation = h.needsReservation()
 	}
 	s.mu.Unlock()
-	if low {
+	if needsReservation {
 		s.wakeUp()
 	}
 }
 
 // needsReservation reports whether the reservation is nearly used up.
 func (h *heldClaim) needsReservation() bool {
-	return h.position.Segment+reservationMargin >= h.reserved
+	return h.position.Segment+reservationMargin >= h.reservedBelow
 }
 
 // wakeUp wakes Run.
@@ -207,7 +207,7 @@ func (s *Store) reserve(ctx context.Context) error {
 	defer s.mu.Unlock()
 	for _, m := range marks {
 		if h := s.held[m.Live]; h.epoch == (media.Epoch{N: m.Epoch}) {
-			h.reserved = max(h.reserved, m.Segment+reservationSize)
+			h.reservedBelow = max(h.reservedBelow, m.Segment+reservationSize)
 		}
 	}
 	return nil

@@ -25,16 +25,16 @@ func Get[T any](ctx context.Context, r Reader, f func(Querier) (T, error)) (T, e
 }
 
 // Find is like Get, but if r does not call f, it returns the given "not found" error.
-func Find[T any](ctx context.Context, r Reader, missing error, f func(Querier) (T, error)) (T, error) {
+func Find[T any](ctx context.Context, r Reader, errMissing error, f func(Querier) (T, error)) (T, error) {
 	var v, zero T
 	if err := r.Read(ctx, func(q Querier) (err error) {
-		missing = nil
+		errMissing = nil
 		v, err = f(q)
 		return err
 	}); err != nil {
 		return zero, err
 	}
-	return v, missing
+	return v, errMissing
 }
 
 // Each runs a query and calls the given function for each row. The what argument names the data in
@@ -69,11 +69,11 @@ func List[T any](ctx context.Context, q Querier, what string, scan func(Row) (T,
 
 // One is like List for the first row. If the query returns no row, One returns the zero value and
 // the given "not found" error, which may be nil.
-func One[T any](ctx context.Context, q Querier, what string, missing error, scan func(Row) (T, error), query string, args ...any) (T, error) {
+func One[T any](ctx context.Context, q Querier, what string, errMissing error, scan func(Row) (T, error), query string, args ...any) (T, error) {
 	v, err := scan(q.QueryRowContext(ctx, query, args...))
 	if err != nil {
 		var zero T
-		return zero, RowError(err, what, missing)
+		return zero, RowError(err, what, errMissing)
 	}
 	return v, nil
 }
@@ -89,10 +89,10 @@ func Value[T any](ctx context.Context, q Querier, what, query string, args ...an
 
 // RowError translates the error from scanning a single row. It replaces sql.ErrNoRows with the
 // given "not found" error, and wraps other errors in the same way as Each.
-func RowError(err error, what string, missing error) error {
+func RowError(err error, what string, errMissing error) error {
 	switch {
 	case errors.Is(err, sql.ErrNoRows):
-		return missing
+		return errMissing
 	case err != nil:
 		return fmt.Errorf("read %s: %w", what, err)
 	}

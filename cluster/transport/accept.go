@@ -105,7 +105,7 @@ func (t *Transport) acceptLink(ctx context.Context, conn *quic.Conn, k linkKind)
 		return nil, nil, ErrSevered
 	}
 	l := newLink(t, p, k, conn, false)
-	l.guest = conn.Context().Value(guestKey{}) != nil
+	l.isGuest = conn.Context().Value(guestKey{}) != nil
 	if err := l.exchangeHellos(ctx); err != nil {
 		return nil, nil, err
 	}

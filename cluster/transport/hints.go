@@ -37,7 +37,7 @@ func (t *Transport) guestLinks(p *peer) (links []*link) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, l := range p.links {
-		if l.guest && t.memberAddrs[listen.HostOf(l.conn.RemoteAddr())] {
+		if l.isGuest && t.memberAddrs[listen.HostOf(l.conn.RemoteAddr())] {
 			links = append(links, l)
 		}
 	}

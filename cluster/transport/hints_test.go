@@ -24,7 +24,7 @@ func TestSuggest(t *testing.T) {
 	}
 	hasGuestLimits := func() bool {
 		l := b.usableLink("a", kindPeer)
-		return l == nil || l.guest
+		return l == nil || l.isGuest
 	}
 	if !hasGuestLimits() {
 		t.Error("an unknown address has a member's limits")

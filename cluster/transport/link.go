@@ -25,12 +25,12 @@ const codeNewGeneration quic.ApplicationErrorCode = 8
 
 // link is one QUIC connection with a peer.
 type link struct {
-	t      *Transport
-	peer   *peer
-	kind   linkKind
-	conn   *quic.Conn
-	dialed bool // dialed by this node
-	guest  bool // accepted from an address that was not a member's
+	t        *Transport
+	peer     *peer
+	kind     linkKind
+	conn     *quic.Conn
+	isDialer bool // dialed by this node
+	isGuest  bool // accepted from an address that was not a member's
 
 	generation uint64 // this node's generation when the link was created
 	hello      hello  // the peer's
@@ -46,7 +46,7 @@ type link struct {
 
 func newLink(t *Transport, p *peer, k linkKind, conn *quic.Conn, dialed bool) *link {
 	return &link{
-		t: t, peer: p, kind: k, conn: conn, dialed: dialed,
+		t: t, peer: p, kind: k, conn: conn, isDialer: dialed,
 		generation: t.generation(), added: make(chan struct{}), lastHeartbeat: time.Now(),
 	}
 }
@@ -59,7 +59,7 @@ func (l *link) exchangeHellos(ctx context.Context) error {
 	// Stream I/O takes no context, so close the connection to interrupt it.
 	defer context.AfterFunc(ctx, func() { _ = l.conn.CloseWithError(codeProtocol, "") })()
 	var err error
-	if l.dialed {
+	if l.isDialer {
 		l.control, err = l.conn.OpenStreamSync(ctx)
 	} else {
 		l.control, err = l.conn.AcceptStream(ctx)
@@ -69,7 +69,7 @@ func (l *link) exchangeHellos(ctx context.Context) error {
 	}
 	l.reader = bufio.NewReaderSize(l.control, 512)
 	local := hello{wireMin: WireMin, wireMax: WireMax, generation: l.generation, instance: l.t.instance}
-	if l.dialed {
+	if l.isDialer {
 		if _, err := l.control.Write(local.append(nil)); err != nil {
 			return l.closeError(err)
 		}
@@ -87,7 +87,7 @@ func (l *link) exchangeHellos(ctx context.Context) error {
 	if err := l.checkHello(); err != nil {
 		return err
 	}
-	if !l.dialed {
+	if !l.isDialer {
 		if _, err := l.control.Write(local.append(nil)); err != nil {
 			return l.closeError(err)
 		}

@@ -48,8 +48,8 @@ type peer struct {
 	lastSoftState []byte
 	err           error              // why the last attempt failed
 	cancelDial    context.CancelFunc // cancels the current attempt to dial a peer connection
-	sent          int64              // bytes on closed connections
-	received      int64
+	sentBytes     int64              // bytes on closed connections
+	receivedBytes int64
 }
 
 func newPeer(t *Transport, id string) *peer {
@@ -104,7 +104,7 @@ func (p *peer) add(l *link) bool {
 	if l.kind == kindPeer {
 		p.err = nil
 		p.lastHeartbeat = time.Now()
-		if p.cancelDial != nil && !l.dialed && p.preferred(false) {
+		if p.cancelDial != nil && !l.isDialer && p.preferred(false) {
 			p.cancelDial() // cancel only if the peer prefers this link too, or both sides could cancel
 		}
 	}
@@ -126,8 +126,8 @@ func (p *peer) drop(l *link, err error) {
 	stats := l.conn.ConnectionStats()
 	p.mu.Lock()
 	p.links = slices.DeleteFunc(p.links, func(other *link) bool { return other == l })
-	p.sent += int64(stats.BytesSent)
-	p.received += int64(stats.BytesReceived)
+	p.sentBytes += int64(stats.BytesSent)
+	p.receivedBytes += int64(stats.BytesReceived)
 	changed := p.selectLinks(time.Now())
 	if l.kind == kindPeer && !p.alive {
 		p.err = err
@@ -169,10 +169,10 @@ func (p *peer) selectLinks(now time.Time) (changed bool) {
 // isBetterLink reports whether the newer link a is preferable to b. Both sides reach the same
 // result.
 func (p *peer) isBetterLink(a, b *link) bool {
-	if a.hello.instance != b.hello.instance || a.dialed == b.dialed {
+	if a.hello.instance != b.hello.instance || a.isDialer == b.isDialer {
 		return true
 	}
-	return p.preferred(a.dialed)
+	return p.preferred(a.isDialer)
 }
 
 // notifyLiveness logs and announces a change of p.alive. The caller must hold no lock.

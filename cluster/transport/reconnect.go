@@ -87,7 +87,7 @@ func (p *peer) pause(ctx context.Context, k linkKind, d time.Duration, interrupt
 // dialTargets returns the addresses to dial for a connection of kind k, or nil if this side should
 // not dial.
 func (p *peer) dialTargets(k linkKind) []string {
-	raft := p.t.raftOpen() // takes t.mu, which must not be taken while holding p.mu
+	raftAllowed := p.t.raftOpen() // takes t.mu, which must not be taken while holding p.mu
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if k == kindPeer {
@@ -98,7 +98,7 @@ func (p *peer) dialTargets(k linkKind) []string {
 	}
 	// The Raft connection follows the peer connection, so a node behind NAT dials both.
 	l := p.active[kindPeer]
-	if l == nil || !l.dialed || p.active[kindRaft] != nil || !raft {
+	if l == nil || !l.isDialer || p.active[kindRaft] != nil || !raftAllowed {
 		return nil
 	}
 	return []string{l.conn.RemoteAddr().String()}

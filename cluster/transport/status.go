@@ -37,7 +37,7 @@ func (p *peer) status() PeerStatus {
 	defer p.mu.Unlock()
 	s := PeerStatus{
 		ID: p.id, Alive: p.alive, Since: p.since, LastHeard: p.lastHeartbeat, Err: p.err,
-		SentBytes: p.sent, ReceivedBytes: p.received, Raft: p.active[kindRaft] != nil,
+		SentBytes: p.sentBytes, ReceivedBytes: p.receivedBytes, Raft: p.active[kindRaft] != nil,
 	}
 	for _, l := range p.links {
 		stats := l.conn.ConnectionStats()

@@ -110,7 +110,7 @@ func TestDuplicates(t *testing.T) {
 		if dialer == 1 && after != before || dialer == 0 && after == before {
 			t.Errorf("after %s dialed, the active connection changed: %v", n.id, after != before)
 		}
-		if dialer == 0 && nodes[1].usableLink("a", kindPeer).dialed {
+		if dialer == 0 && nodes[1].usableLink("a", kindPeer).isDialer {
 			t.Error("the sides do not prefer the same connection")
 		}
 	}

@@ -17,21 +17,21 @@ func backUp(ctx context.Context, c *invocation) error {
 	if len(c.args) != 1 {
 		return fmt.Errorf("%w: expected a file name, or - for standard output", errUsage)
 	}
-	recordings := c.opts["recordings"] == "true"
+	withRecordings := c.opts["recordings"] == "true"
 	if c.args[0] == "-" {
-		return c.node.Backup(ctx, c.out, recordings)
+		return c.node.Backup(ctx, c.out, withRecordings)
 	}
-	part := c.args[0] + ".part"
-	f, err := os.OpenFile(part, os.O_CREATE|os.O_TRUNC|os.O_RDWR, 0o600)
+	partialPath := c.args[0] + ".part"
+	f, err := os.OpenFile(partialPath, os.O_CREATE|os.O_TRUNC|os.O_RDWR, 0o600)
 	if err != nil {
 		return fmt.Errorf("write the backup: %w", err)
 	}
-	summary, err := writeVerified(ctx, f, func() error { return c.node.Backup(ctx, f, recordings) })
+	summary, err := writeVerified(ctx, f, func() error { return c.node.Backup(ctx, f, withRecordings) })
 	if err = errors.Join(err, f.Close()); err == nil {
-		err = os.Rename(part, c.args[0])
+		err = os.Rename(partialPath, c.args[0])
 	}
 	if err != nil {
-		return errors.Join(fmt.Errorf("write the backup: %w", err), os.Remove(part))
+		return errors.Join(fmt.Errorf("write the backup: %w", err), os.Remove(partialPath))
 	}
 	missing := ""
 	if summary.Missing > 0 {
@@ -71,11 +71,11 @@ func restore(ctx context.Context, c *invocation) error {
 		defer func() { _ = f.Close() }()
 		in = f
 	}
-	done, err := app.Restore(ctx, c.cfg, version, in)
+	restored, err := app.Restore(ctx, c.cfg, version, in)
 	if err != nil {
 		return err
 	}
 	_, err = fmt.Fprintf(c.out, "Restored the state at index %d (backed up %s) to %s as a new single-node cluster.\nStart the node, then join any other nodes to it.\n",
-		done.Index, done.Made.Local().Format("2006-01-02 15:04"), c.cfg.Data)
+		restored.Index, restored.Made.Local().Format("2006-01-02 15:04"), c.cfg.Data)
 	return err
 }

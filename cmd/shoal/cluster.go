@@ -16,7 +16,7 @@ import (
 
 // runOnNamedNode runs an action on the node that the command's argument names. On success, it
 // prints the node's name and the given message.
-func (c *invocation) runOnNamedNode(ctx context.Context, do func(context.Context, string) error, done string) error {
+func (c *invocation) runOnNamedNode(ctx context.Context, action func(context.Context, string) error, doneMessage string) error {
 	if len(c.args) != 1 {
 		return fmt.Errorf("%w: expected one node name or ID prefix; \"shoal cluster status\" lists them", errUsage)
 	}
@@ -28,10 +28,10 @@ func (c *invocation) runOnNamedNode(ctx context.Context, do func(context.Context
 	if err != nil {
 		return err
 	}
-	if err := do(ctx, m.ID); err != nil {
+	if err := action(ctx, m.ID); err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(c.out, "%s: %s\n", m.Name, done)
+	_, err = fmt.Fprintf(c.out, "%s: %s\n", m.Name, doneMessage)
 	return err
 }
 

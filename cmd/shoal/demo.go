@@ -134,12 +134,12 @@ func keepPublishing(ctx context.Context, p *encoder.Publisher, log *slog.Logger)
 
 // printURLs prints the URLs for watching and publishing.
 func printURLs(w io.Writer, n *app.Node, server, key, password string) {
-	at := n.Addr("http")
-	fmt.Fprintf(w, "\nDemo stream:   http://%s/w/%s\n", listen.Dialable(at), demoStream)
-	if from := displayAddress(at); from != listen.Dialable(at) {
-		fmt.Fprintf(w, "From a phone:  http://%s/w/%s\n", from, demoStream)
+	httpAddr := n.Addr("http")
+	fmt.Fprintf(w, "\nDemo stream:   http://%s/w/%s\n", listen.Dialable(httpAddr), demoStream)
+	if lanAddress := displayAddress(httpAddr); lanAddress != listen.Dialable(httpAddr) {
+		fmt.Fprintf(w, "From a phone:  http://%s/w/%s\n", lanAddress, demoStream)
 	}
 	fmt.Fprintf(w, "\nYour own encoder (OBS: Settings > Stream > Service \"Custom\"):\n  Server      %s\n  Stream key  %s\n  Watch at    http://%s/w/%s\n",
-		server, key, listen.Dialable(at), userStream)
-	fmt.Fprintf(w, "\nStudio:        http://%s/login\n  User        root\n  Password    %s\n\nPress Ctrl-C to stop the demo.\n", listen.Dialable(at), password)
+		server, key, listen.Dialable(httpAddr), userStream)
+	fmt.Fprintf(w, "\nStudio:        http://%s/login\n  User        root\n  Password    %s\n\nPress Ctrl-C to stop the demo.\n", listen.Dialable(httpAddr), password)
 }

@@ -41,12 +41,12 @@ func newNode(ctx context.Context, cfg *config.Config, o app.Options) (*app.Node,
 
 // displayAddress returns the address to show to users. A board has no browser, so loopback is the
 // last resort.
-func displayAddress(at net.Addr) string {
-	tcp := at.(*net.TCPAddr)
+func displayAddress(addr net.Addr) string {
+	tcp := addr.(*net.TCPAddr)
 	if all := listen.Reachable(tcp.IP, tcp.Port); len(all) > 0 {
 		return all[0]
 	}
-	return listen.Dialable(at)
+	return listen.Dialable(addr)
 }
 
 // serve runs a node until ctx ends.

@@ -132,16 +132,16 @@ func (b Builder) rating(kind, id, account, video, owner string) *Activity {
 // ViewCount builds a View that adds one view. id is the video's local ID, and viewer is a string
 // that makes the activity's ID unique. For a remote video, the recipient is the video's owner. For
 // a local video, the recipients are Public and the followers.
-func (b Builder) ViewCount(video, id, viewer string, to ...string) *Activity {
+func (b Builder) ViewCount(video, id, viewer string, recipients ...string) *Activity {
 	return &Activity{
-		Context: contextView, To: append([]string{}, to...), Cc: []string{}, ID: ViewID(b.At.Instance(), id, viewer), Type: TypeView,
+		Context: contextView, To: append([]string{}, recipients...), Cc: []string{}, ID: ViewID(b.At.Instance(), id, viewer), Type: TypeView,
 		Actor: b.At.Instance(), Object: URL(video),
 	}
 }
 
 // ViewViewer builds a View that reports one viewer until the given time.
-func (b Builder) ViewViewer(video, id, viewer string, until time.Time, to ...string) *Activity {
-	a := b.ViewCount(video, id, viewer, to...)
+func (b Builder) ViewViewer(video, id, viewer string, until time.Time, recipients ...string) *Activity {
+	a := b.ViewCount(video, id, viewer, recipients...)
 	t := At(until)
 	a.Expires = &t
 	return a
@@ -149,8 +149,8 @@ func (b Builder) ViewViewer(video, id, viewer string, until time.Time, to ...str
 
 // ViewCounter builds a View that reports a local stream's viewer count, which may be 0. The count
 // replaces the previous one and expires at the given time.
-func (b Builder) ViewCounter(video, id, viewer string, count int64, until time.Time, to ...string) *Activity {
-	a := b.ViewViewer(video, id, viewer, until, to...)
+func (b Builder) ViewCounter(video, id, viewer string, count int64, until time.Time, recipients ...string) *Activity {
+	a := b.ViewViewer(video, id, viewer, until, recipients...)
 	a.Result = &Counter{Type: typeCounter, InteractionType: interactionWatch, Count: count}
 	return a
 }
@@ -158,10 +158,10 @@ func (b Builder) ViewCounter(video, id, viewer string, count int64, until time.T
 // Report builds a local account's Flag, which reports an object to its instance's moderators. The
 // owner is the reported account, and the categories are PeerTube's predefined reasons, such as
 // spamOrMisleading. startSeconds and endSeconds optionally mark the reported part of a video.
-func (b Builder) Report(id, account, object, owner, content string, categories []string, from, until *int64) *Activity {
+func (b Builder) Report(id, account, object, owner, content string, categories []string, startSeconds, endSeconds *int64) *Activity {
 	a := &Activity{
 		Context: contextFlag, To: []string{owner}, Cc: []string{}, ID: b.At.ReportID(id), Actor: account, Type: TypeFlag,
-		Content: content, MediaType: Markdown, Object: URL(object), StartAt: from, EndAt: until,
+		Content: content, MediaType: Markdown, Object: URL(object), StartAt: startSeconds, EndAt: endSeconds,
 	}
 	for _, c := range categories {
 		a.Tag = append(a.Tag, Tag{Type: TypeHashtag, Name: c})

@@ -32,9 +32,9 @@ func (b Builder) actor(kind, id string, f ActorFacts) *Actor {
 }
 
 // withImageType returns a copy of the images with Type set.
-func withImageType(in []Image) []Image {
-	out := make([]Image, 0, len(in))
-	for _, p := range in {
+func withImageType(images []Image) []Image {
+	out := make([]Image, 0, len(images))
+	for _, p := range images {
 		p.Type = TypeImage
 		out = append(out, p)
 	}
@@ -54,7 +54,7 @@ func (b Builder) Collection(id string, total int64, hasPages bool) *Collection {
 // Page builds a page of a collection. The page number starts at 1, and hasNext reports whether
 // another page follows. Embedded activities lose their @context, so they must use only terms that
 // the page's context defines.
-func (b Builder) Page(collection string, number int, total int64, items []Item, more bool) *Collection {
+func (b Builder) Page(collection string, number int, total int64, items []Item, hasNext bool) *Collection {
 	c := &Collection{
 		Context: contextPlain, ID: pageURL(collection, number), Type: TypePage, PartOf: collection, TotalItems: &total,
 		Items: append([]Item{}, items...),
@@ -66,7 +66,7 @@ func (b Builder) Page(collection string, number int, total int64, items []Item, 
 			c.Items[i].Object = &inner
 		}
 	}
-	if more {
+	if hasNext {
 		c.Next = pageURL(collection, number+1)
 	}
 	if number > 1 {

@@ -17,7 +17,7 @@ var usernamePattern = regexp.MustCompile(`^[A-Za-z0-9\-_.:]+$`)
 // Actor validates an actor. requestedURL is the URL from which it was fetched, or "" for a local
 // actor. Actor also normalizes the document. The summary is dropped if too short and truncated if
 // too long, and the name defaults to the username.
-func (r Rules) Actor(a *Actor, requested string) error {
+func (r Rules) Actor(a *Actor, requestedURL string) error {
 	var v validation
 	switch a.Type {
 	case TypePerson, TypeApplication, TypeGroup, TypeService, TypeOrganization:
@@ -25,7 +25,7 @@ func (r Rules) Actor(a *Actor, requested string) error {
 		v.require(false, "type")
 	}
 	v.require(r.validURL(a.ID), "id")
-	v.require(requested == "" || SameHost(a.ID, requested), "id (host differs from the requested URL)")
+	v.require(requestedURL == "" || SameHost(a.ID, requestedURL), "id (host differs from the requested URL)")
 	v.require(r.validURL(a.Inbox) && SameHost(a.ID, a.Inbox), "inbox")
 	v.require(usernamePattern.MatchString(a.PreferredUsername) && len(a.PreferredUsername) <= 120, "preferredUsername")
 	v.require(r.validOptionalURL(a.URL), "url")
@@ -72,9 +72,9 @@ func (r Rules) hasOwner(a *Actor) bool {
 }
 
 // validImages returns the images that have a valid URL and a supported or unspecified media type.
-func (r Rules) validImages(in []Image) []Image {
+func (r Rules) validImages(images []Image) []Image {
 	var out []Image
-	for _, p := range in {
+	for _, p := range images {
 		switch p.MediaType {
 		case "image/png", "image/gif", "image/webp", "image/jpeg", "image/jpg", "":
 			if r.validURL(p.URL) {

@@ -59,11 +59,11 @@ func (r Rules) WatchAction(o *WatchAction) error {
 
 // Playlist validates and normalizes a playlist. If sourceURL is not empty, the playlist must be on
 // the same host as that URL.
-func (r Rules) Playlist(o *Playlist, host string) error {
+func (r Rules) Playlist(o *Playlist, sourceURL string) error {
 	var v validation
 	v.require(o.Type == TypePlaylist, "type")
 	v.require(r.validURL(o.ID), "id")
-	v.require(host == "" || SameHost(o.ID, host), "id (host differs from the requested URL)")
+	v.require(sourceURL == "" || SameHost(o.ID, sourceURL), "id (host differs from the requested URL)")
 	v.require(lengthWithin(o.Name, 1, 120), "name")
 	v.require(isUUID(o.UUID), "uuid")
 	v.require(o.TotalItems >= 0, "totalItems")

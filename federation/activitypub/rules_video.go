@@ -16,11 +16,11 @@ const (
 // Video validates a video. If sourceURL is not empty, the video must be on the same host as that
 // URL. Callers pass the URL that was fetched, or the ID of the sending actor. Video also normalizes
 // o by dropping unusable links and tags, filling in defaults and truncating text.
-func (r Rules) Video(o *Video, host string) error {
+func (r Rules) Video(o *Video, sourceURL string) error {
 	var v validation
 	v.require(o.Type == TypeVideo, "type")
 	v.require(r.validURL(o.ID), "id")
-	v.require(host == "" || SameHost(o.ID, host), "id (host differs from the requested URL)")
+	v.require(sourceURL == "" || SameHost(o.ID, sourceURL), "id (host differs from the requested URL)")
 	v.require(lengthWithin(o.Name, 3, 120), "name")
 	v.require(isUUID(o.UUID), "uuid")
 	v.require(isDuration(o.Duration), "duration")

@@ -136,8 +136,8 @@ func (v *Video) IsPublic() bool { return containsPublic(v.To) }
 
 // containsPublic reports whether a list of recipients contains Public in any of the forms of
 // ActivityPub section 5.6.
-func containsPublic(to []string) bool {
-	for _, id := range to {
+func containsPublic(recipients []string) bool {
+	for _, id := range recipients {
 		if id == Public || id == "as:Public" || id == "Public" {
 			return true
 		}

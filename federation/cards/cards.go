@@ -68,7 +68,7 @@ func (c *Cards) Video(r *http.Request, ref string) string {
 	if !ok {
 		return ""
 	}
-	page, embed, preview := h.origin+links.Page(&v), h.origin+links.Embed(&v), h.origin+links.Picture(&v, true) // large thumbnail
+	page, embed, thumbnail := h.origin+links.Page(&v), h.origin+links.Embed(&v), h.origin+links.Picture(&v, true) // large thumbnail
 	if v.Privacy == catalog.Unlisted {
 		h.meta("name", "robots", "noindex")
 	}
@@ -78,9 +78,9 @@ func (c *Cards) Video(r *http.Request, ref string) string {
 		h.link("canonical", "", "", page)
 	}
 	h.feed("/feeds/videos.xml?videoChannelName="+url.QueryEscape(v.Channel.Name), v.Channel.DisplayName)
-	h.image(preview, 850, 480)
+	h.image(thumbnail, 850, 480)
 	h.player(v.Name, page, embed)
-	h.jsonLD(newVideoObject(&v, h, page, embed, preview))
+	h.jsonLD(newVideoObject(&v, h, page, embed, thumbnail))
 	return h.String()
 }
 
@@ -121,16 +121,16 @@ func (c *Cards) Account(r *http.Request, name string) string {
 
 // addAvatar adds an avatar as the preview image. Errors are ignored, since the image is optional.
 func (c *Cards) addAvatar(ctx context.Context, h *head, slot avatars.Slot) {
-	all, err := c.avatars.All(ctx)
-	if path := links.FaceOf(all, slot); err == nil && path != "" { // the avatar's URL path
-		fit := slot.Kind.Sizes()[0] // the largest size
-		h.image(h.origin+path, fit.Width, fit.Height)
+	images, err := c.avatars.All(ctx)
+	if path := links.FaceOf(images, slot); err == nil && path != "" { // the avatar's URL path
+		size := slot.Kind.Sizes()[0] // the largest size
+		h.image(h.origin+path, size.Width, size.Height)
 	}
 }
 
 // newHead writes the elements common to all pages. If the description is empty, the names of the
 // owner and the instance are used instead.
-func (c *Cards) newHead(r *http.Request, name, text, owner string) (*head, bool) {
+func (c *Cards) newHead(r *http.Request, name, description, owner string) (*head, bool) {
 	origin, err := c.origin(r)
 	if err != nil {
 		return nil, false
@@ -139,7 +139,7 @@ func (c *Cards) newHead(r *http.Request, name, text, owner string) (*head, bool)
 	if err != nil {
 		return nil, false
 	}
-	h := &head{origin: origin, description: summarize(text)}
+	h := &head{origin: origin, description: summarize(description)}
 	if h.description == "" {
 		h.description = owner + " · " + s.Name
 	}
@@ -152,17 +152,17 @@ func (c *Cards) newHead(r *http.Request, name, text, owner string) (*head, bool)
 	return h, true
 }
 
-// maxDescription is the maximum length of a preview's description, in characters.
-const maxDescription = 250
+// maxDescriptionLength is the maximum length of a preview's description, in characters.
+const maxDescriptionLength = 250
 
 // summarize collapses a description to one line and truncates it at a word boundary.
 func summarize(text string) string {
-	line, n := "", 0
+	line, length := "", 0
 	for word := range strings.FieldsSeq(text) {
-		n += len([]rune(word)) + 1
-		if n > maxDescription {
+		length += len([]rune(word)) + 1
+		if length > maxDescriptionLength {
 			if line == "" {
-				return string([]rune(word)[:maxDescription-1]) + "…"
+				return string([]rune(word)[:maxDescriptionLength-1]) + "…"
 			}
 			return line + " …"
 		}

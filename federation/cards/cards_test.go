@@ -248,7 +248,7 @@ func TestShort(t *testing.T) {
 	t.Parallel()
 	long := strings.Repeat("é", 300)
 	for text, want := range map[string]string{
-		"": "", " \n ": "", "a\n\n b": "a b", long: strings.Repeat("é", maxDescription-1) + "…", "a " + long: "a …",
+		"": "", " \n ": "", "a\n\n b": "a b", long: strings.Repeat("é", maxDescriptionLength-1) + "…", "a " + long: "a …",
 	} {
 		if got := summarize(text); got != want {
 			t.Errorf("%q gives %q", text, got)

@@ -16,9 +16,9 @@ const (
 
 // failureState is the failure and backoff state of an inbox or a whole host.
 type failureState struct {
-	failures    int // consecutive failures; 0 if healthy
-	since, next time.Time
-	error       string
+	failures             int // consecutive failures; 0 if healthy
+	failingSince, nextAt time.Time
+	error                string
 
 	// An extra attempt is made before the next scheduled attempt, either on request or to announce
 	// a running stream. It does not count as a failure or lengthen the backoff.
@@ -33,16 +33,16 @@ type failureState struct {
 // recordFailure records a failure and schedules the next attempt with exponential backoff. The next
 // attempt is at least minDelay from now. The jitter argument is a random number from 0 to 1.
 // recordFailure reports whether the host or inbox has just become lost.
-func (t *failureState) recordFailure(now time.Time, reason string, minimum time.Duration, random float64) (lost bool) {
-	t.retryRequested, t.lastAttempt, t.retryAfter = false, now, now.Add(minimum)
+func (t *failureState) recordFailure(now time.Time, reason string, minDelay time.Duration, jitter float64) (lost bool) {
+	t.retryRequested, t.lastAttempt, t.retryAfter = false, now, now.Add(minDelay)
 	if t.isExtraAttempt(now) {
-		t.next, t.error, t.dirty = now.Add(max(t.next.Sub(now), minimum)), reason, true
+		t.nextAt, t.error, t.dirty = now.Add(max(t.nextAt.Sub(now), minDelay)), reason, true
 		return false
 	}
 	if t.failures == 0 {
-		t.since = now
-	} else if lateness := now.Sub(t.next); lateness > maxLateness && !t.lost {
-		t.since = t.since.Add(lateness) // nothing was tried meanwhile: the node was off, or the clock jumped
+		t.failingSince = now
+	} else if lateness := now.Sub(t.nextAt); lateness > maxLateness && !t.lost {
+		t.failingSince = t.failingSince.Add(lateness) // nothing was tried meanwhile: the node was off, or the clock jumped
 	}
 	backoff := maxBackoff
 	if t.failures < 13 { // a larger shift exceeds maxBackoff and eventually overflows
@@ -50,17 +50,17 @@ func (t *failureState) recordFailure(now time.Time, reason string, minimum time.
 	}
 	t.failures++
 	wasLost := t.lost
-	if t.lost = now.Sub(t.since) >= lostAfter; t.lost {
+	if t.lost = now.Sub(t.failingSince) >= lostAfter; t.lost {
 		backoff = lostRetryInterval
 	}
-	backoff = min(backoff+time.Duration(random*float64(backoff)/4), maxBackoff)
-	t.next, t.error, t.dirty = now.Add(max(backoff, minimum)), reason, true
+	backoff = min(backoff+time.Duration(jitter*float64(backoff)/4), maxBackoff)
+	t.nextAt, t.error, t.dirty = now.Add(max(backoff, minDelay)), reason, true
 	return t.lost && !wasLost
 }
 
 // isExtraAttempt reports whether an attempt at the given time is an extra one.
 func (t *failureState) isExtraAttempt(now time.Time) bool {
-	return t.failures > 0 && tooEarly(now, t.next)
+	return t.failures > 0 && tooEarly(now, t.nextAt)
 }
 
 // nextAttempt returns the time of the next attempt, extra or not. The urgent argument is true if a
@@ -73,15 +73,15 @@ func (t *failureState) nextAttempt(urgent bool) time.Time {
 	if earliest.Before(t.retryAfter) {
 		earliest = t.retryAfter
 	}
-	if urgent && !t.lost && earliest.Before(t.next) {
+	if urgent && !t.lost && earliest.Before(t.nextAt) {
 		return earliest
 	}
-	return t.next
+	return t.nextAt
 }
 
 // tooEarly reports whether an attempt scheduled for dueAt must still wait. If dueAt is more than
 // maxBackoff in the future, the clock was set back, and the attempt does not wait.
-func tooEarly(now, next time.Time) bool { return now.Before(next) && next.Sub(now) <= maxBackoff }
+func tooEarly(now, dueAt time.Time) bool { return now.Before(dueAt) && dueAt.Sub(now) <= maxBackoff }
 
 // clear resets t after a success.
 func (t *failureState) clear() {

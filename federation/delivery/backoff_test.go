@@ -35,7 +35,7 @@ func TestTrouble(t *testing.T) {
 			}
 			b.releaseHost(h, now)
 			attempts++
-			wait := h.failure.next.Sub(now)
+			wait := h.failure.nextAt.Sub(now)
 			if now.Sub(begun) >= lostAfter {
 				pause = lostRetryInterval
 			}
@@ -43,7 +43,7 @@ func TestTrouble(t *testing.T) {
 				t.Errorf("after %v it waits for %v; want %v to %v", now.Sub(begun), wait, least, most)
 			}
 			pause = min(2*pause, maxBackoff)
-			now = h.failure.next
+			now = h.failure.nextAt
 		}
 		if told != 1 || attempts < 20 || attempts > 35 {
 			t.Errorf("told %d times, %d attempts", told, attempts)
@@ -58,7 +58,7 @@ func TestTroubleAcrossClockSteps(t *testing.T) {
 	now := time.Date(2030, 5, 1, 12, 0, 0, 0, time.UTC)
 	var tr failureState
 	tr.recordFailure(now, "timeout", 0, 0)
-	if !tooEarly(now, tr.next) || tooEarly(now.AddDate(0, 0, -40), tr.next) {
+	if !tooEarly(now, tr.nextAt) || tooEarly(now.AddDate(0, 0, -40), tr.nextAt) {
 		t.Error("the pause must hold, unless the clock was set back")
 	}
 	now = now.AddDate(0, 0, 40)

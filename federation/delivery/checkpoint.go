@@ -56,7 +56,7 @@ func (cp *checkpoint) addFailure(subject string, t *failureState, urgent bool, n
 		cp.Well = append(cp.Well, subject)
 	default:
 		cp.Failing = append(cp.Failing, failureRecord{
-			subject, t.failures, now.Sub(t.since).Milliseconds(), max(t.nextAttempt(urgent).Sub(now), 0).Milliseconds(), t.error,
+			subject, t.failures, now.Sub(t.failingSince).Milliseconds(), max(t.nextAttempt(urgent).Sub(now), 0).Milliseconds(), t.error,
 		})
 	}
 	t.dirty = false

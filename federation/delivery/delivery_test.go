@@ -594,7 +594,7 @@ func TestGoneAfterOtherFailure(t *testing.T) {
 		if want := n == 2; over != want {
 			t.Errorf("response %d (status %d): remove followers = %v, want %v", n+1, status, over, want)
 		}
-		now = b.inboxes[url].failure.next
+		now = b.inboxes[url].failure.nextAt
 	}
 }
 

@@ -152,13 +152,13 @@ func (l *leader) refresh(ctx context.Context) error {
 	// Read the audience last. If a direct activity read above is the Accept for a new follower, the
 	// audience then includes that follower. The follower's cursor starts no later than the position
 	// read here.
-	last, err := l.o.Catalog.LastNews(ctx)
+	logEnd, err := l.o.Catalog.LastNews(ctx)
 	if err != nil {
 		return fmt.Errorf("read latest outbox position: %w", err)
 	}
 	start := time.Now()
 	if l.loaded && len(direct) == 0 && start.Sub(l.listedAt) < listingDutyDivisor*l.listingDuration {
-		l.scheduler.setLogPosition(last)
+		l.scheduler.setLogPosition(logEnd)
 		return nil // l.index is unchanged, so a later poll lists the audience
 	}
 	audience, err := l.o.Follows.Audience(ctx)
@@ -166,7 +166,7 @@ func (l *leader) refresh(ctx context.Context) error {
 		return fmt.Errorf("read followers: %w", err)
 	}
 	l.listedAt, l.listingDuration = start, time.Since(start)
-	l.scheduler.refresh(audience, direct, last, now)
+	l.scheduler.refresh(audience, direct, logEnd, now)
 	if len(direct) > 0 {
 		l.lastDirectID = direct[len(direct)-1].id
 	}

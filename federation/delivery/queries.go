@@ -19,11 +19,11 @@ type directActivity struct {
 }
 
 // scanEach runs a query, scans each row into the same destinations and calls onRow after each scan.
-func scanEach(ctx context.Context, q state.Querier, row func(), dst []any, query string, args ...any) error {
+func scanEach(ctx context.Context, q state.Querier, onRow func(), dst []any, query string, args ...any) error {
 	return state.Each(ctx, q, "delivery queue", func(r state.Row) error {
 		err := r.Scan(dst...)
 		if err == nil {
-			row()
+			onRow()
 		}
 		return err
 	}, query, args...)
@@ -43,7 +43,7 @@ func readFailures(ctx context.Context, q state.Querier, due int64) (map[string]f
 	var since, next int64
 	var t failureState
 	err := scanEach(ctx, q, func() {
-		t.since, t.next = time.UnixMilli(since), time.UnixMilli(next)
+		t.failingSince, t.nextAt = time.UnixMilli(since), time.UnixMilli(next)
 		all[subject] = t
 	}, []any{&subject, &t.failures, &since, &next, &t.error}, `SELECT subject, failures, since, next, error FROM delivery_trouble WHERE next <= ? ORDER BY subject`, due)
 	return all, err
@@ -118,7 +118,7 @@ func (d *Delivery) Health(ctx context.Context) ([]Inbox, error) {
 			t, failing = failures[in.URL]
 		}
 		if failing {
-			in.Failures, in.Since, in.Next, in.Error, in.Lost = t.failures, t.since, t.next, failureText.Replace(t.error), now.Sub(t.since) >= lostAfter
+			in.Failures, in.Since, in.Next, in.Error, in.Lost = t.failures, t.failingSince, t.nextAt, failureText.Replace(t.error), now.Sub(t.failingSince) >= lostAfter
 		}
 		all = append(all, *in)
 	}

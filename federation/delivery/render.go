@@ -41,8 +41,8 @@ type renderer struct {
 
 // renderKey is the cache key of rendered messages.
 type renderKey struct {
-	seq     int64
-	unknown bool // for an inbox that does not know the subject
+	seq          int64
+	isNewToInbox bool // for an inbox that does not know the subject
 }
 
 // rendering is a cache entry. It is added before rendering starts, and ready is closed afterwards.
@@ -79,8 +79,8 @@ func newRenderer(o Options) *renderer {
 // render returns the messages for a change log entry. If isNewToInbox is true, it returns the
 // messages for an inbox that does not know the subject yet. A failure is cached too, and is retried
 // when the cache entry expires.
-func (r *renderer) render(ctx context.Context, n catalog.News, unknown bool) ([]publish.Message, error) {
-	key := renderKey{n.Seq, unknown}
+func (r *renderer) render(ctx context.Context, n catalog.News, isNewToInbox bool) ([]publish.Message, error) {
+	key := renderKey{n.Seq, isNewToInbox}
 	r.mu.Lock()
 	entry := r.cache[key]
 	if entry != nil && time.Since(entry.startedAt) < entry.lifetime {
@@ -95,7 +95,7 @@ func (r *renderer) render(ctx context.Context, n catalog.News, unknown bool) ([]
 	r.mu.Unlock()
 
 	cursor := n.Since
-	if unknown {
+	if isNewToInbox {
 		cursor--
 	}
 	entry.messages, entry.err = r.builder.Tell(ctx, n, cursor)

@@ -91,7 +91,7 @@ func (l *leader) readRetries(ctx context.Context, q state.Querier, now time.Time
 	for subject, stored := range due {
 		// A stored record that has a different failure count, or was due before the last attempt,
 		// is an outdated checkpoint and not a request.
-		if t := l.scheduler.failureOf(subject); t != nil && t.failures == stored.failures && stored.next.After(t.lastAttempt) {
+		if t := l.scheduler.failureOf(subject); t != nil && t.failures == stored.failures && stored.nextAt.After(t.lastAttempt) {
 			t.retryRequested = true
 		}
 	}

@@ -106,7 +106,7 @@ func (s *scheduler) load(cursors []cursor, direct []directActivity, failures map
 		in.subscribed, in.committed, in.seen, in.caughtUpAt = true, true, c.Seen, c.Even
 	}
 	for subject, t := range failures {
-		t.lost = min(now.Sub(t.since), t.next.Sub(t.since)) >= lostAfter
+		t.lost = min(now.Sub(t.failingSince), t.nextAt.Sub(t.failingSince)) >= lostAfter
 		switch h, in := s.hosts[subject], s.inboxes[subject]; {
 		case h != nil:
 			h.failure = t
@@ -144,10 +144,10 @@ func (s *scheduler) markDirty(now time.Time) {
 
 // refresh updates the audience and the log position, and queues new direct activities. The cursor
 // of a new inbox starts at logEnd, the latest position in the change log.
-func (s *scheduler) refresh(audience []follows.Receiver, direct []directActivity, last int64, now time.Time) {
+func (s *scheduler) refresh(audience []follows.Receiver, direct []directActivity, logEnd int64, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.logPosition = last
+	s.logPosition = logEnd
 	for _, l := range direct {
 		in := s.ensureInbox(l.inbox)
 		in.direct = append(in.direct, l.id)
@@ -158,7 +158,7 @@ func (s *scheduler) refresh(audience []follows.Receiver, direct []directActivity
 		in := s.ensureInbox(r.Inbox)
 		in.follows = r.Locals
 		if !in.subscribed {
-			in.subscribed, in.seen, in.caughtUpAt, in.committed, in.dirty = true, last, last, false, true
+			in.subscribed, in.seen, in.caughtUpAt, in.committed, in.dirty = true, logEnd, logEnd, false, true
 			s.uncommittedInboxes++
 			s.markDirty(now)
 		}
@@ -177,10 +177,10 @@ func (s *scheduler) refresh(audience []follows.Receiver, direct []directActivity
 }
 
 // setLogPosition updates the log position without changing the audience.
-func (s *scheduler) setLogPosition(last int64) {
+func (s *scheduler) setLogPosition(logEnd int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.logPosition = last
+	s.logPosition = logEnd
 }
 
 // removeIfUnused removes an inbox that is not subscribed and has no direct activities. It also
@@ -242,8 +242,8 @@ func queueFor(h *host) int {
 }
 
 // pending reports whether the inbox has anything to receive. logEnd is the end of the change log.
-func (in *inbox) pending(last int64) bool {
-	return len(in.direct) > 0 || in.subscribed && in.seen < last
+func (in *inbox) pending(logEnd int64) bool {
+	return len(in.direct) > 0 || in.subscribed && in.seen < logEnd
 }
 
 // dueInbox returns the least recently served inbox of h that has work due, or nil. A host gets
@@ -352,7 +352,7 @@ func (s *scheduler) recordResult(h *host, i item, r result, now time.Time) (lost
 		}
 		if in.refusals[i.refusalIndex()] >= maxRefusals {
 			s.advance(in, i, r, now)
-			in.failure.next = now // the next message may be accepted
+			in.failure.nextAt = now // the next message may be accepted
 		}
 		if in.failure.lost {
 			s.dropDirect(in, now)
@@ -414,8 +414,8 @@ func (s *scheduler) recordResponse(now time.Time) {
 		return
 	}
 	for _, h := range s.hosts {
-		if t := &h.failure; t.failures > 0 && t.since.After(before) && now.Sub(t.since) >= minBackoff {
-			t.next = now
+		if t := &h.failure; t.failures > 0 && t.failingSince.After(before) && now.Sub(t.failingSince) >= minBackoff {
+			t.nextAt = now
 		}
 	}
 }

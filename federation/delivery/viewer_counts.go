@@ -22,8 +22,8 @@ const (
 	countPollInterval = 15 * time.Second
 	// countWorkers is the number of counts sent concurrently.
 	countWorkers = 8
-	// maxLives limits the number of streams whose counts are sent.
-	maxLives = 100
+	// maxStreams limits the number of streams whose counts are sent.
+	maxStreams = 100
 )
 
 // countedStream is a stream whose viewer count has been sent to followers.
@@ -54,7 +54,7 @@ func (l *leader) runViewerCounts(ctx context.Context) {
 func (l *leader) runningStreams(ctx context.Context) ([]catalog.Video, error) {
 	live := true
 	streams, _, err := l.o.Catalog.Videos(ctx, catalog.VideoFilter{
-		IsLive: &live, Privacies: []catalog.Privacy{catalog.Public}, Count: maxLives,
+		IsLive: &live, Privacies: []catalog.Privacy{catalog.Public}, Count: maxStreams,
 	})
 	return streams, err
 }

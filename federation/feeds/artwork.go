@@ -63,7 +63,7 @@ func (h *Handler) serveArtwork(w http.ResponseWriter, r *http.Request) error {
 	}
 	body, ok := h.artwork.Get(path)
 	if !ok {
-		rendered, err, _ := h.rendering.Do(path, func() (any, error) {
+		rendered, err, _ := h.artworkRenders.Do(path, func() (any, error) {
 			return h.renderArtwork(context.WithoutCancel(r.Context()), &channel, avatar)
 		})
 		if err != nil {

@@ -80,8 +80,8 @@ type Handler struct {
 	Options
 	cache feedCache
 
-	artwork   *lru.Cache[string, []byte] // by path
-	rendering singleflight.Group
+	artwork        *lru.Cache[string, []byte] // by path
+	artworkRenders singleflight.Group
 }
 
 // New returns a Handler.

@@ -20,12 +20,12 @@ func (f *Follows) Domain(ctx context.Context) (host string, unconfirmed bool, er
 }
 
 // CanChangeDomain reports whether Settle would accept any host, because no follow exists.
-func (f *Follows) CanChangeDomain(ctx context.Context) (can bool, err error) {
+func (f *Follows) CanChangeDomain(ctx context.Context) (canChange bool, err error) {
 	err = f.reader.Read(ctx, func(q state.Querier) (err error) {
-		can, err = state.Value[bool](ctx, q, "follows", `SELECT NOT EXISTS (SELECT 1 FROM follow)`)
+		canChange, err = state.Value[bool](ctx, q, "follows", `SELECT NOT EXISTS (SELECT 1 FROM follow)`)
 		return err
 	})
-	return can, err
+	return canChange, err
 }
 
 // Doubt marks the recorded host name as unconfirmed until the next Settle. It is used when the
@@ -50,11 +50,11 @@ func (markDomainUnconfirmed) Apply(tx *state.Tx) (any, error) {
 // know this one. Remote instances keep this instance's URLs forever, so the domain cannot change
 // while any follow exists. In that case Settle returns ErrDomain with an explanation.
 func (f *Follows) Settle(ctx context.Context, host string) error {
-	same := false
+	unchanged := false
 	if err := f.reader.Read(ctx, func(q state.Querier) (err error) {
-		same, err = state.Value[bool](ctx, q, "follows", `SELECT EXISTS (SELECT 1 FROM follow_domain WHERE host = ? AND doubtful = 0)`, host)
+		unchanged, err = state.Value[bool](ctx, q, "follows", `SELECT EXISTS (SELECT 1 FROM follow_domain WHERE host = ? AND doubtful = 0)`, host)
 		return err
-	}); err != nil || same {
+	}); err != nil || unchanged {
 		return err
 	}
 	_, err := state.Do[string](ctx, f.proposer, setDomain{host})

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	maxHeader        = 8 << 10 // bytes of a Signature header, which is 1.5 KB for an 8192-bit key
+	maxHeaderBytes   = 8 << 10 // bytes of a Signature header, which is 1.5 KB for an 8192-bit key
 	maxParams        = 16
 	maxNames         = 32
 	maxKeyID         = 2000 // PeerTube's limit on IDs
@@ -34,8 +34,8 @@ type Header struct {
 // wrap ErrMalformed.
 func ParseHeader(s string) (Header, error) {
 	var h Header
-	if len(s) > maxHeader {
-		return h, fmt.Errorf("%w: longer than %d bytes", ErrMalformed, maxHeader)
+	if len(s) > maxHeaderBytes {
+		return h, fmt.Errorf("%w: longer than %d bytes", ErrMalformed, maxHeaderBytes)
 	}
 	s = strings.TrimSpace(s)
 	if len(s) > 10 && strings.EqualFold(s[:9], "Signature") && (s[9] == ' ' || s[9] == '\t') {
@@ -148,12 +148,12 @@ func (h *Header) setParameters(p map[string]string) error {
 
 // parseUnixTime parses a Unix time. If allowFraction is set, a fractional part is accepted and
 // truncated. The "expires" parameter may have one (section 2.1.5).
-func parseUnixTime(s string, fraction bool) (time.Time, error) {
+func parseUnixTime(s string, allowFraction bool) (time.Time, error) {
 	if s == "" {
 		return time.Time{}, nil
 	}
 	whole := s
-	if before, after, found := strings.Cut(s, "."); found && fraction && after != "" && strings.Trim(after, "0123456789") == "" {
+	if before, after, found := strings.Cut(s, "."); found && allowFraction && after != "" && strings.Trim(after, "0123456789") == "" {
 		whole = before
 	}
 	n, err := strconv.ParseInt(whole, 10, 64)

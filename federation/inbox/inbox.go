@@ -21,9 +21,9 @@ import (
 	"shoal/internal/sys/obs"
 )
 
-// maxBody limits an activity's size in bytes. PeerTube's largest activity, the Update of a video
-// with ten resolutions, is 60 kB.
-const maxBody = 1 << 20
+// maxBodyBytes limits an activity's size in bytes. PeerTube's largest activity, the Update of a
+// video with ten resolutions, is 60 kB.
+const maxBodyBytes = 1 << 20
 
 // retryAfter is the Retry-After delay of 429 and 503 responses.
 const retryAfter = 30 * time.Second
@@ -155,7 +155,7 @@ func (in *Inbox) handle(r *http.Request) (outcome string, _ error) {
 		}
 		defer release()
 	}
-	body, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, maxBody))
+	body, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, maxBodyBytes))
 	if tooLarge := (*http.MaxBytesError)(nil); errors.As(err, &tooLarge) {
 		return refuse(http.StatusRequestEntityTooLarge, "activity exceeds the 1 MiB limit", err)
 	} else if err != nil {

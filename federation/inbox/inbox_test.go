@@ -294,7 +294,7 @@ func TestHostileBodies(t *testing.T) {
 		body string
 		code int
 	}{
-		"huge":          {strings.Repeat(" ", maxBody+1), http.StatusRequestEntityTooLarge},
+		"huge":          {strings.Repeat(" ", maxBodyBytes+1), http.StatusRequestEntityTooLarge},
 		"deep":          {`{"type":"Follow","object":` + strings.Repeat(`{"object":`, 50_000), http.StatusBadRequest},
 		"wide":          {`{"type":"Follow","to":[` + strings.Repeat(`1,`, 100_000) + `1]}`, http.StatusBadRequest},
 		"no JSON":       {`<html>`, http.StatusBadRequest},

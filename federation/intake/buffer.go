@@ -19,10 +19,10 @@ const (
 
 // writeBuffer holds the latest uncommitted version of each remote video.
 type writeBuffer struct {
-	mu      sync.Mutex
-	waiting map[string]*catalog.Video // by ActivityPub ID; nil means delete
-	writing map[string]*catalog.Video
-	written chan struct{} // closed when the current write ends; nil if there is none
+	mu        sync.Mutex
+	waiting   map[string]*catalog.Video // by ActivityPub ID; nil means delete
+	writing   map[string]*catalog.Video
+	writeDone chan struct{} // closed when the current write ends; nil if there is none
 
 	added   chan struct{} // signaled when an entry is added
 	drained chan struct{} // signaled when there may be room
@@ -94,7 +94,7 @@ func (b *writeBuffer) beginWrite() (videos []catalog.Video, deleted []string) {
 			videos = append(videos, *v)
 		}
 	}
-	b.writing, b.waiting, b.written = b.waiting, map[string]*catalog.Video{}, make(chan struct{})
+	b.writing, b.waiting, b.writeDone = b.waiting, map[string]*catalog.Video{}, make(chan struct{})
 	signal(b.drained)
 	return videos, deleted
 }
@@ -111,8 +111,8 @@ func (b *writeBuffer) endWrite(written bool) {
 		}
 	}
 	b.writing = nil
-	close(b.written)
-	b.written = nil
+	close(b.writeDone)
+	b.writeDone = nil
 }
 
 // discard discards the buffered entries selected by the matches function, and waits for any write
@@ -126,7 +126,7 @@ func (b *writeBuffer) discard(ctx context.Context, matches func(id string, v *ca
 			}
 		}
 	}
-	written := b.written
+	written := b.writeDone
 	b.mu.Unlock()
 	if written == nil {
 		return nil

@@ -55,8 +55,8 @@ var videoStates = map[int]catalog.VideoState{
 	activitypub.StatePublished: catalog.Published, activitypub.StateWaiting: catalog.WaitingForLive, activitypub.StateEnded: catalog.LiveEnded,
 }
 
-// maxSeconds caps a remote video's duration.
-const maxSeconds = 10 * 365 * 24 * 3600
+// maxDurationSeconds caps a remote video's duration.
+const maxDurationSeconds = 10 * 365 * 24 * 3600
 
 // languagePattern matches the language codes that the catalog accepts.
 var languagePattern = regexp.MustCompile(`^[a-zA-Z0-9-]{1,10}$`)
@@ -185,7 +185,7 @@ func parseDuration(s string) time.Duration {
 	if err != nil {
 		return 0
 	}
-	return time.Duration(min(n, maxSeconds)) * time.Second
+	return time.Duration(min(n, maxDurationSeconds)) * time.Second
 }
 
 var (

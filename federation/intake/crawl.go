@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// crawlers is the number of outboxes crawled concurrently.
-	crawlers = 2
+	// crawlerCount is the number of outboxes crawled concurrently.
+	crawlerCount = 2
 	// A crawl imports only the newest videos. PeerTube lists ten per page.
 	maxPages, maxVideos = 200, 1000
 	crawlTimeout        = 30 * time.Minute

@@ -100,7 +100,7 @@ func New(o Options) *Intake {
 func (i *Intake) Run(ctx context.Context) error {
 	var tasks sync.WaitGroup
 	tasks.Go(func() { i.runWriter(ctx) })
-	for range crawlers {
+	for range crawlerCount {
 		tasks.Go(func() { i.runCrawler(ctx) })
 	}
 	tasks.Go(func() { i.runRefresher(ctx) })
@@ -154,8 +154,8 @@ func (i *Intake) importVideo(ctx context.Context, id string, keepUnfollowed bool
 // acceptVideo validates a video received from sourceURL and adds it to the write buffer. It buffers
 // a deletion instead if the video is not public or is blocked. It also buffers a deletion if the
 // video's owner is not followed, unless keepUnfollowed is set.
-func (i *Intake) acceptVideo(ctx context.Context, from string, o *activitypub.Video, keepUnfollowed bool) error {
-	if err := i.o.Rules.Video(o, from); err != nil {
+func (i *Intake) acceptVideo(ctx context.Context, sourceURL string, o *activitypub.Video, keepUnfollowed bool) error {
+	if err := i.o.Rules.Video(o, sourceURL); err != nil {
 		return fmt.Errorf("%w: %w", ErrRefused, err)
 	}
 	if !o.IsPublic() {

@@ -122,14 +122,14 @@ func (i *Interest) lead(ctx context.Context) {
 		// Get the index first, so that the queries see at least this state.
 		start, index := time.Now(), i.o.Leader.Index()
 		if (index != lastIndex || !i.o.Now().Before(next)) && !start.Before(notBefore) {
-			cost, err := l.reconcile(ctx)
+			planningTime, err := l.reconcile(ctx)
 			if err != nil && !failing && ctx.Err() == nil {
 				i.o.Log.Warn("failed to follow some subscribed channels; retrying", "error", err)
 			}
 			if failing = err != nil; !failing {
 				lastIndex = index
 			}
-			next, notBefore = i.o.Now().Add(minBackoff), time.Now().Add(planningDutyDivisor*cost)
+			next, notBefore = i.o.Now().Add(minBackoff), time.Now().Add(planningDutyDivisor*planningTime)
 		}
 		select {
 		case <-tick:
@@ -146,16 +146,16 @@ type plan struct {
 }
 
 // reconcile computes and executes a plan. It returns the time spent on planning.
-func (l *leader) reconcile(ctx context.Context) (cost time.Duration, err error) {
+func (l *leader) reconcile(ctx context.Context) (planningTime time.Duration, err error) {
 	start := time.Now()
 	p, err := l.plan(ctx)
-	cost = time.Since(start)
+	planningTime = time.Since(start)
 	if err != nil {
-		return cost, err
+		return planningTime, err
 	}
 	for _, id := range p.unfollow {
 		if err := l.o.Flows.Unfollow(ctx, id); err != nil {
-			return cost, err
+			return planningTime, err
 		}
 	}
 	var tasks sync.WaitGroup
@@ -168,7 +168,7 @@ func (l *leader) reconcile(ctx context.Context) (cost time.Duration, err error) 
 		})
 	}
 	tasks.Wait()
-	return cost, nil
+	return planningTime, nil
 }
 
 // plan compares users' subscriptions with the outgoing follows.

@@ -246,14 +246,14 @@ func checkComplexity(set *ld.RDFDataset) error {
 
 // formatNode formats the subject or object of a statement, relative to the blank node with the ID
 // selfID.
-func formatNode(node ld.Node, from string) string {
+func formatNode(node ld.Node, selfID string) string {
 	switch {
 	case !ld.IsBlankNode(node):
 		if l, ok := node.(ld.Literal); ok {
 			return fmt.Sprintf("%q %s %s", l.Value, l.Datatype, l.Language)
 		}
 		return "<" + node.GetValue() + ">"
-	case node.GetValue() == from:
+	case node.GetValue() == selfID:
 		return "_:a"
 	}
 	return "_:z"

@@ -170,8 +170,8 @@ func Face(f avatars.Image, width int) string {
 
 // FaceOf returns the path of the avatar or banner in the given slot, at its largest size. It
 // returns "" if the slot has no image. The images come from avatars.Store.All.
-func FaceOf(all map[avatars.Slot]avatars.Image, slot avatars.Slot) string {
-	img, ok := all[slot]
+func FaceOf(images map[avatars.Slot]avatars.Image, slot avatars.Slot) string {
+	img, ok := images[slot]
 	if !ok {
 		return ""
 	}

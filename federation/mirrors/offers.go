@@ -52,8 +52,8 @@ func (m *Mirrors) Helped(ctx context.Context) ([]string, error) {
 
 // Help enables or disables mirroring of a followed host's videos. It may return ErrStranger or
 // ErrHelps.
-func (m *Mirrors) Help(ctx context.Context, host string, on bool) error {
-	_, err := state.Do[bool](ctx, m.offerProposer, mirrorHost{strings.ToLower(host), on})
+func (m *Mirrors) Help(ctx context.Context, host string, enabled bool) error {
+	_, err := state.Do[bool](ctx, m.offerProposer, mirrorHost{strings.ToLower(host), enabled})
 	return err
 }
 

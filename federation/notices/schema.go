@@ -94,7 +94,7 @@ type triggerSpec struct {
 	name, condition string // the trigger's name and event
 	kind            Kind
 	ref, actor      string
-	at              string
+	timestamp       string
 	recipients      string // selects the account a to notify; "" for all moderators
 }
 
@@ -191,10 +191,10 @@ const (
 
 // sql returns the CREATE TRIGGER statement.
 func (e triggerSpec) sql() string {
-	user, at, from, order := `NULL`, e.at, ``, ``
+	user, at, from, order := `NULL`, e.timestamp, ``, ``
 	if e.recipients != `` {
 		user, order = `a.user_id`, `ORDER BY a.id`
-		at = `max(` + e.at + `, coalesce((SELECT at FROM notice WHERE user = a.user_id ORDER BY id DESC LIMIT 1), 0),
+		at = `max(` + e.timestamp + `, coalesce((SELECT at FROM notice WHERE user = a.user_id ORDER BY id DESC LIMIT 1), 0),
 			1 + coalesce((SELECT at FROM notice_reader WHERE user = a.user_id), 0))`
 		from = `
 		FROM ` + e.recipients + ` AND a.user_id IS NOT NULL`

@@ -127,9 +127,9 @@ func (c *call) localImageSizes(f avatars.Image) []shape.Image {
 
 // imageSizes returns the sizes of an avatar or banner. remoteURL is the image's URL if the owner is
 // remote, and "" otherwise.
-func (c *call) imageSizes(slot avatars.Slot, remote string, updated time.Time) []shape.Image {
-	if remote != "" {
-		path, fit := remoteImagePath(slot, remote), slot.Kind.Sizes()[0]
+func (c *call) imageSizes(slot avatars.Slot, remoteURL string, updated time.Time) []shape.Image {
+	if remoteURL != "" {
+		path, fit := remoteImagePath(slot, remoteURL), slot.Kind.Sizes()[0]
 		return []shape.Image{{Path: path, FileURL: c.absolute(path), Width: fit.Width, Height: fit.Height, CreatedAt: updated, UpdatedAt: updated}}
 	}
 	if img, ok := c.loadAvatars()[slot]; ok {
@@ -153,8 +153,8 @@ func (c *call) loadAvatars() map[avatars.Slot]avatars.Image {
 }
 
 // imagePath returns the path of a small size of an avatar or the largest size of a banner, or "".
-func (c *call) imagePath(slot avatars.Slot, remote string) string {
-	all := c.imageSizes(slot, remote, time.Time{})
+func (c *call) imagePath(slot avatars.Slot, remoteURL string) string {
+	all := c.imageSizes(slot, remoteURL, time.Time{})
 	switch {
 	case len(all) == 0:
 		return ""

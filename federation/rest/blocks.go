@@ -54,8 +54,8 @@ func (c *call) blockOwner(personal bool) int64 {
 // listBlocks returns a page of blocks. If personal is set, it lists the caller's mutes instead of
 // the instance-wide blocks. If listHosts is set, it lists blocked hosts instead of accounts. The
 // convert function receives each block and the account that set it.
-func listBlocks[S any](c *call, q *blocksQuery, personal, hosts bool, convert func(*moderation.Block, *shape.Account, shape.BlockExtra) (S, error)) (shape.Page[S], error) {
-	f := moderation.BlockFilter{Owner: c.blockOwner(personal), Hosts: hosts, Search: q.Search}
+func listBlocks[S any](c *call, q *blocksQuery, personal, listHosts bool, convert func(*moderation.Block, *shape.Account, shape.BlockExtra) (S, error)) (shape.Page[S], error) {
+	f := moderation.BlockFilter{Owner: c.blockOwner(personal), Hosts: listHosts, Search: q.Search}
 	f.Start, f.Count = q.bounds()
 	all, total, err := c.api.Moderator.Moderation.Blocks(c.Context(), f)
 	return pageReply(&q.page, false, total, all, func(b *moderation.Block) S {

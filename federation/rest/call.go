@@ -26,9 +26,9 @@ type call struct {
 
 	// tallies holds the comment and rating counts of the videos in the reply; see loadTallies.
 	tallies map[string]comments.Tally
-	// followers holds the follower counts of the channels in the reply, by name; see
+	// followerCounts holds the follower counts of the channels in the reply, by name; see
 	// loadFollowerCounts.
-	followers map[string]int
+	followerCounts map[string]int
 }
 
 // callOf returns the call that New attaches to each request.

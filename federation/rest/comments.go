@@ -224,7 +224,7 @@ func (a *API) postReply(c *call, _ *None, b *shape.NewComment) (shape.CreatedCom
 
 // postComment posts the caller's comment. parentID is the ID of the parent comment, or 0 for a
 // top-level comment.
-func (c *call) postComment(text string, parent int64) (reply shape.CreatedComment, err error) {
+func (c *call) postComment(text string, parentID int64) (reply shape.CreatedComment, err error) {
 	if c.Video.Comments == commentsOff {
 		return reply, api.CodeErrorf(http.StatusConflict, codeCommentsDisabled, "Comments are disabled for this video.")
 	}
@@ -235,7 +235,7 @@ func (c *call) postComment(text string, parent int64) (reply shape.CreatedCommen
 		return reply, err
 	}
 	r, err := c.api.Remarks.Put(c.Context(), comments.NewComment{
-		Video: c.Video.UUID, ReplyTo: parent, Author: c.author(), Text: text, Held: c.Video.Comments == commentsApproval && !c.CanManage(&c.Video),
+		Video: c.Video.UUID, ReplyTo: parentID, Author: c.author(), Text: text, Held: c.Video.Comments == commentsApproval && !c.CanManage(&c.Video),
 	})
 	if err != nil {
 		return reply, err

@@ -85,8 +85,8 @@ func (c *call) addressForGuests() netip.Addr {
 // usesLoopbackListener reports whether the request names a port that other devices cannot reach.
 func (c *call) usesLoopbackListener() bool {
 	port := portOf(api.Origin{Scheme: c.Origin.Scheme, Host: c.Request.Host})
-	closed := func(l netip.AddrPort) bool { return l.Addr().IsLoopback() && l.Port() == port }
-	return closed(c.api.listeners.HTTP) || closed(c.api.listeners.HTTPS)
+	isLoopbackOnly := func(l netip.AddrPort) bool { return l.Addr().IsLoopback() && l.Port() == port }
+	return isLoopbackOnly(c.api.listeners.HTTP) || isLoopbackOnly(c.api.listeners.HTTPS)
 }
 
 // secureOrigin returns the origin at which the caller can open the pages over HTTPS, or "".

@@ -108,9 +108,9 @@ func replayStatus(v *catalog.Video) shape.ReplayStatus {
 // disconnected, if newPrivacy is more public than the stream's current privacy. The owner considers
 // that broadcast over. Unless its end is committed first, its media and its replay would take on
 // the new privacy.
-func (c *call) endInterruptedIfMorePublic(next *catalog.Privacy) error {
+func (c *call) endInterruptedIfMorePublic(newPrivacy *catalog.Privacy) error {
 	v := &c.Video
-	if next == nil || v.Live == nil || !v.Live.Permanent || !next.MorePublicThan(v.Privacy) {
+	if newPrivacy == nil || v.Live == nil || !v.Live.Permanent || !newPrivacy.MorePublicThan(v.Privacy) {
 		return nil
 	}
 	return c.api.Lives.EndInterrupted(c.Context(), v.LiveID())

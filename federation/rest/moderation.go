@@ -54,8 +54,8 @@ func (a *API) moderationOperations() []api.Operation {
 // audit writes the audit log entry for a moderator's or admin's action. Changes to the user's own
 // content are not logged. A read request is logged only if its handler has set an audit target.
 func (c *call) audit() error {
-	reads := c.Request.Method == http.MethodGet || c.Request.Method == http.MethodHead
-	if reads && c.AuditTarget == "" || c.User == nil || c.api.Moderator.Moderation == nil {
+	isRead := c.Request.Method == http.MethodGet || c.Request.Method == http.MethodHead
+	if isRead && c.AuditTarget == "" || c.User == nil || c.api.Moderator.Moderation == nil {
 		return nil
 	}
 	switch c.Op.Access {

@@ -91,7 +91,7 @@ func (a *API) getLives(c *call, _ *None, _ *None) (shape.Lives, error) {
 }
 
 // addLive appends a stream to the list if the stream exists and may be listed for the caller.
-func (a *API) addLive(c *call, all *shape.Lives, id string, status *broadcast.Status, known bool) error {
+func (a *API) addLive(c *call, list *shape.Lives, id string, status *broadcast.Status, known bool) error {
 	v, err := a.catalog.Video(c.Context(), id)
 	if err != nil {
 		return catalog.IgnoreNotFound(err) // deleted in the meantime
@@ -102,7 +102,7 @@ func (a *API) addLive(c *call, all *shape.Lives, id string, status *broadcast.St
 	}
 	l, err := c.renderLiveWithStatus(&v, status, known)
 	if err == nil {
-		all.Lives = append(all.Lives, l)
+		list.Lives = append(list.Lives, l)
 	}
 	return err
 }

@@ -44,7 +44,7 @@ func (c *call) channelOf(ch *catalog.Channel) shape.Channel {
 		IsLocal:      ch.URL == "",
 		OwnerAccount: owner,
 
-		FollowersCount: c.followers[ch.Name],
+		FollowersCount: c.followerCounts[ch.Name],
 	}
 }
 

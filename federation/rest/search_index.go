@@ -57,14 +57,14 @@ type playlistSearchQuery struct {
 // index answers. Otherwise it returns the results of searchLocal. A URL or a handle is always
 // resolved locally.
 func searchIndexOrLocal[T any](c *call, target searchTarget, kind sepia.Kind, q sepia.Query,
-	convert func(imageSigner, sepia.Item) T, local func() (shape.Page[T], error),
+	convert func(imageSigner, sepia.Item) T, searchLocal func() (shape.Page[T], error),
 ) (shape.Page[T], error) {
 	if target.SearchTarget != targetIndex || isHTTPURL(q.Search) || kind == sepia.Channels && isHandle(q.Search) {
-		return local()
+		return searchLocal()
 	}
 	signer, items, total, err := c.searchIndex(kind, &q)
 	if err != nil {
-		page, err := local()
+		page, err := searchLocal()
 		page.SearchTarget = targetLocal
 		return page, err
 	}

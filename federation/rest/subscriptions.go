@@ -267,6 +267,6 @@ func (c *call) loadFollowerCounts(channels ...catalog.Channel) error {
 			local[name] += n
 		}
 	}
-	c.followers = local
+	c.followerCounts = local
 	return nil
 }

@@ -118,19 +118,19 @@ func (s *Service) SetAdminPassword(ctx context.Context, password string) error {
 // Join joins the cluster that issued the card's token, unless the node has its own data or already
 // belongs to another cluster. It implements provision.Node.
 func (s *Service) Join(ctx context.Context, token string, addresses []string) error {
-	own, err := s.o.Cluster.Issued(token)
+	isOwnCluster, err := s.o.Cluster.Issued(token)
 	if err != nil {
 		return err
 	}
 	if s.inCluster() {
-		if own { // after a power cut, the helper may not have learned that this token was used
+		if isOwnCluster { // after a power cut, the helper may not have learned that this token was used
 			return nil
 		}
 		return errors.New(`this board belongs to another cluster; enter the token again with "factory_reset: yes"`)
 	}
 	// Recordings without a video, such as those on a USB disk after a reset, are kept by a join.
-	untouched, err := s.o.Catalog.IsPristine(ctx)
-	if err == nil && !untouched {
+	pristine, err := s.o.Catalog.IsPristine(ctx)
+	if err == nil && !pristine {
 		return errors.New(`this board has its own videos or users; to erase them, enter the token again with "factory_reset: yes"`)
 	}
 	if err == nil {
@@ -153,7 +153,7 @@ func (s *Service) IsLocal(r *http.Request) bool {
 // Unclaimed returns nil if a visitor may still choose root's password, and auth.ErrClaimed if not.
 // It waits briefly to learn whether the card sets a password.
 func (s *Service) Unclaimed(ctx context.Context) error {
-	if err := s.neverUsed(ctx); err != nil {
+	if err := s.checkNeverUsed(ctx); err != nil {
 		return err
 	}
 	select {
@@ -161,7 +161,7 @@ func (s *Service) Unclaimed(ctx context.Context) error {
 		if s.pending.Load() {
 			return auth.ErrClaimed
 		}
-		return s.neverUsed(ctx)
+		return s.checkNeverUsed(ctx)
 	case <-time.After(helperWaitTimeout):
 		return state.ErrUnavailable
 	case <-ctx.Done():
@@ -169,20 +169,20 @@ func (s *Service) Unclaimed(ctx context.Context) error {
 	}
 }
 
-// neverUsed returns auth.ErrClaimed unless root still has the password generated at the first start
-// and the instance has no data. Resetting root to a temporary password later therefore does not
-// reopen the welcome page.
-func (s *Service) neverUsed(ctx context.Context) error {
+// checkNeverUsed returns auth.ErrClaimed unless root still has the password generated at the first
+// start and the instance has no data. Resetting root to a temporary password later therefore does
+// not reopen the welcome page.
+func (s *Service) checkNeverUsed(ctx context.Context) error {
 	root, _, err := s.o.Catalog.UserByName(ctx, rootUser)
 	if errors.Is(err, catalog.ErrNotFound) || err == nil && !root.MustChange || s.inCluster() {
 		return auth.ErrClaimed
 	}
 	settings, settingsErr := s.o.Catalog.Settings(ctx)
-	untouched, untouchedErr := s.o.Catalog.IsPristine(ctx)
-	if err := errors.Join(err, settingsErr, untouchedErr); err != nil {
+	pristine, pristineErr := s.o.Catalog.IsPristine(ctx)
+	if err := errors.Join(err, settingsErr, pristineErr); err != nil {
 		return err
 	}
-	if settings.SetUp || !untouched {
+	if settings.SetUp || !pristine {
 		return auth.ErrClaimed
 	}
 	return nil

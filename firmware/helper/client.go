@@ -45,7 +45,7 @@ func (c *Client) Call(ctx context.Context, name string, in, out any) error {
 	if out == nil {
 		out = new(json.RawMessage)
 	}
-	if err := json.NewDecoder(io.LimitReader(reply, maxMessage)).Decode(out); err != nil {
+	if err := json.NewDecoder(io.LimitReader(reply, maxMessageBytes)).Decode(out); err != nil {
 		return fmt.Errorf("read reply to %s: %w", name, err)
 	}
 	return nil
@@ -70,7 +70,7 @@ func (c *Client) Stream(ctx context.Context, name string, body io.Reader) (io.Re
 		return nil, &Error{CodeUnknownCall, fmt.Sprintf("shoal-helper has no call %q", name)}
 	}
 	failure := new(Error)
-	if err := json.NewDecoder(io.LimitReader(res.Body, maxMessage)).Decode(failure); err != nil {
+	if err := json.NewDecoder(io.LimitReader(res.Body, maxMessageBytes)).Decode(failure); err != nil {
 		return nil, fmt.Errorf("call %s: %s", name, res.Status)
 	}
 	return nil, failure

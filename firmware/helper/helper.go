@@ -34,8 +34,8 @@ func toError(err error) *Error {
 }
 
 const (
-	// maxMessage limits a JSON request or reply, in bytes. Streams have no limit.
-	maxMessage = 1 << 20
+	// maxMessageBytes limits a JSON request or reply, in bytes. Streams have no limit.
+	maxMessageBytes = 1 << 20
 	// errorTrailer carries the URL-encoded error of a stream that fails after its first byte.
 	errorTrailer = "Helper-Error"
 )

@@ -83,7 +83,7 @@ func TestCall(t *testing.T) {
 		{"test/upper", "coded", "busy", "install: already running"},
 		{"test/upper", "plain", CodeFailed, "no space left"},
 		{"test/upper", 7, CodeInvalid, "cannot unmarshal number"},
-		{"test/upper", strings.Repeat("x", maxMessage), CodeInvalid, "too large"},
+		{"test/upper", strings.Repeat("x", maxMessageBytes), CodeInvalid, "too large"},
 		{"test/missing", nil, CodeUnknownCall, "test/missing"},
 	} {
 		wantError(t, c.Call(t.Context(), tc.name, tc.in, nil), tc.code, tc.text)
@@ -102,7 +102,7 @@ func TestStream(t *testing.T) {
 		out, err := io.ReadAll(r)
 		return string(out), err
 	}
-	large := strings.Repeat("0123456789", maxMessage/4)
+	large := strings.Repeat("0123456789", maxMessageBytes/4)
 	if out, err := stream("test/echo", large); err != nil || out != large {
 		t.Errorf("echoed %d of %d bytes: %v", len(out), len(large), err)
 	}

@@ -124,7 +124,7 @@ func TestBootWithMistake(t *testing.T) {
 func TestBootKeepsFileThatWasNotApplied(t *testing.T) {
 	for want, prepare := range map[string]func(*board){
 		"both shoal-setup.txt and shoal-setup.yaml": func(b *board) { b.write(cardDir+"/shoal-setup.txt", "name: other") },
-		"larger than 64 KiB":                        func(b *board) { b.write(setupPath, fullFile+strings.Repeat("#", maxCardFile)) },
+		"larger than 64 KiB":                        func(b *board) { b.write(setupPath, fullFile+strings.Repeat("#", maxCardFileBytes)) },
 		"was not applied: write":                    func(b *board) { b.ok(os.Mkdir(b.path(stateFile), 0o700)) },
 		"line 2: name must":                         func(b *board) { b.write(setupPath, "factory_reset: yes\nname: a b\nadmin_password: admin-secret") },
 	} {

@@ -16,8 +16,8 @@ const (
 )
 
 const (
-	maxCardFile = 64 << 10
-	maxLogSize  = 16 << 10
+	maxCardFileBytes = 64 << 10
+	maxLogSize       = 16 << 10
 )
 
 // Editors add their own extension, and Windows hides it.
@@ -47,12 +47,12 @@ func (s *System) readCardFile(name string) (document, error) {
 		return document{}, err
 	}
 	defer f.Close()
-	raw, err := io.ReadAll(io.LimitReader(f, maxCardFile+1))
+	raw, err := io.ReadAll(io.LimitReader(f, maxCardFileBytes+1))
 	if err != nil {
 		return document{}, err
 	}
-	if len(raw) > maxCardFile {
-		return document{}, fmt.Errorf("%s is larger than %d KiB; save it as plain text", name, maxCardFile>>10)
+	if len(raw) > maxCardFileBytes {
+		return document{}, fmt.Errorf("%s is larger than %d KiB; save it as plain text", name, maxCardFileBytes>>10)
 	}
 	return decode(raw), nil
 }

@@ -213,9 +213,9 @@ func (s *System) moveRecordings(ctx context.Context, from, to string) error {
 
 // copyRecording copies a recording through a staging directory, so that the destination appears
 // only when it is complete. It never overwrites a different recording of the same name.
-func (s *System) copyRecording(ctx context.Context, from, to string) error {
-	if _, err := os.Lstat(to); err == nil {
-		if _, err := s.Run(ctx, "diff", "-rq", "--no-dereference", from, to); err == nil {
+func (s *System) copyRecording(ctx context.Context, src, dst string) error {
+	if _, err := os.Lstat(dst); err == nil {
+		if _, err := s.Run(ctx, "diff", "-rq", "--no-dereference", src, dst); err == nil {
 			return nil // copied before an interruption
 		}
 		// The broadcast continued on the card while the disk was absent. Keep both versions.
@@ -223,22 +223,22 @@ func (s *System) copyRecording(ctx context.Context, from, to string) error {
 		if err != nil {
 			return err
 		}
-		to = dir + to[strings.LastIndexByte(to, '/'):]
-		s.logToCard("A recording differs between the card and the USB disk. The card's version is in %s on the disk.", strings.TrimPrefix(to, s.path(diskMount)))
+		dst = dir + dst[strings.LastIndexByte(dst, '/'):]
+		s.logToCard("A recording differs between the card and the USB disk. The card's version is in %s on the disk.", strings.TrimPrefix(dst, s.path(diskMount)))
 	}
 	staging := s.path(diskMount, ".incoming")
 	defer os.RemoveAll(staging)
 	if err := os.RemoveAll(staging); err != nil {
 		return err
 	}
-	if _, err := s.Run(ctx, "cp", "-a", from, staging); err != nil {
+	if _, err := s.Run(ctx, "cp", "-a", src, staging); err != nil {
 		return err
 	}
 	if _, err := s.Run(ctx, "sync", "--file-system", staging); err != nil {
 		return err
 	}
-	if err := os.Rename(staging, to); err != nil {
+	if err := os.Rename(staging, dst); err != nil {
 		return err
 	}
-	return atomicfile.Sync(to[:strings.LastIndexByte(to, '/')])
+	return atomicfile.Sync(dst[:strings.LastIndexByte(dst, '/')])
 }

@@ -35,8 +35,8 @@ const (
 )
 
 const (
-	defaultName = "shoal"
-	maxDNS      = 3
+	defaultName   = "shoal"
+	maxDNSServers = 3
 )
 
 // Network holds a board's network settings. The zero value is the default: the name "shoal", DHCP,
@@ -156,7 +156,7 @@ func (n Network) FieldErrors() []*FieldError {
 		check(err == nil && gateway.Zone() == "" && (!address.IsValid() || reachable && gateway != address.Addr()), "gateway",
 			"must be another address in the network of the static address, such as 192.168.1.1")
 	}
-	validDNS := len(n.DNS) <= maxDNS
+	validDNS := len(n.DNS) <= maxDNSServers
 	for _, server := range n.DNS {
 		a, err := netip.ParseAddr(server)
 		validDNS = validDNS && err == nil && a.Zone() == "" && a.IsGlobalUnicast()

@@ -19,12 +19,12 @@ type radio struct {
 	sys    *System
 	timing Timing
 
-	iface     string    // "" if the board has none
-	fallback  bool      // the access point is open because there was no network
-	lastSeen  time.Time // when the board last had a network or began to look for one
-	retryAt   time.Time // when to try the configured Wi-Fi again
-	busyUntil time.Time // a client was using the access point; do not ask again before this time
-	applied   *radioConfig
+	iface      string    // "" if the board has none
+	fallback   bool      // the access point is open because there was no network
+	lastOnline time.Time // when the board last had a network or began to look for one
+	retryAt    time.Time // when to try the configured Wi-Fi again
+	busyUntil  time.Time // a client was using the access point; do not ask again before this time
+	applied    *radioConfig
 }
 
 // radioConfig identifies the inputs of the generated configuration files. The files are regenerated
@@ -35,10 +35,10 @@ type radioConfig struct {
 }
 
 // restartSearch makes the radio look for a network again.
-func (r *radio) restartSearch() { r.fallback, r.lastSeen = false, time.Now() }
+func (r *radio) restartSearch() { r.fallback, r.lastOnline = false, time.Now() }
 
 // offlineTooLong reports whether the board has had no network for the whole fallback delay.
-func (r *radio) offlineTooLong() bool { return time.Since(r.lastSeen) >= r.timing.AccessPointDelay }
+func (r *radio) offlineTooLong() bool { return time.Since(r.lastOnline) >= r.timing.AccessPointDelay }
 
 // reconcile decides what the radio should do now and configures it.
 func (r *radio) reconcile(ctx context.Context, n Network, revision int, all []Interface) (WiFiState, error) {
@@ -52,7 +52,7 @@ func (r *radio) reconcile(ctx context.Context, n Network, revision int, all []In
 	}
 	online := slices.ContainsFunc(all, Interface.online)
 	if online {
-		r.lastSeen = time.Now()
+		r.lastOnline = time.Now()
 	}
 	if i >= 0 {
 		r.updateFallback(ctx, n, online)
@@ -77,7 +77,7 @@ func (r *radio) reconcile(ctx context.Context, n Network, revision int, all []In
 		return state, err
 	}
 	if r.applied = &want; want.unit == supplicantUnit {
-		r.lastSeen = time.Now() // the time to connect starts once wpa_supplicant runs
+		r.lastOnline = time.Now() // the time to connect starts once wpa_supplicant runs
 	}
 	return state, nil
 }

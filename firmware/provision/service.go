@@ -36,14 +36,14 @@ type Service struct {
 	sys   *System
 	calls chan func()
 
-	state     state
-	radio     radio
-	wifiState WiFiState
-	revision  int      // counts changes of state.Network
-	reload    bool     // networkd has not loaded the wired configuration yet
-	applied   int      // the revision last applied to the host name and wired interfaces
-	previous  *Network // the settings before a change that has not connected yet
-	lastError string
+	state           state
+	radio           radio
+	wifiState       WiFiState
+	revision        int      // counts changes of state.Network
+	needsReload     bool     // networkd has not loaded the wired configuration yet
+	appliedRevision int      // the revision last applied to the host name and wired interfaces
+	previous        *Network // the settings before a change that has not connected yet
+	lastError       string
 
 	dns       io.Closer // nil unless the access point is open
 	dnsConfig dnsConfig
@@ -106,7 +106,7 @@ func (s *Service) Run(ctx context.Context) error {
 // reconcile brings the system in line with the settings. A failed step is retried on every call,
 // but a repeated error is logged only once.
 func (s *Service) reconcile(ctx context.Context) {
-	changed := s.applied != s.revision
+	changed := s.appliedRevision != s.revision
 	err := errors.Join(s.finishReset(), s.applyHost(ctx))
 	all, listErr := s.sys.Interfaces()
 	if err = errors.Join(err, listErr); listErr == nil {
@@ -160,15 +160,15 @@ func (s *Service) stopDNS() {
 
 // applyHost applies the host name and the wired configuration, if they have changed.
 func (s *Service) applyHost(ctx context.Context) error {
-	if s.applied == s.revision {
+	if s.appliedRevision == s.revision {
 		return nil
 	}
 	changed, err := s.sys.configureHost(s.state.Network)
-	if s.reload = s.reload || changed; err == nil && s.reload {
+	if s.needsReload = s.needsReload || changed; err == nil && s.needsReload {
 		_, err = s.sys.runWithTimeout(ctx, "networkctl", "reload")
 	}
 	if err == nil {
-		s.applied, s.reload = s.revision, false
+		s.appliedRevision, s.needsReload = s.revision, false
 	}
 	return err
 }

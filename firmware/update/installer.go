@@ -68,7 +68,7 @@ func New(o Options) (*Installer, error) {
 	if err := in.leaveWrongSlot(); err != nil {
 		return nil, err
 	}
-	if r := in.last; r != nil && r.State == Installing && r.Boot == sys.boot {
+	if r := in.last; r != nil && r.State == Installing && r.Boot == sys.bootID {
 		// Only the helper has restarted. RAUC's service may still be using the bundle and the boot state.
 		in.reserved = true
 		in.jobs <- func(ctx context.Context) {
@@ -149,7 +149,7 @@ func (in *Installer) startInstall(r installRequest) error {
 	default:
 		in.last = &record{
 			Attempt: Attempt{ID: r.ID, Version: in.bundle.Version, Previous: in.system.version, State: Installing, Time: time.Now()},
-			Slot:    in.system.slot, Boot: in.system.boot,
+			Slot:    in.system.slot, Boot: in.system.bootID,
 		}
 		in.reserved, in.bundle = true, nil
 	}

@@ -74,23 +74,23 @@ func raucWait(ctx context.Context, run helper.Runner) error {
 	}
 }
 
-// maxLine limits a line of RAUC's output, in bytes. The rest of the line is dropped.
-const maxLine = 500
+// maxLineBytes limits a line of RAUC's output, in bytes. The rest of the line is dropped.
+const maxLineBytes = 500
 
 var progressLine = regexp.MustCompile(`^(\d{1,2}|100)% `)
 
 // installOutput parses the output of rauc install, with lines such as " 40% Checking slot rootfs.1"
 // and "LastError: Failed mounting bundle".
 type installOutput struct {
-	progress  func(percent int)
-	line      []byte
-	cause     string // the LastError line; without one, the last line that is not progress
-	lastError bool
+	progress     func(percent int)
+	line         []byte
+	cause        string // the LastError line; without one, the last line that is not progress
+	sawLastError bool
 }
 
 func (o *installOutput) Write(p []byte) (int, error) {
 	for part := range bytes.Lines(p) {
-		o.line = append(o.line, part[:min(len(part), maxLine-len(o.line))]...)
+		o.line = append(o.line, part[:min(len(part), maxLineBytes-len(o.line))]...)
 		if part[len(part)-1] == '\n' {
 			o.parse(strings.TrimSpace(string(o.line)))
 			o.line = o.line[:0]
@@ -104,8 +104,8 @@ func (o *installOutput) parse(line string) {
 		percent, _ := strconv.Atoi(m[1])
 		o.progress(percent)
 	} else if cause, ok := strings.CutPrefix(line, "LastError: "); ok {
-		o.cause, o.lastError = cause, true
-	} else if line != "" && !o.lastError && !strings.Contains(strings.ToLower(line), "installing `") {
+		o.cause, o.sawLastError = cause, true
+	} else if line != "" && !o.sawLastError && !strings.Contains(strings.ToLower(line), "installing `") {
 		o.cause = line
 	}
 }

@@ -45,7 +45,7 @@ func FuzzInstallOutput(f *testing.F) {
 		_, _ = whole.Write(text)
 		_, _ = split.Write(text[:cut])
 		_, _ = split.Write(text[cut:])
-		if whole.cause != split.cause || len(whole.cause) > maxLine {
+		if whole.cause != split.cause || len(whole.cause) > maxLineBytes {
 			t.Errorf("cause is %q in one write and %q in two", whole.cause, split.cause)
 		}
 	})

@@ -39,7 +39,7 @@ func (in *Installer) saveRecord(r record) error {
 // a commit or a rollback, so a failure to store the state is only logged.
 func (in *Installer) setState(state State, cause *helper.Error) {
 	r := *in.lastRecord()
-	r.State, r.Error, r.Time, r.Boot = state, cause, time.Now(), in.system.boot
+	r.State, r.Error, r.Time, r.Boot = state, cause, time.Now(), in.system.bootID
 	if err := in.saveRecord(r); err != nil {
 		in.o.Log.Error("failed to record update state", "error", err)
 	}
@@ -77,7 +77,7 @@ func (in *Installer) recoverAttempt() {
 	}
 	sys := in.system
 	switch {
-	case sys.trial && r.State == RolledBack && r.Boot == sys.boot: // runTrial finishes the rollback
+	case sys.trial && r.State == RolledBack && r.Boot == sys.bootID: // runTrial finishes the rollback
 	case sys.trial:
 		if in.last == nil || r.Slot == sys.slot || !r.State.Active() && r.Version != sys.version {
 			// The slot was installed without the helper, for example with rauc over SSH.
@@ -93,7 +93,7 @@ func (in *Installer) recoverAttempt() {
 	case r.State == Trial:
 		in.setState(RolledBack, Errorf(CodeTrialInterrupted,
 			"The board restarted before the new version was confirmed, and returned to the previous version."))
-	case r.Boot == sys.boot:
+	case r.Boot == sys.bootID:
 		in.setState(Installed, nil) // only the helper has restarted
 	default:
 		in.setState(RolledBack, Errorf(CodeBootFailed,

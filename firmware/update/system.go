@@ -21,7 +21,7 @@ const (
 // system describes the running slot.
 type system struct {
 	board, version, slot string
-	boot                 string // changes with every boot
+	bootID               string // changes with every boot
 	trial                bool
 }
 
@@ -38,7 +38,7 @@ func readSystem(root string) (system, error) {
 		board:   strings.TrimPrefix(lookup(lines, "IMAGE_ID"), compatiblePrefix),
 		version: lookup(lines, "IMAGE_VERSION"),
 		slot:    lookup(args, "rauc.slot"),
-		boot:    strings.TrimSpace(string(boot)),
+		bootID:  strings.TrimSpace(string(boot)),
 		trial:   slices.Contains(args, "shoal.trial=1") && err != nil,
 	}, nil
 }

@@ -14,10 +14,10 @@ const maxReportGap = 30 * time.Second
 
 // healthGate decides from the node's reports whether it has been healthy for long enough.
 type healthGate struct {
-	settle            time.Duration
-	instance          string
-	since, lastReport time.Time // since is zero while the node is unhealthy
-	problem           string    // why the gate has not opened
+	settleTime               time.Duration
+	instance                 string
+	healthySince, lastReport time.Time // since is zero while the node is unhealthy
+	problem                  string    // why the gate has not opened
 }
 
 // observe records the node's health and reports whether the slot can be committed.
@@ -25,12 +25,12 @@ func (g *healthGate) observe(h Health, now time.Time) bool {
 	const maxProblem = 500
 	switch {
 	case h.Problem != "":
-		g.since, g.problem = time.Time{}, h.Problem[:min(len(h.Problem), maxProblem)]
-	case g.since.IsZero() || h.Instance != g.instance || now.Sub(g.lastReport) > maxReportGap:
-		g.since, g.problem = now, fmt.Sprintf("Shoal did not stay healthy for %v", g.settle)
+		g.healthySince, g.problem = time.Time{}, h.Problem[:min(len(h.Problem), maxProblem)]
+	case g.healthySince.IsZero() || h.Instance != g.instance || now.Sub(g.lastReport) > maxReportGap:
+		g.healthySince, g.problem = now, fmt.Sprintf("Shoal did not stay healthy for %v", g.settleTime)
 	}
 	g.instance, g.lastReport = h.Instance, now
-	return !g.since.IsZero() && now.Sub(g.since) >= g.settle
+	return !g.healthySince.IsZero() && now.Sub(g.healthySince) >= g.settleTime
 }
 
 // runTrial commits the running slot, or marks it bad and reboots.
@@ -40,7 +40,7 @@ func (in *Installer) runTrial(ctx context.Context) error {
 	}
 	deadline := time.NewTimer(in.o.TrialTimeout)
 	defer deadline.Stop()
-	g := healthGate{settle: in.o.TrialSettle, problem: "Shoal did not start"}
+	g := healthGate{settleTime: in.o.TrialSettle, problem: "Shoal did not start"}
 	for {
 		select {
 		case h := <-in.health:

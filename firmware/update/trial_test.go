@@ -24,7 +24,7 @@ func TestGate(t *testing.T) {
 		{"crash loop", []report{{0, "a", ""}, {20, "b", ""}, {40, "c", ""}}, "did not stay healthy"},
 		{"hang", []report{{0, "a", ""}, {45, "a", ""}}, "did not stay healthy"},
 	} {
-		g, start := healthGate{settle: 40 * time.Second}, time.Now()
+		g, start := healthGate{settleTime: 40 * time.Second}, time.Now()
 		for i, r := range tc.reports {
 			open := g.observe(Health{r.instance, r.problem}, start.Add(time.Duration(r.second)*time.Second))
 			if want := tc.problem == "" && i == len(tc.reports)-1; open != want {

@@ -24,10 +24,10 @@ var silentSamples = map[string][]byte{
 // sampleClock maps sample positions to timestamps on the source's clock. It is needed because
 // ffmpeg receives the samples without timestamps.
 type sampleClock struct {
-	rate    int64
-	silence []byte   // one sample of every channel
-	written int64    // input samples so far
-	anchors []anchor // oldest first; the first one applies to the current output
+	rate           int64
+	silence        []byte   // one sample of every channel
+	writtenSamples int64    // input samples so far
+	anchors        []anchor // oldest first; the first one applies to the current output
 }
 
 // anchor records that the input sample at position has the timestamp pts.
@@ -48,14 +48,14 @@ func (c *sampleClock) align(pts int64, samples []byte) []byte {
 	var pad, cut int64
 	switch distance := max(gap, -gap); {
 	case len(c.anchors) == 0 || distance > c.sampleCount(maxCorrection):
-		c.anchors = append(c.anchors, anchor{c.written, pts})
+		c.anchors = append(c.anchors, anchor{c.writtenSamples, pts})
 	case distance <= c.sampleCount(maxJitter):
 	case gap > 0:
 		pad = gap
 	default:
 		cut = min(-gap, count)
 	}
-	c.written += pad + count - cut
+	c.writtenSamples += pad + count - cut
 	return append(bytes.Repeat(c.silence, int(pad)), samples[cut*size:count*size]...)
 }
 
@@ -66,9 +66,9 @@ func (c *sampleClock) recordFrame(pts, count int64) bool {
 		return false
 	}
 	if gap := c.gap(pts); len(c.anchors) == 0 || max(gap, -gap) > c.sampleCount(maxJitter) {
-		c.anchors = append(c.anchors, anchor{c.written, pts})
+		c.anchors = append(c.anchors, anchor{c.writtenSamples, pts})
 	}
-	c.written += count
+	c.writtenSamples += count
 	return true
 }
 
@@ -78,7 +78,7 @@ func (c *sampleClock) gap(pts int64) int64 {
 		return 0
 	}
 	last := c.anchors[len(c.anchors)-1]
-	return pts - (last.pts + c.written - last.position)
+	return pts - (last.pts + c.writtenSamples - last.position)
 }
 
 // timestamp returns the time of the output sample at the given position. Both values are in samples

@@ -34,12 +34,13 @@ const (
 	OutputRate = 48000
 
 	frameSamples = mpeg4audio.SamplesPerAccessUnit
-	// inputQueue holds 5 s of 20 ms packets while ffmpeg starts. Raw samples can come in much
-	// shorter packets, so their queue holds up to rawQueue packets, limited to queueTime of audio.
-	inputQueue, rawQueue = 256, 2048
-	queueTime            = 5 * time.Second
-	// outputQueue holds 11 s of frames, more than a source sends between two writes.
-	outputQueue = 512
+	// inputQueueLength holds 5 s of 20 ms packets while ffmpeg starts. Raw samples can come in much
+	// shorter packets, so their queue holds up to rawQueueLength packets, limited to queueTime of
+	// audio.
+	inputQueueLength, rawQueueLength = 256, 2048
+	queueTime                        = 5 * time.Second
+	// outputQueueLength holds 11 s of frames, more than a source sends between two writes.
+	outputQueueLength = 512
 	// stallTimeout is how long ffmpeg may refuse input. Its first start on a board can take that long.
 	stallTimeout = time.Minute
 	flushTimeout = 5 * time.Second
@@ -121,11 +122,11 @@ func (c *Converter) Start(ctx context.Context, in Input, emit func(ingest.Packet
 }
 
 func (s *Stream) startFFmpeg() {
-	size := inputQueue
+	size := inputQueueLength
 	if len(s.clock.silence) > 0 {
-		size = rawQueue
+		size = rawQueueLength
 	}
-	s.input, s.output, s.primed = make(chan []byte, size), make(chan []byte, outputQueue), false
+	s.input, s.output, s.primed = make(chan []byte, size), make(chan []byte, outputQueueLength), false
 	go func() {
 		defer close(s.output)
 		s.err = s.restarts.Run(s.ctx, s.sandbox, ffmpeg.Command{Args: s.args, Limits: ffmpegLimits, Input: s.input, Output: s.readFrames})
@@ -139,7 +140,7 @@ func (s *Stream) restart() error {
 	}
 	if len(s.clock.anchors) > 0 {
 		// The lost samples were counted, so the next timestamp must anchor the output again.
-		s.clock.anchors, s.clock.written, s.position = nil, 0, 0
+		s.clock.anchors, s.clock.writtenSamples, s.position = nil, 0, 0
 	}
 	s.startFFmpeg()
 	if len(s.Header) > 0 {
@@ -216,13 +217,13 @@ func (s *Stream) WriteSamples(pts int64, samples []byte) error {
 		length += gap // align queues this much silence with the samples
 	}
 	packets := s.clock.sampleCount(queueTime) / max(length, 1)
-	return s.enqueue(pts, int(min(max(packets, inputQueue), int64(cap(s.input)))), func() []byte { return s.clock.align(pts, samples) })
+	return s.enqueue(pts, int(min(max(packets, inputQueueLength), int64(cap(s.input)))), func() []byte { return s.clock.align(pts, samples) })
 }
 
 // WriteFrame is like WriteSamples for one compressed frame, which decodes to the given number of
 // samples per channel.
 func (s *Stream) WriteFrame(pts int64, samples int, frame []byte) error {
-	return s.enqueue(pts, inputQueue, func() []byte {
+	return s.enqueue(pts, inputQueueLength, func() []byte {
 		if !s.clock.recordFrame(pts, int64(samples)) {
 			return nil
 		}

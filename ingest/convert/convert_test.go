@@ -155,7 +155,7 @@ func TestClockFollowsDrift(t *testing.T) {
 		for i := range int64(180_000) { // an hour
 			pts := i * 160 * (1e6 + ppm) / 1e6
 			c.align(pts, make([]byte, 160))
-			if off := c.timestamp(c.toOutput(c.written)) - c.toOutput(pts+160); max(off, -off) > OutputRate/50 {
+			if off := c.timestamp(c.toOutput(c.writtenSamples)) - c.toOutput(pts+160); max(off, -off) > OutputRate/50 {
 				t.Fatalf("%d ppm: packet %d is off by %d samples", ppm, i, off)
 			}
 		}
@@ -251,7 +251,7 @@ func TestDelay(t *testing.T) {
 func TestQueueHoldsSecondsOfShortPackets(t *testing.T) {
 	in := Input{"s16be", 48000, 2}
 	for _, samples := range []int{240, 960} {
-		s := &Stream{clock: newClock(in), input: make(chan []byte, rawQueue)} // ffmpeg has not started
+		s := &Stream{clock: newClock(in), input: make(chan []byte, rawQueueLength)} // ffmpeg has not started
 		for pts := 0; pts < 10*in.SampleRate; pts += samples {
 			if err := s.WriteSamples(int64(pts), make([]byte, 4*samples)); err != nil {
 				t.Fatal(err)
@@ -265,13 +265,13 @@ func TestQueueHoldsSecondsOfShortPackets(t *testing.T) {
 
 func TestQueueCountsInsertedSilence(t *testing.T) {
 	in := Input{"s16be", 8000, 1}
-	s := &Stream{clock: newClock(in), input: make(chan []byte, rawQueue)}
-	for n := range int64(rawQueue) {
+	s := &Stream{clock: newClock(in), input: make(chan []byte, rawQueueLength)}
+	for n := range int64(rawQueueLength) {
 		if err := s.WriteSamples(n*int64(in.SampleRate)/5, make([]byte, 2)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if got := len(s.input); got > inputQueue {
-		t.Errorf("%d packets of 0.2 s are queued, want at most %d", got, inputQueue)
+	if got := len(s.input); got > inputQueueLength {
+		t.Errorf("%d packets of 0.2 s are queued, want at most %d", got, inputQueueLength)
 	}
 }

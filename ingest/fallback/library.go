@@ -79,7 +79,7 @@ func (l Library) ChooseForStation(ctx context.Context, stream *catalog.Video, us
 	return l.choose(ctx, stream, user, Setting{Video: video, Playlist: playlist}, consent, true)
 }
 
-func (l Library) choose(ctx context.Context, stream *catalog.Video, user int64, s Setting, consent, station bool) (Setting, error) {
+func (l Library) choose(ctx context.Context, stream *catalog.Video, user int64, s Setting, consent, isStation bool) (Setting, error) {
 	entries, ownPlaylist, err := l.resolve(ctx, stream, &s)
 	if err != nil {
 		return Setting{}, err
@@ -100,7 +100,7 @@ func (l Library) choose(ctx context.Context, stream *catalog.Video, user int64, 
 	switch {
 	case len(public)+len(restricted) == 0:
 		return Setting{}, ErrNothingToPlay
-	case consent && isOwner && station && ownPlaylist:
+	case consent && isOwner && isStation && ownPlaylist:
 		maps.Copy(restricted, public) // list public videos too, so that they stop playing if made private
 		s.Consent = &Consent{restricted, stream.Privacy, stream.Live.ReplayPrivacy, []string{s.Playlist}}
 	case len(restricted) == 0:
@@ -151,7 +151,7 @@ func (l Library) resolve(ctx context.Context, stream *catalog.Video, s *Setting)
 // starting at the given index and wrapping around. An error ends the sequence. The sequence is
 // never empty: if no video is playable, it yields ErrNothingToPlay. Videos are looked up one at a
 // time, because looking up a long playlist would leave a gap after every track.
-func (l Library) items(ctx context.Context, id media.LiveID, s *Setting, from int) iter.Seq2[*item, error] {
+func (l Library) items(ctx context.Context, id media.LiveID, s *Setting, startIndex int) iter.Seq2[*item, error] {
 	return func(yield func(*item, error) bool) {
 		var entries []entry
 		stream, err := l.Catalog.Video(ctx, string(id))
@@ -164,7 +164,7 @@ func (l Library) items(ctx context.Context, id media.LiveID, s *Setting, from in
 		}
 		found := false
 		for i := range entries {
-			index := (from + i) % len(entries)
+			index := (startIndex + i) % len(entries)
 			switch v, err := l.Catalog.Video(ctx, entries[index].ref); {
 			case errors.Is(err, catalog.ErrNotFound):
 			case err != nil:

@@ -143,22 +143,22 @@ func (p *Player) cursorKey(program *Program) string {
 // interrupter returns a function that reports whether an item must stop. The argument named first
 // is the program that was scheduled when the item started.
 func (p *Player) interrupter(ctx context.Context, first Program, program *Program, item *item) func() bool {
-	var checked time.Time
-	due := time.Now() // when that program was last seen to be the scheduled one
+	var checkedAt time.Time
+	lastScheduledAt := time.Now() // when that program was last seen to be the scheduled one
 	return func() bool {
-		if time.Since(checked) < checkInterval {
+		if time.Since(checkedAt) < checkInterval {
 			return false
 		}
-		checked = time.Now()
+		checkedAt = time.Now()
 		all, err := p.programs(ctx)
 		if err != nil {
 			return true
 		}
 		if all[0].sourceID() == first.sourceID() {
-			due = checked
+			lastScheduledAt = checkedAt
 		}
 		i := slices.IndexFunc(all, func(other Program) bool { return other.sourceID() == program.sourceID() })
-		if i < 0 || all[0].Show != first.Show || checked.Sub(due) >= maxOverrun {
+		if i < 0 || all[0].Show != first.Show || checkedAt.Sub(lastScheduledAt) >= maxOverrun {
 			return true
 		}
 		allowed, _ := p.Library.stillAllowed(ctx, p.Stream, &all[i].Setting, item.video.UUID)

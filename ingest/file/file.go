@@ -24,9 +24,9 @@ func (*UnevenError) Error() string { return "file has discontinuous timestamps" 
 // errOpenGOP reports keyframes that are not IDR frames. Browsers cannot seek to them.
 var errOpenGOP = errors.New("video has open GOPs or intra refresh")
 
-// maxCorrupt is how many corrupt frames are skipped. An interrupted recording usually ends with a
-// corrupt frame, and that is no reason to transcode hours of video.
-const maxCorrupt = 5
+// maxCorruptFrames is how many corrupt frames are skipped. An interrupted recording usually ends
+// with a corrupt frame, and that is no reason to transcode hours of video.
+const maxCorruptFrames = 5
 
 // maxVideoGap is how long audio may continue after the last video frame. Players stop less than a
 // second before such an end.
@@ -39,7 +39,7 @@ const maxVideoGap = 3 * time.Second
 func Play(ctx context.Context, file io.Reader, onProgress func(time.Duration), normalizer *normalize.Normalizer) error {
 	var parser flv.Parser
 	var video media.Codec
-	corrupt := 0
+	corruptFrames := 0
 	var videoTime, audioTime time.Duration // last video and audio timestamps
 	start, uneven := time.Now(), false
 	err := encoder.ReadFLV(file, func(t encoder.Tag) error {
@@ -69,7 +69,7 @@ func Play(ctx context.Context, file io.Reader, onProgress func(time.Duration), n
 		case p.Kind == media.Video:
 			videoTime = now
 			if err := checkFrame(video, p.Data); err != nil {
-				if corrupt++; corrupt > maxCorrupt || errors.Is(err, errOpenGOP) {
+				if corruptFrames++; corruptFrames > maxCorruptFrames || errors.Is(err, errOpenGOP) {
 					return err
 				}
 			}

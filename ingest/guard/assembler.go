@@ -47,9 +47,9 @@ type assembler struct {
 
 	chunkSize    int // the sender's chunk size
 	streams      []*chunkStream
-	memory       int // capacity of all buffers
+	memoryBytes  int // capacity of all buffers
 	partialBytes int // bytes received of incomplete messages that are kept
-	aborted      int // aborted messages, which the caller counts and resets
+	abortedCount int // aborted messages, which the caller counts and resets
 }
 
 // readChunk reads one chunk. It returns the chunk stream if the chunk completes a message, and nil
@@ -233,7 +233,7 @@ func (a *assembler) readPayload(s *chunkStream, n int) error {
 // length.
 func (a *assembler) grow(s *chunkStream) error {
 	size := min(s.length, max(2*cap(s.buf), a.limits.initialSize))
-	if a.memory += size - cap(s.buf); a.memory > a.limits.total {
+	if a.memoryBytes += size - cap(s.buf); a.memoryBytes > a.limits.total {
 		return violation(ReasonMemory, "incomplete messages exceed the memory limit of %d bytes", a.limits.total)
 	}
 	buf := make([]byte, s.received, size)
@@ -245,7 +245,7 @@ func (a *assembler) grow(s *chunkStream) error {
 // release transfers ownership of a message's buffer to the caller.
 func (a *assembler) release(s *chunkStream) []byte {
 	b := s.buf
-	a.memory -= cap(b)
+	a.memoryBytes -= cap(b)
 	s.buf = nil
 	return b
 }
@@ -257,7 +257,7 @@ func (a *assembler) abort(s *chunkStream) {
 		a.partialBytes -= s.received
 	}
 	a.release(s)
-	a.aborted++
+	a.abortedCount++
 }
 
 // abortID discards the incomplete message on a chunk stream, if any (RTMP, section 5.4.2).

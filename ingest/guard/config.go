@@ -26,17 +26,18 @@ const (
 	writeTimeout = 5 * time.Second
 	// lingerTimeout is how long a rejected client has to read the error.
 	lingerTimeout = time.Second
-	// maxLinger is how many bytes are drained during that time: enough for both socket buffers.
-	maxLinger = 4 << 20
+	// maxLingerBytes is how many bytes are drained during that time: enough for both socket
+	// buffers.
+	maxLingerBytes = 4 << 20
 
 	// handshakeSize is C0, C1 and C2 (RTMP, section 5.2).
 	handshakeSize = 1 + 1536 + 1536
-	// maxPreamble is how many bytes a client may send before Accept. Real encoders publish after
-	// 3,073 bytes of handshake and fewer than 2,000 bytes of commands.
-	maxPreamble = 256 << 10
+	// maxPreambleBytes is how many bytes a client may send before Accept. Real encoders publish
+	// after 3,073 bytes of handshake and fewer than 2,000 bytes of commands.
+	maxPreambleBytes = 256 << 10
 
-	unauthenticatedBuffer = 4 << 10  // read buffer size before Accept
-	publisherBuffer       = 32 << 10 // after Accept; larger messages bypass the buffer
+	unauthenticatedBufferSize = 4 << 10  // read buffer size before Accept
+	publisherBufferSize       = 32 << 10 // after Accept; larger messages bypass the buffer
 )
 
 // unauthenticatedLimits apply before Accept, when an encoder sends only small commands (connect,

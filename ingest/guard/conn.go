@@ -65,8 +65,8 @@ type Conn struct {
 	err             error
 
 	// Acknowledgements.
-	window uint64 // acknowledgement window in bytes, or 0
-	acked  uint64 // byte count of the last acknowledgement
+	window     uint64 // acknowledgement window in bytes, or 0
+	ackedBytes uint64 // byte count of the last acknowledgement
 
 	discardWrites atomic.Bool           // discard the library's writes
 	cause         atomic.Pointer[error] // set by Abort or Expel
@@ -76,7 +76,7 @@ type Conn struct {
 // New wraps conn and starts the publish timeout.
 func New(conn net.Conn, cfg Config, watcher Watcher) *Conn {
 	c := &Conn{cfg: cfg, conn: conn, watcher: watcher, handshakeLeft: handshakeSize}
-	c.in = socketReader{conn: conn, beforeRead: c.armDeadline, translateError: c.translateError, afterRead: c.afterRead, buf: make([]byte, unauthenticatedBuffer)}
+	c.in = socketReader{conn: conn, beforeRead: c.armDeadline, translateError: c.translateError, afterRead: c.afterRead, buf: make([]byte, unauthenticatedBufferSize)}
 	c.chunks = assembler{in: &c.in, limits: unauthenticatedLimits, shouldBuffer: c.shouldBuffer, chunkSize: defaultChunkSize}
 	c.deadline = time.Now().Add(cfg.PublishTimeout)
 	if err := conn.SetReadDeadline(c.deadline); err != nil {
@@ -140,7 +140,7 @@ func (c *Conn) processChunk() error {
 		time.Sleep(c.cfg.Tick - time.Duration(time.Now().UnixNano())%c.cfg.Tick)
 	}
 	s, err := c.chunks.readChunk()
-	for ; c.chunks.aborted > 0; c.chunks.aborted-- {
+	for ; c.chunks.abortedCount > 0; c.chunks.abortedCount-- {
 		c.watcher.Dropped(DropAborted)
 	}
 	if err != nil || s == nil {
@@ -158,7 +158,7 @@ func (c *Conn) processChunk() error {
 func (c *Conn) Accept() {
 	c.accepted = true
 	c.chunks.limits = publisherLimits
-	c.in.grow(publisherBuffer)
+	c.in.grow(publisherBufferSize)
 	c.lastMedia = time.Now()
 }
 
@@ -213,8 +213,8 @@ func (c *Conn) linger() {
 	if !ok || halfCloser.CloseWrite() != nil || c.conn.SetReadDeadline(time.Now().Add(lingerTimeout)) != nil {
 		return
 	}
-	buf := make([]byte, unauthenticatedBuffer)
-	for seen := 0; seen < maxLinger; {
+	buf := make([]byte, unauthenticatedBufferSize)
+	for seen := 0; seen < maxLingerBytes; {
 		n, err := c.conn.Read(buf)
 		if err != nil {
 			return
@@ -225,8 +225,8 @@ func (c *Conn) linger() {
 
 // afterRead is called after each read of the socket.
 func (c *Conn) afterRead(n int) error {
-	if !c.accepted && c.in.total > maxPreamble {
-		return violation(ReasonPreamble, "received more than %d bytes before publishing started", maxPreamble)
+	if !c.accepted && c.in.total > maxPreambleBytes {
+		return violation(ReasonPreamble, "received more than %d bytes before publishing started", maxPreambleBytes)
 	}
 	if err := c.watcher.Received(n, c.in.lastRead); err != nil {
 		return err

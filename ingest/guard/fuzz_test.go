@@ -19,8 +19,8 @@ func FuzzConn(f *testing.F) {
 	f.Add([]byte{1, 0xff, 0xff, 0, 0, 0, 0xff, 0xff, 0xff, 22, 1, 0, 0, 0, 1, 2, 3})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		r, c, err := through(b, nil)
-		if err == nil || c.chunks.memory > publisherLimits.total {
-			t.Fatalf("%d bytes are held; %v", c.chunks.memory, err)
+		if err == nil || c.chunks.memoryBytes > publisherLimits.total {
+			t.Fatalf("%d bytes are held; %v", c.chunks.memoryBytes, err)
 		}
 		size := 0
 		for _, m := range r.media {
@@ -38,8 +38,8 @@ func FuzzConn(f *testing.F) {
 			n, err = stranger.Read(p)
 			out = append(out, p[:n]...)
 		}
-		if stranger.chunks.memory > unauthenticatedLimits.total+unauthenticatedLimits.other {
-			t.Fatalf("a stranger holds %d bytes", stranger.chunks.memory)
+		if stranger.chunks.memoryBytes > unauthenticatedLimits.total+unauthenticatedLimits.other {
+			t.Fatalf("a stranger holds %d bytes", stranger.chunks.memoryBytes)
 		}
 		readable(t, out[handshakeSize:])
 	})

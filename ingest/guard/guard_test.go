@@ -464,8 +464,8 @@ func TestChunks(t *testing.T) {
 						t.Errorf("message %d is %d %q", n, m.Timestamp, m.Payload)
 					}
 				}
-				if tt.err == "" && (c.chunks.memory != 0 || c.chunks.partialBytes != 0) {
-					t.Errorf("%d bytes of memory, %d of messages are left", c.chunks.memory, c.chunks.partialBytes)
+				if tt.err == "" && (c.chunks.memoryBytes != 0 || c.chunks.partialBytes != 0) {
+					t.Errorf("%d bytes of memory, %d of messages are left", c.chunks.memoryBytes, c.chunks.partialBytes)
 				}
 			})
 		}

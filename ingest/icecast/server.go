@@ -29,8 +29,8 @@ const (
 	writeTimeout     = 10 * time.Second
 	// lingerTimeout is how long a rejected client may keep sending. Closing at once would reset the
 	// connection before it has read the response.
-	lingerTimeout = time.Second
-	maxLinger     = 256 << 10
+	lingerTimeout  = time.Second
+	maxLingerBytes = 256 << 10
 )
 
 // Options holds the dependencies of a Server. All but Format and Sandbox are required.
@@ -122,6 +122,6 @@ func (s *Server) serveConn(ctx context.Context, conn net.Conn) {
 func linger(conn net.Conn) {
 	if tcp, ok := conn.(interface{ CloseWrite() error }); ok && tcp.CloseWrite() == nil {
 		_ = conn.SetReadDeadline(time.Now().Add(lingerTimeout))
-		_, _ = io.CopyN(io.Discard, conn, maxLinger)
+		_, _ = io.CopyN(io.Discard, conn, maxLingerBytes)
 	}
 }

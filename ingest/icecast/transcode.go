@@ -14,9 +14,9 @@ import (
 )
 
 const (
-	// transcodeQueue holds several seconds of frames while ffmpeg starts. When the queue is full,
-	// the source is blocked.
-	transcodeQueue = 256
+	// transcodeQueueLength holds several seconds of frames while ffmpeg starts. When the queue is
+	// full, the source is blocked.
+	transcodeQueueLength = 256
 )
 
 // flushTimeout bounds the wait for the end of a source's audio, which delays the fallback. Tests
@@ -45,7 +45,7 @@ func (d *demuxer) startTranscoder(ctx context.Context, from string) {
 	}
 	args := strings.Fields(fmt.Sprintf("-threads 1 -probesize 32 -analyzeduration 0 -f %s -i pipe:0 -map 0:a:0 -filter_threads 1 "+
 		"-af asetpts=N/SR/TB -ar %d -ac %d -b:a 128k -flush_packets 1 -c:a %s pipe:1", from, d.stationFormat.SampleRate, d.stationFormat.Channels, encoder))
-	t := &transcoder{input: make(chan []byte, transcodeQueue), done: make(chan struct{})}
+	t := &transcoder{input: make(chan []byte, transcodeQueueLength), done: make(chan struct{})}
 	ctx, t.cancel = context.WithCancel(ctx)
 	d.transcoder = t
 	go func() {

@@ -97,11 +97,11 @@ func (l *Ladder) submit(c net.Conn, r request) error {
 func (l *Ladder) markFailed(node string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.failed[node] = time.Now()
+	l.failedAt[node] = time.Now()
 }
 
 func (l *Ladder) failedRecently(node string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return time.Since(l.failed[node]) < avoidPeriod
+	return time.Since(l.failedAt[node]) < avoidPeriod
 }

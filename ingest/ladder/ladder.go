@@ -39,17 +39,17 @@ type Ladder struct {
 	limits     rungLimits
 	assignLock chan struct{} // serializes assignWorker; a channel, so that waiting can be cancelled
 
-	mu      sync.Mutex
-	taps    map[media.LiveID]*Tap
-	changed chan struct{}        // closed and replaced when a videoRun begins or ends
-	failed  map[string]time.Time // when a rung last failed, by node
+	mu       sync.Mutex
+	taps     map[media.LiveID]*Tap
+	changed  chan struct{}        // closed and replaced when a videoRun begins or ends
+	failedAt map[string]time.Time // when a rung last failed, by node
 }
 
 // New returns a Ladder.
 func New(o Options) *Ladder {
 	return &Ladder{
 		opts: o, limits: defaultLimits, assignLock: make(chan struct{}, 1),
-		taps: map[media.LiveID]*Tap{}, changed: make(chan struct{}), failed: map[string]time.Time{},
+		taps: map[media.LiveID]*Tap{}, changed: make(chan struct{}), failedAt: map[string]time.Time{},
 	}
 }
 

@@ -34,9 +34,9 @@ var errStalled = errors.New("the transcoder stopped responding")
 // slow, has stalled, or is only starting or catching up.
 type monitor struct {
 	rungLimits
-	lastOnTime   time.Time // when the rung was last not behind
-	lastProgress time.Time // when it last delivered a frame or was not behind
-	received     int
+	lastOnTime     time.Time // when the rung was last not behind
+	lastProgress   time.Time // when it last delivered a frame or was not behind
+	receivedFrames int
 }
 
 func newMonitor(l rungLimits, now time.Time) *monitor {
@@ -48,8 +48,8 @@ func newMonitor(l rungLimits, now time.Time) *monitor {
 // and the last frame received.
 func (m *monitor) check(now time.Time, sent, received int, lag time.Duration) error {
 	behind := lag > m.maxLag && sent-received > pipelineFrames
-	if !behind || received > m.received {
-		m.lastProgress, m.received = now, received
+	if !behind || received > m.receivedFrames {
+		m.lastProgress, m.receivedFrames = now, received
 	}
 	timeout := m.stallTimeout
 	if received == 0 {

@@ -37,8 +37,8 @@ type rung struct {
 	request request
 	track   int // for ingest.Packet
 
-	frames  atomic.Int64 // frames received from the worker
-	lastPTS atomic.Int64 // PTS of the last one, on the run's clock
+	frameCount atomic.Int64 // frames received from the worker
+	lastPTS    atomic.Int64 // PTS of the last one, on the run's clock
 }
 
 // newRequest returns the encoding parameters for a rung whose shorter side is size pixels.
@@ -157,7 +157,7 @@ func (g *rung) receive(ctx context.Context, status Status) error {
 		p.Track, p.Timescale, p.DTS, p.PTS = g.track, timescale, g.source.origin+pts, g.source.origin+pts
 		if p.Codec == nil {
 			g.lastPTS.Store(pts)
-			if g.frames.Add(1) == 1 {
+			if g.frameCount.Add(1) == 1 {
 				status.Running()
 			}
 		}
@@ -184,7 +184,7 @@ func (g *rung) watch(ctx context.Context, l rungLimits, size int) error {
 		case now := <-ticker.C:
 			sent, newest := g.source.progress(g.queue)
 			lag := media.Ticks(newest-g.lastPTS.Load(), g.source.track.Timescale)
-			if err := m.check(now, sent, int(g.frames.Load()), lag); err != nil {
+			if err := m.check(now, sent, int(g.frameCount.Load()), lag); err != nil {
 				return err
 			}
 		}

@@ -48,11 +48,11 @@ type videoRun struct {
 
 // frameQueue is the queue of one rung. It starts at a keyframe and is closed if it overflows.
 type frameQueue struct {
-	units   chan media.Unit
-	done    chan struct{} // closed when the rung has ended
-	started bool
-	frames  int   // queued so far
-	lastDTS int64 // DTS of the last one
+	units      chan media.Unit
+	done       chan struct{} // closed when the rung has ended
+	started    bool
+	frameCount int   // queued so far
+	lastDTS    int64 // DTS of the last one
 }
 
 // Begin ends the current videoRun, and starts a new one if b has video.
@@ -96,7 +96,7 @@ func (f *frameQueue) enqueue(u media.Unit) bool {
 	}
 	select {
 	case f.units <- u:
-		f.frames, f.lastDTS = f.frames+1, u.DTS
+		f.frameCount, f.lastDTS = f.frameCount+1, u.DTS
 		return true
 	default:
 		close(f.units)
@@ -163,7 +163,7 @@ func (r *videoRun) unsubscribe(f *frameQueue) {
 func (r *videoRun) progress(f *frameQueue) (frames int, newest int64) {
 	r.tap.mu.Lock()
 	defer r.tap.mu.Unlock()
-	return f.frames, f.lastDTS
+	return f.frameCount, f.lastDTS
 }
 
 // bitRate returns the source's mean video bit rate. Until enough video has been measured, it

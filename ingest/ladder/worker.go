@@ -39,8 +39,8 @@ type Worker struct {
 	encoders    *ffmpeg.Encoders
 	loadAverage func() float64
 
-	running        atomic.Int32
-	hardwareFailed atomic.Pointer[time.Time]
+	running          atomic.Int32
+	hardwareFailedAt atomic.Pointer[time.Time]
 
 	ctx     context.Context // ends at Close
 	cancel  context.CancelFunc
@@ -133,7 +133,7 @@ func (w *Worker) serve(c net.Conn) error {
 func (w *Worker) transcode(c net.Conn, r request) error {
 	// The probe's result is for all later rungs, so a client that gives up must not cancel it.
 	e := w.encoders.Best(w.ctx)
-	if failed := w.hardwareFailed.Load(); failed != nil && time.Since(*failed) < hardwareRetryDelay {
+	if failed := w.hardwareFailedAt.Load(); failed != nil && time.Since(*failed) < hardwareRetryDelay {
 		e = ffmpeg.Software()
 	}
 	ctx, cancel := context.WithCancel(w.ctx)
@@ -160,8 +160,8 @@ func (w *Worker) transcode(c net.Conn, r request) error {
 			})
 		},
 	})
-	if e.Hardware() && err != nil && ctx.Err() == nil {
-		w.hardwareFailed.Store(new(time.Now()))
+	if e.IsHardware() && err != nil && ctx.Err() == nil {
+		w.hardwareFailedAt.Store(new(time.Now()))
 	}
 	return err
 }

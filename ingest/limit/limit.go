@@ -44,11 +44,11 @@ type Limiter struct {
 	log            *slog.Logger
 	logRate        *rate.Limiter
 	suppressedLogs atomic.Int64
-	guesses        *keyed.Limiter[netip.Prefix] // rate of wrong keys and passphrases, by network
+	wrongGuesses   *keyed.Limiter[netip.Prefix] // rate of wrong keys and passphrases, by network
 
-	mu      sync.Mutex
-	total   int     // all admitted connections
-	pending []*Peer // unauthenticated connections, oldest first
+	mu              sync.Mutex
+	connectionCount int     // all admitted connections
+	pending         []*Peer // unauthenticated connections, oldest first
 }
 
 // New returns a Limiter that opens sessions with open. It registers the protocol's metrics on reg,
@@ -57,7 +57,7 @@ func New(protocol string, cfg Config, open ingest.Open, log *slog.Logger, reg pr
 	return &Limiter{
 		Metrics: NewMetrics(protocol, reg), protocol: protocol, cfg: cfg, open: open,
 		log: log.With("protocol", protocol), logRate: rate.NewLimiter(1, logBurst),
-		guesses: keyed.NewLimiter[netip.Prefix](wrongKeyBurst, wrongKeyInterval, maxThrottled),
+		wrongGuesses: keyed.NewLimiter[netip.Prefix](wrongKeyBurst, wrongKeyInterval, maxThrottledNetworks),
 	}
 }
 
@@ -66,7 +66,7 @@ type Peer struct {
 	limiter     *Limiter
 	remote      netip.AddrPort
 	network     netip.Prefix
-	admitted    time.Time
+	admittedAt  time.Time
 	disconnect  func()
 	deadline    *time.Timer // nil after AdmitUntimed
 	releaseOnce sync.Once
@@ -97,7 +97,7 @@ func (l *Limiter) AdmitUntimed(remote netip.AddrPort, disconnect func()) (*Peer,
 	remote = netip.AddrPortFrom(remote.Addr().Unmap(), remote.Port())
 	p := &Peer{
 		limiter: l, remote: remote, network: listen.Network(remote.Addr(), listen.MachineBits),
-		admitted: time.Now(), disconnect: disconnect,
+		admittedAt: time.Now(), disconnect: disconnect,
 	}
 	evicted, reason := l.add(p)
 	if reason != "" {
@@ -124,18 +124,18 @@ func (l *Limiter) add(p *Peer) (evicted *Peer, reason string) {
 		}
 	}
 	switch {
-	case l.total >= l.cfg.MaxConnections:
+	case l.connectionCount >= l.cfg.MaxConnections:
 		return nil, "too_many"
 	case len(sameNetwork) >= l.cfg.MaxPendingPerAddress:
 		evicted, reason = sameNetwork[0], "too_many_from_address"
 	case len(l.pending) >= l.cfg.MaxPending:
 		evicted, reason = l.pending[0], "too_many_pending"
 	}
-	if evicted != nil && p.admitted.Sub(evicted.admitted) < evictAfter {
+	if evicted != nil && p.admittedAt.Sub(evicted.admittedAt) < evictAfter {
 		return nil, reason
 	}
 	l.pending = append(slices.DeleteFunc(l.pending, func(other *Peer) bool { return other == evicted }), p)
-	l.total++
+	l.connectionCount++
 	return evicted, ""
 }
 
@@ -171,7 +171,7 @@ func (p *Peer) Release() {
 		l.Metrics.Connections.Dec()
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		l.total--
+		l.connectionCount--
 	})
 }
 

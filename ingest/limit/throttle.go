@@ -18,7 +18,7 @@ const (
 	wrongKeyInterval = 5 * time.Second
 	wrongKeyDelay    = time.Second
 
-	maxThrottled = 4096
+	maxThrottledNetworks = 4096
 )
 
 // ErrPassphrase reports a wrong passphrase, for a protocol that has one besides the stream key.
@@ -47,14 +47,14 @@ func (p *Peer) throttle(ctx context.Context, check func(context.Context) error) 
 	l := p.limiter
 	ctx, cancel := context.WithTimeout(ctx, l.cfg.PublishTimeout)
 	defer cancel()
-	if l.guesses.Delay(p.network, time.Now()) > 0 {
+	if l.wrongGuesses.Delay(p.network, time.Now()) > 0 {
 		if err := retry.Sleep(ctx, wrongKeyDelay); err != nil {
 			return fmt.Errorf("%w: %w", ErrThrottled, err)
 		}
 	}
 	err := check(ctx)
 	if errors.Is(err, broadcast.ErrUnknownKey) || errors.Is(err, ErrPassphrase) {
-		l.guesses.Allow(p.network, time.Now()) // count the wrong guess by consuming a token
+		l.wrongGuesses.Allow(p.network, time.Now()) // count the wrong guess by consuming a token
 	}
 	return err
 }

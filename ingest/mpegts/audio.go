@@ -27,8 +27,8 @@ const (
 	// maxAudioFrame is the longest LOAS frame. Other formats have shorter ones.
 	maxAudioFrame = loasHeader + 8191
 	loasHeader    = 3
-	// maxUnreadable is how many PES payloads in a row may contain no usable frame.
-	maxUnreadable = 100
+	// maxUnreadablePayloads is how many PES payloads in a row may contain no usable frame.
+	maxUnreadablePayloads = 100
 	// Each conversion starts a process. After conversionBurst conversions, one more is allowed per
 	// conversionInterval.
 	conversionBurst, conversionInterval = 5, 10 * time.Second
@@ -85,10 +85,10 @@ type audioTrack struct {
 	out       *interleaver
 	stream    *pesStream // nil without audio
 
-	partial    []byte // the start of a frame that continues in the next payload
-	nextPTS    int64  // PTS of the next frame
-	unreadable int    // consecutive payloads without a usable frame
-	latm       *mpeg4audio.StreamMuxConfig
+	partial         []byte // the start of a frame that continues in the next payload
+	nextPTS         int64  // PTS of the next frame
+	unreadableCount int    // consecutive payloads without a usable frame
+	latm            *mpeg4audio.StreamMuxConfig
 
 	codec       media.Codec // last declared to the sink; nil during a conversion
 	input       convert.Input
@@ -98,7 +98,7 @@ type audioTrack struct {
 
 func (a *audioTrack) setStream(s *pesStream) {
 	if s != a.stream {
-		a.stream, a.partial, a.latm, a.unreadable = s, nil, nil, 0
+		a.stream, a.partial, a.latm, a.unreadableCount = s, nil, nil, 0
 	}
 }
 
@@ -115,7 +115,7 @@ func (a *audioTrack) write(pts int64, data []byte) error {
 
 // writeFrames handles a payload whose first whole frame has the time pts.
 func (a *audioTrack) writeFrames(pts int64, data []byte) error {
-	if a.unreadable++; a.unreadable > maxUnreadable {
+	if a.unreadableCount++; a.unreadableCount > maxUnreadablePayloads {
 		return reject(vitals.RejectedAudioConfig, errors.New("the audio track has no usable frames"))
 	}
 	continuesFrame := len(a.partial) > 0
@@ -216,12 +216,12 @@ func (a *audioTrack) send(c media.Codec, data []byte, duration int64) {
 	p := ingest.Packet{Kind: media.Audio, Timescale: clockRate, DTS: a.nextPTS, PTS: a.nextPTS}
 	if a.codec == nil || a.codec.Name() != c.Name() || !bytes.Equal(a.codec.Config(), c.Config()) {
 		a.close()
-		p.Codec, a.out.maxLag = c, maxAudioLag
+		p.Codec, a.out.maxLag = c, maxAudioLagMillis
 		a.out.writeAudio(p)
 	}
 	p.Codec, p.Data = nil, data
 	a.out.writeAudio(p)
-	a.codec, a.nextPTS, a.unreadable = c, a.nextPTS+duration, 0
+	a.codec, a.nextPTS, a.unreadableCount = c, a.nextPTS+duration, 0
 }
 
 // convert passes a frame to ffmpeg. It starts a new conversion if the format has changed.
@@ -234,7 +234,7 @@ func (a *audioTrack) convert(f audioFrameInfo, data []byte) (err error) {
 			return reject(vitals.RejectedTimestamps, errors.New("the audio format changes too often"))
 		}
 		a.close()
-		a.codec, a.input, a.out.maxLag = nil, in, maxStartLag
+		a.codec, a.input, a.out.maxLag = nil, in, maxStartLagMillis
 		if a.conversion, err = a.converter.Start(a.ctx, in, a.out.writeAudio); err != nil {
 			return &Error{vitals.Rejection{Code: vitals.RejectedAudioCodec, Format: f.name}, err}
 		}
@@ -242,7 +242,7 @@ func (a *audioTrack) convert(f audioFrameInfo, data []byte) (err error) {
 	if err := a.conversion.WriteFrame(a.nextPTS*int64(f.rate)/clockRate, f.samples, data); err != nil {
 		return reject(vitals.RejectedInternal, err)
 	}
-	a.nextPTS, a.unreadable = a.nextPTS+int64(f.samples)*clockRate/int64(f.rate), 0
+	a.nextPTS, a.unreadableCount = a.nextPTS+int64(f.samples)*clockRate/int64(f.rate), 0
 	return nil
 }
 

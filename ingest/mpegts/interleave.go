@@ -9,14 +9,14 @@ import (
 )
 
 const (
-	// videoLead is how far video may run ahead of audio, in ms.
-	videoLead = 100
-	// maxAudioLag is how far audio may be behind before video stops waiting for it, in ms.
-	maxAudioLag = 1500
-	// maxConversionLag replaces maxAudioLag for converted audio. maxStartLag applies until the
-	// first converted frame, because ffmpeg starts slowly on a busy board.
-	maxConversionLag, maxStartLag = 3000, 10_000
-	maxHeld, maxHeldBytes         = 1024, 16 << 20
+	// videoLeadMillis is how far video may run ahead of audio, in ms.
+	videoLeadMillis = 100
+	// maxAudioLagMillis is how far audio may be behind before video stops waiting for it, in ms.
+	maxAudioLagMillis = 1500
+	// maxConversionLagMillis replaces maxAudioLagMillis for converted audio. maxStartLagMillis
+	// applies until the first converted frame, because ffmpeg starts slowly on a busy board.
+	maxConversionLagMillis, maxStartLagMillis = 3000, 10_000
+	maxHeldFrames, maxHeldBytes               = 1024, 16 << 20
 )
 
 // interleaver holds video back until audio has caught up. Muxers collect up to half a second of
@@ -25,7 +25,7 @@ type interleaver struct {
 	sink          Sink
 	err           error // the first error from the sink
 	expectAudio   bool
-	maxLag        int64 // ms; 0 for maxAudioLag
+	maxLag        int64 // ms; 0 for maxAudioLagMillis
 	codecDeclared bool  // the last audio packet declared a codec
 	videoStarted  bool  // video has been sent
 
@@ -44,12 +44,12 @@ func (v *interleaver) setExpectAudio(audio bool) {
 func (v *interleaver) writeVideo(p ingest.Packet) error {
 	t := decodeMillis(p)
 	if !v.started { // the first frame waits too, so that the broadcast starts with both tracks
-		v.started, v.audioTime = true, t-videoLead-1
+		v.started, v.audioTime = true, t-videoLeadMillis-1
 	}
 	jumpedBack := len(v.held) > 0 && t < decodeMillis(v.held[len(v.held)-1])
-	stalled := t-v.audioTime > max(v.maxLag, maxAudioLag)
+	stalled := t-v.audioTime > max(v.maxLag, maxAudioLagMillis)
 	v.held, v.heldBytes = append(v.held, p), v.heldBytes+len(p.Data)
-	if !v.expectAudio || stalled || jumpedBack || len(v.held) > maxHeld || v.heldBytes > maxHeldBytes {
+	if !v.expectAudio || stalled || jumpedBack || len(v.held) > maxHeldFrames || v.heldBytes > maxHeldBytes {
 		v.flush()
 	}
 	v.release()
@@ -62,7 +62,7 @@ func (v *interleaver) writeAudio(p ingest.Packet) {
 		v.send(p)
 		return
 	}
-	v.started, v.audioTime, v.maxLag = true, decodeMillis(p), min(v.maxLag, maxConversionLag)
+	v.started, v.audioTime, v.maxLag = true, decodeMillis(p), min(v.maxLag, maxConversionLagMillis)
 	if first && v.videoStarted { // the session switches to a new audio codec at the next keyframe
 		defer v.release()
 	} else {
@@ -74,7 +74,7 @@ func (v *interleaver) writeAudio(p ingest.Packet) {
 // release sends the video that audio has reached.
 func (v *interleaver) release() {
 	n := 0
-	for ; n < len(v.held) && decodeMillis(v.held[n]) <= v.audioTime+videoLead; n++ {
+	for ; n < len(v.held) && decodeMillis(v.held[n]) <= v.audioTime+videoLeadMillis; n++ {
 		v.send(v.held[n])
 		v.heldBytes -= len(v.held[n].Data)
 	}

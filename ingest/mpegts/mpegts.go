@@ -93,7 +93,7 @@ func (d *demuxer) route(p packet) error {
 		d.tables.write(pid, p.startsPayloadUnit(), payload)
 		return d.followTables()
 	case !d.tablesComplete:
-		if d.waiting = append(d.waiting, p...); len(d.waiting) > maxUnfinished {
+		if d.waiting = append(d.waiting, p...); len(d.waiting) > maxUnfinishedBytes {
 			return reject(vitals.RejectedMalformed, errors.New("the program table is missing"))
 		}
 	case d.streams[pid] != nil:

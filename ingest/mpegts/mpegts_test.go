@@ -186,7 +186,7 @@ func TestRejections(t *testing.T) {
 	clip := encode(t, x264+"-an")
 	endless := append(slices.Clone(clip), syncByte, 0x41, 0, 0x1f, 0, 0, 1, 0xe0)
 	endless = append(endless, make([]byte, packetSize-8)...)
-	for i := range maxUnfinished/(packetSize-4) + 1 {
+	for i := range maxUnfinishedBytes/(packetSize-4) + 1 {
 		endless = append(append(endless, syncByte, 1, 0, 0x10|byte(i&15)), make([]byte, packetSize-4)...)
 	}
 	for name, tc := range map[string]struct {

@@ -14,11 +14,11 @@ const (
 	syncByte   = 0x47
 	pidCount   = 0x2000
 	nullPID    = pidCount - 1
-	// maxUnfinished bounds the total bytes of incomplete PES packets. It also bounds the bytes of
-	// transport packets that are buffered until the tables arrive.
-	maxUnfinished = 4 << 20
-	// maxSkipped is how many bytes may pass without a packet before the input is rejected.
-	maxSkipped = 64 << 10
+	// maxUnfinishedBytes bounds the total bytes of incomplete PES packets. It also bounds the bytes
+	// of transport packets that are buffered until the tables arrive.
+	maxUnfinishedBytes = 4 << 20
+	// maxSkippedBytes is how many bytes may pass without a packet before the input is rejected.
+	maxSkippedBytes = 64 << 10
 	// pesPrefix is the start code, stream ID and length of a PES packet.
 	pesPrefix = 6
 )
@@ -32,7 +32,7 @@ type packetReader struct {
 
 // next returns the next packet that has a payload. It is valid until the next call.
 func (r *packetReader) next() (packet, error) {
-	for r.skipped <= maxSkipped {
+	for r.skipped <= maxSkippedBytes {
 		p, err := r.r.Peek(packetSize)
 		if err != nil {
 			return nil, err
@@ -109,7 +109,7 @@ func (d *demuxer) assemble(s *pesStream, p packet) (err error) {
 		return err
 	}
 	s.pes = append(s.pes, payload...)
-	if d.unfinishedBytes += len(payload); d.unfinishedBytes > maxUnfinished {
+	if d.unfinishedBytes += len(payload); d.unfinishedBytes > maxUnfinishedBytes {
 		return reject(vitals.RejectedFrameSize, errors.New("a frame is too large"))
 	}
 	if len(s.pes) >= pesPrefix {

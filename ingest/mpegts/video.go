@@ -19,7 +19,7 @@ const keyframeTimeout = 10 * clockRate
 // videoTrack is the state of the selected video stream.
 type videoTrack struct {
 	stream           *pesStream // nil without video
-	h265             bool
+	isH265           bool
 	declaredH265     bool  // the session has been told that the codec is H.265
 	awaitingKeyframe bool  // frames are dropped until a keyframe
 	lossDTS          int64 // when the wait for a keyframe began
@@ -27,7 +27,7 @@ type videoTrack struct {
 
 func (v *videoTrack) setStream(s *pesStream) {
 	if s != nil && s != v.stream {
-		v.h265, s.lost = s.kind == h265Track, v.stream != nil // another source needs a keyframe
+		v.isH265, s.lost = s.kind == h265Track, v.stream != nil // another source needs a keyframe
 	}
 	v.stream = s
 }
@@ -38,9 +38,9 @@ func (v *videoTrack) detectCodec(data []byte) {
 	switch _, unit, _ := bytes.Cut(data, []byte{0, 0, 1}); {
 	case len(unit) < 2:
 	case unit[1] == 1 && (unit[0] == 0x46 || unit[0] == 0x40):
-		v.h265 = true
+		v.isH265 = true
 	case unit[0] == 0x09, unit[0]&0x9f == 0x07:
-		v.h265 = false
+		v.isH265 = false
 	}
 }
 
@@ -56,7 +56,7 @@ func (d *demuxer) writeVideo(pts, dts int64, data []byte) (err error) {
 		return nil
 	}
 	p := ingest.Packet{Kind: media.Video, Timescale: clockRate, DTS: dts, PTS: pts}
-	if v.h265 != v.declaredH265 { // the session assumes H.264, and finds changes within a codec itself
+	if v.isH265 != v.declaredH265 { // the session assumes H.264, and finds changes within a codec itself
 		if !v.startsSequence(data) {
 			return nil
 		}
@@ -64,7 +64,7 @@ func (d *demuxer) writeVideo(pts, dts int64, data []byte) (err error) {
 		if declaration.Codec, err = v.parameters(bytes.Clone(data)); err != nil {
 			return reject(vitals.RejectedVideoConfig, err)
 		}
-		v.declaredH265 = v.h265
+		v.declaredH265 = v.isH265
 		d.out.flush() // the held frames have the old codec
 		d.out.send(declaration)
 	}
@@ -73,7 +73,7 @@ func (d *demuxer) writeVideo(pts, dts int64, data []byte) (err error) {
 }
 
 func (v *videoTrack) parameters(data []byte) (media.Codec, error) {
-	if v.h265 {
+	if v.isH265 {
 		return codec.H265FromAccessUnit(data)
 	}
 	var framer codec.H264Framer
@@ -89,8 +89,8 @@ func (v *videoTrack) startsSequence(data []byte) bool {
 	for unit := range bytes.SplitSeq(data, []byte{0, 0, 1}) {
 		switch {
 		case len(unit) == 0:
-		case v.h265 && h265.NALUType(unit[0]>>1&0x3f) == h265.NALUType_SPS_NUT,
-			!v.h265 && h264.NALUType(unit[0]&0x1f) == h264.NALUTypeSPS:
+		case v.isH265 && h265.NALUType(unit[0]>>1&0x3f) == h265.NALUType_SPS_NUT,
+			!v.isH265 && h264.NALUType(unit[0]&0x1f) == h264.NALUTypeSPS:
 			return true
 		}
 	}

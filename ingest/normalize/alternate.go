@@ -60,7 +60,7 @@ func (n *Normalizer) handleAlternate(p ingest.Packet) {
 	a.estimator.add(t - a.time)
 	a.time = t
 	sink.Alternate(a.track, media.Unit{
-		Track: id, DTS: t * ticksPerMilli, PTS: (t + min(max(int64(offset), -maxOffset), maxOffset)) * ticksPerMilli,
+		Track: id, DTS: t * ticksPerMilli, PTS: (t + min(max(int64(offset), -maxOffsetMillis), maxOffsetMillis)) * ticksPerMilli,
 		Duration: a.estimator.predict(a.track.FrameRate, n.announced.FrameRate),
 		Key:      access.Key, Recovery: access.Recovery, Payload: access.Payload, Arrival: p.Arrival,
 	})

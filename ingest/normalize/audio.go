@@ -11,22 +11,22 @@ const (
 	// minSilenceThreshold is the minimum lead of video over the end of audio, in ms, at which
 	// silence is inserted.
 	minSilenceThreshold = 200
-	// silenceMargin is added to the observed audio lag, in ms.
-	silenceMargin = 100
+	// silenceMarginMillis is added to the observed audio lag, in ms.
+	silenceMarginMillis = 100
 	// driftTolerance is how far, in ms, an audio timestamp may deviate from the mean drift without
 	// counting as a gap. It covers the rounding of both the frame's timestamp and the track's
 	// anchor to 1 ms, plus a margin.
 	driftTolerance = 3
-	// maxAudioLead is how far ahead of video audio may resume after a pause, in ms.
-	maxAudioLead = 250
+	// maxAudioLeadMillis is how far ahead of video audio may resume after a pause, in ms.
+	maxAudioLeadMillis = 250
 	// driftFrames is the time constant over which the drift of audio against the encoder's clock is
 	// averaged.
 	driftFrames = 32
-	// lagWindow is the span of video, in ms, after which silenceThreshold shrinks to the observed
-	// lag.
-	lagWindow = 10_000
-	// maxConversionDelay is how far conversion may put audio behind video, in ms.
-	maxConversionDelay = 3000
+	// lagWindowMillis is the span of video, in ms, after which silenceThreshold shrinks to the
+	// observed lag.
+	lagWindowMillis = 10_000
+	// maxConversionDelayMillis is how far conversion may put audio behind video, in ms.
+	maxConversionDelayMillis = 3000
 )
 
 // audioTrack is the state of the audio track.
@@ -58,7 +58,7 @@ type audioTrack struct {
 	shift              int64     // offset from the encoder's audio clock to its video clock, in ms
 	held               queue     // frames waiting for video to jump to their clock
 	silenceThreshold   int64     // video lead at which silence is inserted, in ms
-	lag                int64     // maximum audio lag behind video in the current lagWindow
+	lag                int64     // maximum audio lag behind video in the current lagWindowMillis
 	lagStart           int64     // start of that window, on the encoder's clock
 }
 
@@ -82,7 +82,7 @@ func (n *Normalizer) handleAudio(s sample) error {
 	a := &n.audio
 	// Drop audio that conversion has delayed too much. It is on the video clock, so waiting for it
 	// would stall viewers, and holdAudio would wrongly shift it.
-	if n.video.started && min(s.delay.Milliseconds(), n.video.time-s.time) > maxConversionDelay {
+	if n.video.started && min(s.delay.Milliseconds(), n.video.time-s.time) > maxConversionDelayMillis {
 		n.drop(media.Audio, DropCovered)
 		return nil
 	}
@@ -141,9 +141,9 @@ func (n *Normalizer) timestampOffset(s *sample) int64 {
 func (n *Normalizer) classifyAudio(s *sample) audioClass {
 	a, v := &n.audio, &n.video
 	ahead := n.timestampOffset(s)
-	back := int64(-jumpThreshold)
+	back := int64(-jumpThresholdMillis)
 	if a.inSilence || !a.started {
-		back = -maxTrackSkew // audio may resume this far back into silence or an empty track
+		back = -maxTrackSkewMillis // audio may resume this far back into silence or an empty track
 	}
 	// Allow two frames of overlap. Encoders that timestamp frames on arrival jitter this much, and
 	// it averages out.
@@ -151,14 +151,14 @@ func (n *Normalizer) classifyAudio(s *sample) audioClass {
 	if a.inSilence {
 		overlap = -a.frameTicks * 500 / int64(n.run.audioRate)
 	}
-	if a.started && ahead >= overlap && ahead <= jumpThreshold {
+	if a.started && ahead >= overlap && ahead <= jumpThresholdMillis {
 		return audioNext // regardless of video, which may have stopped
 	}
 	lateness := v.time - s.time
 	switch {
-	case !v.started && (ahead > jumpThreshold && a.started || ahead > maxTrackSkew || ahead < back):
+	case !v.started && (ahead > jumpThresholdMillis && a.started || ahead > maxTrackSkewMillis || ahead < back):
 		return audioDiscontinuous
-	case v.started && (lateness > maxTrackSkew || lateness < -maxTrackSkew || ahead > jumpThreshold && lateness < -maxAudioLead):
+	case v.started && (lateness > maxTrackSkewMillis || lateness < -maxTrackSkewMillis || ahead > jumpThresholdMillis && lateness < -maxAudioLeadMillis):
 		return audioOffClock
 	case v.started && ahead < back && s.arrival.Sub(v.arrival) > holdTimeout:
 		return audioOffClock // video has stalled and cannot confirm the jump

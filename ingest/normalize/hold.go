@@ -26,7 +26,7 @@ func (n *Normalizer) holdAudio(s sample) error {
 	if s.arrival.Sub(v.arrival) >= holdTimeout {
 		return n.restartAtHeld(jumpReason(n.timestampOffset(head), head.arrival.Sub(a.arrival)))
 	}
-	if d := head.time - v.time; d <= maxTrackSkew && d >= -maxTrackSkew {
+	if d := head.time - v.time; d <= maxTrackSkewMillis && d >= -maxTrackSkewMillis {
 		return nil // video will catch up before the queue overflows
 	}
 	// Assume that frames that arrived together are simultaneous.

@@ -29,7 +29,7 @@ func (n *Normalizer) Flush() error {
 		extend(a.end * videoTimescale / rate)
 		// Silence must precede the last frame, or it would get a part of its own and count twice.
 		extend(v.dts + v.duration + step)
-		missing := min(end*rate/videoTimescale-a.end, maxTrackSkew*rate/1000)
+		missing := min(end*rate/videoTimescale-a.end, maxTrackSkewMillis*rate/1000)
 		if err := n.appendSilence((missing+a.frameTicks/2)/a.frameTicks, v.arrival); err != nil {
 			return err
 		}
@@ -45,7 +45,7 @@ func (n *Normalizer) padAudio(end int64) error {
 		return nil
 	}
 	rate := int64(n.run.audioRate)
-	missing := min(end*rate/videoTimescale-a.end, maxTrackSkew*rate/1000)
+	missing := min(end*rate/videoTimescale-a.end, maxTrackSkewMillis*rate/1000)
 	return n.appendSilence((missing+a.frameTicks/2)/a.frameTicks, n.video.arrival)
 }
 

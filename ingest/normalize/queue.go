@@ -12,7 +12,7 @@ const (
 	// for tracks. Older audio would precede the start of the run anyway.
 	startQueueSpan = keyframeWait + trackWait
 	// holdSpan limits held audio to a little more than the maximum skew between tracks.
-	holdSpan = maxTrackSkew*time.Millisecond + time.Second
+	holdSpan = maxTrackSkewMillis*time.Millisecond + time.Second
 	// queueBytes limits a queue's payload. It equals the largest accepted message and is ten times
 	// what a 10 Mbit/s stream sends in trackWait. Twenty streams may start at once on a small
 	// board.

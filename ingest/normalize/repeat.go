@@ -10,9 +10,9 @@ import (
 const (
 	ticksPerMilli = videoTimescale / 1000
 
-	// repeatMargin is how far repeated frames stay behind audio, in ms, to leave room for the next
-	// real frame.
-	repeatMargin = 150
+	// repeatMarginMillis is how far repeated frames stay behind audio, in ms, to leave room for the
+	// next real frame.
+	repeatMarginMillis = 150
 	// maxRepeatDuration keeps a repeated frame shorter than any part, in ticks.
 	maxRepeatDuration = 100 * ticksPerMilli
 	// maxReorder is how many frames a run of B-frames can delay presentation, with a margin.
@@ -74,7 +74,7 @@ func (n *Normalizer) observeVideo(s *sample, dts, pts int64) int64 {
 	if s.key && (!g.hasReorderDelay || pts-dts < g.reorderDelay) {
 		g.reorderDelay, g.hasReorderDelay = pts-dts, true
 	}
-	if n.audio.started && pts-dts-g.reorderDelay > max(maxReorder*n.video.duration, jumpThreshold*ticksPerMilli) {
+	if n.audio.started && pts-dts-g.reorderDelay > max(maxReorder*n.video.duration, jumpThresholdMillis*ticksPerMilli) {
 		// With B-frames, the first frames after a pause are decoded before it. Show them now:
 		// hls.js would otherwise stretch their segment over the whole pause.
 		pts = max(dts+g.reorderDelay, g.lastPTS+1)
@@ -93,7 +93,7 @@ func (n *Normalizer) observeVideo(s *sample, dts, pts int64) int64 {
 	}
 	g.lastPTS = max(g.lastPTS, pts)
 
-	contiguous := s.time-g.realTime <= jumpThreshold
+	contiguous := s.time-g.realTime <= jumpThresholdMillis
 	if g.pausing && contiguous && s.time < g.overdueUntil {
 		g.late = true
 	} else {
@@ -117,10 +117,10 @@ func (n *Normalizer) repeatIfVideoPaused(s *sample) error {
 		return nil
 	}
 	now := s.time - g.lag
-	if !g.sparse && !g.repeated && now-g.realTime-v.duration/ticksPerMilli <= jumpThreshold {
+	if !g.sparse && !g.repeated && now-g.realTime-v.duration/ticksPerMilli <= jumpThresholdMillis {
 		return nil
 	}
-	g.pausing, g.overdueUntil = true, now-repeatMargin
+	g.pausing, g.overdueUntil = true, now-repeatMarginMillis
 	if s.arrival.Before(g.backoffUntil) {
 		return nil
 	}
@@ -129,7 +129,7 @@ func (n *Normalizer) repeatIfVideoPaused(s *sample) error {
 
 // resumeVideo fills the rest of a pause before the real frame that ends it.
 func (n *Normalizer) resumeVideo(s *sample) error {
-	if !n.fill.repeated || s.time > n.audio.lastTime+jumpThreshold {
+	if !n.fill.repeated || s.time > n.audio.lastTime+jumpThresholdMillis {
 		return nil
 	}
 	n.fill.still = nil
@@ -143,7 +143,7 @@ func (v *videoTrack) repeatDuration() int64 {
 // repeatUntil extends video to a time on the encoder's clock, in milliseconds.
 func (n *Normalizer) repeatUntil(until int64, arrival time.Time) error {
 	g, v := &n.fill, &n.video
-	if gap := until - v.time - v.duration/ticksPerMilli; gap > maxTrackSkew || gap > 2*jumpThreshold && !g.repeated {
+	if gap := until - v.time - v.duration/ticksPerMilli; gap > maxTrackSkewMillis || gap > 2*jumpThresholdMillis && !g.repeated {
 		return nil // the segmenter has already continued with audio alone
 	}
 	end := (until - n.run.origin) * ticksPerMilli

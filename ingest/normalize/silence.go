@@ -18,8 +18,8 @@ func (n *Normalizer) insertSilence(s *sample) error {
 	if until <= a.end {
 		return nil
 	}
-	// Except at the start of a run, video advances by at most jumpThreshold plus one frame, so few
-	// frames are needed.
+	// Except at the start of a run, video advances by at most jumpThresholdMillis plus one frame,
+	// so few frames are needed.
 	return n.appendSilence((until-a.end+a.frameTicks-1)/a.frameTicks, s.arrival)
 }
 
@@ -51,7 +51,7 @@ func (n *Normalizer) handleLateAudio(s *sample) {
 		return
 	}
 	lag := v.time - s.time
-	if want := min(lag+silenceMargin, maxTrackSkew); want > a.silenceThreshold {
+	if want := min(lag+silenceMarginMillis, maxTrackSkewMillis); want > a.silenceThreshold {
 		a.silenceThreshold = want
 		a.lag, a.lagStart = lag, v.time
 	}
@@ -59,7 +59,7 @@ func (n *Normalizer) handleLateAudio(s *sample) {
 	n.stats.AudioLag = time.Duration(lag) * time.Millisecond
 }
 
-// trackAudioLag tracks the audio lag and resets silenceThreshold to it after each lagWindow.
+// trackAudioLag tracks the audio lag and resets silenceThreshold to it after each lagWindowMillis.
 func (n *Normalizer) trackAudioLag(s *sample) {
 	a, v := &n.audio, &n.video
 	if !v.started {
@@ -68,8 +68,8 @@ func (n *Normalizer) trackAudioLag(s *sample) {
 	lag := v.time - s.time
 	n.stats.AudioLag = time.Duration(lag) * time.Millisecond
 	a.lag = max(a.lag, lag)
-	if elapsed := v.time - a.lagStart; elapsed > lagWindow || elapsed < 0 {
-		a.silenceThreshold = min(max(a.lag+silenceMargin, minSilenceThreshold), maxTrackSkew)
+	if elapsed := v.time - a.lagStart; elapsed > lagWindowMillis || elapsed < 0 {
+		a.silenceThreshold = min(max(a.lag+silenceMarginMillis, minSilenceThreshold), maxTrackSkewMillis)
 		a.lag, a.lagStart = lag, v.time
 	}
 }

@@ -7,14 +7,14 @@ import (
 )
 
 const (
-	// jumpThreshold is the deviation from the expected timestamp, in ms, above which a track is
-	// discontinuous.
-	jumpThreshold = 500
-	// maxTrackSkew is the maximum skew between tracks on the same clock, in ms. Some encoders
+	// jumpThresholdMillis is the deviation from the expected timestamp, in ms, above which a track
+	// is discontinuous.
+	jumpThresholdMillis = 500
+	// maxTrackSkewMillis is the maximum skew between tracks on the same clock, in ms. Some encoders
 	// interleave their tracks 5 s apart.
-	maxTrackSkew = 6500
-	// maxOffset limits the composition time offset, in ms. No frame reordering needs more.
-	maxOffset = 10_000
+	maxTrackSkewMillis = 6500
+	// maxOffsetMillis limits the composition time offset, in ms. No frame reordering needs more.
+	maxOffsetMillis = 10_000
 	// Declared frame rates outside this range are ignored. Encoders declare 0, 1000 and 90000.
 	minFrameRate, maxFrameRate = 1, 240
 )
@@ -146,7 +146,7 @@ func (n *Normalizer) videoJump(s *sample) string {
 		if a.started {
 			ahead = s.time - a.lastTime
 		}
-		if s.time < n.run.origin-jumpThreshold || ahead > maxTrackSkew || ahead < -maxTrackSkew {
+		if s.time < n.run.origin-jumpThresholdMillis || ahead > maxTrackSkewMillis || ahead < -maxTrackSkewMillis {
 			return jumpReason(ahead, s.arrival.Sub(a.arrival))
 		}
 		return ""
@@ -161,11 +161,11 @@ func (n *Normalizer) videoJump(s *sample) string {
 	}
 	step := s.time - expected
 	switch {
-	case step < -jumpThreshold:
+	case step < -jumpThresholdMillis:
 		return "clock"
-	case step <= jumpThreshold:
+	case step <= jumpThresholdMillis:
 		return ""
-	case a.started && s.time-a.lastTime <= jumpThreshold && a.lastTime-v.time > jumpThreshold:
+	case a.started && s.time-a.lastTime <= jumpThresholdMillis && a.lastTime-v.time > jumpThresholdMillis:
 		return "late" // audio continued meanwhile
 	}
 	return jumpReason(s.time-v.time, s.arrival.Sub(v.arrival))
@@ -190,7 +190,7 @@ func (n *Normalizer) emitVideo(s *sample) error {
 	v.started, v.intact, v.awaitingKeySince = true, true, time.Time{}
 	v.dts, v.arrival = dts, s.arrival
 	n.updateKeyframeStats(s)
-	offset := min(max(int64(s.offset), -maxOffset), maxOffset) * (videoTimescale / 1000)
+	offset := min(max(int64(s.offset), -maxOffsetMillis), maxOffsetMillis) * (videoTimescale / 1000)
 	return n.emit(s, VideoTrack, dts, n.observeVideo(s, dts, dts+offset), v.duration)
 }
 

@@ -31,9 +31,9 @@ const (
 	// closeTimeout is how long a camera may take to read the TEARDOWN request.
 	closeTimeout = time.Second
 	maxRedirects = 3
-	// maxSessionTimeout is in seconds. Given a huge timeout, the library computes a negative
+	// maxSessionTimeoutSeconds is in seconds. Given a huge timeout, the library computes a negative
 	// keep-alive interval.
-	maxSessionTimeout = 3600
+	maxSessionTimeoutSeconds = 3600
 )
 
 var (
@@ -58,7 +58,7 @@ type camera struct {
 	scheme        string
 	request       *base.Request    // the last one sent
 	cseq          base.HeaderValue // the library's CSeq for that request
-	sent          int              // number of requests, including repeats; the CSeq on the wire
+	requestCount  int              // number of requests, including repeats; the CSeq on the wire
 	redirect      string           // Location of a redirect response
 	sdpError      error
 	authenticator authenticator
@@ -168,8 +168,8 @@ func (c *camera) onRequest(r *base.Request) {
 
 // prepareRequest numbers and authorizes a request.
 func (c *camera) prepareRequest(r *base.Request) {
-	c.sent++
-	r.Header["CSeq"] = base.HeaderValue{strconv.Itoa(c.sent)}
+	c.requestCount++
+	r.Header["CSeq"] = base.HeaderValue{strconv.Itoa(c.requestCount)}
 	c.authenticator.authorize(r)
 }
 
@@ -189,7 +189,7 @@ func (c *camera) onResponse(r *base.Response) {
 		return
 	}
 	number := r.Header["CSeq"]
-	current := len(number) != 1 || strings.TrimSpace(number[0]) == strconv.Itoa(c.sent)
+	current := len(number) != 1 || strings.TrimSpace(number[0]) == strconv.Itoa(c.requestCount)
 	if expired := c.authenticator.observe(r); expired || !current {
 		if expired {
 			c.resend()
@@ -208,7 +208,7 @@ func (c *camera) onResponse(r *base.Response) {
 	}
 	var session headers.Session
 	if session.Unmarshal(r.Header["Session"]) == nil && session.Timeout != nil {
-		*session.Timeout = min(*session.Timeout, maxSessionTimeout)
+		*session.Timeout = min(*session.Timeout, maxSessionTimeoutSeconds)
 		r.Header["Session"] = session.Marshal()
 	}
 	if location := r.Header["Location"]; r.StatusCode/100 == 3 && len(location) > 0 {

@@ -20,11 +20,11 @@ var offersQOP = regexp.MustCompile(`(?i)\bqop="?(?:[^"]*,\s*)?auth\s*(?:[",]|$)`
 // uses only the first challenge, and always answers in the form of RFC 2069. Cameras that ask for
 // qop=auth (RFC 7616) may refuse that form.
 type authenticator struct {
-	user      *url.Userinfo
-	challenge *headers.Authenticate // nil unless the camera asked for qop
-	count     int                   // nonce count
-	fallback  *auth.Sender          // for any other challenge
-	accepted  bool                  // the camera has accepted a request since its last challenge
+	user       *url.Userinfo
+	challenge  *headers.Authenticate // nil unless the camera asked for qop
+	nonceCount int                   // nonce count
+	fallback   *auth.Sender          // for any other challenge
+	accepted   bool                  // the camera has accepted a request since its last challenge
 }
 
 // observe records the challenge in a response. It reports whether the response refuses credentials
@@ -71,9 +71,9 @@ func (d *authenticator) authorize(r *base.Request) {
 		}
 		return fmt.Sprintf("%x", sha256.Sum256(data))
 	}
-	d.count++
+	d.nonceCount++
 	password, _ := d.user.Password()
-	uri, count, nonce := r.URL.CloneWithoutCredentials().String(), fmt.Sprintf("%08x", d.count), rand.Text()
+	uri, count, nonce := r.URL.CloneWithoutCredentials().String(), fmt.Sprintf("%08x", d.nonceCount), rand.Text()
 	response := hash(hash(d.user.Username(), c.Realm, password), c.Nonce, count, nonce, "auth", hash(string(r.Method), uri))
 	value := fmt.Sprintf(`Digest username="%s", realm="%s", nonce="%s", uri="%s", response="%s", algorithm=%s, qop=auth, nc=%s, cnonce="%s"`,
 		d.user.Username(), c.Realm, c.Nonce, uri, response, algorithm, count, nonce)

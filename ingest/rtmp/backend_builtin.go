@@ -43,9 +43,9 @@ const (
 
 // builtinConn is the state of one connection served by builtinRTMP.
 type builtinConn struct {
-	rw      io.ReadWriteCloser
-	h       handler
-	streams int // message streams created
+	rw          io.ReadWriteCloser
+	h           handler
+	streamCount int // message streams created
 }
 
 func (b *builtinConn) run() error {
@@ -106,10 +106,10 @@ func (b *builtinConn) serveCommand() error {
 		}
 		return b.replyConnect()
 	case "createStream":
-		if b.streams++; b.streams >= maxStreams {
+		if b.streamCount++; b.streamCount >= maxStreams {
 			return b.sendCommand(0, "_error", transaction, nil, nil)
 		}
-		return b.sendCommand(0, "_result", transaction, nil, float64(b.streams))
+		return b.sendCommand(0, "_result", transaction, nil, float64(b.streamCount))
 	case "publish":
 		var name string
 		if len(values) > 3 {

@@ -21,8 +21,8 @@ import (
 // maxEncoderName is the maximum length of an encoder's name, in bytes.
 const maxEncoderName = 200
 
-// maxMalformed limits consecutive malformed tags to about two seconds of a stream.
-const maxMalformed = 100
+// maxMalformedTags limits consecutive malformed tags to about two seconds of a stream.
+const maxMalformedTags = 100
 
 // connection is one encoder's connection. It implements handler and guard.Watcher. Its state is
 // owned by the reading goroutine.
@@ -33,13 +33,13 @@ type connection struct {
 	detach     func() bool // stops the server's shutdown from aborting the connection
 	acceptedAt time.Time
 
-	app, encoder string
-	parser       flv.Parser
-	packets      []ingest.Packet // reused for each message
-	g711         g711Conversion
-	meter        *rate.Limiter
-	malformed    int   // consecutive malformed tags
-	refusalErr   error // the rejection that was sent to the encoder, if any
+	app, encoder   string
+	parser         flv.Parser
+	packets        []ingest.Packet // reused for each message
+	g711           g711Conversion
+	meter          *rate.Limiter
+	malformedCount int   // consecutive malformed tags
+	refusalErr     error // the rejection that was sent to the encoder, if any
 
 	session       Session       // nil until publishing starts
 	sessionClosed chan struct{} // closed when the session ends; nil while none is open
@@ -229,7 +229,7 @@ func (c *connection) Media(m guard.Message) (err error) {
 	if err != nil {
 		return c.handleParseError(err)
 	}
-	c.malformed = 0
+	c.malformedCount = 0
 	return nil
 }
 
@@ -239,7 +239,7 @@ func (c *connection) handleParseError(err error) error {
 		return c.refuse(r)
 	}
 	c.drop("malformed_tag")
-	if c.malformed++; c.malformed > maxMalformed {
+	if c.malformedCount++; c.malformedCount > maxMalformedTags {
 		return c.refuse(&refusal{"malformed", codeRejected, errMalformed})
 	}
 	return nil

@@ -87,7 +87,7 @@ func TestDepartures(t *testing.T) {
 			h.refused(t, "parameters", 1)
 		}, broadcast.Expelled},
 		{"too much malformed media", func(t *testing.T, h *harness, c *client, _ *session) {
-			for range maxMalformed + 1 {
+			for range maxMalformedTags + 1 {
 				c.send(6, 0, 9, 1, []byte{0x17, 9, 0, 0, 0})
 			}
 			h.refused(t, "malformed", 1)

@@ -38,7 +38,7 @@ func (c *connection) convertG711(m guard.Message) (bool, error) {
 		return true, c.handleParseError(flv.ErrMalformed)
 	}
 	g.time += int64(int32(m.Timestamp - uint32(g.time)))
-	c.malformed = 0
+	c.malformedCount = 0
 	if err := errors.Join(g.stream.WriteSamples(g.time*flv.G711Rate/1000, samples), g.err); err != nil {
 		return true, c.refuse(packetRefusal(err))
 	}

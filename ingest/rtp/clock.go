@@ -49,7 +49,7 @@ type clock struct {
 	transit [2]time.Duration
 
 	report     *senderReport // a report that arrived before the first packet
-	reported   bool          // reportZero is valid
+	hasReport  bool          // reportZero is valid
 	reportZero time.Duration // the sender's wall clock at media time 0
 
 	first uint32  // timestamp at media time 0
@@ -83,7 +83,7 @@ func (c *clock) unwrap(stamp uint32, at, origin time.Time, reordered bool) int64
 	early := c.arrivalZero() != unknownTime && at.Sub(origin)-c.mediaTime()-d < c.arrivalZero()-minJump
 	switch {
 	case d < -allowed, d < -minJump && !reordered, d > elapsed+maxJump, d > elapsed+allowed && early:
-		c.reported, c.start = false, nil
+		c.hasReport, c.start = false, nil
 		if step = max(c.step, 1); elapsed > media.Ticks(step, c.rate)+jumpJitter {
 			step = toTicks(elapsed, c.rate)
 		}
@@ -103,7 +103,7 @@ func (c *clock) setReport(r senderReport) {
 	// NTP time has 32 bits of seconds and 32 of fraction (RFC 3550, section 4).
 	wall := time.Duration(r.ntp>>32)*time.Second + time.Duration((r.ntp&math.MaxUint32)*1e9>>32)
 	c.reportZero = wall - media.Ticks(c.ticks+int64(int32(r.stamp-c.stamp)), c.rate)
-	c.reported = r.ntp != 0
+	c.hasReport = r.ntp != 0
 }
 
 // observe records that media with the given decode time arrived at the given time since the
@@ -135,7 +135,7 @@ func skew(a, b *clock) (d, precision time.Duration, ok bool) {
 		return 0, 0, false
 	}
 	d = a.arrivalZero() - b.arrivalZero()
-	if exact := a.reportZero - b.reportZero; a.reported && b.reported && (exact-d).Abs() <= maxReportError {
+	if exact := a.reportZero - b.reportZero; a.hasReport && b.hasReport && (exact-d).Abs() <= maxReportError {
 		return exact, reportPrecision, true
 	}
 	aZero, aKnown := a.startZero()

@@ -30,8 +30,8 @@ const (
 	// minRateError is the factor by which the declared rate must be wrong. Arrival times cannot tell
 	// 44.1 from 48 kHz.
 	minRateError = 1.3
-	// minAverage is how long a track without video is measured before any window counts.
-	minAverage = 6 * time.Second
+	// minAverageDuration is how long a track without video is measured before any window counts.
+	minAverageDuration = 6 * time.Second
 )
 
 var commonRates = []int{8000, 11025, 16000, 22050, 32000, 44100, 48000, videoClockRate}
@@ -78,7 +78,7 @@ func (a *speedAverage) confirms(c *clock, at time.Time, speed float64) bool {
 	elapsed := at.Sub(a.since)
 	overall := (c.mediaTime() - a.from).Seconds() / elapsed.Seconds()
 	a.accurate = a.accurate || withinTolerance(overall, 1)
-	return !a.accurate && elapsed >= minAverage && withinTolerance(overall, speed)
+	return !a.accurate && elapsed >= minAverageDuration && withinTolerance(overall, speed)
 }
 
 func withinTolerance(a, b float64) bool { return math.Abs(a/b-1) <= rateTolerance }

@@ -15,42 +15,42 @@ const (
 // mediacommon's extractors count pictures instead. They fail after a lost frame, without IDR frames
 // and with picture order count type 1, all of which are common with cameras.
 type dtsExtractor struct {
-	depth   int                    // declared by the stream, and raised if it reorders more
-	pending []int64                // sorted presentation times that have not become decode times yet
-	recent  [maxReorderDepth]int64 // the latest presentation times
-	count   int64                  // frames so far
-	last    int64                  // the previous decode time
+	depth      int                    // declared by the stream, and raised if it reorders more
+	pending    []int64                // sorted presentation times that have not become decode times yet
+	recent     [maxReorderDepth]int64 // the latest presentation times
+	frameCount int64                  // frames so far
+	lastDTS    int64                  // the previous decode time
 }
 
 // settling reports whether the earlier decode times may be too late. They were computed on the
 // assumption that the stream starts with its earliest frame. That is wrong if reception starts in
 // the middle of a sequence of B-frames.
-func (d *dtsExtractor) settling() bool { return d.depth > 0 && d.count <= maxReorderDepth }
+func (d *dtsExtractor) settling() bool { return d.depth > 0 && d.frameCount <= maxReorderDepth }
 
 // extract returns the decode time of the next frame, given its presentation time.
 func (d *dtsExtractor) extract(pts int64) int64 {
-	if d.count == 0 {
+	if d.frameCount == 0 {
 		for n := d.depth; n > 0; n-- {
 			d.pending = append(d.pending, pts-int64(n)*assumedFrameTicks)
 		}
-		d.last = pts - int64(d.depth+1)*assumedFrameTicks
+		d.lastDTS = pts - int64(d.depth+1)*assumedFrameTicks
 	}
 	overtaken := 0
-	for _, earlier := range d.recent[:min(d.count, maxReorderDepth)] {
+	for _, earlier := range d.recent[:min(d.frameCount, maxReorderDepth)] {
 		if earlier > pts {
 			overtaken++
 		}
 	}
 	d.depth = max(d.depth, overtaken)
-	d.recent[d.count%maxReorderDepth] = pts
-	d.count++
+	d.recent[d.frameCount%maxReorderDepth] = pts
+	d.frameCount++
 
 	i, _ := slices.BinarySearch(d.pending, pts)
 	d.pending = slices.Insert(d.pending, i, pts)
-	d.last++
+	d.lastDTS++
 	if len(d.pending) > d.depth {
-		d.last = max(d.last, d.pending[0])
+		d.lastDTS = max(d.lastDTS, d.pending[0])
 		d.pending = slices.Delete(d.pending, 0, 1)
 	}
-	return d.last
+	return d.lastDTS
 }

@@ -8,12 +8,13 @@ import (
 )
 
 const (
-	// maxReordered bounds the packets that wait for a missing one.
-	maxReordered = 512
+	// maxReorderedPackets bounds the packets that wait for a missing one.
+	maxReorderedPackets = 512
 	// A sequence number further in the past than maxMisorder means that the sender restarted.
 	maxMisorder = 3000
-	// maxStale consecutive packets with past sequence numbers also mean that the sender restarted.
-	maxStale = 64
+	// maxStalePackets consecutive packets with past sequence numbers also mean that the sender
+	// restarted.
+	maxStalePackets = 64
 )
 
 // receivedPacket is a packet with the time at which it was received.
@@ -25,11 +26,11 @@ type receivedPacket struct {
 // reorderer sorts packets by sequence number and drops duplicates. Its wait is bounded by time,
 // because a bound in packets alone would stall audio for seconds after each loss.
 type reorderer struct {
-	delay   time.Duration // how long to wait for a missing packet
-	started bool
-	next    uint16           // the expected sequence number
-	stale   int              // consecutive packets with past sequence numbers
-	waiting []receivedPacket // sorted by sequence number
+	delay      time.Duration // how long to wait for a missing packet
+	started    bool
+	next       uint16           // the expected sequence number
+	staleCount int              // consecutive packets with past sequence numbers
+	waiting    []receivedPacket // sorted by sequence number
 }
 
 func (r *reorderer) push(a receivedPacket) {
@@ -38,12 +39,12 @@ func (r *reorderer) push(a receivedPacket) {
 		r.started, r.next = true, seq
 	}
 	if ahead := int16(seq - r.next); ahead < 0 {
-		if r.stale++; r.stale < maxStale && ahead > -maxMisorder {
+		if r.staleCount++; r.staleCount < maxStalePackets && ahead > -maxMisorder {
 			return
 		}
 		r.next, r.waiting = seq-1, nil // reported as one lost packet
 	}
-	r.stale = 0
+	r.staleCount = 0
 	i, duplicate := slices.BinarySearchFunc(r.waiting, seq-r.next, func(w receivedPacket, ahead uint16) int {
 		return int(w.packet.SequenceNumber-r.next) - int(ahead)
 	})
@@ -59,7 +60,7 @@ func (r *reorderer) pop(now time.Time) (a receivedPacket, lost int, ok bool) {
 	}
 	a = r.waiting[0]
 	lost = int(a.packet.SequenceNumber - r.next)
-	if lost > 0 && len(r.waiting) < maxReordered && now.Sub(a.at) < r.delay {
+	if lost > 0 && len(r.waiting) < maxReorderedPackets && now.Sub(a.at) < r.delay {
 		return receivedPacket{}, 0, false
 	}
 	r.next, r.waiting = a.packet.SequenceNumber+1, slices.Delete(r.waiting, 0, 1)

@@ -26,10 +26,10 @@ const (
 // layer is one of several encodings of the same video (RFC 8853). The best layer that is being sent
 // is the synchronizer's video track, and the others are additional tracks.
 type layer struct {
-	track    *Track
-	video    *videoDepacketizer
-	number   int // its ingest.Packet.Track while it is not the main layer
-	declared int // the ingest.Packet.Track on which its codec was declared, or undeclared
+	track         *Track
+	video         *videoDepacketizer
+	number        int // its ingest.Packet.Track while it is not the main layer
+	declaredTrack int // the ingest.Packet.Track on which its codec was declared, or undeclared
 
 	firstSize int           // size in bytes of its first usable frame, or 0
 	absentFor time.Duration // how long the others have continued since its last frame
@@ -50,7 +50,7 @@ func (r *Receiver) AddLayer() (*Track, error) {
 	}
 	for _, t := range []*Track{s.video, t} {
 		if video, ok := t.depacketizer.(*videoDepacketizer); ok && t.layer == nil {
-			t.layer = &layer{track: t, video: video, number: len(s.layers) + 1, declared: undeclared}
+			t.layer = &layer{track: t, video: video, number: len(s.layers) + 1, declaredTrack: undeclared}
 			s.layers = append(s.layers, t.layer)
 		}
 	}
@@ -58,10 +58,10 @@ func (r *Receiver) AddLayer() (*Track, error) {
 	return t, nil
 }
 
-func (l *layer) paused() bool { return l.absentFor >= pauseTimeout }
+func (l *layer) isPaused() bool { return l.absentFor >= pauseTimeout }
 
 // mayStartSoon reports whether the layer's size is unknown, although it may be about to start.
-func (l *layer) mayStartSoon() bool { return l.firstSize == 0 && !l.paused() }
+func (l *layer) mayStartSoon() bool { return l.firstSize == 0 && !l.isPaused() }
 
 func (l *layer) pixels() int {
 	if c, ok := l.video.codec.(interface {
@@ -75,7 +75,7 @@ func (l *layer) pixels() int {
 
 // observeLayer records the arrival of a frame, even of one that a loss has made undecodable.
 func (s *synchronizer) observeLayer(l *layer, at time.Time) {
-	if l.paused() && l.firstSize > 0 {
+	if l.isPaused() && l.firstSize > 0 {
 		l.stableAt = at.Add(layerResumeDelay)
 	}
 	if at.After(s.lastFrame) {
@@ -94,7 +94,7 @@ func (s *synchronizer) observeLayer(l *layer, at time.Time) {
 func (s *synchronizer) bestLayer(at time.Time) *layer {
 	rank := func(l *layer) int {
 		switch {
-		case l.firstSize == 0 || l.paused():
+		case l.firstSize == 0 || l.isPaused():
 			return 0
 		case at.Before(l.stableAt) && l.track != s.video:
 			return 1
@@ -117,13 +117,13 @@ func (s *synchronizer) selectLayer(l *layer, p ingest.Packet) error {
 	case l != best || l.track == s.video:
 	case l.video.key:
 		s.updateOffset(l.track, media.Ticks(p.DTS, p.Timescale)) // a new layer continues the old one's timeline
-		s.video.layer.declared, s.video = undeclared, l.track
+		s.video.layer.declaredTrack, s.video = undeclared, l.track
 	default:
 		l.track.requestKeyframe(p.Arrival)
 	}
 	for _, l := range s.layers {
-		if l.declared == l.number && (l.paused() || l.track == s.video) {
-			l.declared = undeclared
+		if l.declaredTrack == l.number && (l.isPaused() || l.track == s.video) {
+			l.declaredTrack = undeclared
 			if err := s.sink.Packet(ingest.Packet{Kind: media.Video, Track: l.number, End: true, Arrival: p.Arrival}); err != nil {
 				return err
 			}
@@ -138,8 +138,8 @@ func (s *synchronizer) emitLayer(l *layer, p ingest.Packet) error {
 	if l.track == s.video {
 		p.Track = 0
 	}
-	if l.declared != p.Track && l.video.codec != nil {
-		l.declared = p.Track
+	if l.declaredTrack != p.Track && l.video.codec != nil {
+		l.declaredTrack = p.Track
 		parameters := p
 		parameters.Codec, parameters.Data = l.video.codec, nil
 		if err := s.sink.Packet(parameters); err != nil {

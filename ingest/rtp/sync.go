@@ -19,7 +19,7 @@ const (
 	conversionTimeout = 5 * time.Second
 	reportTimeout     = 300 * time.Millisecond
 	maxHeldBytes      = 4 << 20
-	maxHeld           = 2048
+	maxHeldPackets    = 2048
 	// Held audio that arrived more than maxAudioLead before the first video frame is dropped.
 	maxAudioLead = time.Second
 	// The start waits for converted audio that lags by more than maxConversionLag. Otherwise
@@ -80,7 +80,7 @@ func (s *synchronizer) send(t *Track, p ingest.Packet) error {
 	if t == s.audio && p.Codec == nil {
 		s.hasAudio = t.clock.mediaTime()-media.Ticks(p.DTS, p.Timescale) <= maxConversionLag
 	}
-	if p.Codec == nil && s.ready(p.Arrival) || s.heldBytes > maxHeldBytes || len(s.held) > maxHeld {
+	if p.Codec == nil && s.ready(p.Arrival) || s.heldBytes > maxHeldBytes || len(s.held) > maxHeldPackets {
 		return s.release()
 	}
 	return nil
@@ -100,7 +100,7 @@ func (s *synchronizer) ready(now time.Time) bool {
 	if s.video == nil || s.audio == nil {
 		return true
 	}
-	waited, reported := now.Sub(s.start), s.video.clock.reported && s.audio.clock.reported
+	waited, reported := now.Sub(s.start), s.video.clock.hasReport && s.audio.clock.hasReport
 	if !s.hasVideo {
 		return waited >= videoTimeout
 	}

@@ -37,7 +37,7 @@ type client struct {
 	disconnect context.CancelFunc
 
 	authenticated atomic.Bool
-	received      int // bytes read before authentication
+	receivedBytes int // bytes read before authentication
 	tornDown      atomic.Bool
 	playHeader    atomic.Pointer[base.Header] // for the pending response to PLAY
 
@@ -57,7 +57,7 @@ func (f readerFunc) Read(p []byte) (int, error) { return f(p) }
 func (c *client) readLimited(p []byte) (int, error) {
 	n, err := c.BatchConn.Read(p)
 	if !c.authenticated.Load() {
-		if c.received += n; c.received > maxUnauthenticatedBytes {
+		if c.receivedBytes += n; c.receivedBytes > maxUnauthenticatedBytes {
 			c.peer.Refuse("request_size", errRequestSize)
 			return 0, errRequestSize
 		}

@@ -17,8 +17,8 @@ const (
 	// reorderDelay is how long the receiver waits for a missing UDP packet.
 	reorderDelay = 100 * time.Millisecond
 	// udpQueueSize holds a 1.4 MB keyframe.
-	udpQueueSize  = 1024
-	udpReadBuffer = 4 << 20
+	udpQueueSize      = 1024
+	udpReadBufferSize = 4 << 20
 )
 
 // datagram is an RTP packet that waits for its publisher's goroutine.
@@ -81,7 +81,7 @@ func (u *udpRouter) remove(queue chan datagram) {
 
 // run returns when the socket is closed.
 func (u *udpRouter) run() {
-	_ = u.conn.SetReadBuffer(udpReadBuffer) // shoal doctor reports a low system limit
+	_ = u.conn.SetReadBuffer(udpReadBufferSize) // shoal doctor reports a low system limit
 	buffer := make([]byte, 1<<16)
 	for {
 		n, from, err := u.conn.ReadFromUDPAddrPort(buffer)

@@ -24,9 +24,9 @@ const (
 	peerTimeout = 5 * time.Second
 	// Key derivation takes milliseconds, so a sender may request it rekeyBurst times, then once a second.
 	rekeyBurst = 8
-	// The payload that a session has not read yet is limited to maxQueued batches, one per tick,
-	// and to maxQueuedBytes.
-	maxQueued, maxQueuedBytes = 1024, 16 << 20
+	// The payload that a session has not read yet is limited to maxQueuedBatches batches, one per
+	// tick, and to maxQueuedBytes.
+	maxQueuedBatches, maxQueuedBytes = 1024, 16 << 20
 )
 
 var (
@@ -48,9 +48,9 @@ type conn struct {
 	keys         crypto.Crypto          // set before response; nil without encryption
 	disconnected atomic.Bool
 
-	payload chan []byte
-	queued  atomic.Int64 // bytes in payload
-	cause   error        // set before payload is closed; io.EOF if the encoder stopped cleanly
+	payload     chan []byte
+	queuedBytes atomic.Int64 // bytes in payload
+	cause       error        // set before payload is closed; io.EOF if the encoder stopped cleanly
 
 	// Owned by the server's loop.
 	receiver    *receiver
@@ -60,7 +60,7 @@ type conn struct {
 }
 
 func newConn(s *Server, id uint32, client caller, from route, hs *packet.CIFHandshake, now time.Time) *conn {
-	c := &conn{server: s, id: id, caller: client, route: from, start: now, lastPacket: now, payload: make(chan []byte, maxQueued)}
+	c := &conn{server: s, id: id, caller: client, route: from, start: now, lastPacket: now, payload: make(chan []byte, maxQueuedBatches)}
 	c.receiver = newReceiver(hs.InitialPacketSequenceNumber, latencyOf(hs), c.send)
 	c.rekeys = rate.NewLimiter(1, rekeyBurst)
 	return c
@@ -135,7 +135,7 @@ func (c *conn) deliver(data []byte) error {
 	if len(data) == 0 {
 		return nil
 	}
-	if len(c.payload) == maxQueued || c.queued.Add(int64(len(data))) > maxQueuedBytes {
+	if len(c.payload) == maxQueuedBatches || c.queuedBytes.Add(int64(len(data))) > maxQueuedBytes {
 		return errQueueFull
 	}
 	c.payload <- data
@@ -184,7 +184,7 @@ func (r *payloadReader) Read(p []byte) (int, error) {
 			if !ok {
 				return 0, r.conn.cause
 			}
-			r.conn.queued.Add(-int64(len(data)))
+			r.conn.queuedBytes.Add(-int64(len(data)))
 			if err := r.session.Received(len(data)); err != nil {
 				return 0, err
 			}

@@ -162,7 +162,7 @@ func latencyOf(hs *packet.CIFHandshake) time.Duration {
 // accept turns the handshake request into the response and sends it.
 func (c *conn) accept(hs *packet.CIFHandshake) {
 	hs.SRTSocketId, hs.SynCookie, hs.HasSID, hs.HasCongestionCtl = c.id, 0, false, false
-	hs.MaxTransmissionUnitSize, hs.MaxFlowWindowSize = min(hs.MaxTransmissionUnitSize, maxDatagram), receiveWindow
+	hs.MaxTransmissionUnitSize, hs.MaxFlowWindowSize = min(hs.MaxTransmissionUnitSize, maxDatagramSize), receiveWindow
 	hs.SRTHS = &packet.CIFHandshakeExtension{
 		SRTVersion: srtVersion, RecvTSBPDDelay: uint16(latencyOf(hs).Milliseconds()), SendTSBPDDelay: hs.SRTHS.RecvTSBPDDelay,
 		SRTFlags: packet.CIFHandshakeExtensionFlags{

@@ -16,17 +16,18 @@ import (
 )
 
 const (
-	// socketBuffer holds the keyframes that arrive between two ticks. The kernel may grant less.
-	socketBuffer = 4 << 20
-	maxDatagram  = 1500
-	headerSize   = 16
+	// socketBufferSize holds the keyframes that arrive between two ticks. The kernel may grant
+	// less.
+	socketBufferSize = 4 << 20
+	maxDatagramSize  = 1500
+	headerSize       = 16
 )
 
 // socket is a non-blocking UDP socket outside Go's poller, which would wake a thread for every
 // datagram even when nothing waits for it. Only one goroutine may read; any may send.
 type socket struct {
 	fd   int
-	data [maxDatagram]byte
+	data [maxDatagramSize]byte
 	oob  [64]byte
 }
 
@@ -42,7 +43,7 @@ type route struct {
 // newSocket takes the socket from udp, which it closes.
 func newSocket(udp *net.UDPConn) (*socket, error) {
 	defer udp.Close()
-	_ = udp.SetReadBuffer(socketBuffer)
+	_ = udp.SetReadBuffer(socketBufferSize)
 	if udp.LocalAddr().(*net.UDPAddr).IP.IsUnspecified() && ipv6.NewPacketConn(udp).SetControlMessage(ipv6.FlagDst, true) != nil {
 		_ = ipv4.NewPacketConn(udp).SetControlMessage(ipv4.FlagDst, true) // without it, the kernel picks the address
 	}

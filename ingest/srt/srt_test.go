@@ -137,7 +137,7 @@ func lossyRelay(t *testing.T, server netip.AddrPort) (addr netip.AddrPort, dropp
 		data, other := rand.New(rand.NewPCG(seed, 1)), rand.New(rand.NewPCG(seed, 2))
 		var client netip.AddrPort
 		accepted := false
-		for buf := make([]byte, maxDatagram); ; {
+		for buf := make([]byte, maxDatagramSize); ; {
 			n, from, err := udp.ReadFromUDPAddrPort(buf)
 			if err != nil {
 				return
@@ -186,7 +186,7 @@ func call(t *testing.T, server netip.AddrPort, hs *packet.CIFHandshake) packet.H
 	t.Helper()
 	udp := listenUDP(t, net.IPv4(127, 0, 0, 1))
 	exchange := func(request *packet.CIFHandshake) (response packet.CIFHandshake) {
-		buf := make([]byte, maxDatagram)
+		buf := make([]byte, maxDatagramSize)
 		_, err := udp.WriteToUDPAddrPort(handshakePacket(0, request), server)
 		n, readErr := udp.Read(buf)
 		if err := errors.Join(err, readErr, response.Unmarshal(buf[headerSize:max(n, headerSize)])); err != nil {

@@ -21,8 +21,8 @@ const (
 	// within this time after the previous write.
 	saveInterval = time.Minute
 	saveTimeout  = 2 * time.Second
-	// maxUnsaved bounds a stream's entries while the cluster cannot save them.
-	maxUnsaved = 1000
+	// maxUnsavedEntries bounds a stream's entries while the cluster cannot save them.
+	maxUnsavedEntries = 1000
 	// A stream may log titleBurst titles at once and then one per titleInterval, so that a broken
 	// source does not push a year of entries out of the log in a weekend.
 	titleBurst, titleInterval = 100, 10 * time.Second
@@ -75,8 +75,8 @@ func (l *PlayLog) Connected(id media.LiveID) { l.enqueueEvent(id, eventConnected
 // TitleSet logs a title that a source has sent, unless it only repeats the last one.
 func (l *PlayLog) TitleSet(id media.LiveID, title string) { l.enqueueEvent(id, eventTitleSet, title) }
 
-// played logs a track of the schedule or the fallback, even if it repeats the previous track.
-func (l *PlayLog) played(id media.LiveID, title string) { l.enqueueEvent(id, eventPlayed, title) }
+// trackPlayed logs a track of the schedule or the fallback, even if it repeats the previous track.
+func (l *PlayLog) trackPlayed(id media.LiveID, title string) { l.enqueueEvent(id, eventPlayed, title) }
 
 // ReplaySaved adds the titles and their times to the description of a station's new replay.
 func (l *PlayLog) ReplaySaved(video string) {
@@ -132,14 +132,14 @@ func (l *PlayLog) Run(ctx context.Context, listeners func(video string) int) err
 
 // add logs an event that happened at the given time. It ignores the event if the stream is not a
 // station, if the entry is a duplicate, or if the rate limit is exceeded.
-func (l *PlayLog) add(ctx context.Context, id media.LiveID, c playEvent, title string, seen time.Time) {
+func (l *PlayLog) add(ctx context.Context, id media.LiveID, c playEvent, title string, occurredAt time.Time) {
 	if stream, _ := l.store.Get(ctx, id); stream.Station == nil {
 		delete(l.streams, id)
 		return
 	}
 	status, _ := l.status(id)
 	p := stations.Play{
-		At: l.now().Add(-time.Since(seen)), Title: title, Source: sourceOf(&status), Name: status.SourceName,
+		At: l.now().Add(-time.Since(occurredAt)), Title: title, Source: sourceOf(&status), Name: status.SourceName,
 		Listeners: l.listeners(string(id)), Session: status.Session, Position: status.Recording.Duration,
 	}
 	// Each track of fallback.Player causes both eventPlayed and eventTitleSet. To avoid duplicates,
@@ -158,7 +158,7 @@ func (l *PlayLog) add(ctx context.Context, id media.LiveID, c playEvent, title s
 	if repeated || !s.limiter.Allow() {
 		return
 	}
-	s.last, s.unsaved = p, append(s.unsaved[max(len(s.unsaved)-maxUnsaved+1, 0):], p)
+	s.last, s.unsaved = p, append(s.unsaved[max(len(s.unsaved)-maxUnsavedEntries+1, 0):], p)
 	if l.saveTimer == nil {
 		l.save(ctx)
 	}

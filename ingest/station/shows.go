@@ -11,9 +11,9 @@ import (
 	"shoal/internal/media"
 )
 
-// maxNewRecording is the maximum length of a recording that counts as new when Shows.Recording
-// first sees it. A longer recording began before the schedule was saved.
-const maxNewRecording = time.Minute
+// maxNewRecordingDuration is the maximum length of a recording that counts as new when
+// Shows.Recording first sees it. A longer recording began before the schedule was saved.
+const maxNewRecordingDuration = time.Minute
 
 // Shows gives each scheduled show a replay of its own. It implements register.Shows.
 type Shows struct {
@@ -34,7 +34,7 @@ func (s Shows) Recording(ctx context.Context, id media.LiveID) (show, over bool,
 	name, known, err := s.Store.Episode(ctx, status.Session)
 	due := stream.Schedule.At(s.Now()).EpisodeName()
 	if err == nil && !known && stream.Schedule != nil {
-		if status.Recording.Duration < maxNewRecording {
+		if status.Recording.Duration < maxNewRecordingDuration {
 			name = due
 		}
 		if err = s.Store.SetEpisode(ctx, status.Session, name); errors.Is(err, state.ErrNotYet) {

@@ -54,7 +54,7 @@ func New(o Options) *Service {
 		// The hours that a schedule leaves free belong to the fallback, and are not dead air.
 		stream, _ := o.Store.Get(context.Background(), id)
 		o.Lives.SetProgram(id, name, name != "" || stream.Schedule != nil && stream.Schedule.At(o.Now()) == nil)
-		o.PlayLog.played(id, title)
+		o.PlayLog.trackPlayed(id, title)
 	}
 	f.Station = func(ctx context.Context, id media.LiveID, video int64) (mpegaudio.Format, float64) {
 		gain, _ := o.Store.Gain(ctx, video) // the wrong volume is better than dead air

@@ -16,10 +16,10 @@ import (
 )
 
 const (
-	// maxListed is how many of the log's last entries are searched for a replay's titles.
-	maxListed = 1000
-	// maxDescription, in bytes, stays within what PeerTube accepts.
-	maxDescription = 10_000
+	// maxSearchedEntries is how many of the log's last entries are searched for a replay's titles.
+	maxSearchedEntries = 1000
+	// maxDescriptionBytes, in bytes, stays within what PeerTube accepts.
+	maxDescriptionBytes = 10_000
 	// cutMargin is how far a logged position can be from the point where the recording was cut into
 	// replays. It allows for an incomplete segment and the recorder's delay.
 	cutMargin = 5 * time.Second
@@ -36,7 +36,7 @@ func (l *PlayLog) listTitles(ctx context.Context, video string) error {
 	if s := l.streams[id]; s != nil && len(s.unsaved) > 0 {
 		l.save(ctx)
 	}
-	plays, err := l.store.Recent(ctx, id, maxListed)
+	plays, err := l.store.Recent(ctx, id, maxSearchedEntries)
 	if err != nil || len(plays) == 0 {
 		return err
 	}
@@ -60,7 +60,7 @@ func (l *PlayLog) listTitles(ctx context.Context, video string) error {
 		}
 	}
 	plays = slices.DeleteFunc(plays, func(p stations.Play) bool { return p.Session != session.UUID })
-	list := trackList(plays, v.Duration, maxDescription-len(v.Description)-len("\n\n"))
+	list := trackList(plays, v.Duration, maxDescriptionBytes-len(v.Description)-len("\n\n"))
 	if list == "" {
 		return nil
 	}

@@ -27,10 +27,10 @@ import (
 const Path = "/whip"
 
 const (
-	maxClientName = 60
-	maxTerminated = 256
-	// retryAfter is sent with 503, in seconds.
-	retryAfter = "10"
+	maxClientName         = 60
+	maxTerminatedSessions = 256
+	// retryAfterSeconds is sent with 503, in seconds.
+	retryAfterSeconds = "10"
 )
 
 // Options holds the settings and dependencies of a Server.
@@ -58,7 +58,7 @@ type Server struct {
 // New returns a server. The caller must close it.
 func New(o Options) *Server {
 	s := &Server{opts: o, sessions: map[string]*session{}}
-	s.terminated, _ = simplelru.NewLRU[string, struct{}](maxTerminated, nil) // the size is valid
+	s.terminated, _ = simplelru.NewLRU[string, struct{}](maxTerminatedSessions, nil) // the size is valid
 	s.ctx, s.cancel = context.WithCancelCause(context.Background())
 	return s
 }
@@ -97,7 +97,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if e, ok := errors.AsType[*httpd.Error](err); ok && e.Status == http.StatusUnauthorized {
 		h.Set("WWW-Authenticate", "Bearer")
 	} else if ok && e.Status == http.StatusServiceUnavailable {
-		h.Set("Retry-After", retryAfter)
+		h.Set("Retry-After", retryAfterSeconds)
 	}
 	if err != nil {
 		httpd.WriteError(w, err)

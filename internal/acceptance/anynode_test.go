@@ -20,7 +20,7 @@ import (
 // download returns the status, ETag and body of a file.
 func download(t *testing.T, n *node.Node, path string) (status int, etag string, body []byte) {
 	t.Helper()
-	res, err := n.Anybody().Send(soon(t), http.MethodGet, path, nil, nil, 0)
+	res, err := n.Anonymous().Send(soon(t), http.MethodGet, path, nil, nil, 0)
 	fatalIf(t, err)
 	defer res.Body.Close()
 	body, err = io.ReadAll(res.Body)

@@ -69,7 +69,7 @@ func TestBoardInCluster(t *testing.T) {
 	})
 	wantStatus(root, "", http.StatusConflict)
 	wantStatus(root.At(c.nodes[1]), "?node=unknown", http.StatusNotFound)
-	wantStatus(c.nodes[0].Anybody(), other, http.StatusUnauthorized)
+	wantStatus(c.nodes[0].Anonymous(), other, http.StatusUnauthorized)
 	fatalIf(t, root.Call(ctx, http.MethodPost, board+"/reboot"+other, struct{}{}, nil))
 	if got := h.Ran("systemctl --no-block reboot"); len(got) != 1 {
 		t.Errorf("ran %q, want one reboot", got)

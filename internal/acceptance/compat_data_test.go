@@ -92,7 +92,7 @@ func startFixture(t *testing.T, binary, data string, ids map[string]string) *fix
 	h := newHouse(t, node.Options{Binary: binary, Data: data, Args: []string{
 		"--public-url", "https://" + fixtureHost, "--cluster.name", "fixture",
 	}})
-	return &fixtureNode{h, map[string]*node.Account{"root": h.Account, "": h.node.Anybody()}, ids}
+	return &fixtureNode{h, map[string]*node.Account{"root": h.Account, "": h.node.Anonymous()}, ids}
 }
 
 // verify checks that the node serves everything that the released binary did, and accepts changes.

@@ -48,7 +48,7 @@ func (c *ethernetCluster) setFloatingIP(address string) {
 func (c *ethernetCluster) holder(nodes ...int) (holder int) {
 	c.t.Helper()
 	c.await(c.within(30*time.Second), "one node holds the floating IP", func() error {
-		have := slices.DeleteFunc(slices.Clone(nodes), func(i int) bool { return !c.lan.Has(c.hosts[i], floatingAddr) })
+		have := slices.DeleteFunc(slices.Clone(nodes), func(i int) bool { return !c.lan.HasAddress(c.hosts[i], floatingAddr) })
 		if len(have) != 1 {
 			return fmt.Errorf("nodes %v have it", have)
 		}
@@ -78,7 +78,7 @@ func (c *ethernetCluster) stillHolds(want int, when string) {
 func (c *ethernetCluster) awaitReleased(i int) {
 	c.t.Helper()
 	c.await(c.within(10*time.Second), "the address is released", func() error {
-		if c.lan.Has(c.hosts[i], floatingAddr) {
+		if c.lan.HasAddress(c.hosts[i], floatingAddr) {
 			return fmt.Errorf("n%d has %s", i, floatingAddr)
 		}
 		return nil
@@ -295,7 +295,7 @@ func TestFloatingIPTwoNodes(t *testing.T) {
 	c.awaitMedia()
 
 	c.nodes[1].Stop()
-	if c.lan.Has(c.hosts[1], floatingAddr) {
+	if c.lan.HasAddress(c.hosts[1], floatingAddr) {
 		t.Error("the stopped node left the address behind")
 	}
 }

@@ -58,7 +58,7 @@ func TestFound(t *testing.T) {
 		who.does(http.MethodGet, "/api/v1/search/"+what+"?search="+url.QueryEscape(text), nil, &reply)
 		return reply.Data
 	}
-	visitor := &house{T: t, node: b.node, Account: b.node.Anybody()}
+	visitor := &house{T: t, node: b.node, Account: b.node.Anonymous()}
 	if found := search(visitor, "videos", at); len(found) != 0 {
 		t.Errorf("a visitor has it fetched: %+v", found)
 	}

@@ -59,7 +59,7 @@ func TestHallPassword(t *testing.T) {
 	v, _ := h.makes("Assembly", map[string]any{"privacy": 5, "videoPasswords": []string{"open sesame"}})
 	ctx := long(t)
 	unlock := func(password string) error {
-		return h.node.Anybody().Call(ctx, http.MethodPost, "/api/v1/shoal/lives/"+v.UUID+"/unlock", map[string]any{"password": password}, nil)
+		return h.node.Anonymous().Call(ctx, http.MethodPost, "/api/v1/shoal/lives/"+v.UUID+"/unlock", map[string]any{"password": password}, nil)
 	}
 	hashes := func() float64 {
 		_, text, _ := h.node.Get(ctx, h.node.URL("/metrics"))

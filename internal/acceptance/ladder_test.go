@@ -54,7 +54,7 @@ func TestLadder(t *testing.T) {
 	for _, sizes := range [][]int{{}, {10}, {100, 200, 300, 400, 500}} {
 		h.refused(h.Account, http.StatusBadRequest, http.MethodPut, "/api/v1/shoal/lives/"+v.UUID+"/ladder", map[string]any{"sizes": sizes})
 	}
-	h.refused(h.node.Anybody(), http.StatusUnauthorized, http.MethodGet, "/api/v1/shoal/capture/devices", nil)
+	h.refused(h.node.Anonymous(), http.StatusUnauthorized, http.MethodGet, "/api/v1/shoal/capture/devices", nil)
 	h.setLadder(v.UUID, 72, 240)
 	h.publishInBackground(in, h.tinyClip("-g 15").Loop())
 	h.awaitRung(v.UUID, "72p", true)

@@ -71,7 +71,7 @@ func wantInboxesClose(t *testing.T, client *http.Client, origin string) {
 func TestRemotePlaylistsAndStats(t *testing.T) {
 	parallel(t, 10*time.Second)
 	a, b := instances(t)
-	anonymous := &house{T: t, node: b.node, Account: b.node.Anybody()}
+	anonymous := &house{T: t, node: b.node, Account: b.node.Anonymous()}
 	description := strings.Repeat("é", 10_000)
 	var videos []video
 	for n := range 12 { // more than a page, and more than a channel lookup imports

@@ -47,7 +47,7 @@ func TestPluginReachesNewNodesAndBackups(t *testing.T) {
 					Settings  struct{ Seconds int }
 				}
 			}
-			if err := n.Anybody().Call(t.Context(), http.MethodGet, data, nil, &reply); err != nil || len(reply.Plugins) != 1 {
+			if err := n.Anonymous().Call(t.Context(), http.MethodGet, data, nil, &reply); err != nil || len(reply.Plugins) != 1 {
 				return fmt.Errorf("%+v, %w", reply, err)
 			}
 			p := reply.Plugins[0]

@@ -113,7 +113,7 @@ func (c *probeClient) get(path, accept string) []byte {
 	path = strings.ReplaceAll(path, "{uuid}", c.video.uuid)
 	path = strings.ReplaceAll(path, "{origin}", c.origin)
 	path = strings.ReplaceAll(path, "{channel}", strconv.FormatInt(c.owner.channel, 10))
-	resp, err := c.node.Anybody().Send(c.t.Context(), http.MethodGet, path+c.query, http.Header{"Accept": {accept}}, nil, 0)
+	resp, err := c.node.Anonymous().Send(c.t.Context(), http.MethodGet, path+c.query, http.Header{"Accept": {accept}}, nil, 0)
 	if err != nil {
 		c.t.Fatal(err)
 	}

@@ -359,7 +359,7 @@ func (r *privacyRun) awaitEnd(v *modelVideo) {
 		r.t.Errorf("replay of %s is %v, want %v", v.title, got, replay.privacy)
 	} else if got == privacyPassword {
 		path := "/api/v1/shoal/lives/" + replay.uuid + "/unlock"
-		if err := h.node.Anybody().Call(soon(r.t), http.MethodPost, path, map[string]any{"password": streamPassword}, nil); err != nil {
+		if err := h.node.Anonymous().Call(soon(r.t), http.MethodPost, path, map[string]any{"password": streamPassword}, nil); err != nil {
 			r.t.Errorf("the stream's password does not unlock its replay: %v", err)
 		}
 	}

@@ -60,7 +60,7 @@ func TestPrivacy(t *testing.T) {
 				} `json:"files"`
 			}
 			path := "/api/v1/videos/" + v.UUID
-			for who, may := range map[*node.Account]bool{h.node.Anybody(): tt.anybody, guest: tt.guests, h.Account: true} {
+			for who, may := range map[*node.Account]bool{h.node.Anonymous(): tt.anybody, guest: tt.guests, h.Account: true} {
 				err := who.Call(soon(t), http.MethodGet, path, nil, nil)
 				if (err == nil) != may {
 					t.Errorf("may see it: %v, want %v", err, may)
@@ -81,11 +81,11 @@ func TestPrivacy(t *testing.T) {
 			}
 			h.does(http.MethodPost, path+"/token", nil, &token)
 			if tt.privacy == 5 {
-				h.refused(h.node.Anybody(), http.StatusForbidden, http.MethodPost, "/api/v1/shoal/lives/"+v.UUID+"/unlock", map[string]any{"password": "wrong"})
+				h.refused(h.node.Anonymous(), http.StatusForbidden, http.MethodPost, "/api/v1/shoal/lives/"+v.UUID+"/unlock", map[string]any{"password": "wrong"})
 				var unlocked struct {
 					Token string `json:"token"`
 				}
-				if err := h.node.Anybody().Call(soon(t), http.MethodPost, "/api/v1/shoal/lives/"+v.UUID+"/unlock", map[string]any{"password": secret}, &unlocked); err != nil {
+				if err := h.node.Anonymous().Call(soon(t), http.MethodPost, "/api/v1/shoal/lives/"+v.UUID+"/unlock", map[string]any{"password": secret}, &unlocked); err != nil {
 					t.Error(err)
 				}
 				token.Files.Token = unlocked.Token

@@ -28,7 +28,7 @@ func (c *cluster) awaitServers() {
 	c.await(c.within(20*time.Second), "all nodes are offered", func() error {
 		for i, n := range c.nodes {
 			var list serverList
-			if err := n.Anybody().Call(soon(c.t), http.MethodGet, serversPath, nil, &list); err != nil || len(list.Servers) != len(c.nodes) {
+			if err := n.Anonymous().Call(soon(c.t), http.MethodGet, serversPath, nil, &list); err != nil || len(list.Servers) != len(c.nodes) {
 				return fmt.Errorf("n%d offers %v (%w)", i, list.Servers, err)
 			}
 		}
@@ -38,14 +38,14 @@ func (c *cluster) awaitServers() {
 
 func sendHeartbeat(ctx context.Context, n *node.Node, uuid string, viewer int) error {
 	body := map[string]any{"currentTime": 0, "sessionId": fmt.Sprint("viewer-", viewer)}
-	return n.Anybody().Call(ctx, http.MethodPost, "/api/v1/videos/"+uuid+"/views", body, nil)
+	return n.Anonymous().Call(ctx, http.MethodPost, "/api/v1/videos/"+uuid+"/views", body, nil)
 }
 
 // arrive makes the requests of a player that is opened at the first node. It returns the node that
 // the player is assigned.
 func (c *cluster) arrive(ctx context.Context, uuid, query string) (int, error) {
 	var list serverList
-	entry := c.nodes[0].Anybody()
+	entry := c.nodes[0].Anonymous()
 	if err := entry.Call(ctx, http.MethodGet, serversPath, nil, &list); err != nil {
 		return 0, err
 	}
@@ -57,7 +57,7 @@ func (c *cluster) arrive(ctx context.Context, uuid, query string) (int, error) {
 			return 0, fmt.Errorf("no node listens at %s", s.URL)
 		}
 		var reply serverList
-		if err := c.nodes[i].Anybody().Call(ctx, http.MethodGet, serversPath, nil, &reply); err != nil {
+		if err := c.nodes[i].Anonymous().Call(ctx, http.MethodGet, serversPath, nil, &reply); err != nil {
 			return 0, err
 		}
 		reachable, byID[reply.Node] = append(reachable, reply.Node), i
@@ -114,7 +114,7 @@ func TestViewersSpread(t *testing.T) {
 	// Neither the list nor the page reveals a node's address to a viewer behind a proxy.
 	for _, path := range []string{serversPath, "/w/" + uuid} {
 		for proxy, want := range map[string]bool{"": true, "198.51.100.7": false} {
-			res, err := c.nodes[0].Anybody().Send(soon(t), http.MethodGet, path, http.Header{"X-Forwarded-For": {proxy}}, nil, 0)
+			res, err := c.nodes[0].Anonymous().Send(soon(t), http.MethodGet, path, http.Header{"X-Forwarded-For": {proxy}}, nil, 0)
 			fatalIf(t, err)
 			var reply bytes.Buffer
 			fatalIf(t, res.Write(&reply))

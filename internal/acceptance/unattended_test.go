@@ -127,7 +127,7 @@ func (h *house) checkPodcast() {
 	h.does(http.MethodPut, "/api/v1/video-channels/root_channel", map[string]any{"description": description}, nil)
 	settings := "/api/v1/shoal/video-channels/root_channel/podcast"
 	h.refused(h.Account, http.StatusBadRequest, http.MethodPut, settings, map[string]any{"category": "Polka"})
-	h.refused(h.node.Anybody(), http.StatusUnauthorized, http.MethodPut, settings, map[string]any{"category": "Music"})
+	h.refused(h.node.Anonymous(), http.StatusUnauthorized, http.MethodPut, settings, map[string]any{"category": "Music"})
 	h.does(http.MethodPut, settings, map[string]any{"category": "Music", "subcategory": "Music History"}, nil)
 	url := h.node.URL(fmt.Sprint("/feeds/podcast/videos.xml?videoChannelId=", h.channel))
 	var feed struct {

@@ -71,7 +71,7 @@ func testTrialKeepsData(t *testing.T, r release) {
 
 	h := enter(t, startOnBoard(t, board, data))
 	board.StartHelper() // only after the node, which must not migrate while it cannot ask
-	(&fixtureNode{h, map[string]*node.Account{"root": h.Account, "": h.node.Anybody()}, manifest.IDs}).verify(manifest)
+	(&fixtureNode{h, map[string]*node.Account{"root": h.Account, "": h.node.Anonymous()}, manifest.IDs}).verify(manifest)
 	h.node.Stop()
 	if storedSchema(t, data) != released {
 		t.Fatal("the schema changed during the trial")

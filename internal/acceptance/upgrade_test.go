@@ -191,7 +191,7 @@ func (u *upgrading) mixed() {
 
 // note uses the new command by way of a node.
 func (u *upgrading) note(i int) error {
-	return u.nodes[i].Anybody().Call(soon(u.t), http.MethodPost, "/trial", []byte(fmt.Sprint("note of ", i)), nil)
+	return u.nodes[i].Anonymous().Call(soon(u.t), http.MethodPost, "/trial", []byte(fmt.Sprint("note of ", i)), nil)
 }
 
 // tooOld has the old program come back, on what the next one has left and as a new node. It is told what to do, and does no harm.

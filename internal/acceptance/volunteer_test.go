@@ -49,7 +49,7 @@ func TestRelayCommand(t *testing.T) {
 	s, _ := showClip(t, clip(t, "25"))
 	h := enter(t, s.node)
 	id, invitation := h.inviteRelay("Ada")
-	h.refused(s.node.Anybody(), http.StatusUnauthorized, http.MethodPost, "/api/v1/shoal/relays", map[string]any{"name": "Eve"})
+	h.refused(s.node.Anonymous(), http.StatusUnauthorized, http.MethodPost, "/api/v1/shoal/relays", map[string]any{"name": "Eve"})
 	h.refused(h.Account, http.StatusConflict, http.MethodPut, "/api/v1/shoal/relay", map[string]any{"invitation": invitation, "uploadLimit": 5e6})
 
 	relay := node.StartRelay(t, invitation, node.Options{Args: []string{"--upload-limit", "5"}})

@@ -66,15 +66,15 @@ func (c *Call) readBody(b any) (done func(), err error) {
 	}
 	// Unlike the limits on single fields, this one also counts the form parts that are discarded.
 	c.Request.Body = http.MaxBytesReader(c.Writer, c.Request.Body, limit+FormOverhead)
-	images := c.Op.Images && contentType != TypeJSON
-	if images {
+	hasImages := c.Op.Images && contentType != TypeJSON
+	if hasImages {
 		if done, err = c.Server.Images.Acquire(c.Request.Context(), c.Caller().ID); err != nil {
 			return done, err
 		}
 		c.setReadDeadline(time.Now().Add(ImageTimeout))
 	}
 	err = c.decodeBody(contentType, params["boundary"], b)
-	if err == nil && images {
+	if err == nil && hasImages {
 		// net/http cancels the request if the deadline passes while the images are processed.
 		// Clearing the deadline is safe once the whole body has been read.
 		if _, err = io.Copy(io.Discard, c.Request.Body); err == nil {
@@ -180,10 +180,10 @@ func readForm(r io.Reader, limit int64) (any, error) {
 
 // readMultipart reads a multipart form with at most limit bytes of text. It keeps image files if
 // the images argument is true, and discards all other files.
-func readMultipart(r *multipart.Reader, limit int64, images bool) (any, error) {
+func readMultipart(r *multipart.Reader, limit int64, keepImages bool) (any, error) {
 	values := url.Values{}
 	files := map[string]*schema.File{}
-	var text int64
+	var textBytes int64
 	for n := 0; ; n++ {
 		part, err := r.NextRawPart()
 		if err == io.EOF { //nolint:errorlint // bare at the last boundary; wrapped where a body ends before it
@@ -200,15 +200,15 @@ func readMultipart(r *multipart.Reader, limit int64, images bool) (any, error) {
 			return nil, Errorf(http.StatusBadRequest, "Every part of a multipart form must have a name.")
 		}
 		if part.FileName() == "" {
-			data, err := ReadAtMost(part, limit-text)
+			data, err := ReadAtMost(part, limit-textBytes)
 			if err != nil {
 				return nil, err
 			}
-			text += int64(len(data))
+			textBytes += int64(len(data))
 			values.Add(name, string(data))
 			continue
 		}
-		if !images || !ImageFields[name] {
+		if !keepImages || !ImageFields[name] {
 			if _, err := io.Copy(io.Discard, io.LimitReader(part, MaxImage)); err != nil {
 				return nil, ReadError(err)
 			}

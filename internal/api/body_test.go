@@ -58,7 +58,7 @@ func FuzzHost(f *testing.F) {
 // TestImageSlotGivenUp sees that a place is not waited for by who has gone, and that one place stays for another user.
 func TestImageSlotGivenUp(t *testing.T) {
 	t.Parallel()
-	s := NewSlots(imageSlots, "full")
+	s := NewSlots(maxImageBodies, "full")
 	done, err := s.Acquire(t.Context(), 7)
 	if err != nil {
 		t.Fatal(err)
@@ -74,7 +74,7 @@ func TestImageSlotGivenUp(t *testing.T) {
 	}
 	done()
 	other()
-	if len(s.held) != 0 {
-		t.Errorf("taken are %v", s.held)
+	if len(s.heldByUser) != 0 {
+		t.Errorf("taken are %v", s.heldByUser)
 	}
 }

@@ -62,7 +62,7 @@ type Server struct {
 func New(o Options) (s *Server, err error) {
 	s = &Server{
 		Options: o, Now: time.Now, mux: http.NewServeMux(), livesMux: http.NewServeMux(),
-		Images: NewSlots(imageSlots, "The server is busy processing other images. Try again in a moment."),
+		Images: NewSlots(maxImageBodies, "The server is busy processing other images. Try again in a moment."),
 	}
 	if o.PublicURL != "" {
 		if s.publicOrigin, err = parsePublicURL(o.PublicURL); err != nil {

@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// imageSlots limits how many request bodies with images are in memory at once. Each body may take 8
-// MB, plus another 8 MB when it is decoded.
-const imageSlots = 2
+// maxImageBodies limits how many request bodies with images are in memory at once. Each body may
+// take 8 MB, plus another 8 MB when it is decoded.
+const maxImageBodies = 2
 
 // Slots is a semaphore for expensive work. A user holds at most one slot, so no single user can
 // hold them all. It is safe for concurrent use.
@@ -18,15 +18,15 @@ type Slots struct {
 	size        int
 	busyMessage string // error message for a wait that times out
 
-	mu       sync.Mutex
-	held     map[int64]bool // by user ID
-	released chan struct{}  // closed when a slot is freed
+	mu         sync.Mutex
+	heldByUser map[int64]bool // by user ID
+	released   chan struct{}  // closed when a slot is freed
 }
 
 // NewSlots returns a semaphore of the given size. Acquire reports busyMessage when a wait times
 // out.
-func NewSlots(size int, busy string) *Slots {
-	return &Slots{size: size, busyMessage: busy, held: map[int64]bool{}, released: make(chan struct{})}
+func NewSlots(size int, busyMessage string) *Slots {
+	return &Slots{size: size, busyMessage: busyMessage, heldByUser: map[int64]bool{}, released: make(chan struct{})}
 }
 
 // Acquire waits until the user gets a slot, and returns a function that releases the slot.
@@ -56,17 +56,17 @@ func (s *Slots) Acquire(ctx context.Context, user int64) (done func(), err error
 func (s *Slots) tryAcquire(user int64) (ok bool, released <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.held[user] || len(s.held) >= s.size {
+	if s.heldByUser[user] || len(s.heldByUser) >= s.size {
 		return false, s.released
 	}
-	s.held[user] = true
+	s.heldByUser[user] = true
 	return true, nil
 }
 
 func (s *Slots) release(user int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.held, user)
+	delete(s.heldByUser, user)
 	close(s.released)
 	s.released = make(chan struct{})
 }

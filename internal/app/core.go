@@ -31,7 +31,7 @@ type core struct {
 	metrics *prometheus.Registry
 	health  *obs.Health
 	started time.Time
-	boot    string // identifies this run
+	bootID  string // identifies this run
 	clock   *clock.Clock
 	restart chan struct{}  // see requestRestart
 	helper  *helper.Client // nil unless this is an appliance
@@ -51,7 +51,7 @@ type core struct {
 func newCore(cfg *config.Config, o Options) *core {
 	metrics := obs.NewRegistry(o.Version)
 	n := &core{
-		cfg: cfg, opts: o, log: o.Log, metrics: metrics, health: obs.NewHealth(), started: time.Now(), boot: rand.Text(),
+		cfg: cfg, opts: o, log: o.Log, metrics: metrics, health: obs.NewHealth(), started: time.Now(), bootID: rand.Text(),
 		clock: &clock.Clock{Wall: o.Now, Synchronized: board.ClockSynchronized}, restart: make(chan struct{}, 1),
 		addrs: map[string]net.Addr{}, tcpListeners: map[string]*listen.TCP{}, listenMetrics: listen.NewMetrics(metrics),
 	}

@@ -106,7 +106,7 @@ func (n *database) openAges(name string) *clock.Ages {
 
 // expireRecords deletes old notifications and moderation records until ctx ends.
 func (n *database) expireRecords(ctx context.Context) error {
-	job := expiry.Job{Proposer: n.cluster, Reader: n.cluster, Leads: n.cluster.Leads, Ages: n.openAges("record-ages.json"), Log: n.log}
+	job := expiry.Job{Proposer: n.cluster, Reader: n.cluster, IsLeader: n.cluster.Leads, Ages: n.openAges("record-ages.json"), Log: n.log}
 	return job.Run(ctx)
 }
 

@@ -104,7 +104,7 @@ func (n *streams) attachDeadAir() *deadair.Monitor {
 // attachAttendance records the audience of broadcasts and reports it to their owners.
 func (n *services) attachAttendance() {
 	recorder := attendance.New(attendance.Options{
-		Proposer: n.cluster, Reader: n.cluster, Sessions: n.catalog.OpenSessions, Leads: n.cluster.Leads, Now: n.cluster.Now, Log: n.log,
+		Proposer: n.cluster, Reader: n.cluster, Sessions: n.catalog.OpenSessions, IsLeader: n.cluster.Leads, Now: n.cluster.Now, Log: n.log,
 		Viewers: n.viewerCount,
 	})
 	n.mount(attendance.Routes{Recorder: recorder})

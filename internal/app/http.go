@@ -27,20 +27,20 @@ type httpSockets struct {
 }
 
 func (n *core) listenHTTP(ctx context.Context) (s httpSockets, err error) {
-	listeners := 1
+	listenerCount := 1
 	if n.cfg.HTTPS != "" {
-		listeners = 2
+		listenerCount = 2
 	}
-	limit, idle := httpd.ConnectionLimits(n.cfg.Listen.MaxConnections, listeners, n.cfg.Limits.MemoryBytes(), n.log)
+	limit, idleLimit := httpd.ConnectionLimits(n.cfg.Listen.MaxConnections, listenerCount, n.cfg.Limits.MemoryBytes(), n.log)
 	if s.plain, err = n.listenTCP(ctx, "http", n.cfg.HTTP, limit); err != nil {
 		return s, err
 	}
-	s.plain.EvictIdle(idle)
+	s.plain.EvictIdle(idleLimit)
 	if n.cfg.HTTPS != "" {
 		if s.secure, err = n.listenTCP(ctx, "https", n.cfg.HTTPS, limit); err != nil {
 			return s, err
 		}
-		s.secure.EvictIdle(idle)
+		s.secure.EvictIdle(idleLimit)
 	}
 	if n.cfg.HTTP3 {
 		s.h3 = httpd.NewHTTP3Acceptor(n.cfg.Listen.MaxConnections, n.listenMetrics)

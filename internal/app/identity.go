@@ -60,13 +60,13 @@ func (n *identity) warnIfNotFederating(ctx context.Context) error {
 // It waits until the node has no streams.
 func (n *storage) restartOnDomainChange(ctx context.Context) error {
 	store := follows.New(n.cluster, n.cluster)
-	seen := uint64(0)
+	lastIndex := uint64(0)
 	for range retry.Every(ctx, time.Second) {
-		now := n.cluster.Index()
-		if now == seen || len(n.hub.Streams()) > 0 {
+		index := n.cluster.Index()
+		if index == lastIndex || len(n.hub.Streams()) > 0 {
 			continue
 		}
-		seen = now
+		lastIndex = index
 		host, unconfirmed, err := store.Domain(ctx)
 		if err == nil && host != "" && !unconfirmed && "https://"+host != n.cfg.PublicURL && n.agent.Several() {
 			n.log.Info("instance domain changed; restarting", "name", host)

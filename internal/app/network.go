@@ -12,7 +12,7 @@ import (
 // attachNetworkSettings lets administrators change the settings that store holds.
 func (n *site) attachNetworkSettings(store *netconfig.Store) {
 	node := netconfig.Node{
-		ID: n.agent.ID(), Boot: n.boot, Config: n.cfg, Port: n.port, Streams: n.runningStreams, Restart: n.requestRestart,
+		ID: n.agent.ID(), Boot: n.bootID, Config: n.cfg, Port: n.port, Streams: n.runningStreams, Restart: n.requestRestart,
 		Suspended: n.federation.Suspended(), Confirmed: n.federation.ConfirmDomain,
 		Domain: func(ctx context.Context) (string, error) {
 			host, _, err := follows.New(n.cluster, n.cluster).Domain(ctx)

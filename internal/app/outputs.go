@@ -163,9 +163,9 @@ func (n *outputs) heldStreams() (all []nodes.HeldStream) {
 		if s.Info().Ended {
 			continue
 		}
-		from, follows := following[s.ID()]
+		from, isFollowed := following[s.ID()]
 		all = append(all, nodes.HeldStream{
-			Live: string(s.ID()), Owned: !follows, Followed: follows, From: from,
+			Live: string(s.ID()), Owned: !isFollowed, Followed: isFollowed, From: from,
 			Viewers: n.audience.Count(string(s.ID()), time.Now()), Delivery: n.delivery(s.ID()),
 		})
 	}

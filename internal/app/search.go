@@ -24,11 +24,11 @@ func (n *site) attachSearch() error {
 	if err != nil {
 		return err
 	}
-	agent := crawl.Agent + "/" + n.opts.Version
+	userAgent := crawl.Agent + "/" + n.opts.Version
 	if n.cfg.PublicURL != "" {
-		agent += " (+" + n.cfg.PublicURL + search.Prefix + ")"
+		userAgent += " (+" + n.cfg.PublicURL + search.Prefix + ")"
 	}
-	client := fetch.New(fetch.Options{UserAgent: agent, Roots: roots, Private: n.cfg.Federation.Private, PerHost: 8})
+	client := fetch.New(fetch.Options{UserAgent: userAgent, Roots: roots, Private: n.cfg.Federation.Private, PerHost: 8})
 	n.onClose(client.Close)
 	service := search.New(search.Options{
 		Dir: filepath.Join(n.cfg.Data, "search"), Settings: n.siteConfig, Client: client,

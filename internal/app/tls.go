@@ -47,7 +47,7 @@ func (n *identity) setUpTLS() (err error) {
 func (n *identity) redirectToHTTPS(next http.Handler) http.Handler {
 	switch {
 	case n.acme != nil:
-		return httpd.RedirectToHTTPS(n.cfg.PublicURL, n.acme.Has, next)
+		return httpd.RedirectToHTTPS(n.cfg.PublicURL, n.acme.HasCertificate, next)
 	case n.tls != nil:
 		return httpd.RedirectToHTTPS(n.cfg.PublicURL, nil, next)
 	}

@@ -59,14 +59,14 @@ func (n *services) runUploads(ctx context.Context) error {
 // packageUpload returns a function that stores ffmpeg's output for an upload in the same format as
 // a live recording.
 func packageUpload(hasSpace func() bool) func(context.Context, io.Reader, string, func(time.Duration)) (recording.Summary, error) {
-	return func(ctx context.Context, r io.Reader, dir string, at func(time.Duration)) (recording.Summary, error) {
+	return func(ctx context.Context, r io.Reader, dir string, progress func(time.Duration)) (recording.Summary, error) {
 		epoch := media.Epoch{N: 1}
 		tape, err := recorder.NewTape(dir, epoch, recorder.Config{Room: hasSpace})
 		if err != nil {
 			return recording.Summary{}, err
 		}
 		c := cutter.New(tape.Live(), epoch, tape.Position(), tape, cutter.DefaultConfig())
-		err = file.Play(ctx, r, at, normalize.New(c, normalize.Config{}))
+		err = file.Play(ctx, r, progress, normalize.New(c, normalize.Config{}))
 		if uneven, ok := errors.AsType[*file.UnevenError](err); ok {
 			err = &uploads.UnevenError{End: uneven.End}
 		}

@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	attackers    = 100
-	probeViewers = 10
+	attackerCount = 100
+	probeViewers  = 10
 )
 
 // attack compares a stream's latency and the node's memory with and without hostile clients.
@@ -36,14 +36,14 @@ func (b *bench) attack(ctx context.Context) error {
 			return err
 		}
 		m := &attackGroup{}
-		end := m.start(ctx, n, attackers)
+		end := m.start(ctx, n, attackerCount)
 		loaded, err := b.measureViewers(ctx, n, n.lives[0], probeViewers, nil)
 		end()
 		if err != nil {
 			return err
 		}
 		note := fmt.Sprintf("%d attackers made %d connections and sent %.0f MB; node %.0f %% of a core, other programs %.0f %%",
-			attackers, m.connections.Load(), mb(m.bytes.Load()), 100*loaded.server.Cores(), 100*loaded.server.OtherCPU)
+			attackerCount, m.connections.Load(), mb(m.bytes.Load()), 100*loaded.server.Cores(), 100*loaded.server.OtherCPU)
 		if m.connections.Load() == 0 {
 			return errors.New("no attacker reached the node")
 		}

@@ -49,13 +49,13 @@ const (
 // measureViewers runs viewers of a stream and measures for one window. If onBody is not nil, it
 // receives the response bodies of the first viewer.
 func (b *bench) measureViewers(ctx context.Context, n *node, l live, viewers int, onBody func(bool, []byte)) (*observation, error) {
-	listed, cancel := context.WithTimeout(ctx, nodeTimeout)
+	awaitCtx, cancel := context.WithTimeout(ctx, nodeTimeout)
 	defer cancel()
-	if _, err := viewer.Await(listed, n.http, l.playlist()); err != nil {
+	if _, err := viewer.Await(awaitCtx, n.http, l.playlist()); err != nil {
 		return nil, err
 	}
 	s := &observation{counts: &viewer.Counters{}}
-	watching, end := context.WithCancel(ctx)
+	watchCtx, end := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer end()
@@ -65,14 +65,14 @@ func (b *bench) measureViewers(ctx context.Context, n *node, l live, viewers int
 		if i == 0 {
 			o.OnBody = onBody
 		}
-		v, err := viewer.New(watching, o, s.counts)
+		v, err := viewer.New(watchCtx, o, s.counts)
 		if err != nil {
 			return nil, err
 		}
 		if err := sleep(ctx, time.Until(start.Add(time.Duration(i)*time.Second/joinRate))); err != nil {
 			return nil, err
 		}
-		wg.Go(func() { v.Run(watching) })
+		wg.Go(func() { v.Run(watchCtx) })
 	}
 	if err := sleep(ctx, warmupDelay); err != nil {
 		return nil, err

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// writers is the number of concurrent writers during a snapshot.
-	writers = 4
+	// writerCount is the number of concurrent writers during a snapshot.
+	writerCount = 4
 	// snapshotTimeout is the timeout for a snapshot. A node checks every one to two minutes whether
 	// a snapshot is due.
 	snapshotTimeout = 140 * time.Second
@@ -87,7 +87,7 @@ func (c *testCluster) measureSnapshot(ctx context.Context) error {
 	if err := admin.call(ctx, http.MethodGet, "/api/v1/videos?count=20", nil, &list); err != nil {
 		return err
 	}
-	if len(list.Data) < writers {
+	if len(list.Data) < writerCount {
 		return fmt.Errorf("the node lists %d videos", len(list.Data))
 	}
 	stopOtherCPU, start := c.b.measureOtherCPU(), time.Now()
@@ -95,10 +95,10 @@ func (c *testCluster) measureSnapshot(ctx context.Context) error {
 	defer end()
 	var (
 		wg   sync.WaitGroup
-		all  [writers][]timeSpan
-		errs [writers]error
+		all  [writerCount][]timeSpan
+		errs [writerCount]error
 	)
-	for w := range writers {
+	for w := range writerCount {
 		wg.Go(func() {
 			for k := 0; writing.Err() == nil && errs[w] == nil; k++ {
 				at := time.Now()
@@ -131,7 +131,7 @@ func (c *testCluster) measureSnapshot(ctx context.Context) error {
 	return c.b.report.add(
 		figure{
 			"shelf", "write pause during a snapshot, max", during.Seconds() * 1000, "ms", 100,
-			fmt.Sprintf("%d videos, %d writers at the leader made %d changes over HTTP; other programs %.0f %%", c.b.opt.videos, writers, len(changes), 100*otherCPU),
+			fmt.Sprintf("%d videos, %d writers at the leader made %d changes over HTTP; other programs %.0f %%", c.b.opt.videos, writerCount, len(changes), 100*otherCPU),
 		},
 		figure{"shelf", "write pause outside snapshots, max", outside.Seconds() * 1000, "ms", 0, fmt.Sprintf("in %v", time.Since(start).Round(time.Second))})
 }

@@ -23,7 +23,7 @@ const (
 	// videosPerHost is the number of videos per remote instance. A node keeps up to 10,000.
 	videosPerHost = 5000
 	// verifyActivities is the number of activities sent to the node, and senders their concurrency.
-	verifyActivities, senders = 2000, 8
+	verifyActivities, senderCount = 2000, 8
 	// deliveryTimeout is the timeout for delivering everything to all followers.
 	deliveryTimeout = 15 * time.Minute
 )
@@ -60,7 +60,7 @@ func (b *bench) storeRemoteVideos(ctx context.Context, n *cluster.Node) error {
 	}
 	// Concurrent writes share an fsync.
 	writing, stop := errgroup.WithContext(ctx)
-	writing.SetLimit(senders)
+	writing.SetLimit(senderCount)
 	for batch := range slices.Chunk(all, 1000) {
 		writing.Go(func() error {
 			if left, err := cat.PutElsewhere(stop, batch); err != nil || len(left) > 0 {
@@ -180,7 +180,7 @@ func (b *bench) measureVerification(ctx context.Context, n *node, p *peers) erro
 	}
 	s := proc.Start(n.pid)
 	var all errgroup.Group
-	all.SetLimit(senders)
+	all.SetLimit(senderCount)
 	for _, r := range requests {
 		all.Go(func() error { return postActivity(r) })
 	}

@@ -47,17 +47,17 @@ func (c *testCluster) measureRelayLatency(ctx context.Context) (err error) {
 		return err
 	}
 	a.end()
-	var later []float64
+	var lagsMs []float64
 	for _, o := range a.all[1:] {
-		later = append(later, o.lagBehind(a.all[0])...)
+		lagsMs = append(lagsMs, o.lagBehind(a.all[0])...)
 	}
-	if len(later) == 0 {
+	if len(lagsMs) == 0 {
 		return errors.New("no part was received from two nodes")
 	}
-	note := fmt.Sprintf("%d complete 210 ms parts fetched over HTTP from two relay nodes; other programs %.0f %%", len(later), 100*otherCPU)
+	note := fmt.Sprintf("%d complete 210 ms parts fetched over HTTP from two relay nodes; other programs %.0f %%", len(lagsMs), 100*otherCPU)
 	return b.report.add(
-		figure{"hop", "added relay latency, p50", quantile(later, 0.5), "ms", 10, note},
-		figure{"hop", "added relay latency, p99", quantile(later, 0.99), "ms", 60, fmt.Sprintf("max %.1f ms", slices.Max(later))})
+		figure{"hop", "added relay latency, p50", quantile(lagsMs, 0.5), "ms", 10, note},
+		figure{"hop", "added relay latency, p99", quantile(lagsMs, 0.99), "ms", 60, fmt.Sprintf("max %.1f ms", slices.Max(lagsMs))})
 }
 
 // measureWriteLatency measures writes through all nodes, first without ingest and then with it.

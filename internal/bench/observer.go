@@ -72,17 +72,17 @@ func (o *partObserver) longestGap(now time.Time) time.Duration {
 
 // lagBehind compares two observers. For each part that both received, it returns how many
 // milliseconds later o received the part. A value is negative if o received the part first.
-func (o *partObserver) lagBehind(other *partObserver) (later []float64) {
+func (o *partObserver) lagBehind(other *partObserver) (lagsMs []float64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	other.mu.Lock()
 	defer other.mu.Unlock()
 	for part, at := range o.arrivals {
 		if otherAt, ok := other.arrivals[part]; ok {
-			later = append(later, float64(at.Sub(otherAt).Microseconds())/1000)
+			lagsMs = append(lagsMs, float64(at.Sub(otherAt).Microseconds())/1000)
 		}
 	}
-	return later
+	return lagsMs
 }
 
 // quantile returns the nearest-rank quantile of values.

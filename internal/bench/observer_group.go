@@ -31,25 +31,25 @@ func (a *observerGroup) reset() {
 
 // observeParts waits until the stream is playable on each node, and starts one viewer on each.
 func (b *bench) observeParts(ctx context.Context, l live, nodes ...*node) (*observerGroup, error) {
-	listed, cancelWait := context.WithTimeout(ctx, nodeTimeout)
+	awaitCtx, cancelWait := context.WithTimeout(ctx, nodeTimeout)
 	defer cancelWait()
 	for _, n := range nodes {
-		if _, err := viewer.Await(listed, n.http, l.playlist()); err != nil {
+		if _, err := viewer.Await(awaitCtx, n.http, l.playlist()); err != nil {
 			return nil, err
 		}
 	}
-	watching, cancel := context.WithCancel(ctx)
+	watchCtx, cancel := context.WithCancel(ctx)
 	a, counts := &observerGroup{cancel: cancel}, &viewer.Counters{}
 	counts.On()
 	for _, n := range nodes {
 		o := &partObserver{}
-		v, err := viewer.New(watching, viewer.Options{Addr: n.http, Playlist: l.playlist(), OnBody: o.record}, counts)
+		v, err := viewer.New(watchCtx, viewer.Options{Addr: n.http, Playlist: l.playlist(), OnBody: o.record}, counts)
 		if err != nil {
 			a.end()
 			return nil, err
 		}
 		a.all = append(a.all, o)
-		a.running.Go(func() { v.Run(watching) })
+		a.running.Go(func() { v.Run(watchCtx) })
 	}
 	return a, nil
 }

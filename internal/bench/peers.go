@@ -149,11 +149,11 @@ func (p *peers) receive(text []byte, now time.Time) error {
 
 // delivered returns the number of deliveries whose activity type and object start with the given
 // prefix.
-func (p *peers) delivered(what string) (n int) {
+func (p *peers) delivered(prefix string) (n int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for k, times := range p.deliveries {
-		if strings.HasPrefix(k, what) {
+		if strings.HasPrefix(k, prefix) {
 			n += times
 		}
 	}
@@ -162,12 +162,12 @@ func (p *peers) delivered(what string) (n int) {
 
 // awaitDeliveries waits until the deliveries that match a prefix (see delivered) reach the given
 // count.
-func (p *peers) awaitDeliveries(ctx context.Context, what string, times int, limit time.Duration) error {
+func (p *peers) awaitDeliveries(ctx context.Context, prefix string, count int, limit time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	for p.delivered(what) < times {
+	for p.delivered(prefix) < count {
 		if err := sleep(ctx, 10*time.Millisecond); err != nil {
-			return fmt.Errorf("%q was delivered %d times, want %d: %w", what, p.delivered(what), times, err)
+			return fmt.Errorf("%q was delivered %d times, want %d: %w", prefix, p.delivered(prefix), count, err)
 		}
 	}
 	return nil
@@ -175,7 +175,7 @@ func (p *peers) awaitDeliveries(ctx context.Context, what string, times int, lim
 
 // signedRequest builds a peer's signed request to the node's inbox. Each sender index gets its own
 // source address, to avoid the per-address rate limit.
-func (p *peers) signedRequest(ctx context.Context, n *node, from int, a *activitypub.Activity) (*http.Request, error) {
+func (p *peers) signedRequest(ctx context.Context, n *node, senderIndex int, a *activitypub.Activity) (*http.Request, error) {
 	text, err := activitypub.Encode(a)
 	if err != nil {
 		return nil, err
@@ -186,7 +186,7 @@ func (p *peers) signedRequest(ctx context.Context, n *node, from int, a *activit
 	}
 	r.Host = publicHost
 	r.Header.Set("Content-Type", activitypub.MediaActivity)
-	r.Header.Set("X-Forwarded-For", fmt.Sprintf("198.18.%d.%d", from/250, from%250))
+	r.Header.Set("X-Forwarded-For", fmt.Sprintf("198.18.%d.%d", senderIndex/250, senderIndex%250))
 	return r, httpsig.Sign(r, text, a.Actor, p.key, time.Now())
 }
 

@@ -220,9 +220,9 @@ func (r *pushRun) measureNode(ctx context.Context, c pushCase) (s *observation, 
 	err = r.withNode(ctx, nodeSpec{lives: 1, args: args, env: c.env}, func(n *node) (err error) {
 		in := publish(ctx, n, n.lives[0], r.clip)
 		defer func() { err = errors.Join(err, in.stop()) }()
-		listed, cancel := context.WithTimeout(ctx, nodeTimeout)
+		awaitCtx, cancel := context.WithTimeout(ctx, nodeTimeout)
 		defer cancel()
-		if _, err := viewer.Await(listed, n.http, n.lives[0].playlist()); err != nil {
+		if _, err := viewer.Await(awaitCtx, n.http, n.lives[0].playlist()); err != nil {
 			return err
 		}
 		if err := sleep(ctx, r.opt.settle); err != nil {

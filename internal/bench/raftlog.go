@@ -25,7 +25,7 @@ func (b *bench) stateWrites(ctx context.Context) error {
 		return err
 	}
 	return b.withCluster(ctx, clusterSpec{lives: 1, roles: []string{"media", "witness"}}, func(c *testCluster) error {
-		terms, err := c.term(ctx)
+		termBefore, err := c.term(ctx)
 		if err != nil {
 			return err
 		}
@@ -33,7 +33,7 @@ func (b *bench) stateWrites(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		now, err := c.term(ctx)
+		termAfter, err := c.term(ctx)
 		if err != nil {
 			return err
 		}
@@ -42,8 +42,8 @@ func (b *bench) stateWrites(ctx context.Context) error {
 		if b.opt.streamDuration < maxReservationGap {
 			note += fmt.Sprintf(", plus one entry every %v", maxReservationGap)
 		}
-		if now != terms {
-			note += fmt.Sprintf("; %d new Raft terms", now-terms)
+		if termAfter != termBefore {
+			note += fmt.Sprintf("; %d new Raft terms", termAfter-termBefore)
 		}
 		return b.report.add(
 			figure{"facts", "log and state writes for a 24-hour stream", l.perDay(b.opt.streamDuration) / 1e6, "MB", 8, note},

@@ -161,8 +161,8 @@ func (b *bench) fullLoad(ctx context.Context) error {
 }
 
 const (
-	// publishers is the number of concurrent streams in the inputs section.
-	publishers = 20
+	// publisherCount is the number of concurrent streams in the inputs section.
+	publisherCount = 20
 	// thumbnailDelay is the time until every stream has its thumbnail, which costs as much CPU as
 	// half a minute of ingest.
 	thumbnailDelay = 30 * time.Second
@@ -174,7 +174,7 @@ func (b *bench) inputs(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return b.withStreams(ctx, publishers, func(n *node) (err error) {
+	return b.withStreams(ctx, publisherCount, func(n *node) (err error) {
 		sent, stop := publishAll(ctx, []*node{n}, n.lives, clip)
 		defer func() { err = errors.Join(err, stop()) }()
 		if err := sleep(ctx, thumbnailDelay); err != nil {
@@ -189,14 +189,14 @@ func (b *bench) inputs(ctx context.Context) error {
 		return b.report.add(
 			figure{
 				"inputs", "CPU per 2.5 Mbit/s input", 100 * server.Cores() / mbit * 2.5, "% of a core", 0.5,
-				fmt.Sprintf("%d streams, %.1f Mbit/s in total, load generator %.0f %%, other programs %.0f %%", publishers, mbit, 100*load.Cores(), 100*server.OtherCPU),
+				fmt.Sprintf("%d streams, %.1f Mbit/s in total, load generator %.0f %%, other programs %.0f %%", publisherCount, mbit, 100*load.Cores(), 100*server.OtherCPU),
 			},
-			figure{"inputs", "peak RssAnon", mb(server.AnonPeak), "MB", 0, fmt.Sprintf("%d streams", publishers)})
+			figure{"inputs", "peak RssAnon", mb(server.AnonPeak), "MB", 0, fmt.Sprintf("%d streams", publisherCount)})
 	})
 }
 
-// fullWindow is the time to fill a stream's in-memory window: 12 MB at 2 Mbit/s.
-const fullWindow = 50 * time.Second
+// windowFillTime is the time to fill a stream's in-memory window: 12 MB at 2 Mbit/s.
+const windowFillTime = 50 * time.Second
 
 // memory measures the memory use with one stream.
 func (b *bench) memory(ctx context.Context) error {
@@ -204,7 +204,7 @@ func (b *bench) memory(ctx context.Context) error {
 		in := b.publish(ctx, n, n.lives[0])
 		defer func() { err = errors.Join(err, in.stop()) }()
 		s := proc.Start(n.pid)
-		err = sleep(ctx, fullWindow)
+		err = sleep(ctx, windowFillTime)
 		u := s.Stop()
 		if err != nil {
 			return err
@@ -214,7 +214,7 @@ func (b *bench) memory(ctx context.Context) error {
 			return err
 		}
 		return b.report.add(
-			figure{"memory", "RssAnon, one stream", anon, "MB", 40, fmt.Sprintf("after %v; peak %.1f MB, mean %.1f MB", fullWindow, mb(u.AnonPeak), mb(u.AnonMean))},
+			figure{"memory", "RssAnon, one stream", anon, "MB", 40, fmt.Sprintf("after %v; peak %.1f MB, mean %.1f MB", windowFillTime, mb(u.AnonPeak), mb(u.AnonMean))},
 			figure{"memory", "RSS, one stream", rss, "MB", 0, "including the mapped binary"})
 	})
 }

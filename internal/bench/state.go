@@ -28,8 +28,9 @@ import (
 const (
 	// requestRepetitions is how many times each request is repeated.
 	requestRepetitions = 200
-	// proposers is the number of concurrent writers that create the videos. They share an fsync.
-	proposers = 256
+	// proposerCount is the number of concurrent writers that create the videos. They share an
+	// fsync.
+	proposerCount = 256
 	// rootPassword is the root user's password.
 	rootPassword = "the-password-of-root"
 )
@@ -89,7 +90,7 @@ func (b *bench) createVideos(ctx context.Context, n *cluster.Node) error {
 		return fmt.Errorf("find root's channel: %w", err)
 	}
 	var all errgroup.Group
-	all.SetLimit(proposers)
+	all.SetLimit(proposerCount)
 	for i := range b.opt.videos {
 		if ctx.Err() != nil {
 			break

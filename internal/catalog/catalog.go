@@ -83,7 +83,7 @@ func (p Page) limits() (limit, offset int) {
 // orderBy builds an ORDER BY clause from a sort key such as "-createdAt", or from fallback if sort
 // is empty. The columns map translates the allowed keys to SQL. Ties are broken by uniqueColumn, so
 // the order is deterministic.
-func orderBy(sort, fallback string, columns map[string]string, unique string) (string, error) {
+func orderBy(sort, fallback string, columns map[string]string, uniqueColumn string) (string, error) {
 	if sort == "" {
 		sort = fallback
 	}
@@ -95,12 +95,12 @@ func orderBy(sort, fallback string, columns map[string]string, unique string) (s
 	if !ok {
 		return "", invalid("This list cannot be sorted by %q.", name)
 	}
-	return " ORDER BY " + column + direction + ", " + unique + direction, nil
+	return " ORDER BY " + column + direction + ", " + uniqueColumn + direction, nil
 }
 
 // list runs a query and scans all its rows. The label describes the rows in error messages.
-func list[T any](ctx context.Context, q state.Querier, what string, scan func(scanner) (T, error), query string, args ...any) ([]T, error) {
-	all, err := state.List(ctx, q, what, scan, query, args...)
+func list[T any](ctx context.Context, q state.Querier, label string, scan func(scanner) (T, error), query string, args ...any) ([]T, error) {
+	all, err := state.List(ctx, q, label, scan, query, args...)
 	if err == nil && all == nil {
 		all = []T{} // results stored in old logs encode this as [], not null
 	}
@@ -108,8 +108,8 @@ func list[T any](ctx context.Context, q state.Querier, what string, scan func(sc
 }
 
 // queryOne runs a query and scans its first row. It returns ErrNotFound if there is none.
-func queryOne[T any](ctx context.Context, q state.Querier, what string, scan func(scanner) (T, error), query string, args ...any) (T, error) {
-	return state.One(ctx, q, what, ErrNotFound, scan, query, args...)
+func queryOne[T any](ctx context.Context, q state.Querier, label string, scan func(scanner) (T, error), query string, args ...any) (T, error) {
+	return state.One(ctx, q, label, ErrNotFound, scan, query, args...)
 }
 
 // scanner is a row to scan.
@@ -128,9 +128,9 @@ func toArgs[T any](values []T) []any {
 }
 
 // setIfPresent copies *change to *dst, unless change is nil.
-func setIfPresent[T any](to *T, change *T) {
+func setIfPresent[T any](dst *T, change *T) {
 	if change != nil {
-		*to = *change
+		*dst = *change
 	}
 }
 

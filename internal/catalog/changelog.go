@@ -102,13 +102,13 @@ type News struct {
 }
 
 // News returns up to limit change log entries whose Seq is greater than afterSeq, in order.
-func (c *Catalog) News(ctx context.Context, after int64, limit int) ([]News, error) {
+func (c *Catalog) News(ctx context.Context, afterSeq int64, limit int) ([]News, error) {
 	return state.Get(ctx, c.reader, func(q state.Querier) ([]News, error) {
 		if ok, err := hasChangeLog(ctx, q); err != nil || !ok {
 			return nil, err
 		}
 		return list(ctx, q, "video activities", scanChange, `SELECT seq, video, CASE gone WHEN 0 THEN since ELSE first END, gone, account, channel, first
-			FROM news WHERE seq > ? ORDER BY seq LIMIT ?`, after, limit)
+			FROM news WHERE seq > ? ORDER BY seq LIMIT ?`, afterSeq, limit)
 	})
 }
 

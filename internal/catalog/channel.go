@@ -43,7 +43,7 @@ func (updateAccount) Kind() string { return "catalog.account.update/1" }
 // UpdateAccount updates an account. It can return ErrNotFound, ErrInvalid or ErrRemote.
 func (c *Catalog) UpdateAccount(ctx context.Context, name string, a AccountChange) (Account, error) {
 	var check checker
-	check.line("display name", a.DisplayName, 1, maxDisplay)
+	check.line("display name", a.DisplayName, 1, maxDisplayName)
 	check.text("description", a.Description, 0, maxDescription)
 	if err := check.err(); err != nil {
 		return Account{}, err
@@ -77,7 +77,7 @@ func (createChannel) Kind() string { return "catalog.channel.create/1" }
 func (c *Catalog) CreateChannel(ctx context.Context, n NewChannel) (Channel, error) {
 	var check checker
 	check.channel(n.Name)
-	check.line("display name", &n.DisplayName, 0, maxDisplay)
+	check.line("display name", &n.DisplayName, 0, maxDisplayName)
 	check.text("description", &n.Description, 0, maxDescription)
 	check.text("support text", &n.Support, 0, maxSupport)
 	if err := check.err(); err != nil {
@@ -135,7 +135,7 @@ func (updateChannel) Kind() string { return "catalog.channel.update/1" }
 // UpdateChannel updates a channel. It can return ErrNotFound, ErrInvalid or ErrRemote.
 func (c *Catalog) UpdateChannel(ctx context.Context, name string, u ChannelChange) (Channel, error) {
 	var check checker
-	check.line("display name", u.DisplayName, 1, maxDisplay)
+	check.line("display name", u.DisplayName, 1, maxDisplayName)
 	check.text("description", u.Description, 0, maxDescription)
 	check.text("support text", u.Support, 0, maxSupport)
 	if err := check.err(); err != nil {

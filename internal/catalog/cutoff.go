@@ -37,25 +37,25 @@ END;
 // privacy or passwords change, when its replay is withdrawn, or when the next broadcast starts. The
 // zero value allows everything.
 type Cutoff struct {
-	through media.Epoch // this epoch and earlier ones are withheld
-	ended   bool        // withhold every broadcast that has ended, whatever its epoch
+	lastWithheld  media.Epoch // this epoch and earlier ones are withheld
+	withholdEnded bool        // withhold every broadcast that has ended, whatever its epoch
 
-	buffered, recorded uint64 // see FirstSegment
+	firstBuffered, firstRecorded uint64 // see FirstSegment
 }
 
 // FirstSegment returns the lowest media sequence numbers that a stream may serve from memory and
 // from its recordings. Earlier segments were split off into a replay (see RollOver) that the
 // stream's viewers are no longer allowed to watch.
-func (c Cutoff) FirstSegment() (buffered, recorded uint64) { return c.buffered, c.recorded }
+func (c Cutoff) FirstSegment() (buffered, recorded uint64) { return c.firstBuffered, c.firstRecorded }
 
 // Allows reports whether media of an epoch may be served. The ended argument is true if this node
 // has seen the broadcast end.
 func (c Cutoff) Allows(epoch media.Epoch, ended bool) bool {
-	if ended && c.ended {
+	if ended && c.withholdEnded {
 		return false
 	}
 	epoch.Node = ""
-	return c.through == media.Epoch{} || epoch.Compare(c.through) > 0
+	return c.lastWithheld == media.Epoch{} || epoch.Compare(c.lastWithheld) > 0
 }
 
 // Cutoff returns the cutoff for a video's buffered live media, or ErrNotFound.
@@ -72,10 +72,10 @@ func (c *Catalog) Cutoff(ctx context.Context, uuid string) (Cutoff, error) {
 		var cut Cutoff
 		for _, r := range replays {
 			if r.withdrawn() {
-				cut.buffered = max(cut.buffered, r.next)
+				cut.firstBuffered = max(cut.firstBuffered, r.nextSegment)
 			}
 			if r.deleted || r.restricted { // a trim is already applied when a recording is read
-				cut.recorded = max(cut.recorded, r.next)
+				cut.firstRecorded = max(cut.firstRecorded, r.nextSegment)
 			}
 		}
 		end, err := lastBroadcastEnd(ctx, q, v.ID)
@@ -84,13 +84,13 @@ func (c *Catalog) Cutoff(ctx context.Context, uuid string) (Cutoff, error) {
 			// The ends of broadcasts are not recorded until a rolling upgrade completes. Assume
 			// that any privacy change came after the broadcast ended, unless the stream has become
 			// its own replay.
-			cut.ended = v.IsLive && v.Access > 0
+			cut.withholdEnded = v.IsLive && v.Access > 0
 		case err != nil:
 			return Cutoff{}, err
-		case v.Access != end.access, v.IsLive && v.State == Published, len(replays) > 0 && replays[0].withdrawn():
-			cut.through = end.last
+		case v.Access != end.accessVersion, v.IsLive && v.State == Published, len(replays) > 0 && replays[0].withdrawn():
+			cut.lastWithheld = end.last
 		default:
-			cut.through = end.previous
+			cut.lastWithheld = end.previous
 		}
 		return cut, nil
 	})
@@ -99,11 +99,11 @@ func (c *Catalog) Cutoff(ctx context.Context, uuid string) (Cutoff, error) {
 // replayStatus compares a session's replay with its stream. It is the zero value if the session has
 // no separate replay video.
 type replayStatus struct {
-	next       uint64 // first segment of the next session after a rollover, or 0
-	deleted    bool
-	trimmed    bool
-	restricted bool // the replay excludes some viewers who may watch the stream
-	edited     bool // the replay's privacy or passwords changed after its creation
+	nextSegment uint64 // first segment of the next session after a rollover, or 0
+	deleted     bool
+	trimmed     bool
+	restricted  bool // the replay excludes some viewers who may watch the stream
+	edited      bool // the replay's privacy or passwords changed after its creation
 }
 
 // withdrawn reports whether media was removed after the replay was created. A replay that is
@@ -125,7 +125,7 @@ func recentReplays(ctx context.Context, q state.Querier, stream *Video) ([]repla
 	}
 	scan := func(s scanner) (r replayStatus, err error) {
 		var privacy Privacy // 0 without a replay
-		err = s.Scan(&r.next, &r.deleted, &r.trimmed, &privacy, &r.edited)
+		err = s.Scan(&r.nextSegment, &r.deleted, &r.trimmed, &privacy, &r.edited)
 		otherPasswords := r.edited && privacy == Protected && stream.Privacy == Protected
 		r.restricted = privacy != 0 && stream.Privacy.MorePublicThan(privacy) || otherPasswords
 		return r, err
@@ -142,22 +142,22 @@ func recentReplays(ctx context.Context, q state.Querier, stream *Video) ([]repla
 
 // broadcastEnd is a row of broadcast_end.
 type broadcastEnd struct {
-	access         int64       // Video.Access when the last broadcast ended
+	accessVersion  int64       // Video.Access when the last broadcast ended
 	last, previous media.Epoch // final epochs of the last two broadcasts
 }
 
 // lastBroadcastEnd reads a stream's broadcastEnd. It returns ErrNotFound if the row or the table
 // does not exist.
-func lastBroadcastEnd(ctx context.Context, q state.Querier, video int64) (broadcastEnd, error) {
+func lastBroadcastEnd(ctx context.Context, q state.Querier, videoID int64) (broadcastEnd, error) {
 	if ok, err := state.HasTable(ctx, q, "broadcast_end"); err != nil || !ok {
 		return broadcastEnd{}, refuseIf(!ok, ErrNotFound, err)
 	}
 	scan := func(s scanner) (e broadcastEnd, err error) {
-		err = s.Scan(&e.access, &e.last.N, &e.last.P, &e.previous.N, &e.previous.P)
+		err = s.Scan(&e.accessVersion, &e.last.N, &e.last.P, &e.previous.N, &e.previous.P)
 		return e, err
 	}
 	return queryOne(ctx, q, "end of broadcast", scan,
-		`SELECT access, last_n, last_p, previous_n, previous_p FROM broadcast_end WHERE video_id = ?`, video)
+		`SELECT access, last_n, last_p, previous_n, previous_p FROM broadcast_end WHERE video_id = ?`, videoID)
 }
 
 // endSessionV2 is like endSession, and also records the broadcast's last epoch.

@@ -185,11 +185,11 @@ type lister struct {
 
 // pageIDs returns the video IDs of the requested page, and the total number of matches.
 func (l *lister) pageIDs() ([]int64, int, error) {
-	listScope, own, err := l.resolveScope()
+	listScope, isOwner, err := l.resolveScope()
 	if err != nil || listScope == nil {
 		return nil, 0, err
 	}
-	classes, err := l.classes(*listScope, own)
+	classes, err := l.classes(*listScope, isOwner)
 	if err != nil || len(classes) == 0 {
 		return nil, 0, err
 	}
@@ -209,7 +209,7 @@ func (l *lister) pageIDs() ([]int64, int, error) {
 
 // resolveScope resolves the filter's scope, and reports whether the viewer owns it. The scope is
 // nil if its account or channel does not exist.
-func (l *lister) resolveScope() (listScope *scope, own bool, err error) {
+func (l *lister) resolveScope() (listScope *scope, isOwner bool, err error) {
 	f := &l.filter
 	if f.Channels != nil {
 		return l.channelScope()
@@ -248,7 +248,7 @@ func (l *lister) resolveScope() (listScope *scope, own bool, err error) {
 }
 
 // channelScope returns the scope for VideoFilter.Channels, without the channels of muted accounts.
-func (l *lister) channelScope() (listScope *scope, own bool, err error) {
+func (l *lister) channelScope() (listScope *scope, isOwner bool, err error) {
 	muted, err := l.mutedAccounts()
 	if err != nil {
 		return nil, false, err
@@ -266,7 +266,7 @@ func (l *lister) channelScope() (listScope *scope, own bool, err error) {
 }
 
 // classes returns the scope's classes that match the filter and that the viewer may list.
-func (l *lister) classes(listScope scope, own bool) ([]class, error) {
+func (l *lister) classes(listScope scope, isOwner bool) ([]class, error) {
 	f := &l.filter
 	states := f.States
 	if len(states) == 0 {
@@ -276,11 +276,11 @@ func (l *lister) classes(listScope scope, own bool) ([]class, error) {
 	if f.Viewer.LoggedIn {
 		listable = append(listable, Internal)
 	}
-	listsAll := f.Viewer.moderates() || own
+	listsAll := f.Viewer.moderates() || isOwner
 	privacies := f.Privacies
 	if len(privacies) == 0 {
 		privacies = listable
-		if own {
+		if isOwner {
 			privacies = []Privacy{Public, Unlisted, Private, Internal, Protected}
 		}
 	}
@@ -463,12 +463,12 @@ func (l *lister) listFiltered(classes []class, conditions string, args []any) ([
 	if err != nil || offset >= total {
 		return nil, total, err
 	}
-	var all int64
+	var videosInClasses int64
 	for _, c := range classes {
-		all += c.count
+		videosInClasses += c.count
 	}
 	query := `SELECT v.id FROM video v`
-	if int64(total)*indexScanRatio >= all {
+	if int64(total)*indexScanRatio >= videosInClasses {
 		query += ` INDEXED BY ` + l.sort.index
 	}
 	found, err := list(l.ctx, l.q, "a list of videos", state.Column[int64], query+conditions+l.order()+fmt.Sprintf(` LIMIT %d OFFSET %d`, limit, offset), args...)

@@ -12,9 +12,9 @@ import (
 	"shoal/cluster/state"
 )
 
-// maxWaiting limits an account's waiting streams. It is enough to schedule a daily stream for most
-// of a year.
-const maxWaiting = 300
+// maxWaitingStreams limits an account's waiting streams. It is enough to schedule a daily stream
+// for most of a year.
+const maxWaitingStreams = 300
 
 // NewLive describes a live stream to create.
 type NewLive struct {
@@ -212,18 +212,18 @@ func insertLive(tx *state.Tx, v *Video) error {
 }
 
 // keyTaken reports whether a stream other than exceptID has the key.
-func keyTaken(tx *state.Tx, key string, except int64) (taken bool, err error) {
-	err = tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM live WHERE key_hash = ? AND video_id <> ?)`, keyHash(key), except).Scan(&taken)
+func keyTaken(tx *state.Tx, key string, exceptID int64) (taken bool, err error) {
+	err = tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM live WHERE key_hash = ? AND video_id <> ?)`, keyHash(key), exceptID).Scan(&taken)
 	if err != nil {
 		return false, fmt.Errorf("check stream key: %w", err)
 	}
 	return taken, nil
 }
 
-// tooManyWaiting reports whether an account has reached maxWaiting.
+// tooManyWaiting reports whether an account has reached maxWaitingStreams.
 func tooManyWaiting(tx *state.Tx, account int64) (full bool, err error) {
 	err = tx.QueryRow(`SELECT COALESCE(SUM(n), 0) >= ? FROM tally WHERE kind = ? AND of = ? AND class / 4 % 64 = ?`,
-		maxWaiting, tallyAccount, account, WaitingForLive).Scan(&full)
+		maxWaitingStreams, tallyAccount, account, WaitingForLive).Scan(&full)
 	if err != nil {
 		return false, fmt.Errorf("count waiting streams: %w", err)
 	}

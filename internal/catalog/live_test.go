@@ -84,7 +84,7 @@ func TestWaitingLives(t *testing.T) {
 	user(t, c, "bob")
 	n := NewLive{ChannelID: firstChannel(t, c, "alice").ID, Name: "Live"}
 	first := makeLive(t, c, n)
-	if _, err := s.Propose(t.Context(), written{fmt.Sprint("UPDATE tally SET n = ", maxWaiting-1)}); err != nil {
+	if _, err := s.Propose(t.Context(), written{fmt.Sprint("UPDATE tally SET n = ", maxWaitingStreams-1)}); err != nil {
 		t.Fatal(err)
 	}
 	makeLive(t, c, n)

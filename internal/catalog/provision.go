@@ -72,8 +72,8 @@ func (c *Catalog) Provision(ctx context.Context, node string, lives []Declared) 
 	if err := check.err(); err != nil {
 		return err
 	}
-	same, err := state.Get(ctx, c.reader, func(q state.Querier) (bool, error) { return isProvisioned(ctx, q, node, want) })
-	if err != nil || same {
+	upToDate, err := state.Get(ctx, c.reader, func(q state.Querier) (bool, error) { return isProvisioned(ctx, q, node, want) })
+	if err != nil || upToDate {
 		return err
 	}
 	_, err = c.proposer.Propose(ctx, provisionStreams{node, want})
@@ -83,10 +83,10 @@ func (c *Catalog) Provision(ctx context.Context, node string, lives []Declared) 
 // UndeclareOrphans turns the streams declared by former nodes into ordinary streams, and changes
 // nothing else about them. The nodes argument lists the nodes that still exist.
 func (c *Catalog) UndeclareOrphans(ctx context.Context, nodes []string) error {
-	none, err := state.Get(ctx, c.reader, func(q state.Querier) (bool, error) {
+	noOrphans, err := state.Get(ctx, c.reader, func(q state.Querier) (bool, error) {
 		return queryOne(ctx, q, "streams configured on other nodes", state.Column[bool], `SELECT NOT EXISTS (SELECT 1 FROM live WHERE `+declaredByOtherNodes(nodes)+`)`, toArgs(nodes)...)
 	})
-	if err != nil || none {
+	if err != nil || noOrphans {
 		return err
 	}
 	_, err = c.proposer.Propose(ctx, undeclareOrphans{nodes})

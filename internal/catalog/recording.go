@@ -17,10 +17,10 @@ func (c *Catalog) Recording(ctx context.Context, session string) (Recording, err
 
 // Recordings lists the recordings that belong to videos, in byte order of their session UUIDs. It
 // returns up to limit recordings whose UUIDs sort after afterSession.
-func (c *Catalog) Recordings(ctx context.Context, after string, limit int) ([]Recording, error) {
+func (c *Catalog) Recordings(ctx context.Context, afterSession string, limit int) ([]Recording, error) {
 	return state.Get(ctx, c.reader, func(q state.Querier) ([]Recording, error) {
 		return list(ctx, q, "recordings", scanRecording,
-			`SELECT `+recordingColumns+` FROM recording WHERE session > ? ORDER BY session LIMIT ?`, after, limit)
+			`SELECT `+recordingColumns+` FROM recording WHERE session > ? ORDER BY session LIMIT ?`, afterSession, limit)
 	})
 }
 

@@ -55,10 +55,10 @@ func (f RemoteFiles) CaptionURL(language string) string {
 // withinLimits returns f without duplicate caption languages, and with only the first captions that
 // fit the limits.
 func (f RemoteFiles) withinLimits() RemoteFiles {
-	kept, room := RemoteFiles{File: f.File}, maxCaptionURLs
+	kept, bytesLeft := RemoteFiles{File: f.File}, maxCaptionURLs
 	for _, c := range f.Captions {
-		if len(kept.Captions) < maxCaptions && len(c.URL) <= room && kept.CaptionURL(c.Language) == "" {
-			kept.Captions, room = append(kept.Captions, c), room-len(c.URL)
+		if len(kept.Captions) < maxCaptions && len(c.URL) <= bytesLeft && kept.CaptionURL(c.Language) == "" {
+			kept.Captions, bytesLeft = append(kept.Captions, c), bytesLeft-len(c.URL)
 		}
 	}
 	return kept

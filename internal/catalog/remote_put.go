@@ -63,10 +63,10 @@ type remoteActorData struct {
 // Sanitize makes remote text meet the rules for local text, because a remote author cannot be asked
 // to correct it. It removes control characters and bidirectional controls, and truncates the text
 // to limit UTF-16 code units. Newlines become spaces unless keepNewlines is set.
-func Sanitize(text string, limit int, lines bool) string {
+func Sanitize(text string, limit int, keepNewlines bool) string {
 	text = strings.Map(func(r rune) rune {
 		switch {
-		case r == '\n' && lines:
+		case r == '\n' && keepNewlines:
 			return r
 		case r == '\n' || r == '\t':
 			return ' '
@@ -84,11 +84,11 @@ func encodeRemote(v *Video) remoteVideoData {
 	e := remoteVideoData{
 		URL: r.URL, Host: r.Host, UUID: v.UUID,
 		Account: remoteActorData{
-			Name: account.Name, URL: account.URL, Display: Sanitize(account.DisplayName, maxDisplay, false),
+			Name: account.Name, URL: account.URL, Display: Sanitize(account.DisplayName, maxDisplayName, false),
 			Description: Sanitize(account.Description, maxDescription, true), Avatar: account.Avatar,
 		},
 		Channel: remoteActorData{
-			v.Channel.Name, v.Channel.URL, Sanitize(v.Channel.DisplayName, maxDisplay, false), Sanitize(v.Channel.Description, maxDescription, true),
+			v.Channel.Name, v.Channel.URL, Sanitize(v.Channel.DisplayName, maxDisplayName, false), Sanitize(v.Channel.Description, maxDescription, true),
 			Sanitize(v.Channel.Support, maxSupport, true), v.Channel.Avatar, v.Channel.Banner,
 		},
 		Name: Sanitize(v.Name, maxVideoName, false), Description: Sanitize(v.Description, maxRemoteText, true), Support: Sanitize(v.Support, maxSupport, true),
@@ -306,9 +306,9 @@ func (d remoteVideoData) makeRoom(tx *state.Tx) (bool, error) {
 
 // put inserts or updates an actor and returns its ID. If accountID is 0, the actor is an account.
 // Otherwise it is a channel of the account with that ID.
-func (a remoteActorData) put(tx *state.Tx, account int64) (id int64, err error) {
+func (a remoteActorData) put(tx *state.Tx, accountID int64) (id int64, err error) {
 	table, same := "account", `display = ?1 AND description = ?2 AND ?3 = '' AND ?4 = 0`
-	if account != 0 {
+	if accountID != 0 {
 		table, same = "channel", `display = ?1 AND description = ?2 AND support = ?3 AND account_id = ?4`
 	}
 	now := tx.Now().UnixMilli()
@@ -316,29 +316,29 @@ func (a remoteActorData) put(tx *state.Tx, account int64) (id int64, err error) 
 	found, err := queryOne(context.Background(), tx, "the "+table, func(s scanner) (id int64, err error) {
 		err = s.Scan(&id, &unchanged)
 		return id, err
-	}, `SELECT id, `+same+` FROM `+table+` WHERE name = ?5`, a.Display, a.Description, a.Support, account, a.Name)
+	}, `SELECT id, `+same+` FROM `+table+` WHERE name = ?5`, a.Display, a.Description, a.Support, accountID, a.Name)
 	switch {
 	case isNotFound(err):
 		if id, err = tx.NextID(table); err != nil {
 			return 0, err
 		}
-		if account == 0 {
+		if accountID == 0 {
 			_, err = tx.Exec(`INSERT INTO account (id, name, display, description, user_id, created, updated) VALUES (?, ?, ?, ?, NULL, ?, ?)`,
 				id, a.Name, a.Display, a.Description, now, now)
 		} else {
 			_, err = tx.Exec(`INSERT INTO channel (id, name, display, description, support, account_id, created, updated) VALUES (?, ?, ?, ?, ?, ?, ?, ?)`,
-				id, a.Name, a.Display, a.Description, a.Support, account, now, now)
+				id, a.Name, a.Display, a.Description, a.Support, accountID, now, now)
 		}
 	case err != nil || unchanged:
 		id = found
-	case account == 0:
+	case accountID == 0:
 		id = found
 		_, err = tx.Exec(`UPDATE account SET display = ?, description = ?, updated = ? WHERE id = ?`, a.Display, a.Description, now, id)
 	default:
 		id = found
 		if _, err = tx.Exec(`UPDATE channel SET display = ?, description = ?, support = ?, account_id = ?, updated = ? WHERE id = ?`,
-			a.Display, a.Description, a.Support, account, now, id); err == nil {
-			_, err = tx.Exec(`UPDATE video SET account_id = ?1 WHERE channel_id = ?2 AND account_id <> ?1`, account, id)
+			a.Display, a.Description, a.Support, accountID, now, id); err == nil {
+			_, err = tx.Exec(`UPDATE video SET account_id = ?1 WHERE channel_id = ?2 AND account_id <> ?1`, accountID, id)
 		}
 	}
 	if err != nil {

@@ -120,18 +120,18 @@ func (n beginSession) Apply(tx *state.Tx) (any, error) {
 // checkAllowed checks that the owner is not blocked and that no stream limit is reached.
 func (n beginSession) checkAllowed(tx *state.Tx, v *Video) error {
 	var blocked bool
-	var all, own int
+	var totalRunning, ownerRunning int
 	if err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM user WHERE id = ?1 AND blocked <> 0), (SELECT count(*) FROM session WHERE end_at = 0),
 		(SELECT count(*)`+openSessions+` AND v.account_id = ?2)`,
-		v.Channel.Account.UserID, v.Channel.Account.ID).Scan(&blocked, &all, &own); err != nil {
+		v.Channel.Account.UserID, v.Channel.Account.ID).Scan(&blocked, &totalRunning, &ownerRunning); err != nil {
 		return fmt.Errorf("count running streams: %w", err)
 	}
 	switch {
 	case blocked && !v.Live.Declared: // the configuration file overrides a block
 		return ErrBlocked
-	case n.MaxLives != Unlimited && all >= n.MaxLives:
+	case n.MaxLives != Unlimited && totalRunning >= n.MaxLives:
 		return ErrLimitLives
-	case n.MaxUser != Unlimited && own >= n.MaxUser:
+	case n.MaxUser != Unlimited && ownerRunning >= n.MaxUser:
 		return ErrLimitUserLives
 	}
 	return nil
@@ -311,12 +311,12 @@ func (e endSession) publishReplay(tx *state.Tx, v *Video, s Session) {
 
 // replayPasswords returns the stream's password hashes if its replay is Protected. If there are
 // none, it makes the replay Private, so that it is not exposed.
-func replayPasswords(tx *state.Tx, replay *Video, live int64) ([]string, error) {
+func replayPasswords(tx *state.Tx, replay *Video, streamID int64) ([]string, error) {
 	if replay.Privacy != Protected {
 		return nil, nil
 	}
 	hashes, err := list(context.Background(), tx, "stream passwords", state.Column[string],
-		`SELECT hash FROM video_password WHERE video_id = ? ORDER BY position`, live)
+		`SELECT hash FROM video_password WHERE video_id = ? ORDER BY position`, streamID)
 	if len(hashes) == 0 {
 		replay.Privacy = Private
 	}

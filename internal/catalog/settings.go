@@ -83,11 +83,11 @@ func (c *checker) limits(s Settings) {
 	if s.Live.MaxBitRate < 0 {
 		c.fail("Invalid bit rate limit: enter bits per second, or 0 to use the value in the configuration file.")
 	}
-	for what, d := range map[string]time.Duration{
+	for label, d := range map[string]time.Duration{
 		"maximum stream duration": s.Live.MaxDuration, "maximum replay age": s.Replays.MaxAge, "rewind (DVR) window": s.Replays.DVR,
 	} {
 		if d < 0 {
-			c.fail("The %s cannot be negative: enter a duration, or 0 for none.", what)
+			c.fail("The %s cannot be negative: enter a duration, or 0 for none.", label)
 		}
 	}
 }

@@ -30,23 +30,23 @@ func videoOfRecording(ctx context.Context, q state.Querier, session string) (Vid
 // never makes a storage limit delete anything.
 //
 // SplitReplay is called by a Raft command, so its effect must not change once it is released.
-func SplitReplay(tx *state.Tx, kept Recording, parts []ReplayPart) error {
-	replay, err := videoOfRecording(context.Background(), tx, kept.Session)
+func SplitReplay(tx *state.Tx, remaining Recording, parts []ReplayPart) error {
+	replay, err := videoOfRecording(context.Background(), tx, remaining.Session)
 	if err != nil {
 		return err
 	}
 	var moved int64
 	for _, p := range parts {
-		if err := p.create(tx, replay, kept.Session); err != nil {
+		if err := p.create(tx, replay, remaining.Session); err != nil {
 			return fmt.Errorf("create part of replay: %w", err)
 		}
 		moved += p.Recording.Bytes
 	}
 	if _, err := tx.Exec(`UPDATE recording SET bytes = max(bytes - ?, 0), width = ?, height = ?, rate = ?, has_video = ?, has_audio = ? WHERE session = ?`,
-		moved, kept.Width, kept.Height, kept.Rate, kept.HasVideo, kept.HasAudio, kept.Session); err != nil {
+		moved, remaining.Width, remaining.Height, remaining.Rate, remaining.HasVideo, remaining.HasAudio, remaining.Session); err != nil {
 		return err
 	}
-	_, err = tx.Exec(`UPDATE video SET aspect = ? WHERE id = ?`, kept.aspect(), replay.ID)
+	_, err = tx.Exec(`UPDATE video SET aspect = ? WHERE id = ?`, remaining.aspect(), replay.ID)
 	return err
 }
 

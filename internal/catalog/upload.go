@@ -327,8 +327,8 @@ func (takeOverUpload) Kind() string { return "catalog.upload.take/1" }
 // TakeOverUpload reassigns an upload from lostNode to newNode. The upload gets a new session,
 // because it is unknown what the lost node has written. TakeOverUpload returns ErrNotFound if
 // lostNode no longer has the upload or processing has finished.
-func (c *Catalog) TakeOverUpload(ctx context.Context, video, from, by string) (Upload, error) {
-	return state.Do[Upload](ctx, c.proposer, takeOverUpload{video, from, by, uuid.NewString()})
+func (c *Catalog) TakeOverUpload(ctx context.Context, video, lostNode, newNode string) (Upload, error) {
+	return state.Do[Upload](ctx, c.proposer, takeOverUpload{video, lostNode, newNode, uuid.NewString()})
 }
 
 func (t takeOverUpload) Apply(tx *state.Tx) (any, error) {

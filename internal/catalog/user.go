@@ -76,7 +76,7 @@ func (n *NewUser) Check() error {
 	var check checker
 	check.user(n.Name)
 	check.email(&n.Email)
-	check.line("display name", &n.Display, 0, maxDisplay)
+	check.line("display name", &n.Display, 0, maxDisplayName)
 	check.role(&n.Role)
 	check.quota("quota", &n.Quota)
 	check.quota("daily quota", &n.DailyQuota)
@@ -163,7 +163,7 @@ func insertAccount(tx *state.Tx, name, display, channelName string, user *int64)
 		}
 		channelName = name + "_channel_" + strconv.Itoa(i)
 	}
-	return insertChannel(tx, createChannel{Account: id, Name: channelName, Display: truncateUTF16("Main "+display+" channel", maxDisplay)})
+	return insertChannel(tx, createChannel{Account: id, Name: channelName, Display: truncateUTF16("Main "+display+" channel", maxDisplayName)})
 }
 
 // nameTaken reports whether an account or a channel has the name.
@@ -176,8 +176,8 @@ func nameTaken(tx *state.Tx, name string) (taken bool, err error) {
 }
 
 // emailTaken reports whether a user other than exceptID has the address.
-func emailTaken(tx *state.Tx, email string, except int64) (taken bool, err error) {
-	err = tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM user WHERE email = ?1 AND email <> '' AND id <> ?2)`, email, except).Scan(&taken)
+func emailTaken(tx *state.Tx, email string, exceptID int64) (taken bool, err error) {
+	err = tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM user WHERE email = ?1 AND email <> '' AND id <> ?2)`, email, exceptID).Scan(&taken)
 	if err != nil {
 		return false, fmt.Errorf("check email address: %w", err)
 	}
@@ -220,7 +220,7 @@ func (c *Catalog) UpdateUser(ctx context.Context, id int64, u UserChange) (User,
 	check.line("reason", u.Reason, 0, maxReason)
 	check.quota("quota", u.Quota)
 	check.quota("daily quota", u.DailyQuota)
-	check.line("display name", u.Display, 1, maxDisplay)
+	check.line("display name", u.Display, 1, maxDisplayName)
 	check.text("description", u.Description, 0, maxDescription)
 	if err := check.err(); err != nil {
 		return User{}, err

@@ -108,12 +108,12 @@ func (c *Catalog) Users(ctx context.Context, f UserFilter) (users []User, total 
 
 // readPage reads one page of a list and its total length from the same snapshot. fromClause holds
 // the FROM and WHERE clauses, and args holds their arguments. orderClause is the ORDER BY clause.
-func readPage[T any](ctx context.Context, c *Catalog, what string, scan func(scanner) (T, error), columns, from string, args []any, order string, limit, offset int) (all []T, total int, err error) {
+func readPage[T any](ctx context.Context, c *Catalog, label string, scan func(scanner) (T, error), columns, fromClause string, args []any, orderClause string, limit, offset int) (all []T, total int, err error) {
 	all, err = state.Get(ctx, c.reader, func(q state.Querier) ([]T, error) {
-		if total, err = queryOne(ctx, q, what, state.Column[int], `SELECT count(*)`+from, args...); err != nil {
+		if total, err = queryOne(ctx, q, label, state.Column[int], `SELECT count(*)`+fromClause, args...); err != nil {
 			return nil, err
 		}
-		return list(ctx, q, what, scan, `SELECT `+columns+from+order+` LIMIT ? OFFSET ?`, append(args[:len(args):len(args)], limit, offset)...)
+		return list(ctx, q, label, scan, `SELECT `+columns+fromClause+orderClause+` LIMIT ? OFFSET ?`, append(args[:len(args):len(args)], limit, offset)...)
 	})
 	return all, total, err
 }

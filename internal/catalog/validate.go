@@ -36,7 +36,7 @@ const (
 	maxVideoDescription        = 10000
 	maxDescription             = 1000 // of an account or a channel
 	maxSupport                 = 1000
-	maxDisplay                 = 120
+	maxDisplayName             = 120
 	maxTags                    = 5
 	minTag, maxTag             = 2, 30
 	maxReason                  = 250
@@ -93,28 +93,28 @@ func truncateUTF16(text string, limit int) string {
 }
 
 // text trims and checks a multi-line text.
-func (c *checker) text(what string, text *string, minimum, limit int) {
+func (c *checker) text(label string, text *string, minimum, limit int) {
 	if text == nil {
 		return
 	}
 	*text = strings.TrimSpace(strings.ReplaceAll(*text, "\r\n", "\n"))
-	c.characters(what, *text, "\n\t")
+	c.characters(label, *text, "\n\t")
 	if n := utf16Len(*text); n < minimum {
-		c.fail("The %s is too short: enter at least %d characters.", what, minimum)
+		c.fail("The %s is too short: enter at least %d characters.", label, minimum)
 	} else if n > limit {
-		c.fail("The %s has %d characters: shorten it to %d.", what, n, limit)
+		c.fail("The %s has %d characters: shorten it to %d.", label, n, limit)
 	}
 }
 
 // line trims and checks a single-line text.
-func (c *checker) line(what string, text *string, minimum, limit int) {
+func (c *checker) line(label string, text *string, minimum, limit int) {
 	if text == nil {
 		return
 	}
-	c.text(what, text, minimum, limit)
-	c.characters(what, *text, "")
+	c.text(label, text, minimum, limit)
+	c.characters(label, *text, "")
 	if strings.ContainsFunc(*text, isBidiControl) {
-		c.fail("The %s contains an invisible text-direction control character: remove it.", what)
+		c.fail("The %s contains an invisible text-direction control character: remove it.", label)
 	}
 }
 
@@ -125,13 +125,13 @@ func isBidiControl(r rune) bool { return r >= 0x202A && r <= 0x202E || r >= 0x20
 
 // characters rejects invalid UTF-8, and control characters that are not in the allowed set. Such
 // characters cannot be displayed, and would not survive encoding and federation unchanged.
-func (c *checker) characters(what, text, allowed string) {
+func (c *checker) characters(label, text, allowed string) {
 	if !utf8.ValidString(text) {
-		c.fail("The %s is not valid UTF-8: type it again.", what)
+		c.fail("The %s is not valid UTF-8: type it again.", label)
 	}
 	for _, r := range text {
 		if unicode.IsControl(r) && !strings.ContainsRune(allowed, r) {
-			c.fail("The %s contains a control character (%U): remove it.", what, r)
+			c.fail("The %s contains a control character (%U): remove it.", label, r)
 		}
 	}
 }
@@ -192,15 +192,15 @@ func (c *checker) role(r *Role) {
 }
 
 // quota checks a number of bytes that may be Unlimited.
-func (c *checker) quota(what string, n *int64) {
+func (c *checker) quota(label string, n *int64) {
 	if n != nil && *n < Unlimited {
-		c.fail("Invalid %s: enter a number of bytes, or -1 for no limit.", what)
+		c.fail("Invalid %s: enter a number of bytes, or -1 for no limit.", label)
 	}
 }
 
-func (c *checker) privacy(what string, p *Privacy) {
+func (c *checker) privacy(label string, p *Privacy) {
 	if p != nil && (*p < Public || *p > Protected) {
-		c.fail("Invalid %s %d: use 1 (public), 2 (unlisted), 3 (private), 4 (internal) or 5 (password protected).", what, *p)
+		c.fail("Invalid %s %d: use 1 (public), 2 (unlisted), 3 (private), 4 (internal) or 5 (password protected).", label, *p)
 	}
 }
 
@@ -223,9 +223,9 @@ func (c *checker) comments(n *int) {
 }
 
 // number checks a PeerTube category or licence ID, or a similar number. 0 means none.
-func (c *checker) number(what string, n *int64) {
+func (c *checker) number(label string, n *int64) {
 	if n != nil && (*n < 0 || *n > maxNumber) {
-		c.fail("Invalid %s %d: use its numeric value, or 0 for none.", what, *n)
+		c.fail("Invalid %s %d: use its numeric value, or 0 for none.", label, *n)
 	}
 }
 

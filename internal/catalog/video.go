@@ -170,12 +170,12 @@ func (u updateVideo) applyPasswords(tx *state.Tx, v *Video) (changed bool, err e
 const noPasswordMessage = "A password-protected video needs at least one password. Enter one or choose another privacy setting."
 
 // writePasswords replaces a video's passwords.
-func writePasswords(tx *state.Tx, video int64, hashes []string) error {
-	if _, err := tx.Exec(`DELETE FROM video_password WHERE video_id = ?`, video); err != nil {
+func writePasswords(tx *state.Tx, videoID int64, hashes []string) error {
+	if _, err := tx.Exec(`DELETE FROM video_password WHERE video_id = ?`, videoID); err != nil {
 		return err
 	}
 	for i, h := range hashes {
-		if _, err := tx.Exec(`INSERT INTO video_password (video_id, position, hash) VALUES (?, ?, ?)`, video, i, h); err != nil {
+		if _, err := tx.Exec(`INSERT INTO video_password (video_id, position, hash) VALUES (?, ?, ?)`, videoID, i, h); err != nil {
 			return err
 		}
 	}
@@ -261,8 +261,8 @@ func (d deleteVideo) Apply(tx *state.Tx) (any, error) {
 }
 
 // isRunning reports whether a stream has an open session.
-func isRunning(tx *state.Tx, video int64) (running bool, err error) {
-	err = tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM session WHERE video_id = ? AND end_at = 0)`, video).Scan(&running)
+func isRunning(tx *state.Tx, videoID int64) (running bool, err error) {
+	err = tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM session WHERE video_id = ? AND end_at = 0)`, videoID).Scan(&running)
 	if err != nil {
 		return false, fmt.Errorf("check whether stream is live: %w", err)
 	}

@@ -6,7 +6,7 @@ import (
 )
 
 // libsrt accepts passphrases of these lengths, in bytes.
-const minSRTPassphrase, maxSRTPassphrase = 10, 79
+const minSRTPassphraseLength, maxSRTPassphraseLength = 10, 79
 
 // reportFunc records a validation error for a key.
 type reportFunc = func(key, format string, args ...any)
@@ -24,8 +24,8 @@ func (c *Config) checkSRT(report reportFunc) {
 	checkOptionalAddress(report, "srt", c.SRT, map[string]string{
 		c.WebRTC: "webrtc", c.WebTransport: "webtransport", c.Cluster.Listen: "cluster.listen",
 	})
-	if n := len(c.SRTPassphrase); n != 0 && (n < minSRTPassphrase || n > maxSRTPassphrase) {
-		report("srt_passphrase", "has %d bytes: must have %d to %d", n, minSRTPassphrase, maxSRTPassphrase)
+	if n := len(c.SRTPassphrase); n != 0 && (n < minSRTPassphraseLength || n > maxSRTPassphraseLength) {
+		report("srt_passphrase", "has %d bytes: must have %d to %d", n, minSRTPassphraseLength, maxSRTPassphraseLength)
 	}
 }
 

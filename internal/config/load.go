@@ -43,13 +43,13 @@ func Load(args, environ []string) (c *Config, rest []string, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	file, named := env[configEnv]
+	file, hasFile := env[configEnv]
 	for _, f := range flags {
 		if f.name == configFlag {
-			file, named = f.value, true
+			file, hasFile = f.value, true
 		}
 	}
-	if named {
+	if hasFile {
 		if file, err = r.expandPath(configFlag, file); err != nil {
 			return nil, nil, fmt.Errorf("read configuration: %w", err)
 		}

@@ -22,9 +22,9 @@ func (c *Config) Validate() error {
 
 // check validates all values. It skips the keys that already have a known problem. A value that
 // failed to parse still has its default, and a second error about it would be confusing.
-func (c *Config) check(known Problems) (found Problems) {
+func (c *Config) check(knownProblems Problems) (found Problems) {
 	report := func(key, format string, args ...any) {
-		if slices.ContainsFunc(known, func(m Problem) bool { return m.Key == key }) {
+		if slices.ContainsFunc(knownProblems, func(m Problem) bool { return m.Key == key }) {
 			return
 		}
 		found = append(found, Problem{c.origins.sourceOf(key), key, fmt.Sprintf(format, args...)})

@@ -28,11 +28,11 @@ var ErrDropped = errors.New("rendition is not active")
 
 // alternate is the state of a child stream.
 type alternate struct {
-	parent  *Stream
-	id      media.RenditionID
-	created time.Time
-	relayed bool // another node reports its interruptions and its end
-	dropped bool
+	parent    *Stream
+	id        media.RenditionID
+	createdAt time.Time
+	relayed   bool // another node reports its interruptions and its end
+	dropped   bool
 }
 
 // Variant is a rendition that players may choose, with the init that describes it.
@@ -200,7 +200,7 @@ func (s *Stream) root() *Stream {
 
 func (s *Stream) newChild(id media.RenditionID, at media.Position) *Stream {
 	c := newStream(s.id, s.cfg, at)
-	c.mu, c.alt = s.mu, &alternate{parent: s, id: id, created: time.Now()}
+	c.mu, c.alt = s.mu, &alternate{parent: s, id: id, createdAt: time.Now()}
 	return c
 }
 
@@ -231,7 +231,7 @@ func (s *Stream) alternateWindow() *Window {
 // isStarting reports whether s, which must be an alternate, has just been added and has no media
 // yet.
 func (s *Stream) isStarting() bool {
-	return !s.alt.dropped && s.alternateWindow() == nil && time.Since(s.alt.created) < alternateStartTimeout
+	return !s.alt.dropped && s.alternateWindow() == nil && time.Since(s.alt.createdAt) < alternateStartTimeout
 }
 
 // drop withdraws a child. Its last window stays available to the recorder.
@@ -268,7 +268,7 @@ func (s *Stream) pruneChildren() {
 	for i, c := range s.children {
 		switch w := c.alternateWindow(); {
 		case !c.alt.dropped:
-			if w == nil && time.Since(c.alt.created) > maxAlternateLag || w != nil && s.isTooFarBehind(w) {
+			if w == nil && time.Since(c.alt.createdAt) > maxAlternateLag || w != nil && s.isTooFarBehind(w) {
 				c.drop()
 			} else if w != nil && !groupsCover(w.Groups, w.Last()) && groupsCover(s.groups, w.Last()) {
 				c.findRendition(c.alt.id).dirty = true // it arrived first, and can now list its last group

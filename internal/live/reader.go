@@ -55,11 +55,11 @@ type Event struct {
 type Reader struct {
 	stream *Stream
 
-	mu       sync.Mutex // guards the fields below; taken after the stream's lock
-	queue    []queuedEvent
-	bytes    int
-	skipping bool // dropping bytes until the next keyframe
-	err      error
+	mu          sync.Mutex // guards the fields below; taken after the stream's lock
+	queue       []queuedEvent
+	queuedBytes int
+	skipping    bool // dropping bytes until the next keyframe
+	err         error
 
 	wake  chan struct{}
 	skips atomic.Int64
@@ -91,7 +91,7 @@ func (r *Reader) Next() (e Event, ok bool, err error) {
 		r.queue = nil
 	}
 	if q.Chunk != nil && !q.omitData {
-		r.bytes -= len(q.Chunk.Data)
+		r.queuedBytes -= len(q.Chunk.Data)
 	}
 	if q.omitData {
 		q.Chunk = withoutData(q.Chunk)
@@ -127,7 +127,7 @@ func (r *Reader) failLocked(err error) {
 	if r.err == nil {
 		r.err = err
 	}
-	r.queue, r.bytes = nil, 0
+	r.queue, r.queuedBytes = nil, 0
 	r.signal()
 }
 
@@ -140,7 +140,7 @@ func (r *Reader) signal() {
 
 // push queues an event. The boolean argument is true for a keyframe chunk, at which decoding can
 // start. It returns false if the reader has ended.
-func (r *Reader) push(e Event, key bool, now time.Time) bool {
+func (r *Reader) push(e Event, isKeyframe bool, now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.err != nil {
@@ -153,19 +153,19 @@ func (r *Reader) push(e Event, key bool, now time.Time) bool {
 	q := queuedEvent{Event: e, at: now}
 	if c := e.Chunk; c != nil {
 		switch {
-		case r.skipping && key:
+		case r.skipping && isKeyframe:
 			r.skipping = false
 			r.keepPartData(c)
 		case r.skipping:
 			q.omitData = true
 		case r.isLagging(c, now):
 			r.dropQueuedData()
-			r.skipping = !key
-			q.omitData = !key
+			r.skipping = !isKeyframe
+			q.omitData = !isKeyframe
 			r.keepPartData(c)
 		}
 		if !q.omitData {
-			r.bytes += len(c.Data)
+			r.queuedBytes += len(c.Data)
 		}
 	}
 	r.queue = append(r.queue, q)
@@ -176,7 +176,7 @@ func (r *Reader) push(e Event, key bool, now time.Time) bool {
 // isLagging reports whether the queued bytes are too old, or would exceed the size limit if c were
 // added.
 func (r *Reader) isLagging(c *media.Chunk, now time.Time) bool {
-	if r.bytes+len(c.Data) > maxReaderBytes && r.bytes > 0 {
+	if r.queuedBytes+len(c.Data) > maxReaderBytes && r.queuedBytes > 0 {
 		return true
 	}
 	i := slices.IndexFunc(r.queue, func(q queuedEvent) bool { return q.Chunk != nil && !q.omitData })
@@ -188,7 +188,7 @@ func (r *Reader) dropQueuedData() {
 	for i := range r.queue {
 		r.queue[i].omitData = r.queue[i].Chunk != nil
 	}
-	r.bytes = 0
+	r.queuedBytes = 0
 	r.skips.Add(1)
 }
 
@@ -205,7 +205,7 @@ func (r *Reader) keepPartData(c *media.Chunk) {
 		}
 		if q.omitData {
 			q.omitData = false
-			r.bytes += len(q.Chunk.Data)
+			r.queuedBytes += len(q.Chunk.Data)
 		}
 	}
 }
@@ -218,10 +218,10 @@ func (s *Stream) broadcast(e Event, now time.Time) {
 	if len(s.readers) == 0 {
 		return
 	}
-	key := false
+	isKeyframe := false
 	if e.Chunk != nil && e.Chunk.Independent {
 		v := s.init.Track(media.Video)
-		key = v == nil || v.ID == e.Chunk.Track
+		isKeyframe = v == nil || v.ID == e.Chunk.Track
 	}
-	s.readers = slices.DeleteFunc(s.readers, func(r *Reader) bool { return !r.push(e, key, now) })
+	s.readers = slices.DeleteFunc(s.readers, func(r *Reader) bool { return !r.push(e, isKeyframe, now) })
 }

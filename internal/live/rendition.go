@@ -17,7 +17,7 @@ type rendition struct {
 	discontinuitySeq uint64        // discontinuity sequence number of init
 
 	retained        []*media.Segment // complete segments, oldest first
-	size            int              // total size of retained
+	retainedBytes   int              // total size of retained
 	segment         *media.Segment   // the open segment, or nil; replaced instead of modified
 	awaitingSegment bool             // no segment has started since init
 	chunks          []*media.Chunk   // of the open part
@@ -29,7 +29,7 @@ type rendition struct {
 
 	measureFrom uint64 // the first segment that counts for usage
 
-	peak             int // bit/s
+	peakBitRate      int // bit/s
 	bytes            int64
 	measuredDuration time.Duration // total duration of the media counted in bytes
 }
@@ -40,7 +40,7 @@ func (r *rendition) begin(i *media.Init, discontinuitySeq uint64) {
 }
 
 // dropSegments drops all complete segments.
-func (r *rendition) dropSegments() { r.retained, r.size, r.measureFrom = nil, 0, 0 }
+func (r *rendition) dropSegments() { r.retained, r.retainedBytes, r.measureFrom = nil, 0, 0 }
 
 func (r *rendition) hasOpenSegment() bool { return r.segment != nil }
 
@@ -246,10 +246,10 @@ func (r *rendition) endAlignedSegment(main *media.Segment) {
 // retain appends a complete segment and updates the peak bit rate.
 func (r *rendition) retain(s *media.Segment) {
 	r.retained = append(r.retained, s)
-	r.size += s.Size
+	r.retainedBytes += s.Size
 	// In a short segment, the keyframe alone would look like a peak.
 	if s.Duration >= TargetDuration/2 {
-		r.peak = max(r.peak, int(float64(s.Size)*8/s.Duration.Seconds()))
+		r.peakBitRate = max(r.peakBitRate, int(float64(s.Size)*8/s.Duration.Seconds()))
 	}
 }
 
@@ -259,7 +259,7 @@ func (r *rendition) rate() Rate {
 		return Rate{}
 	}
 	avg := int(float64(r.bytes) * 8 / r.measuredDuration.Seconds())
-	return Rate{Peak: max(r.peak, avg), Average: avg}
+	return Rate{Peak: max(r.peakBitRate, avg), Average: avg}
 }
 
 // floorBytesFactor is the multiple of Config.Bytes up to which Config.Floor is honored: by default,
@@ -286,7 +286,7 @@ func (r *rendition) expire(cfg Config) uint64 {
 		length += s.Duration
 	}
 	n := 0
-	for size := r.size; n < len(r.retained); n++ {
+	for size := r.retainedBytes; n < len(r.retained); n++ {
 		s := r.retained[n]
 		if length <= cfg.Window && size <= cfg.Bytes || length-s.Duration < cfg.Floor && size <= floorBytesFactor*cfg.Bytes {
 			break
@@ -305,7 +305,7 @@ func (r *rendition) expire(cfg Config) uint64 {
 func (r *rendition) dropBefore(first uint64) {
 	n := 0
 	for ; n < len(r.retained) && r.retained[n].Number < first; n++ {
-		r.size -= r.retained[n].Size
+		r.retainedBytes -= r.retained[n].Size
 	}
 	if n > 0 {
 		// Copy, because windows share the old array and it would keep the dropped segments alive.

@@ -81,7 +81,7 @@ func (s *Stream) snapshot() *Snapshot {
 		rs := RenditionSnapshot{
 			ID: r.id, PartTarget: r.partTarget, Fed: r.init != nil, Fresh: r.awaitingSegment, Discontinuity: r.discontinuitySeq, End: r.end,
 			First: r.firstListed, Segments: slices.Clone(r.retained), Pending: slices.Clone(r.chunks),
-			Peak: r.peak, Bytes: r.bytes, Listening: r.measuredDuration,
+			Peak: r.peakBitRate, Bytes: r.bytes, Listening: r.measuredDuration,
 		}
 		if r.hasOpenSegment() {
 			rs.Segments = append(rs.Segments, r.segment)
@@ -232,7 +232,7 @@ type mergePlan struct {
 
 // planMerge computes the mergePlan for a snapshot. The boolean argument is true if the snapshot's
 // epoch is higher than the stream's epoch.
-func (s *Stream) planMerge(snap *Snapshot, newer bool) mergePlan {
+func (s *Stream) planMerge(snap *Snapshot, isNewerEpoch bool) mergePlan {
 	m := mergePlan{listFrom: max(snap.Hold, s.main.listFrom)}
 	var last *media.Segment
 	next := s.firstListable // lower numbers have already been used
@@ -242,7 +242,7 @@ func (s *Stream) planMerge(snap *Snapshot, newer bool) mergePlan {
 			next = last.Number + 1
 		}
 	}
-	if !newer || next == 0 {
+	if !isNewerEpoch || next == 0 {
 		return m
 	}
 	restarted := snap.Position.Segment < next
@@ -312,7 +312,7 @@ func (s *Stream) adoptSnapshot(snap *Snapshot, plan mergePlan) {
 			r.firstListed = max(r.firstListed, o.First) // the source has already unlisted the older segments
 		}
 		r.listFrom = max(r.listFrom, plan.listFrom)
-		r.peak, r.bytes, r.measuredDuration = max(r.peak, o.Peak), max(r.bytes, o.Bytes), max(r.measuredDuration, o.Listening)
+		r.peakBitRate, r.bytes, r.measuredDuration = max(r.peakBitRate, o.Peak), max(r.bytes, o.Bytes), max(r.measuredDuration, o.Listening)
 		all := o.segments(inits, before, plan.shift)
 		if !restarted {
 			all = r.dropConflicting(r.mergeSegments(all))
@@ -327,7 +327,7 @@ func (s *Stream) adoptSnapshot(snap *Snapshot, plan mergePlan) {
 		}
 	}
 	s.adoptGroups(snap)
-	s.updated = time.Now()
+	s.updatedAt = time.Now()
 	s.publish()
 	s.finishChildren()
 }
@@ -445,14 +445,14 @@ func completedCopy(s *media.Segment) *media.Segment {
 
 // replace replaces the rendition's segments and open part.
 func (r *rendition) replace(all []*media.Segment, pending []*media.Chunk) {
-	r.retained, r.size, r.segment, r.chunks, r.dirty = nil, 0, nil, nil, true
+	r.retained, r.retainedBytes, r.segment, r.chunks, r.dirty = nil, 0, nil, nil, true
 	for _, g := range all {
 		if !g.Complete {
 			r.segment, r.chunks = g, slices.Clone(pending)
 			break
 		}
 		r.retained = append(r.retained, g)
-		r.size += g.Size
+		r.retainedBytes += g.Size
 	}
 }
 

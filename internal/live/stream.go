@@ -57,7 +57,7 @@ type Stream struct {
 	position     media.Position
 	ended        bool
 	runClosed    bool // the current run was interrupted or ended
-	updated      time.Time
+	updatedAt    time.Time
 	version      uint64
 	main         *rendition
 	renditions   []*rendition // main, then the others in order of appearance
@@ -116,7 +116,7 @@ func (s *Stream) Changed() <-chan struct{} {
 func (s *Stream) Info() Info {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	i := Info{Live: s.id, Init: s.init, Ended: s.ended, Updated: s.updated, Rates: map[media.RenditionID]Rate{}}
+	i := Info{Live: s.id, Init: s.init, Ended: s.ended, Updated: s.updatedAt, Rates: map[media.RenditionID]Rate{}}
 	for _, r := range s.renditions {
 		if r.window != nil {
 			i.Rates[r.id] = r.rate()
@@ -270,8 +270,8 @@ func (s *Stream) append(c *media.Chunk) error {
 	}
 	s.nextChunkSeq++
 	s.frameOrder.observe(s.init, c)
-	s.updated = time.Now()
-	s.breaks.recordArrival(s.updated)
+	s.updatedAt = time.Now()
+	s.breaks.recordArrival(s.updatedAt)
 	if s.main.hasOpenSegment() && c.Segment != s.main.segment.Number {
 		s.endSegment()
 	}
@@ -284,7 +284,7 @@ func (s *Stream) append(c *media.Chunk) error {
 		s.endSegment()
 	}
 	s.publish()
-	s.broadcast(Event{Chunk: c}, s.updated)
+	s.broadcast(Event{Chunk: c}, s.updatedAt)
 	return nil
 }
 

@@ -332,7 +332,7 @@ func TestHas(t *testing.T) {
 		{3, -1, false},
 	}
 	for _, tt := range tests {
-		if got := w.Has(tt.segment, tt.part); got != tt.want {
+		if got := w.HasReached(tt.segment, tt.part); got != tt.want {
 			t.Errorf("Has(%d, %d) = %v", tt.segment, tt.part, got)
 		}
 	}
@@ -545,7 +545,7 @@ func TestMemoryIsBoundedWhateverTheClockDoes(t *testing.T) {
 				f.append(c)
 			}
 		}
-		if size := f.s.main.size; size > (floorBytesFactor+1)*cfg.Bytes {
+		if size := f.s.main.retainedBytes; size > (floorBytesFactor+1)*cfg.Bytes {
 			t.Errorf("%d bytes are kept", size)
 		}
 	})

@@ -51,9 +51,9 @@ func (r *rendition) usage() (size, bitRate int64) {
 		}
 	}
 	if length <= 0 {
-		return int64(r.size), 0
+		return int64(r.retainedBytes), 0
 	}
-	return int64(r.size), int64(float64(measured) * 8 / length.Seconds())
+	return int64(r.retainedBytes), int64(float64(measured) * 8 / length.Seconds())
 }
 
 // Retain stops Shrink from dropping segments until release is called. It protects all segments

@@ -45,12 +45,12 @@ type Viewer struct {
 	opts   ViewerOptions
 	wake   chan struct{}
 
-	mu     sync.Mutex // taken under the stream's lock
-	queue  []queuedItem
-	bytes  int
-	synced bool // false while waiting for a keyframe
-	ended  bool
-	skips  int
+	mu          sync.Mutex // taken under the stream's lock
+	queue       []queuedItem
+	queuedBytes int
+	synced      bool // false while waiting for a keyframe
+	ended       bool
+	skips       int
 }
 
 type queuedItem struct {
@@ -148,7 +148,7 @@ func (v *Viewer) Next() (item Item, ok bool, err error) {
 	}
 	item = v.queue[0].Item
 	v.queue = slices.Delete(v.queue, 0, 1)
-	v.bytes -= len(item.Chunk.Data)
+	v.queuedBytes -= len(item.Chunk.Data)
 	return item, true, nil
 }
 
@@ -193,8 +193,8 @@ func (v *Viewer) push(init *media.Init, e Event, now time.Time) {
 // the next keyframe.
 func (v *Viewer) enqueue(item Item, now time.Time) {
 	size := len(item.Chunk.Data)
-	if len(v.queue) > 0 && (v.bytes+size > v.opts.MaxBytes || now.Sub(v.queue[0].at) > v.opts.MaxLag) {
-		v.queue, v.bytes, v.synced = nil, 0, false
+	if len(v.queue) > 0 && (v.queuedBytes+size > v.opts.MaxBytes || now.Sub(v.queue[0].at) > v.opts.MaxLag) {
+		v.queue, v.queuedBytes, v.synced = nil, 0, false
 		v.skips++
 	}
 	if !v.synced && !item.Keyframe {
@@ -202,5 +202,5 @@ func (v *Viewer) enqueue(item Item, now time.Time) {
 	}
 	item.Restart, v.synced = !v.synced, true
 	v.queue = append(v.queue, queuedItem{item, now})
-	v.bytes += size
+	v.queuedBytes += size
 }

@@ -19,12 +19,12 @@ const (
 // budget is a token bucket for the whole cluster. Every node keeps its own copy, and charges it
 // with the bytes that the other nodes report having sent.
 type budget struct {
-	mu      sync.Mutex
-	used    float64 // bytes; drains at the budget's rate
-	updated time.Time
-	syncing bool
-	synced  time.Time
-	sent    map[string]int64 // bytes that each other node had sent at the last sync
+	mu        sync.Mutex
+	usedBytes float64 // bytes; drains at the budget's rate
+	updatedAt time.Time
+	syncing   bool
+	syncedAt  time.Time
+	sent      map[string]int64 // bytes that each other node had sent at the last sync
 }
 
 // charge deducts n bytes from a budget of limit bits per second. It returns false, and deducts
@@ -36,15 +36,15 @@ func (p *Proxy) charge(limit, n int64) bool {
 	b, rate := &p.budget, float64(limit)/8
 	b.mu.Lock()
 	now := time.Now()
-	b.used, b.updated = max(0, b.used-rate*now.Sub(b.updated).Seconds()), now
-	ok := b.used < rate*budgetBurst.Seconds()
+	b.usedBytes, b.updatedAt = max(0, b.usedBytes-rate*now.Sub(b.updatedAt).Seconds()), now
+	ok := b.usedBytes < rate*budgetBurst.Seconds()
 	if ok {
-		b.used += float64(n)
+		b.usedBytes += float64(n)
 	}
-	due := !b.syncing && now.Sub(b.synced) >= budgetSyncInterval
-	b.syncing = b.syncing || due
+	syncDue := !b.syncing && now.Sub(b.syncedAt) >= budgetSyncInterval
+	b.syncing = b.syncing || syncDue
 	b.mu.Unlock()
-	if due {
+	if syncDue {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		if p.ctx.Err() == nil {
@@ -93,11 +93,11 @@ func (p *Proxy) syncBudget() {
 	defer b.mu.Unlock()
 	// After an idle period, the totals span more than budgetBurst. Charge only the fraction that
 	// falls within the last budgetBurst.
-	recent := min(1, budgetBurst.Seconds()/time.Since(b.synced).Seconds())
+	recentFraction := min(1, budgetBurst.Seconds()/time.Since(b.syncedAt).Seconds())
 	for node, total := range sent {
 		if before, ok := b.sent[node]; ok && total > before {
-			b.used += float64(total-before) * recent
+			b.usedBytes += float64(total-before) * recentFraction
 		}
 	}
-	b.sent, b.synced, b.syncing = sent, time.Now(), false
+	b.sent, b.syncedAt, b.syncing = sent, time.Now(), false
 }

@@ -41,9 +41,9 @@ type store struct {
 	cancel      context.CancelFunc
 	tasks       sync.WaitGroup
 
-	entries map[cacheKey]*entry
-	hosts   map[string]int64 // bytes cached or reserved
-	sweeper *time.Timer
+	entries     map[cacheKey]*entry
+	bytesByHost map[string]int64 // bytes cached or reserved
+	sweeper     *time.Timer
 }
 
 type cacheKey struct {
@@ -67,7 +67,7 @@ type entry struct {
 	element  *lru.Element // nil once removed
 }
 
-func (e *entry) loaded() bool {
+func (e *entry) isLoaded() bool {
 	select {
 	case <-e.done:
 		return true
@@ -79,7 +79,7 @@ func (e *entry) loaded() bool {
 func newStore(c *Cache, hostLimit int64, idleTimeout time.Duration, afterSweep func()) *store {
 	s := &store{
 		Cache: c, hostLimit: hostLimit, idleTimeout: idleTimeout, afterSweep: afterSweep,
-		entries: map[cacheKey]*entry{}, hosts: map[string]int64{},
+		entries: map[cacheKey]*entry{}, bytesByHost: map[string]int64{},
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s
@@ -100,7 +100,7 @@ func (s *store) close() {
 // and must release the entry.
 func (s *store) cached(key cacheKey) *entry {
 	now, e := time.Now(), s.entries[key]
-	if e == nil || e.loaded() && !now.Before(e.expires) {
+	if e == nil || e.isLoaded() && !now.Before(e.expires) {
 		return nil
 	}
 	e.readers++
@@ -112,11 +112,11 @@ func (s *store) cached(key cacheKey) *entry {
 // startLoad adds an entry and fills it in the background with the result of load. The load function
 // receives the expired copy, if there is one. Until it returns, the entry's size is the reserve
 // argument, in bytes. The caller holds s.mu, and must release the entry.
-func (s *store) startLoad(key cacheKey, reserve int64, load func(e *entry, old object) object) (*entry, *failure) {
+func (s *store) startLoad(key cacheKey, reservedBytes int64, load func(e *entry, old object) object) (*entry, *failure) {
 	if s.ctx.Err() != nil {
 		return nil, errShutdown
 	}
-	if !s.makeRoom(key.host, reserve) {
+	if !s.makeRoom(key.host, reservedBytes) {
 		return nil, errOverloaded
 	}
 	var old object
@@ -126,7 +126,7 @@ func (s *store) startLoad(key cacheKey, reserve int64, load func(e *entry, old o
 	}
 	e := &entry{done: make(chan struct{}), store: s, key: key, readers: 1} // the fetch holds a reference
 	e.element, s.entries[key] = s.order.PushFront(e), e
-	e.resize(reserve)
+	e.resize(reservedBytes)
 	s.tasks.Go(func() {
 		defer e.release()
 		o := load(e, old)
@@ -144,7 +144,7 @@ func (s *store) startLoad(key cacheKey, reserve int64, load func(e *entry, old o
 // await waits until an entry is loaded, and releases it if that fails. The fetch continues after
 // the timeout, so that the viewer's next attempt can use its result.
 func (s *store) await(ctx context.Context, e *entry, timeout time.Duration) (f *failure) {
-	if !e.loaded() {
+	if !e.isLoaded() {
 		f = s.wait(ctx, e.done, timeout)
 	}
 	if f == nil {
@@ -193,7 +193,7 @@ func (s *store) expire(key cacheKey) bool {
 // freeIfUnused, resize and scheduleSweep.
 func (s *store) makeRoom(host string, n int64) bool {
 	for element := s.order.Back(); ; {
-		full, hostFull := s.size+n > s.limit, s.hostLimit > 0 && s.hosts[host]+n > s.hostLimit
+		full, hostFull := s.size+n > s.limit, s.hostLimit > 0 && s.bytesByHost[host]+n > s.hostLimit
 		if element == nil || !full && !hostFull {
 			return !full && !hostFull
 		}
@@ -223,8 +223,8 @@ func (e *entry) freeIfUnused() {
 func (e *entry) resize(size int64) {
 	s, host := e.store, e.key.host
 	s.size += size - e.size
-	if s.hosts[host] += size - e.size; s.hosts[host] == 0 {
-		delete(s.hosts, host)
+	if s.bytesByHost[host] += size - e.size; s.bytesByHost[host] == 0 {
+		delete(s.bytesByHost, host)
 	}
 	e.size = size
 }

@@ -20,7 +20,7 @@ func (p *Proxy) AnswerDirect(ctx context.Context, h *httpd.Head, r *httpd.Raw) b
 		return false
 	}
 	t, f := p.resolve(ctx, h.Path)
-	if f != nil || t.paused || !p.charge(t.budget, 0) {
+	if f != nil || t.paused || !p.charge(t.budgetBitRate, 0) {
 		return false
 	}
 	e, f := p.getWithin(ctx, t.upstream, block{Name: t.name}, directTimeout)
@@ -31,7 +31,7 @@ func (p *Proxy) AnswerDirect(ctx context.Context, h *httpd.Head, r *httpd.Raw) b
 		r.Fields = append(append(append(append(r.Fields, name...), ": "...), value...), "\r\n"...)
 	}
 	size := t.setHeaders(e, set)
-	if size != int64(len(e.data)) || !p.charge(t.budget, size) {
+	if size != int64(len(e.data)) || !p.charge(t.budgetBitRate, size) {
 		e.release()
 		return false
 	}

@@ -110,7 +110,7 @@ func (e *Edge) Close() { e.close() }
 func (e *Edge) CachedBytes() (total int64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	for _, n := range e.hosts {
+	for _, n := range e.bytesByHost {
 		total += n
 	}
 	return total

@@ -489,7 +489,7 @@ func (w *world) wantEmpty() {
 	synctest.Wait()
 	w.Edge.mu.Lock()
 	defer w.Edge.mu.Unlock()
-	if w.size != 0 || len(w.hosts) > 0 || len(w.Edge.videos) > 0 || w.sweeper != nil {
+	if w.size != 0 || len(w.bytesByHost) > 0 || len(w.Edge.videos) > 0 || w.sweeper != nil {
 		w.t.Errorf("the idle cache holds %d bytes of %d videos, timer %v", w.size, len(w.Edge.videos), w.sweeper)
 	}
 }

@@ -61,9 +61,9 @@ func (f fileSet) put(s series, bits uint64) bool {
 }
 
 // merge drops the unused series from f, and then copies as many series as fit from the other set.
-func (f fileSet) merge(listed fileSet) {
+func (f fileSet) merge(other fileSet) {
 	maps.DeleteFunc(f, func(_ series, m seriesMembers) bool { return time.Since(m.lastUsed) >= idleTTL })
-	for s, m := range listed {
+	for s, m := range other {
 		f.put(s, m.bits)
 	}
 }

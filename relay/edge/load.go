@@ -41,7 +41,7 @@ func (p *Proxy) acquire(u *upstream, b block, owner func() string) (*entry, *fai
 func (p *Proxy) get(ctx context.Context, u *upstream, b block) (*entry, *failure) {
 	e, f := p.getWithin(ctx, u, b, viewerWaitTimeout)
 	if f == errTimeout || f == errOverloaded { // load reports all other failures
-		p.report(u, b.Name, f)
+		p.reportProblem(u, b.Name, f)
 	}
 	return e, f
 }
@@ -68,7 +68,7 @@ func (p *Proxy) load(u *upstream, e *entry, old object, owner string) object {
 		defer cancel()
 		if o, err = u.fetch(ctx, b, old); err != nil {
 			o = failedObject(err)
-			p.report(u, b.Name, o.Failure)
+			p.reportProblem(u, b.Name, o.Failure)
 		}
 	}
 	if o.Failure != nil && b.Number > 0 {

@@ -49,7 +49,7 @@ func (e *Edge) get(ctx context.Context, v *video, b block) (*entry, *failure) {
 			return got, f
 		}
 		// The file is listed, so the origin may yet deliver it.
-		if f := r.pause(failureTTL); f != nil {
+		if f := r.sleep(failureTTL); f != nil {
 			return nil, f
 		}
 	}
@@ -88,7 +88,7 @@ func (r request) awaitListing(name string) *failure {
 		if complete {
 			return errNotFound
 		}
-		if f := r.pause(liveTTL); f == errTimeout {
+		if f := r.sleep(liveTTL); f == errTimeout {
 			return errNotFound
 		} else if f != nil {
 			return f
@@ -133,8 +133,8 @@ func (r request) awaitBlock(b block) (*entry, *failure) {
 	return e, r.await(r.viewer, e, time.Until(r.deadline))
 }
 
-// pause sleeps for the duration d. It fails if the request times out or is canceled first.
-func (r request) pause(d time.Duration) *failure {
+// sleep sleeps for the duration d. It fails if the request times out or is canceled first.
+func (r request) sleep(d time.Duration) *failure {
 	remaining := time.Until(r.deadline)
 	if f := r.wait(r.viewer, nil, min(d, remaining)); f != errTimeout || remaining <= d {
 		return f
@@ -194,12 +194,12 @@ func (e *Edge) loadPlaylist(v *video, b block) object {
 
 // loadMedia fetches a block of a media file. The file's size serves as its version.
 func (e *Edge) loadMedia(v *video, b block) object {
-	from, n := b.Number*v.blockSize(), v.blockSize()
-	got, err := e.fetch(v, fetch.Request{Limit: n, Range: fmt.Sprintf("bytes=%d-%d", from, from+n-1)}, b.Name)
+	offset, n := b.Number*v.blockSize(), v.blockSize()
+	got, err := e.fetch(v, fetch.Request{Limit: n, Range: fmt.Sprintf("bytes=%d-%d", offset, offset+n-1)}, b.Name)
 	if err != nil {
 		return failedObject(err)
 	}
-	size, err := validateRange(got, from, n)
+	size, err := validateRange(got, offset, n)
 	if err != nil {
 		return failedObject(err)
 	}

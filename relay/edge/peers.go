@@ -133,7 +133,7 @@ func (p *Proxy) ServePeer(_ string, stream net.Conn) {
 	}
 	defer e.release()
 	p.mu.Lock()
-	forwarded := !e.loaded() && e.owner != ""
+	forwarded := !e.isLoaded() && e.owner != ""
 	p.mu.Unlock()
 	if forwarded {
 		return // the nodes disagree about the owner, and might wait for each other

@@ -88,7 +88,7 @@ type target struct {
 	*upstream
 	name, contentType string
 	paused            bool
-	budget            int64 // Setting.Budget, in bit/s
+	budgetBitRate     int64 // Setting.Budget, in bit/s
 }
 
 // resolve checks a request's path against the allow list.
@@ -107,7 +107,7 @@ func (p *Proxy) resolve(ctx context.Context, urlPath string) (t target, f *failu
 		}
 	}
 	if t.contentType, f = contentType(t.name); f == nil {
-		t.upstream, t.paused, t.budget = p.upstream(best), best.Paused, s.Budget
+		t.upstream, t.paused, t.budgetBitRate = p.upstream(best), best.Paused, s.Budget
 	}
 	return t, f
 }
@@ -127,7 +127,7 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
 	h.Set("Cache-Control", "no-store")
 	if f.Status == http.StatusTemporaryRedirect {
-		t.returned.Add(1)
+		t.redirected.Add(1)
 		h.Set("Location", t.Base()+t.name+"?"+strings.TrimPrefix(r.URL.RawQuery+"&"+directQuery, "&"))
 		w.WriteHeader(f.Status)
 		return
@@ -143,7 +143,7 @@ func (p *Proxy) serve(w http.ResponseWriter, r *http.Request, t target) *failure
 	if strings.HasSuffix(r.URL.RawQuery, directQuery) || strings.HasSuffix(r.UserAgent(), agentSuffix) {
 		return errLoop
 	}
-	if t.paused || !p.charge(t.budget, 0) {
+	if t.paused || !p.charge(t.budgetBitRate, 0) {
 		return errDeclined
 	}
 	first, f := p.get(r.Context(), t.upstream, block{Name: t.name})
@@ -151,7 +151,7 @@ func (p *Proxy) serve(w http.ResponseWriter, r *http.Request, t target) *failure
 		return f
 	}
 	out := &transfer{
-		ResponseWriter: w, current: first, blockSize: blockSize, charge: p.chargeFunc(r.Context(), &t.budget),
+		ResponseWriter: w, current: first, blockSize: blockSize, charge: p.chargeFunc(r.Context(), &t.budgetBitRate),
 		nextBlock: func(b block) (*entry, *failure) { return p.laterBlock(r, &t, b) },
 		count:     func(n int) { t.sent.Add(int64(n)) },
 	}
@@ -165,7 +165,7 @@ func (p *Proxy) laterBlock(r *http.Request, t *target, b block) (*entry, *failur
 	if f != nil {
 		return nil, f
 	}
-	t.budget = current.budget
+	t.budgetBitRate = current.budgetBitRate
 	first, f := p.get(r.Context(), t.upstream, block{Name: b.Name})
 	if f != nil {
 		return nil, f

@@ -16,8 +16,8 @@ import (
 	"shoal/internal/sys/atomicfile"
 )
 
-// problemSeconds is how long a problem counts as current, and how often it is logged.
-const problemSeconds = 60
+// problemTTLSeconds is how long a problem counts as current, and how often it is logged.
+const problemTTLSeconds = 60
 
 // Totals count the traffic of one origin.
 type Totals struct {
@@ -81,14 +81,14 @@ func (p *Proxy) Status(ctx context.Context, publicURL string) (Status, error) {
 	return status, nil
 }
 
-// report records a failure as the origin's latest problem.
-func (p *Proxy) report(u *upstream, name string, f *failure) {
+// reportProblem records a failure as the origin's latest problem.
+func (p *Proxy) reportProblem(u *upstream, name string, f *failure) {
 	if f.Reason == "" {
 		return
 	}
 	now := time.Now().Unix()
 	problem := &Problem{f.Reason, cmp.Or(f.Detail, f.Message), name, now}
-	if last := u.problem.Swap(problem); last == nil || last.Time/problemSeconds != now/problemSeconds {
+	if last := u.problem.Swap(problem); last == nil || last.Time/problemTTLSeconds != now/problemTTLSeconds {
 		p.o.Log.Warn("cannot serve a file of an edge origin", "origin", u.Base(), "reason", f.Reason, "error", problem.Detail)
 	}
 }
@@ -101,8 +101,8 @@ func (p *Proxy) upstreams() []*upstream {
 
 func (p *Proxy) localTotals() (all []Totals) {
 	for _, u := range p.upstreams() {
-		t := Totals{Origin: u.Origin, Sent: u.sent.Load(), Fetched: u.fetched.Load(), Returned: u.returned.Load()}
-		if problem := u.problem.Load(); problem != nil && time.Now().Unix()-problem.Time < problemSeconds {
+		t := Totals{Origin: u.Origin, Sent: u.sent.Load(), Fetched: u.fetched.Load(), Returned: u.redirected.Load()}
+		if problem := u.problem.Load(); problem != nil && time.Now().Unix()-problem.Time < problemTTLSeconds {
 			t.Problem = problem
 		}
 		all = append(all, t)
@@ -123,7 +123,7 @@ func (p *Proxy) loadTotals() {
 		u := p.upstream(t.Origin)
 		u.sent.Store(t.Sent)
 		u.fetched.Store(t.Fetched)
-		u.returned.Store(t.Returned)
+		u.redirected.Store(t.Returned)
 	}
 }
 

@@ -43,8 +43,8 @@ type upstream struct {
 	client  Client
 	pending map[string]int // fetches in progress by stream; guarded by Proxy.mu
 
-	sent, fetched, returned atomic.Int64
-	problem                 atomic.Pointer[Problem]
+	sent, fetched, redirected atomic.Int64
+	problem                   atomic.Pointer[Problem]
 }
 
 func (u *upstream) key(b block) cacheKey { return cacheKey{source: u, block: b} }
@@ -83,20 +83,20 @@ func failedObject(err error) object { return object{Failure: classify(err), TTL:
 // fetch requests a block from the origin. old is the expired copy, if there is one.
 func (u *upstream) fetch(ctx context.Context, b block, old object) (object, error) {
 	kind, _ := contentType(b.Name)
-	text := kind == playlistType || kind == hashesType
+	isText := kind == playlistType || kind == hashesType
 	ttl := mediaTTL
-	if text {
+	if isText {
 		ttl = textTTL
 	} else if b.Version.Validator != 0 {
 		ttl = blockTTL
 	}
-	if old.Version.Validator != 0 && (!text || len(old.data) > smallTextSize) && u.unchanged(ctx, b.Name, old.Version) {
+	if old.Version.Validator != 0 && (!isText || len(old.data) > smallTextSize) && u.isUnchanged(ctx, b.Name, old.Version) {
 		old.TTL = ttl
 		return old, nil
 	}
 
 	r, from := fetch.Request{Limit: maxWholeFileSize}, b.Number*blockSize
-	if !text {
+	if !isText {
 		r.Range = fmt.Sprintf("bytes=%d-%d", from, from+blockSize-1)
 	}
 	got, err := u.request(ctx, r, b.Name)
@@ -105,7 +105,7 @@ func (u *upstream) fetch(ctx context.Context, b block, old object) (object, erro
 	}
 	o := object{TTL: ttl, data: got.Body, Version: version{Validator: validator(got.Header)}}
 	limit := int64(blockSize)
-	if got.Status == http.StatusOK || text {
+	if got.Status == http.StatusOK || isText {
 		limit = maxWholeFileSize
 	}
 	if o.Version.Size, err = validateRange(got, from, limit); err != nil {
@@ -120,7 +120,7 @@ func (u *upstream) fetch(ctx context.Context, b block, old object) (object, erro
 		}
 	case kind == hashesType && !json.Valid(o.data):
 		err = errors.New("invalid JSON")
-	case !text && strings.HasPrefix(got.Header.Get("Content-Type"), "text/html"):
+	case !isText && strings.HasPrefix(got.Header.Get("Content-Type"), "text/html"):
 		err = errors.New("received a web page instead of media")
 	case got.Header.Get("Content-Encoding") != "":
 		err = errors.New("unexpected Content-Encoding")
@@ -132,8 +132,8 @@ func (u *upstream) fetch(ctx context.Context, b block, old object) (object, erro
 	return o, nil
 }
 
-// unchanged reports whether the origin still offers this version of a file to the public.
-func (u *upstream) unchanged(ctx context.Context, name string, v version) bool {
+// isUnchanged reports whether the origin still offers this version of a file to the public.
+func (u *upstream) isUnchanged(ctx context.Context, name string, v version) bool {
 	got, err := u.request(ctx, fetch.Request{Method: http.MethodHead, Limit: maxFileSize}, name)
 	return err == nil && validator(got.Header) == v.Validator && got.Header.Get("Content-Length") == strconv.FormatInt(v.Size, 10)
 }
@@ -202,14 +202,14 @@ var errRange = errors.New("response does not match the requested range")
 
 // validateRange validates the response to a request for a byte range, given as an offset and a
 // maximum length. It returns the size of the whole file.
-func validateRange(got *fetch.Response, from, limit int64) (size int64, err error) {
+func validateRange(got *fetch.Response, offset, limit int64) (size int64, err error) {
 	n := int64(len(got.Body))
-	if got.Status == http.StatusOK && from == 0 { // the server ignores Range
+	if got.Status == http.StatusOK && offset == 0 { // the server ignores Range
 		size = n
-	} else if size, err = parseRange(got.Header.Get("Content-Range"), from, n); err != nil || got.Status != http.StatusPartialContent {
+	} else if size, err = parseRange(got.Header.Get("Content-Range"), offset, n); err != nil || got.Status != http.StatusPartialContent {
 		return 0, errRange
 	}
-	if n == 0 || n != min(limit, size-from) {
+	if n == 0 || n != min(limit, size-offset) {
 		return 0, errRange
 	}
 	return size, nil
@@ -217,12 +217,12 @@ func validateRange(got *fetch.Response, from, limit int64) (size int64, err erro
 
 // parseRange checks that a Content-Range header (RFC 9110, section 14.4) describes n bytes at the
 // given offset, and returns the size of the whole file.
-func parseRange(s string, from, n int64) (size int64, err error) {
-	all, ok := strings.CutPrefix(s, fmt.Sprintf("bytes %d-%d/", from, from+n-1))
+func parseRange(s string, offset, n int64) (size int64, err error) {
+	all, ok := strings.CutPrefix(s, fmt.Sprintf("bytes %d-%d/", offset, offset+n-1))
 	if !ok {
 		return 0, errRange
 	}
-	if size, err = strconv.ParseInt(all, 10, 64); err != nil || size < from+n || size > maxFileSize {
+	if size, err = strconv.ParseInt(all, 10, 64); err != nil || size < offset+n || size > maxFileSize {
 		return 0, errRange
 	}
 	return size, nil

@@ -58,10 +58,10 @@ func Plan(members []Member, rtt RTT) (parents []int) { return plan(members, rtt,
 // moves briefly needs its own copy from the root. Members are moved anyway if that keeps the root
 // within its slots, starting with those that have no slots themselves.
 func Replan(members []Member, rtt RTT, previous []int) (parents []int) {
-	feeders := slices.Clone(previous)
+	uploaderParents := slices.Clone(previous)
 	for i, m := range members {
 		if m.Slots == 0 {
-			feeders[i] = None
+			uploaderParents[i] = None
 		}
 	}
 	rootChildren := func(parents []int) (n int) {
@@ -73,7 +73,7 @@ func Replan(members []Member, rtt RTT, previous []int) (parents []int) {
 		return n
 	}
 	parents = plan(members, rtt, previous)
-	for _, keep := range [][]int{feeders, nil} {
+	for _, keep := range [][]int{uploaderParents, nil} {
 		if rootChildren(parents) <= members[0].Slots {
 			break
 		}
@@ -94,18 +94,18 @@ func plan(members []Member, rtt RTT, previous []int) (parents []int) {
 	if previous != nil {
 		for _, child := range waiting {
 			if parent := previous[child]; parent != None {
-				t.positions[parent].previous = append(t.positions[parent].previous, child)
+				t.positions[parent].previousChildren = append(t.positions[parent].previousChildren, child)
 			}
 		}
 		t.reattach(0)
 		// Members that have lost their parent go first, and bring their descendants along.
-		t.placeAll(slices.DeleteFunc(slices.Clone(waiting), func(i int) bool { return previous[i] != None }), slot)
+		t.placeAll(slices.DeleteFunc(slices.Clone(waiting), func(i int) bool { return previous[i] != None }), slotVacancy)
 	}
-	for limit := slot; len(waiting) > 0 && limit <= overflow; limit++ {
+	for limit := slotVacancy; len(waiting) > 0 && limit <= overflowVacancy; limit++ {
 		// A member may be reachable only through another that comes later.
 		before := len(waiting)
 		if waiting = t.placeAll(waiting, limit); len(waiting) < before {
-			limit = slot - 1
+			limit = slotVacancy - 1
 		}
 	}
 	for _, p := range t.positions {
@@ -118,11 +118,11 @@ func plan(members []Member, rtt RTT, previous []int) (parents []int) {
 type vacancy int
 
 const (
-	local    vacancy = iota // the child is on the parent's network
-	slot                    // the parent has a free slot
-	spare                   // the parent has spare room; see Member.Spare
-	overflow                // the root exceeds its slots
-	full                    // there is no room
+	localVacancy    vacancy = iota // the child is on the parent's network
+	slotVacancy                    // the parent has a free slot
+	spareVacancy                   // the parent has spare room; see Member.Spare
+	overflowVacancy                // the root exceeds its slots
+	noVacancy                      // there is no room
 )
 
 // position is a member's place in the tree, and the number of children that it feeds.
@@ -130,7 +130,7 @@ type position struct {
 	parent, depth        int
 	delay                time.Duration // sum of the links' costs from the root
 	localUsed, slotsUsed int
-	previous             []int // children in the previous tree
+	previousChildren     []int // children in the previous tree
 }
 
 type tree struct {
@@ -173,7 +173,7 @@ func (t *tree) placeAll(waiting []int, limit vacancy) (rest []int) {
 		}
 		if !t.place(child, limit, t.placed) {
 			rest = append(rest, child)
-		} else if limit > slot {
+		} else if limit > slotVacancy {
 			return append(rest, waiting[i+1:]...)
 		}
 	}
@@ -182,9 +182,9 @@ func (t *tree) placeAll(waiting []int, limit vacancy) (rest []int) {
 
 // reattach gives a member its previous children, as long as it has room for them.
 func (t *tree) reattach(parent int) {
-	for _, child := range t.positions[parent].previous {
+	for _, child := range t.positions[parent].previousChildren {
 		if t.positions[child].parent == None {
-			t.place(child, slot, []int{parent})
+			t.place(child, slotVacancy, []int{parent})
 		}
 	}
 }
@@ -206,7 +206,7 @@ func (t *tree) place(child int, limit vacancy, candidates []int) bool {
 	if best == None {
 		return false
 	}
-	if kind == local {
+	if kind == localVacancy {
 		t.positions[best].localUsed++
 	} else {
 		t.positions[best].slotsUsed++
@@ -223,15 +223,15 @@ func (t *tree) vacancy(parent, child int) vacancy {
 	m, p := &t.members[parent], &t.positions[parent]
 	switch {
 	case p.depth == MaxDepth:
-		return full
+		return noVacancy
 	case m.Network != "" && m.Network == t.members[child].Network && p.localUsed < maxLocalChildren:
-		return local
+		return localVacancy
 	case p.slotsUsed < m.Slots:
-		return slot
+		return slotVacancy
 	case parent == 0:
-		return overflow
+		return overflowVacancy
 	case p.slotsUsed < m.Slots+m.Spare:
-		return spare
+		return spareVacancy
 	}
-	return full
+	return noVacancy
 }

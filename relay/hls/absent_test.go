@@ -90,7 +90,7 @@ func TestAbsent(t *testing.T) {
 		if !h.waits() {
 			t.Fatal("it does not wait")
 		}
-		if got := get(s, base+"main-7-2.3.mp4"); got.Code != http.StatusServiceUnavailable || s.blocked.Load() != 1 {
+		if got := get(s, base+"main-7-2.3.mp4"); got.Code != http.StatusServiceUnavailable || s.heldRequests.Load() != 1 {
 			t.Errorf("one more than may wait: %d", got.Code)
 		}
 		time.Sleep(HoldFor)
@@ -105,8 +105,8 @@ func TestAbsent(t *testing.T) {
 		if h.waits() || h.w.Code != http.StatusServiceUnavailable {
 			t.Errorf("at the end: %d", h.w.Code)
 		}
-		if s.blocked.Load() != 0 {
-			t.Errorf("%d are held", s.blocked.Load())
+		if s.heldRequests.Load() != 0 {
+			t.Errorf("%d are held", s.heldRequests.Load())
 		}
 	})
 }

@@ -104,7 +104,7 @@ func BenchmarkWake(b *testing.B) {
 				}
 			})
 		}
-		for s.blocked.Load() < viewers { // they are about to wait
+		for s.heldRequests.Load() < viewers { // they are about to wait
 			runtime.Gosched()
 		}
 		f.frames(5, f.part == 0, f.part == 9)

@@ -48,11 +48,11 @@ func (s *Server) awaitAnswer(ctx context.Context, t *target, query string, r *st
 // acquireSlot reserves a slot for a held request, and reports whether one was free. If so, the
 // caller must call releaseSlot.
 func (s *Server) acquireSlot(r *streamState) bool {
-	if s.blocked.Add(1) > int64(s.cfg.MaxHeld) {
-		s.blocked.Add(-1)
+	if s.heldRequests.Add(1) > int64(s.cfg.MaxHeld) {
+		s.heldRequests.Add(-1)
 		return false
 	}
-	if r.blocked.Add(1) > int64(s.cfg.MaxHeldPerLive) {
+	if r.heldRequests.Add(1) > int64(s.cfg.MaxHeldPerLive) {
 		s.releaseSlot(r)
 		return false
 	}
@@ -60,6 +60,6 @@ func (s *Server) acquireSlot(r *streamState) bool {
 }
 
 func (s *Server) releaseSlot(r *streamState) {
-	r.blocked.Add(-1)
-	s.blocked.Add(-1)
+	r.heldRequests.Add(-1)
+	s.heldRequests.Add(-1)
 }

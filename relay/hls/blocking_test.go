@@ -236,7 +236,7 @@ func TestLimits(t *testing.T) {
 		if b.waits() || d.waits() || !e.waits() {
 			t.Error("the wrong ones wait")
 		}
-		if n := s.blocked.Load(); n != 1 {
+		if n := s.heldRequests.Load(); n != 1 {
 			t.Errorf("%d are held", n)
 		}
 		s.Close()
@@ -247,7 +247,7 @@ func TestLimits(t *testing.T) {
 		if w := get(s, base+"main.m3u8"); w.Code != 200 {
 			t.Errorf("what is there, at the end: %d", w.Code)
 		}
-		if s.blocked.Load() != 0 {
+		if s.heldRequests.Load() != 0 {
 			t.Error("places are lost")
 		}
 	})
@@ -267,7 +267,7 @@ func TestThousandWaiters(t *testing.T) {
 			}()
 		}
 		synctest.Wait()
-		if n := s.blocked.Load(); n != 1000 {
+		if n := s.heldRequests.Load(); n != 1000 {
 			t.Fatalf("%d are held", n)
 		}
 		f.parts(1)

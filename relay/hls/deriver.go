@@ -148,14 +148,14 @@ func (d *Deriver) buildFiller(scope string, name m3u8.Derived, tracks []media.Tr
 	if f, ok := d.fillers.Get(cacheKey); ok {
 		return f.Segment(name.Filler, live.FillerDuration)
 	}
-	key, ok := last, true
-	for earlier := name.Name; !key.Independent; {
+	keySegment, ok := last, true
+	for earlier := name.Name; !keySegment.Independent; {
 		earlier.Number--
-		if key, ok = find(earlier); !ok || name.Number-earlier.Number >= live.MaxGroup {
+		if keySegment, ok = find(earlier); !ok || name.Number-earlier.Number >= live.MaxGroup {
 			return nil, fs.ErrNotExist
 		}
 	}
-	keyData, err := key.Read()
+	keyData, err := keySegment.Read()
 	if err != nil {
 		return nil, err
 	}

@@ -221,7 +221,7 @@ func TestHeldWithToken(t *testing.T) {
 		go func() { got <- get(s, base+"main.m3u8?"+withGood+"&_HLS_msn=3&_HLS_part=3") }()
 		go func() { got <- get(s, base+"main-7-3.3.mp4?"+withGood) }()
 		synctest.Wait()
-		if n := s.blocked.Load(); n != 2 {
+		if n := s.heldRequests.Load(); n != 2 {
 			t.Fatalf("%d requests are held", n)
 		}
 		time.Sleep(200 * time.Millisecond)

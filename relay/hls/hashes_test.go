@@ -80,7 +80,7 @@ func TestHashesOfWhatIsElsewhere(t *testing.T) {
 	if want := hashesOf(t, whole); len(got) != 6 || len(want) != 6 || got["main-7-2.mp4"] != want["main-7-2.mp4"] || got["audio-7-0.mp4"] != want["audio-7-0.mp4"] {
 		t.Errorf("got %v, want %v", got, want)
 	}
-	if !slices.Equal(hub.asked[:3], []string{"main-7-2.mp4", "main-7-1.mp4", "main-7-0.mp4"}) || s.blocked.Load() != 0 {
+	if !slices.Equal(hub.asked[:3], []string{"main-7-2.mp4", "main-7-1.mp4", "main-7-0.mp4"}) || s.heldRequests.Load() != 0 {
 		t.Errorf("fetched %v", hub.asked)
 	}
 	if hashesOf(t, s); len(hub.asked) != 6 {

@@ -17,7 +17,7 @@ const (
 // parseRange parses a Range header for a file of the given size (RFC 9110, section 14.2). The end
 // offset is exclusive. A request for several ranges gets the whole file. The RFC allows that, and
 // no player sends such requests.
-func parseRange(s string, size int64) (from, to int64, found int) {
+func parseRange(s string, size int64) (from, to int64, result int) {
 	s, ok := strings.CutPrefix(s, "bytes=")
 	if !ok || strings.IndexByte(s, ',') >= 0 {
 		return 0, 0, rangeNone

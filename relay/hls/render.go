@@ -98,11 +98,11 @@ func (wr *renderer) playlist(p *playlistCache, s *live.Stream, w *live.Window, f
 
 // getOrRender returns a cached playlist. On a miss, it calls the data function to render the
 // playlist. The caller must hold p.mu.
-func (p *playlistCache) getOrRender(form playlistForm, gzip bool, r *pathwayList, data func() []byte) *renderedPlaylist {
+func (p *playlistCache) getOrRender(form playlistForm, gzip bool, r *pathwayList, render func() []byte) *renderedPlaylist {
 	slot := &p.texts[form][boolIndex(gzip)]
 	t := slot.Load()
 	if t == nil || t.pathways != r {
-		t = newRenderedPlaylist(data(), r)
+		t = newRenderedPlaylist(render(), r)
 		slot.Store(t)
 	}
 	return t
@@ -240,19 +240,19 @@ func Variants(s *live.Stream, w *live.Window, uri func(media.RenditionID) string
 			URI: uri(r), Codecs: init.Codecs(r),
 			Bandwidth: rates[r].Peak, Average: rates[r].Average,
 		}
-		declared := 0
+		declaredBitRate := 0
 		for i := range init.Tracks {
 			t := &init.Tracks[i]
 			if !init.Carries(r, t.ID) {
 				continue
 			}
-			declared += t.Bitrate
+			declaredBitRate += t.Bitrate
 			if t.Kind() == media.Video {
 				v.Width, v.Height, v.FrameRate = t.Width, t.Height, t.FrameRate
 			}
 		}
 		if v.Bandwidth == 0 { // nothing measured yet
-			v.Bandwidth = declared
+			v.Bandwidth = declaredBitRate
 		}
 		all = append(all, v)
 	}

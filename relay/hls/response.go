@@ -23,7 +23,7 @@ type Answer struct {
 	clientGone  bool // the client has disconnected
 	tryArchive  bool // an error, but the archive may have the file
 	onOtherNode bool // an error, but another node has the file
-	audio       bool // the file on the other node has no video
+	audioOnly   bool // the file on the other node has no video
 }
 
 // Body is the content of an Answer: either one byte slice or a sequence of parts.
@@ -84,7 +84,7 @@ func (b *Body) WriteTo(w io.Writer) (n int64, err error) {
 func mediaAnswer(t *target, f *mediaFields, b Body) Answer {
 	a := Answer{Status: http.StatusOK, Fields: f.forToken(t.token), Body: b, kind: t.kind}
 	if t.rangeHeader != "" {
-		switch from, to, found := parseRange(t.rangeHeader, b.Len()); found {
+		switch from, to, result := parseRange(t.rangeHeader, b.Len()); result {
 		case rangeValid:
 			a.Status = http.StatusPartialContent
 			a.ContentRange = []string{"bytes " + decimal(from) + "-" + decimal(to-1) + "/" + decimal(b.Len())}

@@ -37,10 +37,10 @@ type Server struct {
 
 	capacity relay.Capacity
 
-	deriver  *Deriver
-	renderer renderer
-	streams  streamStates
-	blocked  atomic.Int64 // number of held requests
+	deriver      *Deriver
+	renderer     renderer
+	streams      streamStates
+	heldRequests atomic.Int64 // number of held requests
 
 	stopping context.Context // canceled by Close
 	stop     context.CancelFunc
@@ -57,7 +57,7 @@ func New(hub Hub, gate Gate, archive http.Handler, cfg Config, reg prometheus.Re
 	s.stopping, s.stop = context.WithCancel(context.Background())
 	s.streams.all = map[media.LiveID]*streamState{}
 	var err error
-	if s.metrics, err = newMetrics(reg, s.blocked.Load); err != nil {
+	if s.metrics, err = newMetrics(reg, s.heldRequests.Load); err != nil {
 		return nil, err
 	}
 	s.renderer.cfg, s.renderer.metrics = cfg, s.metrics
@@ -153,7 +153,7 @@ func (s *Server) fetchFromNode(ctx context.Context, t *target, a Answer) Answer 
 		return a
 	}
 	fields := &videoFields
-	if a.audio {
+	if a.audioOnly {
 		fields = &audioFields
 	}
 	return mediaAnswer(t, fields, bytesBody(data))
@@ -168,8 +168,8 @@ func (s *Server) follow(ctx context.Context, id media.LiveID) {
 	if _, local := s.hub.Stream(id); local {
 		return
 	}
-	defer s.blocked.Add(-1)
-	if s.blocked.Add(1) <= int64(s.cfg.MaxHeld) {
+	defer s.heldRequests.Add(-1)
+	if s.heldRequests.Add(1) <= int64(s.cfg.MaxHeld) {
 		_, _ = f.Follow(ctx, id) // a failure shows as a missing stream
 	}
 }
@@ -225,17 +225,17 @@ func (s *Server) playlist(t *target, r *streamState, stream *live.Stream, w *liv
 	cache := &currentPlaylistFields
 	if t.hasMSN {
 		cache = &versionedPlaylistFields
-		switch has := w.Has(t.segment, t.part); {
+		switch hasPart := w.HasReached(t.segment, t.part); {
 		case w.Ended:
 			// Directives are ignored once the stream has ended (draft-pantos-hls-rfc8216bis,
 			// section 6.2.5.2). The requested segment may still appear if the stream resumes, so
 			// the response must not be cached for long.
-			if !has {
+			if !hasPart {
 				cache = &briefPlaylistFields
 			}
 		case t.segment > w.Last().Number+2:
 			return tooFarAhead.answer(t.kind), false
-		case !has:
+		case !hasPart:
 			// Wait for any part number, however high. A number past a segment's last part refers to
 			// the first part of the next segment, and the last part is known only when the segment
 			// ends.
@@ -304,7 +304,7 @@ func (s *Server) segment(t *target, w *live.Window) (_ Answer, wait bool) {
 // archive.
 func notLocal(t *target, seg *media.Segment, w *live.Window) Answer {
 	a := archiveFallback(holderUnreachable, t)
-	a.onOtherNode, a.audio = true, fieldsFor(seg.Init, w.Rendition) == &audioFields
+	a.onOtherNode, a.audioOnly = true, fieldsFor(seg.Init, w.Rendition) == &audioFields
 	return a
 }
 

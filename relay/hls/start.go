@@ -31,8 +31,8 @@ func (s *Server) awaitStart(ctx context.Context, t *target) bool {
 	if t.kind != masterKind && t.kind != classicKind && t.form != noPartsForm || !s.isStarting(t) {
 		return false
 	}
-	defer s.blocked.Add(-1)
-	if s.blocked.Add(1) > int64(s.cfg.MaxHeld) {
+	defer s.heldRequests.Add(-1)
+	if s.heldRequests.Add(1) > int64(s.cfg.MaxHeld) {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, HoldFor)

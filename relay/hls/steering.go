@@ -94,7 +94,7 @@ func (st *Steering) candidates(s *Show) []candidate {
 	if s.Secure || slices.ContainsFunc(known, func(p Pathway) bool { return p.Own && strings.HasPrefix(p.URL, "https:") }) {
 		scheme = "https"
 	}
-	withURL, own := 0, false
+	urlCount, hasSelf := 0, false
 	all := make([]candidate, 0, len(known))
 	for _, p := range known {
 		if !m3u8.IsPathway(p.ID) {
@@ -103,13 +103,13 @@ func (st *Steering) candidates(s *Show) []candidate {
 		u, err := url.Parse(p.URL)
 		valid := err == nil && httpd.IsHost(u.Host) && u.User == nil && strings.Trim(u.Path, "/") == "" && u.RawQuery == "" && u.Fragment == ""
 		if valid && (u.Scheme == "http" || u.Scheme == "https") {
-			withURL++
+			urlCount++
 		}
-		if own = own || p.Own; p.Own || valid && u.Scheme == scheme {
+		if hasSelf = hasSelf || p.Own; p.Own || valid && u.Scheme == scheme {
 			all = append(all, candidate{p, s.Holds != nil && s.Holds(&p)})
 		}
 	}
-	if withURL < 2 || len(all) < 2 || !own {
+	if urlCount < 2 || len(all) < 2 || !hasSelf {
 		return nil
 	}
 	slices.SortFunc(all, func(a, b candidate) int {
@@ -251,12 +251,12 @@ func (st *Steering) rank(all []candidate, current string) []candidate {
 			leaving = append(leaving, c)
 		}
 	}
-	best := func(a, b candidate) int {
+	compare := func(a, b candidate) int {
 		return cmp.Or(trueFirst(!a.Full || a.ID == current, !b.Full || b.ID == current),
 			trueFirst(a.hasStream, b.hasStream), trueFirst(a.Near, b.Near), cmp.Compare(a.Load, b.Load), trueFirst(a.Own, b.Own), cmp.Compare(a.ID, b.ID))
 	}
-	slices.SortFunc(up, best)
-	slices.SortFunc(leaving, best)
+	slices.SortFunc(up, compare)
+	slices.SortFunc(leaving, compare)
 	if len(up)+len(leaving) == 0 {
 		return all[:1] // this node, which is evidently reachable
 	}

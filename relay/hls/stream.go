@@ -14,8 +14,8 @@ import (
 type streamState struct {
 	// stream is a weak pointer, so that a streamState does not keep the media of a stream that the
 	// hub has dropped.
-	stream  weak.Pointer[live.Stream]
-	blocked atomic.Int64 // number of held requests
+	stream       weak.Pointer[live.Stream]
+	heldRequests atomic.Int64 // number of held requests
 
 	mu     sync.Mutex
 	caches map[media.RenditionID]*playlistCache // for each rendition's newest requested window

@@ -22,10 +22,10 @@ import (
 )
 
 const (
-	// converterQueue is how many sendIntervals ffmpeg may fall behind. It amounts to a minute,
-	// because ffmpeg's first start on a board is slow.
-	converterQueue = 120
-	finishTimeout  = 2 * time.Second
+	// converterQueueLength is how many sendIntervals ffmpeg may fall behind. It amounts to a
+	// minute, because ffmpeg's first start on a board is slow.
+	converterQueueLength = 120
+	finishTimeout        = 2 * time.Second
 )
 
 var (
@@ -89,7 +89,7 @@ func startConverter(s *Server, from media.Codec, to mpegaudio.Format) (*converte
 }
 
 func (c *converter) start() {
-	c.input, c.done = make(chan []byte, converterQueue), make(chan struct{})
+	c.input, c.done = make(chan []byte, converterQueueLength), make(chan struct{})
 	c.input <- c.header
 	go func() {
 		defer close(c.done)

@@ -38,8 +38,8 @@ type feed struct {
 	ready  chan struct{} // closed when the first blocks, if any, are in the ring
 
 	// Guarded by the server's mutex.
-	listeners int
-	lastLeft  time.Time
+	listenerCount int
+	lastLeftAt    time.Time
 
 	// Owned by run.
 	reader      windowReader
@@ -91,12 +91,12 @@ func (f *feed) publishNext() error {
 	chunks, live := f.reader.next(f.server.ctx)
 	err := f.addChunks(chunks)
 	now := time.Now()
-	switch missing := now.Sub(f.lastAudio); {
+	switch sinceAudio := now.Sub(f.lastAudio); {
 	case len(f.pending) > 0:
 		f.lastAudio, f.filledUntil = now, now
-	case !live && missing >= offAirTimeout:
+	case !live && sinceAudio >= offAirTimeout:
 		err = relay.ErrNotLive
-	case missing >= silenceDelay:
+	case sinceAudio >= silenceDelay:
 		f.addSilence(now)
 	}
 	title, _ := f.server.opts.Titles.Get(f.stream)

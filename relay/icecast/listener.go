@@ -20,8 +20,8 @@ import (
 	"shoal/relay"
 )
 
-// socketBuffer keeps the kernel from holding megabytes for a listener that has stopped reading.
-const socketBuffer = 64 << 10
+// socketBufferSize keeps the kernel from holding megabytes for a listener that has stopped reading.
+const socketBufferSize = 64 << 10
 
 var (
 	errFull    = errors.New("the server has reached its listener limit; try again later")
@@ -153,7 +153,7 @@ func (l *listener) serveConn(conn net.Conn, head []byte) {
 	defer conn.Close()
 	defer context.AfterFunc(l.server.ctx, func() { _ = conn.Close() })()
 	if tcp, ok := conn.(interface{ SetWriteBuffer(int) error }); ok {
-		_ = tcp.SetWriteBuffer(socketBuffer)
+		_ = tcp.SetWriteBuffer(socketBufferSize)
 	}
 	var deadlineSetAt time.Time
 	write := func(bufs *net.Buffers) (int64, error) {
@@ -179,7 +179,7 @@ func (l *listener) run(cancel <-chan struct{}, write func(*net.Buffers) (int64, 
 		defer s.opts.Source.OnViewer(l.request)()
 	}
 	if err := l.copyBlocks(cancel, write); errors.Is(err, errSlow) || errors.Is(err, os.ErrDeadlineExceeded) {
-		s.metrics.slow.Inc()
+		s.metrics.slowListeners.Inc()
 	}
 }
 

@@ -115,7 +115,7 @@ func (s *Server) join(id media.LiveID, c media.Codec) (*feed, error) {
 		s.feeds[key] = f
 		s.running.Go(f.run)
 	}
-	f.listeners++
+	f.listenerCount++
 	s.running.Add(1)
 	return f, nil
 }
@@ -123,8 +123,8 @@ func (s *Server) join(id media.LiveID, c media.Codec) (*feed, error) {
 func (s *Server) release(f *feed) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	f.listeners--
-	f.lastLeft = time.Now()
+	f.listenerCount--
+	f.lastLeftAt = time.Now()
 	s.running.Done()
 }
 
@@ -133,7 +133,7 @@ func (s *Server) release(f *feed) {
 func (s *Server) removeIfIdle(f *feed) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	idle := f.listeners == 0 && time.Since(f.lastLeft) >= idleTimeout
+	idle := f.listenerCount == 0 && time.Since(f.lastLeftAt) >= idleTimeout
 	if idle {
 		delete(s.feeds, f.feedKey)
 	}

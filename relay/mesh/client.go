@@ -36,16 +36,16 @@ type client struct {
 	push      wire.Push // the parts that the peer wants over its socket
 	id        wire.PeerID
 	maySignal map[wire.PeerID]bool // per neighbor; false once an SDP has been relayed to that neighbor
-	// credited is the part of feed.bytes that was announced before this peer joined or has already
-	// been counted from its reports. The peer can report only the remainder as received from peers,
-	// so it cannot overstate the savings.
-	credited int64
-	usedAt   time.Time // when a relay last had children
+	// creditedBytes is the part of feed.announcedBytes that was announced before this peer joined
+	// or has already been counted from its reports. The peer can report only the remainder as
+	// received from peers, so it cannot overstate the savings.
+	creditedBytes int64
+	usedAt        time.Time // when a relay last had children
 }
 
 func newClient(sw *swarm, conn socket, loc location, stun string) *client {
 	c := &client{location: loc, swarm: sw, conn: conn, stun: stun, queue: make(chan []byte, queueLength)}
-	if c.relay {
+	if c.isRelay {
 		c.queue = make(chan []byte, queueLength*relayScale)
 	}
 	c.ctx, c.stop = context.WithCancelCause(sw.ctx)
@@ -90,7 +90,7 @@ func (c *client) measureRTT(conn *websocket.Conn) {
 // peer, or nil if the connection is gone.
 func (c *client) readLoop() error {
 	limit, parse := rate.NewLimiter(requestRate, requestBurst), wire.ParseRequest
-	if c.relay {
+	if c.isRelay {
 		limit, parse = rate.NewLimiter(requestRate*relayScale, requestBurst*relayScale), wire.ParseRelayRequest
 	}
 	for {

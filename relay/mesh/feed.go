@@ -13,11 +13,11 @@ import (
 
 // feed turns a rendition's successive windows into playlist patches and part announcements.
 type feed struct {
-	holdBack float64 // in part targets
-	window   *live.Window
-	playlist []string
-	seq      uint32 // sequence number of the next part to announce
-	bytes    int64  // total size of all announced parts
+	holdBack       float64 // in part targets
+	window         *live.Window
+	playlist       []string
+	seq            uint32 // sequence number of the next part to announce
+	announcedBytes int64  // total size of all announced parts
 
 	announced []*media.Part // the parts announced in the latest update
 }
@@ -55,7 +55,7 @@ func (f *feed) announce(window *live.Window) (parts []wire.Part) {
 			parts = append(parts, wire.Part{Seq: f.seq, Name: name.String(), Hash: wire.Hash(chunks...)})
 			f.announced = append(f.announced, p)
 			f.seq++
-			f.bytes += int64(p.Size)
+			f.announcedBytes += int64(p.Size)
 		}
 	}
 	return parts

@@ -26,7 +26,7 @@ func (s *Server) Offer(r *http.Request, id media.LiveID) (path string, preferred
 	if !ok || !s.isPublic(id) {
 		return "", false
 	}
-	return Prefix + string(id), !loc.lan || s.opts.Busy()
+	return Prefix + string(id), !loc.onLAN || s.opts.Busy()
 }
 
 // STUN returns the URI of the node's STUN server for a viewer, or "".
@@ -41,8 +41,8 @@ func (s *Server) isPublic(id media.LiveID) bool {
 // location describes a peer's network, as far as the node knows it. It decides which peers may be
 // linked.
 type location struct {
-	lan          bool
-	relay        bool   // the peer is a relay instead of a viewer
+	onLAN        bool
+	isRelay      bool   // the peer is a relay instead of a viewer
 	network      string // only peers of the same network are linked
 	exclusionKey string // see tree.Planner.Join
 	nearby       string // see tree.Planner.SetNetwork
@@ -57,14 +57,14 @@ func locate(r *http.Request, scope Scope) (location, bool) {
 	if err != nil || proxied || addr.IsLoopback() {
 		return location{}, scope == Everybody
 	}
-	loc := location{lan: addr.IsPrivate() || addr.IsLinkLocalUnicast()}
+	loc := location{onLAN: addr.IsPrivate() || addr.IsLinkLocalUnicast()}
 	network := netip.PrefixFrom(addr, min(64, addr.BitLen())).Masked().String()
 	switch {
-	case scope != SameNetwork && loc.lan:
+	case scope != SameNetwork && loc.onLAN:
 		loc.nearby = "lan"
 	case scope != SameNetwork:
 		loc.nearby = network
-	case loc.lan:
+	case loc.onLAN:
 		// Viewers with the same private address may be unrelated clients behind a proxy.
 		loc.network, loc.exclusionKey = "lan", addr.String()
 	default:

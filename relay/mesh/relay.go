@@ -40,7 +40,7 @@ func (s *Server) Needs() (needs []Need) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for key, sw := range s.swarms {
-		if copies := int(sw.unserved.Load()); copies > 1 && key.scope == Everybody {
+		if copies := int(sw.unservedCopies.Load()); copies > 1 && key.scope == Everybody {
 			needs = append(needs, Need{key.stream.ID(), key.rendition, key.stream.Info().Rates[key.rendition].Average, copies})
 		}
 	}
@@ -62,7 +62,7 @@ func (s *Server) ServeRelay(conn net.Conn, n Need, host string) error {
 		return err
 	}
 	defer s.release(sw)
-	c := newClient(sw, socket, location{relay: true}, s.opts.STUN(&http.Request{Host: host}))
+	c := newClient(sw, socket, location{isRelay: true}, s.opts.STUN(&http.Request{Host: host}))
 	c.run()
 	if reason, ok := errors.AsType[*websocket.CloseError](context.Cause(c.ctx)); ok && reason.Code == websocket.ClosePolicyViolation {
 		return violation(reason.Text)
@@ -84,7 +84,7 @@ func (sw *swarm) reviewRelays() {
 	}
 	for _, c := range sw.clients {
 		switch {
-		case !c.relay:
+		case !c.isRelay:
 		case planner.HasChildren(c.id):
 			c.usedAt = time.Now()
 		case time.Since(c.usedAt) > relayIdleTimeout:
@@ -93,7 +93,7 @@ func (sw *swarm) reviewRelays() {
 			unserved = 0 // another relay would be as idle as this one
 		}
 	}
-	sw.unserved.Store(int64(unserved))
+	sw.unservedCopies.Store(int64(unserved))
 }
 
 // lineSocket is a relay's socket.

@@ -54,10 +54,10 @@ type Server struct {
 	metrics  *metrics
 	running  sync.WaitGroup
 
-	mu     sync.Mutex
-	closed bool
-	peers  int
-	swarms map[swarmKey]*swarm
+	mu        sync.Mutex
+	closed    bool
+	peerCount int
+	swarms    map[swarmKey]*swarm
 }
 
 type swarmKey struct {
@@ -127,7 +127,7 @@ func (s *Server) admit(r *http.Request) (*swarm, location, error) {
 func (s *Server) acquire(key swarmKey) (*swarm, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.closed || s.peers >= s.opts.MaxPeers {
+	if s.closed || s.peerCount >= s.opts.MaxPeers {
 		return nil, errFull
 	}
 	sw := s.swarms[key]
@@ -137,7 +137,7 @@ func (s *Server) acquire(key swarmKey) (*swarm, error) {
 		s.running.Go(sw.run)
 	}
 	sw.refs++
-	s.peers++
+	s.peerCount++
 	s.metrics.peers.Inc()
 	s.running.Add(1)
 	return sw, nil
@@ -147,7 +147,7 @@ func (s *Server) release(sw *swarm) {
 	defer s.running.Done()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.peers--
+	s.peerCount--
 	s.metrics.peers.Dec()
 	if sw.refs--; sw.refs == 0 {
 		sw.stop(context.Canceled)

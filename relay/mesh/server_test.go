@@ -216,7 +216,7 @@ func TestConnectionsLeaveNothingBehind(t *testing.T) {
 		}
 		for peers := 0; peers != 1; time.Sleep(time.Millisecond) {
 			f.mu.Lock()
-			peers = f.peers
+			peers = f.peerCount
 			f.mu.Unlock()
 		}
 		var stats runtime.MemStats
@@ -236,8 +236,8 @@ func TestConnectionsLeaveNothingBehind(t *testing.T) {
 	}
 	release()
 	f.running.Wait()
-	if f.peers != 0 || len(f.swarms) != 0 {
-		t.Errorf("%d peers and %d swarms remain", f.peers, len(f.swarms))
+	if f.peerCount != 0 || len(f.swarms) != 0 {
+		t.Errorf("%d peers and %d swarms remain", f.peerCount, len(f.swarms))
 	}
 }
 

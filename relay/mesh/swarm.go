@@ -18,21 +18,21 @@ const rateInterval = 4 * time.Second
 // swarm holds the peers of one rendition.
 type swarm struct {
 	swarmKey
-	server       *Server
-	refs         int // guarded by server.mu
-	ctx          context.Context
-	stop         context.CancelCauseFunc
-	tasks        chan func()
-	savedBitrate atomic.Int64
-	unserved     atomic.Int64 // see Need.Copies
+	server         *Server
+	refs           int // guarded by server.mu
+	ctx            context.Context
+	stop           context.CancelCauseFunc
+	tasks          chan func()
+	savedBitrate   atomic.Int64
+	unservedCopies atomic.Int64 // see Need.Copies
 
 	// The goroutine that calls run owns these.
-	started  time.Time
-	feed     feed
-	lastID   wire.PeerID
-	clients  map[wire.PeerID]*client
-	planners map[string]*tree.Planner // by network
-	saved    int64                    // bytes in this rateInterval
+	started    time.Time
+	feed       feed
+	lastID     wire.PeerID
+	clients    map[wire.PeerID]*client
+	planners   map[string]*tree.Planner // by network
+	savedBytes int64                    // bytes in this rateInterval
 }
 
 func newSwarm(s *Server, key swarmKey) *swarm {
@@ -67,8 +67,8 @@ func (sw *swarm) run() {
 			sw.sendRoutes()
 			sw.reviewRelays()
 		case <-measure:
-			sw.savedBitrate.Store(sw.saved * 8 / int64(rateInterval/time.Second))
-			sw.saved = 0
+			sw.savedBitrate.Store(sw.savedBytes * 8 / int64(rateInterval/time.Second))
+			sw.savedBytes = 0
 		}
 	}
 }
@@ -109,18 +109,18 @@ func (sw *swarm) sendRoutes() {
 
 func (sw *swarm) join(c *client) {
 	sw.lastID++
-	c.id, c.credited = sw.lastID, sw.feed.bytes
+	c.id, c.creditedBytes = sw.lastID, sw.feed.announcedBytes
 	sw.clients[c.id] = c
 	if sw.planners[c.network] == nil {
 		sw.planners[c.network] = &tree.Planner{}
 	}
 	sw.planners[c.network].Join(c.id, c.exclusionKey)
 	sw.planners[c.network].SetNetwork(c.id, c.nearby)
-	if c.relay {
+	if c.isRelay {
 		c.usedAt = time.Now()
 		sw.planners[c.network].SetRelay(c.id)
 	}
-	c.send(encode(wire.Update{Welcome: &wire.Welcome{ID: c.id, STUN: c.stun, Push: !c.relay}, Playlist: wire.Diff(nil, sw.feed.playlist)}))
+	c.send(encode(wire.Update{Welcome: &wire.Welcome{ID: c.id, STUN: c.stun, Push: !c.isRelay}, Playlist: wire.Diff(nil, sw.feed.playlist)}))
 }
 
 func (sw *swarm) removeClient(c *client) {
@@ -146,11 +146,11 @@ func (sw *swarm) handle(c *client, r wire.Request) {
 	case sw.clients[c.id] == nil: // the swarm stopped while the peer was joining
 	case r.Report != nil:
 		planner.Report(c.id, *r.Report)
-		saved := min(int64(r.Report.Received), sw.feed.bytes-c.credited)
-		c.credited += saved
-		sw.saved += saved
+		saved := min(int64(r.Report.Received), sw.feed.announcedBytes-c.creditedBytes)
+		c.creditedBytes += saved
+		sw.savedBytes += saved
 		sw.server.metrics.saved.Add(float64(saved))
-	case r.Push != nil && !c.relay:
+	case r.Push != nil && !c.isRelay:
 		c.push = *r.Push
 	case r.Drop != nil:
 		if planner.Drop(time.Since(sw.started), c.id, r.Drop.Peer) {

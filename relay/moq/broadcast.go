@@ -28,15 +28,15 @@ const (
 // broadcast does the work that all viewers of a stream have in common. It never writes to a
 // connection, so a slow viewer cannot delay it.
 type broadcast struct {
-	server   *Server
-	stream   *live.Stream
-	timeline *timeline
-	pacer    pacer
-	ctx      context.Context // parent of the sessions' contexts
-	cancel   context.CancelCauseFunc
-	users    int         // sessions that use it; guarded by server.mu
-	ended    atomic.Bool // set when the stream ends; new viewers then need a new broadcast
-	public   atomic.Bool // the stream was public at the latest check
+	server       *Server
+	stream       *live.Stream
+	timeline     *timeline
+	pacer        pacer
+	ctx          context.Context // parent of the sessions' contexts
+	cancel       context.CancelCauseFunc
+	sessionCount int         // sessions that use it; guarded by server.mu
+	ended        atomic.Bool // set when the stream ends; new viewers then need a new broadcast
+	public       atomic.Bool // the stream was public at the latest check
 
 	mu     sync.Mutex
 	tracks map[trackKey]*track
@@ -127,14 +127,14 @@ func (b *broadcast) openTrack(key trackKey) *track {
 		b.tracks[key] = t
 		b.server.running.Go(func() { b.runTrack(ctx, t) })
 	}
-	t.users++
+	t.subscriberCount++
 	return t
 }
 
 func (b *broadcast) closeTrack(t *track) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if t.users--; t.users == 0 {
+	if t.subscriberCount--; t.subscriberCount == 0 {
 		b.dropTrack(t)
 	}
 }
@@ -235,7 +235,7 @@ func (b *broadcast) addMedia(ctx context.Context, t *track) {
 		f.startsGroup, f.chunk, previous = startsGroup, c, timestamp
 		t.add(f)
 		switch {
-		case !b.server.crowded():
+		case !b.server.isCrowded():
 			b.pacer.notifyAll()
 		case source.Kind() == media.Audio:
 			b.pacer.deferFrame(offset + c.Start() + c.Length())

@@ -98,16 +98,16 @@ func (s *session) reply(stream SendStream, message []byte) {
 
 // afterRequest runs the callback once the viewer ends a request by closing its side of the stream.
 // Messages that arrive until then only update the viewer's preferences, and are ignored.
-func (s *session) afterRequest(stream Stream, ended func()) {
+func (s *session) afterRequest(stream Stream, onEnd func()) {
 	s.whenReady(stream, func() {
 		_, err := readMessage(quicvarint.NewReader(stream))
 		switch {
 		case err == nil:
-			s.afterRequest(stream, ended)
+			s.afterRequest(stream, onEnd)
 		case errors.Is(err, errMalformed):
 			s.fail(err)
 		default:
-			ended()
+			onEnd()
 		}
 	})
 }
@@ -126,7 +126,7 @@ func (s *session) announce(stream Stream, prefix string) error {
 }
 
 func (s *session) subscribe(ctx context.Context, stream Stream, id uint64, key trackKey) error {
-	sub := &subscription{session: s, request: stream, id: id, sequence: s.groups.Load(), track: s.broadcast.openTrack(key)}
+	sub := &subscription{session: s, request: stream, id: id, sequence: s.groupCount.Load(), track: s.broadcast.openTrack(key)}
 	sub.ctx, sub.cancel = context.WithCancel(ctx)
 	sub.cursor = sub.track.start(s.broadcast.admits)
 	_, err := stream.Write(subscribeReply(s.conn.Protocol(), sub.sequence))

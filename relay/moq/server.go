@@ -79,9 +79,9 @@ type Server struct {
 	cancel  context.CancelCauseFunc
 	running sync.WaitGroup
 
-	mu         sync.Mutex
-	sessions   int
-	broadcasts map[*live.Stream]*broadcast
+	mu           sync.Mutex
+	sessionCount int
+	broadcasts   map[*live.Stream]*broadcast
 }
 
 var errFull = &httpd.Error{
@@ -112,7 +112,7 @@ func (s *Server) Close() {
 func (s *Server) Full() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.ctx.Err() != nil || s.sessions >= s.opts.MaxConnections
+	return s.ctx.Err() != nil || s.sessionCount >= s.opts.MaxConnections
 }
 
 // Accept checks a viewer's request, calls upgrade and runs a session in the background. If any of
@@ -165,7 +165,7 @@ func (s *Server) accept(r *http.Request, transport string, upgrade func() (Conn,
 	v := &session{conn: conn, viewer: viewer, metrics: s.metrics[transport], interval: shortInterval, wake: make(chan struct{}, 1)}
 	// Other players size their buffer by the catalog's jitter. Shoal's player does so only if it
 	// sends the jitter parameter.
-	if s.crowded() && (!query.Has("heartbeat") || query.Has("jitter")) {
+	if s.isCrowded() && (!query.Has("heartbeat") || query.Has("jitter")) {
 		v.interval = longInterval
 	}
 	go s.run(v, stream, release)
@@ -207,14 +207,14 @@ func (s *Server) openBroadcast(stream *live.Stream) *broadcast {
 		b = startBroadcast(s, stream, init)
 		s.broadcasts[stream] = b
 	}
-	b.users++
+	b.sessionCount++
 	return b
 }
 
 func (s *Server) closeBroadcast(b *broadcast) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if b.users--; b.users > 0 {
+	if b.sessionCount--; b.sessionCount > 0 {
 		return
 	}
 	b.cancel(errEnded)
@@ -223,20 +223,20 @@ func (s *Server) closeBroadcast(b *broadcast) {
 	}
 }
 
-// crowded reports whether the node has too many viewers to send each frame at once.
-func (s *Server) crowded() bool {
+// isCrowded reports whether the node has too many viewers to send each frame at once.
+func (s *Server) isCrowded() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.sessions > smallAudience
+	return s.sessionCount > smallAudience
 }
 
 func (s *Server) acquire() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.ctx.Err() != nil || s.sessions >= s.opts.MaxConnections {
+	if s.ctx.Err() != nil || s.sessionCount >= s.opts.MaxConnections {
 		return false
 	}
-	s.sessions++
+	s.sessionCount++
 	s.running.Add(1)
 	return true
 }
@@ -244,6 +244,6 @@ func (s *Server) acquire() bool {
 func (s *Server) release() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.sessions--
+	s.sessionCount--
 	s.running.Done()
 }

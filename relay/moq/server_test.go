@@ -389,8 +389,8 @@ func TestCostlyTransportNeedsCPU(t *testing.T) {
 				admitted = true
 				return nil, net.ErrClosed
 			})
-			if admitted != tc.admitted || reserved != 0 || n.server.sessions != 0 {
-				t.Errorf("%+v: admitted %v, with %d reservations and %d sessions left", tc, admitted, reserved, n.server.sessions)
+			if admitted != tc.admitted || reserved != 0 || n.server.sessionCount != 0 {
+				t.Errorf("%+v: admitted %v, with %d reservations and %d sessions left", tc, admitted, reserved, n.server.sessionCount)
 			}
 		}
 	})
@@ -416,11 +416,11 @@ func TestStalledViewer(t *testing.T) {
 		viewers := append(n.crowd(""), n.join(""))
 		viewers[0].paused.Store(true)
 		n.publish(int((stallTimeout-time.Second)/frameInterval), true)
-		if !n.server.crowded() {
+		if !n.server.isCrowded() {
 			n.Error("the session was closed early")
 		}
 		n.publish(int(4*time.Second/frameInterval), true)
-		if n.server.crowded() {
+		if n.server.isCrowded() {
 			n.Error("the session is still open")
 		}
 		for _, v := range viewers[1:] {

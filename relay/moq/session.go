@@ -58,19 +58,19 @@ type session struct {
 	metrics   *metrics
 	interval  time.Duration // shortInterval or longInterval
 	wake      chan struct{}
-	// videoLimit limits the bytes of video per batch. On a slow link the limit falls to the number
-	// of bytes that the link carries in shortInterval, so that audio, which is sent whole, does not
-	// wait behind video.
-	videoLimit int
+	// maxVideoBytes limits the bytes of video per batch. On a slow link the limit falls to the
+	// number of bytes that the link carries in shortInterval, so that audio, which is sent whole,
+	// does not wait behind video.
+	maxVideoBytes int
 
 	fail         context.CancelCauseFunc // ends the session
 	requestTimer *time.Timer             // ends the session if no request arrives
 	running      sync.WaitGroup
 	// sending is 0 between batches. During a batch it starts at 1, and checkStall increments it.
 	sending atomic.Int32
-	// groups counts the groups of all tracks. A new subscription starts numbering its groups at
+	// groupCount counts the groups of all tracks. A new subscription starts numbering its groups at
 	// this value, so that subscribing to a track again never repeats a number.
-	groups atomic.Uint64
+	groupCount atomic.Uint64
 
 	mu            sync.Mutex
 	subscriptions []*subscription // replaced, never modified
@@ -94,7 +94,7 @@ func (s *session) run() error {
 		s.notify()
 		s.close(context.Cause(ctx))
 	})
-	s.videoLimit = maxBatchBytes / 4
+	s.maxVideoBytes = maxBatchBytes / 4
 	s.start(ctx)
 	for ctx.Err() == nil {
 		s.sendBatch()
@@ -160,7 +160,7 @@ func (s *session) sendBatch() {
 	s.mu.Unlock()
 	w := writers.Get().(*writer)
 	defer writers.Put(w)
-	w.sent = 0
+	w.sentBytes = 0
 	began := time.Now()
 	for _, sub := range subscriptions {
 		if !sub.send(w) {
@@ -169,13 +169,13 @@ func (s *session) sendBatch() {
 	}
 	s.flush()
 	if took := time.Since(began); took > shortInterval {
-		s.videoLimit = max(minBatchBytes, int(int64(w.sent)*int64(shortInterval)/int64(took)))
-	} else if w.sent >= s.videoLimit {
-		s.videoLimit *= 2
+		s.maxVideoBytes = max(minBatchBytes, int(int64(w.sentBytes)*int64(shortInterval)/int64(took)))
+	} else if w.sentBytes >= s.maxVideoBytes {
+		s.maxVideoBytes *= 2
 	}
-	s.videoLimit = min(s.videoLimit, maxBatchBytes)
-	s.metrics.sentBytes.Add(float64(w.sent))
-	s.broadcast.server.opts.Source.Capacity.CountSent(w.sent)
+	s.maxVideoBytes = min(s.maxVideoBytes, maxBatchBytes)
+	s.metrics.sentBytes.Add(float64(w.sentBytes))
+	s.broadcast.server.opts.Source.Capacity.CountSent(w.sentBytes)
 }
 
 func (s *session) flush() {

@@ -33,7 +33,7 @@ func (s *subscription) abort() {
 func (s *subscription) send(w *writer) bool {
 	limit := maxBatchBytes
 	if s.track.key.kind == media.Video {
-		limit = s.session.videoLimit
+		limit = s.session.maxVideoBytes
 	}
 	batch := s.track.read(&s.cursor, limit)
 	// This must follow the read: a viewer loses access before the first restricted frame is added.
@@ -81,7 +81,7 @@ func (s *subscription) openGroup(w *writer) error {
 		return err
 	}
 	w.buffers = append(w.buffers, groupHeader(s.id, s.sequence))
-	s.session.groups.Add(1)
+	s.session.groupCount.Add(1)
 	s.sequence++
 	return nil
 }
@@ -107,9 +107,9 @@ func (s *subscription) resetGroup() {
 
 // writer collects the buffers to send on a stream. A session holds a writer only while it sends.
 type writer struct {
-	buffers [][]byte
-	joined  []byte
-	sent    int // bytes
+	buffers   [][]byte
+	joined    []byte
+	sentBytes int // bytes
 }
 
 var writers = sync.Pool{New: func() any { return new(writer) }}
@@ -120,7 +120,7 @@ func (w *writer) writeTo(stream SendStream, fin bool) error {
 	defer w.discard()
 	if q, ok := stream.(queuer); ok {
 		n, err := q.Queue(w.buffers, fin)
-		w.sent += n
+		w.sentBytes += n
 		return err
 	}
 	// quic-go ends a packet, and with it a GSO batch, at the end of each write.
@@ -129,7 +129,7 @@ func (w *writer) writeTo(stream SendStream, fin bool) error {
 		w.joined = append(w.joined, b...)
 	}
 	n, err := stream.Write(w.joined)
-	w.sent += n
+	w.sentBytes += n
 	if err == nil && fin {
 		err = stream.Close()
 	}

@@ -39,9 +39,9 @@ type trackKey struct {
 // track holds the frames that viewers may still need: the latest group (the frames from a keyframe
 // on), and all frames newer than maxLag. Frames are numbered from 0.
 type track struct {
-	key   trackKey
-	stop  context.CancelFunc
-	users int // guarded by broadcast.mu
+	key             trackKey
+	stop            context.CancelFunc
+	subscriberCount int // guarded by broadcast.mu
 
 	mu     sync.Mutex
 	frames []*frame // readers keep parts of it, so elements are never overwritten

@@ -13,11 +13,11 @@ const (
 	// digestInterval is how long digests may wait to share a packet. The digest of a part's last
 	// chunk is sent at once, so the follower's viewers see no extra latency.
 	digestInterval = 100 * time.Millisecond
-	// minPromptChunk applies to a follower that has children. It cannot forward a chunk until the
-	// digest arrives, so batched digests would make it send in bursts, which cost its children a
-	// round trip. For such a follower, only the digests of chunks below this size are batched.
+	// minPromptChunkSize applies to a follower that has children. It cannot forward a chunk until
+	// the digest arrives, so batched digests would make it send in bursts, which cost its children
+	// a round trip. For such a follower, only the digests of chunks below this size are batched.
 	// Those are typically audio chunks.
-	minPromptChunk = 1000 // bytes
+	minPromptChunkSize = 1000 // bytes
 )
 
 // digest is the start of the SHA-256 of a chunk frame's body.
@@ -51,13 +51,13 @@ func (d *digestCache) get(c *media.Chunk) digest {
 // requestDigests applies a digestsFrame, and reports whether it changed anything.
 func (v *sender) requestDigests(body []byte) bool {
 	prompt := len(body) > 0
-	changed := v.prompt.Swap(prompt) != prompt
-	return !v.digests.Swap(true) || changed
+	changed := v.promptDigests.Swap(prompt) != prompt
+	return !v.digestsOnly.Swap(true) || changed
 }
 
 // sendDigest sends a chunk's digest instead of the chunk, which the follower gets from its parent.
 func (v *sender) sendDigest(c *media.Chunk) error {
-	v.urgent = v.urgent || c.EndsPart || v.prompt.Load() && len(c.Data) >= minPromptChunk
+	v.urgent = v.urgent || c.EndsPart || v.promptDigests.Load() && len(c.Data) >= minPromptChunkSize
 	sum := v.relay.digests.get(c)
 	return v.w.frame(digestFrame, nil, sum[:])
 }
@@ -65,8 +65,8 @@ func (v *sender) sendDigest(c *media.Chunk) error {
 // flush sends the buffered frames, unless they are digests that can wait for the next chunk or
 // heartbeat.
 func (v *sender) flush() error {
-	if v.urgent || !v.digests.Load() || time.Since(v.flushed) >= digestInterval {
-		v.urgent, v.flushed = false, time.Now()
+	if v.urgent || !v.digestsOnly.Load() || time.Since(v.flushedAt) >= digestInterval {
+		v.urgent, v.flushedAt = false, time.Now()
 		return v.w.Flush()
 	}
 	return nil

@@ -6,9 +6,9 @@ import (
 )
 
 const (
-	// minWindow is the number of unacknowledged bytes that is always allowed. It is less than a
-	// keyframe of a modest stream.
-	minWindow = 32 << 10
+	// minWindowBytes is the number of unacknowledged bytes that is always allowed. It is less than
+	// a keyframe of a modest stream.
+	minWindowBytes = 32 << 10
 	// maxUnackedTime is how long a larger amount may stay unacknowledged. It exceeds the round-trip
 	// time of any reasonable cluster link plus the follower's acknowledgement delay.
 	maxUnackedTime = 500 * time.Millisecond
@@ -18,8 +18,8 @@ const (
 // network buffers would fill before the stream reader noticed a slow link, and the newest media
 // would wait behind them.
 type flowControl struct {
-	acked atomic.Uint64
-	wake  chan struct{} // capacity 1
+	ackedBytes atomic.Uint64
+	wake       chan struct{} // capacity 1
 
 	unacked []pendingWrite // unacknowledged writes, oldest first; owned by the sender
 }
@@ -33,15 +33,15 @@ func newFlowControl() *flowControl { return &flowControl{wake: make(chan struct{
 
 // ack records the total number of bytes that the follower has received.
 func (f *flowControl) ack(n uint64) {
-	f.acked.Store(n)
+	f.ackedBytes.Store(n)
 	select {
 	case f.wake <- struct{}{}:
 	default:
 	}
 }
 
-// sent records the total number of bytes sent.
-func (f *flowControl) sent(n uint64, now time.Time) {
+// recordSent records the total number of bytes sent.
+func (f *flowControl) recordSent(n uint64, now time.Time) {
 	if len(f.unacked) == 0 || now.Sub(f.unacked[len(f.unacked)-1].at) > 10*time.Millisecond {
 		f.unacked = append(f.unacked, pendingWrite{n, now})
 		return
@@ -51,12 +51,12 @@ func (f *flowControl) sent(n uint64, now time.Time) {
 
 // canSend reports whether more may be sent.
 func (f *flowControl) canSend(now time.Time) bool {
-	acked := f.acked.Load()
+	acked := f.ackedBytes.Load()
 	for len(f.unacked) > 0 && f.unacked[0].sent <= acked {
 		f.unacked = f.unacked[1:]
 	}
 	if len(f.unacked) == 0 {
 		return true
 	}
-	return f.unacked[len(f.unacked)-1].sent-acked <= minWindow || now.Sub(f.unacked[0].at) <= maxUnackedTime
+	return f.unacked[len(f.unacked)-1].sent-acked <= minWindowBytes || now.Sub(f.unacked[0].at) <= maxUnackedTime
 }

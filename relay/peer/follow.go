@@ -38,7 +38,7 @@ type followedStream struct {
 	stream         *live.Stream // nil until media first arrives
 	lastSourceAt   time.Time    // when the stream last had a source
 	timedOutSource string       // the source that has just timed out, which is tried last
-	ended          time.Time    // when the stream was seen to end; zero while it runs
+	endedAt        time.Time    // when the stream was seen to end; zero while it runs
 }
 
 // Reasons to stop following a source.
@@ -66,7 +66,7 @@ func (f *followedStream) run() {
 		f.resetSource(isIngest)
 		pause := retryDelay
 		if isIngest {
-			f.lastSourceAt, f.ended, pause = time.Now(), time.Time{}, sourceCheckInterval
+			f.lastSourceAt, f.endedAt, pause = time.Now(), time.Time{}, sourceCheckInterval
 		} else if f.trySources(nodes) {
 			pause = 0 // a working source was lost; another may be ready now
 		} else if len(nodes) == 0 {
@@ -124,13 +124,13 @@ func (f *followedStream) resetSource(isIngest bool) {
 func (f *followedStream) removeIfDone() bool {
 	now := time.Now()
 	if f.stream != nil && f.stream.Info().Ended {
-		if f.ended.IsZero() {
-			f.ended = now
+		if f.endedAt.IsZero() {
+			f.endedAt = now
 		}
 	} else {
-		f.ended = time.Time{}
+		f.endedAt = time.Time{}
 	}
-	expired := !f.ended.IsZero() && now.Sub(f.ended) > lingerTimeout || now.Sub(f.lastSourceAt) > lingerTimeout
+	expired := !f.endedAt.IsZero() && now.Sub(f.endedAt) > lingerTimeout || now.Sub(f.lastSourceAt) > lingerTimeout
 	neverStarted := f.stream == nil && now.Sub(f.lastSourceAt) > setupTimeout
 	f.relay.mu.Lock()
 	defer f.relay.mu.Unlock()
@@ -142,8 +142,8 @@ func (f *followedStream) removeIfDone() bool {
 	return true
 }
 
-// idle reports whether the stream is no longer requested, held or relayed to another node.
-func (f *followedStream) idle() bool {
+// isIdle reports whether the stream is no longer requested, held or relayed to another node.
+func (f *followedStream) isIdle() bool {
 	f.relay.mu.Lock()
 	defer f.relay.mu.Unlock()
 	return !f.held && len(f.followers) == 0 && time.Since(f.lastUsed) > idleTimeout
@@ -166,7 +166,7 @@ func (f *followedStream) unregister(dropStream bool) {
 func (f *followedStream) remove(dropStream bool) {
 	delete(f.relay.follows, f.id)
 	if dropStream && f.stream != nil {
-		f.relay.Hub.Drop(f.stream)
+		f.relay.Hub.RemoveIfCurrent(f.stream)
 	}
 }
 
@@ -210,19 +210,19 @@ func (f *followedStream) setUpstream(source string, hops []string) {
 // until the preferred node has the stream. A change of the tree thus does not interrupt playback.
 func (f *followedStream) watchSource(ctx context.Context, cancel context.CancelCauseFunc, source string) {
 	best, _ := f.relay.Source(f.id)
-	probe := time.Now()
+	lastProbe := time.Now()
 	for range retry.Every(ctx, sourceCheckInterval) {
 		preferred, ok := f.relay.Source(f.id)
 		switch {
 		case ok && preferred == f.relay.Self:
 			cancel(errIsIngest)
-		case f.idle():
+		case f.isIdle():
 			cancel(errMoved)
 		case !ok || preferred == source:
 		case preferred != best && !f.isCandidate(source):
 			cancel(errMoved)
-		case preferred != best || time.Since(probe) > preferredProbeInterval:
-			if best, probe = preferred, time.Now(); f.canSupply(ctx, preferred) {
+		case preferred != best || time.Since(lastProbe) > preferredProbeInterval:
+			if best, lastProbe = preferred, time.Now(); f.canSupply(ctx, preferred) {
 				cancel(errMoved)
 			}
 		}

@@ -64,8 +64,8 @@ type parentFaults struct {
 	tolerance *rate.Limiter
 }
 
-// forgive counts a fault, and reports whether the parent gets another trial.
-func (f *followedStream) forgive(parent string, rendition media.RenditionID) bool {
+// allowFault counts a fault, and reports whether the parent gets another trial.
+func (f *followedStream) allowFault(parent string, rendition media.RenditionID) bool {
 	f.relay.mu.Lock()
 	defer f.relay.mu.Unlock()
 	if f.faults[rendition].parent != parent {
@@ -76,12 +76,12 @@ func (f *followedStream) forgive(parent string, rendition media.RenditionID) boo
 
 // digestResolver reads a source's frames, and replaces each digest with the chunk from a parent.
 type digestResolver struct {
-	parents Parents
-	forgive func(parent string) bool
-	live    media.LiveID
-	ctx     context.Context
-	frames  chan arrivedFrame
-	feed    atomic.Pointer[parentFeed] // never replaced after the parent has passed its trial
+	parents    Parents
+	allowFault func(parent string) bool
+	live       media.LiveID
+	ctx        context.Context
+	frames     chan arrivedFrame
+	feed       atomic.Pointer[parentFeed] // never replaced after the parent has passed its trial
 }
 
 type arrivedFrame struct {
@@ -101,7 +101,7 @@ func (f *followedStream) useParents(ctx context.Context, conn *upstreamConn, ren
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	o := &digestResolver{parents: r.Parents, live: f.id, ctx: ctx, frames: make(chan arrivedFrame, 256)}
-	o.forgive = func(parent string) bool { return f.forgive(parent, rendition) }
+	o.allowFault = func(parent string) bool { return f.allowFault(parent, rendition) }
 	conn.resolver = o
 	var tasks sync.WaitGroup
 	tasks.Go(func() { o.readSource(conn) })
@@ -127,17 +127,17 @@ func (o *digestResolver) readSource(conn *upstreamConn) {
 			forwarded = parent.Forwarded
 		}
 		if err == nil && (!asked || forwarded != prompt) && o.feed.Load().isProven() {
-			asked, prompt, conn.acked = true, forwarded, time.Time{}
+			asked, prompt, conn.ackedAt = true, forwarded, time.Time{}
 			var request []byte
 			if prompt {
 				request = []byte{1}
 			}
 			_ = conn.w.frame(digestsFrame, nil, request) // sent with the acknowledgement
 			err = conn.sendAck()
-		} else if err == nil && (!asked || conn.received-acked > minWindow/4) { // digests need few acknowledgements
-			before := conn.acked
-			if err = conn.sendAck(); conn.acked != before {
-				acked = conn.received
+		} else if err == nil && (!asked || conn.receivedBytes-acked > minWindowBytes/4) { // digests need few acknowledgements
+			before := conn.ackedAt
+			if err = conn.sendAck(); conn.ackedAt != before {
+				acked = conn.receivedBytes
 			}
 		}
 		select {
@@ -178,7 +178,7 @@ func (o *digestResolver) next() (kind byte, body []byte, err error) {
 		return chunkFrame, body, err
 	}
 	// A parent stops sending once it learns that it has been replaced.
-	if now, ok := o.parents.Parent(o.live); ok && now.ID == feed.id && !o.forgive(feed.id) {
+	if now, ok := o.parents.Parent(o.live); ok && now.ID == feed.id && !o.allowFault(feed.id) {
 		o.parents.Failed(feed.id, err)
 	}
 	return 0, nil, fmt.Errorf("parent %s: %s", feed.id, err.Error()) // not wrapped: the source has not timed out

@@ -148,7 +148,7 @@ func TestParentSuppliesChunks(t *testing.T) {
 				tt.fault(f)
 				lag, _ := f.play(3 * time.Second)
 				f.checkMedia()
-				later, _ := f.play(trialLength)
+				later, _ := f.play(trialDuration)
 				if lag = max(lag, later); lag > tt.maxLag+2*digestInterval || (f.failed() != nil) != tt.blamed {
 					t.Errorf("%v behind, failure %v", lag, f.failed())
 				}
@@ -233,7 +233,7 @@ func TestParentWithoutTheStreamIsReported(t *testing.T) {
 }
 
 func TestParentCannotFillMemory(t *testing.T) {
-	feed, junk := newParentFeed(Parent{}), make([]byte, maxUnverified/3)
+	feed, junk := newParentFeed(Parent{}), make([]byte, maxUnverifiedBytes/3)
 	if err := errors.Join(feed.add(chunkFrame, junk), feed.add(snapshotFrame, junk)); err != nil {
 		t.Fatal(err)
 	}

@@ -9,15 +9,15 @@ import (
 )
 
 const (
-	// trialLength is how long a parent has to deliver a chunk within half of its timeout.
-	trialLength = 10 * time.Second
+	// trialDuration is how long a parent has to deliver a chunk within half of its timeout.
+	trialDuration = 10 * time.Second
 	// maxPending limits the source's chunks that are remembered until the parent sends them too.
 	maxPending = 512
-	// maxUnverified limits the bytes from a parent that have not matched a digest. Each matched
-	// chunk reduces the count by its size plus a quarter. The extra quarter allows for snapshots
-	// and heartbeats, which have no digests.
-	maxUnverified = 12 << 20
-	frameOverhead = 64 // bytes that each frame counts in addition to its body
+	// maxUnverifiedBytes limits the bytes from a parent that have not matched a digest. Each
+	// matched chunk reduces the count by its size plus a quarter. The extra quarter allows for
+	// snapshots and heartbeats, which have no digests.
+	maxUnverifiedBytes = 12 << 20
+	frameOverhead      = 64 // bytes that each frame counts in addition to its body
 )
 
 // Reasons to stop relying on a parent.
@@ -35,13 +35,13 @@ type parentFeed struct {
 	maxLag  time.Duration // how far the parent may lag behind the source and still pass the trial
 	changed chan struct{} // capacity 1
 
-	mu         sync.Mutex
-	chunks     []unverifiedChunk // chunks received from the parent
-	pending    []pendingChunk    // digests of chunks received from the source
-	unverified int
-	trialStart time.Time // when the first chunk came from the source
-	proven     bool      // the parent is in step with the source
-	err        error
+	mu              sync.Mutex
+	chunks          []unverifiedChunk // chunks received from the parent
+	pending         []pendingChunk    // digests of chunks received from the source
+	unverifiedBytes int
+	trialStart      time.Time // when the first chunk came from the source
+	proven          bool      // the parent is in step with the source
+	err             error
 }
 
 type unverifiedChunk struct {
@@ -92,7 +92,7 @@ func (p *parentFeed) add(kind byte, body []byte) error {
 	defer p.notify()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.unverified += len(body) + frameOverhead; p.unverified > maxUnverified {
+	if p.unverifiedBytes += len(body) + frameOverhead; p.unverifiedBytes > maxUnverifiedBytes {
 		return errParentFlood
 	}
 	if kind != chunkFrame {
@@ -119,7 +119,7 @@ func (p *parentFeed) compare(sum digest, at time.Time) {
 	case p.err != nil:
 	case p.remove(sum) != nil:
 		p.proven, p.pending = true, nil
-	case !p.proven && at.Sub(p.trialStart) > trialLength:
+	case !p.proven && at.Sub(p.trialStart) > trialDuration:
 		p.err = errParentSlow
 	default:
 		p.pending = append(p.pending[max(0, len(p.pending)-maxPending):], pendingChunk{sum, at})
@@ -136,7 +136,7 @@ func (p *parentFeed) remove(sum digest) []byte {
 	body := p.chunks[i].body
 	p.chunks = slices.Delete(p.chunks, 0, i+1)
 	size := len(body) + frameOverhead
-	p.unverified = max(0, p.unverified-size-size/4)
+	p.unverifiedBytes = max(0, p.unverifiedBytes-size-size/4)
 	return body
 }
 

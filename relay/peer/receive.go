@@ -34,12 +34,12 @@ const (
 // upstreamConn is a connection to a source.
 type upstreamConn struct {
 	net.Conn
-	r        *bufio.Reader
-	w        *writer
-	received uint64 // total frame bytes received
-	acked    time.Time
-	timeout  time.Duration   // if set, the connection is to a parent, and this replaces readTimeout
-	resolver *digestResolver // if set, the resolver reads and acknowledges the frames
+	r             *bufio.Reader
+	w             *writer
+	receivedBytes uint64 // total frame bytes received
+	ackedAt       time.Time
+	timeout       time.Duration   // if set, the connection is to a parent, and this replaces readTimeout
+	resolver      *digestResolver // if set, the resolver reads and acknowledges the frames
 }
 
 func (c *upstreamConn) next() (kind byte, body []byte, err error) {
@@ -51,7 +51,7 @@ func (c *upstreamConn) next() (kind byte, body []byte, err error) {
 
 func (c *upstreamConn) read() (kind byte, body []byte, err error) {
 	kind, body, err = readFrame(c.r)
-	c.received += uint64(headSize + len(body))
+	c.receivedBytes += uint64(headSize + len(body))
 	return kind, body, err
 }
 
@@ -213,12 +213,12 @@ func (c *upstreamConn) sendAck() error {
 	if c.timeout != 0 {
 		interval = parentAckInterval
 	}
-	if since := now.Sub(c.acked); since < interval || c.r.Buffered() > 0 && since < interval+ackInterval {
+	if since := now.Sub(c.ackedAt); since < interval || c.r.Buffered() > 0 && since < interval+ackInterval {
 		return nil
 	}
-	c.acked = now
+	c.ackedAt = now
 	_ = c.SetWriteDeadline(now.Add(readTimeout))
-	_ = c.w.frame(ackFrame, func(b []byte) []byte { return binary.AppendUvarint(b, c.received) }, nil)
+	_ = c.w.frame(ackFrame, func(b []byte) []byte { return binary.AppendUvarint(b, c.receivedBytes) }, nil)
 	return c.w.Flush()
 }
 

@@ -40,7 +40,7 @@ func (r *reader) renditionList(i *media.Init) {
 		if _, duplicate := i.Data[id]; duplicate {
 			r.fail()
 		}
-		i.Data[id] = r.bytes(maxInit)
+		i.Data[id] = r.bytes(maxInitSize)
 		if !isAlternate(id) {
 			continue
 		}

@@ -28,11 +28,11 @@ type Router struct {
 	// Shadow returns the node that backs up a stream, or "". It is required with Topology.
 	Shadow func(media.LiveID) string
 
-	mu      sync.Mutex
-	updated time.Time
-	index   uint64
-	owners  map[media.LiveID]string
-	routes  map[media.LiveID][]string
+	mu        sync.Mutex
+	updatedAt time.Time
+	index     uint64
+	owners    map[media.LiveID]string
+	routes    map[media.LiveID][]string
 }
 
 // Source returns the preferred upstream node, for Options.Source.
@@ -52,8 +52,8 @@ func (r *Router) Others(id media.LiveID) []string {
 func (r *Router) route(id media.LiveID) []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if i := r.Index(); i != r.index || time.Since(r.updated) > routeTTL {
-		r.index, r.updated, r.owners, r.routes = i, time.Now(), r.Owners(), map[media.LiveID][]string{}
+	if i := r.Index(); i != r.index || time.Since(r.updatedAt) > routeTTL {
+		r.index, r.updatedAt, r.owners, r.routes = i, time.Now(), r.Owners(), map[media.LiveID][]string{}
 	}
 	if owner, ok := r.owners[id]; ok && r.routes[id] == nil {
 		r.routes[id] = r.plan(id, owner)

@@ -213,10 +213,10 @@ type sender struct {
 	hops         []string      // as last sent to the follower
 	disconnected chan struct{} // closed when the follower disconnects
 
-	digests atomic.Bool // the follower gets its chunks from a parent
-	prompt  atomic.Bool // the follower has children, so its digests are sent promptly
-	urgent  bool        // a buffered frame must not wait
-	flushed time.Time
+	digestsOnly   atomic.Bool // the follower gets its chunks from a parent
+	promptDigests atomic.Bool // the follower has children, so its digests are sent promptly
+	urgent        bool        // a buffered frame must not wait
+	flushedAt     time.Time
 }
 
 // readAcks reads the follower's acknowledgements until the connection ends.
@@ -287,7 +287,7 @@ func (v *sender) drain() error {
 			return err
 		}
 		if v.w.sent-before > 0 {
-			v.flow.sent(v.w.sent, time.Now())
+			v.flow.recordSent(v.w.sent, time.Now())
 		}
 	}
 	return v.flush()
@@ -329,7 +329,7 @@ func (v *sender) send(e *live.Event) error {
 	if err := errors.Join(v.relay.checkCodecs(v.node, e.Init), v.relay.checkSnapshotCodecs(v.node, e.Seed)); err != nil {
 		return err // the follower's next request is refused
 	}
-	if c := e.Chunk; c != nil && len(c.Data) > 0 && v.digests.Load() {
+	if c := e.Chunk; c != nil && len(c.Data) > 0 && v.digestsOnly.Load() {
 		return v.sendDigest(c)
 	}
 	v.urgent = true
@@ -348,9 +348,9 @@ func (v *sender) send(e *live.Event) error {
 }
 
 // sendParts sends the requested parts. It returns false if any part is unavailable.
-func (r *Relay) sendParts(c net.Conn, w *writer, req *partsRequest, to *guest) bool {
+func (r *Relay) sendParts(c net.Conn, w *writer, req *partsRequest, follower *guest) bool {
 	s, ok := r.Hub.Stream(req.live)
-	if !ok || req.hops >= maxHops || !to.mayFetch(s, req) {
+	if !ok || req.hops >= maxHops || !follower.mayFetch(s, req) {
 		return false
 	}
 	if missing := missingParts(s, req); len(missing) > 0 {
@@ -365,7 +365,7 @@ func (r *Relay) sendParts(c net.Conn, w *writer, req *partsRequest, to *guest) b
 	}
 	r.touch(req.live)
 	for _, n := range req.parts {
-		if int64(n) >= int64(len(seg.Parts)) || seg.Parts[n].Absent() || !to.mayFetch(s, req) {
+		if int64(n) >= int64(len(seg.Parts)) || seg.Parts[n].Absent() || !follower.mayFetch(s, req) {
 			return false
 		}
 		p := seg.Parts[n]

@@ -48,7 +48,7 @@ func newGraph(live media.LiveID, owner string, all []nodes.Vertex) (g graph) {
 	var others []string
 	for _, v := range all {
 		byID[v.ID] = v
-		if v.ID != owner && (v.Connectivity != nil || graph(all).behindNAT(v.ID)) {
+		if v.ID != owner && (v.Connectivity != nil || graph(all).isBehindNAT(v.ID)) {
 			others = append(others, v.ID)
 		}
 	}
@@ -63,11 +63,11 @@ func newGraph(live media.LiveID, owner string, all []nodes.Vertex) (g graph) {
 
 // parent returns self's parent in the planned tree, or false if the tree does not reach self.
 func (g graph) parent(self, shadow string) (string, bool) {
-	at := slices.IndexFunc(g, func(v nodes.Vertex) bool { return v.ID == self })
-	if at < 0 {
+	index := slices.IndexFunc(g, func(v nodes.Vertex) bool { return v.ID == self })
+	if index < 0 {
 		return "", false
 	}
-	parent := fanout.Plan(g.members(shadow), g.rtt)[at]
+	parent := fanout.Plan(g.members(shadow), g.rtt)[index]
 	if parent == fanout.None {
 		return "", false
 	}
@@ -83,7 +83,7 @@ func (g graph) members(shadow string) []fanout.Member {
 	}
 	members, behindNAT := make([]fanout.Member, len(g)), make([]bool, len(g))
 	for i, v := range g {
-		behindNAT[i] = g.behindNAT(v.ID)
+		behindNAT[i] = g.isBehindNAT(v.ID)
 	}
 	for i, v := range g {
 		m := fanout.Member{Network: v.Site, Spare: fanout.MaxChildren, Early: v.ID == shadow}
@@ -101,8 +101,8 @@ func (g graph) members(shadow string) []fanout.Member {
 	return members
 }
 
-// behindNAT reports whether any node sees the given node as being behind NAT.
-func (g graph) behindNAT(id string) bool {
+// isBehindNAT reports whether any node sees the given node as being behind NAT.
+func (g graph) isBehindNAT(id string) bool {
 	return slices.ContainsFunc(g, func(v nodes.Vertex) bool {
 		link, _ := v.Neighbor(id)
 		return link.BehindNAT
@@ -112,12 +112,12 @@ func (g graph) behindNAT(id string) bool {
 // privateNetwork names the LAN of a node behind NAT, given the node's index in g. If any node on
 // that LAN has a site configured, the name is that site. Otherwise it is the lowest node ID on the
 // LAN.
-func (g graph) privateNetwork(at int, behindNAT []bool) string {
-	site, id := "", g[at].ID
+func (g graph) privateNetwork(index int, behindNAT []bool) string {
+	site, id := "", g[index].ID
 	for i, v := range g {
-		out, linked := g[at].Neighbor(v.ID)
-		back, _ := v.Neighbor(g[at].ID)
-		if behindNAT[i] && linked && !out.BehindNAT && !back.BehindNAT && max(out.RTT, back.RTT) <= maxLocalRTT {
+		outbound, linked := g[index].Neighbor(v.ID)
+		inbound, _ := v.Neighbor(g[index].ID)
+		if behindNAT[i] && linked && !outbound.BehindNAT && !inbound.BehindNAT && max(outbound.RTT, inbound.RTT) <= maxLocalRTT {
 			site, id = max(site, v.Site), min(id, v.ID)
 		}
 	}
@@ -127,8 +127,8 @@ func (g graph) privateNetwork(at int, behindNAT []bool) string {
 // rtt implements fanout.RTT. Two nodes are linked if each lists the other as a neighbor. If one
 // node has not reported its connectivity, the other node's entry is enough.
 func (g graph) rtt(parent, child int) (time.Duration, bool) {
-	out, hasOut := g[parent].Neighbor(g[child].ID)
-	back, hasBack := g[child].Neighbor(g[parent].ID)
-	agreed := (hasOut || g[parent].Connectivity == nil) && (hasBack || g[child].Connectivity == nil)
-	return max(out.RTT, back.RTT), agreed && (hasOut || hasBack)
+	outbound, hasOut := g[parent].Neighbor(g[child].ID)
+	inbound, hasBack := g[child].Neighbor(g[parent].ID)
+	confirmed := (hasOut || g[parent].Connectivity == nil) && (hasBack || g[child].Connectivity == nil)
+	return max(outbound.RTT, inbound.RTT), confirmed && (hasOut || hasBack)
 }

@@ -205,23 +205,23 @@ func TestFlow(t *testing.T) {
 	if !f.canSend(at) {
 		t.Error("closed before anything was sent")
 	}
-	f.sent(minWindow, at)
-	f.sent(3*minWindow, at.Add(20*time.Millisecond))
+	f.recordSent(minWindowBytes, at)
+	f.recordSent(3*minWindowBytes, at.Add(20*time.Millisecond))
 	if !f.canSend(at.Add(maxUnackedTime)) {
 		t.Error("closed too early")
 	}
 	if f.canSend(at.Add(maxUnackedTime + 30*time.Millisecond)) {
 		t.Error("open, though nothing has come")
 	}
-	f.ack(minWindow)
+	f.ack(minWindowBytes)
 	if f.canSend(at.Add(maxUnackedTime + 30*time.Millisecond)) {
 		t.Error("open, though most has not come")
 	}
-	f.ack(2 * minWindow)
+	f.ack(2 * minWindowBytes)
 	if !f.canSend(at.Add(time.Hour)) {
 		t.Error("closed, though little is on its way")
 	}
-	f.ack(4 * minWindow)
+	f.ack(4 * minWindowBytes)
 	if !f.canSend(at.Add(time.Hour)) || len(f.unacked) > 0 {
 		t.Error("closed, though all has come")
 	}

@@ -24,8 +24,8 @@ const (
 	maxSegments        = 8192
 	maxPartsPerSegment = 4096
 	maxPendingChunks   = 4096
-	maxConfig          = 64 << 10
-	maxInit            = 256 << 10
+	maxConfigSize      = 64 << 10
+	maxInitSize        = 256 << 10
 	maxSegmentDuration = 10 * time.Minute
 	maxPartTarget      = 10 * time.Second
 	maxTime            = time.Duration(math.MaxInt64 / 4) // timestamp within an epoch
@@ -106,7 +106,7 @@ func (r *reader) track() media.Track {
 	t := media.Track{ID: uint32(r.number(math.MaxUint32))}
 	kind := media.Kind(r.byte())
 	format, known := codec.Lookup(r.text(16))
-	config := r.bytes(maxConfig)
+	config := r.bytes(maxConfigSize)
 	t.Timescale = uint32(r.number(math.MaxUint32))
 	t.Language = r.text(16)
 	t.Width, t.Height = int(r.number(1<<16)), int(r.number(1<<16))

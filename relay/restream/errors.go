@@ -39,7 +39,7 @@ func dialError(err error) error {
 
 // sendError explains why publishing stopped. RTMP has no standard error for an unsupported codec,
 // so an early disconnect is attributed to the codec if the stream has an unusual one.
-func sendError(err error, init *media.Init, early bool) error {
+func sendError(err error, init *media.Init, isEarly bool) error {
 	var unusual []string
 	for _, t := range mainTracks(init) {
 		if !flvFormats[t.Codec.Name()].widelySupported {
@@ -50,9 +50,9 @@ func sendError(err error, init *media.Init, early bool) error {
 	switch {
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return jobs.Fail(reasonSlow, err)
-	case early && len(unusual) > 0:
+	case isEarly && len(unusual) > 0:
 		return jobs.Fail(reasonCodec, fmt.Errorf("the target disconnected after receiving %s: %w", strings.Join(unusual, " and "), err))
-	case early || refused:
+	case isEarly || refused:
 		return jobs.Fail(reasonRejected, err)
 	}
 	return jobs.Fail(reasonLost, err)

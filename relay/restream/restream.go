@@ -141,7 +141,7 @@ func (f *Forwarder) publish(ctx context.Context, job *jobs.Job, stream *live.Str
 	defer f.targets.Dec()
 	defer context.AfterFunc(ctx, client.PrepareClose)()
 
-	c := &connection{Forwarder: f, job: job, stream: stream, viewer: viewer, client: client, openedAt: time.Now(), skipped: viewer.Skips()}
+	c := &connection{Forwarder: f, job: job, stream: stream, viewer: viewer, client: client, openedAt: time.Now(), skipCount: viewer.Skips()}
 	err = c.run(ctx)
 	// A clean stop ends the broadcast on many servers, so it is sent only if no retry will follow.
 	if errors.Is(err, errEnded) || errors.Is(context.Cause(ctx), jobs.ErrFinished) {
@@ -165,7 +165,7 @@ type connection struct {
 	openedAt  time.Time
 	init      *media.Init // Init of the latest chunk
 	lastMedia time.Time
-	skipped   int // the viewer's skip count at the last check
+	skipCount int // the viewer's skip count at the last check
 	lastSkip  time.Time
 }
 
@@ -216,9 +216,9 @@ func (c *connection) run(ctx context.Context) error {
 }
 
 func (c *connection) reportProgress() {
-	if skips := c.viewer.Skips(); skips > c.skipped {
-		c.skips.Add(float64(skips - c.skipped))
-		c.skipped, c.lastSkip = skips, time.Now()
+	if skips := c.viewer.Skips(); skips > c.skipCount {
+		c.skips.Add(float64(skips - c.skipCount))
+		c.skipCount, c.lastSkip = skips, time.Now()
 	}
 	if time.Since(c.lastSkip) < slowPeriod {
 		c.job.Degraded(errSkipping)

@@ -81,7 +81,7 @@ func (c *playlistCache) getOrRender(key cacheKey, version contentVersion, render
 	if entry.text != nil && entry.version == version {
 		return entry.text, nil
 	}
-	if key.kind == playlistKind && version.segments >= longPlaylist {
+	if key.kind == playlistKind && version.segments >= longPlaylistSegments {
 		c.longRenderMu.Lock()
 		defer c.longRenderMu.Unlock()
 	}

@@ -9,9 +9,9 @@ import (
 	"shoal/relay"
 )
 
-// longPlaylist is a number of segments. Playlists of at least this length are rendered one at a
-// time, because rendering needs about 300 bytes per segment, or 40 MB for a three-day replay.
-const longPlaylist = 5000
+// longPlaylistSegments is a number of segments. Playlists of at least this length are rendered one
+// at a time, because rendering needs about 300 bytes per segment, or 40 MB for a three-day replay.
+const longPlaylistSegments = 5000
 
 // Limit applies a node's budgets to new viewers, and bounds the cache of compressed playlists. It
 // must be called before the server is used.

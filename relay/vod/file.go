@@ -80,21 +80,21 @@ func (s *Server) serveSegment(v *exchange, a *resource) error {
 			sources = append(sources, segmentSource{session: session})
 		}
 	}
-	var absent []string // sessions that may be more complete on another node
-	missing := noSegment
+	var remoteSessions []string // sessions that may be more complete on another node
+	notFoundErr := noSegment
 	for _, from := range sources {
 		rec, err := s.open(from.session)
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
-			absent = append(absent, from.session)
+			remoteSessions = append(remoteSessions, from.session)
 			continue
 		case errors.Is(err, ErrAway):
-			absent, missing = append(absent, from.session), unavailable
+			remoteSessions, notFoundErr = append(remoteSessions, from.session), unavailable
 			continue
 		case err != nil:
 			return err
 		case s.cluster.Better(from.session):
-			absent = append(absent, from.session)
+			remoteSessions = append(remoteSessions, from.session)
 		}
 		if a.kind == initKind {
 			if run, ok := rec.FindInit(a.rendition, a.name.Epoch, uint32(a.name.Number)); ok {
@@ -123,26 +123,26 @@ func (s *Server) serveSegment(v *exchange, a *resource) error {
 		if a.name.Filler == 0 || s.hasFiller(a) {
 			return s.serveDerived(v, a, rec)
 		}
-		absent = append(absent, from.session) // the ingest node may know of the break
+		remoteSessions = append(remoteSessions, from.session) // the ingest node may know of the break
 	}
 	if len(sources) == 0 && !withheld {
 		// the stream is not in this node's memory
 		if l, ok := s.library.Live(a.uuid); ok && l.Back > 0 {
-			absent = append(absent, l.Session)
+			remoteSessions = append(remoteSessions, l.Session)
 		}
 	}
-	if s.cluster.Pass(v.w, v.r, absent) {
+	if s.cluster.Pass(v.w, v.r, remoteSessions) {
 		return errForwarded
 	}
-	return missing
+	return notFoundErr
 }
 
 // serveRun responds with a byte range of a recorded file, given as an offset and a size. The name
 // identifies the requested resource. If the size is negative, it sends the whole file. Recorded
 // bytes never change, so the session, name and size form the ETag.
-func (v *exchange) serveRun(rec *sessionRecording, run recording.Run, name string, from, size int64) error {
+func (v *exchange) serveRun(rec *sessionRecording, run recording.Run, name string, offset, size int64) error {
 	if rec.IsRemote() {
-		return v.serveRemoteRun(rec, run, name, from, size)
+		return v.serveRemoteRun(rec, run, name, offset, size)
 	}
 	f, err := rec.File(run)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -156,7 +156,7 @@ func (v *exchange) serveRun(rec *sessionRecording, run recording.Run, name strin
 	if err != nil {
 		return fmt.Errorf("stat run %s of session %s: %w", run.Name, rec.session, err)
 	}
-	content, err := fileSection(f, from, size)
+	content, err := fileSection(f, offset, size)
 	if err != nil {
 		return fmt.Errorf("read run %s of session %s: %w", run.Name, rec.session, err)
 	}
@@ -188,7 +188,7 @@ func (v *exchange) serveMerged(rec *sessionRecording, m recording.Merged, name s
 
 // serveRemoteRun is like serveRun, for a recording whose media is stored remotely. The file's size
 // comes from the index.
-func (v *exchange) serveRemoteRun(rec *sessionRecording, run recording.Run, name string, from, size int64) error {
+func (v *exchange) serveRemoteRun(rec *sessionRecording, run recording.Run, name string, offset, size int64) error {
 	if size < 0 {
 		extent, err := rec.ExtentOf(run)
 		if err != nil {
@@ -203,20 +203,20 @@ func (v *exchange) serveRemoteRun(rec *sessionRecording, run recording.Run, name
 	defer f.Close()
 	// Read one byte first, because an error cannot be reported once the response has started. The
 	// read loads a block that is needed anyway.
-	if _, err := f.ReadAt(make([]byte, 1), from); err != nil {
+	if _, err := f.ReadAt(make([]byte, 1), offset); err != nil {
 		return errors.Join(unavailable, fmt.Errorf("read run %s of session %s: %w", run.Name, rec.session, err))
 	}
-	v.serveContent(io.NewSectionReader(f, from, size), contentHeaders{
+	v.serveContent(io.NewSectionReader(f, offset, size), contentHeaders{
 		contentType: mediaType(run.HasVideo), cache: cacheForever, private: cachePrivate, etag: rec.session + "-" + name + "-" + decimal(size),
 	})
 	return nil
 }
 
-func fileSection(f *os.File, from, size int64) (io.ReadSeeker, error) {
+func fileSection(f *os.File, offset, size int64) (io.ReadSeeker, error) {
 	if size < 0 {
 		return f, nil
 	}
-	return httpd.NewFileRange(f, from, size)
+	return httpd.NewFileRange(f, offset, size)
 }
 
 // contentHeaders holds the response headers that describe some content.

@@ -51,7 +51,7 @@ func (s *Server) serveHashes(v *exchange, a *resource) error {
 
 // writeHashes writes the list. Like the playlist, it omits runs whose index cannot be read.
 func (s *Server) writeHashes(v *exchange, uuid string, recs []*sessionRecording) error {
-	out := bufio.NewWriterSize(v.w, sendBuffer)
+	out := bufio.NewWriterSize(v.w, sendBufferSize)
 	_ = out.WriteByte('{') // Flush reports any error
 	current, closing, suffix := "", "", v.tsSuffix()
 	for _, rec := range recs {

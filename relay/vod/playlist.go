@@ -78,12 +78,12 @@ func versionOf(recs []*sessionRecording, renditions ...media.RenditionID) (versi
 }
 
 func renderVOD(files []m3u8.File, longest time.Duration) ([]byte, error) {
-	segments, name := 0, 0
+	segmentCount, maxNameLength := 0, 0
 	for i := range files {
-		segments += len(files[i].Segments)
-		name = max(name, len(files[i].URI))
+		segmentCount += len(files[i].Segments)
+		maxNameLength = max(maxNameLength, len(files[i].URI))
 	}
-	b, ok := m3u8.AppendVOD(make([]byte, 0, 512+segments*(name+110)), files, longest)
+	b, ok := m3u8.AppendVOD(make([]byte, 0, 512+segmentCount*(maxNameLength+110)), files, longest)
 	if !ok {
 		return nil, noVideo
 	}
@@ -93,17 +93,17 @@ func renderVOD(files []m3u8.File, longest time.Duration) ([]byte, error) {
 // serveMaster responds with a replay's multivariant playlist. It is short, so it is rendered for
 // each request.
 func (s *Server) serveMaster(v *exchange, a *resource) error {
-	video, recs, missing, err := s.localRecordings(a)
+	video, recs, missingErr, err := s.localRecordings(a)
 	if err != nil {
 		return err
 	}
 	steering := s.steeringInfo(v, a, steeringFile(a.uuid), video.Recordings)
-	if missing != nil {
+	if missingErr != nil {
 		if done, err := s.serveRemoteMaster(v, steering, video.Recordings); done {
 			return err
 		}
 	}
-	if missing == unavailable {
+	if missingErr == unavailable {
 		return unavailable
 	}
 	var variants []m3u8.Variant
@@ -206,10 +206,10 @@ func (s *Server) servePlaylistText(v *exchange, t *cachedText) error {
 // the video is public.
 func (v *exchange) serveText(t *cachedText, contentType, cache string) error {
 	h := v.w.Header()
-	zip := hls.AcceptsGzip(strings.Join(v.r.Header["Accept-Encoding"], ","))
+	useGzip := hls.AcceptsGzip(strings.Join(v.r.Header["Accept-Encoding"], ","))
 	h.Set("Content-Type", contentType)
 	h.Set("Vary", "Accept-Encoding")
-	if zip {
+	if useGzip {
 		h.Set("Content-Encoding", "gzip")
 	}
 	if v.token != "" {
@@ -218,7 +218,7 @@ func (v *exchange) serveText(t *cachedText, contentType, cache string) error {
 		// The playlist changes when a replay is trimmed or deleted, or a stream continues. Clients
 		// must therefore revalidate it, which is cheap.
 		tag := `"` + t.etag + `"`
-		if zip {
+		if useGzip {
 			tag = `"` + t.etag + `-gzip"`
 		}
 		h.Set("Cache-Control", cache)
@@ -230,7 +230,7 @@ func (v *exchange) serveText(t *cachedText, contentType, cache string) error {
 			return nil
 		}
 		length := t.length
-		if zip {
+		if useGzip {
 			length = len(t.gzipped)
 		}
 		h.Set("Content-Length", decimal(int64(length)))
@@ -241,7 +241,7 @@ func (v *exchange) serveText(t *cachedText, contentType, cache string) error {
 		if contentType != playlistType {
 			token = ""
 		}
-		_ = t.send(v.w, token, zip) // fails if the viewer has left
+		_ = t.send(v.w, token, useGzip) // fails if the viewer has left
 	}
 	return nil
 }

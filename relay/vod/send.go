@@ -11,8 +11,8 @@ import (
 	"shoal/internal/live/m3u8"
 )
 
-// sendBuffer is how much of a playlist a request holds at a time, in bytes.
-const sendBuffer = 32 << 10
+// sendBufferSize is how much of a playlist a request holds at a time, in bytes.
+const sendBufferSize = 32 << 10
 
 // send writes the playlist, with the token, if any, in every URI. It streams from the shared
 // compressed copy, because the playlist of a three-day replay takes 20 MB uncompressed.
@@ -37,7 +37,7 @@ func (t *cachedText) send(w io.Writer, token string, compress bool) error {
 }
 
 func copyWithToken(w io.Writer, playlist io.Reader, token string) error {
-	out, lines := bufio.NewWriterSize(w, sendBuffer), bufio.NewScanner(playlist)
+	out, lines := bufio.NewWriterSize(w, sendBufferSize), bufio.NewScanner(playlist)
 	var line []byte
 	for lines.Scan() {
 		line = append(m3u8.AppendToken(line[:0], lines.Bytes(), token), '\n')

@@ -198,15 +198,15 @@ type exchange struct {
 // openVideo returns the requested video and its remaining recordings, in order. If a recording is
 // missing here and another node has answered the request, it returns errForwarded.
 func (s *Server) openVideo(v *exchange, a *resource) (Video, []*sessionRecording, error) {
-	video, all, missing, err := s.localRecordings(a)
+	video, all, missingErr, err := s.localRecordings(a)
 	if err != nil {
 		return video, nil, err
 	}
-	if missing != nil && s.cluster.Pass(v.w, v.r, video.Recordings) {
+	if missingErr != nil && s.cluster.Pass(v.w, v.r, video.Recordings) {
 		return video, nil, errForwarded
 	}
-	if len(all) == 0 || missing == unavailable {
-		return video, nil, missing
+	if len(all) == 0 || missingErr == unavailable {
+		return video, nil, missingErr
 	}
 	return video, all, nil
 }
@@ -218,14 +218,14 @@ func (s *Server) openVideo(v *exchange, a *resource) (Video, []*sessionRecording
 // If that error is noVideo, the caller should send it only when this node has no recordings at all.
 // If it is unavailable, the caller should always send it, because players would cache an incomplete
 // replay playlist.
-func (s *Server) localRecordings(a *resource) (video Video, all []*sessionRecording, missing *httpd.Error, err error) {
+func (s *Server) localRecordings(a *resource) (video Video, all []*sessionRecording, missingErr *httpd.Error, err error) {
 	video, ok := s.library.Video(a.uuid)
 	if !ok {
 		return video, nil, nil, noVideo
 	}
 	setMissing := func(e *httpd.Error) {
-		if missing != unavailable {
-			missing = e
+		if missingErr != unavailable {
+			missingErr = e
 		}
 	}
 	if len(video.Recordings) == 0 {
@@ -247,7 +247,7 @@ func (s *Server) localRecordings(a *resource) (video Video, all []*sessionRecord
 		}
 		all = append(all, rec)
 	}
-	return video, all, missing, nil
+	return video, all, missingErr, nil
 }
 
 // sessionRecording is a session's recording.

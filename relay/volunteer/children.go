@@ -72,7 +72,7 @@ func (r *Relay) acceptChildren(ctx context.Context, listener *quic.Listener) {
 func (r *Relay) serveChild(ctx context.Context, conn link.Conn) {
 	defer conn.Close(link.CodeBye, "the cluster has not assigned this relay")
 	gate := childGate{r, link.PeerID(conn.ConnectionState().TLS)}
-	if !gate.assigned() && (retry.Sleep(ctx, admissionDelay) != nil || !gate.assigned()) {
+	if !gate.isAssigned() && (retry.Sleep(ctx, admissionDelay) != nil || !gate.isAssigned()) {
 		return
 	}
 	conn.Context().Value(admittedKey{}).(func())()
@@ -93,7 +93,7 @@ func (r *Relay) serveChild(ctx context.Context, conn link.Conn) {
 		}
 	})
 	for range retry.Every(ctx, time.Second) {
-		if !gate.assigned() || conn.Context().Err() != nil {
+		if !gate.isAssigned() || conn.Context().Err() != nil {
 			return
 		}
 	}
@@ -105,15 +105,15 @@ type childGate struct {
 	id string
 }
 
-func (g childGate) childOf(s link.Stream) bool {
+func (g childGate) isChildFor(s link.Stream) bool {
 	return slices.ContainsFunc(s.Children, func(p link.Peer) bool { return p.ID == g.id })
 }
 
-func (g childGate) assigned() bool { return slices.ContainsFunc(g.streams(), g.childOf) }
+func (g childGate) isAssigned() bool { return slices.ContainsFunc(g.streams(), g.isChildFor) }
 
 // Admit implements relay.Gate.
 func (g childGate) Admit(id media.LiveID, _ string) relay.Verdict {
-	if s, _ := g.stream(id); g.childOf(s) {
+	if s, _ := g.stream(id); g.isChildFor(s) {
 		return relay.Open
 	}
 	return relay.Unknown

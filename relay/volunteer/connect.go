@@ -62,7 +62,7 @@ func (r *Relay) maintainNodes(ctx context.Context, config *tls.Config) {
 	var lastAttempt time.Time
 	for range retry.Poll(ctx, checkInterval) {
 		r.mu.Lock()
-		known, connected := r.known, len(r.nodes) > 0
+		known, connected := r.knownNodes, len(r.nodes) > 0
 		r.mu.Unlock()
 		if !connected {
 			if time.Since(lastAttempt) > 2*maxRetryDelay {
@@ -129,7 +129,7 @@ func (r *Relay) connect(ctx context.Context, config *tls.Config, to link.Peer) e
 		return err
 	}
 	r.mu.Lock()
-	r.nodes, r.known, r.problem = append(r.nodes, n), n.directive.Nodes, nil
+	r.nodes, r.knownNodes, r.problem = append(r.nodes, n), n.directive.Nodes, nil
 	r.mu.Unlock()
 	r.o.Log.Info("relay connected", "node", n.id, "address", conn.RemoteAddr().String())
 	r.tasks.Go(func() { r.acceptSwarms(n) })
@@ -174,7 +174,7 @@ func (r *Relay) readDirectives(n *node) error {
 			return err
 		}
 		r.mu.Lock()
-		n.directive, r.known = d, d.Nodes
+		n.directive, r.knownNodes = d, d.Nodes
 		r.mu.Unlock()
 	}
 }

@@ -62,13 +62,13 @@ type Relay struct {
 	parents   *parents
 	children  sync.Map // map of link.Conn, by ID
 
-	swarms, remoteViewers atomic.Int64
-	remoteBytes           atomic.Int64
+	swarmCount, remoteViewers atomic.Int64
+	remoteBytes               atomic.Int64
 
-	mu      sync.Mutex
-	nodes   []*node     // connected, oldest first; the first is the primary
-	known   []link.Peer // nodes listed in the latest directive
-	problem error       // why there is no connection
+	mu         sync.Mutex
+	nodes      []*node     // connected, oldest first; the first is the primary
+	knownNodes []link.Peer // nodes listed in the latest directive
+	problem    error       // why there is no connection
 }
 
 // New returns a Relay. It does no I/O until Run.
@@ -166,7 +166,7 @@ func (r *Relay) sources(id media.LiveID) []string {
 func (r *Relay) forgetWithdrawn() {
 	for _, s := range r.Streams.Hub.Streams() {
 		if r.Admit(s.ID(), "") == relay.Unknown {
-			r.Streams.Hub.Drop(s)
+			r.Streams.Hub.RemoveIfCurrent(s)
 		}
 	}
 }
@@ -196,7 +196,7 @@ func (r *Relay) state() (State, error) {
 
 func (r *Relay) usage() link.Usage {
 	return link.Usage{
-		Swarms: int(min(r.swarms.Load(), link.MaxSwarms)), RemoteViewers: int(r.remoteViewers.Load()), LocalViewers: r.audience.Total(time.Now()),
+		Swarms: int(min(r.swarmCount.Load(), link.MaxSwarms)), RemoteViewers: int(r.remoteViewers.Load()), LocalViewers: r.audience.Total(time.Now()),
 		RemoteBytes: r.remoteBytes.Load(), LocalBytes: r.LocalBytes.Load(),
 	}
 }

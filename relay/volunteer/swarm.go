@@ -22,7 +22,7 @@ import (
 const (
 	// burstSeconds of the upload limit may be sent at once, because all viewers get a keyframe together.
 	burstSeconds = 2
-	maxJoin      = 1 << 10 // bytes
+	maxJoinSize  = 1 << 10 // bytes
 )
 
 func newWebRTC() *webrtc.API {
@@ -46,13 +46,13 @@ func (r *Relay) acceptSwarms(n *node) {
 
 func (r *Relay) runSwarm(n *node, stream net.Conn) error {
 	ctx := n.conn.Context()
-	lines := rpc.Service{MaxSize: maxJoin}.Attach(context.Background(), stream)
+	lines := rpc.Service{MaxSize: maxJoinSize}.Attach(context.Background(), stream)
 	join, err := link.ReadMessage(n.conn, lines, link.ParseJoin)
 	if err != nil {
 		return err
 	}
-	defer r.swarms.Add(-1)
-	if r.swarms.Add(1) > link.MaxSwarms {
+	defer r.swarmCount.Add(-1)
+	if r.swarmCount.Add(1) > link.MaxSwarms {
 		return errors.New("too many swarms")
 	}
 	if _, err := r.Streams.Follow(ctx, join.Stream); err != nil {
@@ -61,7 +61,7 @@ func (r *Relay) runSwarm(n *node, stream net.Conn) error {
 	return meshpeer.RunRelay(ctx, bufferedConn{stream, lines}, meshpeer.RelayOptions{
 		WebRTC:    r.o.WebRTC,
 		Fetch:     func(ctx context.Context, p wire.Part) ([]byte, error) { return r.awaitPart(ctx, join.Stream, p.Name) },
-		Slots:     func() int { return link.Slots(r.meshBudget()/r.swarms.Load(), r.bitRate(join)) },
+		Slots:     func() int { return link.Slots(r.meshBudget()/r.swarmCount.Load(), r.bitRate(join)) },
 		Intercept: func(h scheduler.Host) scheduler.Host { return &meter{h, r, map[wire.PeerID]bool{}} },
 	})
 }
@@ -104,7 +104,7 @@ func (r *Relay) awaitPart(ctx context.Context, id media.LiveID, file string) ([]
 		if w == nil {
 			break
 		}
-		if w.Has(name.Number, int(name.Part)) {
+		if w.HasReached(name.Number, int(name.Part)) {
 			return r.Streams.Fetch(ctx, id, name)
 		}
 		select {

@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// failureMemory is how long a failed parent is avoided, and reported to the node.
-	failureMemory = 2 * time.Minute
+	// failureTTL is how long a failed parent is avoided, and reported to the node.
+	failureTTL = 2 * time.Minute
 	// A chunk must arrive within parentTimeout of its digest, plus levelTimeout for each level of
 	// depth in the tree. The child of a slow relay therefore falls back to the node before the
 	// deeper descendants time out.
@@ -73,7 +73,7 @@ func (p *parents) conn(id string) (link.Conn, bool) {
 func (p *parents) failures() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	maps.DeleteFunc(p.failed, func(_ string, at time.Time) bool { return time.Since(at) > failureMemory })
+	maps.DeleteFunc(p.failed, func(_ string, at time.Time) bool { return time.Since(at) > failureTTL })
 	return slices.Sorted(maps.Keys(p.failed))
 }
 

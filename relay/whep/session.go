@@ -46,7 +46,7 @@ type session struct {
 
 	// Owned by run. startPTS is the presentation time of the first frame, and startEdge is the
 	// position of the live edge when playback started.
-	started             time.Time
+	startedAt           time.Time
 	startPTS, startEdge time.Duration
 }
 
@@ -105,7 +105,7 @@ func (v *session) run() {
 	defer v.feed.removeSession(v)
 	// The buffered video may belong to an earlier, private broadcast.
 	if len(gop) > 0 && v.server.opts.Source.Gate.AdmitEpoch(v.request.Stream, gop[0].epoch, false) {
-		v.started, v.startPTS, v.startEdge = time.Now(), gop[0].pts, gop[len(gop)-1].pts
+		v.startedAt, v.startPTS, v.startEdge = time.Now(), gop[0].pts, gop[len(gop)-1].pts
 		for _, f := range gop {
 			v.send(f)
 		}
@@ -124,9 +124,9 @@ func (v *session) run() {
 	}
 }
 
-// active reports whether the session is still open. It first ends the session if the viewer has
-// lost access to the stream.
-func (v *session) active() bool {
+// checkActive reports whether the session is still open. It first ends the session if the viewer
+// has lost access to the stream.
+func (v *session) checkActive() bool {
 	if v.server.opts.Source.Authorize(v.request) != nil {
 		v.cancel()
 	}
@@ -137,8 +137,8 @@ func (v *session) active() bool {
 // both on the wire and in its timestamps, so that the receiver sees no jitter and does not grow its
 // buffer.
 func (v *session) send(f *frame) {
-	if v.started.IsZero() {
-		v.started, v.startPTS, v.startEdge = time.Now(), f.pts, f.pts
+	if v.startedAt.IsZero() {
+		v.startedAt, v.startPTS, v.startEdge = time.Now(), f.pts, f.pts
 	}
 	at := f.pts
 	if elapsed := (f.pts - v.startPTS) / catchUpSpeed; v.startEdge+elapsed > at {
@@ -146,9 +146,9 @@ func (v *session) send(f *frame) {
 			return
 		}
 		at = v.startEdge + elapsed
-		_ = retry.Sleep(v.ctx, time.Until(v.started.Add(elapsed)))
+		_ = retry.Sleep(v.ctx, time.Until(v.startedAt.Add(elapsed)))
 	}
-	if v.active() {
+	if v.checkActive() {
 		v.track(f.kind).write(f, at)
 	}
 }
@@ -156,13 +156,13 @@ func (v *session) send(f *frame) {
 // sendReports sends RTCP sender reports, which tie both tracks to one clock (RFC 3550, section
 // 6.4.1).
 func (v *session) sendReports() {
-	if !v.active() || v.started.IsZero() {
+	if !v.checkActive() || v.startedAt.IsZero() {
 		return
 	}
-	elapsed := time.Since(v.started) // unaffected if the system clock is stepped
+	elapsed := time.Since(v.startedAt) // unaffected if the system clock is stepped
 	for _, t := range []*track{v.video, v.audio} {
 		if t != nil {
-			report := t.senderReport(v.started.Add(elapsed), v.startEdge+elapsed)
+			report := t.senderReport(v.startedAt.Add(elapsed), v.startEdge+elapsed)
 			_ = v.pc.WriteRTCP([]rtcp.Packet{report, rtcp.NewCNAMESourceDescription(report.SSRC, streamID)})
 		}
 	}

@@ -9,16 +9,17 @@ import (
 )
 
 const (
-	// pauseAfter decides when video counts as paused. Once the audio extends past the last video
-	// frame by pauseAfter plus one part target, audio forms parts on its own. The wait is needed
-	// because video up to 0.5 s late can still fill the gap, and because some encoders interleave
-	// their tracks a second at a time. Video that is even later starts a new run.
-	pauseAfter = time.Second
+	// videoPauseThreshold decides when video counts as paused. Once the audio extends past the last
+	// video frame by videoPauseThreshold plus one part target, audio forms parts on its own. The
+	// wait is needed because video up to 0.5 s late can still fill the gap, and because some
+	// encoders interleave their tracks a second at a time. Video that is even later starts a new
+	// run.
+	videoPauseThreshold = time.Second
 	// maxQueuedAudio limits how much early audio waits for its video. The excess goes into the open
 	// part.
 	maxQueuedAudio = 1500 * time.Millisecond
-	// maxPending limits held audio in every case. No known encoder reaches it.
-	maxPending = 5 * time.Second
+	// maxPendingAudio limits held audio in every case. No known encoder reaches it.
+	maxPendingAudio = 5 * time.Second
 )
 
 // sampleQueue holds the audio frames that are not in a chunk yet, oldest first.
@@ -50,7 +51,7 @@ func (c *Cutter) writeAudio(u *media.Unit) error {
 	}
 	c.queueAudio(u, min(length, target))
 	c.audioSinceVideo += a.lastSampleTicks
-	if c.videoIsPaused() || c.audioQueue.length > a.ticks(maxPending) {
+	if c.videoIsPaused() || c.audioQueue.length > a.ticks(maxPendingAudio) {
 		return c.emitAudioParts(false)
 	}
 	return c.addAudio(false)
@@ -61,7 +62,7 @@ func (c *Cutter) writeAudio(u *media.Unit) error {
 func (c *Cutter) videoIsPaused() bool {
 	a, v := c.audio, c.video
 	ahead := a.written - a.ticks(v.duration(v.written))
-	return min(c.audioSinceVideo, ahead) > a.ticks(pauseAfter+c.partTarget)
+	return min(c.audioSinceVideo, ahead) > a.ticks(videoPauseThreshold+c.partTarget)
 }
 
 // planAudio chooses the number of audio frames per chunk from the frame duration.
@@ -130,9 +131,9 @@ func (c *Cutter) addAudio(endsPart bool) error {
 // time on the video's written clock. A frame is due if it starts before that time, or if the queue
 // exceeds maxQueuedAudio. If the segment has no room for all due frames, dueAudioFrames stops early
 // and marks the segment as full.
-func (c *Cutter) dueAudioFrames(video int64) int {
+func (c *Cutter) dueAudioFrames(videoTime int64) int {
 	a := c.audio
-	until, limit, queued := a.ticks(c.video.duration(video)), a.ticks(maxQueuedAudio), c.audioQueue.length
+	until, limit, queued := a.ticks(c.video.duration(videoTime)), a.ticks(maxQueuedAudio), c.audioQueue.length
 	room := a.ticks(segmentLimit) - c.segment.audioTicks
 	for i := range c.audioQueue.samples {
 		if a.written-queued >= until && queued <= limit {
@@ -207,9 +208,9 @@ func (c *Cutter) audioLength(audio, end int64) time.Duration {
 
 // emitAudio emits the first n held frames in chunks. The size argument is the maximum number of
 // frames per chunk. The flags go to the last chunk.
-func (c *Cutter) emitAudio(n, size int, f endFlags) error {
+func (c *Cutter) emitAudio(n, framesPerChunk int, f endFlags) error {
 	for n > 0 {
-		k := min(n, size)
+		k := min(n, framesPerChunk)
 		n -= k
 		samples := c.audioQueue.samples[:k]
 		length := int64(0)

@@ -294,16 +294,16 @@ func (c *Cutter) emitInit() error {
 // endPart closes the open part, and also the segment if the argument is true. The part's video
 // chunks have already been emitted without end flags, so the due audio is emitted first, and its
 // last chunk carries the flags.
-func (c *Cutter) endPart(segment bool) error {
+func (c *Cutter) endPart(endsSegment bool) error {
 	if c.audio != nil && c.part.videoTicks > 0 {
 		n := c.dueAudioFrames(c.video.written)
-		f := endFlags{part: true, segment: segment || c.segmentEnds(c.partLength())}
+		f := endFlags{part: true, segment: endsSegment || c.segmentEnds(c.partLength())}
 		if err := c.emitAudio(n, c.framesPerChunk, f); err != nil {
 			return err
 		}
 	}
 	c.closePart()
-	if segment {
+	if endsSegment {
 		c.closeSegment()
 	}
 	return nil

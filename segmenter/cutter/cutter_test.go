@@ -466,7 +466,7 @@ func TestAudioRaces(t *testing.T) {
 		if err := c.Unit(r.units[i]); err != nil {
 			t.Fatal(err)
 		}
-		if held := c.audio.duration(c.audioQueue.length); held > maxPending+100*time.Millisecond {
+		if held := c.audio.duration(c.audioQueue.length); held > maxPendingAudio+100*time.Millisecond {
 			t.Fatalf("%v of audio are held", held)
 		}
 	}

@@ -36,11 +36,11 @@
 // a chunk's numbers are final when it is emitted, and a segment's audio is about as long as its
 // video.
 //
-// If video stops, audio is held for pauseAfter, because late or bursty video may still fill the
-// pause and time must not be counted twice. After that, and at the end of a run, audio forms parts
-// on its own until video returns. A video part that is closed short for this reason ends its
-// segment. The first audio-only part is measured from the end of that part, because some of that
-// part's audio may have arrived too late for it.
+// If video stops, audio is held for videoPauseThreshold, because late or bursty video may still
+// fill the pause and time must not be counted twice. After that, and at the end of a run, audio
+// forms parts on its own until video returns. A video part that is closed short for this reason
+// ends its segment. The first audio-only part is measured from the end of that part, because some
+// of that part's audio may have arrived too late for it.
 //
 // # Segments
 //

@@ -29,7 +29,7 @@ type part struct {
 	end        int64 // decode time at which the audio ends
 }
 
-func (p part) open() bool { return p.videoTicks > 0 || p.audioTicks > 0 }
+func (p part) isOpen() bool { return p.videoTicks > 0 || p.audioTicks > 0 }
 
 // partLength returns the duration of the open part in the main rendition. That is the duration of
 // its video, or of its audio if it has no video.
@@ -52,7 +52,7 @@ func (c *Cutter) segmentEnds(length time.Duration) bool {
 
 // closePart moves on to the next part, and to the next segment if this one must end.
 func (c *Cutter) closePart() {
-	if !c.part.open() {
+	if !c.part.isOpen() {
 		return
 	}
 	length := c.partLength()
@@ -72,7 +72,7 @@ func (c *Cutter) closePart() {
 
 // closeSegment moves on to the next segment, unless the current one is empty.
 func (c *Cutter) closeSegment() {
-	if c.segment.part == 0 && !c.part.open() {
+	if c.segment.part == 0 && !c.part.isOpen() {
 		return
 	}
 	c.segment = segment{number: c.segment.number + 1}

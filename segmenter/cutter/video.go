@@ -30,7 +30,7 @@ func (c *Cutter) writeVideo(u *media.Unit) error {
 	if err != nil {
 		return err
 	}
-	if c.segment.part == 0 && !c.part.open() {
+	if c.segment.part == 0 && !c.part.isOpen() {
 		c.segment.startsWithKeyframe = key
 	}
 

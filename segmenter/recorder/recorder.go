@@ -126,7 +126,7 @@ func (r *Recorder) run(release func()) {
 // addWriters adds a renditionWriter for each rendition that has appeared since the last call.
 func (r *Recorder) addWriters() {
 	for _, id := range r.stream.Renditions()[len(r.writers):] {
-		r.writers = append(r.writers, &renditionWriter{id: id, dir: r.dir, cfg: &r.cfg, gap: slices.Contains(r.resumed, id)})
+		r.writers = append(r.writers, &renditionWriter{id: id, dir: r.dir, cfg: &r.cfg, hasGap: slices.Contains(r.resumed, id)})
 	}
 }
 

@@ -28,8 +28,8 @@ type renditionWriter struct {
 	started      bool   // the first segment to record has been found
 	nextSegment  uint64 // number of the open segment, or of the next one
 	partsWritten int    // how many of its parts were passed to w
-	// gap is set if the next segment is not contiguous with what was recorded.
-	gap bool
+	// hasGap is set if the next segment is not contiguous with what was recorded.
+	hasGap bool
 	// recordedEnd is the end time of the last segment that was recorded or skipped. seenEnd is the
 	// end time of the last segment seen. Times are comparable only between segments that share an
 	// init segment, so the timeline field holds the init segment for these two times.
@@ -119,7 +119,7 @@ func (rw *renditionWriter) skip(s *media.Segment) {
 			rw.abandon()
 		}
 	}
-	rw.partsWritten, rw.gap = 0, true
+	rw.partsWritten, rw.hasGap = 0, true
 	rw.addLost(lost)
 }
 
@@ -196,7 +196,7 @@ func (rw *renditionWriter) ensureRun(s *media.Segment) error {
 	}
 	if runDuration := rw.cfg.runDuration(); rw.w != nil {
 		full := runDuration > 0 && rw.w.Duration() >= runDuration
-		if rw.init == s.Init && !rw.gap && !full && rw.w.NextNumber() == s.Number {
+		if rw.init == s.Init && !rw.hasGap && !full && rw.w.NextNumber() == s.Number {
 			return nil
 		}
 		if err := rw.close(); err != nil {
@@ -213,12 +213,12 @@ func (rw *renditionWriter) ensureRun(s *media.Segment) error {
 		}
 	}
 	run := recording.RunOf(rw.id, s)
-	run.Discontinuity = run.Discontinuity || rw.gap
+	run.Discontinuity = run.Discontinuity || rw.hasGap
 	w, err := recording.Create(rw.dir, run, s.Init.Data[rw.id])
 	if err != nil {
 		return err
 	}
-	rw.w, rw.init, rw.gap = w, s.Init, false
+	rw.w, rw.init, rw.hasGap = w, s.Init, false
 	return nil
 }
 

@@ -59,10 +59,10 @@ var (
 
 // client is a player's connection.
 type client struct {
-	server *Server
-	conn   *websocket.Conn
-	number uint64      // identifies the connection on this node; starts at 1
-	place  swarm.Place // the player's network location
+	server   *Server
+	conn     *websocket.Conn
+	number   uint64      // identifies the connection on this node; starts at 1
+	location swarm.Place // the player's network location
 
 	mu      sync.Mutex
 	queue   [][]byte

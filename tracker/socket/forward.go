@@ -33,9 +33,9 @@ type Network interface {
 // frame carries a player's message between nodes. The player is identified by its connection number
 // on its own node. A frame without text means that the player disconnected.
 type frame struct {
-	number uint64
-	place  swarm.Place // the sender's network location
-	text   []byte
+	number   uint64
+	location swarm.Place // the sender's network location
+	text     []byte
 }
 
 // frameHeaderSize is the size of a frame header: the text length (4 bytes), the number and the
@@ -47,11 +47,11 @@ var errFrame = errors.New("invalid tracker frame from cluster node")
 func (f *frame) append(b []byte) []byte {
 	be := binary.BigEndian
 	b = be.AppendUint32(b, uint32(len(f.text)))
-	for _, v := range [...]uint64{f.number, f.place.Link, f.place.Host, f.place.Region} {
+	for _, v := range [...]uint64{f.number, f.location.Link, f.location.Host, f.location.Region} {
 		b = be.AppendUint64(b, v)
 	}
 	local := byte(0)
-	if f.place.Local {
+	if f.location.Local {
 		local = 1
 	}
 	return append(append(b, local), f.text...)
@@ -69,7 +69,7 @@ func readFrame(r io.Reader) (f frame, err error) {
 		return f, errFrame
 	}
 	u64 := func(n int) uint64 { return be.Uint64(b[4+8*n:]) }
-	f.number, f.place = u64(0), swarm.Place{Link: u64(1), Host: u64(2), Region: u64(3), Local: b[frameHeaderSize-1] == 1}
+	f.number, f.location = u64(0), swarm.Place{Link: u64(1), Host: u64(2), Region: u64(3), Local: b[frameHeaderSize-1] == 1}
 	if size > 0 {
 		f.text = make([]byte, size)
 		_, err = io.ReadFull(r, f.text)
@@ -140,7 +140,7 @@ func (s *Server) Handle(node string, c net.Conn) {
 			s.leaveSwarms(from)
 			continue
 		}
-		s.applyMessage(from, f.place, f.text)
+		s.applyMessage(from, f.location, f.text)
 	}
 	close(ended)
 	s.mu.Lock()

@@ -135,7 +135,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		return // Upgrade has sent the error response
 	}
-	c := &client{server: s, conn: conn, place: placeOf(r)}
+	c := &client{server: s, conn: conn, location: locationOf(r)}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed || len(s.clients) >= maxSockets { // recheck under the lock
@@ -156,9 +156,9 @@ func (h hijacker) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	return http.NewResponseController(h.ResponseWriter).Hijack()
 }
 
-// placeOf returns a player's network location. It is unknown behind a proxy, where all players
+// locationOf returns a player's network location. It is unknown behind a proxy, where all players
 // share an address and forwarding headers can be forged.
-func placeOf(r *http.Request) swarm.Place {
+func locationOf(r *http.Request) swarm.Place {
 	at, err := netip.ParseAddrPort(r.RemoteAddr)
 	if err != nil || len(r.Header["Forwarded"])+len(r.Header["X-Forwarded-For"])+len(r.Header["X-Real-Ip"]) > 0 {
 		return swarm.Place{}
@@ -212,10 +212,10 @@ func (s *Server) closeAll() {
 // route passes a local player's message to the node that hosts the swarms.
 func (s *Server) route(c *client, text []byte) {
 	if s.isHostedRemotely() {
-		s.host.enqueue(frame{c.number, c.place, text})
+		s.host.enqueue(frame{c.number, c.location, text})
 		return
 	}
-	s.applyMessage(swarm.Socket{Node: s.Self, Number: c.number}, c.place, text)
+	s.applyMessage(swarm.Socket{Node: s.Self, Number: c.number}, c.location, text)
 }
 
 // isHostedRemotely reports whether another node hosts the swarms.

@@ -13,11 +13,11 @@ import (
 // client can therefore create a swarm, within these limits.
 const (
 	maxSwarms = 2000
-	// maxPeers lets every connection of a node join maxPerSocket swarms, so that a few clients
-	// cannot exhaust the limit.
-	maxPeers     = 32_000
-	maxPerSocket = 8  // swarms per connection; a player joins one per rendition that it tries
-	maxPending   = 16 // offers that a peer may still answer
+	// maxPeers lets every connection of a node join maxSwarmsPerSocket swarms, so that a few
+	// clients cannot exhaust the limit.
+	maxPeers           = 32_000
+	maxSwarmsPerSocket = 8  // swarms per connection; a player joins one per rendition that it tries
+	maxPendingOffers   = 16 // offers that a peer may still answer
 	// maxLinks is the number of connections after which a peer is no longer matched. Peers do not
 	// report disconnects, so the count is halved every linkTTL.
 	maxLinks = 12
@@ -29,10 +29,10 @@ const (
 // Timing of announces. Interval is how often peers are told to announce themselves. A peer that
 // stays silent for peerTimeout is removed.
 const (
-	Interval      = 30 * time.Second
-	smallInterval = 20 * time.Second // for swarms with fewer than smallSwarm peers
-	smallSwarm    = 10
-	peerTimeout   = 75 * time.Second
+	Interval           = 30 * time.Second
+	smallSwarmInterval = 20 * time.Second // for swarms with fewer than smallSwarmSize peers
+	smallSwarmSize     = 10
+	peerTimeout        = 75 * time.Second
 )
 
 // Socket identifies a peer's WebSocket connection within the cluster, by the ID of the node that
@@ -59,10 +59,10 @@ type Swarms struct {
 func New() *Swarms { return &Swarms{byID: map[wire.ID]*swarm{}, bySocket: map[Socket][]*peer{}} }
 
 type swarm struct {
-	id      wire.ID
-	peers   map[wire.ID]*peer
-	list    []*peer // the same peers, unordered
-	seeders int     // number of seeders
+	id          wire.ID
+	peers       map[wire.ID]*peer
+	list        []*peer // the same peers, unordered
+	seederCount int     // number of seeders
 }
 
 type peer struct {
@@ -70,13 +70,13 @@ type peer struct {
 	index    int // index in swarm.list
 	id       wire.ID
 	socket   Socket
-	place    Place
-	seeder   bool
+	location Place
+	isSeeder bool
 	lastSeen time.Time
 
-	links    int            // estimated number of connections to other peers; see maxLinks
-	halvedAt time.Time      // when links was last halved
-	pending  []pendingOffer // offers sent to this peer, oldest first
+	linkCount int            // estimated number of connections to other peers; see maxLinks
+	halvedAt  time.Time      // when links was last halved
+	pending   []pendingOffer // offers sent to this peer, oldest first
 }
 
 // pendingOffer is an offer that its receiver may answer.
@@ -109,15 +109,15 @@ func (s *Swarms) Hear(now time.Time, from Socket, place Place, m *wire.Message, 
 		return p.forwardAnswer(now, m)
 	}
 	sw := p.swarm
-	if m.Whole && !p.seeder { // the peer has become a seeder
-		p.seeder = true
-		sw.seeders++
+	if m.Whole && !p.isSeeder { // the peer has become a seeder
+		p.isSeeder = true
+		sw.seederCount++
 	}
 	interval := Interval
-	if len(sw.list) < smallSwarm {
-		interval = smallInterval
+	if len(sw.list) < smallSwarmSize {
+		interval = smallSwarmInterval
 	}
-	messages := []Letter{{from, wire.AppendAnnounced(nil, sw.id, interval, wire.Count{Whole: sw.seeders, Partial: len(sw.list) - sw.seeders})}}
+	messages := []Letter{{from, wire.AppendAnnounced(nil, sw.id, interval, wire.Count{Whole: sw.seederCount, Partial: len(sw.list) - sw.seederCount})}}
 	for i, q := range sw.chooseRecipients(now, p, len(m.Offers), localOnly) {
 		q.addPending(pendingOffer{p, m.Offers[i].ID})
 		messages = append(messages, Letter{q.socket, wire.AppendOffer(nil, sw.id, p.id, &m.Offers[i])})
@@ -129,7 +129,7 @@ func (s *Swarms) count(ids []wire.ID) []wire.Count {
 	counts := make([]wire.Count, len(ids))
 	for i, id := range ids {
 		if sw := s.byID[id]; sw != nil {
-			counts[i] = wire.Count{Whole: sw.seeders, Partial: len(sw.list) - sw.seeders}
+			counts[i] = wire.Count{Whole: sw.seederCount, Partial: len(sw.list) - sw.seederCount}
 		}
 	}
 	return counts
@@ -151,7 +151,7 @@ func (s *Swarms) findOrAddPeer(now time.Time, from Socket, place Place, m *wire.
 		return p, ""
 	case m.Gone || m.Answer != nil:
 		return nil, ""
-	case s.peerCount >= maxPeers || len(s.bySocket[from]) >= maxPerSocket:
+	case s.peerCount >= maxPeers || len(s.bySocket[from]) >= maxSwarmsPerSocket:
 		return nil, "too many peers: try again in a minute"
 	}
 	if sw == nil {
@@ -161,7 +161,7 @@ func (s *Swarms) findOrAddPeer(now time.Time, from Socket, place Place, m *wire.
 		sw = &swarm{id: m.Swarm, peers: map[wire.ID]*peer{}}
 		s.byID[m.Swarm] = sw
 	}
-	p = &peer{swarm: sw, index: len(sw.list), id: m.Peer, socket: from, place: place, lastSeen: now, halvedAt: now}
+	p = &peer{swarm: sw, index: len(sw.list), id: m.Peer, socket: from, location: place, lastSeen: now, halvedAt: now}
 	sw.peers[p.id], sw.list = p, append(sw.list, p)
 	s.bySocket[from] = append(s.bySocket[from], p)
 	s.peerCount++
@@ -197,8 +197,8 @@ func (s *Swarms) remove(p *peer) {
 	sw.list[p.index], last.index = last, p.index
 	sw.list[len(sw.list)-1] = nil
 	sw.list = sw.list[:len(sw.list)-1]
-	if p.seeder {
-		sw.seeders--
+	if p.isSeeder {
+		sw.seederCount--
 	}
 	if s.peerCount--; len(sw.list) == 0 {
 		delete(s.byID, sw.id)
@@ -240,15 +240,15 @@ func (s *Swarms) Expire(now time.Time) {
 // atLinkLimit halves p's link count for each linkTTL that has passed, and reports whether it is
 // still at least maxLinks.
 func (p *peer) atLinkLimit(now time.Time) bool {
-	for ; p.links > 0 && now.Sub(p.halvedAt) >= linkTTL; p.halvedAt = p.halvedAt.Add(linkTTL) {
-		p.links /= 2
+	for ; p.linkCount > 0 && now.Sub(p.halvedAt) >= linkTTL; p.halvedAt = p.halvedAt.Add(linkTTL) {
+		p.linkCount /= 2
 	}
-	return p.links >= maxLinks
+	return p.linkCount >= maxLinks
 }
 
-// addPending records an offer that p may answer, evicting the oldest at maxPending.
+// addPending records an offer that p may answer, evicting the oldest at maxPendingOffers.
 func (p *peer) addPending(o pendingOffer) {
-	if len(p.pending) == maxPending {
+	if len(p.pending) == maxPendingOffers {
 		p.pending = slices.Delete(p.pending, 0, 1)
 	}
 	p.pending = append(p.pending, o)
@@ -267,10 +267,10 @@ func (p *peer) forwardAnswer(now time.Time, m *wire.Message) []Letter {
 		return nil // the offering peer has left
 	}
 	for _, each := range []*peer{p, to} {
-		if each.links == 0 {
+		if each.linkCount == 0 {
 			each.halvedAt = now
 		}
-		each.links++
+		each.linkCount++
 	}
 	return []Letter{{to.socket, wire.AppendAnswer(nil, m)}}
 }
@@ -284,23 +284,23 @@ func (sw *swarm) chooseRecipients(now time.Time, p *peer, n int, localOnly bool)
 	}
 	chosen := make([]*peer, 0, n)
 	eligible := func(q *peer) bool {
-		return q.socket != p.socket && !q.atLinkLimit(now) && (!localOnly || sameNetwork(&p.place, &q.place)) && !slices.Contains(chosen, q)
+		return q.socket != p.socket && !q.atLinkLimit(now) && (!localOnly || sameNetwork(&p.location, &q.location)) && !slices.Contains(chosen, q)
 	}
-	random := (2*n + 2) / 5
-	for range 4 * random {
-		if q := sw.list[rand.IntN(len(sw.list))]; len(chosen) < random && eligible(q) {
+	randomCount := (2*n + 2) / 5
+	for range 4 * randomCount {
+		if q := sw.list[rand.IntN(len(sw.list))]; len(chosen) < randomCount && eligible(q) {
 			chosen = append(chosen, q)
 		}
 	}
-	var near [numTiers][]*peer
+	var byTier [numTiers][]*peer
 	start := rand.IntN(len(sw.list))
 	for i := range min(len(sw.list), scanLimit) {
 		q := sw.list[(start+i)%len(sw.list)]
-		if tier := proximity(&p.place, &q.place); len(near[tier]) < n && eligible(q) {
-			near[tier] = append(near[tier], q)
+		if tier := proximity(&p.location, &q.location); len(byTier[tier]) < n && eligible(q) {
+			byTier[tier] = append(byTier[tier], q)
 		}
 	}
-	for _, tier := range near {
+	for _, tier := range byTier {
 		chosen = append(chosen, tier[:min(len(tier), n-len(chosen))]...)
 	}
 	return chosen

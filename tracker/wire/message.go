@@ -11,11 +11,11 @@ import (
 
 // Message limits. A browser's offer is about 500 bytes, plus some for each network interface.
 const (
-	MaxMessage = 64 << 10
-	MaxOffers  = 10
-	maxSDP     = 8 << 10
-	maxScrape  = 16
-	idLength   = 20
+	MaxMessage      = 64 << 10
+	MaxOffers       = 10
+	maxSDPSize      = 8 << 10
+	maxScrapeSwarms = 16
+	idLength        = 20
 )
 
 // ErrMessage reports an invalid message. Its text is safe to show to the client.
@@ -142,10 +142,10 @@ func (t *jsonMessage) announce() (*Message, error) {
 	return m, nil
 }
 
-// valid reports whether d has the given type and a non-empty SDP of at most maxSDP bytes, with no
-// character below U+0020 other than CR, LF and tab.
+// valid reports whether d has the given type and a non-empty SDP of at most maxSDPSize bytes, with
+// no character below U+0020 other than CR, LF and tab.
 func (d *Description) valid(kind string) bool {
-	return d.Type == kind && d.SDP != "" && len(d.SDP) <= maxSDP && !strings.ContainsFunc(d.SDP, func(r rune) bool { return r < ' ' && r != '\r' && r != '\n' && r != '\t' })
+	return d.Type == kind && d.SDP != "" && len(d.SDP) <= maxSDPSize && !strings.ContainsFunc(d.SDP, func(r rune) bool { return r < ' ' && r != '\r' && r != '\n' && r != '\t' })
 }
 
 func (t *jsonMessage) scrape() (*Message, error) {
@@ -153,8 +153,8 @@ func (t *jsonMessage) scrape() (*Message, error) {
 	if json.Unmarshal(t.Hash, &m.Scrape[0]) == nil {
 		return m, nil
 	}
-	if err := json.Unmarshal(t.Hash, &m.Scrape); err != nil || len(m.Scrape) == 0 || len(m.Scrape) > maxScrape {
-		return nil, fmt.Errorf("%w: scrape must list 1 to %d info hashes", ErrMessage, maxScrape)
+	if err := json.Unmarshal(t.Hash, &m.Scrape); err != nil || len(m.Scrape) == 0 || len(m.Scrape) > maxScrapeSwarms {
+		return nil, fmt.Errorf("%w: scrape must list 1 to %d info hashes", ErrMessage, maxScrapeSwarms)
 	}
 	return m, nil
 }

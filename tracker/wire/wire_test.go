@@ -26,10 +26,10 @@ var messages = map[string]bool{
 	`{"action":"announce",` + peer + `}`:                                    false,
 	`{"action":"announce","info_hash":"short",` + peer + `}`:                false,
 	`{"action":"announce","info_hash":"€2345678901234567890",` + peer + `}`: false,
-	`{"action":"announce",` + hash + `,` + peer + `,"offers":[{"offer":{"type":"answer","sdp":"v=0"},"offer_id":"offer678901234567890"}]}`:                                  false,
-	`{"action":"announce",` + hash + `,` + peer + `,"offers":[` + strings.Repeat(offer+",", MaxOffers) + offer + `]}`:                                                       false,
-	`{"action":"announce",` + hash + `,` + peer + `,"answer":{"type":"answer","sdp":"v=0"}}`:                                                                                false,
-	`{"action":"announce",` + hash + `,` + peer + `,"offers":[{"offer":{"type":"offer","sdp":"` + strings.Repeat("a", maxSDP+1) + `"},"offer_id":"offer678901234567890"}]}`: false,
+	`{"action":"announce",` + hash + `,` + peer + `,"offers":[{"offer":{"type":"answer","sdp":"v=0"},"offer_id":"offer678901234567890"}]}`:                                      false,
+	`{"action":"announce",` + hash + `,` + peer + `,"offers":[` + strings.Repeat(offer+",", MaxOffers) + offer + `]}`:                                                           false,
+	`{"action":"announce",` + hash + `,` + peer + `,"answer":{"type":"answer","sdp":"v=0"}}`:                                                                                    false,
+	`{"action":"announce",` + hash + `,` + peer + `,"offers":[{"offer":{"type":"offer","sdp":"` + strings.Repeat("a", maxSDPSize+1) + `"},"offer_id":"offer678901234567890"}]}`: false,
 	`{"action":"other"}`:                   false,
 	`[]`:                                   false,
 	``:                                     false,
@@ -95,7 +95,7 @@ func FuzzParse(f *testing.F) {
 			}
 			return
 		}
-		if len(m.Offers) > MaxOffers || len(m.Scrape) > maxScrape {
+		if len(m.Offers) > MaxOffers || len(m.Scrape) > maxScrapeSwarms {
 			t.Errorf("too much: %+v", m)
 		}
 		for i := range m.Offers {

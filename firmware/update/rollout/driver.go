@@ -35,7 +35,7 @@ type driver struct {
 	lastError    string
 
 	failedCopies int
-	nextCopy     time.Time
+	nextCopyAt   time.Time
 }
 
 func (d *driver) run(ctx context.Context) {
@@ -67,7 +67,7 @@ func (d *driver) poll(ctx context.Context) error {
 			return err
 		}
 		if plan.revision != d.plan.revision {
-			d.lastResponse, d.failedCopies, d.nextCopy = time.Now(), 0, time.Time{}
+			d.lastResponse, d.failedCopies, d.nextCopyAt = time.Now(), 0, time.Time{}
 		}
 		d.plan, d.index = plan, index
 		d.metrics.setRollout(plan.State)
@@ -146,7 +146,7 @@ func (d *driver) beginStep(ctx context.Context, stored *update.Bundle) error {
 // copyBundle makes one attempt to copy the bundle, and fails the step if the error is permanent or
 // no attempts remain.
 func (d *driver) copyBundle(ctx context.Context) error {
-	if time.Now().Before(d.nextCopy) {
+	if time.Now().Before(d.nextCopyAt) {
 		return nil
 	}
 	err := d.copyFrom(ctx, d.plan.Source, d.plan.Bundle)
@@ -158,7 +158,7 @@ func (d *driver) copyBundle(ctx context.Context) error {
 	if cause := toError(err); d.failedCopies >= maxCopyAttempts || slices.Contains(permanent, cause.Code) {
 		return d.recordOutcome(ctx, cause)
 	}
-	d.nextCopy = time.Now().Add(time.Duration(d.failedCopies) * copyBackoff)
+	d.nextCopyAt = time.Now().Add(time.Duration(d.failedCopies) * copyBackoff)
 	return fmt.Errorf("copy bundle: %w", err)
 }
 

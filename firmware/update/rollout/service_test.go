@@ -200,7 +200,7 @@ func TestFailedCopyIsRetried(t *testing.T) {
 		f.must(f.Service.storePlan(t.Context(), plan))
 		for range tc.copies {
 			f.board.StartHelper() // waits until the helper has noticed the end of the last transfer
-			f.nextCopy = time.Time{}
+			f.nextCopyAt = time.Time{}
 			if err := f.poll(t.Context()); err != nil {
 				f.step() // too early for another copy
 			}

@@ -111,9 +111,9 @@ func (b *Balancer) assign(v *catalog.Video, reachable []string, current string, 
 	if sharing && v.IsLive {
 		a.Swarm = v.UUID
 	}
-	short := map[string]string{}
+	shortIDs := map[string]string{}
 	for _, route := range b.Board.Routes() {
-		short[route.Node] = route.Short
+		shortIDs[route.Node] = route.Short
 		if route.Self {
 			a.Site = route.Site
 		}
@@ -124,5 +124,5 @@ func (b *Balancer) assign(v *catalog.Video, reachable []string, current string, 
 			a.Routes = append(a.Routes, route)
 		}
 	}
-	return short[b.balancer.Assign(a)]
+	return shortIDs[b.balancer.Assign(a)]
 }

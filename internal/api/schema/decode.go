@@ -192,15 +192,15 @@ func (d *decoder) list(path string, in any, out reflect.Value, f *field) {
 		return
 	}
 	list := reflect.MakeSlice(out.Type(), len(items), len(items))
-	each := field{rule: f.item}
-	each.rule.enum = f.rule.enum
+	itemField := field{rule: f.item}
+	itemField.rule.enum = f.rule.enum
 	for i, item := range items {
-		at := path + "[" + strconv.Itoa(i) + "]"
+		itemPath := path + "[" + strconv.Itoa(i) + "]"
 		if item == nil {
-			d.invalid(at, "must not be null")
+			d.invalid(itemPath, "must not be null")
 			continue
 		}
-		d.value(at, item, list.Index(i), &each)
+		d.value(itemPath, item, list.Index(i), &itemField)
 	}
 	out.Set(list)
 }
@@ -228,8 +228,8 @@ func (d *decoder) text(path string, in any, out reflect.Value, r *rule) {
 
 // isForbiddenControl reports whether c is a disallowed control character. Line breaks and tabs are
 // allowed unless line is set.
-func isForbiddenControl(c rune, line bool) bool {
-	return unicode.IsControl(c) && (line || c != '\n' && c != '\r' && c != '\t')
+func isForbiddenControl(c rune, singleLine bool) bool {
+	return unicode.IsControl(c) && (singleLine || c != '\n' && c != '\r' && c != '\t')
 }
 
 func (d *decoder) checkEnum(path, s string, r *rule) bool {
@@ -330,23 +330,23 @@ func inBounds(n float64, r *rule) bool {
 
 // describeBounds describes a rule's bounds, such as "3 to 120 characters", "at most 5 items" or
 // "from 0 to 100".
-func describeBounds(r *rule, one, many string) string {
+func describeBounds(r *rule, singular, plural string) string {
 	text := func(n float64) string { return strconv.FormatFloat(n, 'f', -1, 64) }
 	unit := func(n float64) string {
 		switch {
-		case many == "":
+		case plural == "":
 			return ""
 		case n == 1:
-			return " " + one
+			return " " + singular
 		}
-		return " " + many
+		return " " + plural
 	}
 	switch {
 	case r.min == nil:
 		return "at most " + text(*r.max) + unit(*r.max)
 	case r.max == nil:
 		return "at least " + text(*r.min) + unit(*r.min)
-	case many == "":
+	case plural == "":
 		return "from " + text(*r.min) + " to " + text(*r.max)
 	}
 	return text(*r.min) + " to " + text(*r.max) + unit(*r.max)

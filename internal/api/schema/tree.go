@@ -74,21 +74,21 @@ func measureJSON(data []byte) (depth, separators int) {
 // is a FieldErrors.
 func FromValues(values url.Values) (any, error) {
 	var root formNode
-	keys := 0
+	keyCount := 0
 	for _, name := range slices.Sorted(mapKeys(values)) {
-		if keys += max(1, len(values[name])); keys > maxKeys {
+		if keyCount += max(1, len(values[name])); keyCount > maxKeys {
 			return nil, invalid("must not have more than %d fields", maxKeys)
 		}
 		path, ok := splitName(name)
 		if !ok {
 			return nil, FieldErrors{{Field: truncateName(name), Text: "is not a valid field name"}}
 		}
-		at := &root
+		current := &root
 		for _, step := range path {
-			at = at.child(step)
+			current = current.child(step)
 		}
 		for _, v := range values[name] {
-			at.values = append(at.values, v)
+			current.values = append(current.values, v)
 		}
 	}
 	if len(root.children) == 0 {

@@ -18,19 +18,19 @@ const reminderInterval = 24 * time.Hour
 type history struct {
 	file string
 
-	mu   sync.Mutex
-	sent map[string]time.Time
+	mu     sync.Mutex
+	sentAt map[string]time.Time
 }
 
 // loadHistory reads the saved history. It treats a missing or damaged file as empty; at worst, an
 // email is then sent twice.
 func loadHistory(file string) *history {
-	h := &history{file: file, sent: map[string]time.Time{}}
+	h := &history{file: file, sentAt: map[string]time.Time{}}
 	var saved map[string]time.Time
 	if text, err := os.ReadFile(file); err == nil && json.Unmarshal(text, &saved) == nil {
 		for key, at := range saved {
 			// The result is monotonic, and not in the future even if the clock has gone back.
-			h.sent[key] = time.Now().Add(-max(0, time.Since(at)))
+			h.sentAt[key] = time.Now().Add(-max(0, time.Since(at)))
 		}
 	}
 	return h
@@ -41,9 +41,9 @@ func loadHistory(file string) *history {
 func (h *history) ages() map[string]int64 {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	maps.DeleteFunc(h.sent, func(_ string, at time.Time) bool { return time.Since(at) >= reminderInterval })
-	ages := make(map[string]int64, len(h.sent))
-	for key, at := range h.sent {
+	maps.DeleteFunc(h.sentAt, func(_ string, at time.Time) bool { return time.Since(at) >= reminderInterval })
+	ages := make(map[string]int64, len(h.sentAt))
+	for key, at := range h.sentAt {
 		ages[key] = int64(time.Since(at) / time.Second)
 	}
 	return ages
@@ -56,8 +56,8 @@ func (h *history) mergeAges(ages map[string]int64) {
 	defer h.mu.Unlock()
 	for key, seconds := range ages {
 		// Ages are rounded down. Without the margin, times would creep forward with each exchange.
-		if at := time.Now().Add(-time.Duration(seconds) * time.Second); at.Sub(h.sent[key]) > time.Minute {
-			h.sent[key] = at
+		if at := time.Now().Add(-time.Duration(seconds) * time.Second); at.Sub(h.sentAt[key]) > time.Minute {
+			h.sentAt[key] = at
 		}
 	}
 }
@@ -66,9 +66,9 @@ func (h *history) mergeAges(ages map[string]int64) {
 func (h *history) record(problems []Problem) error {
 	h.mu.Lock()
 	for _, p := range problems {
-		h.sent[p.key()] = time.Now()
+		h.sentAt[p.key()] = time.Now()
 	}
-	text, err := json.Marshal(h.sent)
+	text, err := json.Marshal(h.sentAt)
 	h.mu.Unlock()
 	if err != nil {
 		return err

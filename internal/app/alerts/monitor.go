@@ -54,13 +54,13 @@ type Monitor struct {
 	send           func(context.Context, *Setting, message) error
 	doctorRequests chan bool // requests a run of the doctor, thorough or not
 
-	mu          sync.Mutex
-	active      map[string]trackedProblem
-	findings    []Problem
-	diagnosedAt time.Time
-	checking    bool
-	failure     *trackedProblem // of the last email, if it failed
-	failedFor   *Setting        // the setting that was used for the failed email
+	mu            sync.Mutex
+	active        map[string]trackedProblem
+	findings      []Problem
+	diagnosedAt   time.Time
+	checking      bool
+	failure       *trackedProblem // of the last email, if it failed
+	failedSetting *Setting        // the setting that was used for the failed email
 }
 
 // trackedProblem is a problem with the times at which it was first and last detected.
@@ -111,7 +111,7 @@ func (m *Monitor) detect(ctx context.Context) {
 		m.active[p.key()] = trackedProblem{p, s.first, now}
 	}
 	for key, s := range m.active {
-		if now.Sub(s.last) > policies[s.Kind].hold {
+		if now.Sub(s.last) > policies[s.Kind].holdTime {
 			delete(m.active, key)
 		}
 	}
@@ -166,12 +166,12 @@ func (m *Monitor) report(q query) report {
 	if m.failure != nil {
 		add(*m.failure)
 	}
-	start := q.Findings && m.o.Doctor != nil && !m.checking && (q.Recheck || time.Since(m.diagnosedAt) > findingsLifetime)
-	if m.checking = m.checking || start; q.Findings {
+	startDoctor := q.Findings && m.o.Doctor != nil && !m.checking && (q.Recheck || time.Since(m.diagnosedAt) > findingsLifetime)
+	if m.checking = m.checking || startDoctor; q.Findings {
 		r.Problems, r.Checking = append(r.Problems, m.findings...), m.checking
 	}
 	m.mu.Unlock()
-	if start {
+	if startDoctor {
 		m.doctorRequests <- q.Recheck // never blocks, because checking was false
 	}
 	return r
@@ -189,7 +189,7 @@ func (m *Monitor) queryPeer(ctx context.Context, node string, q query) (r report
 		return report{}, false
 	}
 	m.history.mergeAges(r.Sent)
-	r.Problems = slices.DeleteFunc(r.Problems, func(p Problem) bool { return policies[p.Kind].ownView })
+	r.Problems = slices.DeleteFunc(r.Problems, func(p Problem) bool { return policies[p.Kind].localViewOnly })
 	return r, true
 }
 

@@ -33,24 +33,24 @@ const (
 
 // policy sets whether and when a kind of problem is sent by email, and how long it is listed.
 type policy struct {
-	email bool
-	delay time.Duration // how long the problem must last to be sent
-	hold  time.Duration // how long it stays listed after it was last seen
-	// ownView is set if the problem depends on the observer, as a lost peer does. A node ignores
-	// other nodes' reports of such a problem.
-	ownView bool
+	sendsEmail bool
+	delay      time.Duration // how long the problem must last to be sent
+	holdTime   time.Duration // how long it stays listed after it was last seen
+	// localViewOnly is set if the problem depends on the observer, as a lost peer does. A node
+	// ignores other nodes' reports of such a problem.
+	localViewOnly bool
 }
 
 // policies holds the policy for each kind of problem. A kind without an entry is listed but never
 // emailed.
 var policies = map[Kind]policy{
-	DeadAir:      {email: true}, // the stream's own setting is the delay
-	SourceLost:   {email: true, delay: 15 * time.Second},
-	NodeLost:     {email: true, delay: time.Minute, ownView: true},
-	NoQuorum:     {email: true, delay: time.Minute, ownView: true},
-	DiskLow:      {email: true},
-	DiskFull:     {email: true},
-	Undervoltage: {email: true, hold: 10 * time.Minute}, // the sensor reports a dip for two seconds
+	DeadAir:      {sendsEmail: true}, // the stream's own setting is the delay
+	SourceLost:   {sendsEmail: true, delay: 15 * time.Second},
+	NodeLost:     {sendsEmail: true, delay: time.Minute, localViewOnly: true},
+	NoQuorum:     {sendsEmail: true, delay: time.Minute, localViewOnly: true},
+	DiskLow:      {sendsEmail: true},
+	DiskFull:     {sendsEmail: true},
+	Undervoltage: {sendsEmail: true, holdTime: 10 * time.Minute}, // the sensor reports a dip for two seconds
 }
 
 // Problem is something that needs attention.

@@ -74,7 +74,7 @@ func (m *Monitor) isSender(ctx context.Context) bool {
 func (m *Monitor) dueProblems(problems []Problem, s *Setting) []Problem {
 	ages := m.history.ages()
 	return slices.DeleteFunc(problems, func(p Problem) bool {
-		if policy := policies[p.Kind]; !policy.email || p.age() < policy.delay {
+		if policy := policies[p.Kind]; !policy.sendsEmail || p.age() < policy.delay {
 			return true
 		}
 		age, sent := ages[p.key()]
@@ -103,7 +103,7 @@ func (m *Monitor) sendAlert(ctx context.Context, s *Setting, problems []Problem)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.failure, m.failedFor = failed, s
+	m.failure, m.failedSetting = failed, s
 	return delivered
 }
 
@@ -112,7 +112,7 @@ func (m *Monitor) sendAlert(ctx context.Context, s *Setting, problems []Problem)
 func (m *Monitor) clearFailure(current *Setting) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.failure == nil || m.failedFor == current && time.Since(m.failure.first) < reminderInterval {
+	if m.failure == nil || m.failedSetting == current && time.Since(m.failure.first) < reminderInterval {
 		return false
 	}
 	m.failure = nil

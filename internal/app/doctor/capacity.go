@@ -26,21 +26,21 @@ type Capacity struct {
 }
 
 const (
-	firstAudience = 25
+	initialViewers = 25
 	// cpuBudget is the share of all cores that the estimate spends. The rest is left for the network
 	// driver, which loopback bypasses, and for bursts.
 	cpuBudget = 0.5
-	// maxStalled is the share of playing time that viewers may lose.
-	maxStalled = 0.005
+	// maxStalledShare is the share of playing time that viewers may lose.
+	maxStalledShare = 0.005
 )
 
 // measurement is the result for one audience size.
 type measurement struct {
-	viewers int
-	cores   float64 // used by the node
-	mbits   float64 // sent per second
-	memory  int64
-	smooth  bool
+	viewers       int
+	cores         float64 // used by the node
+	mbitPerSecond float64 // sent per second
+	memoryBytes   int64
+	smooth        bool
 }
 
 // Run prints each measurement, then the conclusion.
@@ -65,7 +65,7 @@ func (c Capacity) Run(ctx context.Context, w io.Writer) error {
 	var counters viewer.Counters
 	var best, last measurement
 	// The simulated viewers cost more than the node, so stop while a doubling still fits.
-	for size := min(firstAudience, c.MaxViewers); size <= c.MaxViewers && last.cores < budget/3; size *= 2 {
+	for size := min(initialViewers, c.MaxViewers); size <= c.MaxViewers && last.cores < budget/3; size *= 2 {
 		joining := size - last.viewers
 		for range joining {
 			v := &viewer.Push{URL: n.push, TLS: n.tls, Counts: &counters}
@@ -96,12 +96,12 @@ func (c Capacity) measure(ctx context.Context, pid, viewers int, counters *viewe
 	_ = retry.Sleep(ctx, c.Step)
 	counters.Off()
 	usage := sampler.Stop()
-	s := measurement{viewers: viewers, cores: usage.Cores(), memory: usage.AnonPeak}
-	s.mbits = float64(counters.Bytes.Swap(0)) * 8 / 1e6 / usage.Wall.Seconds()
-	faults := counters.Errors.Swap(0)
+	s := measurement{viewers: viewers, cores: usage.Cores(), memoryBytes: usage.AnonPeak}
+	s.mbitPerSecond = float64(counters.Bytes.Swap(0)) * 8 / 1e6 / usage.Wall.Seconds()
+	errorCount := counters.Errors.Swap(0)
 	stalled := float64(counters.Stalled.Swap(0)) / float64(usage.Wall) / float64(viewers)
 	// A stall is counted when it ends, so viewers who receive nothing show only in the bit rate.
-	s.smooth = faults == 0 && stalled <= maxStalled && s.mbits*1e6 >= 0.8*testBitRate*float64(viewers)
+	s.smooth = errorCount == 0 && stalled <= maxStalledShare && s.mbitPerSecond*1e6 >= 0.8*testBitRate*float64(viewers)
 	return s
 }
 
@@ -110,7 +110,7 @@ func (s measurement) print(w io.Writer) {
 	if s.smooth {
 		playback = "smooth"
 	}
-	fmt.Fprintf(w, "%7d  %6.0f  %9.2f  %3d MB  %s\n", s.viewers, s.mbits, s.cores, s.memory/1e6, playback)
+	fmt.Fprintf(w, "%7d  %6.0f  %9.2f  %3d MB  %s\n", s.viewers, s.mbitPerSecond, s.cores, s.memoryBytes/1e6, playback)
 	// A weak power supply or poor cooling may show only under load.
 	for _, r := range []result{checkPower(os.DirFS("/")), checkTemperature(os.DirFS("/"))} {
 		if r.advice != "" {
@@ -129,7 +129,7 @@ func printConclusion(w io.Writer, best, last measurement, budget float64) error 
 	}
 	fmt.Fprintf(w, "\nMeasured: %d viewers played smoothly, with the viewers simulated on the same CPU.\n", best.viewers)
 	if last.smooth && best.cores > 0 && best.cores < budget {
-		estimate := int(float64(best.viewers)*budget/best.cores) / firstAudience * firstAudience
+		estimate := int(float64(best.viewers)*budget/best.cores) / initialViewers * initialViewers
 		fmt.Fprintf(w, "Estimated: %d viewers at %.0f%% CPU load.\n", estimate, 100*cpuBudget)
 	}
 	_, err := fmt.Fprintln(w, "The network may be the limit: 1 Gbit/s carries about 400 viewers.")

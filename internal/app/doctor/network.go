@@ -65,19 +65,19 @@ func (c *checker) checkPorts() (results []result) {
 
 func (c *checker) checkPort(l listener) result {
 	name := l.key + " " + l.address + "/" + l.network
-	_, want, _ := net.SplitHostPort(l.address)
-	_, open, _ := net.SplitHostPort(c.addrs[strings.TrimSuffix(l.key, ".listen")])
-	if open != "" && (open == want || want == "0") {
+	_, configuredPort, _ := net.SplitHostPort(l.address)
+	_, listeningPort, _ := net.SplitHostPort(c.addrs[strings.TrimSuffix(l.key, ".listen")])
+	if listeningPort != "" && (listeningPort == configuredPort || configuredPort == "0") {
 		return newResult(levelOK, "%s: the node is listening", name)
 	}
 	switch err := l.bind(); {
 	case errors.Is(err, syscall.EADDRINUSE):
 		return newResult(levelFailure, "%s is used by another program", name).
-			withAdvice(`Find it with "ss -lnp --%s sport = :%s" and stop it, or change %s.`, l.network, want, l.key)
+			withAdvice(`Find it with "ss -lnp --%s sport = :%s" and stop it, or change %s.`, l.network, configuredPort, l.key)
 	case errors.Is(err, fs.ErrPermission):
 		return newResult(levelWarning, "%s needs privileges", name).withAdvice("Run Shoal as the systemd service, or use a port above 1023.")
 	case err != nil:
-		return newResult(levelFailure, "%s: %v", name, err).withAdvice("Set %s to an address of this machine, or to :%s.", l.key, want)
+		return newResult(levelFailure, "%s: %v", name, err).withAdvice("Set %s to an address of this machine, or to :%s.", l.key, configuredPort)
 	case c.running:
 		return newResult(levelWarning, "%s: the running node does not listen here", name).
 			withAdvice("Restart the node, or pass this command the node's configuration.")

@@ -117,12 +117,12 @@ func paddedClip() (*encoder.Clip, error) {
 	if err != nil {
 		return nil, err
 	}
-	missing := int(clip.Duration.Seconds() * testBitRate / 8)
+	missingBytes := int(clip.Duration.Seconds() * testBitRate / 8)
 	for _, tag := range clip.Frames {
-		missing -= len(tag.Data)
+		missingBytes -= len(tag.Data)
 	}
 	const unspecified, trailingBits = 30, 0x80
-	size := missing / len(clip.Only(encoder.Video).Frames)
+	size := missingBytes / len(clip.Only(encoder.Video).Frames)
 	nal := slices.Concat([]byte{unspecified}, bytes.Repeat([]byte{0xff}, size), []byte{trailingBits})
 	length := binary.BigEndian.AppendUint32(nil, uint32(len(nal)))
 	for i, tag := range clip.Frames {

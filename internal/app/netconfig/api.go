@@ -138,7 +138,7 @@ func (s *Service) State(ctx context.Context) (State, error) {
 
 func (s *Service) listenerState(l listener) ProtocolState {
 	p := ProtocolState{
-		Name: l.name, Port: int(s.node.Port(l.name)), TCP: l.tcp, UDP: l.udpPorts > 0, LockedBy: s.lockedBy(l.name), Error: s.store.failed[l.name],
+		Name: l.name, Port: int(s.node.Port(l.name)), TCP: l.tcp, UDP: l.udpPortCount > 0, LockedBy: s.lockedBy(l.name), Error: s.store.failed[l.name],
 	}
 	p.On = p.Port != 0 || p.Error != ""
 	p.Port = cmp.Or(p.Port, s.store.wanted().Ports[l.name], l.defaultPort(s.store.base))

@@ -203,8 +203,8 @@ func (l listener) open(base *config.Config, port int) (sockets []io.Closer, err 
 		}
 		sockets = append(sockets, tcp)
 	}
-	for i := range l.udpPorts {
-		first := port + port%l.udpPorts // a pair for RTP and RTCP begins at an even port
+	for i := range l.udpPortCount {
+		first := port + port%l.udpPortCount // a pair for RTP and RTCP begins at an even port
 		udp, err := net.ListenPacket("udp", l.address(base, first+i))
 		if err != nil {
 			return sockets, err

@@ -32,7 +32,7 @@ func (s *Service) CheckURL(ctx context.Context) (Reachability, error) {
 	if cfg.PublicURL == "" {
 		return Reachability{Result: "none"}, nil
 	}
-	own, err := s.node.ClientID(ctx)
+	ownClientID, err := s.node.ClientID(ctx)
 	roots, rootsErr := cfg.Federation.Pool()
 	if err := errors.Join(err, rootsErr); err != nil {
 		return Reachability{}, err
@@ -56,7 +56,7 @@ func (s *Service) CheckURL(ctx context.Context) (Reachability, error) {
 	var reply struct {
 		ClientID string `json:"client_id"`
 	}
-	if json.NewDecoder(io.LimitReader(res.Body, maxCheckBody)).Decode(&reply) != nil || reply.ClientID != own {
+	if json.NewDecoder(io.LimitReader(res.Body, maxCheckBody)).Decode(&reply) != nil || reply.ClientID != ownClientID {
 		return Reachability{Result: "elsewhere"}, nil
 	}
 	return Reachability{Result: "ok"}, nil

@@ -29,10 +29,10 @@ const (
 
 // A listener is an optional socket. Its name is also its configuration key.
 type listener struct {
-	name     string
-	port     int // the default port
-	tcp      bool
-	udpPorts int
+	name         string
+	port         int // the default port
+	tcp          bool
+	udpPortCount int
 }
 
 var https = listener{"https", 8443, true, 0}

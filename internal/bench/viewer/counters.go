@@ -12,7 +12,7 @@ import (
 
 // Counters aggregates all viewers' statistics between On and Off. The zero value is ready to use.
 type Counters struct {
-	on atomic.Bool
+	enabled atomic.Bool
 
 	Requests      atomic.Int64
 	Bytes         atomic.Int64 // of bodies
@@ -37,16 +37,16 @@ type Counters struct {
 }
 
 // On starts counting.
-func (c *Counters) On() { c.on.Store(true) }
+func (c *Counters) On() { c.enabled.Store(true) }
 
 // Off ends counting.
-func (c *Counters) Off() { c.on.Store(false) }
+func (c *Counters) Off() { c.enabled.Store(false) }
 
 // maxCauses limits the number of distinct errors that are kept.
 const maxCauses = 20
 
 func (c *Counters) recordError(err error) {
-	if !c.on.Load() {
+	if !c.enabled.Load() {
 		return
 	}
 	c.Errors.Add(1)
@@ -76,7 +76,7 @@ func (c *Counters) Causes() map[string]int {
 }
 
 func (c *Counters) recordRequest(bytes int64, playlist bool, elapsed time.Duration) {
-	if !c.on.Load() {
+	if !c.enabled.Load() {
 		return
 	}
 	c.Requests.Add(1)

@@ -102,7 +102,7 @@ func (p *Push) Write(data []byte) (int, error) {
 	}
 	now, previous, c := time.Now(), p.last, p.Counts
 	p.last = now
-	if !c.on.Load() {
+	if !c.enabled.Load() {
 		return len(data), nil
 	}
 	c.Bytes.Add(int64(len(data)))

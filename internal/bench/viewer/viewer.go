@@ -200,7 +200,7 @@ func (v *Viewer) catchUp(p playlist) error {
 	for i > 0 && p.parts[i-1].after(v.last) {
 		i--
 	}
-	if i == 0 && len(p.parts) > 0 && p.parts[0].segment > v.last.segment+1 && v.counts.on.Load() {
+	if i == 0 && len(p.parts) > 0 && p.parts[0].segment > v.last.segment+1 && v.counts.enabled.Load() {
 		v.counts.Skips.Add(1)
 	}
 	if i < len(p.parts) {
@@ -236,7 +236,7 @@ func (v *Viewer) fetchPart(q part, live bool) error {
 	if v.opt.ReadMarks {
 		v.readMarks(live)
 	}
-	if stall := v.player.feed(time.Now(), q.duration); stall > 0 && v.counts.on.Load() {
+	if stall := v.player.feed(time.Now(), q.duration); stall > 0 && v.counts.enabled.Load() {
 		v.counts.Stalls.Add(1)
 		v.counts.Stalled.Add(int64(stall))
 	}
@@ -258,7 +258,7 @@ func (v *Viewer) readMarks(live bool) {
 		video = video || m.Kind == stamp.Video
 		v.marks = append(v.marks, mark{m.Kind, v.arrivals[at].at.Sub(m.Sent)})
 	})
-	if !live || !v.counts.on.Load() {
+	if !live || !v.counts.enabled.Load() {
 		return
 	}
 	for _, m := range v.marks {
@@ -280,7 +280,7 @@ func (v *Viewer) fetchPlaylist(target string) (string, error) {
 		return "", fmt.Errorf("fetch a playlist: %w: %d", errStatus, res.Status)
 	}
 	v.counts.recordRequest(res.Bytes, true, time.Since(start))
-	if v.opt.OnBody != nil && v.counts.on.Load() {
+	if v.opt.OnBody != nil && v.counts.enabled.Load() {
 		v.opt.OnBody(true, v.playlistBuf)
 	}
 	return string(v.playlistBuf), nil
@@ -305,7 +305,7 @@ func (v *Viewer) fetch(uri string) error {
 		return fmt.Errorf("fetch media: %w: %d", errStatus, res.Status)
 	}
 	v.counts.recordRequest(res.Bytes, false, time.Since(start))
-	if v.opt.OnBody != nil && v.counts.on.Load() {
+	if v.opt.OnBody != nil && v.counts.enabled.Load() {
 		v.opt.OnBody(false, v.body)
 	}
 	return nil

@@ -45,7 +45,7 @@ func script(t *testing.T, db *fsmtest.State) {
 		nodes = append(nodes, New(Options{
 			Proposer: db, Reader: db, Log: slog.Default(),
 			Sessions: func(context.Context) ([]catalog.Session, error) { return open, nil },
-			Viewers:  func(string) int { return viewers }, Leads: func() bool { return leader == i },
+			Viewers:  func(string) int { return viewers }, IsLeader: func() bool { return leader == i },
 		}))
 	}
 	now := time.Unix(0, 0).Add(48 * time.Hour)

@@ -33,8 +33,8 @@ type Options struct {
 	Sessions func(context.Context) ([]catalog.Session, error)
 	// Viewers returns a stream's viewers on all nodes.
 	Viewers func(video string) int
-	// Leads reports whether this node is the leader.
-	Leads func() bool
+	// IsLeader reports whether this node is the leader.
+	IsLeader func() bool
 	// Now returns the cluster's time, which is also the source of broadcast timestamps. It defaults
 	// to time.Now.
 	Now func() time.Time
@@ -44,9 +44,9 @@ type Options struct {
 // Recorder samples the audience of running broadcasts. Every node keeps the counts in memory until
 // they are saved, and only the leader saves them, so no counts are lost when one node fails.
 type Recorder struct {
-	o     Options
-	index uint64 // state index at which the open sessions were read
-	open  []catalog.Session
+	opts         Options
+	index        uint64 // state index at which the open sessions were read
+	openSessions []catalog.Session
 
 	mu      sync.Mutex
 	unsaved map[string]*batch // by session
@@ -54,9 +54,9 @@ type Recorder struct {
 
 // batch holds the unsaved counts of one broadcast.
 type batch struct {
-	counts Counts
-	due    time.Time // time of the next attempt to save
-	ended  bool
+	counts   Counts
+	nextSave time.Time // time of the next attempt to save
+	ended    bool
 }
 
 // New returns a Recorder, which samples once Run is called.
@@ -64,23 +64,23 @@ func New(o Options) *Recorder {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	return &Recorder{o: o, unsaved: map[string]*batch{}}
+	return &Recorder{opts: o, unsaved: map[string]*batch{}}
 }
 
 // Run samples until ctx ends.
 func (r *Recorder) Run(ctx context.Context) error {
 	for range retry.Every(ctx, sampleInterval) {
-		r.sample(ctx, r.o.Now())
-		r.flush(ctx, r.o.Now())
+		r.sample(ctx, r.opts.Now())
+		r.flush(ctx, r.opts.Now())
 	}
-	r.flush(context.WithoutCancel(ctx), r.o.Now().Add(saveInterval))
+	r.flush(context.WithoutCancel(ctx), r.opts.Now().Add(saveInterval))
 	return nil
 }
 
 // Counts returns a broadcast's history, including the counts that are not saved yet.
 func (r *Recorder) Counts(ctx context.Context, session string) (Counts, error) {
 	unsaved := r.pending(session) // read first, because a concurrent save removes them
-	counts, err := loadCounts(ctx, r.o.Reader, session, 0)
+	counts, err := loadCounts(ctx, r.opts.Reader, session, 0)
 	for minute, viewers := range unsaved {
 		counts[minute] = max(counts[minute], viewers)
 	}
@@ -99,14 +99,14 @@ func (r *Recorder) pending(session string) Counts {
 // sample records the current viewers of every running broadcast. If a broadcast has ended, its
 // counts are scheduled to be saved immediately.
 func (r *Recorder) sample(ctx context.Context, now time.Time) {
-	if index := r.o.Reader.Index(); index != r.index {
-		if open, err := r.o.Sessions(ctx); err == nil { // otherwise the next sample tries again
-			r.index, r.open = index, open
+	if index := r.opts.Reader.Index(); index != r.index {
+		if open, err := r.opts.Sessions(ctx); err == nil { // otherwise the next sample tries again
+			r.index, r.openSessions = index, open
 		}
 	}
 	viewers := map[string]int{}
-	for _, s := range r.open {
-		viewers[s.UUID] = r.o.Viewers(s.Video)
+	for _, s := range r.openSessions {
+		viewers[s.UUID] = r.opts.Viewers(s.Video)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -115,14 +115,14 @@ func (r *Recorder) sample(ctx context.Context, now time.Time) {
 			continue
 		}
 		if r.unsaved[session] == nil {
-			r.unsaved[session] = &batch{counts: Counts{}, due: now.Add(saveInterval)}
+			r.unsaved[session] = &batch{counts: Counts{}, nextSave: now.Add(saveInterval)}
 		}
 		counts := r.unsaved[session].counts
 		counts[minuteOf(now)] = max(counts[minuteOf(now)], n)
 	}
 	for session, b := range r.unsaved {
 		if _, running := viewers[session]; !running && !b.ended {
-			b.ended, b.due = true, now
+			b.ended, b.nextSave = true, now
 		}
 	}
 }
@@ -133,17 +133,17 @@ func (r *Recorder) flush(ctx context.Context, now time.Time) {
 	batches := maps.Clone(r.unsaved)
 	r.mu.Unlock()
 	for session, b := range batches { // only this goroutine modifies a batch
-		if wait := b.due.Sub(now); wait > 0 && wait <= saveInterval { // a longer wait means the clock was set back
+		if wait := b.nextSave.Sub(now); wait > 0 && wait <= saveInterval { // a longer wait means the clock was set back
 			continue
 		}
-		through, err := r.save(ctx, session, b.counts)
+		lastSaved, err := r.save(ctx, session, b.counts)
 		if err != nil && !errors.Is(err, state.ErrNotYet) {
-			r.o.Log.Debug("failed to save audience history", "session", session, "error", err)
+			r.opts.Log.Debug("failed to save audience history", "session", session, "error", err)
 		}
-		through = max(through, minuteOf(now.Add(-maxAge)))
+		lastSaved = max(lastSaved, minuteOf(now.Add(-maxAge)))
 		r.mu.Lock()
-		maps.DeleteFunc(b.counts, func(minute int64, _ int) bool { return minute <= through })
-		if b.due = now.Add(retryDelay); len(b.counts) == 0 {
+		maps.DeleteFunc(b.counts, func(minute int64, _ int) bool { return minute <= lastSaved })
+		if b.nextSave = now.Add(retryDelay); len(b.counts) == 0 {
 			delete(r.unsaved, session)
 		}
 		r.mu.Unlock()
@@ -152,24 +152,24 @@ func (r *Recorder) flush(ctx context.Context, now time.Time) {
 
 // save proposes the counts if this node is the leader. On any other node, it checks which of the
 // counts the leader has saved. It returns the last minute that is in the replicated state.
-func (r *Recorder) save(ctx context.Context, session string, counts Counts) (through int64, err error) {
+func (r *Recorder) save(ctx context.Context, session string, counts Counts) (lastSaved int64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, saveTimeout)
 	defer cancel()
 	minutes := slices.Sorted(maps.Keys(counts))
-	if !r.o.Leads() {
-		saved, err := loadCounts(ctx, r.o.Reader, session, minutes[0])
+	if !r.opts.IsLeader() {
+		saved, err := loadCounts(ctx, r.opts.Reader, session, minutes[0])
 		for minute, viewers := range saved {
 			if viewers >= counts[minute] { // a lower count was saved before the minute was over
-				through = max(through, minute)
+				lastSaved = max(lastSaved, minute)
 			}
 		}
-		return through, err
+		return lastSaved, err
 	}
 	c := saveCounts{Session: session}
 	for _, minute := range minutes {
 		c.Counts = append(c.Counts, [2]int64{minute, int64(counts[minute])})
 	}
-	if _, err := r.o.Proposer.Propose(ctx, c); err != nil {
+	if _, err := r.opts.Proposer.Propose(ctx, c); err != nil {
 		return 0, err
 	}
 	return minutes[len(minutes)-1], nil

@@ -40,7 +40,7 @@ type Counts map[int64]int
 func minuteOf(t time.Time) int64 { return t.Unix() / 60 }
 
 // loadCounts returns a broadcast's saved counts, starting at firstMinute.
-func loadCounts(ctx context.Context, r state.Reader, session string, from int64) (Counts, error) {
+func loadCounts(ctx context.Context, r state.Reader, session string, firstMinute int64) (Counts, error) {
 	counts := Counts{}
 	err := state.TableReader(r, "attendance").Read(ctx, func(q state.Querier) error {
 		_, err := state.List(ctx, q, "audience history", func(r state.Row) (minute int64, err error) {
@@ -48,7 +48,7 @@ func loadCounts(ctx context.Context, r state.Reader, session string, from int64)
 			err = r.Scan(&minute, &viewers)
 			counts[minute] = viewers
 			return minute, err
-		}, `SELECT minute, viewers FROM attendance WHERE session = ? AND minute >= ?`, session, from)
+		}, `SELECT minute, viewers FROM attendance WHERE session = ? AND minute >= ?`, session, firstMinute)
 		return err
 	})
 	return counts, err

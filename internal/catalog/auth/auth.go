@@ -103,7 +103,7 @@ func (a *Auth) HashAll(ctx context.Context, passwords []string) ([]string, error
 	salt := randomBytes(saltSize)
 	hashes := make([]string, 0, len(passwords))
 	for _, p := range passwords {
-		if p == "" || len(p) > maxPassword {
+		if p == "" || len(p) > maxPasswordBytes {
 			return nil, ErrPassword
 		}
 		sum, err := a.hasher.hash(ctx, a.cost, p, salt, sumSize)
@@ -118,8 +118,8 @@ func (a *Auth) HashAll(ctx context.Context, passwords []string) ([]string, error
 // Verify reports whether a password matches one of the hashes. It takes the same time even if the
 // list of hashes is empty. It returns *ErrThrottled if too many hashes are pending.
 func (a *Auth) Verify(ctx context.Context, password string, hashes ...string) (bool, error) {
-	if len(password) > maxPassword { // cannot match, but must take the usual time
-		password, hashes = password[:maxPassword], nil
+	if len(password) > maxPasswordBytes { // cannot match, but must take the usual time
+		password, hashes = password[:maxPasswordBytes], nil
 	}
 	type group struct {
 		argonParams

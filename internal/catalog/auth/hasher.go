@@ -15,16 +15,16 @@ const (
 	// maxWaiting limits the queue of hashes. A board could not finish a longer queue before a
 	// browser times out.
 	maxWaiting = 32
-	// retryBusy is the retry delay given to clients when the queue is full.
-	retryBusy = 5 * time.Second
+	// busyRetryDelay is the retry delay given to clients when the queue is full.
+	busyRetryDelay = 5 * time.Second
 	// freeDelay is how long after the last hash its memory is returned to the operating system.
 	freeDelay = time.Second
 )
 
 // hasher computes password hashes with limited concurrency. It is safe for concurrent use.
 type hasher struct {
-	slots   chan struct{}
-	seconds prometheus.Histogram
+	slots          chan struct{}
+	durationMetric prometheus.Histogram
 
 	mu        sync.Mutex
 	active    int // hashes running or queued
@@ -32,14 +32,14 @@ type hasher struct {
 }
 
 func newHasher(seconds prometheus.Histogram) *hasher {
-	return &hasher{slots: make(chan struct{}, maxConcurrent), seconds: seconds}
+	return &hasher{slots: make(chan struct{}, maxConcurrent), durationMetric: seconds}
 }
 
 // hash waits for a free slot and computes a hash. It returns *ErrThrottled if the queue is full, or
 // the context's error if ctx ends first. A hash that has started always finishes.
 func (h *hasher) hash(ctx context.Context, p argonParams, password string, salt []byte, size int) ([]byte, error) {
 	if !h.acquire() {
-		return nil, &ErrThrottled{retryBusy}
+		return nil, &ErrThrottled{busyRetryDelay}
 	}
 	defer h.release()
 	select {
@@ -50,7 +50,7 @@ func (h *hasher) hash(ctx context.Context, p argonParams, password string, salt 
 	defer func() { <-h.slots }()
 	start := time.Now()
 	sum := p.compute(password, salt, size)
-	h.seconds.Observe(time.Since(start).Seconds())
+	h.durationMetric.Observe(time.Since(start).Seconds())
 	return sum, nil
 }
 

@@ -20,8 +20,8 @@ type Pair struct {
 
 // LogIn checks a username or email address and a password, and issues tokens. It can return
 // ErrInvalidCredentials, ErrBlocked, *ErrThrottled or a catalog error.
-func (a *Auth) LogIn(ctx context.Context, name, password string, from netip.Addr) (Pair, error) {
-	u, err := a.authenticate(ctx, name, password, from)
+func (a *Auth) LogIn(ctx context.Context, name, password string, clientAddr netip.Addr) (Pair, error) {
+	u, err := a.authenticate(ctx, name, password, clientAddr)
 	if err != nil {
 		return Pair{}, err
 	}
@@ -29,9 +29,9 @@ func (a *Auth) LogIn(ctx context.Context, name, password string, from netip.Addr
 }
 
 // authenticate returns the user with the given name and password.
-func (a *Auth) authenticate(ctx context.Context, name, password string, from netip.Addr) (catalog.User, error) {
+func (a *Auth) authenticate(ctx context.Context, name, password string, clientAddr netip.Addr) (catalog.User, error) {
 	name = strings.TrimSpace(name)
-	attempt, wait := a.logins.begin(strings.ToLower(name), from, a.now())
+	attempt, wait := a.logins.begin(strings.ToLower(name), clientAddr, a.now())
 	if wait > 0 {
 		return catalog.User{}, a.recordResult("login", &ErrThrottled{wait})
 	}
@@ -76,8 +76,8 @@ func (a *Auth) recordResult(kind string, err error) error {
 // Refresh exchanges a refresh token for new tokens, and invalidates the old pair immediately. It
 // returns ErrToken if the token is unknown, already used or expired, and ErrBlocked if the user is
 // blocked.
-func (a *Auth) Refresh(ctx context.Context, refresh string) (Pair, error) {
-	old, ok := digestOf(refresh)
+func (a *Auth) Refresh(ctx context.Context, refreshToken string) (Pair, error) {
+	old, ok := digestOf(refreshToken)
 	if !ok {
 		return Pair{}, ErrToken
 	}
@@ -96,8 +96,8 @@ func (a *Auth) Refresh(ctx context.Context, refresh string) (Pair, error) {
 }
 
 // LogOut invalidates a login's tokens. It is not an error if they are already invalid.
-func (a *Auth) LogOut(ctx context.Context, access string) error {
-	d, ok := digestOf(access)
+func (a *Auth) LogOut(ctx context.Context, accessToken string) error {
+	d, ok := digestOf(accessToken)
 	if !ok {
 		return nil
 	}
@@ -111,22 +111,22 @@ func (a *Auth) LogOut(ctx context.Context, access string) error {
 // other logins. The other updates in the UserChange are applied in the same command. It can return
 // ErrInvalidCredentials if currentPassword is wrong, ErrPassword if nextPassword is not acceptable,
 // or *ErrThrottled.
-func (a *Auth) ChangePassword(ctx context.Context, access, current, next string, from netip.Addr, change catalog.UserChange) (catalog.User, error) {
-	u, err := a.Check(ctx, access)
+func (a *Auth) ChangePassword(ctx context.Context, accessToken, currentPassword, nextPassword string, clientAddr netip.Addr, change catalog.UserChange) (catalog.User, error) {
+	u, err := a.Check(ctx, accessToken)
 	if err != nil {
 		return catalog.User{}, err
 	}
-	if err := CheckPassword(next); err != nil {
+	if err := CheckPassword(nextPassword); err != nil {
 		return catalog.User{}, err
 	}
-	if _, err := a.authenticate(ctx, u.Name, current, from); err != nil {
+	if _, err := a.authenticate(ctx, u.Name, currentPassword, clientAddr); err != nil {
 		return catalog.User{}, err
 	}
-	hash, err := a.Hash(ctx, next)
+	hash, err := a.Hash(ctx, nextPassword)
 	if err != nil {
 		return catalog.User{}, err
 	}
-	d, _ := digestOf(access) // Check has accepted the token
+	d, _ := digestOf(accessToken) // Check has accepted the token
 	change.PasswordHash, change.MustChange, change.KeepToken = &hash, new(false), d.String()
 	u, err = a.cat.UpdateUser(ctx, u.ID, change)
 	if err != nil {

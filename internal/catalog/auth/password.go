@@ -17,8 +17,8 @@ var defaultCost = argonParams{memory: 19 * 1024, time: 2, threads: 1}
 
 const (
 	saltSize, sumSize = 16, 32
-	// maxPassword limits the input to a hash, in bytes.
-	maxPassword = 1024
+	// maxPasswordBytes limits the input to a hash, in bytes.
+	maxPasswordBytes = 1024
 	// PeerTube's limits for user passwords, in characters (server/core/initializers/constants.ts,
 	// CONSTRAINTS_FIELDS.USERS).
 	minUserPassword, maxUserPassword = 6, 255

@@ -45,7 +45,7 @@ func TestHashAndVerify(t *testing.T) {
 			t.Errorf("%q, %q: %v, %v", tc.password, tc.hashes, got, err)
 		}
 	}
-	long := strings.Repeat("x", maxPassword)
+	long := strings.Repeat("x", maxPasswordBytes)
 	for _, p := range []string{"", long + "x"} {
 		if _, err := a.Hash(t.Context(), p); !errors.Is(err, ErrPassword) {
 			t.Errorf("%d bytes: %v", len(p), err)

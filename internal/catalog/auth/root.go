@@ -21,7 +21,7 @@ const rootName = "root"
 // A random password is returned, and the caller must print it, because it cannot be recovered. The
 // password is also returned together with state.ErrUnknownOutcome. The caller must print it in that
 // case too, because the user may have been created.
-func (a *Auth) EnsureRoot(ctx context.Context, password string) (printed string, err error) {
+func (a *Auth) EnsureRoot(ctx context.Context, password string) (generated string, err error) {
 	_, total, err := a.cat.Users(ctx, catalog.UserFilter{Count: 1})
 	if err != nil {
 		return "", fmt.Errorf("count users: %w", err)
@@ -33,8 +33,8 @@ func (a *Auth) EnsureRoot(ctx context.Context, password string) (printed string,
 		return "", nil
 	}
 	if password == "" {
-		printed = newPassword()
-		password = printed
+		generated = newPassword()
+		password = generated
 	} else if err := CheckPassword(password); err != nil {
 		return "", fmt.Errorf("SHOAL_ROOT_PASSWORD: %w", err)
 	}
@@ -44,18 +44,18 @@ func (a *Auth) EnsureRoot(ctx context.Context, password string) (printed string,
 	}
 	_, err = a.cat.CreateUser(ctx, catalog.NewUser{
 		Name: rootName, PasswordHash: hash, Role: catalog.Admin,
-		Quota: catalog.Unlimited, DailyQuota: catalog.Unlimited, MustChange: printed != "",
+		Quota: catalog.Unlimited, DailyQuota: catalog.Unlimited, MustChange: generated != "",
 	})
 	switch {
 	case errors.Is(err, catalog.ErrNameTaken):
 		return "", nil // another node created it first
 	case errors.Is(err, state.ErrUnknownOutcome):
-		return printed, fmt.Errorf("create root user: %w", err)
+		return generated, fmt.Errorf("create root user: %w", err)
 	case err != nil:
 		return "", fmt.Errorf("create root user: %w", err)
 	}
-	a.log.Info("root user created", "password_printed", printed != "")
-	return printed, nil
+	a.log.Info("root user created", "password_printed", generated != "")
+	return generated, nil
 }
 
 // ResetPassword sets a user's password on behalf of the machine's operator, and ends all of the
@@ -79,8 +79,8 @@ func (a *Auth) ResetPassword(ctx context.Context, name, password string) (genera
 	if err != nil {
 		return "", err
 	}
-	change := generated != ""
-	if _, err := a.cat.UpdateUser(ctx, u.ID, catalog.UserChange{PasswordHash: &hash, MustChange: &change}); err != nil {
+	mustChange := generated != ""
+	if _, err := a.cat.UpdateUser(ctx, u.ID, catalog.UserChange{PasswordHash: &hash, MustChange: &mustChange}); err != nil {
 		return "", fmt.Errorf("set password: %w", err)
 	}
 	return generated, nil

@@ -58,8 +58,8 @@ func (a *Auth) CatchUpWith(wait func(context.Context)) { a.catchUp = wait }
 
 // Check returns the user who owns an access token. It returns ErrToken if the token is unknown or
 // expired, and ErrBlocked if the user is blocked.
-func (a *Auth) Check(ctx context.Context, access string) (catalog.User, error) {
-	d, ok := digestOf(access)
+func (a *Auth) Check(ctx context.Context, accessToken string) (catalog.User, error) {
+	d, ok := digestOf(accessToken)
 	if !ok {
 		return catalog.User{}, ErrToken
 	}

@@ -14,8 +14,8 @@ import (
 
 // backoffPolicy determines how failures delay further attempts.
 type backoffPolicy struct {
-	free  int           // failures allowed before delays start
-	decay time.Duration // time for one failure to expire
+	freeFailures int           // failures allowed before delays start
+	decay        time.Duration // time for one failure to expire
 }
 
 // The delay starts at firstDelay after the last free failure, and doubles with each further
@@ -24,17 +24,17 @@ const firstDelay, longestDelay = time.Second, 15 * time.Minute
 
 var (
 	// pairBackoff applies to one address trying one name. It allows for a forgetful user.
-	pairBackoff = backoffPolicy{free: 5, decay: 10 * time.Minute}
+	pairBackoff = backoffPolicy{freeFailures: 5, decay: 10 * time.Minute}
 	// underAttackBackoff replaces pairBackoff while a name is under attack. Every address still
 	// gets one attempt, so attackers cannot lock a user out, but a thousand addresses get only a
 	// thousand attempts.
-	underAttackBackoff = backoffPolicy{free: 1, decay: 10 * time.Minute}
+	underAttackBackoff = backoffPolicy{freeFailures: 1, decay: 10 * time.Minute}
 	// addressBackoff applies to one address across all names. A whole venue may share that address.
-	addressBackoff = backoffPolicy{free: 20, decay: time.Minute}
+	addressBackoff = backoffPolicy{freeFailures: 20, decay: time.Minute}
 	// siteBackoff applies to all the addresses that one ISP customer may have, across all names.
 	// With IPv6, a customer may have 65,536 networks, and each network would otherwise get its own
 	// allowance.
-	siteBackoff = backoffPolicy{free: 100, decay: time.Minute}
+	siteBackoff = backoffPolicy{freeFailures: 100, decay: time.Minute}
 )
 
 const (
@@ -59,10 +59,10 @@ var (
 	// A whole venue types a video's password from one address, and its typos may all arrive before
 	// the first correct entry. The long-term rate of guesses is the same as for logins.
 	videoPolicy = policy{
-		pair:            backoffPolicy{free: 60, decay: 10 * time.Minute},
-		underAttack:     backoffPolicy{free: 5, decay: 10 * time.Minute},
-		address:         backoffPolicy{free: 120, decay: time.Minute},
-		site:            backoffPolicy{free: 240, decay: time.Minute},
+		pair:            backoffPolicy{freeFailures: 60, decay: 10 * time.Minute},
+		underAttack:     backoffPolicy{freeFailures: 5, decay: 10 * time.Minute},
+		address:         backoffPolicy{freeFailures: 120, decay: time.Minute},
+		site:            backoffPolicy{freeFailures: 240, decay: time.Minute},
 		attackThreshold: 200,
 	}
 )
@@ -80,7 +80,7 @@ func (c failureCount) levelAt(at time.Time, p backoffPolicy) float64 {
 
 // wait returns how much of the delay after the last failure remains at a given time, or 0.
 func (c failureCount) wait(at time.Time, p backoffPolicy) time.Duration {
-	excess := int(math.Round(c.levelAt(at, p))) - p.free
+	excess := int(math.Round(c.levelAt(at, p))) - p.freeFailures
 	if excess < 0 || c.last.Sub(at) > longestDelay { // the latter means that the clock was set back
 		return 0
 	}
@@ -120,25 +120,25 @@ type attempt struct {
 }
 
 // begin starts an attempt, or returns how long the client must wait first.
-func (t *throttle) begin(name string, from netip.Addr, at time.Time) (attempt, time.Duration) {
-	return t.check(name, from, at, true)
+func (t *throttle) begin(name string, clientAddr netip.Addr, at time.Time) (attempt, time.Duration) {
+	return t.check(name, clientAddr, at, true)
 }
 
 // delay returns how long begin would ask the client to wait.
-func (t *throttle) delay(name string, from netip.Addr, at time.Time) time.Duration {
-	_, wait := t.check(name, from, at, false)
+func (t *throttle) delay(name string, clientAddr netip.Addr, at time.Time) time.Duration {
+	_, wait := t.check(name, clientAddr, at, false)
 	return wait
 }
 
 // check returns how long the client must wait. If there is no wait and startAttempt is true, check
 // also starts an attempt.
-func (t *throttle) check(name string, from netip.Addr, at time.Time, startAttempt bool) (attempt, time.Duration) {
-	address := listen.Network(from, listen.MachineBits)
+func (t *throttle) check(name string, clientAddr netip.Addr, at time.Time, startAttempt bool) (attempt, time.Duration) {
+	address := listen.Network(clientAddr, listen.MachineBits)
 	a := attempt{
 		throttle: t,
 		name:     maphash.Comparable(t.seed, name),
 		address:  maphash.Comparable(t.seed, address),
-		site:     maphash.Comparable(t.seed, listen.Network(from, listen.SiteBits)),
+		site:     maphash.Comparable(t.seed, listen.Network(clientAddr, listen.SiteBits)),
 		pair: maphash.Comparable(t.seed, struct {
 			string
 			netip.Prefix

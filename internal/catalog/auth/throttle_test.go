@@ -129,8 +129,8 @@ func TestThrottleOfAddress(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if guesses != addressBackoff.free {
-		t.Errorf("%d guesses at once from an address, want %d", guesses, addressBackoff.free)
+	if guesses != addressBackoff.freeFailures {
+		t.Errorf("%d guesses at once from an address, want %d", guesses, addressBackoff.freeFailures)
 	}
 	if wait, err := s.try("ada", secret, other); wait != 0 || err != nil {
 		t.Errorf("from elsewhere: wait %v, %v", wait, err)
@@ -151,8 +151,8 @@ func TestThrottleOfSite(t *testing.T) {
 			guesses++
 		}
 	}
-	if guesses != siteBackoff.free {
-		t.Errorf("%d guesses at once from a site; want %d", guesses, siteBackoff.free)
+	if guesses != siteBackoff.freeFailures {
+		t.Errorf("%d guesses at once from a site; want %d", guesses, siteBackoff.freeFailures)
 	}
 	if wait, err := s.try("ada", secret, netip.MustParseAddr("2001:db8:2::1")); wait != 0 || err != nil {
 		t.Errorf("from elsewhere: wait %v, %v", wait, err)
@@ -204,7 +204,7 @@ func TestUnlock(t *testing.T) {
 			t.Errorf("%d hashes for three passwords", n)
 		}
 	}
-	for i := range videoPolicy.pair.free {
+	for i := range videoPolicy.pair.freeFailures {
 		if err := s.Unlock(t.Context(), v, "guessed", home); !errors.Is(err, ErrVideoPassword) {
 			t.Errorf("guess %d: %v", i, err)
 		}

@@ -16,7 +16,7 @@ import (
 const accessKeyLength = 22
 
 // Unlock checks a video's password or access key. It returns nil, ErrVideoPassword or *ErrThrottled.
-func (a *Auth) Unlock(ctx context.Context, v *catalog.Video, password string, from netip.Addr) error {
+func (a *Auth) Unlock(ctx context.Context, v *catalog.Video, password string, clientAddr netip.Addr) error {
 	hashes, err := a.cat.PasswordHashes(ctx, v.UUID)
 	if err != nil {
 		return a.recordResult("video", fmt.Errorf("load video passwords: %w", err))
@@ -28,11 +28,11 @@ func (a *Auth) Unlock(ctx context.Context, v *catalog.Video, password string, fr
 		}
 	}
 	// The time spent in the verifier's queue must not tell a throttled client that it guessed right.
-	if wait := a.unlocks.delay(v.UUID, from, a.now()); wait > 0 {
+	if wait := a.unlocks.delay(v.UUID, clientAddr, a.now()); wait > 0 {
 		return a.recordResult("video", &ErrThrottled{wait})
 	}
 	return a.recordResult("video", a.verifiers.get(hashes).check(ctx, password, func(verify func() (bool, error)) error {
-		attempt, wait := a.unlocks.begin(v.UUID, from, a.now())
+		attempt, wait := a.unlocks.begin(v.UUID, clientAddr, a.now())
 		if wait > 0 {
 			return &ErrThrottled{wait}
 		}

@@ -87,7 +87,7 @@ func TestAccessKey(t *testing.T) {
 	if err := s.Unlock(t.Context(), another, key, other); !errors.Is(err, ErrVideoPassword) {
 		t.Errorf("another video with the same password: %v", err)
 	}
-	for range videoPolicy.pair.free {
+	for range videoPolicy.pair.freeFailures {
 		_ = s.Unlock(t.Context(), v, "guess", home)
 	}
 	if throttled := (*ErrThrottled)(nil); !errors.As(s.Unlock(t.Context(), v, "sesame", home), &throttled) {

@@ -31,7 +31,7 @@ func (vs *verifiers) get(hashes []string) *verifier {
 	v, ok := vs.all.Get(id)
 	if !ok {
 		v = &verifier{
-			key: randomBytes(sha256.Size), passwords: len(slices.Compact(slices.Sorted(slices.Values(hashes)))),
+			key: randomBytes(sha256.Size), passwordCount: len(slices.Compact(slices.Sorted(slices.Values(hashes)))),
 			hashing: make(chan struct{}, maxConcurrent), cached: make(chan struct{}, 1),
 			verified: map[string]bool{}, verifiedChanged: make(chan struct{}),
 		}
@@ -44,8 +44,8 @@ func (vs *verifiers) get(hashes []string) *verifier {
 // Pi, so each correct password is hashed once and then recognized by an HMAC that exists only in
 // memory. Once all of the video's passwords are known, wrong passwords need no hashing either.
 type verifier struct {
-	key       []byte // for the HMACs
-	passwords int    // number of distinct passwords
+	key           []byte // for the HMACs
+	passwordCount int    // number of distinct passwords
 	// A throttle counts an attempt as failed until it ends. These semaphores keep few attempts open
 	// at a time, so that 300 simultaneous correct passwords do not look like guessing. The hashing
 	// semaphore admits the attempts that need Argon2. The cached semaphore admits the attempts that
@@ -98,7 +98,7 @@ func (v *verifier) lookup(digest string) (correct, known bool, changed <-chan st
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	correct = v.verified[digest]
-	return correct, correct || v.passwords > 0 && len(v.verified) == v.passwords, v.verifiedChanged
+	return correct, correct || v.passwordCount > 0 && len(v.verified) == v.passwordCount, v.verifiedChanged
 }
 
 func (v *verifier) addVerified(digest string) {

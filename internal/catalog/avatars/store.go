@@ -70,9 +70,9 @@ type Store struct {
 
 // imageCache is the cached list of images at one index of the replicated state.
 type imageCache struct {
-	index      uint64
-	rows, last int64          // count and highest ID; any change alters one of them
-	images     map[Slot]Image // replaced, never modified
+	index           uint64
+	rowCount, maxID int64          // count and highest ID; any change alters one of them
+	images          map[Slot]Image // replaced, never modified
 }
 
 // New returns a Store for the replicated state.
@@ -129,10 +129,10 @@ func (f *Store) All(ctx context.Context) (map[Slot]Image, error) {
 	}
 	fresh := imageCache{index: index, images: map[Slot]Image{}}
 	err := f.reader.Read(ctx, func(q state.Querier) (err error) {
-		if err := q.QueryRowContext(ctx, `SELECT count(*), coalesce(max(id), 0) FROM face`).Scan(&fresh.rows, &fresh.last); err != nil {
+		if err := q.QueryRowContext(ctx, `SELECT count(*), coalesce(max(id), 0) FROM face`).Scan(&fresh.rowCount, &fresh.maxID); err != nil {
 			return err
 		}
-		if cached.images != nil && cached.rows == fresh.rows && cached.last == fresh.last {
+		if cached.images != nil && cached.rowCount == fresh.rowCount && cached.maxID == fresh.maxID {
 			fresh.images = cached.images
 			return nil
 		}

@@ -193,7 +193,7 @@ func (p putComment) checkLimits(tx *state.Tx) error {
 		OR (SELECT count(*) FROM remark WHERE who = ?3 AND video = ?1) >= ?4
 		OR ?5 <> '' AND ((SELECT count(*) FROM remark WHERE host <> '' AND host = ?5 AND video = ?1) >= ?6
 			OR (SELECT count(*) FROM remark WHERE host <> '' AND host = ?5) >= min(?7, ?9 - (SELECT count(*) FROM remark WHERE host <> '')))`,
-		p.Video, maxPerVideo, p.Who, maxPerAuthor, p.Host, maxPerHostAndVideo, maxPerHost, remoteCutoffPerVideo, maxRemote)
+		p.Video, maxPerVideo, p.Who, maxPerAuthor, p.Host, maxPerHostAndVideo, maxPerHost, remoteCutoffPerVideo, maxRemoteComments)
 	if err == nil && full {
 		return ErrFull
 	}
@@ -247,11 +247,11 @@ func (d deleteComment) Apply(tx *state.Tx) (any, error) {
 	return commentBy(tx, `id = ?`, d.ID)
 }
 
-// pruneTombstones removes the oldest tombstones beyond maxDeleted, except those that have replies.
-// If a tombstone's parent is also a tombstone, the replies move up to the parent, so that the child
-// tombstone can be removed.
+// pruneTombstones removes the oldest tombstones beyond maxTombstones, except those that have
+// replies. If a tombstone's parent is also a tombstone, the replies move up to the parent, so that
+// the child tombstone can be removed.
 func pruneTombstones(tx *state.Tx) error {
-	old, err := queryRows(context.Background(), tx, state.Column[int64], `SELECT id FROM remark WHERE state = 2 ORDER BY updated DESC, id DESC LIMIT -1 OFFSET ?`, maxDeleted)
+	old, err := queryRows(context.Background(), tx, state.Column[int64], `SELECT id FROM remark WHERE state = 2 ORDER BY updated DESC, id DESC LIMIT -1 OFFSET ?`, maxTombstones)
 	if err != nil {
 		return err
 	}

@@ -23,8 +23,8 @@ const visibleCondition = `(r.state = 0 OR r.state = 1 AND (?2 OR r.who = ?3 AND 
 const (
 	defaultCount = 15
 	maxCount     = 100
-	// maxThread limits the comments shown in one thread.
-	maxThread = 500
+	// maxThreadComments limits the comments shown in one thread.
+	maxThreadComments = 500
 )
 
 // Order is a sort order for threads.
@@ -64,7 +64,7 @@ func (r *Store) Thread(ctx context.Context, video string, thread int64, viewer V
 	err = ErrNotFound
 	if e := r.reader.Read(ctx, func(q state.Querier) error {
 		all, err = queryComments(ctx, q, `SELECT `+columns+replyCountColumns+` FROM remark r WHERE r.video = ?1 AND (`+visibleCondition+` OR r.state = 2) AND r.thread = ?4
-			ORDER BY r.id LIMIT ?5`, video, viewer.Moderates, viewer.Name, thread, maxThread)
+			ORDER BY r.id LIMIT ?5`, video, viewer.Moderates, viewer.Name, thread, maxThreadComments)
 		return nil
 	}); e != nil {
 		return nil, e

@@ -27,9 +27,9 @@ const (
 	maxPerAuthor         = 200   // per author and video
 	maxPerHostAndVideo   = 1_000 // per host and video
 	maxPerHost           = 20_000
-	// maxDeleted is the number of tombstones to keep, in addition to tombstones that have replies.
-	// Tombstones do not count towards the other limits.
-	maxDeleted        = 10_000
+	// maxTombstones is the number of tombstones to keep, in addition to tombstones that have
+	// replies. Tombstones do not count towards the other limits.
+	maxTombstones     = 10_000
 	commentsPerSweep  = 1_000   // comments between two sweeps of tombstones
 	maxRatings        = 100_000 // per video
 	maxRatingsPerHost = 50_000  // per host
@@ -46,8 +46,9 @@ const (
 	maxUndonePerHost = 100
 )
 
-// maxRemote must be the same on every node. It is a variable only so that tests can lower it.
-var maxRemote = 50_000 // remote comments on all videos
+// maxRemoteComments must be the same on every node. It is a variable only so that tests can lower
+// it.
+var maxRemoteComments = 50_000 // remote comments on all videos
 
 // Errors. errors.Is compares their codes.
 var (

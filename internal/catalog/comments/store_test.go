@@ -328,7 +328,7 @@ func TestSwept(t *testing.T) {
 	}
 	s.state.Advance(time.Hour)
 	for _, c := range []state.Command{
-		fill{Video: "another", N: maxDeleted, State: Deleted}, catalogtest.Rows{SQL: fmt.Sprintf(`UPDATE counter SET last = %d WHERE series = 'remark'`, commentsPerSweep-2)},
+		fill{Video: "another", N: maxTombstones, State: Deleted}, catalogtest.Rows{SQL: fmt.Sprintf(`UPDATE counter SET last = %d WHERE series = 'remark'`, commentsPerSweep-2)},
 	} {
 		if _, err := s.state.Propose(t.Context(), c); err != nil {
 			t.Fatal(err)
@@ -344,15 +344,15 @@ func TestSwept(t *testing.T) {
 
 // TestForeignBounds has very many say something elsewhere: what comes from other instances has an end in all.
 func TestForeignBounds(t *testing.T) {
-	original := maxRemote
-	t.Cleanup(func() { maxRemote = original })
-	maxRemote /= testenv.Scale(100, 1)
+	original := maxRemoteComments
+	t.Cleanup(func() { maxRemoteComments = original })
+	maxRemoteComments /= testenv.Scale(100, 1)
 	s := start(t)
 	put := func(n string) error {
 		_, err := s.Put(t.Context(), NewComment{Video: s.video, Author: bea, Text: "More", URL: "https://far.example/" + n})
 		return err
 	}
-	if _, err := s.state.Propose(t.Context(), fill{Video: "another", N: maxRemote - 1, Host: "many.example", State: Held}); err != nil {
+	if _, err := s.state.Propose(t.Context(), fill{Video: "another", N: maxRemoteComments - 1, Host: "many.example", State: Held}); err != nil {
 		t.Fatal(err)
 	}
 	if err := put("1"); err != nil {

@@ -24,9 +24,9 @@ const (
 
 // table describes rows that expire. Their IDs only grow.
 type table struct {
-	name, date string // names of the table and of its timestamp column
-	filter     string // SQL condition; the remove command uses it, so it must not change
-	maxAge     time.Duration
+	name, dateColumn string // names of the table and of its timestamp column
+	filter           string // SQL condition; the remove command uses it, so it must not change
+	maxAge           time.Duration
 }
 
 var tables = []table{
@@ -59,7 +59,7 @@ func (c remove) Apply(tx *state.Tx) (any, error) {
 type Job struct {
 	Proposer state.Proposer
 	Reader   state.Reader
-	Leads    func() bool
+	IsLeader func() bool
 	Ages     *clock.Ages
 	Log      *slog.Logger
 }
@@ -82,7 +82,7 @@ func (j *Job) Run(ctx context.Context) error {
 type group struct {
 	table
 	lastID int64
-	last   time.Time
+	newest time.Time
 }
 
 func (j *Job) expire(ctx context.Context) error {
@@ -93,11 +93,11 @@ func (j *Job) expire(ctx context.Context) error {
 	keys := slices.Sorted(maps.Keys(groups))
 	dates := make(map[string]time.Time, len(groups))
 	for key, g := range groups {
-		dates[key] = g.last
+		dates[key] = g.newest
 	}
 	err = j.Ages.Update(dates)
 	for _, key := range keys {
-		if g := groups[key]; j.Ages.Age(key) > g.maxAge && j.Leads() {
+		if g := groups[key]; j.Ages.Age(key) > g.maxAge && j.IsLeader() {
 			if _, err := j.Proposer.Propose(ctx, remove{g.name, g.lastID}); err != nil {
 				return err
 			}
@@ -117,14 +117,14 @@ func (j *Job) groups(ctx context.Context) (map[string]group, error) {
 			found, err := state.List(ctx, q, "expiring rows", func(row state.Row) (g group, err error) {
 				var last int64
 				err = row.Scan(&g.lastID, &last)
-				g.table, g.last = t, time.UnixMilli(last)
+				g.table, g.newest = t, time.UnixMilli(last)
 				return g, err
-			}, fmt.Sprintf(`SELECT max(id), max(%[2]s) FROM %[1]s WHERE %[3]s GROUP BY %[2]s / ?`, t.name, t.date, t.filter), day.Milliseconds())
+			}, fmt.Sprintf(`SELECT max(id), max(%[2]s) FROM %[1]s WHERE %[3]s GROUP BY %[2]s / ?`, t.name, t.dateColumn, t.filter), day.Milliseconds())
 			if err != nil {
 				return err
 			}
 			for _, g := range found {
-				groups[fmt.Sprintf("%s/%d/%d", t.name, g.lastID, g.last.Unix())] = g
+				groups[fmt.Sprintf("%s/%d/%d", t.name, g.lastID, g.newest.Unix())] = g
 			}
 		}
 		return nil

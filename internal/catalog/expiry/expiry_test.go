@@ -49,7 +49,7 @@ func TestExpire(t *testing.T) {
 			t.Fatal(err)
 		}
 		ages := clock.OpenAges(filepath.Join(t.TempDir(), "ages"), new(clock.Clock), time.Time{})
-		j := &Job{Proposer: s, Reader: s, Leads: func() bool { return true }, Ages: ages}
+		j := &Job{Proposer: s, Reader: s, IsLeader: func() bool { return true }, Ages: ages}
 		for _, tt := range []struct {
 			after time.Duration
 			want  string // notices, requests and log entries

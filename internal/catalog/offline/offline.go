@@ -45,7 +45,7 @@ type changes struct {
 	Logins   []login   `json:"logins"` // the oldest first
 	Releases []release `json:"releases"`
 
-	updates uint64 // number of updates since Open
+	updateCount uint64 // number of updates since Open
 }
 
 // Open loads the changes that are waiting in the file at path. With an empty path they are kept in
@@ -66,7 +66,7 @@ func Open(c *catalog.Catalog, path string, log *slog.Logger) *Store {
 }
 
 // Index is like Catalog.Index, and also grows with each local change.
-func (s *Store) Index() uint64 { return s.Catalog.Index() + s.pending.Load().updates }
+func (s *Store) Index() uint64 { return s.Catalog.Index() + s.pending.Load().updateCount }
 
 // Pending reports whether Commit has work to do.
 func (s *Store) Pending() bool { return !s.pending.Load().empty() }
@@ -78,7 +78,7 @@ func (s *Store) update(change func(*changes)) {
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()
 	old := s.pending.Load()
-	next := &changes{slices.Clone(old.Logins), slices.Clone(old.Releases), old.updates + 1}
+	next := &changes{slices.Clone(old.Logins), slices.Clone(old.Releases), old.updateCount + 1}
 	change(next)
 	s.pending.Store(next)
 	if err := s.save(next); err != nil {

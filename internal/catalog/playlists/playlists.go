@@ -115,8 +115,8 @@ func (p *Playlists) Remove(ctx context.Context, playlist, element int64) error {
 // Move moves count consecutive elements that start at fromPosition, and inserts them after
 // afterPosition. Positions start at 1. An afterPosition of 0 moves the elements to the beginning.
 // It returns ErrNotFound if a position is out of range.
-func (p *Playlists) Move(ctx context.Context, playlist int64, from, count, after int) error {
-	return p.propose(ctx, move{playlist, from, count, after})
+func (p *Playlists) Move(ctx context.Context, playlist int64, fromPosition, count, afterPosition int) error {
+	return p.propose(ctx, move{playlist, fromPosition, count, afterPosition})
 }
 
 // propose proposes a command that has no result.

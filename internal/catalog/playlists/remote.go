@@ -11,8 +11,8 @@ import (
 	"shoal/internal/catalog"
 )
 
-// maxRemote limits the number of remote playlists.
-const maxRemote = 10_000
+// maxRemotePlaylists limits the number of remote playlists.
+const maxRemotePlaylists = 10_000
 
 // remoteElement is an element of a remote playlist.
 type remoteElement struct {
@@ -49,7 +49,7 @@ func (p putRemote) Apply(tx *state.Tx) (any, error) {
 	if err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM account WHERE id = ?1 AND instr(name, '@') > 0) AND (?2 = 0 OR EXISTS (SELECT 1 FROM channel WHERE id = ?2 AND account_id = ?1)),
 		EXISTS (SELECT 1 FROM playlist WHERE uuid = ?3 AND id <> ?4),
 		?4 = 0 AND ((SELECT count(*) FROM playlist WHERE account = ?1) >= ?5 OR (SELECT count(*) FROM playlist_elsewhere) >= ?6)`,
-		p.Account, p.Channel, p.UUID, id, maxPerAccount, maxRemote).Scan(&owned, &taken, &full); err != nil {
+		p.Account, p.Channel, p.UUID, id, maxPerAccount, maxRemotePlaylists).Scan(&owned, &taken, &full); err != nil {
 		return nil, fmt.Errorf("look up playlist owner: %w", err)
 	}
 	switch {

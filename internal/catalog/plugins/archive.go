@@ -27,9 +27,9 @@ const (
 
 // unpacker collects an archive's regular files in memory. Nothing is written to disk.
 type unpacker struct {
-	files   map[string][]byte
-	entries int
-	size    int64
+	files      map[string][]byte
+	entryCount int
+	totalBytes int64
 }
 
 // unpack returns the files of a zip, tar.gz or tar archive by their cleaned paths.
@@ -127,7 +127,7 @@ var errUnpackedSize = refuse(ErrTooLarge, "The archive unpacks to more than %d M
 // add checks an entry against the limits and stores it. It skips hidden files and anything but
 // regular files.
 func (u *unpacker) add(rawName string, mode fs.FileMode, r io.Reader) error {
-	if u.entries++; u.entries > maxEntries {
+	if u.entryCount++; u.entryCount > maxEntries {
 		return refuse(ErrTooLarge, "The archive has more than %d entries. Leave out folders such as node_modules and .git.", maxEntries)
 	}
 	name := cleanPath(rawName)
@@ -137,11 +137,11 @@ func (u *unpacker) add(rawName string, mode fs.FileMode, r io.Reader) error {
 	if !mode.IsRegular() || strings.HasSuffix(rawName, `\`) || isIgnoredPath(name) {
 		return nil
 	}
-	data, err := io.ReadAll(io.LimitReader(r, maxUnpackedSize-u.size+1))
+	data, err := io.ReadAll(io.LimitReader(r, maxUnpackedSize-u.totalBytes+1))
 	if err != nil {
 		return err
 	}
-	if u.size += int64(len(data)); u.size > maxUnpackedSize {
+	if u.totalBytes += int64(len(data)); u.totalBytes > maxUnpackedSize {
 		return errUnpackedSize
 	}
 	u.files[name] = data // as with tar -r, a later entry replaces an earlier one

@@ -60,7 +60,7 @@ func (s *Store) Delete(ctx context.Context, name string) error {
 // Update passes a setting's current value to the modify function and stores the result. The value
 // is nil if the setting is not set. If the setting is changed concurrently, Update calls modify
 // again.
-func Update[T any](ctx context.Context, s *Store, name string, change func(old *T) (T, error)) (value T, err error) {
+func Update[T any](ctx context.Context, s *Store, name string, modify func(old *T) (T, error)) (value T, err error) {
 	for attempt := 1; ; attempt++ {
 		text, err := s.read(ctx, name)
 		if err != nil {
@@ -70,7 +70,7 @@ func Update[T any](ctx context.Context, s *Store, name string, change func(old *
 		if err != nil {
 			return value, err
 		}
-		if value, err = change(old); err != nil {
+		if value, err = modify(old); err != nil {
 			return value, err
 		}
 		if err = s.write(ctx, name, value, &text); !errors.Is(err, ErrConflict) || attempt == updateAttempts {
@@ -84,11 +84,11 @@ func Update[T any](ctx context.Context, s *Store, name string, change func(old *
 
 // Watch calls onChange with the setting's initial value and again after every change, until ctx
 // ends. The value is nil if the setting is not set or cannot be decoded.
-func Watch[T any](ctx context.Context, s *Store, name string, changed func(*T)) {
+func Watch[T any](ctx context.Context, s *Store, name string, onChange func(*T)) {
 	read := func() (string, error) { return s.read(ctx, name) }
 	watch.Run(ctx, s.reader, read, func(a, b string) bool { return a == b }, func(text string) {
 		value, _ := decode[T](name, text)
-		changed(value)
+		onChange(value)
 	})
 }
 

@@ -36,7 +36,7 @@ func (p Presenter) ID() string {
 // login is the result of looking up a presenter's password.
 type login struct {
 	Presenter
-	key string // the stream key
+	streamKey string // the stream key
 }
 
 // Login looks up a presenter by password, and returns their name and their stream's key. Both are
@@ -47,7 +47,7 @@ func (s *Store) Login(ctx context.Context, password string) (name, key string, e
 	if !ok || subtle.ConstantTimeCompare([]byte(l.Password), []byte(password)) != 1 {
 		return "", "", err
 	}
-	return l.Name, l.key, nil
+	return l.Name, l.streamKey, nil
 }
 
 // HasPresenters reports whether any stream has a presenter.

@@ -94,9 +94,9 @@ func (s *Store) List(ctx context.Context, name string) ([]Entry, error) {
 
 // Watch calls onChange with the result of List, once at the start and again after every change,
 // until ctx ends. Failed reads are retried.
-func (s *Store) Watch(ctx context.Context, name string, changed func([]Entry)) {
+func (s *Store) Watch(ctx context.Context, name string, onChange func([]Entry)) {
 	list := func() ([]Entry, error) { return s.List(ctx, name) }
-	watch.Run(ctx, s.reader, list, slices.Equal, func(entries []Entry) { changed(slices.Clone(entries)) })
+	watch.Run(ctx, s.reader, list, slices.Equal, func(entries []Entry) { onChange(slices.Clone(entries)) })
 }
 
 func (s *Store) query(ctx context.Context, where string, args ...any) ([]Entry, error) {

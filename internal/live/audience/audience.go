@@ -75,7 +75,7 @@ func (a *Audience) Address(ip netip.Addr) Address {
 
 // Watch records a heartbeat and reports whether it is from a new viewer. A heartbeat that exceeds a
 // limit is ignored and counted in a metric.
-func (a *Audience) Watch(s Sign, at time.Time) (first bool) {
+func (a *Audience) Watch(s Sign, at time.Time) (isNewViewer bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	at = a.advance(at)

@@ -250,7 +250,7 @@ func TestNothingKept(t *testing.T) {
 		func(at time.Time) { a.Count(talk, at) },
 		func(at time.Time) { a.Watch(Sign{Video: concert, Session: "y", From: 8}, at) },
 	} {
-		forget(a.limiter.since.Add(limitWindow))
+		forget(a.limiter.windowStart.Add(limitWindow))
 		if _, kept := a.limiter.byAddress[7]; kept {
 			t.Error("an address is kept for longer than a minute")
 		}

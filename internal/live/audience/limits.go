@@ -7,8 +7,8 @@ const heartbeatsPerWindow = int(limitWindow / HeartbeatInterval)
 
 // addressLimiter counts each address's new viewers and heartbeats in the current window.
 type addressLimiter struct {
-	byAddress map[Address]addressCounts
-	since     time.Time
+	byAddress   map[Address]addressCounts
+	windowStart time.Time
 }
 
 type addressCounts struct{ viewers, heartbeats int32 }
@@ -16,16 +16,16 @@ type addressCounts struct{ viewers, heartbeats int32 }
 // admit counts a heartbeat and reports whether it is within the limits. Once the table has
 // maxAddresses entries, new addresses are not tracked, and only the total viewer limit applies to
 // them.
-func (g *addressLimiter) admit(from Address, first bool, limit, size int) bool {
+func (g *addressLimiter) admit(from Address, isNewViewer bool, maxPerAddress, maxAddresses int) bool {
 	seen, known := g.byAddress[from]
-	if int(seen.heartbeats) >= limit*heartbeatsPerWindow || first && int(seen.viewers) >= limit {
+	if int(seen.heartbeats) >= maxPerAddress*heartbeatsPerWindow || isNewViewer && int(seen.viewers) >= maxPerAddress {
 		return false
 	}
 	seen.heartbeats++
-	if first {
+	if isNewViewer {
 		seen.viewers++
 	}
-	if known || len(g.byAddress) < size {
+	if known || len(g.byAddress) < maxAddresses {
 		g.byAddress[from] = seen
 	}
 	return true
@@ -33,8 +33,8 @@ func (g *addressLimiter) admit(from Address, first bool, limit, size int) bool {
 
 // resetIfExpired starts a new window if the current one has ended.
 func (g *addressLimiter) resetIfExpired(at time.Time) {
-	if g.byAddress == nil || at.Sub(g.since) >= limitWindow {
-		*g = addressLimiter{byAddress: map[Address]addressCounts{}, since: at}
+	if g.byAddress == nil || at.Sub(g.windowStart) >= limitWindow {
+		*g = addressLimiter{byAddress: map[Address]addressCounts{}, windowStart: at}
 	}
 }
 
@@ -45,9 +45,9 @@ type countedSessions struct {
 }
 
 func (g *countedSessions) has(key uint64) bool {
-	_, now := g.current[key]
-	_, before := g.previous[key]
-	return now || before
+	_, inCurrent := g.current[key]
+	_, inPrevious := g.previous[key]
+	return inCurrent || inPrevious
 }
 
 // add remembers a session. If the current generation is full, the previous generation is dropped

@@ -33,8 +33,8 @@ func (a *Audience) Run(ctx context.Context, store ViewStore, log *slog.Logger) e
 		if len(views) == 0 {
 			continue
 		}
-		write, cancel := context.WithTimeout(context.WithoutCancel(ctx), flushTimeout)
-		if err := store.AddViews(write, views); err != nil {
+		writeCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), flushTimeout)
+		if err := store.AddViews(writeCtx, views); err != nil {
 			log.Warn("failed to save view counts; retrying", "videos", len(views), "error", err)
 			a.RestoreViews(views)
 		}

@@ -8,7 +8,7 @@ type viewer struct {
 	video         string
 	lastHeartbeat time.Time
 	position      time.Duration
-	watched       time.Duration
+	watchTime     time.Duration
 	counted       bool // its view has been counted, possibly on an earlier visit
 
 	transport Transport
@@ -20,7 +20,7 @@ type viewer struct {
 // change of position. Pausing and seeking backward add nothing.
 func (v *viewer) addWatchTime(position time.Duration, at time.Time) {
 	if moved := position - v.position; moved > 0 {
-		v.watched += min(moved, at.Sub(v.lastHeartbeat))
+		v.watchTime += min(moved, at.Sub(v.lastHeartbeat))
 	}
 	v.position = position
 }
@@ -28,9 +28,9 @@ func (v *viewer) addWatchTime(position time.Duration, at time.Time) {
 // countsAsView reports whether the watch time counts as a view.
 func (v *viewer) countsAsView(duration time.Duration) bool {
 	if duration > 0 && duration < minWatchTime {
-		return v.watched > duration/2
+		return v.watchTime > duration/2
 	}
-	return v.watched >= minWatchTime
+	return v.watchTime >= minWatchTime
 }
 
 // viewerList holds the current viewers in a list ordered by their last heartbeat, so that expired
@@ -71,8 +71,8 @@ func (s *viewerList) renew(v *viewer, at time.Time) {
 }
 
 // expire removes the viewers whose last heartbeat was before the given time.
-func (s *viewerList) expire(since time.Time) {
-	for v := s.oldest; v != nil && v.lastHeartbeat.Before(since); v = s.oldest {
+func (s *viewerList) expire(cutoff time.Time) {
+	for v := s.oldest; v != nil && v.lastHeartbeat.Before(cutoff); v = s.oldest {
 		s.remove(v)
 	}
 	// Maps never shrink, so reallocate them after a large audience.

@@ -61,10 +61,10 @@ type actor struct {
 	pausedAt      time.Time     // when the broadcast was last seen paused
 	hadNoMedia    bool          // the stream had carried no media when the last encoder connected
 
-	shed atomic.Bool // the last source was disconnected for lack of memory
+	wasShed atomic.Bool // the last source was disconnected for lack of memory
 
-	rolling       atomic.Bool // a goroutine is checking for a rollover
-	rolloverRetry time.Time   // earliest time to retry a rollover; owned by the rolling goroutine
+	checkingRollover atomic.Bool // a goroutine is checking for a rollover
+	rolloverRetryAt  time.Time   // earliest time to retry a rollover; owned by the rolling goroutine
 
 	// These are used only in a cluster.
 	standingIn      bool   // this node holds the broadcast open because its owner is unreachable
@@ -78,7 +78,7 @@ type actor struct {
 func newActor(l *Lives, settings *Live) *actor {
 	return &actor{
 		id: settings.ID, lives: l, live: *settings, since: time.Now(),
-		transition: make(chan struct{}, 1), vitals: vitals.New(), runLimiter: windowLimiter{limit: maxRuns, span: runsWindow},
+		transition: make(chan struct{}, 1), vitals: vitals.New(), runLimiter: windowLimiter{limit: maxRuns, window: runsWindow},
 	}
 }
 
@@ -145,7 +145,7 @@ func (a *actor) publish(ctx context.Context, settings *Live, r Request) (*Sessio
 	var (
 		epoch media.Epoch
 		at    media.Position
-		open  Open
+		open  OpenBroadcast
 
 		uncommitted bool
 
@@ -252,9 +252,9 @@ func (a *actor) currentSession() (*Session, error) {
 
 // beginBroadcast returns the open broadcast, or opens one. The result uncommitted is true if the
 // broadcast is not in the register yet.
-func (a *actor) beginBroadcast(ctx context.Context, settings *Live, now time.Time) (open Open, uncommitted bool, err error) {
+func (a *actor) beginBroadcast(ctx context.Context, settings *Live, now time.Time) (open OpenBroadcast, uncommitted bool, err error) {
 	a.mu.Lock()
-	open = Open{Session: a.broadcastUUID, Live: *settings, Start: a.started}
+	open = OpenBroadcast{Session: a.broadcastUUID, Live: *settings, Start: a.started}
 	// The recording settings were fixed when the broadcast started.
 	open.Live.Record, open.Live.Keep = a.live.Record, a.live.Keep
 	isOpen := a.state == Running || a.state == Interrupted
@@ -297,7 +297,7 @@ func (a *actor) dropPreviousBroadcast(ctx context.Context, stream *live.Stream, 
 
 // startRecording starts a recording if the stream's settings require it and no recording is
 // running. A failure is only logged, so that the stream continues.
-func (a *actor) startRecording(ctx context.Context, o *Open, stream *live.Stream) {
+func (a *actor) startRecording(ctx context.Context, o *OpenBroadcast, stream *live.Stream) {
 	a.mu.Lock()
 	running := a.recording != nil
 	limitEpoch(a.recording, math.MaxUint64) // the ingest node ends its recording itself
@@ -355,7 +355,7 @@ func (a *actor) sessionEnded(s *Session, d Departure) {
 
 // handleUnknownOpen handles an encoder that was rejected after its broadcast may have been opened.
 // Such a broadcast must still be ended.
-func (a *actor) handleUnknownOpen(open *Open, reason error) {
+func (a *actor) handleUnknownOpen(open *OpenBroadcast, reason error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	var refusal *Refusal
@@ -389,7 +389,7 @@ func (a *actor) resolveUnknownOpen() {
 }
 
 // resumeAfterRestart resumes a broadcast that was open when the process started.
-func (a *actor) resumeAfterRestart(o *Open) {
+func (a *actor) resumeAfterRestart(o *OpenBroadcast) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.awaitEncoder(o)
@@ -399,7 +399,7 @@ func (a *actor) resumeAfterRestart(o *Open) {
 
 // awaitEncoder puts a broadcast into the Interrupted state, as if its encoder had just been lost,
 // and schedules its end. The caller must hold a.mu.
-func (a *actor) awaitEncoder(o *Open) {
+func (a *actor) awaitEncoder(o *OpenBroadcast) {
 	a.live, a.hadNoMedia = o.Live, false
 	a.broadcastUUID, a.started = o.Session, o.Start
 	a.setState(Interrupted)

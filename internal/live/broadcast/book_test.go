@@ -15,7 +15,7 @@ import (
 type book struct {
 	mu     sync.Mutex
 	live   Live
-	open   map[string]Open
+	open   map[string]OpenBroadcast
 	ended  []Outcome
 	refuse error // of Begin
 	fail   int   // so many times End fails
@@ -29,7 +29,7 @@ type book struct {
 func newBook() *book {
 	return &book{
 		live: Live{ID: id, Name: "stage", Permanent: true, Record: true},
-		open: map[string]Open{},
+		open: map[string]OpenBroadcast{},
 	}
 }
 
@@ -47,11 +47,11 @@ func (b *book) ByKey(_ context.Context, key string) (Live, error) {
 	return b.live, nil
 }
 
-func (b *book) Begin(_ context.Context, l *Live, session string, at time.Time) (Open, error) {
+func (b *book) Begin(_ context.Context, l *Live, session string, at time.Time) (OpenBroadcast, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.refuse != nil {
-		return Open{}, b.refuse
+		return OpenBroadcast{}, b.refuse
 	}
 	for _, o := range b.open {
 		if o.Live.ID == l.ID {
@@ -59,15 +59,15 @@ func (b *book) Begin(_ context.Context, l *Live, session string, at time.Time) (
 		}
 	}
 	if b.unless != nil && (!l.Free || b.unless.Reason[:5] != "limit") {
-		return Open{}, b.unless
+		return OpenBroadcast{}, b.unless
 	}
-	o := Open{Session: session, Live: *l, Start: at}
+	o := OpenBroadcast{Session: session, Live: *l, Start: at}
 	if b.decide != nil {
 		b.decide(&o.Live)
 	}
 	b.open[session] = o
 	if b.doubt {
-		return Open{}, errors.New("it is not known whether it was made")
+		return OpenBroadcast{}, errors.New("it is not known whether it was made")
 	}
 	return o, nil
 }
@@ -90,10 +90,10 @@ func (b *book) End(_ context.Context, session string, o Outcome) error {
 	return nil
 }
 
-func (b *book) ListOpen(context.Context) ([]Open, error) {
+func (b *book) ListOpen(context.Context) ([]OpenBroadcast, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	var all []Open
+	var all []OpenBroadcast
 	for _, o := range b.open {
 		all = append(all, o)
 	}

@@ -177,7 +177,7 @@ func (h *house) elsewhere() {
 	h.others.set(func() { h.others.owner = Owner{Node: "b", Shadow: "c", Epoch: media.Epoch{N: 5}} })
 	h.book.mu.Lock()
 	defer h.book.mu.Unlock()
-	h.book.open["s"] = Open{Session: "s", Live: h.book.live, Start: time.Now()}
+	h.book.open["s"] = OpenBroadcast{Session: "s", Live: h.book.live, Start: time.Now()}
 }
 
 func TestDrainingNodeRefuses(t *testing.T) {

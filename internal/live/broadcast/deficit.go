@@ -13,18 +13,18 @@ const maxDeficit = 4 * time.Second
 // mediaTally measures how much media a source has delivered and how long the delivery took. It
 // counts only the first track that the source sent.
 type mediaTally struct {
-	track       uint32
-	first, last time.Time // arrival times of the first and last chunk; zero before any media
-	length      time.Duration
+	track           uint32
+	firstAt, lastAt time.Time // arrival times of the first and last chunk; zero before any media
+	mediaDuration   time.Duration
 }
 
 func (s *mediaTally) add(c *media.Chunk) {
 	now := time.Now()
-	if s.first.IsZero() {
-		s.track, s.first = c.Track, now
+	if s.firstAt.IsZero() {
+		s.track, s.firstAt = c.Track, now
 	}
 	if c.Track == s.track {
-		s.last, s.length = now, s.length+c.Length()
+		s.lastAt, s.mediaDuration = now, s.mediaDuration+c.Length()
 	}
 }
 
@@ -32,15 +32,15 @@ func (s *mediaTally) add(c *media.Chunk) {
 // again.
 func (s *mediaTally) extend(next mediaTally) {
 	switch {
-	case next.first.IsZero():
+	case next.firstAt.IsZero():
 		return
-	case s.first.IsZero(), next.first.Sub(s.last) >= maxDeficit:
+	case s.firstAt.IsZero(), next.firstAt.Sub(s.lastAt) >= maxDeficit:
 		*s = next
 	default:
-		s.last, s.length = next.last, s.length+next.length
+		s.lastAt, s.mediaDuration = next.lastAt, s.mediaDuration+next.mediaDuration
 	}
-	elapsed := s.last.Sub(s.first)
-	s.length = min(max(s.length, elapsed-maxDeficit), elapsed+maxDeficit)
+	elapsed := s.lastAt.Sub(s.firstAt)
+	s.mediaDuration = min(max(s.mediaDuration, elapsed-maxDeficit), elapsed+maxDeficit)
 }
 
 // MediaDeficit returns how far the media from a stream's earlier sessions has fallen behind real
@@ -54,10 +54,10 @@ func (l *Lives) MediaDeficit(id media.LiveID) time.Duration {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.delivered.first.IsZero() || time.Since(a.delivered.last) >= maxDeficit {
+	if a.delivered.firstAt.IsZero() || time.Since(a.delivered.lastAt) >= maxDeficit {
 		return 0
 	}
-	return min(max(time.Since(a.delivered.first)-a.delivered.length, 0), maxDeficit)
+	return min(max(time.Since(a.delivered.firstAt)-a.delivered.mediaDuration, 0), maxDeficit)
 }
 
 // SetProgram records the name of the scheduled program that a stream's fallback is playing, or ""

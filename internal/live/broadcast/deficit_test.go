@@ -19,8 +19,8 @@ func TestSupply(t *testing.T) {
 		first := now.Add(time.Duration(tt.pause) * time.Second)
 		now = first.Add(time.Duration(tt.lasts) * time.Second)
 		total.extend(mediaTally{}) // a source that sent nothing
-		total.extend(mediaTally{first: first, last: now, length: time.Duration(tt.sends) * time.Second})
-		if got := now.Sub(total.first) - total.length; got != time.Duration(tt.want)*time.Second {
+		total.extend(mediaTally{firstAt: first, lastAt: now, mediaDuration: time.Duration(tt.sends) * time.Second})
+		if got := now.Sub(total.firstAt) - total.mediaDuration; got != time.Duration(tt.want)*time.Second {
 			t.Errorf("%+v: the deficit is %v", tt, got)
 		}
 	}

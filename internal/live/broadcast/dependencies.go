@@ -52,20 +52,20 @@ type Register interface {
 	// time, so if a broadcast is already open, Begin returns that broadcast. The Record and Keep
 	// settings in the result may be more restrictive than those in l. Begin returns a *Refusal if a
 	// limit is reached.
-	Begin(ctx context.Context, l *Live, session string, at time.Time) (open Open, err error)
+	Begin(ctx context.Context, l *Live, session string, at time.Time) (open OpenBroadcast, err error)
 	// End closes a broadcast and creates its replay, if one is wanted. The caller retries after an
 	// error.
 	End(ctx context.Context, session string, o Outcome) error
 	// ListOpen lists all open broadcasts, including those of other nodes and of a previous process.
-	ListOpen(ctx context.Context) ([]Open, error)
+	ListOpen(ctx context.Context) ([]OpenBroadcast, error)
 	// FindOverlapping returns the UUID of an ended broadcast of l that has a replay and overlaps
 	// the given period, or "" if there is none. For a stream that is not permanent, its only
 	// broadcast matches at any time.
 	FindOverlapping(ctx context.Context, l *Live, from, to time.Time) (session string, err error)
 }
 
-// Open describes an open broadcast.
-type Open struct {
+// OpenBroadcast describes an open broadcast.
+type OpenBroadcast struct {
 	Session string // UUID
 	Live    Live
 	Start   time.Time

@@ -28,7 +28,7 @@ func (l *Lives) Shed(id media.LiveID) bool {
 		return false
 	}
 	l.Log.Warn("encoder disconnected because its stream exceeds the memory budget", "live", s.Name())
-	a.shed.Store(true)
+	a.wasShed.Store(true)
 	s.Reject(vitals.Rejection{Code: vitals.RejectedMemory})
 	s.disconnect()
 	return true

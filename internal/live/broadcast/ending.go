@@ -86,9 +86,9 @@ func (a *actor) end(ctx context.Context, reason string) error {
 	a.mu.Lock()
 	isOpen, s := a.state == Running || a.state == Interrupted, a.session
 	// A new encoder may have connected since the timer fired.
-	late := (reason == reasonLost || reason == reasonCleanStop) && a.state != Interrupted
+	encoderReturned := (reason == reasonLost || reason == reasonCleanStop) && a.state != Interrupted
 	a.mu.Unlock()
-	if !isOpen || late {
+	if !isOpen || encoderReturned {
 		return ErrNotRunning
 	}
 	if err := a.checkMayEnd(ctx, reason); err != nil {
@@ -120,15 +120,15 @@ func (a *actor) end(ctx context.Context, reason string) error {
 	}
 
 	err := a.commitEnd(ctx, session, at)
-	keep := endedRetention
+	retention := endedRetention
 	if a.vitals.RejectionText() != "" && a.neverStarted(&Outcome{}) {
-		keep = rejectionRetention
+		retention = rejectionRetention
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.recording = nil
 	if !a.stopped {
-		a.schedule(keep, a.dropIfIdle)
+		a.schedule(retention, a.dropIfIdle)
 	}
 	return err
 }
@@ -207,12 +207,12 @@ func (a *actor) finishWithRetry(ctx context.Context, session string, at time.Tim
 // finishOrRecover finishes the running recording, or recovers one that a previous process left.
 func (a *actor) finishOrRecover(ctx context.Context, session string) (*Recorded, error) {
 	a.mu.Lock()
-	r, records := a.recording, a.live.Record
+	r, isRecorded := a.recording, a.live.Record
 	a.mu.Unlock()
 	switch {
 	case r != nil:
 		return r.Finish(ctx)
-	case records && a.lives.Recorder != nil: // the search waits for nodes that are offline
+	case isRecorded && a.lives.Recorder != nil: // the search waits for nodes that are offline
 		return a.lives.Recorder.Recover(ctx, session)
 	}
 	return nil, nil

@@ -36,17 +36,17 @@ func (s *Session) canSwitchAt(u *media.Unit, n *epochSwitch, now time.Time) bool
 	if len(s.run.Tracks) == 0 {
 		return false // no run has started
 	}
-	video := false
+	hasVideo := false
 	for i := range s.run.Tracks {
 		t := &s.run.Tracks[i]
 		if t.Codec == nil || t.Kind() != media.Video {
 			continue
 		}
-		if video = true; t.ID == u.Track {
+		if hasVideo = true; t.ID == u.Track {
 			return u.Independent() || now.Sub(n.since) > keyframeWait
 		}
 	}
-	return !video
+	return !hasVideo
 }
 
 // switchAt starts the next epoch at u.
@@ -75,10 +75,10 @@ func (s *Session) shiftTimestamps(u *media.Unit) bool {
 	if t == nil {
 		return true // the cutter rejects it
 	}
-	ts := int64(t.Timescale)
-	by := int64(s.shift/time.Second)*ts + int64(s.shift%time.Second)*ts/int64(time.Second)
-	u.DTS -= by
-	u.PTS -= by
+	timescale := int64(t.Timescale)
+	shiftTicks := int64(s.shift/time.Second)*timescale + int64(s.shift%time.Second)*timescale/int64(time.Second)
+	u.DTS -= shiftTicks
+	u.PTS -= shiftTicks
 	return u.DTS >= 0
 }
 

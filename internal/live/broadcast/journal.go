@@ -17,7 +17,7 @@ import (
 // journalEntry is a broadcast whose start or end has not been committed to the register, usually
 // for lack of quorum.
 type journalEntry struct {
-	Open
+	OpenBroadcast
 	Opened  bool        `json:"opened"` // the start is committed to the register
 	Epoch   media.Epoch `json:"epoch"`  // its last epoch on this node
 	Over    bool        `json:"over"`   // it has ended, and Outcome is valid
@@ -37,11 +37,11 @@ type journal struct {
 	all     []journalEntry
 }
 
-func newJournal(folder string) *journal {
-	if folder == "" {
+func newJournal(dir string) *journal {
+	if dir == "" {
 		return &journal{}
 	}
-	return &journal{path: filepath.Join(folder, "broadcasts.json")}
+	return &journal{path: filepath.Join(dir, "broadcasts.json")}
 }
 
 // load reads the journal that a previous process left.
@@ -68,7 +68,7 @@ func (j *journal) load() error {
 
 // put adds or replaces a broadcast's entry. On success the entry is on disk.
 func (j *journal) put(p journalEntry) error {
-	return j.change(func(all []journalEntry) []journalEntry {
+	return j.update(func(all []journalEntry) []journalEntry {
 		if i := indexOfSession(all, p.Session); i >= 0 {
 			all[i] = p
 			return all
@@ -82,13 +82,13 @@ func (j *journal) drop(session string) error {
 	if _, ok := j.get(session); !ok {
 		return nil
 	}
-	return j.change(func(all []journalEntry) []journalEntry {
+	return j.update(func(all []journalEntry) []journalEntry {
 		return slices.DeleteFunc(all, func(p journalEntry) bool { return p.Session == session })
 	})
 }
 
-// change replaces the entries with the result of f, on disk first and then in memory.
-func (j *journal) change(f func([]journalEntry) []journalEntry) error {
+// update replaces the entries with the result of f, on disk first and then in memory.
+func (j *journal) update(f func([]journalEntry) []journalEntry) error {
 	j.writeMu.Lock()
 	defer j.writeMu.Unlock()
 	all := f(j.list())

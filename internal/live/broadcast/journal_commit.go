@@ -209,20 +209,20 @@ var errEnded = &Refusal{Reason: "ended", Text: "this stream has ended; create a 
 
 // beginWithoutQuorum is used when there is no quorum. It resumes the stream's open broadcast, or
 // starts a new, uncommitted broadcast.
-func (l *Lives) beginWithoutQuorum(ctx context.Context, settings *Live, session string, now time.Time) (open Open, uncommitted bool, err error) {
+func (l *Lives) beginWithoutQuorum(ctx context.Context, settings *Live, session string, now time.Time) (open OpenBroadcast, uncommitted bool, err error) {
 	if len(l.journal.listEnded(settings.ID)) > 0 && !settings.Permanent {
-		return Open{}, false, errEnded
+		return OpenBroadcast{}, false, errEnded
 	}
 	broadcasts, err := l.Register.ListOpen(ctx)
 	if err != nil {
-		return Open{}, false, err
+		return OpenBroadcast{}, false, err
 	}
 	for i := range broadcasts {
 		if broadcasts[i].Live.ID == settings.ID && !l.journal.ended(broadcasts[i].Session) {
 			return broadcasts[i], false, nil
 		}
 	}
-	return Open{Session: session, Live: *settings, Start: now}, true, nil
+	return OpenBroadcast{Session: session, Live: *settings, Start: now}, true, nil
 }
 
 // resumeUncommitted resumes a broadcast that a previous process started without quorum.
@@ -233,14 +233,14 @@ func (a *actor) resumeUncommitted(p *journalEntry) {
 	// lost owner.
 	a.standingIn, a.owner, a.epoch = a.lives.cluster() != nil, "", media.Epoch{N: p.Epoch.N}
 	a.uncommitted = true
-	a.awaitEncoder(&p.Open)
+	a.awaitEncoder(&p.OpenBroadcast)
 	a.lives.Log.Info("recovered uncommitted broadcast; waiting for the encoder to reconnect", "live", a.live.Name)
 }
 
 // journalUncommitted journals a broadcast whose start is not committed. The caller must hold
 // a.transition.
-func (a *actor) journalUncommitted(o *Open, e media.Epoch) error {
-	return a.lives.journal.put(journalEntry{Open: *o, Epoch: e})
+func (a *actor) journalUncommitted(o *OpenBroadcast, e media.Epoch) error {
+	return a.lives.journal.put(journalEntry{OpenBroadcast: *o, Epoch: e})
 }
 
 // journalEnd journals the end of the broadcast until there is quorum, so that a new encoder does
@@ -248,7 +248,7 @@ func (a *actor) journalUncommitted(o *Open, e media.Epoch) error {
 func (a *actor) journalEnd(o Outcome) error {
 	a.mu.Lock()
 	p := journalEntry{
-		Open: Open{Session: a.broadcastUUID, Live: a.live, Start: a.started}, Opened: !a.uncommitted, Epoch: a.epoch, Over: true, Outcome: o,
+		OpenBroadcast: OpenBroadcast{Session: a.broadcastUUID, Live: a.live, Start: a.started}, Opened: !a.uncommitted, Epoch: a.epoch, Over: true, Outcome: o,
 	}
 	a.mu.Unlock()
 	if err := a.lives.journal.put(p); err != nil {

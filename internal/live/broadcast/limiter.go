@@ -14,10 +14,10 @@ const (
 
 // windowLimiter is a fixed-window rate limit.
 type windowLimiter struct {
-	limit int64 // 0 for no limit
-	span  time.Duration
-	start time.Time
-	total int64
+	limit  int64 // 0 for no limit
+	window time.Duration
+	start  time.Time
+	total  int64
 }
 
 // allow adds n and reports whether the total is within the limit.
@@ -25,7 +25,7 @@ func (l *windowLimiter) allow(n int64, now time.Time) bool {
 	if l.limit == 0 {
 		return true
 	}
-	if now.Sub(l.start) >= l.span {
+	if now.Sub(l.start) >= l.window {
 		l.start, l.total = now, 0
 	}
 	l.total += n

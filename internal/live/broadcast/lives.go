@@ -79,8 +79,8 @@ type Lives struct {
 	shadowStates map[media.LiveID]*shadowState
 	orphans      map[media.LiveID]time.Time
 
-	open   openCache
-	paused atomic.Pointer[[]string] // see SetPaused
+	openCache openCache
+	paused    atomic.Pointer[[]string] // see SetPaused
 
 	journal    *journal
 	commitLock chan struct{} // lock for committing journaled broadcasts
@@ -237,11 +237,11 @@ func (l *Lives) Publish(ctx context.Context, r Request) (*Session, error) {
 			return nil, ErrStopping
 		}
 		// Going live needs no more memory, because the broadcast replaces the rehearsal.
-		if l.HasMemory != nil && r.previous == nil && (!a.isOpen() || a.shed.Load()) && !l.HasMemory(settings.ID) && l.responsibleNode(ctx, settings.ID) == "" {
+		if l.HasMemory != nil && r.previous == nil && (!a.isOpen() || a.wasShed.Load()) && !l.HasMemory(settings.ID) && l.responsibleNode(ctx, settings.ID) == "" {
 			a.vitals.Reject(vitals.Rejection{Code: vitals.RejectedMemory}, time.Now())
 			return nil, errNoMemory
 		}
-		a.shed.Store(false)
+		a.wasShed.Store(false)
 		s, err := a.publish(ctx, &settings, r)
 		switch {
 		case err == errActorDropped: //nolint:errorlint // it never leaves this package

@@ -117,28 +117,28 @@ type openCache struct {
 	mu         sync.Mutex
 	valid      bool
 	index      uint64
-	broadcasts []Open
+	broadcasts []OpenBroadcast
 }
 
 // cachedOpen returns the open broadcasts. It caches them until the state changes, because every
 // page view needs them.
-func (l *Lives) cachedOpen(ctx context.Context, c Cluster) ([]Open, error) {
-	l.open.mu.Lock()
-	defer l.open.mu.Unlock()
+func (l *Lives) cachedOpen(ctx context.Context, c Cluster) ([]OpenBroadcast, error) {
+	l.openCache.mu.Lock()
+	defer l.openCache.mu.Unlock()
 	index := c.Index()
-	if l.open.valid && l.open.index == index {
-		return l.open.broadcasts, nil
+	if l.openCache.valid && l.openCache.index == index {
+		return l.openCache.broadcasts, nil
 	}
 	open, err := l.Register.ListOpen(ctx)
 	if err != nil {
 		return nil, err
 	}
-	l.open.valid, l.open.index, l.open.broadcasts = true, index, open
+	l.openCache.valid, l.openCache.index, l.openCache.broadcasts = true, index, open
 	return open, nil
 }
 
 // remoteStatus builds the status of another node's broadcast from local information.
-func (l *Lives) remoteStatus(c Cluster, o *Open, owner Owner) Status {
+func (l *Lives) remoteStatus(c Cluster, o *OpenBroadcast, owner Owner) Status {
 	s := Status{
 		Live: o.Live, State: Running, Since: o.Start, Session: o.Session, Started: o.Start,
 		Node: owner.Node, Shadow: owner.Shadow, Info: live.Info{Live: o.Live.ID},

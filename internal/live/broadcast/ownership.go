@@ -69,12 +69,12 @@ func (a *actor) claim(ctx context.Context, settings *Live, fallback bool) (media
 
 // openBroadcast opens a broadcast. Without quorum, it resumes the stream's open broadcast or starts
 // an uncommitted broadcast.
-func (l *Lives) openBroadcast(ctx context.Context, settings *Live, now time.Time) (open Open, uncommitted bool, err error) {
+func (l *Lives) openBroadcast(ctx context.Context, settings *Live, now time.Time) (open OpenBroadcast, uncommitted bool, err error) {
 	session := uuid.NewString()
 	defer func() { open.created = open.Session == session }()
 	if l.cluster() == nil || !l.Provisional {
 		if err := l.commitJournal(ctx, settings.ID); err != nil {
-			return Open{}, false, err
+			return OpenBroadcast{}, false, err
 		}
 		open, err = l.Register.Begin(ctx, settings, session, now)
 		return open, false, err
@@ -181,11 +181,11 @@ func (a *actor) confirmOwnership(ctx context.Context, c Cluster, epoch media.Epo
 // NewestWins that also has an encoder on this node. The caller must hold a.transition.
 func (a *actor) settleEpoch(ctx context.Context, c Cluster) error {
 	a.mu.Lock()
-	settings, running := a.live, a.session != nil && !a.session.request.Fallback
+	settings, hasEncoder := a.live, a.session != nil && !a.session.request.Fallback
 	a.mu.Unlock()
 	e, at, err := c.Settle(ctx, a.id, func(others []Encoder) error {
 		for _, o := range others {
-			if o.Epoch.P == 0 && o.Silent < a.lives.Config.Takeover && (!settings.NewestWins || !running) {
+			if o.Epoch.P == 0 && o.Silent < a.lives.Config.Takeover && (!settings.NewestWins || !hasEncoder) {
 				return ErrSuperseded
 			}
 		}
@@ -208,7 +208,7 @@ func (a *actor) settleEpoch(ctx context.Context, c Cluster) error {
 func (a *actor) commitOpen(ctx context.Context) error {
 	a.mu.Lock()
 	uncommitted := a.uncommitted
-	o := Open{Session: a.broadcastUUID, Live: a.live, Start: a.started}
+	o := OpenBroadcast{Session: a.broadcastUUID, Live: a.live, Start: a.started}
 	a.mu.Unlock()
 	if !uncommitted {
 		return nil
@@ -237,7 +237,7 @@ func (a *actor) commitOpen(ctx context.Context) error {
 // the broadcast o. If o has ended, it opens a new broadcast instead. If the current broadcast was
 // never committed, its recording is merged later, so that new media does not have to wait for the
 // merge. The caller must hold a.transition.
-func (a *actor) switchBroadcast(ctx context.Context, o *Open, before string) error {
+func (a *actor) switchBroadcast(ctx context.Context, o *OpenBroadcast, previousUUID string) error {
 	ended := o.Ended
 	if ended {
 		next, err := a.lives.Register.Begin(ctx, &o.Live, uuid.NewString(), time.Now())
@@ -251,20 +251,20 @@ func (a *actor) switchBroadcast(ctx context.Context, o *Open, before string) err
 	}
 	a.mu.Lock()
 	neverCommitted := a.uncommitted && !ended // it may have been committed and ended without this node noticing
-	part := journalEntry{Open: Open{Session: before, Live: a.live, Start: a.started}, Epoch: a.epoch, Over: true, Into: o.Session}
+	part := journalEntry{OpenBroadcast: OpenBroadcast{Session: previousUUID, Live: a.live, Start: a.started}, Epoch: a.epoch, Over: true, Into: o.Session}
 	a.mu.Unlock()
 	if neverCommitted {
 		if err := a.lives.journal.put(part); err != nil {
 			return err
 		}
-	} else if err := a.lives.journal.drop(before); err != nil {
+	} else if err := a.lives.journal.drop(previousUUID); err != nil {
 		return err
 	}
 	a.mu.Lock()
 	a.broadcastUUID, a.started, a.uncommitted = o.Session, o.Start, false
-	stream, running := a.stream, a.session != nil
+	stream, hasEncoder := a.stream, a.session != nil
 	a.mu.Unlock()
-	if stream != nil && running {
+	if stream != nil && hasEncoder {
 		a.startRecording(ctx, o, stream)
 	}
 	return nil

@@ -285,7 +285,7 @@ func TestADamagedJournal(t *testing.T) {
 		t.Error("it was read")
 	}
 	j := newJournal(t.TempDir())
-	p := journalEntry{Open: Open{Session: "x", Live: Live{ID: id}}, Over: true, Outcome: Outcome{Recorded: &Recorded{Duration: time.Second}}}
+	p := journalEntry{OpenBroadcast: OpenBroadcast{Session: "x", Live: Live{ID: id}}, Over: true, Outcome: Outcome{Recorded: &Recorded{Duration: time.Second}}}
 	if err := j.put(p); err != nil {
 		t.Fatal(err)
 	}

@@ -39,14 +39,14 @@ func (a *actor) neverStarted(o *Outcome) bool {
 		return false
 	}
 	a.mu.Lock()
-	stream, unused, records := a.stream, a.hadNoMedia, a.live.Record
+	stream, hadNoMedia, isRecorded := a.stream, a.hadNoMedia, a.live.Record
 	a.mu.Unlock()
 	if stream == nil {
 		// After a restart, an empty recording is the only evidence that no media arrived. That
 		// evidence is reliable only if no other node could hold the recording.
-		return records && a.lives.Recorder != nil && a.lives.cluster() == nil
+		return isRecorded && a.lives.Recorder != nil && a.lives.cluster() == nil
 	}
-	return unused && stream.Info().Init == nil
+	return hadNoMedia && stream.Info().Init == nil
 }
 
 // lowerLimit returns the stricter of two limits, where 0 means none.

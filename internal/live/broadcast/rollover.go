@@ -53,7 +53,7 @@ type Rollovers interface {
 	// Policy is called for every segment.
 	Policy(context.Context, media.LiveID) (RolloverPolicy, error)
 	// RollOver ends a session, creates its replay and returns the next session. It is idempotent.
-	RollOver(context.Context, *Live, *Split) (Open, error)
+	RollOver(context.Context, *Live, *Split) (OpenBroadcast, error)
 }
 
 // Truncater is a Recording that can end at an earlier segment.
@@ -86,16 +86,16 @@ func (r *splitRecording) Finish(ctx context.Context) (*Recorded, error) {
 // checkRollover runs rollOverIfDue in the background, unless it is running already. It is called
 // for every new segment.
 func (a *actor) checkRollover() {
-	if a.lives.Rollovers == nil || !a.rolling.CompareAndSwap(false, true) {
+	if a.lives.Rollovers == nil || !a.checkingRollover.CompareAndSwap(false, true) {
 		return
 	}
 	a.lives.goBackground(func(ctx context.Context) {
-		defer a.rolling.Store(false)
-		if time.Now().Before(a.rolloverRetry) {
+		defer a.checkingRollover.Store(false)
+		if time.Now().Before(a.rolloverRetryAt) {
 			return
 		}
 		if err := a.rollOverIfDue(ctx); err != nil && ctx.Err() == nil {
-			a.rolloverRetry = time.Now().Add(rolloverRetryDelay)
+			a.rolloverRetryAt = time.Now().Add(rolloverRetryDelay)
 			a.lives.Log.Warn("failed to roll over recording; it continues", "live", a.id, "error", err)
 		}
 	})
@@ -239,7 +239,7 @@ func (a *actor) commitRollover(ctx context.Context, r *splitRecording) error {
 
 // uncommittedRollover returns the actor's recording if it has a pending rollover into o, and
 // otherwise nil.
-func (a *actor) uncommittedRollover(o *Open) *splitRecording {
+func (a *actor) uncommittedRollover(o *OpenBroadcast) *splitRecording {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if r, ok := a.recording.(*splitRecording); ok && r.split.Session == o.Previous {
@@ -272,7 +272,7 @@ func (a *actor) adoptRollover(ctx context.Context) {
 // finishBeforeNext finishes a shadow's previous recording, and returns the segment at which to
 // start recording o. After a rollover, it truncates the previous recording at the same segment as
 // the ingest node.
-func (l *Lives) finishBeforeNext(ctx context.Context, shadow *shadowState, o *Open, stream *live.Stream) (from uint64) {
+func (l *Lives) finishBeforeNext(ctx context.Context, shadow *shadowState, o *OpenBroadcast, stream *live.Stream) (from uint64) {
 	r, ok := shadow.recording.(Truncater)
 	if !ok || shadow.session != o.Previous || shadow.stream != stream {
 		l.finishShadow(ctx, shadow)

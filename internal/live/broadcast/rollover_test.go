@@ -9,13 +9,13 @@ import (
 )
 
 // committedRollovers repeats a rollover that the register already has.
-type committedRollovers struct{ next Open }
+type committedRollovers struct{ next OpenBroadcast }
 
 func (committedRollovers) Policy(context.Context, media.LiveID) (RolloverPolicy, error) {
 	return RolloverPolicy{}, nil
 }
 
-func (r committedRollovers) RollOver(context.Context, *Live, *Split) (Open, error) {
+func (r committedRollovers) RollOver(context.Context, *Live, *Split) (OpenBroadcast, error) {
 	return r.next, nil
 }
 
@@ -26,9 +26,9 @@ func TestEndAfterUnconfirmedRollover(t *testing.T) {
 		f.publish().Close(Lost)
 		a := f.lives.findActor(id)
 		first := a.currentBroadcast()
-		next := Open{Session: NextSession(first), Previous: first, Live: f.book.live}
+		next := OpenBroadcast{Session: NextSession(first), Previous: first, Live: f.book.live}
 		f.lives.Rollovers = committedRollovers{next}
-		f.book.open = map[string]Open{next.Session: next}
+		f.book.open = map[string]OpenBroadcast{next.Session: next}
 		f.book.unless = &Refusal{} // ending a session again succeeds, as in the catalog
 		a.recording = &splitRecording{a.recording, Split{Session: first}, f.recorder}
 

@@ -86,7 +86,7 @@ func newSession(a *actor, stream *live.Stream, epoch media.Epoch, r Request, lim
 	key, previous := r.Key, r.previous
 	r.Key, r.previous = "", nil
 	s := &Session{
-		actor: a, stream: stream, epoch: epoch, request: r, key: key, bitRateLimiter: windowLimiter{limit: limits.BitRate * int64(bitRateWindow/time.Second), span: bitRateWindow},
+		actor: a, stream: stream, epoch: epoch, request: r, key: key, bitRateLimiter: windowLimiter{limit: limits.BitRate * int64(bitRateWindow/time.Second), window: bitRateWindow},
 		done: make(chan struct{}), ended: make(chan struct{}), expelOnce: new(sync.Once),
 	}
 	if previous != nil {

@@ -15,16 +15,16 @@ type shadowState struct {
 	recording Recording // nil until there is something to record
 
 	// These track fetching the media from before this node became the shadow.
-	from        uint64 // the first segment recorded here
-	backfilled  bool   // nothing more needs to be fetched
-	backfilling bool   // a fetch is running
-	lastAttempt time.Time
+	firstSegment uint64 // the first segment recorded here
+	backfilled   bool   // nothing more needs to be fetched
+	backfilling  bool   // a fetch is running
+	lastAttempt  time.Time
 }
 
 // shadowStream relays and records another node's stream, so that its window, sequence numbers and
 // recording survive the loss of that node. epoch is the latest epoch that is known to belong to the
 // broadcast, or 0 if that is uncertain.
-func (l *Lives) shadowStream(ctx context.Context, o *Open, owner string, epoch uint64) {
+func (l *Lives) shadowStream(ctx context.Context, o *OpenBroadcast, owner string, epoch uint64) {
 	l.mu.Lock()
 	shadow := l.shadowStates[o.Live.ID]
 	isNew := shadow == nil && !l.closed
@@ -44,12 +44,12 @@ func (l *Lives) shadowStream(ctx context.Context, o *Open, owner string, epoch u
 		return
 	}
 	l.mu.Lock()
-	old, recording := *shadow, shadow.recording != nil && shadow.session == o.Session && shadow.stream == stream
-	if recording && epoch > 0 {
+	old, isRecording := *shadow, shadow.recording != nil && shadow.session == o.Session && shadow.stream == stream
+	if isRecording && epoch > 0 {
 		limitEpoch(shadow.recording, epoch) // under the lock, so that the limit cannot be set after a handover
 	}
 	l.mu.Unlock()
-	if recording {
+	if isRecording {
 		l.backfill(shadow, o.Session, owner)
 		return
 	}
@@ -65,33 +65,33 @@ func (l *Lives) shadowStream(ctx context.Context, o *Open, owner string, epoch u
 	l.mu.Lock()
 	shadow.session, shadow.stream, shadow.recording = o.Session, stream, r
 	// a rewind-only recording does not need its start
-	shadow.from, shadow.backfilled, shadow.lastAttempt = from, o.Live.Keep > 0, time.Time{}
+	shadow.firstSegment, shadow.backfilled, shadow.lastAttempt = from, o.Live.Keep > 0, time.Time{}
 	l.mu.Unlock()
 }
 
 // backfill fetches, in the background, what the owner recorded before this node became the shadow.
 // Otherwise that media would be unavailable if the owner were lost.
 func (l *Lives) backfill(shadow *shadowState, session, owner string) {
-	k, ok := l.Recorder.(Catcher)
+	catcher, ok := l.Recorder.(Catcher)
 	l.mu.Lock()
 	ok = ok && !shadow.backfilled && !shadow.backfilling && time.Since(shadow.lastAttempt) >= retryInterval
 	if ok {
 		shadow.backfilling, shadow.lastAttempt = true, time.Now()
 	}
-	from := shadow.from
+	from := shadow.firstSegment
 	l.mu.Unlock()
 	if !ok {
 		return
 	}
 	l.goBackground(func(ctx context.Context) {
-		err := k.Catch(ctx, session, owner, from)
+		err := catcher.Catch(ctx, session, owner, from)
 		if err != nil && ctx.Err() == nil {
 			l.Log.Debug("cannot fetch start of recording yet", "session", session, "node", owner, "error", err)
 		}
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		shadow.backfilling = false
-		if shadow.session == session && shadow.from == from {
+		if shadow.session == session && shadow.firstSegment == from {
 			shadow.backfilled = err == nil
 		}
 	})

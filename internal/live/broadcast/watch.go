@@ -117,25 +117,25 @@ func (a *actor) checkClaim(ctx context.Context, c Cluster) {
 		return // retried soon; meanwhile, the old epoch fences off new chunks
 	}
 	a.mu.Lock()
-	newer := o.Node != c.Self() && o.Node != "" && o.Epoch.Compare(a.epoch) > 0
+	claimedElsewhere := o.Node != c.Self() && o.Node != "" && o.Epoch.Compare(a.epoch) > 0
 	// Other nodes now drop this node's provisional epoch, but the claimant may have lost its
 	// encoder. Try to commit the claim at once, which decides who keeps the stream.
-	unsettled := newer && a.epoch.P > 0 && a.session != nil
-	repair := unsettled && !a.busy && !a.stopped
-	a.busy = a.busy || repair
+	unsettled := claimedElsewhere && a.epoch.P > 0 && a.session != nil
+	shouldConfirm := unsettled && !a.busy && !a.stopped
+	a.busy = a.busy || shouldConfirm
 	a.mu.Unlock()
 	switch {
-	case repair:
+	case shouldConfirm:
 		a.lives.goBackground(func(ctx context.Context) { a.confirmBroadcast(ctx, c) })
-	case newer && !unsettled:
+	case claimedElsewhere && !unsettled:
 		a.relinquish("claimed by " + o.Node)
 	}
 }
 
-// checkAll checks all open broadcasts. due is true if the timer triggered the check, and false if a
-// change to the replicated state did.
-func (w *watcher) checkAll(ctx context.Context, c Cluster, actors []*actor, due bool) error {
-	var broadcasts []Open
+// checkAll checks all open broadcasts. timerFired is true if the timer triggered the check, and
+// false if a change to the replicated state did.
+func (w *watcher) checkAll(ctx context.Context, c Cluster, actors []*actor, timerFired bool) error {
+	var broadcasts []OpenBroadcast
 	if w.emptyIndex == 0 || w.emptyIndex != w.index {
 		var err error
 		if broadcasts, err = w.Register.ListOpen(ctx); err != nil {
@@ -172,9 +172,9 @@ func (w *watcher) checkAll(ctx context.Context, c Cluster, actors []*actor, due 
 	w.pruneShadows(ctx, shadowed)
 	for _, a := range actors {
 		w.recheckKey(ctx, a)
-		a.reconcile(ctx, c, open, due)
+		a.reconcile(ctx, c, open, timerFired)
 	}
-	if due {
+	if timerFired {
 		w.sweepOrphans()
 	}
 	return errors.Join(errs...)
@@ -204,7 +204,7 @@ func (w *watcher) recheckKey(ctx context.Context, a *actor) {
 
 // updateResponsibility takes over a broadcast if this node has become responsible for it, and
 // releases the broadcast if this node is no longer responsible.
-func (w *watcher) updateResponsibility(o *Open, owner Owner, c Cluster) {
+func (w *watcher) updateResponsibility(o *OpenBroadcast, owner Owner, c Cluster) {
 	responsibleHere := isResponsible(c, owner)
 	a := w.findActor(o.Live.ID)
 	switch {
@@ -246,7 +246,7 @@ func (a *actor) isStandingIn() bool {
 }
 
 // takeOver takes over a broadcast as if its encoder had just been lost.
-func (a *actor) takeOver(o *Open, owner Owner, standingIn bool) {
+func (a *actor) takeOver(o *OpenBroadcast, owner Owner, standingIn bool) {
 	select {
 	case a.transition <- struct{}{}:
 	default:
@@ -272,21 +272,21 @@ func (a *actor) takeOver(o *Open, owner Owner, standingIn bool) {
 
 // reconcile updates a local broadcast to match the replicated state. It settles a provisional
 // claim, commits an uncommitted start, handles an end by another node, and keeps a shadow assigned.
-func (a *actor) reconcile(ctx context.Context, c Cluster, open map[string]bool, due bool) {
+func (a *actor) reconcile(ctx context.Context, c Cluster, open map[string]bool, timerFired bool) {
 	a.mu.Lock()
 	provisional := a.epoch.P > 0
 	uncommitted := a.uncommitted
 	closed := !uncommitted && !open[a.broadcastUUID]
 	ended := closed && a.standingIn && a.session == nil
 	isOwner := !a.standingIn && !a.stopped && !a.busy
-	checkShadow := isOwner && due && a.session != nil && !provisional
-	repair := isOwner && ((provisional || uncommitted) && due || closed)
-	a.busy = a.busy || repair
+	checkShadow := isOwner && timerFired && a.session != nil && !provisional
+	shouldConfirm := isOwner && ((provisional || uncommitted) && timerFired || closed)
+	a.busy = a.busy || shouldConfirm
 	a.mu.Unlock()
 	switch {
 	case ended:
 		a.relinquish("broadcast ended")
-	case repair:
+	case shouldConfirm:
 		a.lives.goBackground(func(ctx context.Context) { a.confirmBroadcast(ctx, c) })
 	case checkShadow:
 		if !a.trySetBusy() {
@@ -366,8 +366,8 @@ func (a *actor) reopen(ctx context.Context) error {
 		return err
 	}
 	a.mu.Lock()
-	o := Open{Session: a.broadcastUUID, Live: a.live, Start: a.started, Ended: true}
-	running := a.session != nil
+	o := OpenBroadcast{Session: a.broadcastUUID, Live: a.live, Start: a.started, Ended: true}
+	hasEncoder := a.session != nil
 	a.mu.Unlock()
 	for i := range open {
 		if open[i].Session == o.Session {
@@ -380,7 +380,7 @@ func (a *actor) reopen(ctx context.Context) error {
 			return a.switchBroadcast(ctx, &open[i], o.Session)
 		}
 	}
-	if running {
+	if hasEncoder {
 		var refusal *Refusal
 		if err = a.switchBroadcast(ctx, &o, o.Session); errors.As(err, &refusal) {
 			return ErrSuperseded // for example, a one-time stream has ended

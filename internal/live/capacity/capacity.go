@@ -99,7 +99,7 @@ func (l *Limiter) sample(ctx context.Context) {
 	used, uplink, streams := l.o.InUse(), l.o.Uplink(ctx), l.measureHub()
 	l.shedStreamsOverBudget(streams)
 	window := l.fitWindow(streams)
-	overBudget := streams.bytes > l.o.Memory/100*streamsPercent
+	overBudget := streams.totalBytes > l.o.Memory/100*streamsPercent
 	if !overBudget {
 		window = max(window, l.Status().Window-windowStep)
 	}

@@ -28,18 +28,18 @@ const (
 
 // cpuBudget admits the sessions of the costly transports.
 type cpuBudget struct {
-	cores    int
-	load     float64
-	sessions int
-	room     int // sessions that may start before the next sample
+	cores     int
+	load      float64
+	sessions  int
+	freeSlots int // sessions that may start before the next sample
 
-	used      time.Duration
+	cpuTime   time.Duration
 	sampledAt time.Time
 }
 
 func newCPUBudget() cpuBudget {
 	cores := runtime.GOMAXPROCS(0)
-	return cpuBudget{cores: cores, room: rampSessions * cores}
+	return cpuBudget{cores: cores, freeSlots: rampSessions * cores}
 }
 
 // processCPU returns the CPU time that the process has used.
@@ -52,15 +52,17 @@ func processCPU() time.Duration {
 // sample updates the load from the process's total CPU time, and resets the room for new sessions.
 func (b *cpuBudget) sample(used time.Duration, now time.Time) {
 	if !b.sampledAt.IsZero() && now.After(b.sampledAt) {
-		load := float64(used-b.used) / float64(now.Sub(b.sampledAt)) / float64(b.cores)
+		load := float64(used-b.cpuTime) / float64(now.Sub(b.sampledAt)) / float64(b.cores)
 		b.load = max(load, (b.load+load)/2) // rises at once, and falls gradually
 	}
-	b.used, b.sampledAt = used, now
-	b.room = int(math.Ceil(float64(rampSessions*b.cores) * (1 - b.load/spareLoad)))
+	b.cpuTime, b.sampledAt = used, now
+	b.freeSlots = int(math.Ceil(float64(rampSessions*b.cores) * (1 - b.load/spareLoad)))
 }
 
 // hasSpare reports whether there is room for an optional session.
-func (b *cpuBudget) hasSpare() bool { return b.room > 0 || b.sessions < spareSessions*max(2, b.cores) }
+func (b *cpuBudget) hasSpare() bool {
+	return b.freeSlots > 0 || b.sessions < spareSessions*max(2, b.cores)
+}
 
 // HasSpareCPU reports whether players should be offered WHEP and WebTransport.
 func (l *Limiter) HasSpareCPU() bool {
@@ -79,7 +81,7 @@ func (l *Limiter) ReserveCPU(optional bool) (release func(), ok bool) {
 		return nil, false
 	}
 	b.sessions++
-	b.room--
+	b.freeSlots--
 	return sync.OnceFunc(func() {
 		l.mu.Lock()
 		defer l.mu.Unlock()

@@ -23,9 +23,9 @@ const (
 
 // hubUsage is the usage of the hub.
 type hubUsage struct {
-	running map[media.LiveID]live.Usage
-	ended   int64 // bytes of ended and shed streams that have not been dropped yet
-	bytes   int64 // bytes of all streams
+	running    map[media.LiveID]live.Usage
+	endedBytes int64 // bytes of ended and shed streams that have not been dropped yet
+	totalBytes int64 // bytes of all streams
 }
 
 // assumedUsage is used for a stream whose bit rate has not been measured yet.
@@ -35,10 +35,10 @@ func (l *Limiter) measureHub() hubUsage {
 	all := hubUsage{running: map[media.LiveID]live.Usage{}}
 	for _, s := range l.o.Hub.Streams() {
 		u, info := s.Usage(), s.Info()
-		all.bytes += u.Bytes
+		all.totalBytes += u.Bytes
 		switch {
 		case info.Ended, l.isShed(info):
-			all.ended += u.Bytes
+			all.endedBytes += u.Bytes
 		case u.MainBitRate == 0:
 			all.running[s.ID()] = assumedUsage
 		default:
@@ -50,7 +50,7 @@ func (l *Limiter) measureHub() hubUsage {
 
 // totalSize estimates the bytes that the streams hold once their windows have the given length.
 func (l *Limiter) totalSize(all hubUsage, window time.Duration) int64 {
-	total := all.ended
+	total := all.endedBytes
 	for _, u := range all.running {
 		total += l.streamSize(u, window)
 	}
@@ -101,7 +101,7 @@ func (l *Limiter) reserveStream(id media.LiveID, all hubUsage) bool {
 	for other := range l.starting {
 		all.running[other] = assumedUsage
 	}
-	all.ended = 0 // the buffers of ended streams are freed if the memory is needed
+	all.endedBytes = 0 // the buffers of ended streams are freed if the memory is needed
 	if n := int64(len(all.running)); n > 0 {
 		others := l.totalSize(all, 0)
 		need := others / n

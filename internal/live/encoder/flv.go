@@ -76,7 +76,7 @@ func appendHeader(b []byte, audio, video bool) []byte {
 // ReadFLV calls the given function for every tag of an FLV file of any length. If the function
 // returns an error, ReadFLV stops and returns that error. It returns ErrFLV if the input is not
 // FLV, and io.ErrUnexpectedEOF if it is truncated.
-func ReadFLV(r io.Reader, each func(Tag) error) error {
+func ReadFLV(r io.Reader, visit func(Tag) error) error {
 	f, err := newFLVReader(r)
 	if err != nil {
 		return err
@@ -89,7 +89,7 @@ func ReadFLV(r io.Reader, each func(Tag) error) error {
 		if err != nil {
 			return err
 		}
-		if err := each(t); err != nil {
+		if err := visit(t); err != nil {
 			return err
 		}
 	}

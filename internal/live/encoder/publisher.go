@@ -79,7 +79,7 @@ func (p *Publisher) send(c *rtmp.Client, m *marker, k Packet) error {
 // pace calls the send function for each packet when the packet is due. It returns nil when the
 // packets run out or ctx ends. If the given channel signals that the connection has closed, pace
 // sends the next packet at once, so that the resulting error explains why.
-func pace(ctx context.Context, closed <-chan struct{}, src iter.Seq[Packet], send func(Packet) error) error {
+func pace(ctx context.Context, connClosed <-chan struct{}, src iter.Seq[Packet], send func(Packet) error) error {
 	start := time.Now()
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -88,7 +88,7 @@ func pace(ctx context.Context, closed <-chan struct{}, src iter.Seq[Packet], sen
 			timer.Reset(wait)
 			select {
 			case <-ctx.Done():
-			case <-closed:
+			case <-connClosed:
 			case <-timer.C:
 			}
 		}

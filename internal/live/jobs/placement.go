@@ -43,7 +43,7 @@ func (s *Supervisor) nodeOf(p plan) string {
 // reassignment moves a setting's jobs to another node.
 type reassignment struct {
 	streamconfig.Entry
-	to string
+	targetNode string
 }
 
 // reassignments returns the assignments that this node should propose, if it is the leader.
@@ -81,14 +81,14 @@ func (s *Supervisor) assign(ctx context.Context, moves []reassignment) {
 	// The pause lets the result reach the plans, so that an assignment is proposed only once.
 	pause := 2 * reconcileInterval
 	for _, m := range moves {
-		if err := s.store.Assign(ctx, m.Entry, m.to); err != nil {
+		if err := s.store.Assign(ctx, m.Entry, m.targetNode); err != nil {
 			if ctx.Err() == nil {
 				s.log.Warn("failed to assign stream job", "job", m.Name, "stream", m.Stream, "error", err)
 			}
 			pause = failoverDelay
 			break
 		}
-		s.log.Info("stream job assigned", "job", m.Name, "stream", m.Stream, "node", m.to)
+		s.log.Info("stream job assigned", "job", m.Name, "stream", m.Stream, "node", m.targetNode)
 	}
 	_ = retry.Sleep(ctx, pause)
 }

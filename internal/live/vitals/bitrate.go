@@ -42,7 +42,7 @@ func (s *secondRing) rate(n, start int64) float64 {
 // origin. It does not advance while nothing arrives, and is unknown before the run began.
 func (s *secondRing) mediaTime(n, start int64) (ms int64, ok bool) {
 	for ; n >= start && n > s.last-chartSpan; n-- {
-		if lead := s.at(n).lead; lead != noLead {
+		if lead := s.at(n).leadMillis; lead != noLead {
 			return n*1000 + int64(lead), true
 		}
 	}

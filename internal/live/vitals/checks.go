@@ -31,7 +31,7 @@ func (m *Monitor) evaluateSecond() {
 	if m.timing.countIrregular(s.current()) {
 		for n := max(0, s.last-4); n <= s.last; n++ {
 			x := s.at(n)
-			x.missing, x.irregular, x.nonMultiple = 0, 0, 0
+			x.missingFrames, x.irregular, x.nonMultiple = 0, 0, 0
 		}
 	}
 	m.checkReconnects()
@@ -85,9 +85,9 @@ func (m *Monitor) checkFrames() {
 	irregular, odd := float64(t.irregular) > irregularRatio*all, float64(t.nonMultiple) > oddRatio*all
 	m.evaluate(frameRateVariable, t.frames >= frameSpan && irregular, m.timing.rate(), percent(t.irregular, t.frames))
 	ratio := float64(t.missing) / max(1, all+float64(t.missing))
-	missing := ratio >= missingRatio && t.lossy >= missingSeconds || ratio >= severeMissingRatio
+	missing := ratio >= missingRatio && t.lossySeconds >= missingSeconds || ratio >= severeMissingRatio
 	m.evaluate(framesMissing, missing && !odd, float64(t.missing), 100*ratio)
-	m.evaluate(bFrames, t.reorder > maxReorderMillis, float64(t.reorder)/1000)
+	m.evaluate(bFrames, t.reorderMillis > maxReorderMillis, float64(t.reorderMillis)/1000)
 }
 
 func (m *Monitor) checkTracks() {

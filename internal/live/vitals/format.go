@@ -96,7 +96,7 @@ func (m *Monitor) checkFormat() {
 	m.evaluate(pixelFormat, unusual, float64(depth))
 	m.evaluate(openGOP, m.secondEnd() < f.openGOP)
 	m.evaluate(trackMisaligned, m.secondEnd() < f.misaligned)
-	uses := func(t *media.Track, name string) bool { return t.Codec != nil && t.Codec.Name() == name }
+	uses := func(t *media.Track, codecName string) bool { return t.Codec != nil && t.Codec.Name() == codecName }
 	m.evaluate(codecH265, uses(&m.run.video, "H.265"))
 	m.evaluate(codecAV1, uses(&m.run.video, "AV1"))
 	m.evaluate(codecOpus, uses(&m.run.audio, "Opus"))

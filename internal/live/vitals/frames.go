@@ -97,7 +97,7 @@ func (t *frameTiming) countIrregular(s *secondStats) (changed bool) {
 		addSaturating(&s.irregular, 1)
 		multiple := (d + usual/2) / usual
 		if off, tolerance := d-multiple*usual, max(usual/4, t.tolerance()); multiple >= 2 && off <= tolerance && off >= -tolerance {
-			addSaturating(&s.missing, int(min(multiple-1, 1<<16)))
+			addSaturating(&s.missingFrames, int(min(multiple-1, 1<<16)))
 		} else {
 			addSaturating(&s.nonMultiple, 1)
 		}

@@ -65,7 +65,7 @@ type runState struct {
 // New returns a Monitor for a stream that has had no encoder yet.
 func New() *Monitor {
 	m := &Monitor{}
-	m.seconds.current().lead = noLead
+	m.seconds.current().leadMillis = noLead
 	return m
 }
 
@@ -85,7 +85,7 @@ func (m *Monitor) Connected(at time.Time, bitRateLimit int64) {
 
 // Departed records that the encoder has gone. The boolean argument is false only if the connection
 // was lost, which suggests a bad network.
-func (m *Monitor) Departed(at time.Time, goodbye bool) {
+func (m *Monitor) Departed(at time.Time, cleanStop bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if !m.connected {
@@ -93,7 +93,7 @@ func (m *Monitor) Departed(at time.Time, goodbye bool) {
 	}
 	m.advance(at)
 	m.reset()
-	if !goodbye {
+	if !cleanStop {
 		copy(m.lostAt[1:], m.lostAt[:])
 		m.lostAt[0] = m.now
 		m.lostCount = min(m.lostCount+1, len(m.lostAt))
@@ -158,10 +158,10 @@ func (m *Monitor) Unit(u *media.Unit, at time.Time) {
 		m.observeVideo(u, s)
 		m.recordLead(u.DTS, r.video.Timescale, s)
 	case r.audio.ID:
-		addSaturating(&s.audio, 1)
+		addSaturating(&s.audioFrames, 1)
 		s.audioBytes += uint32(len(u.Payload))
 		if len(r.silence) > 0 && bytes.Equal(u.Payload, r.silence) {
-			addSaturating(&s.silent, 1)
+			addSaturating(&s.silentFrames, 1)
 		}
 		m.recordLead(u.DTS, r.audio.Timescale, s)
 	}
@@ -175,13 +175,13 @@ func (m *Monitor) observeVideo(u *media.Unit, s *secondStats) {
 		addSaturating(&s.keyframes, 1)
 	}
 	if r.late {
-		addSaturating(&s.missing, m.timing.framesLostIn(m.now-r.lastVideo))
+		addSaturating(&s.missingFrames, m.timing.framesLostIn(m.now-r.lastVideo))
 		r.late = false
 	}
 	r.lastVideo = m.now
 	m.timing.add(u.DTS, u.Independent(), m.seconds.last)
 	if d := u.PTS - u.DTS; d > 0 {
-		s.reorder = max(s.reorder, uint16(min(d*1000/m.timing.timescale, 1<<16-1)))
+		s.reorderMillis = max(s.reorderMillis, uint16(min(d*1000/m.timing.timescale, 1<<16-1)))
 	}
 }
 
@@ -192,7 +192,7 @@ func (m *Monitor) recordLead(dts int64, timescale uint32, s *secondStats) {
 		r.started, r.at, r.startSecond = true, m.now, m.seconds.last
 	}
 	ms := dts*1000/int64(timescale) - (m.now - r.at).Milliseconds()
-	s.lead = max(s.lead, int32(min(max(ms, noLead+1), 1<<31-1)))
+	s.leadMillis = max(s.leadMillis, int32(min(max(ms, noLead+1), 1<<31-1)))
 }
 
 // advance closes the seconds that have ended. It ignores a time earlier than the last, which

@@ -84,7 +84,7 @@ func (m *Monitor) samples() []Sample {
 		all = append(all, Sample{
 			At:      m.base.Add(time.Duration(n) * time.Second),
 			BitRate: int(min(int64(x.bytes)*8, 1<<31-1)), Frames: int(x.frames), Keys: int(x.keyframes),
-			AudioFrames: int(x.audio - x.silent), Missing: int(x.missing),
+			AudioFrames: int(x.audioFrames - x.silentFrames), Missing: int(x.missingFrames),
 		})
 	}
 	return all

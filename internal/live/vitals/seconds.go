@@ -11,19 +11,19 @@ const noLead = math.MinInt32
 // secondStats holds the counts for the media that arrived in one second.
 type secondStats struct {
 	bytes uint32
-	// lead is the most that media time was ahead of the time elapsed since the run started, in
-	// milliseconds. Network delay can only reduce it, so its maximum over several seconds reflects
-	// the encoder's clock.
-	lead        int32
-	frames      uint16 // of video
-	keyframes   uint16
-	audio       uint16 // audio frames, including silence
-	silent      uint16 // silent frames that ingest inserted
-	missing     uint16 // video frames missing, judged by the intervals of the others
-	irregular   uint16 // frame intervals that differ from the usual one
-	nonMultiple uint16 // irregular intervals that are not multiples of the usual one
-	reorder     uint16 // maximum of PTS minus DTS, in milliseconds
-	audioBytes  uint32 // bytes of audio
+	// leadMillis is the most that media time was ahead of the time elapsed since the run started,
+	// in milliseconds. Network delay can only reduce it, so its maximum over several seconds
+	// reflects the encoder's clock.
+	leadMillis    int32
+	frames        uint16 // of video
+	keyframes     uint16
+	audioFrames   uint16 // audio frames, including silence
+	silentFrames  uint16 // silent frames that ingest inserted
+	missingFrames uint16 // video frames missing, judged by the intervals of the others
+	irregular     uint16 // frame intervals that differ from the usual one
+	nonMultiple   uint16 // irregular intervals that are not multiples of the usual one
+	reorderMillis uint16 // maximum of PTS minus DTS, in milliseconds
+	audioBytes    uint32 // bytes of audio
 }
 
 // secondRing is a ring of the most recent seconds.
@@ -37,7 +37,7 @@ func (s *secondRing) current() *secondStats { return &s.ring[s.last%int64(len(s.
 // advance opens the next second.
 func (s *secondRing) advance() {
 	s.last++
-	*s.current() = secondStats{lead: noLead}
+	*s.current() = secondStats{leadMillis: noLead}
 }
 
 // at returns second n, which must be the open one or one of the chartSpan seconds before it.
@@ -53,14 +53,14 @@ func (s *secondRing) sum(n int64) (t totals) {
 		t.bytes += int64(x.bytes)
 		t.audioBytes += int64(x.audioBytes)
 		t.frames += int(x.frames)
-		t.audio += int(x.audio)
-		t.silent += int(x.silent)
-		t.missing += int(x.missing)
+		t.audio += int(x.audioFrames)
+		t.silent += int(x.silentFrames)
+		t.missing += int(x.missingFrames)
 		t.irregular += int(x.irregular)
 		t.nonMultiple += int(x.nonMultiple)
-		t.reorder = max(t.reorder, int(x.reorder))
-		if x.missing > 0 {
-			t.lossy++
+		t.reorderMillis = max(t.reorderMillis, int(x.reorderMillis))
+		if x.missingFrames > 0 {
+			t.lossySeconds++
 		}
 	}
 	return t
@@ -70,8 +70,8 @@ func (s *secondRing) sum(n int64) (t totals) {
 type totals struct {
 	bytes, audioBytes                                      int64
 	frames, audio, silent, missing, irregular, nonMultiple int
-	lossy                                                  int // seconds with missing frames
-	reorder                                                int // the maximum
+	lossySeconds                                           int // seconds with missing frames
+	reorderMillis                                          int // the maximum
 }
 
 // maxLead returns the maximum lead of the n seconds that begin at the given second, or noLead if
@@ -79,7 +79,7 @@ type totals struct {
 func (s *secondRing) maxLead(from, n int64) int32 {
 	highest := int32(noLead)
 	for i := from; i < from+n; i++ {
-		highest = max(highest, s.at(i).lead)
+		highest = max(highest, s.at(i).leadMillis)
 	}
 	return highest
 }

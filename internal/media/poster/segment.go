@@ -22,11 +22,11 @@ const (
 	// for start-up, but ffmpeg has low priority and gets only a few percent of a busy core.
 	// ffmpegLimits bounds its CPU time.
 	decodeTimeout = 3 * time.Minute
-	// maxSegment limits the input in bytes. A 2.5 s segment exceeds it only above 100 Mbit/s.
-	maxSegment = 32 << 20
+	// maxSegmentBytes limits the input in bytes. A 2.5 s segment exceeds it only above 100 Mbit/s.
+	maxSegmentBytes = 32 << 20
 	// maxSide limits the output's width and height in pixels.
-	maxSide = 1280
-	maxPPM  = 64 + 3*maxSide*maxSide
+	maxSide     = 1280
+	maxPPMBytes = 64 + 3*maxSide*maxSide
 )
 
 // decoderLock serializes ffmpeg runs. It is separate from renderLock so that requests never wait for
@@ -41,7 +41,7 @@ func FromSegment(ctx context.Context, box *sandbox.Sandbox, init, segment []byte
 	if err != nil {
 		return Set{}, ErrNoDecoder
 	}
-	if len(init)+len(segment) > maxSegment {
+	if len(init)+len(segment) > maxSegmentBytes {
 		return Set{}, fmt.Errorf("decode keyframe: segment too large (%d bytes): %w", len(init)+len(segment), ErrSize)
 	}
 	select {
@@ -83,7 +83,7 @@ func decodeFrame(ctx context.Context, box *sandbox.Sandbox, path string, init, s
 	defer cancel()
 	cmd := exec.CommandContext(ctx, path, ffmpegArgs...)
 	cmd.WaitDelay = time.Second
-	out, stderr := &limitedBuffer{limit: maxPPM}, &limitedBuffer{limit: 1 << 20}
+	out, stderr := &limitedBuffer{limit: maxPPMBytes}, &limitedBuffer{limit: 1 << 20}
 	cmd.Stdout, cmd.Stderr = out, stderr
 	in, err := cmd.StdinPipe()
 	if err != nil {

@@ -74,7 +74,7 @@ func TestFromSegmentRefuses(t *testing.T) {
 		{"no init", t.Context(), nil, m[1], "ffmpeg"},
 		{"no media", t.Context(), m[0], nil, "ffmpeg"},
 		{"noise", t.Context(), m[0], bytes.Repeat([]byte("noise"), 1000), "ffmpeg"},
-		{"too much", t.Context(), m[0], make([]byte, maxSegment), "segment too large"},
+		{"too much", t.Context(), m[0], make([]byte, maxSegmentBytes), "segment too large"},
 		{"a playlist of files", t.Context(), []byte("ffconcat version 1.0\nfile " + secret + "\n"), nil, "ffmpeg"},
 		{"a playlist of HLS", t.Context(), []byte("#EXTM3U\n#EXTINF:1,\n" + secret + "\n#EXT-X-ENDLIST\n"), nil, "ffmpeg"},
 		{"nobody waits", over, m[0], m[1], "context canceled"},

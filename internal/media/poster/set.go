@@ -78,10 +78,10 @@ func cropOrLetterbox(src, frame image.Rectangle) (from, to image.Rectangle) {
 }
 
 // centred returns a w by h rectangle at the center of the given rectangle.
-func centred(in image.Rectangle, w, h float64) image.Rectangle {
-	dx := min(max(int(w+0.5), 1), in.Dx())
-	dy := min(max(int(h+0.5), 1), in.Dy())
-	at := in.Min.Add(image.Pt((in.Dx()-dx)/2, (in.Dy()-dy)/2))
+func centred(bounds image.Rectangle, w, h float64) image.Rectangle {
+	dx := min(max(int(w+0.5), 1), bounds.Dx())
+	dy := min(max(int(h+0.5), 1), bounds.Dy())
+	at := bounds.Min.Add(image.Pt((bounds.Dx()-dx)/2, (bounds.Dy()-dy)/2))
 	return image.Rectangle{at, at.Add(image.Pt(dx, dy))}
 }
 

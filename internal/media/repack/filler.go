@@ -37,13 +37,13 @@ type fillerTrack struct {
 // NewFiller returns the filler for a break. It takes two segments. The first must start with a
 // keyframe, which becomes the still frame; it is ignored if there is no video. The second is the
 // last segment before the break, and ends at the given time.
-func NewFiller(tracks []media.Track, key, last []byte, end time.Duration) (*Filler, error) {
+func NewFiller(tracks []media.Track, keySegment, lastSegment []byte, end time.Duration) (*Filler, error) {
 	f := &Filler{start: end}
 	for _, track := range tracks {
 		t := fillerTrack{Track: track, end: ticks(end, track.Timescale)}
 		if t.Kind() == media.Audio {
-			t.findAudioEnd(last)
-		} else if !t.findStill(key) {
+			t.findAudioEnd(lastSegment)
+		} else if !t.findStill(keySegment) {
 			return nil, ErrNoKeyframe
 		}
 		f.tracks = append(f.tracks, t)

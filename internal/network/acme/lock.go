@@ -64,7 +64,7 @@ func (l *locker) Lock(ctx context.Context, name string) error {
 	defer cancel()
 	defer context.AfterFunc(l.lifetime, cancel)()
 
-	renewing, stop := context.WithCancel(l.lifetime)
+	renewCtx, stop := context.WithCancel(l.lifetime)
 	h := &heldLock{owner: uuid.NewString(), stop: stop}
 	request := acquireLock{name, h.owner, leaseDuration.Milliseconds()}
 	for !l.reserve(name, h) {
@@ -88,7 +88,7 @@ func (l *locker) Lock(ctx context.Context, name string) error {
 	}
 	abort, _ := ctx.Value(lockLossKey{}).(context.CancelCauseFunc)
 	h.renewal.Go(func() {
-		if err := l.renew(renewing, request); err != nil && abort != nil {
+		if err := l.renew(renewCtx, request); err != nil && abort != nil {
 			abort(err)
 		}
 	})
@@ -127,12 +127,12 @@ func (l *locker) remove(name string) *heldLock {
 func (l *locker) awaitRelease(ctx context.Context, name string) {
 	var owner string
 	var expires, previous int64
-	for renewed := time.Now(); time.Since(renewed) < leaseDuration; {
+	for renewedAt := time.Now(); time.Since(renewedAt) < leaseDuration; {
 		err := l.reader.Read(ctx, func(q state.Querier) error {
 			return q.QueryRowContext(ctx, `SELECT owner, expires FROM acme_lock WHERE name = ?`, name).Scan(&owner, &expires)
 		})
 		if expires != previous {
-			previous, renewed = expires, time.Now()
+			previous, renewedAt = expires, time.Now()
 		}
 		if err != nil || retry.Sleep(ctx, pollInterval) != nil {
 			return
@@ -144,15 +144,15 @@ func (l *locker) awaitRelease(ctx context.Context, name string) {
 // renew extends a lease until ctx ends. It returns errLockLost if another node holds the lock, or
 // if the lease lapsed so that another node could have acquired it.
 func (l *locker) renew(ctx context.Context, request acquireLock) error {
-	for renewed := time.Now(); retry.Sleep(ctx, renewInterval) == nil; {
-		attempt, cancel := context.WithTimeout(ctx, renewInterval)
-		held, err := state.Do[bool](attempt, l.proposer, request)
+	for renewedAt := time.Now(); retry.Sleep(ctx, renewInterval) == nil; {
+		attemptCtx, cancel := context.WithTimeout(ctx, renewInterval)
+		held, err := state.Do[bool](attemptCtx, l.proposer, request)
 		cancel()
-		if err == nil && !held || time.Since(renewed) >= leaseDuration {
+		if err == nil && !held || time.Since(renewedAt) >= leaseDuration {
 			return errLockLost
 		}
 		if err == nil {
-			renewed = time.Now()
+			renewedAt = time.Now()
 		}
 	}
 	return nil

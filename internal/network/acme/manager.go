@@ -42,7 +42,7 @@ type Manager struct {
 	certConfig *certmagic.Config
 	issuer     *certmagic.ACMEIssuer
 
-	failure atomic.Pointer[error] // of the last attempt to obtain a certificate
+	lastFailure atomic.Pointer[error] // of the last attempt to obtain a certificate
 }
 
 // New returns a manager, which makes no requests until Run. The state machine behind p must have
@@ -90,11 +90,11 @@ func New(cfg Config, p state.Proposer, r state.Reader, log *slog.Logger) (*Manag
 // host fail until it has a certificate. From then on, certmagic renews the certificate in the
 // background.
 func (m *Manager) Run(ctx context.Context) error {
-	var hosts sync.WaitGroup
+	var wg sync.WaitGroup
 	for _, host := range m.hosts {
-		hosts.Go(func() { m.obtainWithRetry(ctx, host) })
+		wg.Go(func() { m.obtainWithRetry(ctx, host) })
 	}
-	hosts.Wait()
+	wg.Wait()
 	<-ctx.Done()
 	return nil
 }
@@ -105,13 +105,13 @@ func (m *Manager) Run(ctx context.Context) error {
 func (m *Manager) obtainWithRetry(ctx context.Context, host string) {
 	backoff := retry.Backoff{Min: time.Minute, Max: 6 * time.Hour}
 	for {
-		attempt, cancel := cancelOnLockLoss(ctx)
-		err := m.obtain(attempt, host)
+		attemptCtx, cancel := cancelOnLockLoss(ctx)
+		err := m.obtain(attemptCtx, host)
 		cancel(nil)
 		if err == nil || ctx.Err() != nil {
 			return
 		}
-		if errors.Is(context.Cause(attempt), errLockLost) {
+		if errors.Is(context.Cause(attemptCtx), errLockLost) {
 			continue // another node may have the certificate by now
 		}
 		delay := backoff.Next()
@@ -147,7 +147,7 @@ func (m *Manager) obtain(ctx context.Context, host string) error {
 // Ready returns an error while no host has a valid certificate. One certified host is enough, so
 // that a retired domain does not take the whole cluster out of a load balancer.
 func (m *Manager) Ready(context.Context) error {
-	if !slices.ContainsFunc(m.hosts, m.Has) {
+	if !slices.ContainsFunc(m.hosts, m.HasCertificate) {
 		return fmt.Errorf("waiting for a certificate for %s", strings.Join(m.hosts, ", "))
 	}
 	return nil
@@ -156,7 +156,7 @@ func (m *Manager) Ready(context.Context) error {
 // Problem is like Ready, but returns the certificate authority's last error if there is one.
 func (m *Manager) Problem() error {
 	err := m.Ready(context.Background())
-	if failure := m.failure.Load(); err != nil && failure != nil {
+	if failure := m.lastFailure.Load(); err != nil && failure != nil {
 		return *failure
 	}
 	return err
@@ -166,7 +166,7 @@ func (m *Manager) Problem() error {
 // because certmagic retries without returning the error.
 func (m *Manager) recordFailure(_ context.Context, event string, data map[string]any) error {
 	if err, ok := data["error"].(error); ok && event == "cert_failed" {
-		m.failure.Store(&err)
+		m.lastFailure.Store(&err)
 	}
 	return nil
 }
@@ -179,8 +179,8 @@ func (m *Manager) TLS() *tls.Config {
 	return c
 }
 
-// Has reports whether there is an unexpired certificate for name.
-func (m *Manager) Has(name string) bool {
+// HasCertificate reports whether there is an unexpired certificate for name.
+func (m *Manager) HasCertificate(name string) bool {
 	return slices.ContainsFunc(m.cache.AllMatchingCertificates(name), func(c certmagic.Certificate) bool { return !c.Expired() })
 }
 

@@ -69,7 +69,7 @@ func TestRecovery(t *testing.T) {
 	m = boot()
 	m.certConfig.RenewalWindowRatio = 1 // renewal is always due
 	run(t, m)
-	waitFor(t, "the stored certificate without a leader", func() bool { return m.Has(host) })
+	waitFor(t, "the stored certificate without a leader", func() bool { return m.HasCertificate(host) })
 	cluster.down.Store(false)
 	waitFor(t, "the renewed certificate to replace it", func() bool {
 		certs := m.cache.AllMatchingCertificates(host)
@@ -85,5 +85,5 @@ func TestRecovery(t *testing.T) {
 	m = boot()
 	m.certConfig.RenewalWindowRatio = 1
 	run(t, m)
-	waitFor(t, "a certificate after an interrupted renewal", func() bool { return m.Has(host) })
+	waitFor(t, "a certificate after an interrupted renewal", func() bool { return m.HasCertificate(host) })
 }

@@ -68,7 +68,7 @@ func (c *Client) request(ctx context.Context, method, path string, body any) (*h
 	}
 	defer func() { _ = res.Body.Close() }()
 	var f errorResponse
-	if err := json.NewDecoder(io.LimitReader(res.Body, maxRequest)).Decode(&f); err != nil || f.Error == "" {
+	if err := json.NewDecoder(io.LimitReader(res.Body, maxRequestBytes)).Decode(&f); err != nil || f.Error == "" {
 		return nil, fmt.Errorf("contact node: unexpected status %s", res.Status)
 	}
 	return nil, errors.New(f.Error)

@@ -17,8 +17,8 @@ import (
 // File is the socket's name in the data folder.
 const File = "shoal.sock"
 
-// maxRequest bounds what the command line sends, in bytes.
-const maxRequest = 64 << 10
+// maxRequestBytes bounds what the command line sends, in bytes.
+const maxRequestBytes = 64 << 10
 
 // Server serves the CLI's requests.
 type Server struct {
@@ -122,7 +122,7 @@ func respond(w http.ResponseWriter, v any, err error) {
 
 // decodeRequest decodes the request body into v. On failure it writes the error and returns false.
 func decodeRequest(w http.ResponseWriter, r *http.Request, v any) bool {
-	d := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequest))
+	d := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequestBytes))
 	d.DisallowUnknownFields()
 	if err := d.Decode(v); err != nil {
 		respond(w, nil, fmt.Errorf("read request: %w; the CLI and the running node may be different versions", err))

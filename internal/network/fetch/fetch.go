@@ -26,9 +26,9 @@ const (
 	// Timeout is the default time limit for a request, including redirects and the response body.
 	Timeout = 10 * time.Second
 
-	maxRedirects = 3
-	maxHeader    = 32 << 10
-	maxURLLength = 2000 // bytes, as in other fediverse validators
+	maxRedirects   = 3
+	maxHeaderBytes = 32 << 10
+	maxURLLength   = 2000 // bytes, as in other fediverse validators
 )
 
 // Errors returned by Do, in addition to ErrForbidden, *StatusError and network errors.
@@ -98,7 +98,7 @@ func New(o Options) *Client {
 		Transport: &http.Transport{
 			DialContext: c.dial, TLSClientConfig: &tls.Config{RootCAs: o.Roots, MinVersion: tls.VersionTLS12}, ForceAttemptHTTP2: true,
 			TLSHandshakeTimeout: 5 * time.Second, ResponseHeaderTimeout: Timeout, IdleConnTimeout: 30 * time.Second,
-			MaxIdleConns: 64, MaxIdleConnsPerHost: 2, MaxConnsPerHost: o.PerHost, MaxResponseHeaderBytes: maxHeader,
+			MaxIdleConns: 64, MaxIdleConnsPerHost: 2, MaxConnsPerHost: o.PerHost, MaxResponseHeaderBytes: maxHeaderBytes,
 		},
 	}
 	return c

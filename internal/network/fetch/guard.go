@@ -58,8 +58,8 @@ func interfaceAddrs() []net.Addr {
 // isOnLink reports whether an IPv6 address is on one of this host's networks. Home devices have
 // public IPv6 addresses and rely on the router's firewall, which does not protect them from this
 // host. A neighbor that also has a public IPv4 address can still be reached at that address.
-func isOnLink(ip netip.Addr, own []net.Addr) bool {
-	return slices.ContainsFunc(own, func(a net.Addr) bool {
+func isOnLink(ip netip.Addr, ownAddrs []net.Addr) bool {
+	return slices.ContainsFunc(ownAddrs, func(a net.Addr) bool {
 		n, ok := a.(*net.IPNet)
 		return ok && n.IP.To4() == nil && n.Contains(ip.AsSlice())
 	})
@@ -72,8 +72,8 @@ func (c *Client) checkAddress(address string, plaintext bool) error {
 		return fmt.Errorf("%w: invalid address %q", ErrForbidden, address)
 	}
 	ip := a.Addr().Unmap().WithZone("")
-	switch private := containsAddr(c.o.Private, ip); {
-	case private:
+	switch allowed := containsAddr(c.o.Private, ip); {
+	case allowed:
 		return nil
 	case isInternal(ip) || ip.Is6() && isOnLink(ip, interfaceAddrs()):
 		return fmt.Errorf("%w: %s is a private or internal address", ErrForbidden, ip)

@@ -21,9 +21,9 @@ import (
 const Service = "http"
 
 const (
-	// maxHeader limits request and response headers. The public HTTP server has already applied a
-	// lower limit to the client's request.
-	maxHeader = 64 << 10
+	// maxHeaderBytes limits request and response headers. The public HTTP server has already
+	// applied a lower limit to the client's request.
+	maxHeaderBytes = 64 << 10
 	// openTimeout is the timeout for opening a stream, and responseTimeout is the timeout for the
 	// response header. The other node is known to be reachable and is no slower than this one.
 	openTimeout     = 3 * time.Second
@@ -163,7 +163,7 @@ func (s *stream) roundTrip(r *http.Request) (*http.Response, error) {
 	}
 	// The node may respond without reading the whole body, so a response overrides a write error.
 	writeErr := out.Write(s.Conn)
-	head := &io.LimitedReader{R: s.Conn, N: maxHeader}
+	head := &io.LimitedReader{R: s.Conn, N: maxHeaderBytes}
 	resp, err := http.ReadResponse(bufio.NewReader(head), out)
 	if err != nil && writeErr != nil {
 		return nil, fmt.Errorf("send request: %w", writeErr)

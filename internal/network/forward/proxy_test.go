@@ -193,7 +193,7 @@ func TestNoAnswer(t *testing.T) {
 		"gone":        say(""),
 		"no HTTP":     say("SSH-2.0\r\n\r\n"),
 		"interim":     say("HTTP/1.1 100 Continue\r\n\r\n"),
-		"endless":     say("HTTP/1.1 200 OK\r\n" + strings.Repeat("X-Y: z\r\n", maxHeader/4)),
+		"endless":     say("HTTP/1.1 200 OK\r\n" + strings.Repeat("X-Y: z\r\n", maxHeaderBytes/4)),
 	} {
 		p.open = open
 		if answer := p.do("GET", "/", nil, ""); answer.StatusCode != http.StatusBadGateway {

@@ -30,7 +30,7 @@ type Server struct {
 func NewServer(h http.Handler, log *slog.Logger) *Server {
 	s := &Server{listener: &streamListener{incoming: make(chan net.Conn, acceptQueueSize), closed: make(chan struct{})}}
 	s.http = &http.Server{
-		Handler: h, ReadHeaderTimeout: responseTimeout, MaxHeaderBytes: maxHeader,
+		Handler: h, ReadHeaderTimeout: responseTimeout, MaxHeaderBytes: maxHeaderBytes,
 		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug),
 		ConnContext: func(ctx context.Context, _ net.Conn) context.Context {
 			return context.WithValue(ctx, forwardedKey{}, true)
@@ -64,9 +64,9 @@ func (s *Server) Serve(ctx context.Context) error {
 		return err
 	case <-ctx.Done():
 	}
-	grace, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
+	graceCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
 	defer cancel()
-	if s.http.Shutdown(grace) != nil { // timed out
+	if s.http.Shutdown(graceCtx) != nil { // timed out
 		_ = s.http.Close()
 	}
 	if err := <-done; !errors.Is(err, http.ErrServerClosed) {

@@ -139,8 +139,8 @@ func writeRecords(c *tls.Conn, b *net.Buffers) error {
 	defer batchPool.Put(buf)
 	for len(*b) > 0 {
 		n, _ := b.Read(buf[:batchSize-recordOverhead])
-		if below, ok := c.NetConn().(*batchConn); ok {
-			below.expect(n)
+		if batch, ok := c.NetConn().(*batchConn); ok {
+			batch.expect(n)
 		}
 		if _, err := c.Write(buf[:n]); err != nil {
 			return err

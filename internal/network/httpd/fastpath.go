@@ -150,24 +150,24 @@ func (f *fastPath) wait(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// begin marks a connection busy. It returns false if the server is stopping.
-func (f *fastPath) begin(c *fastConn) bool {
+// markBusy marks a connection busy. It returns false if the server is stopping.
+func (f *fastPath) markBusy(c *fastConn) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	c.busy = !f.stopping
 	return c.busy
 }
 
-// finish marks a connection idle and reports whether it may serve another request.
-func (f *fastPath) finish(c *fastConn) bool {
+// markIdle marks a connection idle and reports whether it may serve another request.
+func (f *fastPath) markIdle(c *fastConn) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	c.busy = false
 	return !f.stopping
 }
 
-// count records a response in the same metrics as the middleware.
-func (f *fastPath) count(route *directRoute, method string, status int, size int64) {
+// recordResponse records a response in the same metrics as the middleware.
+func (f *fastPath) recordResponse(route *directRoute, method string, status int, size int64) {
 	f.metrics.bytes.Add(float64(size))
 	f.metrics.sent.Add(size)
 	if method != http.MethodGet || status < 0 || status >= len(route.counters) {
@@ -226,13 +226,13 @@ func (c *fastConn) serve() (handOver bool) {
 		if !plain {
 			return true
 		}
-		if !c.fastPath.begin(c) {
+		if !c.fastPath.markBusy(c) {
 			return false
 		}
 		activity.AddBusy(1)
 		handled, err := c.respond(&r)
 		activity.AddBusy(-1)
-		open := c.fastPath.finish(c)
+		open := c.fastPath.markIdle(c)
 		if !handled {
 			return open
 		}
@@ -328,7 +328,7 @@ func (c *fastConn) respond(r *plainRequest) (handled bool, err error) {
 	}
 	clear(raw.Body)
 	c.header = h
-	f.count(c.route, r.Method, raw.Status, raw.Size)
+	f.recordResponse(c.route, r.Method, raw.Status, raw.Size)
 	return true, err
 }
 

@@ -11,15 +11,15 @@ import (
 // a whole *os.File. It moves the file's offset, so the file must not be shared. It is not safe for
 // concurrent use.
 type FileRange struct {
-	file       *os.File
-	from, size int64
-	pos        int64 // read position relative to from; never negative
+	file        *os.File
+	start, size int64
+	pos         int64 // read position relative to from; never negative
 }
 
 // NewFileRange returns the range of f with the given offset and size in bytes, and seeks to its
 // start.
-func NewFileRange(f *os.File, from, size int64) (*FileRange, error) {
-	r := &FileRange{file: f, from: from, size: size}
+func NewFileRange(f *os.File, offset, size int64) (*FileRange, error) {
+	r := &FileRange{file: f, start: offset, size: size}
 	_, err := r.Seek(0, io.SeekStart)
 	return r, err
 }
@@ -35,7 +35,7 @@ func (r *FileRange) Seek(offset int64, whence int) (int64, error) {
 	if offset < 0 {
 		return 0, fmt.Errorf("seek in file range: %w", os.ErrInvalid)
 	}
-	if _, err := r.file.Seek(r.from+offset, io.SeekStart); err != nil {
+	if _, err := r.file.Seek(r.start+offset, io.SeekStart); err != nil {
 		return 0, fmt.Errorf("seek in file range: %w", err)
 	}
 	r.pos = offset

@@ -31,7 +31,7 @@ func parseHead(b []byte, prefix string) (r plainRequest, plain bool) {
 			return r, false
 		}
 	}
-	var host, ifRange bool
+	var hasHost, hasIfRange bool
 	for rest != "" {
 		line, rest, _ = strings.Cut(rest, "\r\n")
 		if line == "" {
@@ -46,10 +46,10 @@ func parseHead(b []byte, prefix string) (r plainRequest, plain bool) {
 		switch len(name) { // few fields matter, and the length rules out most
 		case len("Host"):
 			if strings.EqualFold(name, "Host") {
-				if host || !IsHost(value) {
+				if hasHost || !IsHost(value) {
 					return r, false
 				}
-				host = true
+				hasHost = true
 			}
 		case len("Range"):
 			if strings.EqualFold(name, "Range") {
@@ -64,7 +64,7 @@ func parseHead(b []byte, prefix string) (r plainRequest, plain bool) {
 				return r, false
 			}
 		case len("If-Range"):
-			ifRange = ifRange || strings.EqualFold(name, "If-Range")
+			hasIfRange = hasIfRange || strings.EqualFold(name, "If-Range")
 		case len("Connection"):
 			if strings.EqualFold(name, "Connection") {
 				switch {
@@ -94,18 +94,18 @@ func parseHead(b []byte, prefix string) (r plainRequest, plain bool) {
 			*field = value
 		}
 	}
-	if ifRange {
+	if hasIfRange {
 		r.Range = ""
 	}
-	return r, host
+	return r, hasHost
 }
 
 // headLength returns the length of the request head at the start of b, including its empty line, or
 // 0 if it is incomplete. The second argument is the number of bytes that an earlier call has
 // scanned. A bare line feed also ends a line, because net/http accepts it, although the fast path
 // does not.
-func headLength(b []byte, from int) int {
-	for i := max(0, from-2); ; i++ {
+func headLength(b []byte, scanned int) int {
+	for i := max(0, scanned-2); ; i++ {
 		n := bytes.IndexByte(b[i:], '\n')
 		if n < 0 {
 			return 0
@@ -121,8 +121,8 @@ func headLength(b []byte, from int) int {
 	}
 }
 
-// maxHost is the maximum length of a DNS name (RFC 1035, section 2.3.4).
-const maxHost = 255
+// maxHostLength is the maximum length of a DNS name (RFC 1035, section 2.3.4).
+const maxHostLength = 255
 
 // IsHost reports whether s, such as a Host header, has only the characters of a host and port, so
 // that it is safe to put in a URL (RFC 9112, section 3.2). It rejects some rare characters that are
@@ -137,7 +137,7 @@ func IsHost(s string) bool {
 			return false
 		}
 	}
-	return s != "" && len(s) <= maxHost
+	return s != "" && len(s) <= maxHostLength
 }
 
 // isToken reports whether s is a valid field name (RFC 9110, section 5.6.2).

@@ -142,7 +142,7 @@ type quicConn struct {
 	mu          sync.Mutex
 	inFlight    int           // requests in progress
 	idleTimeout time.Duration // timeout for the next idle period
-	idle        *time.Timer   // closes the connection
+	idleTimer   *time.Timer   // closes the connection
 }
 
 func newQUICConn(s *http3Server, conn *quic.Conn) *quicConn {
@@ -156,13 +156,13 @@ func newQUICConn(s *http3Server, conn *quic.Conn) *quicConn {
 		// long.
 	}
 	// a new connection must send a request promptly
-	c.idle = time.AfterFunc(s.headerTimeout, c.closeIfIdle)
+	c.idleTimer = time.AfterFunc(s.headerTimeout, c.closeIfIdle)
 	return c
 }
 
 // close closes the connection, if it is open.
 func (c *quicConn) close() {
-	c.idle.Stop()
+	c.idleTimer.Stop()
 	// fails only if already closed
 	_ = c.conn.CloseWithError(quic.ApplicationErrorCode(http3.ErrCodeNoError), "")
 }
@@ -183,7 +183,7 @@ func (c *quicConn) drain(ctx context.Context) error {
 	c.mu.Lock()
 	c.idleTimeout = c.server.drainLinger
 	if c.inFlight == 0 {
-		c.idle.Reset(c.idleTimeout)
+		c.idleTimer.Reset(c.idleTimeout)
 	}
 	c.mu.Unlock()
 	return c.http.Shutdown(ctx)
@@ -196,7 +196,7 @@ func (c *quicConn) beginRequest() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.inFlight++
-	c.idle.Stop()
+	c.idleTimer.Stop()
 	return c.inFlight <= maxStreams
 }
 
@@ -204,7 +204,7 @@ func (c *quicConn) endRequest() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.inFlight--; c.inFlight == 0 {
-		c.idle.Reset(c.idleTimeout)
+		c.idleTimer.Reset(c.idleTimeout)
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 // Limits on viewers' HTTP/3 connections. They leave room on the shared socket for joining nodes and
 // those behind NAT. Rejected viewers stay on TCP.
 const (
-	maxHTTP3           = 256
+	maxHTTP3Conns      = 256
 	maxHTTP3PerAddress = 96
 )
 
@@ -28,7 +28,7 @@ type HTTP3Acceptor struct {
 
 // NewHTTP3Acceptor returns an acceptor of at most limit connections. It rejects them until Run is called.
 func NewHTTP3Acceptor(limit int, m *listen.Metrics) *HTTP3Acceptor {
-	return &HTTP3Acceptor{limiter: m.Places("http3", min(limit, maxHTTP3), min(limit, maxHTTP3PerAddress))}
+	return &HTTP3Acceptor{limiter: m.Places("http3", min(limit, maxHTTP3Conns), min(limit, maxHTTP3PerAddress))}
 }
 
 // ConfigForClient implements tls.Config.GetConfigForClient.

@@ -10,24 +10,25 @@ const (
 	idleConnectionBytes = 48 << 10
 	// minIdleConnections lets all browsers of a venue, which share one address, connect at once.
 	minIdleConnections = 1024
-	// spareFiles are the descriptors kept for recordings, the database and other listeners.
-	spareFiles = 1024
+	// reservedFileDescriptors are the descriptors kept for recordings, the database and other
+	// listeners.
+	reservedFileDescriptors = 1024
 )
 
 // ConnectionLimits returns two limits that apply to each of a node's HTTP listeners. The first is
 // the maximum number of connections. It is the configured value, reduced if there are too few file
 // descriptors. The second is the number of idle connections that one client may keep. It is as many
 // as fit in an eighth of the memory budget, but at least 1024.
-func ConnectionLimits(configured, listeners int, memory int64, log *slog.Logger) (limit, idle int) {
+func ConnectionLimits(configured, listenerCount int, memoryBytes int64, log *slog.Logger) (limit, maxIdlePerClient int) {
 	limit = configured
 	// Without descriptors, the listener could not accept the connection that evicts an idle one.
 	var files syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files) == nil {
 		allowed := int(min(files.Cur, 1<<30))
-		if maximum := (allowed - min(spareFiles, allowed/4)) / listeners; maximum < limit {
+		if maximum := (allowed - min(reservedFileDescriptors, allowed/4)) / listenerCount; maximum < limit {
 			log.Info("listen.max_connections is reduced to fit the open file limit", "max_connections", maximum, "open_files", allowed)
 			limit = maximum
 		}
 	}
-	return limit, int(max(minIdleConnections, min(1<<30, memory/8/idleConnectionBytes/int64(listeners))))
+	return limit, int(max(minIdleConnections, min(1<<30, memoryBytes/8/idleConnectionBytes/int64(listenerCount))))
 }

@@ -95,7 +95,7 @@ func (m *middleware) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.Header()["Alt-Svc"] = m.altSvc
 	}
 	m.next.ServeHTTP(rw, r)
-	if h := w.Header(); r.Method == http.MethodHead && r.ProtoMajor == 3 && rw.bytes == 0 && len(h["Content-Length"]) == 0 {
+	if h := w.Header(); r.Method == http.MethodHead && r.ProtoMajor == 3 && rw.bodyBytes == 0 && len(h["Content-Length"]) == 0 {
 		h["Content-Length"] = nil // otherwise http3 reports an unknown length as 0
 	}
 	// A response without a body is written after this returns. A hijacked connection has no timeout.
@@ -142,7 +142,7 @@ func (m *middleware) recordRequest(w *response, r *http.Request) {
 		status = http.StatusOK // net/http's default
 	}
 	m.requests.WithLabelValues(routeLabel(r), methodLabel(r), strconv.Itoa(status)).Inc()
-	m.bytes.Add(float64(w.bytes))
+	m.bytes.Add(float64(w.bodyBytes))
 	// 503 is the normal result of a blocking request that times out.
 	if w.cause != nil && status >= 500 && status != http.StatusServiceUnavailable {
 		m.log.Error("HTTP request failed", "route", routeLabel(r), "method", methodLabel(r), "status", status, "error", w.cause)

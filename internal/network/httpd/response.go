@@ -24,25 +24,25 @@ type response struct {
 
 	// Owned by the handler's goroutine.
 	status        int       // 0 until the response starts
-	bytes         int64     // of the body, before transfer coding
+	bodyBytes     int64     // of the body, before transfer coding
 	deadlineSetAt time.Time // when the write deadline was last set
 	cause         error     // given to WriteError
 
-	revoked func() bool // see AbortWhen; may be nil
+	shouldAbort func() bool // see AbortWhen; may be nil
 }
 
 // AbortWhen aborts a response as soon as the given function returns true. The handler's goroutine
 // calls the function before each write of up to 256 KiB, so it must be cheap. AbortWhen does
 // nothing for a writer that does not come from a Server.
-func AbortWhen(w http.ResponseWriter, revoked func() bool) {
+func AbortWhen(w http.ResponseWriter, shouldAbort func() bool) {
 	if r := unwrapResponse(w); r != nil {
-		r.revoked = revoked
+		r.shouldAbort = shouldAbort
 	}
 }
 
 // beginChunk is called before each piece of the body.
 func (w *response) beginChunk() {
-	if w.revoked != nil && w.revoked() {
+	if w.shouldAbort != nil && w.shouldAbort() {
 		panic(http.ErrAbortHandler)
 	}
 	w.extendDeadline()
@@ -136,7 +136,7 @@ func (w *response) ReadFrom(r io.Reader) (done int64, err error) {
 }
 
 func (w *response) count(n int64) {
-	w.bytes += n
+	w.bodyBytes += n
 	if w.sent != nil {
 		w.sent.Add(n)
 	}

@@ -172,8 +172,8 @@ func TestReadFrom(t *testing.T) {
 			k := &kernel{fail: tt.fail}
 			w := &response{ResponseWriter: k, control: http.NewResponseController(k), timeout: time.Minute}
 			n, err := w.ReadFrom(tt.read(f))
-			if n != int64(tt.n) || !errors.Is(err, tt.fail) || w.bytes != n || !bytes.Equal(k.body.Bytes(), want[:tt.n]) {
-				t.Errorf("%d bytes, %v, %d counted, want %d", n, err, w.bytes, tt.n)
+			if n != int64(tt.n) || !errors.Is(err, tt.fail) || w.bodyBytes != n || !bytes.Equal(k.body.Bytes(), want[:tt.n]) {
+				t.Errorf("%d bytes, %v, %d counted, want %d", n, err, w.bodyBytes, tt.n)
 			}
 			if len(k.files) != len(tt.files) {
 				t.Fatalf("pieces of %v, want %v", k.files, tt.files)

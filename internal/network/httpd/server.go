@@ -166,19 +166,19 @@ func (s *Server) Shutdown(ctx context.Context) error {
 		s.fastPath.stop()
 	}
 	defer time.AfterFunc(cancelAfter, s.cancel).Stop()
-	grace, cancel := context.WithTimeout(ctx, closeAfter)
+	graceCtx, cancel := context.WithTimeout(ctx, closeAfter)
 	defer cancel()
 	done := make(chan error, 1)
-	go func() { done <- s.quic.shutdown(grace) }()
-	err := errors.Join(s.http.Shutdown(grace), <-done)
+	go func() { done <- s.quic.shutdown(graceCtx) }()
+	err := errors.Join(s.http.Shutdown(graceCtx), <-done)
 	if s.fastPath != nil {
-		err = errors.Join(err, s.fastPath.wait(grace))
+		err = errors.Join(err, s.fastPath.wait(graceCtx))
 	}
 	s.cancel()
 	switch {
 	case err == nil:
 		return nil
-	case grace.Err() != nil && ctx.Err() == nil:
+	case graceCtx.Err() != nil && ctx.Err() == nil:
 		return s.http.Close()
 	}
 	return errors.Join(fmt.Errorf("wait for HTTP requests to finish: %w", err), s.http.Close())

@@ -85,13 +85,13 @@ func (f *certFiles) load() (*loadedCert, error) {
 	}}, nil
 }
 
-func (f *certFiles) stat() (both [2]fileState, err error) {
+func (f *certFiles) stat() (states [2]fileState, err error) {
 	for i, name := range []string{f.cert, f.key} {
 		info, err := os.Stat(name)
 		if err != nil {
-			return both, err
+			return states, err
 		}
-		both[i] = fileState{info.ModTime(), info.Size()}
+		states[i] = fileState{info.ModTime(), info.Size()}
 	}
-	return both, nil
+	return states, nil
 }

@@ -23,7 +23,7 @@ func Hosts() []string {
 }
 
 // sortAddrs sorts a machine's addresses for Hosts.
-func sortAddrs(addrs []net.Addr, first netip.Addr) []netip.Addr {
+func sortAddrs(addrs []net.Addr, preferred netip.Addr) []netip.Addr {
 	var hosts []netip.Addr
 	for _, a := range addrs {
 		p, err := netip.ParsePrefix(a.String())
@@ -33,7 +33,7 @@ func sortAddrs(addrs []net.Addr, first netip.Addr) []netip.Addr {
 	}
 	rank := func(h netip.Addr) int {
 		switch {
-		case h == first:
+		case h == preferred:
 			return 0
 		case h.Is4():
 			return 1

@@ -26,21 +26,21 @@ const requestGrace = time.Second
 // viewers' connections were used more recently.
 type pool struct {
 	limit int
-	// maxIdle bounds one client's idle connections. If it is 0, nothing is evicted.
-	maxIdle int
+	// maxIdlePerClient bounds one client's idle connections. If it is 0, nothing is evicted.
+	maxIdlePerClient int
 
-	mu      sync.Mutex
-	open    int
-	clients map[netip.Prefix]*client
-	byIdle  clientHeap
+	mu        sync.Mutex
+	openCount int
+	clients   map[netip.Prefix]*client
+	byIdle    clientHeap
 }
 
 // client is an IPv4 address or an IPv6 /48.
 type client struct {
-	network netip.Prefix
-	conns   list.List // of *conn; idle ones are in the order of their last activity
-	idle    int
-	index   int // in byIdle
+	network   netip.Prefix
+	conns     list.List // of *conn; idle ones are in the order of their last activity
+	idleCount int
+	index     int // in byIdle
 }
 
 // add registers c, and reports whether there is room. If an idle connection was evicted to make
@@ -52,13 +52,13 @@ func (p *pool) add(c *conn, from net.Addr) (victim *conn, ok bool) {
 	defer p.mu.Unlock()
 	owner := p.clients[network]
 	switch {
-	case p.maxIdle == 0:
-		if p.open >= p.limit {
+	case p.maxIdlePerClient == 0:
+		if p.openCount >= p.limit {
 			return nil, false
 		}
-	case owner != nil && owner.idle >= p.maxIdle:
+	case owner != nil && owner.idleCount >= p.maxIdlePerClient:
 		victim = owner.longestIdle()
-	case p.open < p.limit:
+	case p.openCount < p.limit:
 	case p.byIdle[0].canEvict():
 		victim = p.byIdle[0].longestIdle()
 	case !p.reserveAdmits(owner):
@@ -73,7 +73,7 @@ func (p *pool) add(c *conn, from net.Addr) (victim *conn, ok bool) {
 		heap.Push(&p.byIdle, owner)
 	}
 	c.owner, c.element, c.lastActive = owner, owner.conns.PushBack(c), time.Now()
-	p.open++
+	p.openCount++
 	p.countIdle(owner, 1)
 	return victim, true
 }
@@ -81,13 +81,13 @@ func (p *pool) add(c *conn, from net.Addr) (victim *conn, ok bool) {
 // reserveAdmits reports whether a client may connect beyond the limit. The argument is nil for a
 // new client.
 func (p *pool) reserveAdmits(owner *client) bool {
-	return p.open < p.limit+p.limit/reserveDivisor && (owner == nil || owner.conns.Len() < lightClientConns)
+	return p.openCount < p.limit+p.limit/reserveDivisor && (owner == nil || owner.conns.Len() < lightClientConns)
 }
 
 // canEvict reports whether one of the client's idle connections may be evicted. If the client has
 // few idle connections, each is spared for requestGrace, because a request may be about to arrive.
 func (cl *client) canEvict() bool {
-	return cl.idle > lightClientConns || cl.idle > 0 && time.Since(cl.longestIdle().lastActive) >= requestGrace
+	return cl.idleCount > lightClientConns || cl.idleCount > 0 && time.Since(cl.longestIdle().lastActive) >= requestGrace
 }
 
 // longestIdle returns the connection that has been idle longest. The client must have an idle one.
@@ -95,7 +95,7 @@ func (cl *client) canEvict() bool {
 func (cl *client) longestIdle() *conn {
 	for {
 		c := cl.conns.Front().Value.(*conn)
-		if c.busy == 0 {
+		if c.activeRequests == 0 {
 			return c
 		}
 		cl.conns.MoveToBack(c.element)
@@ -114,9 +114,9 @@ func (p *pool) removeLocked(c *conn) {
 		return
 	}
 	c.owner = nil
-	p.open--
+	p.openCount--
 	owner.conns.Remove(c.element)
-	if c.busy == 0 {
+	if c.activeRequests == 0 {
 		p.countIdle(owner, -1)
 	}
 	if owner.conns.Len() == 0 {
@@ -131,10 +131,10 @@ func (p *pool) addBusy(c *conn, delta int) {
 	if c.owner == nil {
 		return
 	}
-	wasIdle := c.busy == 0
-	c.busy, c.lastActive = c.busy+delta, time.Now()
+	wasIdle := c.activeRequests == 0
+	c.activeRequests, c.lastActive = c.activeRequests+delta, time.Now()
 	c.owner.conns.MoveToBack(c.element)
-	switch isIdle := c.busy == 0; {
+	switch isIdle := c.activeRequests == 0; {
 	case isIdle && !wasIdle:
 		p.countIdle(c.owner, 1)
 	case wasIdle && !isIdle:
@@ -143,7 +143,7 @@ func (p *pool) addBusy(c *conn, delta int) {
 }
 
 func (p *pool) countIdle(cl *client, delta int) {
-	cl.idle += delta
+	cl.idleCount += delta
 	heap.Fix(&p.byIdle, cl.index)
 }
 
@@ -151,7 +151,7 @@ func (p *pool) countIdle(cl *client, delta int) {
 type clientHeap []*client
 
 func (h clientHeap) Len() int           { return len(h) }
-func (h clientHeap) Less(i, j int) bool { return h[i].idle > h[j].idle }
+func (h clientHeap) Less(i, j int) bool { return h[i].idleCount > h[j].idleCount }
 
 func (h clientHeap) Swap(i, j int) {
 	h[i], h[j] = h[j], h[i]

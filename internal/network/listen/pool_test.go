@@ -12,7 +12,7 @@ import (
 type testPool struct{ pool }
 
 func newTestPool(limit, maxIdle int) *testPool {
-	return &testPool{pool{limit: limit, maxIdle: maxIdle, clients: map[netip.Prefix]*client{}}}
+	return &testPool{pool{limit: limit, maxIdlePerClient: maxIdle, clients: map[netip.Prefix]*client{}}}
 }
 
 // connect returns nil if the connection is refused.
@@ -50,22 +50,22 @@ func TestLargestIdleHolderIsEvictedFirst(t *testing.T) {
 		}
 		p.remove(want) // as its Close does
 	}
-	if p.open != 100 {
-		t.Errorf("%d connections are counted", p.open)
+	if p.openCount != 100 {
+		t.Errorf("%d connections are counted", p.openCount)
 	}
 }
 
 func TestIdleConnectionsOfOneClientAreBounded(t *testing.T) {
 	p := newTestPool(100, 10)
 	all := append(p.fill("192.0.2.1", 20, 1), p.fill("192.0.2.1", 500, 0)...)
-	if p.open != 30 {
-		t.Errorf("%d connections, want 20 busy and 10 idle ones", p.open)
+	if p.openCount != 30 {
+		t.Errorf("%d connections, want 20 busy and 10 idle ones", p.openCount)
 	}
 	for _, c := range all {
 		p.remove(c)
 	}
-	if p.open != 0 || len(p.clients) != 0 || len(p.byIdle) != 0 {
-		t.Errorf("%d connections and %d clients remain", p.open, len(p.clients))
+	if p.openCount != 0 || len(p.clients) != 0 || len(p.byIdle) != 0 {
+		t.Errorf("%d connections and %d clients remain", p.openCount, len(p.clients))
 	}
 }
 

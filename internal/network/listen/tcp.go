@@ -17,10 +17,10 @@ import (
 )
 
 const (
-	// keepIdle, keepAliveInterval and keepCount detect a dead peer after 30 to 45 s.
-	keepIdle          = 30 * time.Second
+	// keepAliveIdle, keepAliveInterval and keepAliveProbes detect a dead peer after 30 to 45 s.
+	keepAliveIdle     = 30 * time.Second
 	keepAliveInterval = 5 * time.Second
-	keepCount         = 3
+	keepAliveProbes   = 3
 	// unackedTimeout is how long sent data may stay unacknowledged. With the kernel's default of
 	// about 15 minutes, each lost viewer would hold a full send buffer for that long.
 	unackedTimeout = 30 * time.Second
@@ -67,7 +67,7 @@ func ListenTCP(ctx context.Context, name, address string, limit int, m *Metrics)
 	lc := net.ListenConfig{
 		Control: setSocketOptions,
 		KeepAliveConfig: net.KeepAliveConfig{
-			Enable: true, Idle: keepIdle, Interval: keepAliveInterval, Count: keepCount,
+			Enable: true, Idle: keepAliveIdle, Interval: keepAliveInterval, Count: keepAliveProbes,
 		},
 	}
 	inner, err := lc.Listen(ctx, "tcp", address)
@@ -113,7 +113,7 @@ func (l *TCP) Accept() (net.Conn, error) {
 // when the listener is at its limit, or when the connecting client already has perClient idle
 // connections. The server must report requests with its connections' AddBusy method. EvictIdle must
 // be called before Accept.
-func (l *TCP) EvictIdle(perClient int) { l.pool.maxIdle = perClient }
+func (l *TCP) EvictIdle(perClient int) { l.pool.maxIdlePerClient = perClient }
 
 // Close stops listening. Accepted connections stay open.
 func (l *TCP) Close() error { return l.inner.Close() }
@@ -129,10 +129,10 @@ type conn struct {
 	listener *TCP
 
 	// Guarded by the pool's mutex.
-	owner      *client // nil once the connection has left the pool
-	element    *list.Element
-	busy       int
-	lastActive time.Time
+	owner          *client // nil once the connection has left the pool
+	element        *list.Element
+	activeRequests int
+	lastActive     time.Time
 }
 
 // AddBusy adds to the number of requests in progress. A connection with no request in progress can

@@ -87,25 +87,25 @@ func (b *Balancer) Assign(a Assignment) string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	now := time.Now()
-	density, room := map[string]float64{}, map[string]int{}
+	viewersPerCore, freeSlots := map[string]float64{}, map[string]int{}
 	for _, route := range routes {
 		pending := b.pending(route, now)
-		density[route.Node] = float64(route.Viewers+pending+1) / float64(max(1, route.Cores))
-		room[route.Node] = swarmSize - route.heldStream(a.Swarm).Viewers - pending
+		viewersPerCore[route.Node] = float64(route.Viewers+pending+1) / float64(max(1, route.Cores))
+		freeSlots[route.Node] = swarmSize - route.heldStream(a.Swarm).Viewers - pending
 	}
-	swarmRank := swarmOrder(a.Swarm, routes, room)
+	swarmRank := swarmOrder(a.Swarm, routes, freeSlots)
 	best := slices.MinFunc(routes, func(x, y Route) int {
-		return cmp.Or(cmp.Compare(penalty(x), penalty(y)), cmp.Compare(swarmRank[y.Node], swarmRank[x.Node]), cmp.Compare(density[x.Node], density[y.Node]))
+		return cmp.Or(cmp.Compare(penalty(x), penalty(y)), cmp.Compare(swarmRank[y.Node], swarmRank[x.Node]), cmp.Compare(viewersPerCore[x.Node], viewersPerCore[y.Node]))
 	})
 	if i := slices.IndexFunc(routes, func(route Route) bool { return route.Node == a.Current }); i >= 0 {
 		own, other := routes[i].heldStream(a.Swarm), best.heldStream(a.Swarm)
-		merges := swarmRank[best.Node] > swarmRank[a.Current] && other.Delivery.Mesh > 0 && own.Viewers+other.Viewers <= swarmSize
-		leaves := routes[i].Draining || merges
+		canMerge := swarmRank[best.Node] > swarmRank[a.Current] && other.Delivery.Mesh > 0 && own.Viewers+other.Viewers <= swarmSize
+		shouldLeave := routes[i].Draining || canMerge
 		if overloaded(routes[i]) {
 			b.overloadedRequests++
-			leaves = leaves || b.overloadedRequests%shedOneIn == 0
+			shouldLeave = shouldLeave || b.overloadedRequests%shedOneIn == 0
 		}
-		if !leaves || best.Full || best.Draining || overloaded(best) {
+		if !shouldLeave || best.Full || best.Draining || overloaded(best) {
 			return a.Current
 		}
 	}
@@ -117,22 +117,22 @@ func (b *Balancer) Assign(a Assignment) string {
 
 // swarmOrder numbers the nodes whose swarms have room, with the highest number for the largest
 // swarm. Ties are broken by hashing, so that all nodes agree before any has reported a viewer.
-func swarmOrder(stream string, routes []Route, room map[string]int) map[string]int {
+func swarmOrder(stream string, routes []Route, freeSlots map[string]int) map[string]int {
 	if stream == "" {
 		return nil
 	}
-	var open []string
-	peers := map[string]int{}
+	var nodesWithRoom []string
+	peerCounts := map[string]int{}
 	for _, route := range routes {
-		if room[route.Node] > 0 {
-			open, peers[route.Node] = append(open, route.Node), route.heldStream(stream).Delivery.Mesh
+		if freeSlots[route.Node] > 0 {
+			nodesWithRoom, peerCounts[route.Node] = append(nodesWithRoom, route.Node), route.heldStream(stream).Delivery.Mesh
 		}
 	}
-	open = rendezvous.Rank(stream, open)
-	slices.SortStableFunc(open, func(x, y string) int { return cmp.Compare(peers[y], peers[x]) })
+	nodesWithRoom = rendezvous.Rank(stream, nodesWithRoom)
+	slices.SortStableFunc(nodesWithRoom, func(x, y string) int { return cmp.Compare(peerCounts[y], peerCounts[x]) })
 	order := map[string]int{}
-	for i, node := range open {
-		order[node] = len(open) - i
+	for i, node := range nodesWithRoom {
+		order[node] = len(nodesWithRoom) - i
 	}
 	return order
 }

@@ -243,12 +243,12 @@ func (c *statusCache) get(node string, raw []byte) (SoftState, bool) {
 }
 
 // retain removes the entries of nodes that are no longer members.
-func (c *statusCache) retain(all []Member) {
+func (c *statusCache) retain(members []Member) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	present := map[string]bool{}
-	for i := range all {
-		present[all[i].ID] = true
+	for i := range members {
+		present[members[i].ID] = true
 	}
 	for id := range c.byNode {
 		if !present[id] {

@@ -40,12 +40,12 @@ func (d *Delivery) fields(field uint64) []*int {
 
 // deliveries encodes the streams' Delivery counts as one field. It omits the entries that do not
 // fit in the available bytes.
-func (f *encoder) deliveries(field uint64, all []HeldStream, room int) {
+func (f *encoder) deliveries(field uint64, all []HeldStream, availableBytes int) {
 	const header, maxEntry = 3, 2 + 5*binary.MaxVarintLen32
 	f.field = f.field[:0]
 	for i := range all {
 		fields := all[i].Delivery.fields(field)
-		if slices.ContainsFunc(fields, func(n *int) bool { return *n != 0 }) && header+len(f.field)+maxEntry <= room {
+		if slices.ContainsFunc(fields, func(n *int) bool { return *n != 0 }) && header+len(f.field)+maxEntry <= availableBytes {
 			f.field = binary.AppendUvarint(f.field, uint64(i))
 			for _, n := range fields {
 				f.field = binary.AppendUvarint(f.field, clamp(float64(*n), math.MaxInt32))

@@ -10,9 +10,9 @@ const rateWindow = 4 * time.Second
 
 // rate is a link's recent throughput.
 type rate struct {
-	olderAt, newerAt time.Time // of the two samples that are kept
-	sent, received   [2]int64
-	out, in          float64 // bytes per second
+	olderAt, newerAt                 time.Time // of the two samples that are kept
+	sent, received                   [2]int64
+	sentPerSecond, receivedPerSecond float64 // bytes per second
 }
 
 // rates holds each link's rate by node ID.
@@ -52,7 +52,7 @@ func (r *rate) sample(l *Link, at time.Time) {
 		return
 	}
 	if elapsed := at.Sub(r.olderAt).Seconds(); elapsed > 0 {
-		r.out, r.in = float64(l.SentBytes-r.sent[0])/elapsed, float64(l.ReceivedBytes-r.received[0])/elapsed
+		r.sentPerSecond, r.receivedPerSecond = float64(l.SentBytes-r.sent[0])/elapsed, float64(l.ReceivedBytes-r.received[0])/elapsed
 	}
 	if at.Sub(r.newerAt) >= rateWindow/2 {
 		r.olderAt, r.sent[0], r.received[0] = r.newerAt, r.sent[1], r.received[1]
@@ -65,7 +65,7 @@ func (r *rates) get(node string) (out, in float64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if entry := r.byNode[node]; entry != nil {
-		return entry.out, entry.in
+		return entry.sentPerSecond, entry.receivedPerSecond
 	}
 	return 0, 0
 }

@@ -25,8 +25,8 @@ const MaxHeld = 300
 // maxSources limits the upstream nodes in a SoftState. A node is unlikely to have more.
 const maxSources = 16
 
-// maxVersion is the maximum length of a version string in bytes.
-const maxVersion = 64
+// maxVersionBytes is the maximum length of a version string in bytes.
+const maxVersionBytes = 64
 
 // ErrSoft reports that a node's status cannot be decoded.
 var ErrSoft = errors.New("cannot decode node status: the nodes may be running incompatible versions")
@@ -169,12 +169,12 @@ func clamp(n float64, limit uint64) uint64 {
 	return uint64(n)
 }
 
-// truncateVersion truncates a version string to maxVersion bytes at a rune boundary.
+// truncateVersion truncates a version string to maxVersionBytes bytes at a rune boundary.
 func truncateVersion(s string) string {
-	if len(s) <= maxVersion {
+	if len(s) <= maxVersionBytes {
 		return s
 	}
-	s = s[:maxVersion]
+	s = s[:maxVersionBytes]
 	for !utf8.ValidString(s) && s != "" {
 		s = s[:len(s)-1]
 	}
@@ -254,10 +254,10 @@ func (f *encoder) sources(all []HeldStream) {
 const maxRemoteCountSize, remoteCountHeaderSize = 16 + 5 + 6, 1 + 2
 
 // remoteViewers writes the remote viewer counts that fit in the available bytes, largest first.
-func (f *encoder) remoteViewers(all []Told, room int) {
+func (f *encoder) remoteViewers(all []Told, availableBytes int) {
 	all = slices.DeleteFunc(slices.Clone(all), func(t Told) bool { _, ok := parseUUID(t.Video); return !ok })
 	slices.SortFunc(all, func(a, b Told) int { return cmp.Or(-cmp.Compare(a.Viewers, b.Viewers), cmp.Compare(a.Video, b.Video)) })
-	all = all[:min(len(all), max(room-remoteCountHeaderSize, 0)/maxRemoteCountSize)]
+	all = all[:min(len(all), max(availableBytes-remoteCountHeaderSize, 0)/maxRemoteCountSize)]
 	if len(all) == 0 {
 		return
 	}

@@ -148,7 +148,7 @@ func FuzzSoft(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if len(s.Held) > MaxHeld || len(s.Version) > maxVersion || s.Viewers < 0 || s.Memory.Free < 0 || s.Disk.Total < 0 || !(s.Load >= 0) {
+		if len(s.Held) > MaxHeld || len(s.Version) > maxVersionBytes || s.Viewers < 0 || s.Memory.Free < 0 || s.Disk.Total < 0 || !(s.Load >= 0) {
 			t.Errorf("%+v", s)
 		}
 		again := s.Append(nil)

@@ -21,8 +21,8 @@ type systemStats struct {
 
 func newSystemStats() systemStats { return systemStats{os.DirFS("/"), runtime.NumCPU()} }
 
-// maxKernelFile limits how much of a /proc or /sys file is read.
-const maxKernelFile = 64 << 10
+// maxKernelFileBytes limits how much of a /proc or /sys file is read.
+const maxKernelFileBytes = 64 << 10
 
 // read returns the contents of a small file, or nil if it cannot be opened.
 func (g systemStats) read(name string) []byte {
@@ -31,7 +31,7 @@ func (g systemStats) read(name string) []byte {
 		return nil
 	}
 	defer func() { _ = f.Close() }()
-	b, _ := io.ReadAll(io.LimitReader(f, maxKernelFile)) // use whatever was read
+	b, _ := io.ReadAll(io.LimitReader(f, maxKernelFileBytes)) // use whatever was read
 	return b
 }
 

@@ -101,8 +101,8 @@ func (b *Board) sampleConnectivity() *Connectivity {
 // behindNAT reports whether a peer is on a private network and this node is outside that network.
 // The arguments are the peer's announced addresses, the source address of its packets, and this
 // node's addresses. It returns false if the peer announces a host name or a public IPv4 address.
-func behindNAT(announced []string, from string, own []string) bool {
-	remote, err := netip.ParseAddrPort(from)
+func behindNAT(announced []string, sourceAddr string, ownAddrs []string) bool {
+	remote, err := netip.ParseAddrPort(sourceAddr)
 	if err != nil {
 		return false
 	}
@@ -122,14 +122,14 @@ func behindNAT(announced []string, from string, own []string) bool {
 	// IPv6 addresses are not translated. A peer with private IPv4 addresses is still behind its
 	// router's firewall, unless this node shares its IPv6 subnet.
 	subnet := netip.PrefixFrom(source, 64)
-	return private && scopeOf(source) == publicScope && !slices.ContainsFunc(own, func(text string) bool {
+	return private && scopeOf(source) == publicScope && !slices.ContainsFunc(ownAddrs, func(text string) bool {
 		a, _ := netip.ParseAddrPort(text)
 		return subnet.Contains(a.Addr())
 	})
 }
 
 // connectivity writes c, unless it is nil or does not fit in the available bytes.
-func (f *encoder) connectivity(c *Connectivity, room int) {
+func (f *encoder) connectivity(c *Connectivity, availableBytes int) {
 	if c == nil {
 		return
 	}
@@ -145,7 +145,7 @@ func (f *encoder) connectivity(c *Connectivity, room int) {
 		f.field = binary.AppendUvarint(append(f.field, n.Key...), value)
 	}
 	const header = 3
-	if header+len(f.field) <= room {
+	if header+len(f.field) <= availableBytes {
 		f.bytes(fieldConnectivity, f.field)
 	}
 }

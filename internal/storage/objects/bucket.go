@@ -105,7 +105,7 @@ type stallContext struct {
 	stall  *time.Timer
 }
 
-func newRequest(ctx context.Context) *stallContext {
+func newStallContext(ctx context.Context) *stallContext {
 	r := &stallContext{}
 	r.Context, r.cancel = context.WithCancelCause(ctx)
 	// The server may take longer before the first byte, which the transport limits.
@@ -124,7 +124,7 @@ func (r *stallContext) end() {
 
 // Check verifies that the bucket is reachable with the configured keys.
 func (b *Bucket) Check(ctx context.Context) error {
-	r := newRequest(ctx)
+	r := newStallContext(ctx)
 	defer r.end()
 	// A HEAD response would have no body to explain an error.
 	for o := range b.core.ListObjectsIter(r, b.bucket, minio.ListObjectsOptions{Prefix: b.prefix, MaxKeys: 1}) {
@@ -139,7 +139,7 @@ func (b *Bucket) Check(ctx context.Context) error {
 // Get reads size bytes of an object, starting at offset. It returns ErrNotFound if the object does
 // not exist, and an error wrapping io.ErrUnexpectedEOF if it is too short.
 func (b *Bucket) Get(ctx context.Context, name string, offset, size int64) ([]byte, error) {
-	r := newRequest(ctx)
+	r := newStallContext(ctx)
 	defer r.end()
 	data, err := b.get(r, name, offset, size)
 	if err != nil {
@@ -176,7 +176,7 @@ func (b *Bucket) get(r *stallContext, name string, offset, size int64) ([]byte, 
 
 // Read reads a whole object of at most limit bytes.
 func (b *Bucket) Read(ctx context.Context, name string, limit int64) ([]byte, error) {
-	r := newRequest(ctx)
+	r := newStallContext(ctx)
 	defer r.end()
 	data, err := b.read(r, name, limit)
 	if err != nil {
@@ -216,8 +216,8 @@ func (pr *progressReader) Read(p []byte) (int, error) {
 
 // List calls the given function with the name and size in bytes of every object whose name starts
 // with prefix, in order of name. It stops if the function returns an error.
-func (b *Bucket) List(ctx context.Context, prefix string, each func(name string, size int64) error) error {
-	r := newRequest(ctx)
+func (b *Bucket) List(ctx context.Context, prefix string, visit func(name string, size int64) error) error {
+	r := newStallContext(ctx)
 	defer r.end()
 	for o := range b.core.ListObjectsIter(r, b.bucket, minio.ListObjectsOptions{Prefix: b.prefix + prefix, Recursive: true}) {
 		if o.Err != nil {
@@ -227,7 +227,7 @@ func (b *Bucket) List(ctx context.Context, prefix string, each func(name string,
 		if strings.HasSuffix(o.Key, "/") {
 			continue // some servers list directories
 		}
-		if err := each(strings.TrimPrefix(o.Key, b.prefix), o.Size); err != nil {
+		if err := visit(strings.TrimPrefix(o.Key, b.prefix), o.Size); err != nil {
 			return err
 		}
 	}
@@ -253,7 +253,7 @@ func (b *Bucket) Remove(ctx context.Context, prefix string) error {
 	if err != nil {
 		return err
 	}
-	r := newRequest(ctx)
+	r := newStallContext(ctx)
 	defer r.end()
 	for _, name := range names {
 		if err := b.core.RemoveObject(r, b.bucket, b.prefix+name, minio.RemoveObjectOptions{}); err != nil {

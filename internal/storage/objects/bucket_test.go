@@ -173,7 +173,7 @@ func TestBroken(t *testing.T) {
 		t.Errorf("%v", err)
 	}
 	uploads := func() int {
-		r := newRequest(t.Context())
+		r := newStallContext(t.Context())
 		defer r.end()
 		all, err := b.listMultipartUploads(r, b.prefix)
 		if err != nil {
@@ -262,7 +262,7 @@ func TestStalled(t *testing.T) {
 	defer server.Close()
 	defer close(ended)
 	b := open(t, Config{Endpoint: server.URL, Bucket: "recordings", Region: "r", AccessKey: "a", SecretKey: "s", PathStyle: true})
-	r := newRequest(t.Context())
+	r := newStallContext(t.Context())
 	defer r.end()
 	r.stall.Reset(20 * time.Millisecond)
 	_, err := b.get(r, "x", 0, 1)

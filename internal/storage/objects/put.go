@@ -30,9 +30,9 @@ const contentType = "application/octet-stream"
 // large object is sent in parts. Put skips the parts that remain on the server from an interrupted
 // Put of the same bytes, even in another process. If throttle is not nil, it is called for every 64
 // KiB or less, and can abort the transfer with an error.
-func (b *Bucket) Put(ctx context.Context, name string, from io.ReaderAt, size int64, throttle func(ctx context.Context, n int) error) error {
-	p := &upload{Bucket: b, key: b.prefix + name, source: from, size: size, throttle: throttle}
-	p.request = newRequest(ctx)
+func (b *Bucket) Put(ctx context.Context, name string, source io.ReaderAt, size int64, throttle func(ctx context.Context, n int) error) error {
+	p := &upload{Bucket: b, key: b.prefix + name, source: source, size: size, throttle: throttle}
+	p.request = newStallContext(ctx)
 	defer p.request.end()
 	tag, err := p.send()
 	if err == nil {

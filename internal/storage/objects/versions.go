@@ -15,7 +15,7 @@ import (
 // removeVersions permanently deletes all versions and delete markers under a prefix. In a versioned
 // bucket, a plain delete only hides an object, which still takes up space.
 func (b *Bucket) removeVersions(ctx context.Context, prefix string) error {
-	r := newRequest(ctx)
+	r := newStallContext(ctx)
 	defer r.end()
 	var versions []minio.ObjectInfo
 	options := minio.ListObjectsOptions{Prefix: b.prefix + prefix, Recursive: true, WithVersions: true}

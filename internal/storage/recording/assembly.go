@@ -52,8 +52,8 @@ const (
 // assemblySize returns the total size of the fragments for the segments counted in t, given the
 // number of tracks and the size of the parameter sets before each keyframe.
 func assemblySize(t tally, tracks, paramSets int) int64 {
-	each := int64(boxHeaderSize + mfhdBytes + tracks*trafBytes + boxHeaderSize)
-	return t.nonGaps*each + t.samples*trunEntrySize + t.payload + t.keyframes*int64(paramSets)
+	overheadPerFragment := int64(boxHeaderSize + mfhdBytes + tracks*trafBytes + boxHeaderSize)
+	return t.nonGaps*overheadPerFragment + t.samples*trunEntrySize + t.payload + t.keyframes*int64(paramSets)
 }
 
 // read builds the assembly of a segment from its chunks' headers.
@@ -99,7 +99,7 @@ func (a *assembly) begin(p *downloadPiece) {
 // addChunk adds a chunk whose samples are at offset src in the file. The result is true if the
 // chunk starts with a video keyframe. If paramSets is true, parameter sets are inserted before such
 // a keyframe.
-func (a *assembly) addChunk(c *scannedChunk, src int64, paramSets bool) (key bool, err error) {
+func (a *assembly) addChunk(c *scannedChunk, src int64, paramSets bool) (isKeyframe bool, err error) {
 	for i := range a.tracks {
 		t := &a.tracks[i]
 		if t.mapping.id != c.track {
@@ -112,13 +112,13 @@ func (a *assembly) addChunk(c *scannedChunk, src int64, paramSets bool) (key boo
 			s.end = dts
 			t.samples = append(t.samples, s)
 		}
-		key = c.independent && t.mapping.track.handler == videoHandler
-		chunk := placedChunk{srcOffset: src, size: c.payload, hasParamSets: key && paramSets}
+		isKeyframe = c.independent && t.mapping.track.handler == videoHandler
+		chunk := placedChunk{srcOffset: src, size: c.payload, hasParamSets: isKeyframe && paramSets}
 		if chunk.hasParamSets {
 			t.samples[len(t.samples)-c.samples].hasParamSets = true
 		}
 		t.chunks = append(t.chunks, chunk)
-		return key, nil
+		return isKeyframe, nil
 	}
 	return false, fmt.Errorf("chunk refers to track %d, which is not in the init segment: %w", c.track, ErrDamaged)
 }

@@ -16,7 +16,7 @@ type entry struct {
 	priorCounts tally         // of all earlier segments in the run
 	minDTS      time.Duration // lowest decode time of the run so far
 	maxEnd      time.Duration // latest end of a chunk in the run so far, including Run.overhang
-	peak        uint32        // highest bit rate of a segment in the run so far, in bit/s
+	peakBitRate uint32        // highest bit rate of a segment in the run so far, in bit/s
 }
 
 // tally holds the counts that determine a download's size.
@@ -82,7 +82,7 @@ func (e *entry) append(dst []byte, i int) []byte {
 	}
 	for _, v := range [...]int64{
 		e.priorCounts.chunks, e.priorCounts.keyframes, e.priorCounts.nonGaps, e.counts.payload, e.counts.samples, e.counts.chunks, e.counts.keyframes,
-		int64(e.peak), int64(flags), 0, 0,
+		int64(e.peakBitRate), int64(flags), 0, 0,
 	} {
 		dst = le.AppendUint32(dst, uint32(v))
 	}
@@ -111,7 +111,7 @@ func parseEntry(b []byte, i int, r *Run) (entry, error) {
 			Start: time.Duration(u64(3)), Duration: time.Duration(u64(4)), Date: time.Unix(0, u64(5)).UTC(),
 			Discontinuity: flags&flagDiscontinuity != 0, Independent: flags&flagIndependent != 0, Chunks: int(u32(5) & math.MaxInt32),
 		},
-		minDTS: time.Duration(u64(6)), maxEnd: time.Duration(u64(7)), peak: uint32(u32(7)),
+		minDTS: time.Duration(u64(6)), maxEnd: time.Duration(u64(7)), peakBitRate: uint32(u32(7)),
 		priorCounts: tally{payload: u64(8), samples: u64(9), chunks: u32(0), keyframes: u32(1), nonGaps: u32(2)},
 		counts:      tally{payload: u32(3), samples: u32(4), chunks: u32(5), keyframes: u32(6), nonGaps: 1},
 	}
@@ -146,7 +146,7 @@ func abs(d time.Duration) time.Duration { return max(d, -d) }
 func (e *entry) accumulate(last *entry) {
 	// the rate of shorter segments is unreliable
 	if d := e.Duration.Seconds(); e.Duration >= time.Second {
-		e.peak = uint32(min(float64(e.Size)*8/d, math.MaxUint32))
+		e.peakBitRate = uint32(min(float64(e.Size)*8/d, math.MaxUint32))
 	}
 	if e.counts.nonGaps = 1; e.Size == 0 {
 		e.counts.nonGaps = 0
@@ -157,5 +157,5 @@ func (e *entry) accumulate(last *entry) {
 	}
 	e.priorCounts = last.total()
 	e.minDTS, e.maxEnd = min(e.minDTS, last.minDTS), max(e.maxEnd, last.maxEnd)
-	e.peak = max(e.peak, last.peak)
+	e.peakBitRate = max(e.peakBitRate, last.peakBitRate)
 }

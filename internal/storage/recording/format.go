@@ -75,9 +75,9 @@ func (r *Recording) Formats() (all []Format) {
 // SourceDuration returns the duration of the main rendition's media that came from the stream's
 // source. It leaves out the fallback, which is the video that plays while the source is away. It
 // also leaves out the runs that belong to the given format, which may be the zero Format.
-func (r *Recording) SourceDuration(except Format) (d time.Duration) {
+func (r *Recording) SourceDuration(excluded Format) (d time.Duration) {
 	for _, run := range r.Runs(media.Main) {
-		if run.Feed != FeedFallback && !except.includes(run.format()) {
+		if run.Feed != FeedFallback && !excluded.includes(run.format()) {
 			d += r.runDuration(run)
 		}
 	}

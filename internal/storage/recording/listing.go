@@ -23,12 +23,12 @@ type Listing struct {
 
 // Listings reads the indexes of all runs. It skips empty runs. It also skips runs with a corrupt
 // index, and returns their number.
-func (r *Recording) Listings() (all []Listing, damaged int, err error) {
+func (r *Recording) Listings() (all []Listing, damagedCount int, err error) {
 	for _, id := range r.Renditions() {
 		for _, run := range r.Runs(id) {
 			l, err := r.listing(run)
 			if errors.Is(err, ErrDamaged) {
-				damaged++
+				damagedCount++
 				continue
 			}
 			if err != nil {
@@ -39,7 +39,7 @@ func (r *Recording) Listings() (all []Listing, damaged int, err error) {
 			}
 		}
 	}
-	return all, damaged, nil
+	return all, damagedCount, nil
 }
 
 // Listing reads the index of the named run, which may be empty.
@@ -164,8 +164,8 @@ func truncateRun(dir string, run *Run, n int) (err error) {
 }
 
 // readRange reads size bytes at the given offset. A short read is ErrDamaged.
-func readRange(f io.ReaderAt, at, size int64) ([]byte, error) {
+func readRange(f io.ReaderAt, offset, size int64) ([]byte, error) {
 	b := make([]byte, size)
-	_, err := f.ReadAt(b, at)
+	_, err := f.ReadAt(b, offset)
 	return b, eofAsDamaged(err)
 }

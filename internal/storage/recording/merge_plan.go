@@ -156,21 +156,21 @@ func resolveConflict(local, remote *runPrefix) {
 
 // addMissing adds pieces for the segments of the remote run f that are neither in the local runs
 // nor in an earlier piece.
-func (m *Merge) addMissing(local []runPrefix, f *runPrefix, taken map[uint64]bool) {
+func (m *Merge) addMissing(local []runPrefix, remote *runPrefix, taken map[uint64]bool) {
 	covered := func(n uint64) bool {
 		return taken[n] || slices.ContainsFunc(local, func(h runPrefix) bool { return n >= h.Run.First && n < h.end() })
 	}
-	for i := 0; i < f.n; {
-		n := f.Run.First + uint64(i)
+	for i := 0; i < remote.n; {
+		n := remote.Run.First + uint64(i)
 		if covered(n) {
 			i++
 			continue
 		}
 		from := i
-		for ; i < f.n && !covered(f.Run.First+uint64(i)); i++ {
-			taken[f.Run.First+uint64(i)] = true
+		for ; i < remote.n && !covered(remote.Run.First+uint64(i)); i++ {
+			taken[remote.Run.First+uint64(i)] = true
 		}
-		m.Pieces = append(m.Pieces, f.piece(from, i, local))
+		m.Pieces = append(m.Pieces, remote.piece(from, i, local))
 	}
 }
 

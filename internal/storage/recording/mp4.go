@@ -30,12 +30,12 @@ type MP4 struct {
 
 // downloadPiece is a run and its place within a download. It is unrelated to Piece.
 type downloadPiece struct {
-	run       Run
-	n         int // number of segments
-	last      entry
-	start     time.Duration  // of the first segment, on the run's clock
-	mappings  []trackMapping // one per track
-	paramSets []byte         // parameter sets to insert before each keyframe
+	run          Run
+	segmentCount int // number of segments
+	last         entry
+	start        time.Duration  // of the first segment, on the run's clock
+	mappings     []trackMapping // one per track
+	paramSets    []byte         // parameter sets to insert before each keyframe
 
 	offset int64         // of the first segment, from the start of the media
 	size   int64         // of all segments, in the download
@@ -62,7 +62,7 @@ func (r *Recording) mp4(id media.RenditionID, references int) (*MP4, error) {
 		if err != nil {
 			return nil, fmt.Errorf("plan download: %w", err)
 		}
-		if p.n > 0 {
+		if p.segmentCount > 0 {
 			m.pieces = append(m.pieces, *p)
 		}
 	}
@@ -113,7 +113,7 @@ func (m *MP4) planRun(run Run, mv *movie) (*downloadPiece, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &downloadPiece{run: run, n: x.n, last: last, start: first.Start}
+	p := &downloadPiece{run: run, segmentCount: x.n, last: last, start: first.Start}
 	if p.mappings, err = mv.addInit(movie); err != nil {
 		return nil, fmt.Errorf("%s: %w", run.Name, err)
 	}

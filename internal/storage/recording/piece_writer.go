@@ -15,10 +15,10 @@ import (
 // PieceWriter receives a Piece into a staging directory, and resumes an interrupted transfer. It is
 // not safe for concurrent use.
 type PieceWriter struct {
-	piece    *Piece
-	staging  string
-	f        *os.File
-	received int64 // bytes received so far
+	piece         *Piece
+	staging       string
+	f             *os.File
+	receivedBytes int64 // bytes received so far
 }
 
 // OpenPieceWriter starts or resumes receiving p in the given staging directory, which it creates if
@@ -34,8 +34,8 @@ func OpenPieceWriter(staging string, p *Piece) (*PieceWriter, error) {
 	pw := &PieceWriter{piece: p, staging: staging, f: f}
 	info, err := f.Stat()
 	if err == nil {
-		if pw.received = info.Size(); pw.received > p.Bytes() { // left over from a different piece
-			pw.received = 0
+		if pw.receivedBytes = info.Size(); pw.receivedBytes > p.Bytes() { // left over from a different piece
+			pw.receivedBytes = 0
 			err = f.Truncate(0)
 		}
 	}
@@ -46,15 +46,15 @@ func OpenPieceWriter(staging string, p *Piece) (*PieceWriter, error) {
 }
 
 // Received returns the number of bytes received so far.
-func (pw *PieceWriter) Received() int64 { return pw.received }
+func (pw *PieceWriter) Received() int64 { return pw.receivedBytes }
 
 // Write appends b. It fails if that would exceed the piece's size.
 func (pw *PieceWriter) Write(b []byte) (int, error) {
-	if int64(len(b)) > pw.piece.Bytes()-pw.received {
+	if int64(len(b)) > pw.piece.Bytes()-pw.receivedBytes {
 		return 0, fmt.Errorf("piece %s: data exceeds the declared size: %w", pw.piece.Run.Name, ErrDamaged)
 	}
-	n, err := pw.f.WriteAt(b, pw.received)
-	pw.received += int64(n)
+	n, err := pw.f.WriteAt(b, pw.receivedBytes)
+	pw.receivedBytes += int64(n)
 	if err != nil {
 		err = fmt.Errorf("write recording piece: %w", err)
 	}
@@ -105,8 +105,8 @@ func removeIfExists(path string) error {
 // writeIndex verifies the received media and writes its index to path.
 func (pw *PieceWriter) writeIndex(path string) (err error) {
 	p := pw.piece
-	if pw.received != p.Bytes() {
-		return fmt.Errorf("received %d of %d bytes: %w", pw.received, p.Bytes(), ErrDamaged)
+	if pw.receivedBytes != p.Bytes() {
+		return fmt.Errorf("received %d of %d bytes: %w", pw.receivedBytes, p.Bytes(), ErrDamaged)
 	}
 	if err := checkInit(pw.f, p.Run.InitSize); err != nil {
 		return err
@@ -129,7 +129,7 @@ func (pw *PieceWriter) writeIndex(path string) (err error) {
 	for i := range p.entries {
 		e := p.entries[i]
 		e.Offset -= shift
-		e.priorCounts, e.peak = tally{}, 0 // these refer to the source's run
+		e.priorCounts, e.peakBitRate = tally{}, 0 // these refer to the source's run
 		if err := w.verifyEntry(s, &e); err != nil {
 			return err
 		}

@@ -188,13 +188,13 @@ func (r *Reader) seekSegment(at int64) error {
 	}
 	i := r.segmentIndex + 1
 	if r.segmentIndex < 0 || at != r.segmentOffset+r.assembly.size { // not a sequential read
-		n, err := r.index.search(p.n, func(e *entry) bool { return p.offsetOf(e) > at })
+		n, err := r.index.search(p.segmentCount, func(e *entry) bool { return p.offsetOf(e) > at })
 		if err != nil {
 			return err
 		}
 		i = max(n-1, 0)
 	}
-	for r.segmentIndex = -1; i < p.n; i++ {
+	for r.segmentIndex = -1; i < p.segmentCount; i++ {
 		e, err := r.index.readEntry(i)
 		if err != nil {
 			return err

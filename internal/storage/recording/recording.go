@@ -296,7 +296,7 @@ func (r *Recording) ExtentOf(run Run) (Extent, error) {
 	if !ok {
 		return Extent{}, err
 	}
-	return Extent{Segments: x.n, Bytes: e.end(), Duration: e.maxEnd - e.minDTS, Peak: int(min(int64(e.peak), 1<<31-1))}, nil
+	return Extent{Segments: x.n, Bytes: e.end(), Duration: e.maxEnd - e.minDTS, Peak: int(min(int64(e.peakBitRate), 1<<31-1))}, nil
 }
 
 // Duration returns a rendition's duration, which is that of its MP4.

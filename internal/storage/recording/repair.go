@@ -250,7 +250,7 @@ func (w *Writer) hashEntry(e *entry) error {
 // recoveredSegment is a segment being rebuilt from chunks.
 type recoveredSegment struct {
 	e               entry
-	video           bool // has a video chunk
+	hasVideo        bool // has a video chunk
 	start, duration time.Duration
 	independent     bool
 }
@@ -260,7 +260,7 @@ func (o *recoveredSegment) endsBefore(c *trackChunk) bool {
 	if o.e.counts.chunks >= maxChunks || o.e.counts.samples+int64(c.samples) > maxSamples {
 		return true
 	}
-	if o.video && !c.video {
+	if o.hasVideo && !c.isVideo {
 		return false // only video ends a segment that has video
 	}
 	length := c.start - o.start
@@ -268,16 +268,16 @@ func (o *recoveredSegment) endsBefore(c *trackChunk) bool {
 }
 
 // addChunk appends a chunk that is stored at the given offset in the media file.
-func (o *recoveredSegment) addChunk(c *trackChunk, at int64) {
+func (o *recoveredSegment) addChunk(c *trackChunk, offset int64) {
 	if o.e.counts.chunks == 0 {
-		o.e.Offset, o.e.minDTS, o.e.maxEnd = at, c.start, c.start+c.length
+		o.e.Offset, o.e.minDTS, o.e.maxEnd = offset, c.start, c.start+c.length
 		o.start, o.independent = c.start, c.independent
 	}
-	if c.video && !o.video {
-		o.video = true
+	if c.isVideo && !o.hasVideo {
+		o.hasVideo = true
 		o.start, o.duration, o.independent = c.start, 0, c.independent
 	}
-	if c.video == o.video {
+	if c.isVideo == o.hasVideo {
 		o.duration += c.length
 	}
 	o.e.minDTS, o.e.maxEnd = min(o.e.minDTS, c.start), max(o.e.maxEnd, c.start+c.length+c.overhang)
@@ -303,7 +303,7 @@ func (o *recoveredSegment) entry(run *Run, number uint64, first bool) entry {
 type trackChunk struct {
 	scannedChunk
 	start, length time.Duration
-	video         bool
+	isVideo       bool
 	overhang      time.Duration // see Run.overhang
 }
 
@@ -323,7 +323,7 @@ func (w *Writer) readChunk(s *scanner, at, limit int64) (trackChunk, error) {
 
 func (c *trackChunk) tally() tally {
 	t := tally{payload: c.payload, samples: int64(c.samples), chunks: 1}
-	if c.video && c.independent {
+	if c.isVideo && c.independent {
 		t.keyframes = 1
 	}
 	return t

@@ -20,29 +20,29 @@ type scannedChunk struct {
 
 // readChunkHeader reads the header of the chunk at the given offset. The chunk must end at or
 // before the limit. The error wraps ErrDamaged if there is no complete chunk.
-func (s *scanner) readChunkHeader(at, limit int64) (scannedChunk, error) {
+func (s *scanner) readChunkHeader(offset, limit int64) (scannedChunk, error) {
 	const first = 512 // enough for nearly every moof
 	zero := scannedChunk{}
 	if s.buffer == nil {
 		s.buffer = make([]byte, first, maxMoof+boxHeaderSize)
 	}
-	if limit-at < minChunk {
-		return zero, fmt.Errorf("truncated chunk (%d bytes): %w", limit-at, ErrDamaged)
+	if limit-offset < minChunk {
+		return zero, fmt.Errorf("truncated chunk (%d bytes): %w", limit-offset, ErrDamaged)
 	}
-	b := s.buffer[:min(first, limit-at)]
-	if err := s.read(b, at); err != nil {
+	b := s.buffer[:min(first, limit-offset)]
+	if err := s.read(b, offset); err != nil {
 		return zero, err
 	}
 	moof, _, err := parseBoxHeader(b)
 	if err != nil {
 		return zero, err
 	}
-	if moof > maxMoof || moof+boxHeaderSize > limit-at {
+	if moof > maxMoof || moof+boxHeaderSize > limit-offset {
 		return zero, fmt.Errorf("invalid moof size %d: %w", moof, ErrDamaged)
 	}
 	if need := moof + boxHeaderSize; need > int64(len(b)) {
 		b = s.buffer[:need]
-		if err := s.read(b, at); err != nil {
+		if err := s.read(b, offset); err != nil {
 			return zero, err
 		}
 	}
@@ -50,7 +50,7 @@ func (s *scanner) readChunkHeader(at, limit int64) (scannedChunk, error) {
 	if err != nil {
 		return zero, err
 	}
-	if name != "mdat" || moof+mdat > limit-at {
+	if name != "mdat" || moof+mdat > limit-offset {
 		return zero, fmt.Errorf("unexpected box %q (%d bytes) after moof: %w", name, mdat, ErrDamaged)
 	}
 	f, err := parseFragment(b[:moof])

@@ -141,8 +141,8 @@ func (r *Recording) CutPoints() (all []CutPoint, end time.Duration, err error) {
 		return nil, 0, err
 	}
 	for _, p := range m.pieces {
-		for from := 0; from < p.n; from += indexBatch {
-			segments, err := r.Segments(p.run, from, min(from+indexBatch, p.n))
+		for from := 0; from < p.segmentCount; from += indexBatch {
+			segments, err := r.Segments(p.run, from, min(from+indexBatch, p.segmentCount))
 			if err != nil {
 				return nil, 0, err
 			}

@@ -38,12 +38,12 @@ func planSidx(pieces []downloadPiece, tracks []*outTrack, limit int) []sidx {
 	for i := range pieces {
 		total += pieces[i].last.total().nonGaps
 	}
-	group := 1 + int((total-1)/int64(max(1, limit-len(pieces))))
+	segmentsPerRef := 1 + int((total-1)/int64(max(1, limit-len(pieces))))
 	references := 0
 	for i := range pieces {
 		p := &pieces[i]
-		p.segmentsPerRef, p.firstReference = group, references
-		references += (int(p.last.total().nonGaps) + group - 1) / group
+		p.segmentsPerRef, p.firstReference = segmentsPerRef, references
+		references += (int(p.last.total().nonGaps) + segmentsPerRef - 1) / segmentsPerRef
 	}
 	all := make([]sidx, len(tracks))
 	for i, t := range tracks {
@@ -80,7 +80,7 @@ func (s *sidx) append(dst []byte, p *downloadPiece, x *index, from, to int) ([]b
 		return nil, err
 	}
 	for i := from; i < to; i++ {
-		next := p.n
+		next := p.segmentCount
 		if (i+1)*p.segmentsPerRef < int(p.last.total().nonGaps) {
 			if next, err = p.nthNonGap(x, (i+1)*p.segmentsPerRef); err != nil {
 				return nil, err
@@ -97,14 +97,14 @@ func (s *sidx) append(dst []byte, p *downloadPiece, x *index, from, to int) ([]b
 // nthNonGap returns the position of a piece's nth segment that is not a gap.
 func (p *downloadPiece) nthNonGap(x *index, n int) (int, error) {
 	// Fast path: there are usually no gaps.
-	if n < p.n {
+	if n < p.segmentCount {
 		if e, err := x.readEntry(n); err != nil {
 			return 0, err
 		} else if e.counts.nonGaps == 1 && e.priorCounts.nonGaps == int64(n) {
 			return n, nil
 		}
 	}
-	i, err := x.search(p.n, func(e *entry) bool { return e.priorCounts.nonGaps > int64(n) })
+	i, err := x.search(p.segmentCount, func(e *entry) bool { return e.priorCounts.nonGaps > int64(n) })
 	return max(i-1, 0), err
 }
 
@@ -115,7 +115,7 @@ func (s *sidx) appendReference(dst []byte, p *downloadPiece, x *index, i, from, 
 		return nil, err
 	}
 	size, end := p.offset+p.size-p.offsetOf(&e), p.end
-	if to < p.n {
+	if to < p.segmentCount {
 		next, err := x.readEntry(to)
 		if err != nil {
 			return nil, err

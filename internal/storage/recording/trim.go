@@ -14,7 +14,7 @@ import (
 // duration to keep. It is for recordings that exist only for rewinding (DVR), and returns the
 // number of bytes freed. It does not compare the dates of different runs, because the clock may
 // have been stepped between them.
-func TrimOldest(dir string, id media.RenditionID, keep time.Duration) (int64, error) {
+func TrimOldest(dir string, id media.RenditionID, minDuration time.Duration) (int64, error) {
 	r, err := Open(dir)
 	if err != nil {
 		return 0, err
@@ -22,7 +22,7 @@ func TrimOldest(dir string, id media.RenditionID, keep time.Duration) (int64, er
 	runs := r.Runs(id)
 	var freed int64
 	first := len(runs) // index of the first run that is kept
-	for kept := time.Duration(0); first > 0 && kept <= keep; {
+	for kept := time.Duration(0); first > 0 && kept <= minDuration; {
 		first--
 		kept += r.runDuration(runs[first])
 	}

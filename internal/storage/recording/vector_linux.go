@@ -11,14 +11,14 @@ const maxVector = 1024
 
 // writeVector writes at most maxVector slices consecutively, starting at the given offset. The
 // write may be short without an error.
-func writeVector(f *os.File, slices [][]byte, at int64) (n int, err error) {
+func writeVector(f *os.File, slices [][]byte, offset int64) (n int, err error) {
 	raw, err := f.SyscallConn()
 	if err != nil {
 		return 0, err
 	}
 	ctl := raw.Control(func(fd uintptr) {
 		for {
-			if n, err = unix.Pwritev(int(fd), slices, at); err != unix.EINTR {
+			if n, err = unix.Pwritev(int(fd), slices, offset); err != unix.EINTR {
 				return
 			}
 		}

@@ -6,9 +6,9 @@ import "os"
 
 const maxVector = 1024
 
-func writeVector(f *os.File, slices [][]byte, at int64) (n int, err error) {
+func writeVector(f *os.File, slices [][]byte, offset int64) (n int, err error) {
 	for _, b := range slices {
-		m, err := f.WriteAt(b, at+int64(n))
+		m, err := f.WriteAt(b, offset+int64(n))
 		n += m
 		if err != nil {
 			return n, err

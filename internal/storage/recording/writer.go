@@ -29,11 +29,11 @@ type Writer struct {
 	dirty  bool   // written to since the last Sync
 	buffer []byte // for encoding entries
 
-	openEntry  entry     // the open segment; only Size, counts, minDTS and maxEnd are set
-	hash       hash.Hash // of the open segment so far
-	segmentErr error     // why the open segment cannot be recorded
-	batch      [][]byte  // chunks that have not been written yet
-	buffered   int64     // total size of batch
+	openEntry     entry     // the open segment; only Size, counts, minDTS and maxEnd are set
+	hash          hash.Hash // of the open segment so far
+	segmentErr    error     // why the open segment cannot be recorded
+	batch         [][]byte  // chunks that have not been written yet
+	bufferedBytes int64     // total size of batch
 
 	merged runningHash // hashes each group of segments between keyframes
 }
@@ -122,7 +122,7 @@ func (w *Writer) NextNumber() uint64 { return w.run.First + uint64(w.n) }
 func (w *Writer) Bytes() int64 { return w.end + headerSize + int64(w.n)*entrySize }
 
 // Buffered returns the number of bytes that are buffered but not yet written.
-func (w *Writer) Buffered() int64 { return w.buffered }
+func (w *Writer) Buffered() int64 { return w.bufferedBytes }
 
 // Duration returns the duration of the recorded segments.
 func (w *Writer) Duration() time.Duration {
@@ -142,7 +142,7 @@ func (w *Writer) AddPart(p *media.Part) {
 		w.openEntry.Size += int64(len(c.Data))
 		_, _ = w.hash.Write(c.Data) // never fails
 		w.batch = append(w.batch, c.Data)
-		w.buffered += int64(len(c.Data))
+		w.bufferedBytes += int64(len(c.Data))
 	}
 }
 
@@ -176,7 +176,7 @@ var errTooManyFrames = errors.New("too many frames in one segment: the encoder's
 
 // Flush writes the buffered chunks.
 func (w *Writer) Flush() error {
-	if w.buffered == 0 {
+	if w.bufferedBytes == 0 {
 		return nil
 	}
 	w.dirty = true
@@ -200,7 +200,7 @@ func (w *Writer) Flush() error {
 			at, rest = at+int64(m), rest[1:]
 		}
 	}
-	w.end += w.buffered
+	w.end += w.bufferedBytes
 	w.dropBuffered()
 	return nil
 }
@@ -210,7 +210,7 @@ var errEmptyWrite = errors.New("nothing was written")
 // dropBuffered drops the buffered chunks.
 func (w *Writer) dropBuffered() {
 	clear(w.batch) // do not keep the chunks alive
-	w.batch, w.buffered = w.batch[:0], 0
+	w.batch, w.bufferedBytes = w.batch[:0], 0
 }
 
 // EndSegment completes the open segment: it flushes the media and then writes the index entry. It

@@ -163,6 +163,6 @@ func (a *archive) remove(ctx context.Context, prefix string) error {
 	})
 }
 
-func (a *archive) list(ctx context.Context, prefix string, each func(name string, size int64) error) error {
-	return a.do(ctx, opRead, func(ctx context.Context) error { return a.bucket.List(ctx, prefix, each) })
+func (a *archive) list(ctx context.Context, prefix string, visit func(name string, size int64) error) error {
+	return a.do(ctx, opRead, func(ctx context.Context) error { return a.bucket.List(ctx, prefix, visit) })
 }

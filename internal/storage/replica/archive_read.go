@@ -58,24 +58,24 @@ func (c *Manager) Open(session string) (*recording.Recording, error) {
 
 // onlyInBucket reports whether the bucket has a complete replica and no reachable node does. The
 // returned time identifies the version of the bucket's replica.
-func (c *Manager) onlyInBucket(session string) (at time.Time, ok bool) {
+func (c *Manager) onlyInBucket(session string) (version time.Time, ok bool) {
 	if c.archive == nil {
-		return at, false
+		return version, false
 	}
 	for _, o := range c.cachedReplicas(session) {
 		switch {
 		case !o.Complete:
 		case o.Node == Archive:
-			at, ok = o.At, true
+			version, ok = o.At, true
 		case o.Node == c.self:
 			if _, err := c.store.Open(session); err == nil {
-				return at, false
+				return version, false
 			} // otherwise its files are gone, and Run has not noticed yet
 		case c.network.Alive(o.Node):
-			return at, false
+			return version, false
 		}
 	}
-	return at, ok
+	return version, ok
 }
 
 // bucketRecording is an open recording in the bucket.

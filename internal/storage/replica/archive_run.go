@@ -295,7 +295,7 @@ func (c *Manager) audit(ctx context.Context) error {
 			stored[session] = h
 		}
 		if file == manifestName {
-			h.manifest = true
+			h.hasManifest = true
 		} else {
 			h.bytes += size
 		}
@@ -331,8 +331,8 @@ func (c *Manager) audit(ctx context.Context) error {
 
 // bucketUsage summarizes a recording's objects in the bucket.
 type bucketUsage struct {
-	bytes    int64
-	manifest bool
+	bytes       int64
+	hasManifest bool
 }
 
 // reconcileBucket reconciles the bucket's registered replicas with its listing.
@@ -343,7 +343,7 @@ func (c *Manager) reconcileBucket(ctx context.Context, stored map[string]*bucket
 		return err
 	}
 	for session, bytes := range registered {
-		if h := stored[session]; h != nil && h.manifest && h.bytes == bytes {
+		if h := stored[session]; h != nil && h.hasManifest && h.bytes == bytes {
 			continue
 		}
 		if err := c.markDamaged(ctx, session); err != nil {

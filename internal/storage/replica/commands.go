@@ -187,7 +187,7 @@ func (c *Manager) localSessions(ctx context.Context) (all []string, err error) {
 	return all, err
 }
 
-func (c *Manager) eachReplica(ctx context.Context, each func(Replica), where string, args ...any) error {
+func (c *Manager) eachReplica(ctx context.Context, visit func(Replica), where string, args ...any) error {
 	return c.state.Read(ctx, func(q state.Querier) error {
 		return state.Each(ctx, q, "replicas", func(r state.Row) error {
 			var replica Replica
@@ -196,7 +196,7 @@ func (c *Manager) eachReplica(ctx context.Context, each func(Replica), where str
 				return err
 			}
 			replica.At = time.UnixMilli(at).UTC()
-			each(replica)
+			visit(replica)
 			return nil
 		}, `SELECT session, node, bytes, whole, at FROM copy `+where, args...)
 	})

@@ -79,12 +79,12 @@ func (c *Manager) Exports(ctx context.Context) ([]Export, error) {
 // export picks the longest replica of a recording. It returns nil if the local replica is the
 // longest. If no reachable replica is complete, it instead returns the unreachable holders, which
 // may have more of the recording.
-func (c *Manager) export(ctx context.Context, session string, want time.Duration, members []Node) (best *Export, unreachable []string) {
+func (c *Manager) export(ctx context.Context, session string, wantDuration time.Duration, members []Node) (best *Export, unreachable []string) {
 	var actual time.Duration
 	if rec, err := c.store.Open(session); err == nil {
 		actual = rec.Summary().Duration
 	}
-	complete := func() bool { return actual > 0 && actual+durationTolerance >= want }
+	complete := func() bool { return actual > 0 && actual+durationTolerance >= wantDuration }
 	for _, holder := range c.possibleHolders(session, members) {
 		if complete() {
 			break

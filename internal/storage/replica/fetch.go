@@ -50,11 +50,11 @@ func (c *Manager) syncReplica(ctx context.Context, input *planInput, s *step) er
 			from = append(from, n.ID)
 		}
 	}
-	required := len(s.from)
-	if required > 1 && s.from[required-1] == Archive && slices.ContainsFunc(input.replicas, func(o Replica) bool { return o.Complete && o.Node == s.from[0] }) {
-		required-- // a response from the bucket is optional if a node has a complete replica
+	requiredCount := len(s.from)
+	if requiredCount > 1 && s.from[requiredCount-1] == Archive && slices.ContainsFunc(input.replicas, func(o Replica) bool { return o.Complete && o.Node == s.from[0] }) {
+		requiredCount-- // a response from the bucket is optional if a node has a complete replica
 	}
-	remotes, failed := c.queryHolders(ctx, input.session, local, from, required)
+	remotes, failed := c.queryHolders(ctx, input.session, local, from, requiredCount)
 	if c.isRedundant(input, local, remotes) {
 		c.log.Info("removing surplus recording replica", "session", input.session)
 		c.metrics.removed.Inc()
@@ -115,13 +115,13 @@ func (c *Manager) repairOnce(session string) error {
 // It also skips holders that are still recording, because they register their replicas later. The
 // list starts with the required holders, which have registered replicas. A failed query counts as
 // an error only for a required holder.
-func (c *Manager) queryHolders(ctx context.Context, session string, local []recording.Listing, nodes []string, required int) (all []holderRuns, failed error) {
+func (c *Manager) queryHolders(ctx context.Context, session string, local []recording.Listing, nodes []string, requiredCount int) (all []holderRuns, failed error) {
 	for i, node := range nodes {
 		remote, err := c.queryHolder(ctx, session, local, node)
 		switch {
 		case err == nil:
 			all = append(all, holderRuns{node, remote})
-		case i < required && !errors.Is(err, errNotFound) && !errors.Is(err, errGrowing):
+		case i < requiredCount && !errors.Is(err, errNotFound) && !errors.Is(err, errGrowing):
 			failed = errors.Join(failed, err)
 		}
 	}
@@ -143,21 +143,21 @@ func (c *Manager) isRedundant(input *planInput, local []recording.Listing, remot
 	if len(local) == 0 || input.replicaOn(c.self) != nil {
 		return false
 	}
-	enough := 0
+	fullCopies := 0
 	for i := range remotes {
 		n, o := input.node(remotes[i].node), input.replicaOn(remotes[i].node)
 		if n == nil || !n.alive || !n.countsTowardTarget() || o == nil || !o.Complete {
 			continue
 		}
 		if m := recording.PlanMerge(remotes[i].runs, local); m.Empty() {
-			enough++
+			fullCopies++
 		}
 	}
-	return enough >= input.targetCount
+	return fullCopies >= input.targetCount
 }
 
 // fetch copies the missing pieces from one holder.
-func (c *Manager) fetch(ctx context.Context, session string, from *holderRuns, m *recording.Merge, until time.Time) error {
+func (c *Manager) fetch(ctx context.Context, session string, from *holderRuns, m *recording.Merge, deadline time.Time) error {
 	if free, ok := c.store.Free(); !ok || free < m.Bytes()+diskReserve {
 		return errNoSpace
 	}
@@ -175,7 +175,7 @@ func (c *Manager) fetch(ctx context.Context, session string, from *holderRuns, m
 	}
 	defer p.close()
 	for i := range m.Pieces {
-		if err := c.fetchPiece(ctx, p, session, dir, staging, &m.Pieces[i], until); err != nil {
+		if err := c.fetchPiece(ctx, p, session, dir, staging, &m.Pieces[i], deadline); err != nil {
 			return err
 		}
 	}
@@ -187,13 +187,13 @@ func (c *Manager) fetch(ctx context.Context, session string, from *holderRuns, m
 }
 
 // fetchPiece fetches one piece, resuming an earlier transfer if there is one.
-func (c *Manager) fetchPiece(ctx context.Context, p source, session, dir, staging string, piece *recording.Piece, until time.Time) error {
+func (c *Manager) fetchPiece(ctx context.Context, p source, session, dir, staging string, piece *recording.Piece, deadline time.Time) error {
 	pw, err := recording.OpenPieceWriter(staging, piece)
 	if err != nil {
 		return err
 	}
 	for pw.Received() < piece.Bytes() && err == nil {
-		if c.now().After(until) {
+		if c.now().After(deadline) {
 			err = errTimeSliceUsed
 			break
 		}
@@ -220,10 +220,10 @@ func (c *Manager) fetchPiece(ctx context.Context, p source, session, dir, stagin
 // registerReplica registers the local replica if it is new or has changed, and corrects the catalog
 // if the recording is longer than the catalog says. The last argument is the error of the preceding
 // fetch, if any. registerReplica returns that error after it has registered the replica.
-func (c *Manager) registerReplica(ctx context.Context, input *planInput, local []recording.Listing, remotes []holderRuns, changed bool, failed error) error {
+func (c *Manager) registerReplica(ctx context.Context, input *planInput, local []recording.Listing, remotes []holderRuns, changed bool, fetchErr error) error {
 	own := input.replicaOn(c.self)
 	// a failed query does not make a complete replica incomplete
-	complete := failed == nil || own != nil && own.Complete
+	complete := fetchErr == nil || own != nil && own.Complete
 	for i := range remotes {
 		if m := recording.PlanMerge(local, remotes[i].runs); !m.Empty() {
 			complete = false
@@ -239,11 +239,11 @@ func (c *Manager) registerReplica(ctx context.Context, input *planInput, local [
 			return fmt.Errorf("register replica of recording %s: %w", input.session, err)
 		}
 	}
-	if failed == nil && !complete && !input.node(c.self).Draining {
-		failed = fmt.Errorf("recording %s is still incomplete", input.session)
+	if fetchErr == nil && !complete && !input.node(c.self).Draining {
+		fetchErr = fmt.Errorf("recording %s is still incomplete", input.session)
 	}
-	if failed != nil {
-		return failed
+	if fetchErr != nil {
+		return fetchErr
 	}
 	for i := range input.replicas {
 		if o := &input.replicas[i]; o.Node != c.self {

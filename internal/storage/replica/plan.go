@@ -48,13 +48,13 @@ const (
 
 // step is the next action for a recording.
 type step struct {
-	session        string
-	action         action
-	missing        int      // number of replicas below the target
-	bytes          int64    // size of the largest replica
-	preferredNodes []string // actionFetch: nodes that rank before this one
-	from           []string // actionSync, actionFetch: registered holders, best first, the bucket last
-	keep           []string // actionRemove: holders whose replicas remain
+	session         string
+	action          action
+	missingReplicas int      // number of replicas below the target
+	bytes           int64    // size of the largest replica
+	preferredNodes  []string // actionFetch: nodes that rank before this one
+	from            []string // actionSync, actionFetch: registered holders, best first, the bucket last
+	keep            []string // actionRemove: holders whose replicas remain
 }
 
 // plan chooses this node's next step. It is deterministic, so nodes with the same knowledge agree.
@@ -65,17 +65,17 @@ func (v *planInput) plan() step {
 		return s
 	}
 	own := v.replicaOn(v.self)
-	complete := 0
+	completeCount := 0
 	for i := range v.replicas {
 		s.bytes = max(s.bytes, v.replicas[i].Bytes)
 		if n := v.node(v.replicas[i].Node); n != nil && n.countsTowardTarget() && v.replicas[i].Complete {
-			complete++
+			completeCount++
 		}
 	}
 	if v.archived() {
-		complete++
+		completeCount++
 	}
-	s.missing = max(0, v.targetCount-complete)
+	s.missingReplicas = max(0, v.targetCount-completeCount)
 	s.from = v.sources()
 	if v.archived() && (own == nil || !own.Complete) {
 		s.from = append(s.from, Archive)
@@ -87,7 +87,7 @@ func (v *planInput) plan() step {
 		s.action = actionSync
 	case v.hasFiles:
 		v.planRemoval(&s)
-	case s.missing > 0 && len(s.from) > 0 && !me.Draining:
+	case s.missingReplicas > 0 && len(s.from) > 0 && !me.Draining:
 		s.action = actionFetch
 		for _, n := range v.ranked(func(n *nodeStatus) bool {
 			o := v.replicaOn(n.ID)

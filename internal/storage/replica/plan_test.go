@@ -82,7 +82,7 @@ func TestPlan(t *testing.T) {
 				v.compared[one[:1]] = note(one[1])
 			}
 			s := v.plan()
-			got := fmt.Sprint([...]string{"nothing", "lost", "settle", "fetch", "surplus"}[s.action], " ", s.missing)
+			got := fmt.Sprint([...]string{"nothing", "lost", "settle", "fetch", "surplus"}[s.action], " ", s.missingReplicas)
 			for _, l := range []struct {
 				word  string
 				nodes []string

@@ -9,15 +9,16 @@ import (
 	"shoal/internal/sys/retry"
 )
 
-// burst is how far a transfer may get ahead of its rate. A smaller value would only add wake-ups.
-const burst = 200 * time.Millisecond
+// maxBurstDuration is how far a transfer may get ahead of its rate. A smaller value would only add
+// wake-ups.
+const maxBurstDuration = 200 * time.Millisecond
 
 // rateLimiter limits the combined rate of several transfers. It is safe for concurrent use.
 type rateLimiter struct{ limiter *rate.Limiter }
 
 func newRateLimiter(bytesPerSecond int64) *rateLimiter {
 	limit := float64(bytesPerSecond)
-	return &rateLimiter{rate.NewLimiter(rate.Limit(limit), max(1, int(limit*burst.Seconds())))}
+	return &rateLimiter{rate.NewLimiter(rate.Limit(limit), max(1, int(limit*maxBurstDuration.Seconds())))}
 }
 
 // wait blocks until the rate allows n more bytes, or returns the context's error.

@@ -178,7 +178,7 @@ func (c *Manager) planAll(ctx context.Context, nodes []nodeStatus, stored []stri
 	}
 	idle = !slices.ContainsFunc(nodes, func(n nodeStatus) bool { return n.recentlyAlive && !n.alive })
 	underReplicated, compared := map[string]time.Time{}, map[replicaKey]time.Time{}
-	missing := 0
+	underReplicatedCount := 0
 	for after := ""; ; {
 		batch, err := c.catalog.Recordings(ctx, after, batchSize)
 		if err != nil {
@@ -203,8 +203,8 @@ func (c *Manager) planAll(ctx context.Context, nodes []nodeStatus, stored []stri
 				compared[replicaKey{session, node}] = at
 			}
 			s := input.plan()
-			if s.missing > 0 {
-				missing++
+			if s.missingReplicas > 0 {
+				underReplicatedCount++
 			}
 			switch {
 			case s.action == actionNone:
@@ -234,7 +234,7 @@ func (c *Manager) planAll(ctx context.Context, nodes []nodeStatus, stored []stri
 	c.mu.Lock()
 	maps.DeleteFunc(c.retries, func(_ string, t retryState) bool { return c.now().Sub(t.until) > maxBackoff })
 	c.mu.Unlock()
-	c.metrics.underReplicated.Set(float64(missing))
+	c.metrics.underReplicated.Set(float64(underReplicatedCount))
 	if err := c.sweepOrphans(ctx, local); err != nil {
 		return nil, false, err
 	}
@@ -339,7 +339,7 @@ func (c *Manager) removeStale(ctx context.Context, registered []string) error {
 // run for fetchTimeSlice.
 func (c *Manager) runSteps(ctx context.Context, steps []plannedStep) (more bool, err error) {
 	slices.SortStableFunc(steps, func(a, b plannedStep) int {
-		return cmp.Or(cmp.Compare(a.action, b.action), cmp.Compare(b.missing, a.missing), cmp.Compare(a.bytes, b.bytes))
+		return cmp.Or(cmp.Compare(a.action, b.action), cmp.Compare(b.missingReplicas, a.missingReplicas), cmp.Compare(a.bytes, b.bytes))
 	})
 	checksLeft := maxCapacityChecks
 	for i := range steps {
@@ -347,7 +347,7 @@ func (c *Manager) runSteps(ctx context.Context, steps []plannedStep) (more bool,
 			return false, ctx.Err()
 		}
 		t := &steps[i]
-		if t.action == actionFetch && len(t.preferredNodes) >= t.missing {
+		if t.action == actionFetch && len(t.preferredNodes) >= t.missingReplicas {
 			if checksLeft--; checksLeft < 0 {
 				continue
 			}
@@ -391,7 +391,7 @@ func (c *Manager) shouldFetch(ctx context.Context, t *plannedStep) bool {
 			capable++
 		}
 	}
-	return capable < t.missing
+	return capable < t.missingReplicas
 }
 
 func (c *Manager) peerCanStore(ctx context.Context, node, session string, size int64) bool {

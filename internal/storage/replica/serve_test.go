@@ -177,7 +177,7 @@ func TestPace(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if took := time.Since(began); took < 10*time.Second-burst || took > 10*time.Second {
+		if took := time.Since(began); took < 10*time.Second-maxBurstDuration || took > 10*time.Second {
 			t.Errorf("10 MiB at 1 MiB/s took %v", took)
 		}
 		time.Sleep(time.Hour)
@@ -187,7 +187,7 @@ func TestPace(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if took := time.Since(began); took < 2*time.Second-burst {
+		if took := time.Since(began); took < 2*time.Second-maxBurstDuration {
 			t.Errorf("after a pause, 2 MiB took %v", took)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)

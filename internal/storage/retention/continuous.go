@@ -108,12 +108,12 @@ func (e *Enforcer) freeDiskOf(ctx context.Context, stream string, now time.Time)
 		return nil // other files fill the disk, and recording would stay paused
 	}
 	// Count the bytes: some file systems report freed space only later.
-	for i, missing := 0, shortfall(disk); i < len(rolled) && missing > 0; i++ {
+	for i, missingBytes := 0, shortfall(disk); i < len(rolled) && missingBytes > 0; i++ {
 		size := e.running.Store.Size(rolled[i].UUID)
 		if size == 0 {
 			continue // it is stored on other nodes
 		}
-		missing -= size
+		missingBytes -= size
 		v, err := e.running.Catalog.Video(ctx, rolled[i].Replay)
 		if err != nil {
 			return fmt.Errorf("look up oldest replay: %w", err)

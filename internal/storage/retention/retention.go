@@ -160,14 +160,14 @@ func (e *Enforcer) EnforceLimits(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("read the settings: %w", err)
 	}
-	maxBytes, age := settings.Replays.MaxBytes, settings.Replays.MaxAge
+	maxBytes, maxAge := settings.Replays.MaxBytes, settings.Replays.MaxAge
 	var ages map[string]time.Duration
-	if age > 0 || time.Since(e.agesMeasuredAt) >= idleMeasureInterval {
+	if maxAge > 0 || time.Since(e.agesMeasuredAt) >= idleMeasureInterval {
 		if ages, err = e.replayAges(ctx); err != nil {
 			return err
 		}
 	}
-	if maxBytes == catalog.Unlimited && age == 0 {
+	if maxBytes == catalog.Unlimited && maxAge == 0 {
 		return nil
 	}
 	for {
@@ -187,8 +187,8 @@ func (e *Enforcer) EnforceLimits(ctx context.Context) error {
 			v := &oldest[i]
 			reason := ""
 			switch {
-			case age > 0 && ages[v.UUID] > age:
-				reason = fmt.Sprintf("the replay was older than %v", age)
+			case maxAge > 0 && ages[v.UUID] > maxAge:
+				reason = fmt.Sprintf("the replay was older than %v", maxAge)
 			case maxBytes != catalog.Unlimited && bytes > maxBytes:
 				reason = "replays exceeded this instance's storage limit"
 			}

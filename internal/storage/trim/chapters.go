@@ -31,12 +31,12 @@ func parseTimestamp(line string) (at time.Duration, rest string, ok bool) {
 // recording. If any timestamp lies beyond that duration, the description is returned unchanged,
 // because the timestamps are then not chapters. They might be times of day, such as a programme
 // that starts at 19:30.
-func shiftChapters(description string, offset, length, recorded time.Duration) string {
+func shiftChapters(description string, offset, length, recordingLength time.Duration) string {
 	lines := strings.SplitAfter(description, "\n")
 	count := 0
 	for _, line := range lines {
 		if at, _, ok := parseTimestamp(line); ok {
-			if count++; at >= recorded {
+			if count++; at >= recordingLength {
 				return description
 			}
 		}
@@ -69,15 +69,15 @@ func shiftChapters(description string, offset, length, recorded time.Duration) s
 // remapChapters converts the times of a description's chapters with f, which must never decrease,
 // and removes the chapters that are left without a duration. Like shiftChapters, it changes nothing
 // if any timestamp lies beyond the recording's duration, which is the last argument.
-func remapChapters(description string, f func(time.Duration) time.Duration, recorded time.Duration) string {
+func remapChapters(description string, f func(time.Duration) time.Duration, recordingLength time.Duration) string {
 	lines := strings.SplitAfter(description, "\n")
-	next := f(recorded).Round(time.Second)
+	next := f(recordingLength).Round(time.Second)
 	for i, line := range slices.Backward(lines) {
 		at, rest, ok := parseTimestamp(line)
 		if !ok {
 			continue
 		}
-		if at >= recorded {
+		if at >= recordingLength {
 			return description
 		}
 		moved := f(at).Round(time.Second)

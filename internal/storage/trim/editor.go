@@ -70,9 +70,9 @@ func (e *Editor) Set(ctx context.Context, v *catalog.Video, rec *recording.Recor
 	}
 	c.BaseDescription, c.BaseStart = old.baseDescription(v, recorded)
 	c.NewDescription = shiftChapters(c.BaseDescription, c.BaseStart-next.Start, c.Duration, recorded)
-	removes := next.Start > old.Start || next.End > 0 && (old.End == 0 || next.End < old.End)
+	removesMedia := next.Start > old.Start || next.End > 0 && (old.End == 0 || next.End < old.End)
 	var running string
-	if removes && v.Recordings[0].HasVideo {
+	if removesMedia && v.Recordings[0].HasVideo {
 		c.DropThumbnails, running = e.staleThumbnails(ctx, v, r.KeepThumbnail)
 	}
 	if _, err := e.proposer.Propose(ctx, c); err != nil {
@@ -89,7 +89,7 @@ func (e *Editor) Set(ctx context.Context, v *catalog.Video, rec *recording.Recor
 // list has the video's own thumbnail, unless that thumbnail is to be kept. It also has the
 // thumbnail of the video's permanent stream, if that thumbnail was captured during this broadcast.
 // If the stream loses its thumbnail while it is live, the second result is the stream's UUID.
-func (e *Editor) staleThumbnails(ctx context.Context, v *catalog.Video, keep *bool) (all [][2]int64, running string) {
+func (e *Editor) staleThumbnails(ctx context.Context, v *catalog.Video, keep *bool) (all [][2]int64, runningStream string) {
 	if keep == nil && !e.Thumbnails.IsUploaded(v) || keep != nil && !*keep {
 		all = append(all, [2]int64{v.ID, v.Poster})
 	}
@@ -101,10 +101,10 @@ func (e *Editor) staleThumbnails(ctx context.Context, v *catalog.Video, keep *bo
 	if captured := time.UnixMilli(live.Poster); err == nil && captured.After(s.Start) && captured.Before(s.End) && !e.Thumbnails.IsUploaded(&live) {
 		all = append(all, [2]int64{live.ID, live.Poster})
 		if live.State == catalog.Published {
-			running = live.UUID
+			runningStream = live.UUID
 		}
 	}
-	return all, running
+	return all, runningStream
 }
 
 // snapToCutPoints returns the longest trim within start and end.

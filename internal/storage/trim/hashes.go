@@ -63,14 +63,14 @@ func (s *Store) hashChanged(ctx context.Context, files Files, done map[string]ha
 	}
 	var failures error
 	for _, session := range local {
-		now := hashedVersion{modified: modified[session]}
-		if dir, err := files.Recording(session); err == nil && now.modified != 0 {
-			now.size, _ = recording.Size(dir) // hash reports what cannot be read
+		current := hashedVersion{modified: modified[session]}
+		if dir, err := files.Recording(session); err == nil && current.modified != 0 {
+			current.size, _ = recording.Size(dir) // hash reports what cannot be read
 		}
-		if old, ok := done[session]; ok && old == now || ctx.Err() != nil {
+		if old, ok := done[session]; ok && old == current || ctx.Err() != nil {
 			continue
 		}
-		done[session] = now
+		done[session] = current
 		if err := s.hash(ctx, files, session); err != nil {
 			failures = errors.Join(failures, fmt.Errorf("recording %s: %w", session, err))
 		}

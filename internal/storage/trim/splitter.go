@@ -97,14 +97,14 @@ func (s *Splitter) check(ctx context.Context, session string) {
 		return
 	}
 	t, err := s.Get(ctx, session)
-	now := checkedVersion{t.Section.Modified, s.Files.Size(session)}
+	current := checkedVersion{t.Section.Modified, s.Files.Size(session)}
 	switch seen, ok := s.checked[session]; {
 	case err != nil:
-	case t.Origin != "" && now.size == 0:
+	case t.Origin != "" && current.size == 0:
 		err = s.restorePart(ctx, session, t)
-	case !ok || seen != now:
+	case !ok || seen != current:
 		if err = s.split(ctx, session, t); err == nil {
-			s.checked[session] = now
+			s.checked[session] = current
 		}
 	}
 	if err == nil || errors.Is(err, catalog.ErrNotFound) || errors.Is(err, blob.ErrNotFound) || ctx.Err() != nil { // not a replay, or not here

@@ -297,12 +297,12 @@ func (u *Uploads) cancelOnDelete(ctx context.Context, video string) (jobCtx cont
 func (u *Uploads) fail(ctx context.Context, f *file, meta *Metadata, reason error) error {
 	text := "Processing failed because of a server error. Try again. If it still fails, ask an administrator to check the server log."
 	srcErr, refusal := badFileError(""), (*state.Refusal)(nil)
-	final := errors.As(reason, &srcErr)
-	if final {
+	isPermanent := errors.As(reason, &srcErr)
+	if isPermanent {
 		text = string(srcErr)
 	} else if errors.As(reason, &refusal) {
 		text = refusal.Text
-		final = errors.Is(reason, ErrFormat)
+		isPermanent = errors.Is(reason, ErrFormat)
 	}
 	u.Log.Warn("failed to process upload", "video", meta.Video.UUID, "error", reason)
 	if err := u.Store.Remove(meta.Video.Session); err != nil {
@@ -311,7 +311,7 @@ func (u *Uploads) fail(ctx context.Context, f *file, meta *Metadata, reason erro
 	if err := u.Catalog.FailUpload(ctx, meta.Video.UUID, meta.Video.Session, text); err != nil {
 		return err
 	}
-	if final {
+	if isPermanent {
 		u.discard(f)
 		return nil
 	}
@@ -391,7 +391,7 @@ func (u *Uploads) convert(ctx context.Context, f *file, meta *Metadata) (summary
 		if f.probed.hidden, err = u.countHidden(ctx, file, meta.Size); err != nil {
 			return summary, err
 		}
-		if now, _, _ := f.probed.ffmpegArgs(format); !slices.Equal(now, args) {
+		if newArgs, _, _ := f.probed.ffmpegArgs(format); !slices.Equal(newArgs, args) {
 			return summary, u.requeue(f)
 		}
 	}

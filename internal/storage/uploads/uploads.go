@@ -29,12 +29,12 @@ import (
 const (
 	// MaxSize is the maximum size of a file in bytes.
 	MaxSize = 64 << 30
-	// maxPerUser limits a user's incomplete uploads. maxFilesPerUser limits all of a user's files
-	// on this node, and maxUploads limits the files of all users together. A file costs only disk
-	// space.
-	maxPerUser      = 10
-	maxFilesPerUser = 40
-	maxUploads      = 200
+	// maxIncompletePerUser limits a user's incomplete uploads. maxFilesPerUser limits all of a
+	// user's files on this node, and maxUploads limits the files of all users together. A file
+	// costs only disk space.
+	maxIncompletePerUser = 10
+	maxFilesPerUser      = 40
+	maxUploads           = 200
 	// bufferSize is the buffer size for receiving a file.
 	bufferSize = 128 << 10
 	// quotaCheckBytes is the number of bytes between checks of the quota and the disk space.
@@ -281,19 +281,19 @@ func (u *Uploads) admit(f *file) error {
 func (u *Uploads) admitLocked(f *file, free int64, ok bool) (evicted []*file, err error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	incomplete, all := 0, 0
+	incomplete, userFiles := 0, 0
 	for _, o := range u.files {
 		if u.Now().Sub(o.lastDataAt) < reservationTimeout {
 			free -= o.Size - o.received
 		}
 		if o.User == f.User {
-			if all++; !o.Whole {
+			if userFiles++; !o.Whole {
 				incomplete++
 			}
 		}
 	}
 	switch {
-	case incomplete >= maxPerUser || all >= maxFilesPerUser || len(u.files) >= maxUploads:
+	case incomplete >= maxIncompletePerUser || userFiles >= maxFilesPerUser || len(u.files) >= maxUploads:
 		return nil, ErrTooMany
 	case !ok:
 		return nil, ErrNoSpace
@@ -310,11 +310,11 @@ func (u *Uploads) admitLocked(f *file, free int64, ok bool) (evicted []*file, er
 // evict unregisters the oldest failed files and replicas until their sizes add up to the given
 // number of bytes, and returns them. If their total size is too small, it changes nothing and
 // returns nil. The caller must hold u.mu.
-func (u *Uploads) evict(bytes int64) (evicted []*file) {
+func (u *Uploads) evict(neededBytes int64) (evicted []*file) {
 	all := slices.AppendSeq(u.failedFiles(), maps.Values(u.replicas))
 	slices.SortFunc(all, func(a, b *file) int { return a.lastDataAt.Compare(b.lastDataAt) })
 	for i, f := range all {
-		if bytes -= f.received; bytes <= 0 {
+		if neededBytes -= f.received; neededBytes <= 0 {
 			evicted = all[:i+1]
 			break
 		}
@@ -361,7 +361,7 @@ func (u *Uploads) Have(user int64, id string) (received, size int64, err error) 
 // Write appends the data from r to an upload and returns the number of bytes received so far. The
 // offset argument must equal the number of bytes received before the call. Data received before an
 // error is kept. A new Write supersedes a running Write, whose connection is presumed dead.
-func (u *Uploads) Write(ctx context.Context, user int64, id string, at int64, r io.Reader) (received int64, err error) {
+func (u *Uploads) Write(ctx context.Context, user int64, id string, offset int64, r io.Reader) (received int64, err error) {
 	f, meta, err := u.lookup(user, id)
 	if err != nil {
 		return 0, err
@@ -371,7 +371,7 @@ func (u *Uploads) Write(ctx context.Context, user int64, id string, at int64, r 
 	writerID := f.writerID
 	received = f.received
 	u.mu.Unlock()
-	if at != received || meta.Whole {
+	if offset != received || meta.Whole {
 		return received, ErrOffset
 	}
 	to, err := os.OpenFile(f.path+fileExt, os.O_RDWR, 0)

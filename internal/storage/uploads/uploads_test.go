@@ -269,7 +269,7 @@ func TestBounds(t *testing.T) {
 	if _, _, err := u.Have(7, id); !errors.Is(err, ErrNotFound) {
 		t.Errorf("it stays: %v", err)
 	}
-	for range maxPerUser {
+	for range maxIncompletePerUser {
 		if _, err := begin(100); err != nil {
 			t.Fatal(err)
 		}

@@ -30,11 +30,11 @@ type Ages struct {
 	trustedUntil time.Time
 	entries      map[string]age
 	isNew        bool // there is no file yet
-	stored       int  // entries in the file
+	storedCount  int  // entries in the file
 	dirty        bool // there are unsaved changes that the wall clock could not reconstruct
 	countedAt    time.Time
-	saved        time.Time
-	interval     time.Duration
+	savedAt      time.Time
+	saveInterval time.Duration
 }
 
 // age is one item's entry in the file.
@@ -46,15 +46,15 @@ type age struct {
 
 // OpenAges reads the ages that are stored at path. If the file does not exist yet, the first Update
 // trusts the items' creation dates. Each item then starts with the age that it had at trustedUntil.
-func OpenAges(path string, c *Clock, trusted time.Time) *Ages {
+func OpenAges(path string, c *Clock, trustedUntil time.Time) *Ages {
 	now := time.Now()
-	a := &Ages{path: path, clock: c, trustedUntil: trusted, countedAt: now, saved: now, interval: firstSaveInterval}
+	a := &Ages{path: path, clock: c, trustedUntil: trustedUntil, countedAt: now, savedAt: now, saveInterval: firstSaveInterval}
 	data, err := os.ReadFile(path)
 	a.isNew = errors.Is(err, fs.ErrNotExist)
 	if err != nil || json.Unmarshal(data, &a.entries) != nil {
 		a.entries = nil
 	}
-	a.stored = len(a.entries)
+	a.storedCount = len(a.entries)
 	return a
 }
 
@@ -65,24 +65,24 @@ func (a *Ages) IsNew() bool { return a.isNew }
 // ages. A new item starts at age 0, whatever its date, except as OpenAges describes.
 func (a *Ages) Update(dates map[string]time.Time) error {
 	a.advance()
-	first := a.isNew && a.entries == nil
+	isFirstUpdate := a.isNew && a.entries == nil
 	entries := make(map[string]age, len(dates))
 	for key, date := range dates {
 		e, known := a.entries[key]
 		entries[key], a.dirty = e, a.dirty || !known
-		if first && Plausible(date) && date.Before(a.trustedUntil) {
+		if isFirstUpdate && Plausible(date) && date.Before(a.trustedUntil) {
 			entries[key] = age{a.trustedUntil.Sub(date), date.Unix() + 1}
 		}
 	}
 	a.dirty = a.dirty || len(entries) != len(a.entries)
 	a.entries = entries
-	if first {
+	if isFirstUpdate {
 		return a.write() // even if it is empty, so that the next process trusts no dates
 	}
-	if !a.dirty || time.Since(a.saved) < a.interval {
+	if !a.dirty || time.Since(a.savedAt) < a.saveInterval {
 		return nil
 	}
-	a.interval = min(2*a.interval, lastSaveInterval)
+	a.saveInterval = min(2*a.saveInterval, lastSaveInterval)
 	return a.Save()
 }
 
@@ -92,7 +92,7 @@ func (a *Ages) Age(key string) time.Duration { return a.entries[key].Elapsed }
 // Save stores the ages, unless both the set of items and the file are empty.
 func (a *Ages) Save() error {
 	a.advance()
-	if a.saved = time.Now(); len(a.entries) == 0 && a.stored == 0 {
+	if a.savedAt = time.Now(); len(a.entries) == 0 && a.storedCount == 0 {
 		return nil
 	}
 	return a.write()
@@ -125,6 +125,6 @@ func (a *Ages) write() error {
 	if err != nil {
 		return fmt.Errorf("save ages: %w", err)
 	}
-	a.isNew, a.dirty, a.stored = false, false, len(a.entries)
+	a.isNew, a.dirty, a.storedCount = false, false, len(a.entries)
 	return nil
 }

@@ -44,9 +44,9 @@ type Command struct {
 
 // Run runs ffmpeg until it exits or ctx ends. If ffmpeg fails, the error quotes its last messages.
 func Run(ctx context.Context, box *sandbox.Sandbox, c Command) error {
-	running, kill := context.WithCancel(ctx)
+	runCtx, kill := context.WithCancel(ctx)
 	defer kill()
-	cmd := exec.CommandContext(running, "ffmpeg", slices.Concat([]string{"-v", "error", "-nostdin"}, c.Args)...)
+	cmd := exec.CommandContext(runCtx, "ffmpeg", slices.Concat([]string{"-v", "error", "-nostdin"}, c.Args)...)
 	if cmd.Err != nil {
 		return ErrNotInstalled
 	}
@@ -62,12 +62,12 @@ func Run(ctx context.Context, box *sandbox.Sandbox, c Command) error {
 		return err
 	}
 	defer out.Close()
-	process, err := box.Start(running, cmd, c.Limits)
+	process, err := box.Start(runCtx, cmd, c.Limits)
 	if err != nil {
 		return err
 	}
 	var writer sync.WaitGroup
-	writer.Go(func() { writeInput(running, in, c.Input) })
+	writer.Go(func() { writeInput(runCtx, in, c.Input) })
 
 	output := &eofReader{Reader: out}
 	readErr := c.Output(output)

@@ -21,20 +21,20 @@ const (
 // Restarter restarts ffmpeg for a live conversion, so that the conversion survives if ffmpeg
 // crashes or is killed. The zero value is ready to use. It is not safe for concurrent use.
 type Restarter struct {
-	started    time.Time
+	startedAt  time.Time
 	err        error // of the last process
 	silentRuns int
 }
 
 // Run is like the function Run, but first waits if the last process started a moment ago.
 func (r *Restarter) Run(ctx context.Context, box *sandbox.Sandbox, c Command) error {
-	if !r.started.IsZero() {
+	if !r.startedAt.IsZero() {
 		box.Logger().Warn("ffmpeg exited during a live conversion; restarting it", "error", r.err)
-		if retry.Sleep(ctx, restartInterval-time.Since(r.started)) != nil {
+		if retry.Sleep(ctx, restartInterval-time.Since(r.startedAt)) != nil {
 			return context.Cause(ctx)
 		}
 	}
-	r.started = time.Now()
+	r.startedAt = time.Now()
 	r.silentRuns++
 	read := c.Output
 	c.Output = func(output io.Reader) error {

@@ -27,7 +27,9 @@ const x32 = 0x40000000
 // seccompFilter returns a seccomp filter that fails refused calls with EACCES and allows the rest.
 func seccompFilter() (p []unix.SockFilter) {
 	const deny = unix.SECCOMP_RET_ERRNO | uint32(unix.EACCES)
-	load := func(at uint32) { p = append(p, unix.SockFilter{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS, K: at}) }
+	load := func(offset uint32) {
+		p = append(p, unix.SockFilter{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS, K: offset})
+	}
 	end := func(action uint32) { p = append(p, unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K, K: action}) }
 	const number, architecture = 0, 4 // in struct seccomp_data
 	load(architecture)

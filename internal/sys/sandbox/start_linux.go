@@ -71,12 +71,12 @@ func onDisposableThread(f func()) {
 func (p *Process) restrictAndStart(l Limits, protections protection, private []string) error {
 	cmd := p.cmd
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	root := os.Geteuid() == 0
+	isRoot := os.Geteuid() == 0
 	if protections&namespaces != 0 {
 		cmd.SysProcAttr.Cloneflags = syscall.CLONE_NEWNET | syscall.CLONE_NEWPID | syscall.CLONE_NEWIPC
 	}
 	if protections&separateUser != 0 {
-		if root {
+		if isRoot {
 			cmd.SysProcAttr.Credential = &syscall.Credential{Uid: nobody, Gid: nobody, Groups: deviceGroups[uint32](l.Devices)}
 		} else {
 			cmd.SysProcAttr.Cloneflags |= syscall.CLONE_NEWUSER
@@ -112,12 +112,12 @@ func (p *Process) restrictAndStart(l Limits, protections protection, private []s
 // lowerPriority increases the calling thread's nice value. It adds to the current value, because
 // only a privileged process may set a lower one. If the node runs with a negative nice value, the
 // increase starts from 0, because that priority is meant for the node alone.
-func lowerPriority(by int) error {
+func lowerPriority(increment int) error {
 	priority, err := unix.Getpriority(unix.PRIO_PROCESS, 0) // the system call returns 20 - nice
 	if err != nil {
 		return err
 	}
-	return unix.Setpriority(unix.PRIO_PROCESS, 0, min(max(20-priority, 0)+by, 19))
+	return unix.Setpriority(unix.PRIO_PROCESS, 0, min(max(20-priority, 0)+increment, 19))
 }
 
 // capToHardLimit returns n, or the node's own hard limit of a resource if that is lower.

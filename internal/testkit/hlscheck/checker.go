@@ -27,13 +27,13 @@ type checker struct {
 	classic   bool
 }
 
-func (c *checker) fault(rule, where, format string, args ...any) {
+func (c *checker) recordViolation(rule, where, format string, args ...any) {
 	if where == "" {
 		where = c.file
 	} else {
 		where = c.file + ", " + where
 	}
-	c.rec.fault(rule, where, format, args...)
+	c.rec.recordViolation(rule, where, format, args...)
 }
 
 func segmentLabel(s *segment) string { return fmt.Sprintf("segment %d", s.number) }
@@ -44,13 +44,13 @@ func partLabel(s *segment, n int) string { return fmt.Sprintf("segment %d part %
 func (c *checker) checkPlaylist(p *playlist) {
 	if c.classic {
 		if p.lowLatency {
-			c.fault(ruleClassic, "", "it has tags of low latency")
+			c.recordViolation(ruleClassic, "", "it has tags of low latency")
 		}
 	} else {
 		c.checkControl(p)
 	}
 	if want := uint64(targetDuration / time.Second); p.target < want || p.target > want && !c.classic {
-		c.fault(ruleTarget, "", "TARGETDURATION is %d", p.target)
+		c.recordViolation(ruleTarget, "", "TARGETDURATION is %d", p.target)
 	}
 	minVersion := uint64(6) // EXT-X-MAP
 	for i := range p.segments {
@@ -59,7 +59,7 @@ func (c *checker) checkPlaylist(p *playlist) {
 		}
 	}
 	if p.version < minVersion {
-		c.fault(ruleVersion, "", "EXT-X-VERSION is %d, but %d is needed", p.version, minVersion)
+		c.recordViolation(ruleVersion, "", "EXT-X-VERSION is %d, but %d is needed", p.version, minVersion)
 	}
 	for i := range p.segments {
 		s := &p.segments[i]
@@ -68,7 +68,7 @@ func (c *checker) checkPlaylist(p *playlist) {
 			c.checkAdjacent(&p.segments[i-1], s)
 		}
 		if !s.complete() && i < len(p.segments)-1 {
-			c.fault(ruleParse, segmentLabel(s), "it is not complete, but not the last")
+			c.recordViolation(ruleParse, segmentLabel(s), "it is not complete, but not the last")
 		}
 	}
 	if !c.classic {
@@ -81,31 +81,31 @@ func (c *checker) checkPlaylist(p *playlist) {
 func (c *checker) checkControl(p *playlist) {
 	switch {
 	case !p.lowLatency || p.partTarget == 0:
-		c.fault(ruleControl, "", "it is not a low-latency playlist")
+		c.recordViolation(ruleControl, "", "it is not a low-latency playlist")
 	case !p.canBlock:
-		c.fault(ruleControl, "", "CAN-BLOCK-RELOAD is missing")
+		c.recordViolation(ruleControl, "", "CAN-BLOCK-RELOAD is missing")
 	case p.holdBack != holdBack || p.skipUntil != skipUntil:
-		c.fault(ruleControl, "", "HOLD-BACK is %v, CAN-SKIP-UNTIL %v", p.holdBack, p.skipUntil)
+		c.recordViolation(ruleControl, "", "HOLD-BACK is %v, CAN-SKIP-UNTIL %v", p.holdBack, p.skipUntil)
 	case p.partHoldBack.Seconds() < 3*p.partTarget.Seconds():
-		c.fault(ruleControl, "", "PART-HOLD-BACK is %v, less than three times %v", p.partHoldBack, p.partTarget)
+		c.recordViolation(ruleControl, "", "PART-HOLD-BACK is %v, less than three times %v", p.partHoldBack, p.partTarget)
 	}
 	if p.version < 9 {
-		c.fault(ruleVersion, "", "EXT-X-VERSION is %d, but EXT-X-SKIP needs 9", p.version)
+		c.recordViolation(ruleVersion, "", "EXT-X-VERSION is %d, but EXT-X-SKIP needs 9", p.version)
 	}
 }
 
 // checkSegment checks the names and durations of a segment and its parts.
 func (c *checker) checkSegment(p *playlist, s *segment) {
 	if !s.complete() && c.classic {
-		c.fault(ruleClassic, segmentLabel(s), "it is not complete")
+		c.recordViolation(ruleClassic, segmentLabel(s), "it is not complete")
 	}
 	if s.duration.Round(time.Second) > time.Duration(p.target)*time.Second {
-		c.fault(ruleExtinf, segmentLabel(s), "EXTINF is %v", s.duration)
+		c.recordViolation(ruleExtinf, segmentLabel(s), "EXTINF is %v", s.duration)
 	}
 	c.checkNames(s)
 	if s.gap {
 		if len(s.parts) > 0 {
-			c.fault(ruleListedParts, segmentLabel(s), "a gap has parts")
+			c.recordViolation(ruleListedParts, segmentLabel(s), "a gap has parts")
 		}
 		return
 	}
@@ -113,14 +113,14 @@ func (c *checker) checkSegment(p *playlist, s *segment) {
 	for n, q := range s.parts {
 		sum += q.duration
 		if q.duration > p.partTarget || q.duration == 0 {
-			c.fault(ruleLongPart, partLabel(s, n), "it lasts %v of %v", q.duration, p.partTarget)
+			c.recordViolation(ruleLongPart, partLabel(s, n), "it lasts %v of %v", q.duration, p.partTarget)
 		}
 		if n < len(s.parts)-1 && q.duration < p.partTarget*85/100 {
-			c.fault(ruleShortPart, partLabel(s, n), "it lasts %v of %v and is not the last of its segment", q.duration, p.partTarget)
+			c.recordViolation(ruleShortPart, partLabel(s, n), "it lasts %v of %v and is not the last of its segment", q.duration, p.partTarget)
 		}
 	}
 	if s.complete() && len(s.parts) > 0 && (sum-s.duration).Abs() > time.Millisecond {
-		c.fault(rulePartSum, segmentLabel(s), "the parts last %v, EXTINF is %v", sum, s.duration)
+		c.recordViolation(rulePartSum, segmentLabel(s), "the parts last %v, EXTINF is %v", sum, s.duration)
 	}
 }
 
@@ -128,12 +128,12 @@ func (c *checker) checkSegment(p *playlist, s *segment) {
 func (c *checker) checkNames(s *segment) {
 	i, ok := m3u8.ParseName(s.init)
 	if !ok || i.Sort != m3u8.InitFile || i.Rendition != c.rendition {
-		c.fault(ruleNames, segmentLabel(s), "its init is %q", s.init)
+		c.recordViolation(ruleNames, segmentLabel(s), "its init is %q", s.init)
 		return
 	}
 	epoch := s.epoch()
 	if epoch.Compare(i.Epoch) < 0 { // a later epoch may share the init
-		c.fault(ruleNames, segmentLabel(s), "%q has the init %q of a later epoch", s.uri, s.init)
+		c.recordViolation(ruleNames, segmentLabel(s), "%q has the init %q of a later epoch", s.uri, s.init)
 	}
 	if s.complete() {
 		n, ok := m3u8.ParseName(s.uri)
@@ -142,14 +142,14 @@ func (c *checker) checkNames(s *segment) {
 			want = m3u8.SegmentName(c.rendition, epoch, max(n.Number, s.number), n.Part)
 		}
 		if !ok || n != want {
-			c.fault(ruleNames, segmentLabel(s), "it is %q, not %q", s.uri, want)
+			c.recordViolation(ruleNames, segmentLabel(s), "it is %q, not %q", s.uri, want)
 		}
 	}
 	for k, q := range s.parts {
 		n, ok := m3u8.ParseName(q.uri)
 		want := m3u8.Name{Sort: m3u8.PartFile, Rendition: c.rendition, Epoch: epoch, Number: s.number, Part: uint32(k)}
 		if !ok || n != want {
-			c.fault(ruleNames, partLabel(s, k), "it is %q, not %q", q.uri, want)
+			c.recordViolation(ruleNames, partLabel(s, k), "it is %q, not %q", q.uri, want)
 		}
 	}
 }
@@ -168,22 +168,22 @@ func (s *segment) epoch() media.Epoch {
 func (c *checker) checkAdjacent(a, b *segment) {
 	end := a.date.Add(a.length())
 	switch {
-	case b.disc && b.date.Before(end.Add(-time.Second)):
+	case b.discontinuity && b.date.Before(end.Add(-time.Second)):
 		// After a discontinuity, dates may overlap by less than a second (the draft, section
 		// 6.2.1).
-		c.fault(ruleDate, segmentLabel(b), "it begins %v before the end of the one before", end.Sub(b.date))
+		c.recordViolation(ruleDate, segmentLabel(b), "it begins %v before the end of the one before", end.Sub(b.date))
 	case c.classic: // it omits some discontinuities; compareWith checks its dates
-	case !b.disc && b.date.Sub(end).Abs() > maxDateDrift:
-		c.fault(ruleDate, segmentLabel(b), "it begins %v beside the end of the one before", b.date.Sub(end))
+	case !b.discontinuity && b.date.Sub(end).Abs() > maxDateDrift:
+		c.recordViolation(ruleDate, segmentLabel(b), "it begins %v beside the end of the one before", b.date.Sub(end))
 	}
-	if !b.disc && a.init != b.init {
-		c.fault(ruleDiscontinue, segmentLabel(b), "another init (%q) without a discontinuity", b.init)
+	if !b.discontinuity && a.init != b.init {
+		c.recordViolation(ruleDiscontinue, segmentLabel(b), "another init (%q) without a discontinuity", b.init)
 	}
 	switch x, y := a.epoch(), b.epoch(); {
 	case y.Compare(x) < 0:
-		c.fault(ruleBackwards, segmentLabel(b), "epoch %v follows epoch %v", y, x)
-	case y != x && !b.disc && !c.classic:
-		c.fault(ruleDiscontinue, segmentLabel(b), "epoch %v starts without a discontinuity", y)
+		c.recordViolation(ruleBackwards, segmentLabel(b), "epoch %v follows epoch %v", y, x)
+	case y != x && !b.discontinuity && !c.classic:
+		c.recordViolation(ruleDiscontinue, segmentLabel(b), "epoch %v starts without a discontinuity", y)
 	}
 }
 
@@ -196,9 +196,9 @@ func (c *checker) checkListedParts(p *playlist) {
 		switch near := after < partsWindow; {
 		case s.gap:
 		case near && len(s.parts) == 0:
-			c.fault(ruleListedParts, segmentLabel(s), "it has none, but ends %v before the end", after)
+			c.recordViolation(ruleListedParts, segmentLabel(s), "it has none, but ends %v before the end", after)
 		case !near && len(s.parts) > 0:
-			c.fault(ruleListedParts, segmentLabel(s), "it has some, but ends %v before the end", after)
+			c.recordViolation(ruleListedParts, segmentLabel(s), "it has some, but ends %v before the end", after)
 		}
 		after += s.length()
 	}
@@ -208,7 +208,7 @@ func (c *checker) checkListedParts(p *playlist) {
 func (c *checker) checkHint(p *playlist) {
 	if p.ended {
 		if p.hint != "" {
-			c.fault(ruleHint, "", "%q after the end", p.hint)
+			c.recordViolation(ruleHint, "", "%q after the end", p.hint)
 		}
 		return
 	}
@@ -217,6 +217,6 @@ func (c *checker) checkHint(p *playlist) {
 	here := n.Number == s.number && int(n.Part) == len(s.parts) && !s.complete()
 	next := n.Number == s.number+1 && n.Part == 0
 	if !ok || n.Sort != m3u8.PartFile || n.Rendition != c.rendition || !here && !next {
-		c.fault(ruleHint, "", "%q after segment %d with %d parts", p.hint, s.number, len(s.parts))
+		c.recordViolation(ruleHint, "", "%q after segment %d with %d parts", p.hint, s.number, len(s.parts))
 	}
 }

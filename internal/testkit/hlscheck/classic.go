@@ -60,13 +60,13 @@ func (w *session) followClassic(ctx context.Context, done <-chan struct{}) error
 // checkSameVariants compares the classic multivariant playlist with the low-latency one.
 func (w *session) checkSameVariants(classics []variant) {
 	if len(classics) != len(w.variants) {
-		w.rec.fault(ruleMaster, classicFile, "%d variants, the low-latency one has %d", len(classics), len(w.variants))
+		w.rec.recordViolation(ruleMaster, classicFile, "%d variants, the low-latency one has %d", len(classics), len(w.variants))
 		return
 	}
 	for i, v := range w.variants {
 		c := classics[i]
 		if c.uri != "classic-"+v.uri || strings.Join(c.codecs, ",") != strings.Join(v.codecs, ",") || c.resolution != v.resolution {
-			w.rec.fault(ruleMaster, classicFile, "variant %q is not that of %q", c.uri, v.uri)
+			w.rec.recordViolation(ruleMaster, classicFile, "variant %q is not that of %q", c.uri, v.uri)
 		}
 	}
 }
@@ -80,12 +80,12 @@ func (c *classicFollower) reload(ctx context.Context, cl *client) error {
 		return nil // no segment is complete yet, or the wait for one timed out
 	}
 	if res.status != http.StatusOK {
-		c.fault(ruleClassic, "", "status %d", res.status)
+		c.recordViolation(ruleClassic, "", "status %d", res.status)
 		return nil
 	}
 	p, err := parsePlaylist(string(res.body))
 	if err != nil {
-		c.fault(ruleParse, "", "%v", err)
+		c.recordViolation(ruleParse, "", "%v", err)
 		return nil
 	}
 	cl.checkPlaylistHeaders(res, false, false, true)
@@ -125,13 +125,13 @@ func (c *classicFollower) compareWith(f, main *follower) {
 		}
 		want.number, want.uri, want.parts = s.number, s.uri, nil
 		// The classic playlist omits a discontinuity if the media continues across it.
-		want.disc, want.discSeq = want.disc && s.disc, min(want.discSeq, s.discSeq)
+		want.discontinuity, want.discSeq = want.discontinuity && s.discontinuity, min(want.discSeq, s.discSeq)
 		if !s.equal(&want) {
-			c.fault(ruleClassic, segmentLabel(&s), "it is %v; in %s it is %v", &s, f.file, &want)
+			c.recordViolation(ruleClassic, segmentLabel(&s), "it is %v; in %s it is %v", &s, f.file, &want)
 		}
-		if previous, ok := c.segments[s.number-1]; ok && !f.opts.Pauses && !s.disc && !first.startsWithKeyframe() {
+		if previous, ok := c.segments[s.number-1]; ok && !f.opts.Pauses && !s.discontinuity && !first.startsWithKeyframe() {
 			if names := previous.split(); len(names) < live.MaxGroup && byURI[names[0].String()].startsWithKeyframe() {
-				c.fault(ruleClassic, segmentLabel(&s), "it does not start with a keyframe")
+				c.recordViolation(ruleClassic, segmentLabel(&s), "it does not start with a keyframe")
 			}
 		}
 	}
@@ -139,7 +139,7 @@ func (c *classicFollower) compareWith(f, main *follower) {
 		longest = live.MaxGroup
 	}
 	if n := len(f.fetcher.segments); common == 0 && n >= 2*longest {
-		c.fault(ruleClassic, "", "it lists none of the %d segments of %s", n, f.file)
+		c.recordViolation(ruleClassic, "", "it lists none of the %d segments of %s", n, f.file)
 	}
 }
 

@@ -81,7 +81,7 @@ func (c *client) do(ctx context.Context, method, u string, useGzip bool, header 
 			return nil, fmt.Errorf("unpack %s: %w", u, err)
 		}
 		if !useGzip {
-			c.rec.fault(ruleHeaders, fileName(u), "compressed, which was not asked for")
+			c.rec.recordViolation(ruleHeaders, fileName(u), "compressed, which was not asked for")
 		}
 	}
 	if method == http.MethodGet {
@@ -93,17 +93,17 @@ func (c *client) do(ctx context.Context, method, u string, useGzip bool, header 
 // checkCommonHeaders checks the headers that all responses must have.
 func (c *client) checkCommonHeaders(r *response, length int) {
 	if r.header.Get("Access-Control-Allow-Origin") != "*" {
-		c.rec.fault(ruleHeaders, fileName(r.url), "Access-Control-Allow-Origin is %q", r.header.Get("Access-Control-Allow-Origin"))
+		c.rec.recordViolation(ruleHeaders, fileName(r.url), "Access-Control-Allow-Origin is %q", r.header.Get("Access-Control-Allow-Origin"))
 	}
 	if got := r.header.Get("Content-Length"); got != strconv.Itoa(length) {
-		c.rec.fault(ruleHeaders, fileName(r.url), "Content-Length is %q for %d bytes", got, length)
+		c.rec.recordViolation(ruleHeaders, fileName(r.url), "Content-Length is %q for %d bytes", got, length)
 	}
 	if r.status >= 400 {
 		if age, ok := maxAge(r.header.Get("Cache-Control")); !ok || age > 1 {
-			c.rec.fault(ruleHeaders, fileName(r.url), "an error (%d) may be cached: %q", r.status, r.header.Get("Cache-Control"))
+			c.rec.recordViolation(ruleHeaders, fileName(r.url), "an error (%d) may be cached: %q", r.status, r.header.Get("Cache-Control"))
 		}
 		if len(r.body) == 0 {
-			c.rec.fault(ruleHeaders, fileName(r.url), "an error (%d) without a reason", r.status)
+			c.rec.recordViolation(ruleHeaders, fileName(r.url), "an error (%d) without a reason", r.status)
 		}
 	}
 }
@@ -128,20 +128,20 @@ func maxAge(cacheControl string) (seconds int, ok bool) {
 func (c *client) checkPlaylistHeaders(r *response, blocking, ended bool, useGzip bool) {
 	h := r.header
 	if ct := h.Get("Content-Type"); ct != "application/vnd.apple.mpegurl" {
-		c.rec.fault(ruleHeaders, fileName(r.url), "Content-Type is %q", ct)
+		c.rec.recordViolation(ruleHeaders, fileName(r.url), "Content-Type is %q", ct)
 	}
 	if useGzip && h.Get("Content-Encoding") != "gzip" {
-		c.rec.fault(ruleHeaders, fileName(r.url), "not compressed, which was asked for")
+		c.rec.recordViolation(ruleHeaders, fileName(r.url), "not compressed, which was asked for")
 	}
 	if !strings.Contains(h.Get("Vary"), "Accept-Encoding") {
-		c.rec.fault(ruleHeaders, fileName(r.url), "Vary is %q", h.Get("Vary"))
+		c.rec.recordViolation(ruleHeaders, fileName(r.url), "Vary is %q", h.Get("Vary"))
 	}
 	age, ok := maxAge(h.Get("Cache-Control"))
 	switch {
 	case !ok, !blocking && age != 0, age > 12:
-		c.rec.fault(ruleHeaders, fileName(r.url), "Cache-Control is %q", h.Get("Cache-Control"))
+		c.rec.recordViolation(ruleHeaders, fileName(r.url), "Cache-Control is %q", h.Get("Cache-Control"))
 	case blocking && !ended && age != 12:
-		c.rec.fault(ruleHeaders, fileName(r.url), "Cache-Control is %q: it could be cached for 12 s", h.Get("Cache-Control"))
+		c.rec.recordViolation(ruleHeaders, fileName(r.url), "Cache-Control is %q: it could be cached for 12 s", h.Get("Cache-Control"))
 	}
 }
 
@@ -158,16 +158,16 @@ func (c *client) getMedia(ctx context.Context, u string) (*response, error) {
 // response.
 func (c *client) checkMediaResponse(r *response) {
 	if cc := r.header.Get("Cache-Control"); !strings.Contains(cc, "immutable") || !strings.Contains(cc, "public") {
-		c.rec.fault(ruleHeaders, fileName(r.url), "Cache-Control is %q for what never changes", cc)
+		c.rec.recordViolation(ruleHeaders, fileName(r.url), "Cache-Control is %q for what never changes", cc)
 	}
 	if r.header.Get("Accept-Ranges") != "bytes" {
-		c.rec.fault(ruleHeaders, fileName(r.url), "Accept-Ranges is %q", r.header.Get("Accept-Ranges"))
+		c.rec.recordViolation(ruleHeaders, fileName(r.url), "Accept-Ranges is %q", r.header.Get("Accept-Ranges"))
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	sum := sha256.Sum256(r.body)
 	if old, ok := c.checksums[r.url]; ok && old != sum {
-		c.rec.fault(ruleImmutable, fileName(r.url), "other bytes than before")
+		c.rec.recordViolation(ruleImmutable, fileName(r.url), "other bytes than before")
 	}
 	c.checksums[r.url] = sum
 }
@@ -179,7 +179,7 @@ func (c *client) checkContentType(r *response, video bool) {
 		want = "video/mp4"
 	}
 	if ct := r.header.Get("Content-Type"); ct != want {
-		c.rec.fault(ruleHeaders, fileName(r.url), "Content-Type is %q, not %q", ct, want)
+		c.rec.recordViolation(ruleHeaders, fileName(r.url), "Content-Type is %q, not %q", ct, want)
 	}
 }
 

@@ -43,12 +43,12 @@ func (w *session) checkSameControl(ctx context.Context) {
 	for _, v := range w.variants {
 		res, err := w.client.get(ctx, w.siblingURL(v.listed), false)
 		if err != nil || res.status != http.StatusOK {
-			w.rec.fault(ruleMaster, v.listed, "it cannot be loaded (%v)", err)
+			w.rec.recordViolation(ruleMaster, v.listed, "it cannot be loaded (%v)", err)
 			continue
 		}
 		got := string(serverControl.Find(res.body))
 		if first = cmp.Or(first, got); got != first {
-			w.rec.fault(ruleControl, v.listed, "it has %q, but the first variant has %q", got, first)
+			w.rec.recordViolation(ruleControl, v.listed, "it has %q, but the first variant has %q", got, first)
 		}
 	}
 }
@@ -68,12 +68,12 @@ func (w *session) checkRenditionReports(f *follower) {
 		if r.part < 0 {
 			// The report has the last complete segment, and stays current while the next one grows.
 			if n := slices.IndexFunc(seen, func(s partSighting) bool { return s.segment > r.segment+1 }); n >= 0 {
-				if late := r.at.Sub(seen[n].at); late > r.slow+w.opts.Tolerance && !w.opts.Pauses {
-					w.rec.fault(ruleReport, r.uri, "segment %d was complete %v before", r.segment+1, late)
+				if late := r.at.Sub(seen[n].at); late > r.partTarget+w.opts.Tolerance && !w.opts.Pauses {
+					w.rec.recordViolation(ruleReport, r.uri, "segment %d was complete %v before", r.segment+1, late)
 				}
 			}
 			if last := seen[len(seen)-1]; r.segment > last.segment+1+uint64(max(0, r.at.Sub(last.at)/time.Second)) {
-				w.rec.fault(ruleReport, r.uri, "segment %d never was; the last was %d", r.segment, last.segment)
+				w.rec.recordViolation(ruleReport, r.uri, "segment %d never was; the last was %d", r.segment, last.segment)
 			}
 			continue
 		}
@@ -84,7 +84,7 @@ func (w *session) checkRenditionReports(f *follower) {
 		switch {
 		case n < len(seen) && seen[n].segment == r.segment && seen[n].part == r.part:
 			if early := seen[n].at.Sub(r.at); early > w.opts.Tolerance {
-				w.rec.fault(ruleReport, where, "reported %v before it was listed", early)
+				w.rec.recordViolation(ruleReport, where, "reported %v before it was listed", early)
 			}
 		case n == len(seen):
 			last := seen[n-1]
@@ -92,20 +92,20 @@ func (w *session) checkRenditionReports(f *follower) {
 			// second.
 			unseen := uint64(max(0, r.at.Sub(last.at)/time.Second))
 			if r.segment > last.segment+1+unseen || last.at.Sub(r.at) > w.opts.Tolerance {
-				w.rec.fault(ruleReport, where, "it never was; the last was segment %d part %d", last.segment, last.part)
+				w.rec.recordViolation(ruleReport, where, "it never was; the last was segment %d part %d", last.segment, last.part)
 			}
 			continue
 		case n > 0:
 			// After a pause, a burst of parts can leave the playlist before they are seen.
 			if parts, known := w.followers[i].parts[r.segment]; known && r.part >= parts {
-				w.rec.fault(ruleReport, where, "there are only %d parts", parts)
+				w.rec.recordViolation(ruleReport, where, "there are only %d parts", parts)
 			}
 			continue
 		}
 		// A report may be one playlist version old.
 		if n+1 < len(seen) {
-			if late := r.at.Sub(seen[n+1].at); late > r.slow+w.opts.Tolerance && !w.opts.Pauses {
-				w.rec.fault(ruleReport, where, "the next part was listed %v before", late)
+			if late := r.at.Sub(seen[n+1].at); late > r.partTarget+w.opts.Tolerance && !w.opts.Pauses {
+				w.rec.recordViolation(ruleReport, where, "the next part was listed %v before", late)
 			}
 		}
 	}
@@ -127,8 +127,10 @@ func (w *session) checkAudioRendition(main, audio *follower) {
 			continue
 		}
 		common++
-		fault := func(format string, args ...any) { w.rec.fault(ruleAudio, segmentLabel(&m.segment), format, args...) }
-		if a.disc != m.disc || a.discSeq != m.discSeq {
+		fault := func(format string, args ...any) {
+			w.rec.recordViolation(ruleAudio, segmentLabel(&m.segment), format, args...)
+		}
+		if a.discontinuity != m.discontinuity || a.discSeq != m.discSeq {
 			fault("discontinuity sequence %d, of the main one %d", a.discSeq, m.discSeq)
 		}
 		if d := a.date.Sub(m.date).Abs(); d > maxOffset {
@@ -143,7 +145,7 @@ func (w *session) checkAudioRendition(main, audio *follower) {
 		}
 	}
 	if common == 0 && len(main.fetcher.segments) > 2 {
-		w.rec.fault(ruleAudio, audio.file, "it has none of the main rendition's segment numbers")
+		w.rec.recordViolation(ruleAudio, audio.file, "it has none of the main rendition's segment numbers")
 	}
 }
 
@@ -151,14 +153,14 @@ func (w *session) checkAudioRendition(main, audio *follower) {
 func (w *session) checkVariants(ctx context.Context) {
 	now, err := w.loadMaster(ctx, w.masterURL)
 	if err != nil {
-		w.rec.fault(ruleMaster, fileName(w.masterURL), "at the end: %v", err)
+		w.rec.recordViolation(ruleMaster, fileName(w.masterURL), "at the end: %v", err)
 		return
 	}
 	if len(now) != len(w.variants) && !w.opts.Changes {
-		w.rec.fault(ruleMaster, fileName(w.masterURL), "%d variants became %d", len(w.variants), len(now))
+		w.rec.recordViolation(ruleMaster, fileName(w.masterURL), "%d variants became %d", len(w.variants), len(now))
 	}
 	if main := w.followers[0]; main.rendition != media.Main {
-		w.rec.fault(ruleMaster, fileName(w.masterURL), "%q is first", main.file)
+		w.rec.recordViolation(ruleMaster, fileName(w.masterURL), "%q is first", main.file)
 	}
 	for i := range now {
 		v := &now[i]
@@ -177,7 +179,7 @@ func (w *session) checkVariants(ctx context.Context) {
 			}
 		}
 		if audioOnly > 1 || both != (audioOnly == 1) {
-			w.rec.fault(ruleMaster, fileName(w.masterURL), "%d additional audio-only variants, video and audio: %v", audioOnly, both)
+			w.rec.recordViolation(ruleMaster, fileName(w.masterURL), "%d additional audio-only variants, video and audio: %v", audioOnly, both)
 		}
 	}
 }
@@ -195,7 +197,7 @@ func (w *session) checkVariant(v *variant, f *follower) {
 		// Skip short segments, where a single keyframe looks like a peak. The 0.1% margin covers
 		// the rounding of EXTINF and BANDWIDTH.
 		if peak := float64(r.bytes) * 8 / r.duration.Seconds(); r.duration >= time.Second && peak > float64(v.bandwidth)*1.001 {
-			w.rec.fault(ruleMaster, v.uri, "BANDWIDTH is %d, but a segment has %.0f bit/s", v.bandwidth, peak)
+			w.rec.recordViolation(ruleMaster, v.uri, "BANDWIDTH is %d, but a segment has %.0f bit/s", v.bandwidth, peak)
 		}
 	}
 	init := f.lastInit()
@@ -203,18 +205,18 @@ func (w *session) checkVariant(v *variant, f *follower) {
 		return
 	}
 	if len(v.codecs) != len(init.tracks) {
-		w.rec.fault(ruleMaster, v.uri, "CODECS has %d entries for %d tracks", len(v.codecs), len(init.tracks))
+		w.rec.recordViolation(ruleMaster, v.uri, "CODECS has %d entries for %d tracks", len(v.codecs), len(init.tracks))
 	}
 	for _, t := range init.tracks {
 		if t.codec != "" && !slices.ContainsFunc(v.codecs, func(c string) bool { return strings.HasPrefix(c, t.codec) }) {
-			w.rec.fault(ruleMaster, v.uri, "CODECS %v lacks %s", v.codecs, t.codec)
+			w.rec.recordViolation(ruleMaster, v.uri, "CODECS %v lacks %s", v.codecs, t.codec)
 		}
 		if t.width > 0 && v.resolution != "" && v.resolution != fmt.Sprintf("%dx%d", t.width, t.height) {
-			w.rec.fault(ruleMaster, v.uri, "RESOLUTION is %s for %dx%d", v.resolution, t.width, t.height)
+			w.rec.recordViolation(ruleMaster, v.uri, "RESOLUTION is %s for %dx%d", v.resolution, t.width, t.height)
 		}
 	}
 	if v.hasVideo() != (init.video() != nil) {
-		w.rec.fault(ruleMaster, v.uri, "CODECS %v, video: %v", v.codecs, init.video() != nil)
+		w.rec.recordViolation(ruleMaster, v.uri, "CODECS %v, video: %v", v.codecs, init.video() != nil)
 	}
 }
 
@@ -242,7 +244,7 @@ func (w *session) checkImmutable(ctx context.Context) {
 			}
 			res, err := w.client.getMedia(ctx, u)
 			if err != nil || res.status != http.StatusOK {
-				w.rec.fault(ruleImmutable, uri, "it cannot be had again (%v)", err)
+				w.rec.recordViolation(ruleImmutable, uri, "it cannot be had again (%v)", err)
 			}
 		}
 	}

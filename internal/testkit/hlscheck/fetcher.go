@@ -22,15 +22,15 @@ type fetcher struct {
 	inits   map[string]*initSegment
 
 	// The position in the stream, and what has been fetched of the current segment.
-	started     bool
-	segment     uint64 // the segment that the next part belongs to
-	part        int
-	begun       bool
-	partMissing bool   // one of its parts could not be fetched
-	bytes       []byte // of its parts so far
-	chunks      []chunk
-	nextDTS     map[uint32]uint64 // expected next decode time of each track
-	reached     time.Duration     // end of the previous part; 0 if it was not seen
+	started         bool
+	segment         uint64 // the segment that the next part belongs to
+	part            int
+	begun           bool
+	partMissing     bool   // one of its parts could not be fetched
+	bytes           []byte // of its parts so far
+	chunks          []chunk
+	nextDTS         map[uint32]uint64 // expected next decode time of each track
+	previousPartEnd time.Duration     // end of the previous part; 0 if it was not seen
 
 	segments []fetchedSegment
 	rates    []segmentRate
@@ -66,7 +66,7 @@ func (t *fetcher) fetchNew(ctx context.Context, v playlistVersion) {
 			t.reset(s.number)
 		}
 		if s.number > t.segment {
-			t.checker.fault(ruleFetch, segmentLabel(s), "its parts were never seen after segment %d", t.segment)
+			t.checker.recordViolation(ruleFetch, segmentLabel(s), "its parts were never seen after segment %d", t.segment)
 			t.reset(s.number)
 		}
 		if !t.begun {
@@ -90,11 +90,11 @@ func (t *fetcher) reset(segment uint64) {
 }
 
 // resetTimeline resets the expected decode times.
-func (t *fetcher) resetTimeline() { t.nextDTS, t.reached = map[uint32]uint64{}, 0 }
+func (t *fetcher) resetTimeline() { t.nextDTS, t.previousPartEnd = map[uint32]uint64{}, 0 }
 
 // beginSegment fetches and checks a segment's init segment, if it is new.
 func (t *fetcher) beginSegment(ctx context.Context, s *segment) {
-	if s.disc {
+	if s.discontinuity {
 		t.resetTimeline()
 		t.stats.Discontinuities++
 	}
@@ -108,11 +108,11 @@ func (t *fetcher) beginSegment(ctx context.Context, s *segment) {
 	}
 	init, err := parseInit(res.body)
 	if err != nil {
-		t.checker.fault(ruleInit, s.init, "%v", err)
+		t.checker.recordViolation(ruleInit, s.init, "%v", err)
 		return
 	}
 	if !slices.Contains(init.brands, "iso6") {
-		t.checker.fault(ruleInit, s.init, "its brands are %v, without iso6", init.brands)
+		t.checker.recordViolation(ruleInit, s.init, "its brands are %v, without iso6", init.brands)
 	}
 	t.inits[s.init] = init
 	t.client.checkContentType(res, init.video() != nil)
@@ -122,15 +122,15 @@ func (t *fetcher) beginSegment(ctx context.Context, s *segment) {
 func (t *fetcher) fetch(ctx context.Context, uri string) *response {
 	u, err := resolve(t.base, uri)
 	if err != nil {
-		t.checker.fault(ruleFetch, uri, "%v", err)
+		t.checker.recordViolation(ruleFetch, uri, "%v", err)
 		return nil
 	}
 	res, err := t.client.getMedia(ctx, u)
 	switch {
 	case err != nil:
-		t.checker.fault(ruleFetch, uri, "%v", err)
+		t.checker.recordViolation(ruleFetch, uri, "%v", err)
 	case res.status != http.StatusOK:
-		t.checker.fault(ruleFetch, uri, "it is listed, but answers with status %d", res.status)
+		t.checker.recordViolation(ruleFetch, uri, "it is listed, but answers with status %d", res.status)
 	default:
 		t.stats.Bytes += int64(len(res.body))
 		return res
@@ -153,7 +153,7 @@ func (t *fetcher) checkHint(v playlistVersion) {
 	}
 	switch {
 	case h.err != nil:
-		t.checker.fault(ruleHint, h.uri, "%v", h.err)
+		t.checker.recordViolation(ruleHint, h.uri, "%v", h.err)
 	case listed && h.res.status == http.StatusOK:
 		t.stats.HintsTrue++
 		t.client.checkMediaResponse(h.res)
@@ -162,11 +162,11 @@ func (t *fetcher) checkHint(v playlistVersion) {
 	case t.pauses && (h.res.status == http.StatusServiceUnavailable || h.res.status == http.StatusOK):
 		// The request timed out, or the part came in a burst and is no longer listed.
 	default:
-		t.checker.fault(ruleHint, h.uri, "listed: %v, but the request for it was answered with status %d", listed, h.res.status)
+		t.checker.recordViolation(ruleHint, h.uri, "listed: %v, but the request for it was answered with status %d", listed, h.res.status)
 		return
 	}
 	if h.err == nil && h.res.answered.Sub(v.at) > t.client.tolerance {
-		t.checker.fault(ruleHint, h.uri, "answered %v after the next part was listed", h.res.answered.Sub(v.at))
+		t.checker.recordViolation(ruleHint, h.uri, "answered %v after the next part was listed", h.res.answered.Sub(v.at))
 	}
 }
 
@@ -199,7 +199,7 @@ func (t *fetcher) fetchPart(ctx context.Context, v playlistVersion, s *segment, 
 	t.client.checkContentType(res, init.video() != nil)
 	chunks, err := parseChunks(init, res.body)
 	if err != nil {
-		t.checker.fault(ruleChunk, partLabel(s, n), "%v", err)
+		t.checker.recordViolation(ruleChunk, partLabel(s, n), "%v", err)
 		return
 	}
 	t.chunks = append(t.chunks, chunks...)
@@ -210,20 +210,20 @@ func (t *fetcher) fetchPart(ctx context.Context, v playlistVersion, s *segment, 
 func (t *fetcher) checkChunks(init *initSegment, chunks []chunk, s *segment, n int, target time.Duration) {
 	where, q := partLabel(s, n), &s.parts[n]
 	if !isOrdered(chunks) {
-		t.checker.fault(ruleOrder, where, "chunks are not sorted by start time, audio first")
+		t.checker.recordViolation(ruleOrder, where, "chunks are not sorted by start time, audio first")
 	}
 	var video, audio, videoEnd, audioEnd time.Duration
-	key, independent := false, false
+	hasKeyframe, independent := false, false
 	for i := range chunks {
 		c := &chunks[i]
 		if due, ok := t.nextDTS[c.track]; ok && due != c.dts {
-			t.checker.fault(ruleTime, where, "track %d goes on at %d, not at %d", c.track, c.dts, due)
+			t.checker.recordViolation(ruleTime, where, "track %d goes on at %d, not at %d", c.track, c.dts, due)
 		}
 		t.nextDTS[c.track] = c.dts + c.duration
 		if c.video {
 			video += c.length()
 			videoEnd = ticks(c.dts+c.duration, c.timescale)
-			key, independent = key || c.key, independent || c.independent
+			hasKeyframe, independent = hasKeyframe || c.key, independent || c.independent
 		} else {
 			audio += c.length()
 			audioEnd = ticks(c.dts+c.duration, c.timescale)
@@ -233,22 +233,22 @@ func (t *fetcher) checkChunks(init *initSegment, chunks []chunk, s *segment, n i
 	if video == 0 {
 		duration, reached = audio, audioEnd
 		// In a stream with video, count only the audio beyond the end of the previous part.
-		if n := audioEnd - t.reached; init.video() != nil && t.reached > 0 && n > 0 && n <= target {
+		if n := audioEnd - t.previousPartEnd; init.video() != nil && t.previousPartEnd > 0 && n > 0 && n <= target {
 			duration = n
 		}
 		// Audio is independent only in an audio-only stream.
-		key = init.video() == nil
-		independent = key
+		hasKeyframe = init.video() == nil
+		independent = hasKeyframe
 	}
-	t.reached = max(t.reached, reached)
+	t.previousPartEnd = max(t.previousPartEnd, reached)
 	if (duration - q.duration).Abs() > time.Millisecond {
-		t.checker.fault(ruleDuration, where, "listed with %v, it holds %v", q.duration, duration)
+		t.checker.recordViolation(ruleDuration, where, "listed with %v, it holds %v", q.duration, duration)
 	}
 	switch {
 	case q.independent && !independent:
-		t.checker.fault(ruleIndependent, where, "it says INDEPENDENT, but holds no IDR picture or recovery point")
-	case !q.independent && key:
-		t.checker.fault(ruleIndependent, where, "it holds an IDR picture, but does not say INDEPENDENT")
+		t.checker.recordViolation(ruleIndependent, where, "it says INDEPENDENT, but holds no IDR picture or recovery point")
+	case !q.independent && hasKeyframe:
+		t.checker.recordViolation(ruleIndependent, where, "it holds an IDR picture, but does not say INDEPENDENT")
 	}
 }
 
@@ -257,7 +257,7 @@ func (t *fetcher) endSegment(ctx context.Context, s *segment, p *playlist) {
 	if s.gap {
 		if u, err := resolve(t.base, s.uri); err == nil {
 			if res, err := t.client.get(ctx, u, false); err == nil && res.status == http.StatusOK {
-				t.checker.fault(ruleFetch, s.uri, "a gap has media")
+				t.checker.recordViolation(ruleFetch, s.uri, "a gap has media")
 			}
 		}
 		t.resetTimeline()
@@ -272,7 +272,7 @@ func (t *fetcher) endSegment(ctx context.Context, s *segment, p *playlist) {
 	}
 	t.stats.Segments++
 	if !bytes.Equal(res.body, t.bytes) {
-		t.checker.fault(ruleSegmentBytes, segmentLabel(s), "its %d bytes differ from the %d bytes of its parts", len(res.body), len(t.bytes))
+		t.checker.recordViolation(ruleSegmentBytes, segmentLabel(s), "its %d bytes differ from the %d bytes of its parts", len(res.body), len(t.bytes))
 	}
 	if t.stats.Segments == 1 {
 		t.checkRanges(ctx, s.uri, res.body)
@@ -287,7 +287,7 @@ func (t *fetcher) endSegment(ctx context.Context, s *segment, p *playlist) {
 			part := firstPart(old.uri)
 			if u, err := resolve(t.base, part); err == nil {
 				if res, err := t.client.get(ctx, u, false); err == nil && res.status != http.StatusOK {
-					t.checker.fault(ruleFetch, part, "status %d, too soon after it was listed", res.status)
+					t.checker.recordViolation(ruleFetch, part, "status %d, too soon after it was listed", res.status)
 				}
 			}
 			break
@@ -324,11 +324,11 @@ func (t *fetcher) checkRanges(ctx context.Context, uri string, whole []byte) {
 		res, err := t.client.get(ctx, u, false, "Range", r.header)
 		if err != nil || res.status != http.StatusPartialContent || !bytes.Equal(res.body, whole[r.from:r.to]) ||
 			res.header.Get("Content-Range") != fmt.Sprintf("bytes %d-%d/%d", r.from, r.to-1, n) {
-			t.checker.fault(ruleRange, uri, "%s is not answered with bytes %d to %d (%v)", r.header, r.from, r.to, err)
+			t.checker.recordViolation(ruleRange, uri, "%s is not answered with bytes %d to %d (%v)", r.header, r.from, r.to, err)
 		}
 	}
 	res, err := t.client.get(ctx, u, false, "Range", fmt.Sprintf("bytes=%d-", n))
 	if err != nil || res.status != http.StatusRequestedRangeNotSatisfiable {
-		t.checker.fault(ruleRange, uri, "a range behind the end is not refused (%v)", err)
+		t.checker.recordViolation(ruleRange, uri, "a range behind the end is not refused (%v)", err)
 	}
 }

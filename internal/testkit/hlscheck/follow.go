@@ -152,7 +152,7 @@ func (w *session) loadMaster(ctx context.Context, u string) ([]variant, error) {
 	w.client.checkPlaylistHeaders(res, false, false, true)
 	all, err := parseMaster(string(res.body))
 	if err != nil {
-		w.rec.fault(ruleMaster, fileName(u), "%v", err)
+		w.rec.recordViolation(ruleMaster, fileName(u), "%v", err)
 		return nil, fmt.Errorf("%s does not parse: %w", fileName(u), err)
 	}
 	return all, nil

@@ -24,13 +24,13 @@ type follower struct {
 	others []string
 
 	// Owned by the reloading goroutine until following ends.
-	latest   *playlist // latest version, with deltas merged
-	requests int       // count, used to vary the requests
-	stats    Stats
-	delays   []time.Duration
-	seen     []partSighting
-	parts    map[uint64]int // part counts of the complete segments that were listed with parts
-	reported []receivedReport
+	latest       *playlist // latest version, with deltas merged
+	requestCount int       // count, used to vary the requests
+	stats        Stats
+	delays       []time.Duration
+	seen         []partSighting
+	parts        map[uint64]int // part counts of the complete segments that were listed with parts
+	reported     []receivedReport
 
 	fetcher fetcher // owned by the fetching goroutine until following ends
 }
@@ -45,8 +45,8 @@ type partSighting struct {
 // receivedReport is a rendition report, and when it was read.
 type receivedReport struct {
 	report
-	at   time.Time
-	slow time.Duration // part target of the playlist that contained it
+	at         time.Time
+	partTarget time.Duration // part target of the playlist that contained it
 }
 
 // playlistVersion is a playlist version, as passed to the fetching goroutine.
@@ -167,9 +167,9 @@ func (f *follower) awaitNext(ctx context.Context, deadline time.Time) (*playlist
 			return nil, nil, err
 		}
 		segment, part := f.latest.next()
-		f.requests++
+		f.requestCount++
 		query := fmt.Sprintf("?_HLS_msn=%d&_HLS_part=%d", segment, part)
-		skip := f.requests%2 == 0
+		skip := f.requestCount%2 == 0
 		if skip {
 			query += "&_HLS_skip=YES"
 		}
@@ -187,14 +187,14 @@ func (f *follower) awaitNext(ctx context.Context, deadline time.Time) (*playlist
 			continue
 		case p == nil:
 			return nil, nil, fmt.Errorf("%s answers with status %d: %s", f.file+query, res.status, res.body)
-		case !p.lists(segment, part) && !p.ended:
-			f.fault(ruleBlocking, query, "the answer does not list what was named")
+		case !p.hasReached(segment, part) && !p.ended:
+			f.recordViolation(ruleBlocking, query, "the answer does not list what was named")
 			f.backOff(ctx)
 		}
 		if took := res.elapsed(); !p.ended {
 			f.delays = append(f.delays, took)
 			if took > p.partTarget+f.opts.Tolerance && !f.opts.Pauses {
-				f.fault(ruleLate, query, "the answer took %v of %v", took, p.partTarget)
+				f.recordViolation(ruleLate, query, "the answer took %v of %v", took, p.partTarget)
 			}
 		}
 		if skip {
@@ -215,24 +215,24 @@ func (f *follower) checkTimeout(res *response) {
 	// A busy machine cannot make an answer early, so a large tolerance applies only to lateness.
 	earliest := 3*targetDuration - min(f.opts.Tolerance, time.Second)
 	if took := res.elapsed(); took < earliest || took > 3*targetDuration+f.opts.Tolerance {
-		f.fault(ruleBlocking, "", "given up after %v, not after three target durations", took)
+		f.recordViolation(ruleBlocking, "", "given up after %v, not after three target durations", took)
 	}
 	if !f.opts.Pauses {
-		f.fault(rulePaused, "", "after segment %d", f.latest.last().number)
+		f.recordViolation(rulePaused, "", "after segment %d", f.latest.last().number)
 	}
 }
 
 // load fetches the playlist and merges any delta update. The playlist is nil unless the status is
 // 200.
 func (f *follower) load(ctx context.Context, query string, blocking bool) (*playlist, *response, error) {
-	useGzip := f.requests%3 != 0
+	useGzip := f.requestCount%3 != 0
 	res, err := f.client.get(ctx, f.url+query, useGzip)
 	if err != nil || res.status != http.StatusOK {
 		return nil, res, err
 	}
 	p, err := parsePlaylist(string(res.body))
 	if err != nil {
-		f.fault(ruleParse, query, "%v", err)
+		f.recordViolation(ruleParse, query, "%v", err)
 		return nil, res, fmt.Errorf("%s does not parse: %w", f.file+query, err)
 	}
 	f.client.checkPlaylistHeaders(res, blocking, p.ended, useGzip)
@@ -241,7 +241,7 @@ func (f *follower) load(ctx context.Context, query string, blocking bool) (*play
 	}
 	whole, err := f.mergeDelta(p)
 	if err != nil {
-		f.fault(ruleDelta, query, "%v", err)
+		f.recordViolation(ruleDelta, query, "%v", err)
 		return nil, res, fmt.Errorf("%s cannot be merged: %w", f.file+query, err)
 	}
 	return whole, res, nil
@@ -251,16 +251,16 @@ func (f *follower) load(ctx context.Context, query string, blocking bool) (*play
 func (f *follower) mergeDelta(p *playlist) (*playlist, error) {
 	f.stats.Deltas++
 	if p.ended {
-		f.fault(ruleDelta, "", "a playlist that has ended skips segments")
+		f.recordViolation(ruleDelta, "", "a playlist that has ended skips segments")
 	}
-	var left time.Duration
+	var remaining time.Duration
 	for i := range p.segments {
 		if p.segments[i].complete() {
-			left += p.segments[i].duration
+			remaining += p.segments[i].duration
 		}
 	}
-	if left <= skipUntil {
-		f.fault(ruleDelta, "", "segments are skipped that are only %v from the end of the last complete one", left)
+	if remaining <= skipUntil {
+		f.recordViolation(ruleDelta, "", "segments are skipped that are only %v from the end of the last complete one", remaining)
 	}
 	return merge(f.latest, p)
 }
@@ -270,12 +270,12 @@ func (f *follower) mergeDelta(p *playlist) (*playlist, error) {
 func (f *follower) checkDelta(ctx context.Context, query string, p *playlist) {
 	res, err := f.client.get(ctx, f.url+query, true)
 	if err != nil || res.status != http.StatusOK {
-		f.fault(ruleDelta, query, "cannot fetch the full playlist: %v", err)
+		f.recordViolation(ruleDelta, query, "cannot fetch the full playlist: %v", err)
 		return
 	}
 	whole, err := parsePlaylist(string(res.body))
 	if err != nil {
-		f.fault(ruleParse, query, "%v", err)
+		f.recordViolation(ruleParse, query, "%v", err)
 		return
 	}
 	as, ap := p.position()
@@ -284,7 +284,7 @@ func (f *follower) checkDelta(ctx context.Context, query string, p *playlist) {
 	}
 	f.stats.DeltasCompared++
 	if !p.equal(whole) {
-		f.fault(ruleDelta, query, "merged, it is not the whole playlist")
+		f.recordViolation(ruleDelta, query, "merged, it is not the whole playlist")
 	}
 }
 
@@ -322,13 +322,13 @@ func (f *follower) checkReportList(p *playlist) {
 	for _, r := range p.reports {
 		count[r.uri]++
 		if r.uri == f.file || !slices.Contains(f.others, r.uri) {
-			f.fault(ruleReport, r.uri, "it is not another rendition of the stream")
+			f.recordViolation(ruleReport, r.uri, "it is not another rendition of the stream")
 		}
 	}
 	for _, o := range f.others {
 		// At the start of a stream, the other rendition may have nothing to report yet.
 		if n := count[o]; n > 1 || n == 0 && len(p.segments) > 2 && !f.opts.Changes {
-			f.fault(ruleReport, o, "%d reports at segment %d", n, p.last().number)
+			f.recordViolation(ruleReport, o, "%d reports at segment %d", n, p.last().number)
 		}
 	}
 }
@@ -340,13 +340,13 @@ func (f *follower) checkEnded(ctx context.Context) {
 		p, res, err := f.load(ctx, query, query != "" && query != "?_HLS_skip=YES")
 		switch {
 		case err != nil:
-			f.fault(ruleEnd, query, "%v", err)
+			f.recordViolation(ruleEnd, query, "%v", err)
 		case p == nil:
-			f.fault(ruleEnd, query, "status %d", res.status)
+			f.recordViolation(ruleEnd, query, "status %d", res.status)
 		case !p.ended:
-			f.fault(ruleEnd, query, "it has no EXT-X-ENDLIST any more")
+			f.recordViolation(ruleEnd, query, "it has no EXT-X-ENDLIST any more")
 		case res.elapsed() > f.opts.Tolerance:
-			f.fault(ruleEnd, query, "it took %v", res.elapsed())
+			f.recordViolation(ruleEnd, query, "it took %v", res.elapsed())
 		}
 	}
 }

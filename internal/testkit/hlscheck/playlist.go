@@ -29,15 +29,15 @@ type playlist struct {
 
 // segment is a playlist's segment with its parts.
 type segment struct {
-	number   uint64
-	disc     bool
-	discSeq  uint64
-	init     string
-	date     time.Time
-	gap      bool
-	duration time.Duration // EXTINF
-	uri      string        // empty while it is incomplete
-	parts    []part
+	number        uint64
+	discontinuity bool
+	discSeq       uint64
+	init          string
+	date          time.Time
+	gap           bool
+	duration      time.Duration // EXTINF
+	uri           string        // empty while it is incomplete
+	parts         []part
 }
 
 // part is an EXT-X-PART.
@@ -56,7 +56,7 @@ type report struct {
 
 func (s *segment) String() string {
 	return fmt.Sprintf("%q of %v with %d parts, %s, init %q, discontinuity %d (tag: %v), gap: %v",
-		s.uri, s.duration, len(s.parts), s.date.Format(time.RFC3339Nano), s.init, s.discSeq, s.disc, s.gap)
+		s.uri, s.duration, len(s.parts), s.date.Format(time.RFC3339Nano), s.init, s.discSeq, s.discontinuity, s.gap)
 }
 
 func (p part) String() string {
@@ -206,10 +206,10 @@ func (r *playlistParser) media(tag, value string) (err error) {
 	}
 	switch tag {
 	case "#EXT-X-DISCONTINUITY":
-		if s.disc {
+		if s.discontinuity {
 			return errors.New("duplicate tag")
 		}
-		s.disc = true
+		s.discontinuity = true
 	case "#EXT-X-MAP":
 		a, err := parseAttributes(value, []string{"URI"}, nil)
 		if err != nil {
@@ -285,7 +285,7 @@ func (r *playlistParser) uri(l string) error {
 // close completes the segment being parsed.
 func (r *playlistParser) close() {
 	s := r.open
-	if s.disc {
+	if s.discontinuity {
 		r.discs++
 	}
 	s.number = r.p.sequence + uint64(r.p.skipped+len(r.p.segments))
@@ -383,7 +383,7 @@ func merge(old, delta *playlist) (*playlist, error) {
 	discs, init := delta.discontinuities, ""
 	for i := range whole.segments {
 		s := &whole.segments[i]
-		if s.disc {
+		if s.discontinuity {
 			discs++
 		}
 		if i < delta.skipped || s.init != "" {

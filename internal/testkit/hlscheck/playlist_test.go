@@ -43,7 +43,7 @@ func TestParsePlaylist(t *testing.T) {
 	want := []segment{
 		{number: 100, discSeq: 4, init: "main-7-init0.mp4", duration: 400 * time.Millisecond, uri: "main-7-100.mp4"},
 		{
-			number: 101, disc: true, discSeq: 5, init: "main-8-init0.mp4", duration: 400 * time.Millisecond, uri: "main-8-101.mp4",
+			number: 101, discontinuity: true, discSeq: 5, init: "main-8-init0.mp4", duration: 400 * time.Millisecond, uri: "main-8-101.mp4",
 			parts: []part{{"main-8-101.0.mp4", 200 * time.Millisecond, true}, {"main-8-101.1.mp4", 200 * time.Millisecond, false}},
 		},
 		{number: 102, discSeq: 5, init: "main-8-init0.mp4", parts: []part{{"main-8-102.0.mp4", 208541 * time.Microsecond, true}}},

@@ -48,19 +48,19 @@ func (w *session) probe(ctx context.Context) error {
 		}
 		where := t.method + " " + fileName(t.url)
 		if res.status != t.status {
-			w.rec.fault(ruleErrors, where, "status %d, not %d", res.status, t.status)
+			w.rec.recordViolation(ruleErrors, where, "status %d, not %d", res.status, t.status)
 		}
 		if res.elapsed() > w.opts.Tolerance {
-			w.rec.fault(ruleErrors, where, "it took %v", res.elapsed())
+			w.rec.recordViolation(ruleErrors, where, "it took %v", res.elapsed())
 		}
 		switch {
 		case t.method == "POST" && res.header.Get("Allow") == "":
-			w.rec.fault(ruleErrors, where, "it does not say what is allowed")
+			w.rec.recordViolation(ruleErrors, where, "it does not say what is allowed")
 		case t.method == "HEAD" && (len(res.body) > 0 || res.header.Get("Content-Length") == ""):
-			w.rec.fault(ruleErrors, where, "a body, or no Content-Length")
+			w.rec.recordViolation(ruleErrors, where, "a body, or no Content-Length")
 		case t.method == "OPTIONS" && (res.header.Get("Access-Control-Allow-Origin") != "*" ||
 			!strings.Contains(res.header.Get("Access-Control-Allow-Headers"), "Range")):
-			w.rec.fault(ruleErrors, where, "pages of other sites may not ask for ranges")
+			w.rec.recordViolation(ruleErrors, where, "pages of other sites may not ask for ranges")
 		}
 	}
 	return w.probeRollOver(ctx, u, p)
@@ -85,8 +85,8 @@ func (w *session) probeRollOver(ctx context.Context, u string, p *playlist) erro
 		return nil
 	}
 	q, err := parsePlaylist(string(res.body))
-	if err != nil || res.status != http.StatusOK || !q.lists(s.number+1, 0) && !q.ended {
-		w.rec.fault(ruleBlocking, query, "status %d, without part 0 of the next segment (%v)", res.status, err)
+	if err != nil || res.status != http.StatusOK || !q.hasReached(s.number+1, 0) && !q.ended {
+		w.rec.recordViolation(ruleBlocking, query, "status %d, without part 0 of the next segment (%v)", res.status, err)
 	}
 	return nil
 }

@@ -92,18 +92,19 @@ const maxPerRule = 10
 
 // recorder collects violations. Safe for concurrent use.
 type recorder struct {
-	mu   sync.Mutex
-	all  []Violation
-	seen map[[2]string]bool // by rule and location, so that a lasting fault counts once
-	n    map[string]int
+	mu          sync.Mutex
+	all         []Violation
+	seen        map[[2]string]bool // by rule and location, so that a lasting fault counts once
+	countByRule map[string]int
 }
 
 func newRecorder() *recorder {
-	return &recorder{seen: map[[2]string]bool{}, n: map[string]int{}}
+	return &recorder{seen: map[[2]string]bool{}, countByRule: map[string]int{}}
 }
 
-// fault records a violation of rule, unless one was already recorded at the same location.
-func (r *recorder) fault(rule, where, format string, args ...any) {
+// recordViolation records a violation of rule, unless one was already recorded at the same
+// location.
+func (r *recorder) recordViolation(rule, where, format string, args ...any) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if key := [2]string{rule, where}; r.seen[key] {
@@ -111,7 +112,7 @@ func (r *recorder) fault(rule, where, format string, args ...any) {
 	} else {
 		r.seen[key] = true
 	}
-	if r.n[rule]++; r.n[rule] <= maxPerRule {
+	if r.countByRule[rule]++; r.countByRule[rule] <= maxPerRule {
 		r.all = append(r.all, Violation{rule, where, fmt.Sprintf(format, args...)})
 	}
 }
@@ -120,5 +121,5 @@ func (r *recorder) violations() ([]Violation, map[string]int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	slices.SortStableFunc(r.all, func(a, b Violation) int { return cmp.Compare(a.Rule, b.Rule) })
-	return r.all, r.n
+	return r.all, r.countByRule
 }

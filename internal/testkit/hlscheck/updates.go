@@ -5,20 +5,20 @@ import "time"
 // checkUpdate checks what changed from one version of a playlist to the next.
 func (c *checker) checkUpdate(a, b *playlist) {
 	if b.sequence < a.sequence {
-		c.fault(ruleBackwards, "", "MEDIA-SEQUENCE went from %d to %d", a.sequence, b.sequence)
+		c.recordViolation(ruleBackwards, "", "MEDIA-SEQUENCE went from %d to %d", a.sequence, b.sequence)
 	}
 	if b.discontinuities < a.discontinuities {
-		c.fault(ruleDiscontinue, "", "it went from %d to %d", a.discontinuities, b.discontinuities)
+		c.recordViolation(ruleDiscontinue, "", "it went from %d to %d", a.discontinuities, b.discontinuities)
 	}
-	if an, ap := a.position(); !b.lists(an, ap) {
+	if an, ap := a.position(); !b.hasReached(an, ap) {
 		bn, bp := b.position()
-		c.fault(ruleBackwards, "the end", "it ended with segment %d part %d, then with %d part %d", an, ap, bn, bp)
+		c.recordViolation(ruleBackwards, "the end", "it ended with segment %d part %d, then with %d part %d", an, ap, bn, bp)
 	}
 	if a.target != b.target && !(c.classic && (a.hasMergedSegments() || b.hasMergedSegments())) || a.partTarget != b.partTarget {
-		c.fault(ruleTarget, "", "they went from %d and %v to %d and %v", a.target, a.partTarget, b.target, b.partTarget)
+		c.recordViolation(ruleTarget, "", "they went from %d and %v to %d and %v", a.target, a.partTarget, b.target, b.partTarget)
 	}
 	if a.partHoldBack != b.partHoldBack || a.holdBack != b.holdBack || a.skipUntil != b.skipUntil || a.canBlock != b.canBlock {
-		c.fault(ruleControl, "", "EXT-X-SERVER-CONTROL changed")
+		c.recordViolation(ruleControl, "", "EXT-X-SERVER-CONTROL changed")
 	}
 	if b.sequence > a.sequence && !b.ended {
 		var length time.Duration
@@ -26,7 +26,7 @@ func (c *checker) checkUpdate(a, b *playlist) {
 			length += b.segments[i].length()
 		}
 		if length < 3*targetDuration {
-			c.fault(ruleWindow, "", "segments were removed, and %v is left", length)
+			c.recordViolation(ruleWindow, "", "segments were removed, and %v is left", length)
 		}
 	}
 	for i := range a.segments {
@@ -40,23 +40,23 @@ func (c *checker) checkUpdate(a, b *playlist) {
 // playlist b).
 func (c *checker) checkUnchanged(s, t *segment, b *playlist) {
 	switch {
-	case s.discSeq != t.discSeq || s.disc != t.disc:
-		c.fault(ruleDiscontinue, segmentLabel(s), "its number went from %d to %d, its tag from %v to %v", s.discSeq, t.discSeq, s.disc, t.disc)
+	case s.discSeq != t.discSeq || s.discontinuity != t.discontinuity:
+		c.recordViolation(ruleDiscontinue, segmentLabel(s), "its number went from %d to %d, its tag from %v to %v", s.discSeq, t.discSeq, s.discontinuity, t.discontinuity)
 	case s.init != t.init || !s.date.Equal(t.date) || s.gap != t.gap && s.complete():
-		c.fault(ruleChanged, segmentLabel(s), "it was %v; it is %v", s, t)
+		c.recordViolation(ruleChanged, segmentLabel(s), "it was %v; it is %v", s, t)
 	case s.complete() && (s.uri != t.uri || s.duration != t.duration):
-		c.fault(ruleChanged, segmentLabel(s), "it was %v; it is %v", s, t)
+		c.recordViolation(ruleChanged, segmentLabel(s), "it was %v; it is %v", s, t)
 	}
 	if len(t.parts) == 0 {
 		return // checkListedParts checks this
 	}
 	if len(t.parts) < len(s.parts) || s.complete() && len(s.parts) > 0 && len(t.parts) != len(s.parts) {
-		c.fault(ruleChanged, segmentLabel(s), "it had %d parts and has %d", len(s.parts), len(t.parts))
+		c.recordViolation(ruleChanged, segmentLabel(s), "it had %d parts and has %d", len(s.parts), len(t.parts))
 		return
 	}
 	for n := range s.parts {
 		if s.parts[n] != t.parts[n] {
-			c.fault(ruleChanged, partLabel(s, n), "it was %v, it is %v", s.parts[n], t.parts[n])
+			c.recordViolation(ruleChanged, partLabel(s, n), "it was %v, it is %v", s.parts[n], t.parts[n])
 		}
 	}
 }
@@ -68,8 +68,8 @@ func (p *playlist) position() (segment uint64, part int) {
 	return s.number, len(s.parts) - 1
 }
 
-// lists reports whether the playlist has reached the given part.
-func (p *playlist) lists(segment uint64, part int) bool {
+// hasReached reports whether the playlist has reached the given part.
+func (p *playlist) hasReached(segment uint64, part int) bool {
 	n, last := p.position()
 	return n > segment || n == segment && last >= part
 }
@@ -100,7 +100,7 @@ func (p *playlist) equal(o *playlist) bool {
 }
 
 func (s *segment) equal(o *segment) bool {
-	if s.number != o.number || s.disc != o.disc || s.discSeq != o.discSeq || s.init != o.init || !s.date.Equal(o.date) ||
+	if s.number != o.number || s.discontinuity != o.discontinuity || s.discSeq != o.discSeq || s.init != o.init || !s.date.Equal(o.date) ||
 		s.gap != o.gap || s.duration != o.duration || s.uri != o.uri || len(s.parts) != len(o.parts) {
 		return false
 	}

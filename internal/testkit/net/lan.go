@@ -20,10 +20,10 @@ import (
 //
 // Each host has the interface eth0, with the addresses 10.98.0.N/24 and fd98::N/64.
 type LAN struct {
-	tb     testing.TB
-	ip     string // path of the program
-	bridge *Host
-	hosts  int
+	tb        testing.TB
+	ip        string // path of the program
+	bridge    *Host
+	hostCount int
 }
 
 // NewLAN creates a LAN that lasts until the test ends. It needs root and iproute2.
@@ -40,8 +40,8 @@ func NewLAN(tb testing.TB) *LAN {
 // Host adds a host. The first is number 1.
 func (l *LAN) Host(name string) *Host {
 	l.tb.Helper()
-	l.hosts++
-	return l.attach(name, l.hosts)
+	l.hostCount++
+	return l.attach(name, l.hostCount)
 }
 
 // Replace removes a host and returns a new host with the same addresses. Like a machine that has
@@ -111,8 +111,8 @@ func (l *LAN) IP(h *Host, commands ...string) string {
 	return out.String()
 }
 
-// Has reports whether the host's interface has the address.
-func (l *LAN) Has(h *Host, addr netip.Addr) bool {
+// HasAddress reports whether the host's interface has the address.
+func (l *LAN) HasAddress(h *Host, addr netip.Addr) bool {
 	l.tb.Helper()
 	return strings.Contains(l.IP(h, "address show dev eth0"), " "+addr.String()+"/")
 }

@@ -41,7 +41,7 @@ func TestLAN(t *testing.T) {
 	lan.Renumber(a, 7)
 	lan.Renumber(b, 7)
 	expect("renumbered", true)
-	if lan.Has(a, netip.MustParseAddr("10.98.0.1")) || !lan.Has(a, netip.MustParseAddr("10.98.7.1")) {
+	if lan.HasAddress(a, netip.MustParseAddr("10.98.0.1")) || !lan.HasAddress(a, netip.MustParseAddr("10.98.7.1")) {
 		t.Errorf("addresses after Renumber:\n%s", lan.IP(a, "address"))
 	}
 	lan.Unplug(b)

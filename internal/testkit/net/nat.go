@@ -11,9 +11,9 @@ const (
 	udp = 17
 )
 
-// natIdle is how long a mapping lasts without outbound packets. Home routers allow UDP 30 s to 5
-// minutes, and RFC 4787, section 4.3, requires at least 2.
-const natIdle = 2 * time.Minute
+// natIdleTimeout is how long a mapping lasts without outbound packets. Home routers allow UDP 30 s
+// to 5 minutes, and RFC 4787, section 4.3, requires at least 2.
+const natIdleTimeout = 2 * time.Minute
 
 // nat translates one host's addresses like a home router, with endpoint-independent mapping and
 // address and port-dependent filtering (RFC 4787, sections 4.1 and 5).
@@ -36,7 +36,7 @@ type peer [6]byte
 
 type mapping struct {
 	inside, outside uint16
-	last            time.Time
+	lastUsed        time.Time
 	contacted       map[peer]bool
 }
 
@@ -74,7 +74,7 @@ func (n *nat) translateOut(p []byte, now time.Time) bool {
 	}
 	from := port{p[9], binary.BigEndian.Uint16(p[at:])}
 	m := n.byInside[from]
-	if m == nil || now.Sub(m.last) > natIdle {
+	if m == nil || now.Sub(m.lastUsed) > natIdleTimeout {
 		if m != nil {
 			delete(n.byOutside, port{p[9], m.outside})
 		}
@@ -82,7 +82,7 @@ func (n *nat) translateOut(p []byte, now time.Time) bool {
 		m = &mapping{inside: from.number, outside: n.lastPort, contacted: map[peer]bool{}}
 		n.byInside[from], n.byOutside[port{p[9], m.outside}] = m, m
 	}
-	m.last = now
+	m.lastUsed = now
 	var to peer
 	copy(to[:4], p[16:20])
 	copy(to[4:], p[at+2:at+4])
@@ -101,7 +101,7 @@ func (n *nat) translateIn(p []byte, now time.Time) bool {
 	var from peer
 	copy(from[:4], p[12:16])
 	copy(from[4:], p[at:at+2])
-	if m == nil || now.Sub(m.last) > natIdle || !m.contacted[from] {
+	if m == nil || now.Sub(m.lastUsed) > natIdleTimeout || !m.contacted[from] {
 		return false
 	}
 	rewrite(p, at, 16, at+2, n.inside, m.inside)
@@ -110,29 +110,29 @@ func (n *nat) translateIn(p []byte, now time.Time) bool {
 
 // rewrite replaces an address and a port in packet p, and corrects the checksums. The integer
 // arguments are the offsets of the transport header, the address and the port.
-func rewrite(p []byte, header, addrOffset, portOffset int, to [4]byte, number uint16) {
-	sum := header + 6
+func rewrite(p []byte, headerOffset, addrOffset, portOffset int, to [4]byte, number uint16) {
+	checksumOffset := headerOffset + 6
 	if p[9] == tcp {
-		sum = header + 16
+		checksumOffset = headerOffset + 16
 	}
 	// A zero UDP checksum means none (RFC 768).
-	none := p[9] == udp && p[sum] == 0 && p[sum+1] == 0
+	noChecksum := p[9] == udp && p[checksumOffset] == 0 && p[checksumOffset+1] == 0
 	change := func(at int, replacement []byte) {
 		for i := 0; i < len(replacement); i += 2 {
 			old := p[at+i : at+i+2]
-			if at < header {
+			if at < headerOffset {
 				adjustChecksum(p[10:12], old, replacement[i:i+2])
 			}
-			if !none {
-				adjustChecksum(p[sum:sum+2], old, replacement[i:i+2])
+			if !noChecksum {
+				adjustChecksum(p[checksumOffset:checksumOffset+2], old, replacement[i:i+2])
 			}
 			copy(old, replacement[i:i+2])
 		}
 	}
 	change(addrOffset, to[:])
 	change(portOffset, binary.BigEndian.AppendUint16(nil, number))
-	if p[9] == udp && !none && p[sum] == 0 && p[sum+1] == 0 {
-		p[sum], p[sum+1] = 0xff, 0xff
+	if p[9] == udp && !noChecksum && p[checksumOffset] == 0 && p[checksumOffset+1] == 0 {
+		p[checksumOffset], p[checksumOffset+1] = 0xff, 0xff
 	}
 }
 

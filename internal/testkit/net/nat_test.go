@@ -101,7 +101,7 @@ func TestNATTranslates(t *testing.T) {
 					t.Errorf("%s comes in", what)
 				}
 			}
-			now = now.Add(natIdle + time.Second)
+			now = now.Add(natIdleTimeout + time.Second)
 			if inward(known, 443, at) {
 				t.Error("a mapping has no end")
 			}

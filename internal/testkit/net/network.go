@@ -121,8 +121,8 @@ func (n *Network) BlockUDP(h *Host) {
 // Cut drops all further packets in one direction.
 func (n *Network) Cut(from, to *Host) { n.setCut(from, to, true) }
 
-// Mend undoes Cut.
-func (n *Network) Mend(from, to *Host) { n.setCut(from, to, false) }
+// Uncut undoes Cut.
+func (n *Network) Uncut(from, to *Host) { n.setCut(from, to, false) }
 
 func (n *Network) setCut(from, to *Host, cut bool) {
 	n.mu.Lock()

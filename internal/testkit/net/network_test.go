@@ -162,7 +162,7 @@ func TestOneWayCut(t *testing.T) {
 	}
 	send(t, cb, a, port16(ca.LocalAddr()), "lost")
 	await(t, "what is sent is lost", func() bool { return n.Traffic(b, a).Lost == 1 })
-	n.Mend(b, a)
+	n.Uncut(b, a)
 	send(t, cb, a, port16(ca.LocalAddr()), "mended")
 	if s, _ := receive(t, ca); s != "mended" {
 		t.Errorf("got %q", s)

@@ -27,8 +27,8 @@ func (n *Node) LogIn(ctx context.Context, user, password string) (*Account, erro
 		ID     string `json:"client_id"`
 		Secret string `json:"client_secret"`
 	}
-	anybody := &Account{node: n}
-	if err := anybody.Call(ctx, http.MethodGet, "/api/v1/oauth-clients/local", nil, &client); err != nil {
+	anonymous := &Account{node: n}
+	if err := anonymous.Call(ctx, http.MethodGet, "/api/v1/oauth-clients/local", nil, &client); err != nil {
 		return nil, err
 	}
 	form := url.Values{
@@ -39,7 +39,7 @@ func (n *Node) LogIn(ctx context.Context, user, password string) (*Account, erro
 		Type   string `json:"token_type"`
 		Access string `json:"access_token"`
 	}
-	if err := anybody.Call(ctx, http.MethodPost, "/api/v1/users/token", form, &token); err != nil {
+	if err := anonymous.Call(ctx, http.MethodPost, "/api/v1/users/token", form, &token); err != nil {
 		return nil, err
 	}
 	if token.Type != "Bearer" || token.Access == "" {
@@ -61,8 +61,8 @@ func (n *Node) Root(ctx context.Context) *Account {
 // At returns the same session on another node of the cluster.
 func (a *Account) At(n *Node) *Account { return &Account{n, a.token} }
 
-// Anybody returns an anonymous client.
-func (n *Node) Anybody() *Account { return &Account{node: n} }
+// Anonymous returns an anonymous client.
+func (n *Node) Anonymous() *Account { return &Account{node: n} }
 
 // StatusError reports a non-2xx response.
 type StatusError struct {

@@ -53,7 +53,7 @@ type Node struct {
 	log         *log
 	http        *http.Client
 	lives       map[string]config.Live
-	began       time.Time     // when the process was started
+	startedAt   time.Time     // when the process was started
 	ended       chan struct{} // closed when the process has ended
 	err         error         // result of Wait; valid once ended is closed
 	exitHandled bool          // the exit has been handled
@@ -65,7 +65,7 @@ type Node struct {
 func Start(tb testing.TB, o Options) *Node {
 	tb.Helper()
 	n := launch(tb, o)
-	addrs := n.awaitAddresses(n.began)
+	addrs := n.awaitAddresses(n.startedAt)
 	n.HTTP, n.RTMP, n.Cluster = addrs["http"], addrs["rtmp"], addrs["cluster"]
 	return n
 }
@@ -117,7 +117,7 @@ func launch(tb testing.TB, o Options) *Node {
 	if err := listen.RemoveAddresses(n.Data); err != nil {
 		tb.Fatal(err)
 	}
-	n.began = time.Now()
+	n.startedAt = time.Now()
 	if err := n.startProcess(); err != nil {
 		tb.Fatalf("start a node: %v", err)
 	}

@@ -71,12 +71,12 @@ type Tube struct {
 	web    *http.Client  // for requests that tests send
 	rules  activitypub.Rules
 
-	mu     sync.Mutex
-	heard  []Heard
-	faults []string
-	owners map[string]string             // owning account of each known video
-	actors map[string]*activitypub.Actor // cache by ID
-	last   chan struct{}                 // closed when all received activities are processed
+	mu        sync.Mutex
+	heard     []Heard
+	faults    []string
+	owners    map[string]string             // owning account of each known video
+	actors    map[string]*activitypub.Actor // cache by ID
+	processed chan struct{}                 // closed when all received activities are processed
 }
 
 // New starts an instance that trusts the certificates in the given PEM file.
@@ -89,10 +89,10 @@ func New(tb testing.TB, roots string) *Tube {
 	pool := x509.NewCertPool()
 	pool.AppendCertsFromPEM(text)
 	t := &Tube{
-		Instance: actorstest.New(tb), tb: tb, rules: activitypub.Rules{Local: true}, owners: map[string]string{}, actors: map[string]*activitypub.Actor{}, last: make(chan struct{}),
+		Instance: actorstest.New(tb), tb: tb, rules: activitypub.Rules{Local: true}, owners: map[string]string{}, actors: map[string]*activitypub.Actor{}, processed: make(chan struct{}),
 		client: fetch.New(fetch.Options{UserAgent: "PeerTube/6.3.3 (a model)", Roots: pool, Private: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}}),
 	}
-	close(t.last)
+	close(t.processed)
 	tb.Cleanup(t.client.Close)
 	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: pool}, MaxIdleConnsPerHost: 64}
 	tb.Cleanup(transport.CloseIdleConnections)
@@ -132,7 +132,7 @@ func (t *Tube) Heard(kind, object string) (all []Heard) {
 // awaitProcessed waits until all received activities are processed.
 func (t *Tube) awaitProcessed() {
 	t.mu.Lock()
-	last := t.last
+	last := t.processed
 	t.mu.Unlock()
 	<-last
 }
@@ -251,8 +251,8 @@ func (t *Tube) serveInbox(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusForbidden)
 		return
 	}
-	before, done := t.last, make(chan struct{})
-	t.last = done
+	before, done := t.processed, make(chan struct{})
+	t.processed = done
 	go func() {
 		defer close(done)
 		<-before

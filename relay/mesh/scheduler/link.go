@@ -9,20 +9,20 @@ import (
 
 // Limits on what one neighbor may send.
 const (
-	maxEarly    = 16                   // parts ahead of the node's announcements
-	maxBuffered = 2 * wire.MaxPartSize // unverified bytes
-	maxWasted   = 200                  // useless frames per report interval
+	maxEarlyParts    = 16                   // parts ahead of the node's announcements
+	maxBufferedBytes = 2 * wire.MaxPartSize // unverified bytes
+	maxWastedFrames  = 200                  // useless frames per report interval
 )
 
 // link is the state of the connection to one neighbor, a parent or child in any of the trees.
 type link struct {
-	id        wire.PeerID
-	created   time.Duration
-	open      bool
-	strikes   int
-	wasted    int
-	buffered  int
-	transfers []transfer // oldest part first
+	id            wire.PeerID
+	createdAt     time.Duration
+	open          bool
+	strikes       int
+	wastedFrames  int
+	bufferedBytes int
+	transfers     []transfer // oldest part first
 }
 
 // transfer is the state of one part on one link. Fragments from different links are never mixed,
@@ -59,7 +59,7 @@ func (l *link) keepTransfers(keep func(seq uint32) bool) {
 			return false
 		}
 		if t.fragments != nil {
-			l.buffered -= t.size
+			l.bufferedBytes -= t.size
 		}
 		return true
 	})
@@ -89,7 +89,7 @@ func (s *Scheduler) Receive(now time.Duration, from wire.PeerID, message []byte)
 	if err != nil {
 		s.drop(l, wire.Malformed)
 	} else if !s.handle(now, l, f) {
-		if l.wasted++; l.wasted > maxWasted {
+		if l.wastedFrames++; l.wastedFrames > maxWastedFrames {
 			s.drop(l, wire.Flood)
 		}
 	}
@@ -113,7 +113,7 @@ func (s *Scheduler) handle(now time.Duration, l *link, f wire.Frame) bool {
 		if p != nil {
 			s.verify(now, l, p)
 		} else {
-			s.early = max(s.early, f.Seq-s.next+1)
+			s.earlyParts = max(s.earlyParts, f.Seq-s.nextSeq+1)
 		}
 	case wire.Ack:
 		return s.upload.sample(now, t)
@@ -139,9 +139,9 @@ func (s *Scheduler) handle(now time.Duration, l *link, f wire.Frame) bool {
 
 // assemble stores a fragment, unless it is repeated, inconsistent or over the memory limit.
 func (l *link) assemble(t *transfer, f wire.Frame) bool {
-	if t.size == 0 && l.buffered+f.Size <= maxBuffered {
+	if t.size == 0 && l.bufferedBytes+f.Size <= maxBufferedBytes {
 		t.size, t.fragments = f.Size, make([][]byte, wire.Fragments(f.Size))
-		l.buffered += f.Size
+		l.bufferedBytes += f.Size
 	}
 	if t.complete || t.size != f.Size || t.fragments[f.Index] != nil {
 		return false
@@ -159,7 +159,7 @@ func (s *Scheduler) verify(now time.Duration, l *link, p *part) {
 	}
 	data := slices.Concat(t.fragments...)
 	t.fragments = nil
-	l.buffered -= t.size
+	l.bufferedBytes -= t.size
 	if wire.Hash(data) != p.Hash {
 		s.drop(l, wire.Corrupt)
 	} else if p.data == nil {

@@ -247,7 +247,7 @@ func (p *simPeer) Send(to wire.PeerID, frame []byte) {
 		case stalling:
 			return
 		case flooding:
-			copies = 2 * maxWasted
+			copies = 2 * maxWastedFrames
 		}
 	}
 	sent, delay := p.transit(size, p.delay+other.delay)

@@ -52,30 +52,30 @@ type Host interface {
 // Scheduler is one peer's state. Times are measured from its creation. It is not safe for
 // concurrent use.
 type Scheduler struct {
-	dueAt    time.Duration // no part's timer expires before then
-	reportAt time.Duration
-	parts    []part // consecutive, oldest first
-	settled  int    // number of leading parts whose only remaining timer is retention
-	next     uint32 // sequence number of the next announcement
-	early    uint32 // number of upcoming parts whose data may arrive before their announcement
-	host     Host
-	links    []*link
-	linkIDs  []wire.PeerID // IDs of links, for fast search; a relay scans hundreds per frame
-	route    wire.Route
-	banned   map[wire.PeerID]wire.Reason
-	upload   upload
-	received int
+	dueAt         time.Duration // no part's timer expires before then
+	reportAt      time.Duration
+	parts         []part // consecutive, oldest first
+	settledParts  int    // number of leading parts whose only remaining timer is retention
+	nextSeq       uint32 // sequence number of the next announcement
+	earlyParts    uint32 // number of upcoming parts whose data may arrive before their announcement
+	host          Host
+	links         []*link
+	linkIDs       []wire.PeerID // IDs of links, for fast search; a relay scans hundreds per frame
+	route         wire.Route
+	banned        map[wire.PeerID]wire.Reason
+	upload        upload
+	receivedBytes int
 }
 
 // part is an LL-HLS part that the node has announced, with the state of its download.
 type part struct {
 	wire.Part
-	data      []byte // nil until verified
-	announced time.Duration
-	fetchAt   time.Duration // when to fetch it from the node if it is still missing
-	fetching  bool
-	pulling   *link // the neighbor that has yet to answer a Pull for the part
-	parent    *link // the neighbor that is expected to push the part
+	data        []byte // nil until verified
+	announcedAt time.Duration
+	fetchAt     time.Duration // when to fetch it from the node if it is still missing
+	fetching    bool
+	pulling     *link // the neighbor that has yet to answer a Pull for the part
+	parent      *link // the neighbor that is expected to push the part
 }
 
 // New returns a Scheduler that fetches from the node until it has a route.
@@ -109,7 +109,7 @@ func (s *Scheduler) SetRoute(now time.Duration, route wire.Route) {
 		if reason, banned := s.banned[id]; banned {
 			s.host.Request(wire.Request{Drop: &wire.Drop{Peer: id, Reason: reason}})
 		} else if s.link(id) == nil {
-			s.links, s.linkIDs = append(s.links, &link{id: id, created: now}), append(s.linkIDs, id)
+			s.links, s.linkIDs = append(s.links, &link{id: id, createdAt: now}), append(s.linkIDs, id)
 			s.host.Connect(id)
 		}
 	}
@@ -117,7 +117,7 @@ func (s *Scheduler) SetRoute(now time.Duration, route wire.Route) {
 
 // Announce records the node's next part.
 func (s *Scheduler) Announce(now time.Duration, announced wire.Part) {
-	s.parts, s.next = append(s.parts, part{Part: announced, announced: now, fetchAt: now}), announced.Seq+1
+	s.parts, s.nextSeq = append(s.parts, part{Part: announced, announcedAt: now, fetchAt: now}), announced.Seq+1
 	p := &s.parts[len(s.parts)-1]
 	position := s.position(p)
 	if position.Parent != 0 && slices.ContainsFunc(s.links, func(l *link) bool { return l.open }) {
@@ -126,8 +126,8 @@ func (s *Scheduler) Announce(now time.Duration, announced wire.Part) {
 	if l := s.link(position.Parent); l != nil && l.open {
 		p.parent = l
 	}
-	if s.early > 0 {
-		s.early--
+	if s.earlyParts > 0 {
+		s.earlyParts--
 		for _, l := range slices.Clone(s.links) {
 			s.verify(now, l, p)
 		}
@@ -162,22 +162,22 @@ func (s *Scheduler) Tick(now time.Duration) {
 }
 
 func (s *Scheduler) checkParts(now time.Duration) {
-	for len(s.parts) > 0 && now-s.parts[0].announced >= retention {
+	for len(s.parts) > 0 && now-s.parts[0].announcedAt >= retention {
 		s.parts[0] = part{}
-		s.parts, s.settled = s.parts[1:], max(s.settled-1, 0)
+		s.parts, s.settledParts = s.parts[1:], max(s.settledParts-1, 0)
 	}
 	if len(s.parts) == 0 {
 		return
 	}
-	s.dueAt = s.parts[0].announced + retention
-	for i := s.settled; i < len(s.parts); i++ {
+	s.dueAt = s.parts[0].announcedAt + retention
+	for i := s.settledParts; i < len(s.parts); i++ {
 		p := &s.parts[i]
 		s.checkParent(now, p)
 		s.repair(now, p)
 		if due := p.dueAt(); due != never {
 			s.dueAt = min(s.dueAt, due)
-		} else if i == s.settled {
-			s.settled++
+		} else if i == s.settledParts {
+			s.settledParts++
 		}
 	}
 }
@@ -195,9 +195,9 @@ func (p *part) dueAt() time.Duration {
 
 func (s *Scheduler) report(now time.Duration) {
 	for _, l := range slices.Clone(s.links) {
-		l.wasted = 0
+		l.wastedFrames = 0
 		l.keepTransfers(s.accepts)
-		if !l.open && now-l.created >= connectTimeout {
+		if !l.open && now-l.createdAt >= connectTimeout {
 			s.drop(l, wire.Unreachable)
 		}
 		for i := range l.transfers {
@@ -210,8 +210,8 @@ func (s *Scheduler) report(now time.Duration) {
 	for _, position := range s.route {
 		used += len(position.Children)
 	}
-	s.host.Request(wire.Request{Report: &wire.Report{Slots: s.upload.adjust(now, used), Received: s.received}})
-	s.received, s.reportAt = 0, now+reportInterval
+	s.host.Request(wire.Request{Report: &wire.Report{Slots: s.upload.adjust(now, used), Received: s.receivedBytes}})
+	s.receivedBytes, s.reportAt = 0, now+reportInterval
 }
 
 // repair requests an overdue part from one neighbor at a time, and finally from the node.
@@ -254,7 +254,7 @@ func (s *Scheduler) checkParent(now time.Duration, p *part) {
 func (s *Scheduler) accept(now time.Duration, p *part, data []byte, from wire.PeerID) {
 	p.data = data
 	if from != 0 {
-		s.received += len(data)
+		s.receivedBytes += len(data)
 	}
 	for _, id := range s.position(p).Children {
 		if l := s.link(id); l != nil && l.open && id != from {
@@ -275,4 +275,6 @@ func (s *Scheduler) part(seq uint32) *part {
 }
 
 // accepts reports whether a part is retained, or will be announced soon.
-func (s *Scheduler) accepts(seq uint32) bool { return s.part(seq) != nil || seq-s.next < maxEarly }
+func (s *Scheduler) accepts(seq uint32) bool {
+	return s.part(seq) != nil || seq-s.nextSeq < maxEarlyParts
+}

@@ -24,14 +24,14 @@ const (
 // upload measures how many children the uplink can serve, from the time that parts take to be
 // acknowledged. The number grows while transfers are prompt and shrinks when they queue.
 type upload struct {
-	allowed       bool
-	slots, limit  int           // the slots to offer, and their maximum; see wire.MaxSlots
-	samples, late int           // transfers since the last adjustment, and the late ones among them
-	lateIntervals int           // consecutive report intervals with too many late transfers
-	relay         bool          // see LimitSlots
-	pulls         int           // Pulls received in this report interval
-	probeAt       time.Duration // slots may not grow before this time
-	probeDelay    time.Duration
+	allowed              bool
+	slots, limit         int           // the slots to offer, and their maximum; see wire.MaxSlots
+	samples, lateSamples int           // transfers since the last adjustment, and the late ones among them
+	lateIntervals        int           // consecutive report intervals with too many late transfers
+	relay                bool          // see LimitSlots
+	pulls                int           // Pulls received in this report interval
+	probeAt              time.Duration // slots may not grow before this time
+	probeDelay           time.Duration
 }
 
 // sample counts a transfer that was acknowledged or has timed out. It returns false if the part was
@@ -43,7 +43,7 @@ func (u *upload) sample(now time.Duration, t *transfer) bool {
 	t.sampled = true
 	u.samples++
 	if now-t.sentAt > ackTimeout {
-		u.late++
+		u.lateSamples++
 	}
 	return true
 }
@@ -60,16 +60,16 @@ func (u *upload) adjust(now time.Duration, used int) int {
 	if !u.allowed {
 		return 0
 	}
-	if u.samples >= minSamples || u.late >= minSamples/2 {
-		if u.late*5 > u.samples*2 {
+	if u.samples >= minSamples || u.lateSamples >= minSamples/2 {
+		if u.lateSamples*5 > u.samples*2 {
 			u.shrink(now, used)
-		} else if u.late*6 <= u.samples && now >= u.probeAt {
+		} else if u.lateSamples*6 <= u.samples && now >= u.probeAt {
 			u.slots, u.probeDelay = min(max(u.slots, used+max(2, u.limit/6)), u.limit), u.probeDelay/2
 		}
-		if u.late*5 <= u.samples*2 {
+		if u.lateSamples*5 <= u.samples*2 {
 			u.lateIntervals = 0
 		}
-		u.samples, u.late = 0, 0
+		u.samples, u.lateSamples = 0, 0
 	}
 	if now >= u.probeAt {
 		u.slots = max(u.slots, min(1, u.limit))

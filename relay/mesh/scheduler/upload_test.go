@@ -23,7 +23,7 @@ func TestRelaySlots(t *testing.T) {
 		{60, 50, 0, 60},
 	} {
 		s.LimitSlots(step.limit)
-		s.upload.samples, s.upload.late = 10, step.late
+		s.upload.samples, s.upload.lateSamples = 10, step.late
 		if got := s.upload.adjust(time.Duration(i)*time.Minute, step.used); got != step.want {
 			t.Errorf("step %d: %d slots, want %d", i, got, step.want)
 		}
@@ -37,7 +37,7 @@ func TestRelayRecoversSoonAfterALongDelay(t *testing.T) {
 	slots := 60
 	run := func(length time.Duration, late int) {
 		for end := now + length; now < end; now += reportInterval {
-			s.upload.samples, s.upload.late = 10, late
+			s.upload.samples, s.upload.lateSamples = 10, late
 			slots = s.upload.adjust(now, slots)
 		}
 	}

@@ -145,7 +145,7 @@ func (o *vacancies) improve(now time.Duration, v *vertex) {
 	}
 	var parent *vertex
 	switch {
-	case v.isolated, v.relay:
+	case v.isolated, v.isRelay:
 	case v.seeksLocal && v.hasLocalParent():
 		parent = v.network.open.find(v, maxDepth)
 	case v.seeksLocal:
@@ -203,9 +203,9 @@ func chooseParent(list *[]*vertex, v *vertex, valid func(*vertex) bool) (found *
 			*list = (*list)[1:]
 			continue
 		}
-		follows := v.isChildOf(p.member)
-		if (found == nil || repeated && !follows || repeated == follows && p.rtt < found.rtt) && v.mayHaveParent(p) {
-			found, repeated = p, follows
+		isParentElsewhere := v.isChildOf(p.member)
+		if (found == nil || repeated && !isParentElsewhere || repeated == isParentElsewhere && p.rtt < found.rtt) && v.mayHaveParent(p) {
+			found, repeated = p, isParentElsewhere
 		}
 		i++
 	}

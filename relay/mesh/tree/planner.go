@@ -16,13 +16,13 @@ const (
 	// PlanInterval is how often the owner calls Plan.
 	PlanInterval = 500 * time.Millisecond
 
-	dropMemory = time.Minute // how long a dropped link counts
-	// relayDropMemory replaces dropMemory for the first dropped link between a viewer and a relay.
+	dropTTL = time.Minute // how long a dropped link counts
+	// relayDropTTL replaces dropTTL for the first dropped link between a viewer and a relay.
 	// It is short because the relay may be the viewer's only possible parent. Each further drop
-	// doubles the period, up to dropMemory.
-	relayDropMemory = 4 * time.Second
-	maxFailures     = 6 // parents that a peer may lose before it gets no new links
-	maxChildDrops   = 3 // drops by children after which a peer loses all its children
+	// doubles the period, up to dropTTL.
+	relayDropTTL  = 4 * time.Second
+	maxFailures   = 6 // parents that a peer may lose before it gets no new links
+	maxChildDrops = 3 // drops by children after which a peer loses all its children
 )
 
 // Planner holds the trees of one swarm. It is not safe for concurrent use. The zero value is empty.
@@ -37,12 +37,12 @@ type Planner struct {
 type member struct {
 	id           wire.PeerID
 	exclusionKey string
-	offered      int  // slots in the last report
+	offeredSlots int  // slots in the last report
 	slots        int  // slots that may be used
 	hasReceived  bool // has received parts from a peer
 	isolated     bool // has lost maxFailures parents, and gets no new links
-	relay        bool // see SetRelay
-	left         bool
+	isRelay      bool // see SetRelay
+	hasLeft      bool
 	network      *network      // nil if unknown
 	seeksLocal   bool          // prefers parents on its network
 	rtt          time.Duration // round-trip time to the node, rounded to rttStep
@@ -53,7 +53,7 @@ type member struct {
 
 // drop records that a link to another peer was closed.
 type drop struct {
-	at, memory      time.Duration
+	at, ttl         time.Duration
 	expired         bool // it no longer counts, except that the next drop is remembered longer
 	failure         bool // the other peer was a parent
 	reportedByChild bool // the other peer was a child, and reported the drop
@@ -90,7 +90,7 @@ func (p *Planner) Leave(id wire.PeerID) {
 	}
 	delete(p.byID, id)
 	p.setNetwork(m, "")
-	m.left = true
+	m.hasLeft = true
 }
 
 // Len returns the number of peers.
@@ -99,7 +99,7 @@ func (p *Planner) Len() int { return len(p.byID) }
 // Report records a peer's status.
 func (p *Planner) Report(id wire.PeerID, r wire.Report) {
 	if m := p.byID[id]; m != nil {
-		m.offered, m.hasReceived = r.Slots, m.hasReceived || r.Received > 0
+		m.offeredSlots, m.hasReceived = r.Slots, m.hasReceived || r.Received > 0
 	}
 }
 
@@ -113,20 +113,20 @@ func (p *Planner) Drop(now time.Duration, reporter, other wire.PeerID) bool {
 	if !wasChild && !wasParent {
 		return false
 	}
-	memory := dropMemory
-	if a.relay || b.relay {
-		memory = min(max(2*a.drops[other].memory, relayDropMemory), dropMemory)
+	ttl := dropTTL
+	if a.isRelay || b.isRelay {
+		ttl = min(max(2*a.drops[other].ttl, relayDropTTL), dropTTL)
 	}
-	a.drops[other] = drop{at: now, memory: memory, failure: wasChild}
+	a.drops[other] = drop{at: now, ttl: ttl, failure: wasChild}
 	// A child that has never received a part may be unreachable itself, so its report does not
 	// count against the parent.
-	b.drops[reporter] = drop{at: now, memory: memory, failure: wasParent, reportedByChild: wasChild && a.hasReceived}
+	b.drops[reporter] = drop{at: now, ttl: ttl, failure: wasParent, reportedByChild: wasChild && a.hasReceived}
 	return true
 }
 
 // Plan repairs and improves the trees, and returns the routes that have changed.
 func (p *Planner) Plan(now time.Duration) []Change {
-	p.members = slices.DeleteFunc(p.members, func(m *member) bool { return m.left })
+	p.members = slices.DeleteFunc(p.members, func(m *member) bool { return m.hasLeft })
 	for _, m := range p.members {
 		m.applyDropLimits(now)
 	}
@@ -158,10 +158,10 @@ func (m *member) leaveParent(parent *member) (removed bool) {
 
 // applyDropLimits limits a peer according to its recently dropped links.
 func (m *member) applyDropLimits(now time.Duration) {
-	maps.DeleteFunc(m.drops, func(_ wire.PeerID, d drop) bool { return now-d.at >= d.memory+dropMemory })
+	maps.DeleteFunc(m.drops, func(_ wire.PeerID, d drop) bool { return now-d.at >= d.ttl+dropTTL })
 	failures, childDrops := 0, 0
 	for id, d := range m.drops {
-		if d.expired = now-d.at >= d.memory; d.expired {
+		if d.expired = now-d.at >= d.ttl; d.expired {
 			m.drops[id] = d
 			continue
 		}
@@ -172,9 +172,9 @@ func (m *member) applyDropLimits(now time.Duration) {
 			childDrops++
 		}
 	}
-	m.slots, m.isolated = m.offered, failures >= maxFailures
+	m.slots, m.isolated = m.offeredSlots, failures >= maxFailures
 	// Among a relay's many children, a few always fail.
-	if m.isolated || childDrops >= max(maxChildDrops, m.offered/(maxChildDrops*wire.Trees)) {
+	if m.isolated || childDrops >= max(maxChildDrops, m.offeredSlots/(maxChildDrops*wire.Trees)) {
 		m.slots = 0
 	}
 	// Peers that share an address cannot always reach each other, as behind a carrier's NAT.

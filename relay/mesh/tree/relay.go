@@ -6,7 +6,7 @@ import "shoal/relay/mesh/wire"
 // tree.
 func (p *Planner) SetRelay(id wire.PeerID) {
 	if m := p.byID[id]; m != nil {
-		m.relay = true
+		m.isRelay = true
 	}
 }
 
@@ -15,7 +15,7 @@ func (p *Planner) Unserved() int {
 	roots := 0
 	for _, m := range p.members {
 		for tree := range m.vertices {
-			if !m.relay && !m.isolated && m.vertices[tree].parent == nil {
+			if !m.isRelay && !m.isolated && m.vertices[tree].parent == nil {
 				roots++
 			}
 		}

@@ -27,18 +27,18 @@ var (
 
 // setting is the replicated list of relays. It holds none of their secrets.
 type setting struct {
-	Secret link.Secret `json:"secret"` // seed of the key that nodes show to relays
-	Relays []invited   `json:"relays"`
+	Secret link.Secret    `json:"secret"` // seed of the key that nodes show to relays
+	Relays []invitedRelay `json:"relays"`
 }
 
-type invited struct {
+type invitedRelay struct {
 	ID      string    `json:"id"`
 	Name    string    `json:"name"`
 	Created time.Time `json:"created"`
 }
 
 func (s *setting) has(id string) bool {
-	return s != nil && slices.ContainsFunc(s.Relays, func(r invited) bool { return r.ID == id })
+	return s != nil && slices.ContainsFunc(s.Relays, func(r invitedRelay) bool { return r.ID == id })
 }
 
 // HasRelays reports whether any relay has been invited and not revoked.
@@ -62,7 +62,7 @@ func (p *Pool) Invite(ctx context.Context, name, host string, now time.Time) (li
 		if len(old.Relays) >= maxRelays {
 			return *old, errTooMany
 		}
-		old.Relays = append(old.Relays, invited{secret.ID(), name, now.UTC().Truncate(time.Second)})
+		old.Relays = append(old.Relays, invitedRelay{secret.ID(), name, now.UTC().Truncate(time.Second)})
 		return *old, nil
 	})
 	if err != nil {
@@ -94,7 +94,7 @@ func (p *Pool) Revoke(ctx context.Context, id string) error {
 		if !old.has(id) {
 			return setting{}, errNotFound
 		}
-		old.Relays = slices.DeleteFunc(old.Relays, func(r invited) bool { return r.ID == id })
+		old.Relays = slices.DeleteFunc(old.Relays, func(r invitedRelay) bool { return r.ID == id })
 		return *old, nil
 	})
 	return err

@@ -70,9 +70,9 @@ type Pool struct {
 	running  sync.WaitGroup
 
 	// Owned by Run.
-	recruited map[link.Join]time.Time // when each swarm last got a relay
-	trees     trees
-	planned   time.Time // when trees was last planned
+	recruitedAt map[link.Join]time.Time // when each swarm last got a relay
+	trees       trees
+	plannedAt   time.Time // when trees was last planned
 
 	mu       sync.Mutex
 	closed   bool
@@ -86,7 +86,7 @@ func New(o Options) *Pool {
 	f := obs.Must(o.Metrics)
 	p := &Pool{
 		o: o, setting: siteconfig.Cached[setting](o.Settings, settingName),
-		recruited: map[link.Join]time.Time{}, sessions: map[string]*session{}, problems: map[string]string{},
+		recruitedAt: map[link.Join]time.Time{}, sessions: map[string]*session{}, problems: map[string]string{},
 		sent:     f.Counter("shoal_relays_sent_bytes_total", "Bytes sent to volunteers' relays."),
 		rejected: f.CounterVec("shoal_relays_rejected_total", "Relay connections that this node closed, by reason.", "reason"),
 	}
@@ -132,12 +132,12 @@ func (p *Pool) Run(ctx context.Context) error {
 func (p *Pool) review(ctx context.Context, sessions []*session) {
 	invited, err := p.setting(ctx)
 	directive := p.directive()
-	if time.Since(p.planned) >= planInterval {
-		p.trees, p.planned = p.trees.next(directive.Streams, candidates(sessions)), time.Now()
+	if time.Since(p.plannedAt) >= planInterval {
+		p.trees, p.plannedAt = p.trees.next(directive.Streams, candidates(sessions)), time.Now()
 	}
 	for _, s := range sessions {
 		if err == nil && !invited.has(s.id) {
-			s.conn.Close(link.CodeRevoked, revoked)
+			s.conn.Close(link.CodeRevoked, revokedMessage)
 		}
 		s.queueDirective(p.trees.directiveFor(s.id, *directive))
 	}

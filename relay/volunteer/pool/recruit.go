@@ -29,10 +29,10 @@ func joinOf(n mesh.Need) link.Join { return link.Join{Stream: n.Stream, Renditio
 // cover its need.
 func (p *Pool) recruit(sessions []*session) {
 	now := time.Now()
-	maps.DeleteFunc(p.recruited, func(_ link.Join, at time.Time) bool { return now.Sub(at) > recruitInterval })
+	maps.DeleteFunc(p.recruitedAt, func(_ link.Join, at time.Time) bool { return now.Sub(at) > recruitInterval })
 	for _, need := range p.o.Mesh.Needs() {
 		join := joinOf(need)
-		if _, recently := p.recruited[join]; recently {
+		if _, recently := p.recruitedAt[join]; recently {
 			continue
 		}
 		capacity := make(map[*session]int, len(sessions))
@@ -47,7 +47,7 @@ func (p *Pool) recruit(sessions []*session) {
 			select {
 			case s.joins <- need:
 				s.swarms.Store(join, time.Time{})
-				p.recruited[join] = now
+				p.recruitedAt[join] = now
 				need.Copies -= capacity[s]
 			default:
 			}

@@ -24,7 +24,7 @@ const (
 	messageRate  = 100 // per second
 	messageBurst = 500
 
-	revoked = "the invitation has been revoked"
+	revokedMessage = "the invitation has been revoked"
 )
 
 var errFlood = errors.New("too many messages")
@@ -55,7 +55,7 @@ func (p *Pool) Serve(c *quic.Conn) {
 	case invited.has(s.id):
 		s.run()
 	default:
-		s.conn.Close(link.CodeRevoked, revoked)
+		s.conn.Close(link.CodeRevoked, revokedMessage)
 	}
 	s.conn.Close(link.CodeBye, "")
 	p.noteRejection(s.id, context.Cause(c.Context()))

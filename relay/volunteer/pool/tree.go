@@ -83,7 +83,7 @@ func (t trees) next(streams []link.Stream, all []candidate) trees {
 
 // planTree returns the position of each relay that receives a stream. Relays keep their previous
 // parents where possible.
-func planTree(stream media.LiveID, all []candidate, before map[string]position) map[string]position {
+func planTree(stream media.LiveID, all []candidate, previousTree map[string]position) map[string]position {
 	relays, members, index := []candidate{{}}, []fanout.Member{{Slots: rootSlots}}, map[string]int{}
 	complaints := map[string]int{}
 	for _, c := range all {
@@ -99,7 +99,7 @@ func planTree(stream media.LiveID, all []candidate, before map[string]position) 
 	}
 	previous := slices.Repeat([]int{fanout.None}, len(relays))
 	for id, i := range index {
-		p, placed := before[id]
+		p, placed := previousTree[id]
 		if placed && p.parent == nil {
 			previous[i] = 0
 		} else if placed && index[p.parent.ID] != 0 {

@@ -138,10 +138,10 @@ func (r *Register) toLive(ctx context.Context, v *catalog.Video) (broadcast.Live
 }
 
 // Begin implements broadcast.Register.
-func (r *Register) Begin(ctx context.Context, l *broadcast.Live, session string, at time.Time) (broadcast.Open, error) {
+func (r *Register) Begin(ctx context.Context, l *broadcast.Live, session string, at time.Time) (broadcast.OpenBroadcast, error) {
 	settings, err := r.catalog.Settings(ctx)
 	if err != nil {
-		return broadcast.Open{}, fmt.Errorf("read the settings: %w", err)
+		return broadcast.OpenBroadcast{}, fmt.Errorf("read the settings: %w", err)
 	}
 	n := catalog.NewSession{UUID: session, Video: string(l.ID), At: r.clusterTime(at), MaxLives: settings.Live.MaxLives, MaxUser: settings.Live.MaxUser, NoReplay: !settings.Replays.Allowed}
 	if l.Free {
@@ -152,22 +152,22 @@ func (r *Register) Begin(ctx context.Context, l *broadcast.Live, session string,
 	switch {
 	case errors.As(err, &refused):
 		limit := errors.Is(err, catalog.ErrLimitLives) || errors.Is(err, catalog.ErrLimitUserLives)
-		return broadcast.Open{}, &broadcast.Refusal{Reason: refused.Code, Text: refused.Text, Limit: limit}
+		return broadcast.OpenBroadcast{}, &broadcast.Refusal{Reason: refused.Code, Text: refused.Text, Limit: limit}
 	case err != nil:
-		return broadcast.Open{}, fmt.Errorf("open a broadcast: %w", err)
+		return broadcast.OpenBroadcast{}, fmt.Errorf("open a broadcast: %w", err)
 	}
 	return r.withContinuation(ctx, toOpen(&s, *l, &settings))
 }
 
-// toOpen converts a session to a broadcast.Open. Whether there is a replay was decided when the
-// session started, whatever the current settings say.
-func toOpen(s *catalog.Session, l broadcast.Live, settings *catalog.Settings) broadcast.Open {
+// toOpen converts a session to a broadcast.OpenBroadcast. Whether there is a replay was decided
+// when the session started, whatever the current settings say.
+func toOpen(s *catalog.Session, l broadcast.Live, settings *catalog.Settings) broadcast.OpenBroadcast {
 	l.Record, l.Keep = true, 0
 	if !s.SaveReplay {
 		l.Keep = settings.Replays.DVR
 		l.Record = l.Keep > 0
 	}
-	return broadcast.Open{Session: s.UUID, Live: l, Start: s.Start, Ended: !s.End.IsZero()}
+	return broadcast.OpenBroadcast{Session: s.UUID, Live: l, Start: s.Start, Ended: !s.End.IsZero()}
 }
 
 // End implements broadcast.Register.
@@ -235,12 +235,12 @@ func (r *Register) FindOverlapping(ctx context.Context, l *broadcast.Live, from,
 }
 
 // ListOpen implements broadcast.Register.
-func (r *Register) ListOpen(ctx context.Context) ([]broadcast.Open, error) {
+func (r *Register) ListOpen(ctx context.Context) ([]broadcast.OpenBroadcast, error) {
 	sessions, err := r.catalog.OpenSessions(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("read open broadcasts: %w", err)
 	}
-	all := make([]broadcast.Open, 0, len(sessions))
+	all := make([]broadcast.OpenBroadcast, 0, len(sessions))
 	for i := range sessions {
 		v, err := r.catalog.Video(ctx, sessions[i].Video)
 		switch {

@@ -73,7 +73,7 @@ func (h *house) key(v catalog.Video) broadcast.Live {
 	return l
 }
 
-func (h *house) begin(l broadcast.Live) broadcast.Open {
+func (h *house) begin(l broadcast.Live) broadcast.OpenBroadcast {
 	h.Helper()
 	o, err := h.Begin(h.Context(), &l, uuid.NewString(), at)
 	if err != nil {

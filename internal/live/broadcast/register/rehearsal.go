@@ -52,13 +52,13 @@ func (r Rehearsals) ByKey(ctx context.Context, key string) (broadcast.Live, erro
 }
 
 // Begin implements broadcast.Register.
-func (r Rehearsals) Begin(ctx context.Context, l *broadcast.Live, session string, at time.Time) (broadcast.Open, error) {
+func (r Rehearsals) Begin(ctx context.Context, l *broadcast.Live, session string, at time.Time) (broadcast.OpenBroadcast, error) {
 	if l.RehearsalOf == "" {
 		return r.Register.Begin(ctx, l, session, at)
 	}
 	settings, err := r.catalog.Settings(ctx)
 	if err != nil {
-		return broadcast.Open{}, fmt.Errorf("read settings: %w", err)
+		return broadcast.OpenBroadcast{}, fmt.Errorf("read settings: %w", err)
 	}
 	n := catalog.NewSession{UUID: session, Video: string(l.RehearsalOf), At: r.clusterTime(at), MaxLives: settings.Live.MaxLives, MaxUser: settings.Live.MaxUser}
 	if l.Free {
@@ -67,11 +67,11 @@ func (r Rehearsals) Begin(ctx context.Context, l *broadcast.Live, session string
 	open, err := r.Catalog.BeginRehearsal(ctx, n)
 	if refused, ok := errors.AsType[*state.Refusal](err); ok {
 		limit := errors.Is(err, catalog.ErrLimitLives) || errors.Is(err, catalog.ErrLimitUserLives)
-		return broadcast.Open{}, &broadcast.Refusal{Reason: refused.Code, Text: refused.Text, Limit: limit}
+		return broadcast.OpenBroadcast{}, &broadcast.Refusal{Reason: refused.Code, Text: refused.Text, Limit: limit}
 	} else if err != nil {
-		return broadcast.Open{}, fmt.Errorf("open rehearsal: %w", err)
+		return broadcast.OpenBroadcast{}, fmt.Errorf("open rehearsal: %w", err)
 	}
-	return broadcast.Open{Session: open.UUID, Live: *l, Start: r.monotonicTime(open.Start)}, nil
+	return broadcast.OpenBroadcast{Session: open.UUID, Live: *l, Start: r.monotonicTime(open.Start)}, nil
 }
 
 // End implements broadcast.Register.
@@ -83,7 +83,7 @@ func (r Rehearsals) End(ctx context.Context, session string, o broadcast.Outcome
 }
 
 // ListOpen implements broadcast.Register.
-func (r Rehearsals) ListOpen(ctx context.Context) ([]broadcast.Open, error) {
+func (r Rehearsals) ListOpen(ctx context.Context) ([]broadcast.OpenBroadcast, error) {
 	all, err := r.Register.ListOpen(ctx)
 	if err != nil {
 		return nil, err
@@ -103,7 +103,7 @@ func (r Rehearsals) ListOpen(ctx context.Context) ([]broadcast.Open, error) {
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, broadcast.Open{Session: open.UUID, Live: rehearsalOf(l), Start: r.monotonicTime(open.Start)})
+		all = append(all, broadcast.OpenBroadcast{Session: open.UUID, Live: rehearsalOf(l), Start: r.monotonicTime(open.Start)})
 	}
 	return all, nil
 }

@@ -80,10 +80,10 @@ func (r *Rollovers) Policy(ctx context.Context, id media.LiveID) (p broadcast.Ro
 }
 
 // RollOver implements broadcast.Rollovers.
-func (r *Rollovers) RollOver(ctx context.Context, l *broadcast.Live, s *broadcast.Split) (broadcast.Open, error) {
+func (r *Rollovers) RollOver(ctx context.Context, l *broadcast.Live, s *broadcast.Split) (broadcast.OpenBroadcast, error) {
 	settings, err := r.Register.catalog.Settings(ctx)
 	if err != nil {
-		return broadcast.Open{}, fmt.Errorf("read settings: %w", err)
+		return broadcast.OpenBroadcast{}, fmt.Errorf("read settings: %w", err)
 	}
 	k := &s.Recorded
 	roll := catalog.Rollover{
@@ -98,7 +98,7 @@ func (r *Rollovers) RollOver(ctx context.Context, l *broadcast.Live, s *broadcas
 	}
 	replay, err := r.Catalog.RollOver(ctx, roll)
 	if err != nil {
-		return broadcast.Open{}, err
+		return broadcast.OpenBroadcast{}, err
 	}
 	if replay == nil {
 		r.Register.discard(s.Session)
@@ -107,7 +107,7 @@ func (r *Rollovers) RollOver(ctx context.Context, l *broadcast.Live, s *broadcas
 	}
 	next, err := r.Catalog.Session(ctx, roll.Next)
 	if err != nil {
-		return broadcast.Open{}, fmt.Errorf("read next session: %w", err)
+		return broadcast.OpenBroadcast{}, fmt.Errorf("read next session: %w", err)
 	}
 	return r.Register.withContinuation(ctx, toOpen(&next, *l, &settings))
 }
@@ -115,10 +115,10 @@ func (r *Rollovers) RollOver(ctx context.Context, l *broadcast.Live, s *broadcas
 // withContinuation fills in o.Previous and o.Segment if o follows a rollover. It then also sets
 // o.Start to the start of the whole broadcast, because the duration limit applies to the whole
 // broadcast.
-func (r *Register) withContinuation(ctx context.Context, o broadcast.Open) (broadcast.Open, error) {
+func (r *Register) withContinuation(ctx context.Context, o broadcast.OpenBroadcast) (broadcast.OpenBroadcast, error) {
 	k, err := r.catalog.Continuation(ctx, o.Session)
 	if err != nil {
-		return broadcast.Open{}, err
+		return broadcast.OpenBroadcast{}, err
 	}
 	if k.Previous != "" {
 		o.Previous, o.Segment, o.Start = k.Previous, k.Segment, k.FirstStart
