@@ -83,6 +83,7 @@ func TestViewerNetworkFaults(t *testing.T) {
 		open := func(t *testing.T) *browser.Page {
 			network.All(good)
 			p := b.Open(t, smallWindow)
+			p.OnEveryPage(`localStorage.setItem('shoal.sharing', 'on')`) // it is off by default on the node's LAN
 			openOver(t, p, url, name)
 			chooseQuality(p, 360) // a busy machine may have caused a step down already
 			showsHeight(p, "=== 360")

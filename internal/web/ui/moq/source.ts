@@ -170,6 +170,7 @@ export class PushSource implements Source {
     const { video } = this;
     const target = addSourceBuffer(this.media, section.main.type);
     let overlaps = false;
+    let latest = -Infinity;
     const appended = () => {
       // Browsers notice frames that replace those around the playhead only at a keyframe, or after a seek.
       if (overlaps && buffer.time > video.currentTime + this.holdBack / 2) {
@@ -182,10 +183,11 @@ export class PushSource implements Source {
     const buffer = new TrackBuffer(target, section.main.type, this.fail);
     const add = (frame: Frame) => {
       this.bytes += frame.data.length;
+      latest = frame.time;
       buffer.add(frame, video.currentTime);
     };
     const change = (track: Track, time: number) => {
-      overlaps = time < video.currentTime;
+      overlaps = time < latest; // the decoder reads ahead of the playhead
       this.watchdog.reset();
       buffer.change(track);
     };

@@ -12,6 +12,10 @@ const availableAhead = 0.5;
 const overdue = 1.5;
 /** A viewer who shares may step down with this much buffered, in s. Waiting for peers leaves more. */
 const lowMeshBuffer = 0.5;
+/** Decoders read at most this far ahead of the playhead, in s. */
+const readAhead = 0.5;
+/** Parts of two levels that meet at a keyframe may overlap by a frame, in s. */
+const seam = 0.05;
 const overdueInterval = 50; // ms
 
 const now = () => performance.now() / 1000;
@@ -19,7 +23,7 @@ const now = () => performance.now() / 1000;
 export class Levels implements Qualities {
   private readonly ladder = new Ladder();
   private chosen: number;
-  private buffered = { level: -1, overlaps: false };
+  private buffered = { level: -1, end: -Infinity, overlaps: false };
 
   constructor(
     private readonly hls: Hls,
@@ -95,11 +99,13 @@ export class Levels implements Qualities {
     return this.hls.lowLatencyMode && !!this.hls.latestLevelDetails?.partTarget;
   }
 
-  /** A new level starts at a keyframe behind the playhead. Without a seek, video would freeze until the next one. */
+  /** A new level may replace frames that the decoder has read. Without a seek, video would freeze until a keyframe. */
   private showNewLevel(level: number, { start, end }: { start: number; end: number }): void {
     const { video, buffered } = this;
-    if (level !== buffered.level) buffered.overlaps = buffered.level >= 0 && start < video.currentTime;
+    const decoded = Math.min(buffered.end - seam, video.currentTime + readAhead);
+    if (level !== buffered.level) buffered.overlaps = start < decoded;
     buffered.level = level;
+    buffered.end = end;
     if (!buffered.overlaps || end < video.currentTime + emptyBuffer) return;
     buffered.overlaps = false;
     video.currentTime += 0;
