@@ -13,14 +13,15 @@ const (
 	videoLeadMillis = 100
 	// maxAudioLagMillis is how far audio may be behind before video stops waiting for it, in ms.
 	maxAudioLagMillis = 1500
-	// maxConversionLagMillis replaces maxAudioLagMillis for converted audio. maxStartLagMillis
-	// applies until the first converted frame, because ffmpeg starts slowly on a busy board.
+	// maxConversionLagMillis replaces maxAudioLagMillis for transcoded audio. maxStartLagMillis
+	// applies until the first transcoded frame, because ffmpeg starts slowly on a busy Raspberry Pi.
 	maxConversionLagMillis, maxStartLagMillis = 3000, 10_000
 	maxHeldFrames, maxHeldBytes               = 1024, 16 << 20
 )
 
-// interleaver holds video back until audio has caught up. Muxers collect up to half a second of
-// audio in one payload, and the session would fill that time with silence.
+// interleaver holds video back until audio has caught up. Muxers batch up to half a second of
+// audio per payload, so audio arrives later than video. Without the interleaver, the session would
+// treat that delay as a gap and insert silence.
 type interleaver struct {
 	sink          Sink
 	err           error // the first error from the sink
@@ -29,22 +30,22 @@ type interleaver struct {
 	codecDeclared bool  // the last audio packet declared a codec
 	videoStarted  bool  // video has been sent
 
-	held      []ingest.Packet
-	heldBytes int
-	started   bool  // audioTime is set
-	audioTime int64 // decode time that audio has reached, in ms
+	held         []ingest.Packet
+	heldBytes    int
+	hasAudioTime bool
+	audioTime    int64 // decode time that audio has reached, in ms
 }
 
 // setExpectAudio sets whether the program has audio.
 func (v *interleaver) setExpectAudio(audio bool) {
-	v.started = v.started && v.expectAudio
+	v.hasAudioTime = v.hasAudioTime && v.expectAudio
 	v.expectAudio = audio
 }
 
 func (v *interleaver) writeVideo(p ingest.Packet) error {
 	t := decodeMillis(p)
-	if !v.started { // the first frame waits too, so that the broadcast starts with both tracks
-		v.started, v.audioTime = true, t-videoLeadMillis-1
+	if !v.hasAudioTime { // the first frame waits too, so that the broadcast starts with both tracks
+		v.hasAudioTime, v.audioTime = true, t-videoLeadMillis-1
 	}
 	jumpedBack := len(v.held) > 0 && t < decodeMillis(v.held[len(v.held)-1])
 	stalled := t-v.audioTime > max(v.maxLag, maxAudioLagMillis)
@@ -57,13 +58,13 @@ func (v *interleaver) writeVideo(p ingest.Packet) error {
 }
 
 func (v *interleaver) writeAudio(p ingest.Packet) {
-	first := v.codecDeclared
+	firstAfterCodecChange := v.codecDeclared
 	if v.codecDeclared = p.Codec != nil; v.codecDeclared {
 		v.send(p)
 		return
 	}
-	v.started, v.audioTime, v.maxLag = true, decodeMillis(p), min(v.maxLag, maxConversionLagMillis)
-	if first && v.videoStarted { // the session switches to a new audio codec at the next keyframe
+	v.hasAudioTime, v.audioTime, v.maxLag = true, decodeMillis(p), min(v.maxLag, maxConversionLagMillis)
+	if firstAfterCodecChange && v.videoStarted { // the session switches to a new audio codec at the next keyframe
 		defer v.release()
 	} else {
 		v.release()

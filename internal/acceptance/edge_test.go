@@ -84,7 +84,7 @@ func writeOriginMedia(t *testing.T, dir string) {
 // output through the edge with hls.js and PeerTube's loaders.
 func TestEdgeMode(t *testing.T) {
 	parallelHeavy(t, 25*time.Second)
-	players, err := judges.Players()
+	players, err := judges.PlayerHandler()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -73,7 +73,7 @@ func (h *house) reconnectedReplay(tail time.Duration) video {
 
 // peerTubePage returns the URL of a page that plays v as PeerTube 6.3 does, with hls.js 1.5.14.
 func peerTubePage(t *testing.T, v video) string {
-	pages, err := judges.Players()
+	pages, err := judges.PlayerHandler()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -100,7 +100,7 @@ func (h *house) viewersShare() {
 func TestViewersShare(t *testing.T) {
 	parallelHeavy(t, 60*time.Second)
 	clip(t, "25")
-	pages, err := judges.Players()
+	pages, err := judges.PlayerHandler()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -40,7 +40,7 @@ const stockPlayers = `Promise.all(["hls.js-1.5", "hls.js"].map((name) => import(
 func TestStockHLSJS(t *testing.T) {
 	parallelHeavy(t, 20*time.Second)
 	h := newHouse(t, node.Options{})
-	pages, err := judges.Players()
+	pages, err := judges.PlayerHandler()
 	fatalIf(t, err)
 	server := httptest.NewServer(pages)
 	t.Cleanup(server.Close)

@@ -20,7 +20,7 @@ type sharedReplay struct {
 }
 
 func newSharedReplay(t *testing.T) *sharedReplay {
-	pages, err := judges.Players()
+	pages, err := judges.PlayerHandler()
 	if err != nil {
 		t.Fatal(err)
 	}

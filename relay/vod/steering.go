@@ -46,7 +46,7 @@ func (s *Server) steeringInfo(v *exchange, a *resource, file string, sessions []
 // hasBestCopy reports whether this node has the most complete known copy of all the recordings.
 func (s *Server) hasBestCopy(sessions []string) bool {
 	for _, session := range sessions {
-		if _, err := s.open(session); err != nil || s.cluster.Better(session) {
+		if _, err := s.open(session); err != nil || s.cluster.Better(session) { // another node has more
 			return false
 		}
 	}
@@ -64,7 +64,8 @@ func (s *Server) serveSteered(v *exchange, steering *hls.Show, playlist []byte) 
 }
 
 // serveRemoteMaster gets the multivariant playlist from a node that has the recordings, and adds
-// this node's pathways. It returns false if no node can answer.
+// this node's pathways. Without steering, it proxies the request and returns errForwarded, which
+// tells the caller not to write a response. done is false if no node can answer.
 func (s *Server) serveRemoteMaster(v *exchange, steering *hls.Show, sessions []string) (done bool, err error) {
 	if forward.IsForwarded(v.r) || !s.steer.Steers(steering) {
 		return s.cluster.Pass(v.w, v.r, sessions), errForwarded

@@ -4,10 +4,11 @@
 // The monotonic clock shows exactly how long ago this process saw something happen. After a step,
 // the leader can therefore correct the timestamps that were written since the process started, by
 // adding the size of the step. Timestamps that a time server had confirmed are left unchanged. The
-// leader can also move the cluster's time back. Apart from this correction, the cluster's time only
-// advances.
+// cluster's replicated clock normally only advances, but after a backward step the leader can set
+// it back too.
 //
-// A step may be a mistake, so nothing may be deleted because of a date. See clock.Ages.
+// The clock can still be wrong after a step, so expiry must use measured age (clock.Ages), never
+// stored dates.
 package redate
 
 import (

@@ -14,14 +14,15 @@ const (
 	// Windows are shortened to fit in windowsPercent of the budget. A stream is refused if even the
 	// shortest windows would need more than streamsPercent.
 	windowsPercent, streamsPercent = 50, 66
-	// windowStep limits the shortening per sample, so that a segment stays available for a while
-	// after it has left the playlist. It does not apply once the buffers exceed streamsPercent.
+	// windowStep is the most that a window shrinks each time usage is measured, so that a segment stays
+	// available for a while after it has left the playlist. It does not apply once the buffers exceed
+	// streamsPercent.
 	windowStep = time.Second
-	// startTimeout is how long an admitted stream is counted without being in the hub.
+	// startTimeout is how long memory stays reserved for an admitted stream that has not started yet.
 	startTimeout = 10 * time.Second
 )
 
-// hubUsage is the usage of the hub.
+// hubUsage is a snapshot of the memory use and bit rates of this node's streams.
 type hubUsage struct {
 	running    map[media.LiveID]live.Usage
 	endedBytes int64 // bytes of ended and shed streams that have not been dropped yet

@@ -53,7 +53,7 @@ const (
 // number of tracks and the size of the parameter sets before each keyframe.
 func assemblySize(t tally, tracks, paramSets int) int64 {
 	overheadPerFragment := int64(boxHeaderSize + mfhdBytes + tracks*trafBytes + boxHeaderSize)
-	return t.nonGaps*overheadPerFragment + t.samples*trunEntrySize + t.payload + t.keyframes*int64(paramSets)
+	return t.mediaSegments*overheadPerFragment + t.samples*trunEntrySize + t.payload + t.keyframes*int64(paramSets)
 }
 
 // read builds the assembly of a segment from its chunks' headers.
@@ -78,11 +78,11 @@ func (a *assembly) read(s *scanner, p *downloadPiece, e *entry) error {
 		}
 		at += c.size
 	}
-	if found.nonGaps = 1; found != e.counts {
+	if found.mediaSegments = 1; found != e.counts {
 		return fmt.Errorf("chunks do not match the index: %w", ErrDamaged)
 	}
 	a.size = assemblySize(found, len(a.tracks), len(p.paramSets))
-	return a.write(p, e)
+	return a.buildHeader(p, e)
 }
 
 // begin resets the assembly for a new segment.
@@ -123,8 +123,8 @@ func (a *assembly) addChunk(c *scannedChunk, src int64, paramSets bool) (isKeyfr
 	return false, fmt.Errorf("chunk refers to track %d, which is not in the init segment: %w", c.track, ErrDamaged)
 }
 
-// write generates a.head and computes the chunks' offsets.
-func (a *assembly) write(p *downloadPiece, e *entry) error {
+// buildHeader generates a.head and computes the chunks' offsets.
+func (a *assembly) buildHeader(p *downloadPiece, e *entry) error {
 	moof := int64(boxHeaderSize + mfhdBytes)
 	for i := range a.tracks {
 		moof += trafBytes + int64(len(a.tracks[i].samples))*trunEntrySize
@@ -132,7 +132,7 @@ func (a *assembly) write(p *downloadPiece, e *entry) error {
 	at := moof + boxHeaderSize
 	b := appendBoxHeader(a.head[:0], moof, "moof")
 	b = appendBoxHeader(b, mfhdBytes, "mfhd")
-	b = appendUint32s(b, 0, uint32((p.seq+e.priorCounts.nonGaps)&math.MaxUint32))
+	b = appendUint32s(b, 0, uint32((p.seq+e.priorCounts.mediaSegments)&math.MaxUint32))
 	a.chunks = a.chunks[:0]
 	var err error
 	for i := range a.tracks {
@@ -163,37 +163,37 @@ func (t *assembledTrack) appendTraf(b []byte, p *downloadPiece, at int64) ([]byt
 		b = appendBoxHeader(b, trafBytes, "free")
 		return append(b, make([]byte, trafBytes-boxHeaderSize)...), nil
 	}
-	to := t.mapping.track
-	shift := ticksCeil(p.shift, to.timescale)
-	time := func(dts int64) int64 { return rescale(dts, t.mapping.timescale, to.timescale) + shift }
-	written := time(t.samples[0].dts)
-	if written < 0 {
+	outputTrack := t.mapping.track
+	shift := ticksCeil(p.shift, outputTrack.timescale)
+	toOutputTime := func(dts int64) int64 { return rescale(dts, t.mapping.timescale, outputTrack.timescale) + shift }
+	outputDTS := toOutputTime(t.samples[0].dts)
+	if outputDTS < 0 {
 		return nil, fmt.Errorf("negative decode time: %w", ErrDamaged)
 	}
-	list := int64(len(t.samples)) * trunEntrySize
-	b = appendBoxHeader(b, trafBytes+list, "traf")
+	entriesSize := int64(len(t.samples)) * trunEntrySize
+	b = appendBoxHeader(b, trafBytes+entriesSize, "traf")
 	b = appendBoxHeader(b, tfhdBytes, "tfhd")
-	b = appendUint32s(b, tfhdBaseIsMoof|tfhdDescription, to.id, t.mapping.description)
+	b = appendUint32s(b, tfhdBaseIsMoof|tfhdDescription, outputTrack.id, t.mapping.description)
 	b = appendBoxHeader(b, tfdtBytes, "tfdt")
 	b = appendUint32s(b, 1<<24)
-	b = binary.BigEndian.AppendUint64(b, uint64(written))
-	b = appendBoxHeader(b, trunBytes+list, "trun")
+	b = binary.BigEndian.AppendUint64(b, uint64(outputDTS))
+	b = appendBoxHeader(b, trunBytes+entriesSize, "trun")
 	b = appendUint32s(b, 1<<24|trunDataOffset|trunDuration|trunSize|trunFlags|trunOffset, uint32(len(t.samples)), uint32(at))
 	for i := range t.samples {
 		s := &t.samples[i]
 		// Each sample lasts until the next starts, which absorbs gaps between chunks and rounding.
-		end := time(s.end)
+		end := toOutputTime(s.end)
 		if i+1 < len(t.samples) {
-			end = time(t.samples[i+1].dts)
+			end = toOutputTime(t.samples[i+1].dts)
 		}
-		length := min(max(end-written, 0), math.MaxUint32)
-		written += length
+		duration := min(max(end-outputDTS, 0), math.MaxUint32)
+		outputDTS += duration
 		size := s.size
 		if s.hasParamSets {
 			size += uint32(len(p.paramSets))
 		}
-		offset := rescale(int64(s.offset), t.mapping.timescale, to.timescale)
-		b = appendUint32s(b, uint32(length), size, s.flags, uint32(int32(min(max(offset, math.MinInt32), math.MaxInt32))))
+		offset := rescale(int64(s.offset), t.mapping.timescale, outputTrack.timescale)
+		b = appendUint32s(b, uint32(duration), size, s.flags, uint32(int32(min(max(offset, math.MinInt32), math.MaxInt32))))
 	}
 	return b, nil
 }

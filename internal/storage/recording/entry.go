@@ -12,7 +12,7 @@ import (
 // whole run, and any segment can be located in a download without reading the others.
 type entry struct {
 	Segment
-	counts      tally         // of the segment; counts.nonGaps is 1, or 0 for a gap
+	counts      tally         // of the segment; counts.mediaSegments is 1, or 0 for a gap
 	priorCounts tally         // of all earlier segments in the run
 	minDTS      time.Duration // lowest decode time of the run so far
 	maxEnd      time.Duration // latest end of a chunk in the run so far, including Run.overhang
@@ -21,22 +21,22 @@ type entry struct {
 
 // tally holds the counts that determine a download's size.
 type tally struct {
-	payload   int64 // bytes of samples
-	samples   int64
-	chunks    int64
-	keyframes int64 // video chunks that start with a keyframe
-	nonGaps   int64 // segments that are not gaps
+	payload       int64 // bytes of samples
+	samples       int64
+	chunks        int64
+	keyframes     int64 // video chunks that start with a keyframe
+	mediaSegments int64 // segments that are not gaps
 }
 
 func (t tally) plus(o tally) tally {
-	return tally{t.payload + o.payload, t.samples + o.samples, t.chunks + o.chunks, t.keyframes + o.keyframes, t.nonGaps + o.nonGaps}
+	return tally{t.payload + o.payload, t.samples + o.samples, t.chunks + o.chunks, t.keyframes + o.keyframes, t.mediaSegments + o.mediaSegments}
 }
 
 // Layout of an entry, little-endian, with offsets and field sizes in bytes:
 //
 //	0    8 each  Number, Offset, Size, Start, Duration, Date (Unix nanoseconds), minDTS, maxEnd
 //	64   8 each  earlier segments: payload, samples
-//	80   4 each  earlier segments: chunks, keyframes, nonGaps
+//	80   4 each  earlier segments: chunks, keyframes, mediaSegments
 //	92   4 each  this segment: payload, samples, chunks, keyframes
 //	108  4 each  peak, flags, 0, 0
 //	124  32      SHA-256 of the segment's bytes
@@ -81,7 +81,7 @@ func (e *entry) append(dst []byte, i int) []byte {
 		flags |= flagIndependent
 	}
 	for _, v := range [...]int64{
-		e.priorCounts.chunks, e.priorCounts.keyframes, e.priorCounts.nonGaps, e.counts.payload, e.counts.samples, e.counts.chunks, e.counts.keyframes,
+		e.priorCounts.chunks, e.priorCounts.keyframes, e.priorCounts.mediaSegments, e.counts.payload, e.counts.samples, e.counts.chunks, e.counts.keyframes,
 		int64(e.peakBitRate), int64(flags), 0, 0,
 	} {
 		dst = le.AppendUint32(dst, uint32(v))
@@ -112,11 +112,11 @@ func parseEntry(b []byte, i int, r *Run) (entry, error) {
 			Discontinuity: flags&flagDiscontinuity != 0, Independent: flags&flagIndependent != 0, Chunks: int(u32(5) & math.MaxInt32),
 		},
 		minDTS: time.Duration(u64(6)), maxEnd: time.Duration(u64(7)), peakBitRate: uint32(u32(7)),
-		priorCounts: tally{payload: u64(8), samples: u64(9), chunks: u32(0), keyframes: u32(1), nonGaps: u32(2)},
-		counts:      tally{payload: u32(3), samples: u32(4), chunks: u32(5), keyframes: u32(6), nonGaps: 1},
+		priorCounts: tally{payload: u64(8), samples: u64(9), chunks: u32(0), keyframes: u32(1), mediaSegments: u32(2)},
+		counts:      tally{payload: u32(3), samples: u32(4), chunks: u32(5), keyframes: u32(6), mediaSegments: 1},
 	}
 	if e.Size == 0 {
-		e.counts.nonGaps = 0
+		e.counts.mediaSegments = 0
 	}
 	copy(e.SHA256[:], b[entryHash:])
 	if e.Number != r.First+uint64(i) || !e.inRange() || i == 0 && (e.Offset != r.InitSize || e.priorCounts != tally{}) || e.Offset < r.InitSize {
@@ -135,7 +135,7 @@ func (e *entry) inRange() bool {
 	countsOK := within(e.counts.chunks, min(maxChunks, e.Size/minChunk)) && within(e.counts.samples, maxSamples) && e.counts.samples >= e.counts.chunks &&
 		within(e.counts.keyframes, e.counts.chunks) && within(e.counts.payload, e.Size-e.counts.chunks*minChunk) && (e.counts.chunks == 0) == (e.Size == 0)
 	priorOK := within(e.priorCounts.payload, e.Offset) && within(e.priorCounts.samples, e.Offset) && within(e.priorCounts.chunks, e.priorCounts.samples) &&
-		within(e.priorCounts.keyframes, e.priorCounts.chunks) && within(e.priorCounts.nonGaps, e.priorCounts.chunks)
+		within(e.priorCounts.keyframes, e.priorCounts.chunks) && within(e.priorCounts.mediaSegments, e.priorCounts.chunks)
 	return timesOK && offsetOK && countsOK && priorOK
 }
 
@@ -148,8 +148,8 @@ func (e *entry) accumulate(last *entry) {
 	if d := e.Duration.Seconds(); e.Duration >= time.Second {
 		e.peakBitRate = uint32(min(float64(e.Size)*8/d, math.MaxUint32))
 	}
-	if e.counts.nonGaps = 1; e.Size == 0 {
-		e.counts.nonGaps = 0
+	if e.counts.mediaSegments = 1; e.Size == 0 {
+		e.counts.mediaSegments = 0
 		e.minDTS, e.maxEnd = e.Start, e.Start+e.Duration
 	}
 	if last == nil {

@@ -63,7 +63,7 @@ func FuzzChunk(f *testing.F) {
 			return
 		}
 		s := &scanner{f: bytes.NewReader(b)}
-		e := entry{Segment: Segment{Size: int64(len(b))}, counts: tally{nonGaps: 1}}
+		e := entry{Segment: Segment{Size: int64(len(b))}, counts: tally{mediaSegments: 1}}
 		for at := int64(0); at < e.end(); {
 			c, err := s.readChunkHeader(at, e.end())
 			if err != nil {

@@ -140,7 +140,7 @@ func (m *MP4) layOut() (media int64, err error) {
 		}
 		all := p.last.total()
 		p.seq, p.offset, p.size = seq, media, p.sizeOf(all)
-		seq += all.nonGaps
+		seq += all.mediaSegments
 		media += p.size
 		m.duration = max(m.duration, p.end)
 		if p.size < 0 || media > math.MaxInt64/4 || m.duration > math.MaxInt64/4 || seq > math.MaxInt64/4 {

@@ -331,7 +331,7 @@ func (c *trackChunk) tally() tally {
 
 // checkChunks verifies that an entry's chunks parse and match its tally.
 func (w *Writer) checkChunks(s *scanner, e *entry) error {
-	found := tally{nonGaps: e.counts.nonGaps}
+	found := tally{mediaSegments: e.counts.mediaSegments}
 	for at := e.Offset; at < e.end(); {
 		c, err := w.readChunk(s, at, e.end())
 		if err != nil {

@@ -24,7 +24,7 @@ func (c *runCut) parse(b []byte, i int) (entry, error) {
 		return e, err
 	}
 	t, o := e.priorCounts, c.first.priorCounts
-	e.priorCounts = tally{t.payload - o.payload, t.samples - o.samples, t.chunks - o.chunks, t.keyframes - o.keyframes, t.nonGaps - o.nonGaps}
+	e.priorCounts = tally{t.payload - o.payload, t.samples - o.samples, t.chunks - o.chunks, t.keyframes - o.keyframes, t.mediaSegments - o.mediaSegments}
 	e.Offset -= c.first.Offset - c.source.InitSize
 	e.minDTS = c.first.Start
 	return e, nil

@@ -36,14 +36,14 @@ func (s *sidx) size() int64 { return sidxHeaderSize + int64(s.references)*sidxRe
 func planSidx(pieces []downloadPiece, tracks []*outTrack, limit int) []sidx {
 	total := int64(0)
 	for i := range pieces {
-		total += pieces[i].last.total().nonGaps
+		total += pieces[i].last.total().mediaSegments
 	}
 	segmentsPerRef := 1 + int((total-1)/int64(max(1, limit-len(pieces))))
 	references := 0
 	for i := range pieces {
 		p := &pieces[i]
 		p.segmentsPerRef, p.firstReference = segmentsPerRef, references
-		references += (int(p.last.total().nonGaps) + segmentsPerRef - 1) / segmentsPerRef
+		references += (int(p.last.total().mediaSegments) + segmentsPerRef - 1) / segmentsPerRef
 	}
 	all := make([]sidx, len(tracks))
 	for i, t := range tracks {
@@ -81,7 +81,7 @@ func (s *sidx) append(dst []byte, p *downloadPiece, x *index, from, to int) ([]b
 	}
 	for i := from; i < to; i++ {
 		next := p.segmentCount
-		if (i+1)*p.segmentsPerRef < int(p.last.total().nonGaps) {
+		if (i+1)*p.segmentsPerRef < int(p.last.total().mediaSegments) {
 			if next, err = p.nthNonGap(x, (i+1)*p.segmentsPerRef); err != nil {
 				return nil, err
 			}
@@ -100,11 +100,11 @@ func (p *downloadPiece) nthNonGap(x *index, n int) (int, error) {
 	if n < p.segmentCount {
 		if e, err := x.readEntry(n); err != nil {
 			return 0, err
-		} else if e.counts.nonGaps == 1 && e.priorCounts.nonGaps == int64(n) {
+		} else if e.counts.mediaSegments == 1 && e.priorCounts.mediaSegments == int64(n) {
 			return n, nil
 		}
 	}
-	i, err := x.search(p.segmentCount, func(e *entry) bool { return e.priorCounts.nonGaps > int64(n) })
+	i, err := x.search(p.segmentCount, func(e *entry) bool { return e.priorCounts.mediaSegments > int64(n) })
 	return max(i-1, 0), err
 }
 

@@ -12,9 +12,10 @@ import (
 //go:embed player.html
 var playerPage []byte
 
-// Players serves a page that imitates another instance's player and shares media over P2P with
-// PeerTube's loaders. The query selects what to play, and the variable seen holds the results.
-func Players() (http.Handler, error) {
+// PlayerHandler serves a page that imitates another instance's player and shares media over P2P
+// with PeerTube's loaders. The URL's query string selects what to play. The page stores its results
+// in the JavaScript variable "seen".
+func PlayerHandler() (http.Handler, error) {
 	modules := filepath.Join(sourceDir(), "node_modules")
 	if _, err := os.Stat(filepath.Join(modules, "p2p-media-loader-core")); errors.Is(err, fs.ErrNotExist) {
 		return nil, ErrNotInstalled
