@@ -337,7 +337,7 @@ export class Player implements PlayerContext {
       unsupported: () => current() && this.finish("unsupported"),
       flowing: (on) => current() && this.played && (on ? this.onPlaying() : this.onWaiting()),
       loaded: (bytes, seconds) => {
-        if (bytes > 0) this.repair.mediaAt = now();
+        if (bytes > 0) this.repair.mediaArrived();
         this.meter.add(bytes, seconds);
       },
     };

@@ -46,10 +46,17 @@ export class Repair {
   /** When the server last failed to reply while playback stood still. */
   unansweredAt = -Infinity;
   private progressAt = Infinity;
+  /** When media last arrived after a long silence. */
+  private silenceEndedAt = -Infinity;
   private readonly recovery = new Recovery();
 
   constructor(private readonly player: Repaired) {
     player.servers.onMove(() => this.onMove());
+  }
+
+  mediaArrived(): void {
+    if (now() - this.mediaAt > probeTimeout / 1000) this.silenceEndedAt = now();
+    this.mediaAt = now();
   }
 
   progressed(): void {
@@ -118,7 +125,10 @@ export class Repair {
     const { servers, source } = player;
     const moving = player.moving();
     // A lone node's source is kept if its buffer has outlasted the outage, or if the link or the device is only slow.
-    const frozen = !moving && now() - this.mediaAt > probeTimeout / 1000 && now() - this.progressAt > frozenAfter;
+    // A fallback that was opened during the outage may have received its first bytes just before the node's reply.
+    const justResumed = !player.played && now() - this.silenceEndedAt < silenceTimeout / 1000;
+    const silent = justResumed || now() - this.mediaAt > probeTimeout / 1000;
+    const frozen = !moving && silent && now() - this.progressAt > frozenAfter;
     if (!servers.clustered && !frozen) return;
     player.opening = undefined;
     if (!moving) {

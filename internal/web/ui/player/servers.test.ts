@@ -177,7 +177,20 @@ test("a slow lone node has had no outage", async (t) => {
   const { servers, run, state } = await cluster(t, "http://a", network);
   network["http://a"] = { node: "", delay: 3000 };
   await run(servers.getLive("v", undefined));
+  await run(new Promise((resolve) => setTimeout(resolve, 3500)));
   assert.equal(state.moves, 0);
+});
+
+test("a late reply from a lone node that is fast again ends an outage", async (t) => {
+  const network: Record<string, Behaviour> = { "http://a": { node: "" } };
+  const { servers, run, state } = await cluster(t, "http://a", network);
+  network["http://a"] = { node: "", delay: 3000 };
+  const status = servers.getLive("v", undefined);
+  await run(new Promise((resolve) => setTimeout(resolve, 2900)));
+  network["http://a"] = { node: "" };
+  await run(status);
+  await run(new Promise((resolve) => setTimeout(resolve, 100)));
+  assert.equal(state.moves, 1);
 });
 
 test("only a newcomer leaves a full node", async (t) => {

@@ -119,7 +119,7 @@ export class Servers {
     );
     try {
       const live = await getLive(ref, cookies ? token : (token ?? this.token), preview, this.prefix, credentials);
-      if (!this.node && performance.now() - began > probeTimeout) this.failedChecks = 0; // it is slow, not down
+      if (!this.node && performance.now() - began > probeTimeout) void this.explainDelay(origin);
       return this.received(live, origin);
     } catch (e) {
       if (!(e instanceof Failure)) throw e;
@@ -176,6 +176,20 @@ export class Servers {
       });
     }
     return this.checking ?? Promise.resolve();
+  }
+
+  /** A lone node has replied late. It was unreachable if the next reply is fast, and is only slow otherwise. */
+  private async explainDelay(origin: string): Promise<void> {
+    const { failedChecks } = this;
+    this.failedChecks = 0;
+    if (failedChecks === 0) return;
+    const stop = new AbortController();
+    const timer = setTimeout(() => stop.abort(), silenceTimeout);
+    const reply = await this.probe(origin, stop.signal).catch(() => undefined);
+    clearTimeout(timer);
+    if (!reply) return;
+    this.failedChecks = failedChecks;
+    this.move(reply);
   }
 
   private received(live: Live, origin: string): Live {
