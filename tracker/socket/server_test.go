@@ -161,9 +161,24 @@ func TestViewersMeet(t *testing.T) {
 		}
 		x.says(`,"event":"stopped"`)
 		y.says(`,"event":"stopped"`)
-		x.says("") // it has been heard when this is answered
-		x.hears()
-		x.says(`,"event":"stopped"`)
+		s.awaitNoPeers() // the next offer could otherwise go to one of these two
+	}
+}
+
+// awaitNoPeers waits until the swarms are empty. The tracker does not answer a "stopped" event.
+func (s *site) awaitNoPeers() {
+	s.t.Helper()
+	host := s.nodes[*s.home.Load()]
+	for deadline := time.Now().Add(30 * time.Second); ; time.Sleep(time.Millisecond) {
+		host.swarmsMu.Lock()
+		_, peers := host.swarms.Len()
+		host.swarmsMu.Unlock()
+		if peers == 0 {
+			return
+		}
+		if time.Now().After(deadline) {
+			s.t.Fatalf("%d peers remain after they have stopped", peers)
+		}
 	}
 }
 
