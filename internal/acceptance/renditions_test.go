@@ -73,7 +73,9 @@ func TestRenditions(t *testing.T) {
 	cert, key, client := certificate(t)
 	h := newInstance(t, cert, key, client)
 	v, w := h.makes("Ladder", map[string]any{"saveReplay": true})
-	broken := encoder.Apply(clip(t, "ladder 144").Loop(), encoder.Drop(encoder.Video, encoder.Interval{From: 6 * time.Second, To: 12 * time.Second}))
+	// A replay lists only renditions that cover half of it. At this speed, the recorder can miss some of
+	// what precedes the hole, so half of it follows the hole.
+	broken := encoder.Apply(clip(t, "ladder 144").Loop(), encoder.Drop(encoder.Video, encoder.Interval{From: 4 * time.Second, To: 10 * time.Second}))
 	source := withTrack(clip(t, "25 closed B").Loop(), clip(t, "ladder 90").Loop(), 1, 0)
 	source = encoder.Apply(withTrack(source, broken, 2, time.Second), encoder.Until(20*time.Second))
 	recording, checked := make(chan struct{}), make(chan struct{})
