@@ -30,7 +30,7 @@ func TestSubscriptionEnds(t *testing.T) {
 		{"made private", func(g *switchGate, _ *live.Hub, _ *live.Stream) { g.verdict = Forbidden }, true, ErrForbidden},
 		{"deleted while idle", func(g *switchGate, _ *live.Hub, _ *live.Stream) { g.verdict = Unknown }, false, ErrNotLive},
 		{"withheld", func(g *switchGate, _ *live.Hub, _ *live.Stream) { g.withheld = true }, true, ErrNotLive},
-		{"dropped from memory", func(_ *switchGate, h *live.Hub, s *live.Stream) { h.RemoveIfCurrent(s) }, false, ErrNotLive},
+		{"dropped from memory", func(_ *switchGate, h *live.Hub, s *live.Stream) { h.Drop(s) }, false, ErrNotLive},
 		{"ended", func(_ *switchGate, _ *live.Hub, s *live.Stream) { s.End(epoch) }, false, io.EOF},
 	} {
 		t.Run(tc.name, func(t *testing.T) {

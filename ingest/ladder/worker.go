@@ -160,7 +160,7 @@ func (w *Worker) transcode(c net.Conn, r request) error {
 			})
 		},
 	})
-	if e.IsHardware() && err != nil && ctx.Err() == nil {
+	if e.Hardware() && err != nil && ctx.Err() == nil {
 		w.hardwareFailedAt.Store(new(time.Now()))
 	}
 	return err

@@ -65,8 +65,8 @@ func (h *Hub) Streams() []*Stream {
 	return all
 }
 
-// RemoveIfCurrent removes s from the hub, unless another stream has already replaced it.
-func (h *Hub) RemoveIfCurrent(s *Stream) {
+// Drop removes s from the hub, unless another stream has already replaced it.
+func (h *Hub) Drop(s *Stream) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.streams[s.id] == s {

@@ -332,7 +332,7 @@ func TestHas(t *testing.T) {
 		{3, -1, false},
 	}
 	for _, tt := range tests {
-		if got := w.HasReached(tt.segment, tt.part); got != tt.want {
+		if got := w.Has(tt.segment, tt.part); got != tt.want {
 			t.Errorf("Has(%d, %d) = %v", tt.segment, tt.part, got)
 		}
 	}

@@ -71,11 +71,11 @@ func (w *Window) From(first uint64) *Window {
 	return &view
 }
 
-// HasReached reports whether the stream has produced the given part of a segment. A negative part
+// Has reports whether the stream has produced the given part of a segment. A negative part
 // number stands for the end of the segment. The result is also true for media that has since
 // expired. A part beyond the end of a complete segment means part 0 of the next segment
 // (draft-pantos-hls-rfc8216bis, section 6.2.5.2).
-func (w *Window) HasReached(segment uint64, part int) bool {
+func (w *Window) Has(segment uint64, part int) bool {
 	last := w.Last()
 	switch {
 	case segment < last.Number:
@@ -83,7 +83,7 @@ func (w *Window) HasReached(segment uint64, part int) bool {
 			return true
 		}
 		if s := w.Segment(segment); s != nil && part >= len(s.Parts) {
-			return w.HasReached(segment+1, 0)
+			return w.Has(segment+1, 0)
 		}
 		return true
 	case segment > last.Number:

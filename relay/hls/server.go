@@ -225,7 +225,7 @@ func (s *Server) playlist(t *target, r *streamState, stream *live.Stream, w *liv
 	cache := &currentPlaylistFields
 	if t.hasMSN {
 		cache = &versionedPlaylistFields
-		switch hasPart := w.HasReached(t.segment, t.part); {
+		switch hasPart := w.Has(t.segment, t.part); {
 		case w.Ended:
 			// Directives are ignored once the stream has ended (draft-pantos-hls-rfc8216bis,
 			// section 6.2.5.2). The requested segment may still appear if the stream resumes, so

@@ -166,7 +166,7 @@ func (f *followedStream) unregister(dropStream bool) {
 func (f *followedStream) remove(dropStream bool) {
 	delete(f.relay.follows, f.id)
 	if dropStream && f.stream != nil {
-		f.relay.Hub.RemoveIfCurrent(f.stream)
+		f.relay.Hub.Drop(f.stream)
 	}
 }
 

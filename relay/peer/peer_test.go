@@ -240,7 +240,7 @@ func TestASourceFallsSilent(t *testing.T) {
 			t.Errorf("it comes from %q", b.Following()[id])
 		}
 		last := f.s.Window(media.Main).Last()
-		if !sb.Window(media.Main).HasReached(last.Number, len(last.Parts)-1) || sb.Window(media.Main).Last().Absent() {
+		if !sb.Window(media.Main).Has(last.Number, len(last.Parts)-1) || sb.Window(media.Main).Last().Absent() {
 			t.Error("it has not all")
 		}
 		// It is back, and better: it is taken again.
@@ -850,7 +850,7 @@ func benchmarkHop(b *testing.B, w *world) {
 		last := f.s.Window(media.Main).Last()
 		for {
 			win := s.Window(media.Main)
-			if win.HasReached(last.Number, len(last.Parts)-1) {
+			if win.Has(last.Number, len(last.Parts)-1) {
 				break
 			}
 			<-win.Changed()

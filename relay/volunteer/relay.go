@@ -166,7 +166,7 @@ func (r *Relay) sources(id media.LiveID) []string {
 func (r *Relay) forgetWithdrawn() {
 	for _, s := range r.Streams.Hub.Streams() {
 		if r.Admit(s.ID(), "") == relay.Unknown {
-			r.Streams.Hub.RemoveIfCurrent(s)
+			r.Streams.Hub.Drop(s)
 		}
 	}
 }

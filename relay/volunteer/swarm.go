@@ -104,7 +104,7 @@ func (r *Relay) awaitPart(ctx context.Context, id media.LiveID, file string) ([]
 		if w == nil {
 			break
 		}
-		if w.HasReached(name.Number, int(name.Part)) {
+		if w.Has(name.Number, int(name.Part)) {
 			return r.Streams.Fetch(ctx, id, name)
 		}
 		select {

@@ -112,7 +112,7 @@ func TestWindowsFollowTheBudget(t *testing.T) {
 			t.Errorf("30 streams hold %d MB, want just under half of the budget", n.held()/mb)
 		}
 		for s := range n.rates {
-			n.o.Hub.RemoveIfCurrent(s)
+			n.o.Hub.Drop(s)
 		}
 		if n.run(1); n.Status().Window != time.Minute {
 			t.Errorf("the window stays at %v", n.Status().Window)

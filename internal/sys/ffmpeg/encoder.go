@@ -30,8 +30,8 @@ type Encoder struct {
 	options []string
 }
 
-// IsHardware reports whether the encoder is a device.
-func (e Encoder) IsHardware() bool { return len(e.Devices) > 0 }
+// Hardware reports whether the encoder is a device.
+func (e Encoder) Hardware() bool { return len(e.Devices) > 0 }
 
 // Args returns the output options for a bit rate in bit/s. Timestamps pass through in milliseconds.
 // The caller chooses the keyframes with -force_key_frames.

@@ -43,7 +43,7 @@ func TestFirstWorkingEncoder(t *testing.T) {
 
 	var log strings.Builder
 	e := NewEncoders(box, slog.New(slog.NewTextHandler(&log, nil)))
-	if got := e.firstWorking(t.Context(), []Encoder{absent, ownKeyframes, working}); !got.IsHardware() {
+	if got := e.firstWorking(t.Context(), []Encoder{absent, ownKeyframes, working}); !got.Hardware() {
 		t.Errorf("got %+v, want the last candidate\n%s", got, &log)
 	}
 	if !strings.Contains(log.String(), "ffmpeg failed") || !strings.Contains(log.String(), "IPPPPI") {
