@@ -151,13 +151,27 @@ func TestRevokeWithCrashes(t *testing.T) {
 			}
 			fatalIf(t, c.renames(stolen, "before the theft"))
 			c.same()
+			// Two nodes that have just joined take a moment to connect to each other.
+			c.await(soon(t), "the revoker is connected to every node", func() error {
+				for _, m := range c.status(revoker).Nodes {
+					if !m.Alive {
+						return fmt.Errorf("%s is unreachable", m.Name)
+					}
+				}
+				return nil
+			})
 			oldCA, before := c.clusterFile(stolen, "ca.pem"), c.clusterFile(step.at, step.file)
 			request := control.Revoke{Nodes: []string{c.status(stolen).Node}}
-			ctx, cancel := context.WithCancel(soon(t))
+			ctx, cancel := context.WithCancelCause(soon(t))
 			var calling sync.WaitGroup
-			calling.Go(func() { _, _ = control.Dial(c.data[revoker]).Revoke(ctx, request) })
+			calling.Go(func() {
+				// The call is cut off when the revoker is killed, so only an earlier error ends the test.
+				if _, err := control.Dial(c.data[revoker]).Revoke(ctx, request); err != nil {
+					cancel(err)
+				}
+			})
 			for ; ; time.Sleep(200 * time.Microsecond) {
-				fatalIf(t, ctx.Err())
+				fatalIf(t, context.Cause(ctx))
 				if now := c.clusterFile(step.at, step.file); !bytes.Equal(now, before) || (now == nil) != (before == nil) ||
 					!bytes.Equal(c.clusterFile(step.at, "ca.pem"), oldCA) { // a temporary file was missed
 					break
@@ -166,7 +180,7 @@ func TestRevokeWithCrashes(t *testing.T) {
 			for _, i := range victims {
 				c.nodes[i].Signal(os.Kill)
 			}
-			cancel()
+			cancel(nil)
 			calling.Wait()
 			for _, i := range victims {
 				address := c.nodes[i].Cluster
