@@ -17,6 +17,7 @@ import (
 	"shoal/internal/sys/retry"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/foreign"
+	"shoal/internal/testkit/node"
 )
 
 const applyNetwork = "#network-form [type=submit]"
@@ -104,6 +105,54 @@ func TestBrowserHTTPS(t *testing.T) {
 	p.press(applyNetwork)
 	p.press("#confirm-yes")
 	p.sees("#protocol-srt-state", "Listening")
+}
+
+// TestBrowserPortsTaken restarts a node after another program has taken its SRT and HTTPS ports.
+func TestBrowserPortsTaken(t *testing.T) {
+	v := newVenueLAN(t)
+	n := v.startNode("first")
+	p := v.openNetworkSettings(n.origin)
+	p.press("#protocol-srt")
+	p.choose("#https-mode", "local")
+	p.enter("#protocol-srt-port", "8890\r")
+	p.sees("#network-form .outcome.good", "Saved")
+	n.Stop()
+	srt, err := n.host.ListenUDP(8890)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer srt.Close()
+	https, err := n.host.Listen(8443)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer https.Close()
+	v.startOn(n.host, "first", node.Options{Data: n.Data})
+
+	p.Goto(n.origin + "/studio")
+	p.enter("#live-name", "Spring concert\r")
+	p.press("#source-browser")
+	p.press("#browser-setup-start")
+	p.sees("#browser-setup .outcome.bad", "failed to start")
+	p.keep("ports-taken-studio")
+	p.Goto(n.origin + "/admin/overview")
+	p.sees("[data-problem=network_error]", "failed to start on first")
+	p.keep("ports-taken-overview")
+	p.press("[data-problem=network_error] a")
+	p.sees("#protocol-srt-state", "Choose another port")
+	p.sees("#https-state", "Choose another port")
+	p.press(applyNetwork)
+	p.sees("#network-form .outcome.bad", "failed to start")
+	p.press("#protocol-srt-state summary")
+	p.sees("#protocol-srt-state p", "8890")
+	p.keep("ports-taken")
+
+	srt.Close()
+	https.Close()
+	p.press(applyNetwork)
+	p.sees("#protocol-srt-state", "Listening")
+	p.sees("#https-state", "Listening")
+	p.sees("#network-form .outcome.good", "Saved")
 }
 
 // TestBrowserLockout redirects the administrator's pages to a closed port, and waits for the undo.

@@ -125,7 +125,10 @@ func (v venueLAN) startNode(name string, flags ...string) lanNode {
 }
 
 func (v venueLAN) startWith(name string, o node.Options) lanNode {
-	host := v.Host(name)
+	return v.startOn(v.Host(name), name, o)
+}
+
+func (v venueLAN) startOn(host *testnet.Host, name string, o node.Options) lanNode {
 	n := lanNode{host: host, origin: "http://" + host.Addr.String() + ":8080"}
 	o.HTTP = host.HTTP()
 	o.Args = append(o.Args, "--cluster.name", name, "--http", ":8080", "--rtmp", ":1935", "--cluster.listen", ":4433")

@@ -16,6 +16,7 @@ import (
 func (n *services) attachAlerts(deadAir *deadair.Monitor) {
 	detector := alerts.Detector{
 		Agent: n.agent, Lives: n.lives, DeadAir: deadAir, Library: n.library, Store: n.store, Capacity: n.capacity,
+		NetworkFailures: n.networkFailures,
 	}
 	o := alerts.Options{
 		Self: n.agent.ID(), Name: n.agent.Name, Open: n.agent.Open, Detect: detector.Detect, Log: n.log,

@@ -36,6 +36,8 @@ type core struct {
 	restart chan struct{}  // see requestRestart
 	helper  *helper.Client // nil unless this is an appliance
 
+	networkFailures string // see netconfig.Store.Failures
+
 	mux           recordingMux
 	apiRoutes     []api.Routes        // see mount
 	endpoints     []rest.Endpoint     // see advertise

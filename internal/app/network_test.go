@@ -105,10 +105,20 @@ func TestNetworkSettings(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer taken.Close()
-	s := logInAsRoot(t, apptest.Start(t, cfg)).network()
+	c = logInAsRoot(t, apptest.Start(t, cfg))
+	s := c.network()
 	if s.PublicURL.Active != "https://kept.example" || s.Undone == nil || !s.HTTPS.Ready || s.Protocols[0].Error != "" || !strings.Contains(s.Protocols[2].Error, port) {
 		t.Errorf("want the URL undone, Icecast failed and the rest kept; got %+v", s)
 	}
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	var problems []byte
+	for range retry.Poll(ctx, 50*time.Millisecond) {
+		if c.must("GET", "/problems", "", &problems); strings.Contains(string(problems), `"network_error"`) {
+			return
+		}
+	}
+	t.Errorf("the overview does not list Icecast's failure: %s", problems)
 }
 
 // The overview lists only streams that have an owner.

@@ -72,6 +72,7 @@ func New(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
 	for {
 		core := newCore(settings.Config(), o)
 		core.previousPorts, core.urlOnTrial = maps.Clone(ports), settings.URLOnTrial()
+		core.networkFailures = settings.Failures()
 		site, err := build(ctx, core, settings)
 		if err == nil {
 			core.closers = slices.Insert(core.closers, 0, unlock)

@@ -28,6 +28,8 @@ type Detector struct {
 	Library  *library.Library
 	Store    *blob.Store
 	Capacity *capacity.Limiter
+	// NetworkFailures explains which network settings failed to start. It is "" if none did.
+	NetworkFailures string
 }
 
 // Detect returns what is wrong now with the node's streams, its machine and its cluster.
@@ -64,6 +66,9 @@ func (d Detector) machineProblems() (all []Problem) {
 	}
 	if status.Err != nil {
 		all = append(all, Problem{Kind: NodeError, Detail: status.Err.Error()})
+	}
+	if d.NetworkFailures != "" {
+		all = append(all, Problem{Kind: NetworkError, Detail: d.NetworkFailures})
 	}
 	if low := board.Undervoltage(os.DirFS("/")); low != nil && *low {
 		all = append(all, Problem{Kind: Undervoltage})

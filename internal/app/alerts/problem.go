@@ -27,6 +27,7 @@ const (
 	Undervoltage Kind = "undervoltage"
 	NodeFull     Kind = "node_full"
 	NodeError    Kind = "node_error"
+	NetworkError Kind = "network_error"
 	EmailFailed  Kind = "email_failed"
 	Check        Kind = "check" // a finding of shoal doctor
 )

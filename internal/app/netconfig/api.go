@@ -45,6 +45,7 @@ type HTTPSState struct {
 	Email    string `json:"email"`
 	LockedBy string `json:"lockedBy"`
 	Ready    bool   `json:"ready" doc:"It is listening and has a certificate."`
+	Failed   bool   `json:"failed" doc:"It is not listening although it is on."`
 	Error    string `json:"error"`
 }
 
@@ -150,7 +151,7 @@ func (s *Service) httpsState() HTTPSState {
 	h := HTTPSState{Mode: httpsOff, Port: l.Port, Email: cmp.Or(tls.Email, wanted.Email), LockedBy: l.LockedBy, Error: l.Error}
 	switch {
 	case l.Error != "":
-		h.Mode = wanted.Certificate
+		h.Mode, h.Failed = wanted.Certificate, true
 	case tls.LocalCA:
 		h.Mode, h.Ready = httpsLocal, true
 	case tls.ACME:

@@ -6,8 +6,11 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"shoal/internal/config"
 	"shoal/internal/sys/atomicfile"
@@ -163,6 +166,11 @@ func (s *Store) undoTrial(cause error) {
 		s.log.Warn("failed to record the undone change", "error", err)
 		s.saved = f
 	}
+}
+
+// Failures returns why settings were left out of this run, one per line, or "" if none was.
+func (s *Store) Failures() string {
+	return strings.Join(slices.Sorted(maps.Values(s.failed)), "\n")
 }
 
 // URLOnTrial reports whether the public URL has changed and awaits its confirmation.

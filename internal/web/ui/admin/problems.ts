@@ -5,6 +5,7 @@ import { button, words } from "../buttons.ts";
 import { el, find, refill } from "../dom.ts";
 import { hush, known, say, span } from "../i18n.ts";
 import { icon } from "../icons.ts";
+import { technicalDetails } from "./details.ts";
 import "../words/overview.ts";
 import "../words/problems.ts";
 
@@ -31,6 +32,7 @@ function pageOf(p: Problem): string | undefined {
     disk_full: "/admin/storage",
     node_full: "/admin/delivery",
     email_failed: "/admin/alerts",
+    network_error: network,
     dns: network,
     certificate: network,
     node_error: board,
@@ -39,10 +41,6 @@ function pageOf(p: Problem): string | undefined {
     temperature: board,
   };
   return pages[topicOf(p)];
-}
-
-function technicalDetails(text: string): HTMLElement {
-  return el("details", { class: "hint" }, words("summary", "overview.details"), el("p", { lang: "en" }, text));
 }
 
 function item(p: Problem): HTMLElement {

@@ -21,6 +21,8 @@ export async function turnOn(protocol: Protocol["name"] | "whip"): Promise<boole
   return (await applyNetwork({ protocols: [{ name, on: true }] })) !== undefined;
 }
 
+export const notListening = () => new Failure(409, "", "not_listening", 0);
+
 export interface Applying {
   node?: string;
   /** Called when the node has accepted the change and begins to restart. */
@@ -50,7 +52,11 @@ export async function applyNetwork(
     ({ boot }) => boot !== before.boot,
   );
   if (after.undone) throw new Failure(409, after.undone.detail ?? "", `undone_${after.undone.reason}`, 0);
-  return confirmIfReachable(after);
+  const settings = await confirmIfReachable(after);
+  // A protocol that had failed before this change can fail again without an undo.
+  const requested = after.protocols.filter(({ name }) => change.protocols?.some((p) => p.name === name));
+  if (requested.some(({ error }) => error)) throw notListening();
+  return settings;
 }
 
 /** Keeps a change of the node's web address if this page can still be loaded. */

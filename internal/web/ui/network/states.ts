@@ -1,26 +1,30 @@
 // The lines that show whether each network setting works.
+import { technicalDetails } from "../admin/details.ts";
 import type { NetworkSettings, Protocol, Reachability } from "../api/network.ts";
 import { words } from "../buttons.ts";
 import { worded } from "../controls.ts";
-import { el } from "../dom.ts";
 import type { Key } from "../i18n.ts";
 import "../words/network.ts";
 
 type Line = (HTMLElement | false)[];
 
 const badge = (key: Key, kind = "") => words("span", key, undefined, `badge ${kind}`);
-const detail = (text = "") => text !== "" && el("span", { class: "hint", lang: "en" }, text);
+const detail = (text = "") => text !== "" && technicalDetails(text);
 const lock = (source: string) => source !== "" && words("span", "network.locked", { source }, "hint");
+const failure = (error: string) => [
+  badge("network.failed", "bad"),
+  words("span", "network.failed.advice"),
+  detail(error),
+];
 
 export function protocolState({ on, error, lockedBy }: Protocol): Line {
-  const state = error ? badge("network.failed", "bad") : on && badge("network.listening", "good");
-  return [state, lock(lockedBy), detail(error)];
+  return error ? failure(error) : [on && badge("network.listening", "good"), lock(lockedBy)];
 }
 
-export function httpsState({ mode, ready, error, lockedBy }: NetworkSettings["https"]): Line {
-  const missing = badge(mode === "public" ? "network.https.waiting" : "network.failed", "warn");
+export function httpsState({ mode, ready, failed, error, lockedBy }: NetworkSettings["https"]): Line {
+  if (failed) return failure(error);
   return [
-    mode !== "off" && (ready ? badge("network.listening", "good") : missing),
+    mode !== "off" && (ready ? badge("network.listening", "good") : badge("network.https.waiting", "warn")),
     mode === "local" && ready && worded("a", "network.https.ca", { href: "/ca.pem" }),
     lock(lockedBy),
     detail(error),

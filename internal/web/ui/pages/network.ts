@@ -1,4 +1,5 @@
 // Admin > Address and protocols: a node's public URL, HTTPS, federation and optional listeners.
+import { technicalDetails } from "../admin/details.ts";
 import { showNodeTabs } from "../admin/nodetabs.ts";
 import { Failure } from "../api/call.ts";
 import {
@@ -12,7 +13,7 @@ import {
 import { button, outcome, words } from "../buttons.ts";
 import { el, find, refill } from "../dom.ts";
 import { onSubmit, showFilled } from "../form.ts";
-import { applyNetwork, confirmIfReachable } from "../network/apply.ts";
+import { applyNetwork, confirmIfReachable, notListening } from "../network/apply.ts";
 import { NetworkForm } from "../network/form.ts";
 import "../words/network.ts";
 import { isAdmin, startMyPage, whileSeen } from "./common.ts";
@@ -60,8 +61,8 @@ function showUndone({ undone }: NetworkSettings): void {
       await refresh();
       find("#heading").focus();
     });
-    const detail = el("p", { class: "hint", lang: "en", hidden: !undone.detail }, undone.detail);
-    return [words("p", `network.undone.${undone.reason}`), detail, dismiss, result];
+    const detail = undone.detail ? [technicalDetails(undone.detail)] : [];
+    return [words("p", `error.undone_${undone.reason}`), ...detail, dismiss, result];
   });
   if (isNew) notice.scrollIntoView({ block: "nearest" });
 }
@@ -98,24 +99,28 @@ onSubmit(element, {
     if (!filled) return undefined;
     const change = form.change(filled);
     const origin = originAfter(change, filled);
-    const onRestart = () => showProgress(words("p", "network.restarting"), ...(origin ? continueAt(origin) : []));
+    const onRestart = () => {
+      find("#network-undone").hidden = true;
+      showProgress(words("p", "network.restarting"), ...(origin ? continueAt(origin) : []));
+    };
     applying = true;
     try {
       const settings = await applyNetwork(change, { node, onRestart });
       if (!settings) throw new Failure(409, "", "restart_interrupts", 0); // the admin has declined
       show(settings);
-      return settings.confirmWithin === 0 ? "form.saved" : undefined;
+      if (settings.confirmWithin > 0) return undefined;
+      if (settings.https.failed || settings.protocols.some(({ error }) => error)) throw notListening();
+      return "form.saved";
     } catch (e) {
       progress.hidden = true;
-      throw e;
+      if (!(e instanceof Failure && e.code.startsWith("undone_"))) throw e;
+      show(await getNetworkSettings(node)); // which reports the undo
+      return undefined;
     } finally {
       applying = false;
     }
   },
-  explain: ({ code }) => {
-    if (code === "undone_failed") return { key: "network.undone.failed" };
-    return code === "undone_unconfirmed" ? { key: "network.undone.unconfirmed" } : undefined;
-  },
+  explain: ({ code }) => (code === "not_listening" ? { key: "network.failed.saved" } : undefined),
 });
 
 showNodeTabs(find("#network-nodes"), node).catch(console.warn); // the selected node works without the list

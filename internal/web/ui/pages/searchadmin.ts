@@ -1,4 +1,5 @@
 // Admin > Search: choose a remote search index or host one, and follow its crawl.
+import { technicalDetails } from "../admin/details.ts";
 import { Failure } from "../api/call.ts";
 import {
   getSearchSettings,
@@ -45,10 +46,11 @@ function fill(settings: SearchSettings | null): void {
 }
 
 function statusRow(instance: InstanceStatus): HTMLElement {
-  const args = { error: instance.error, time: instance.retryAt ? time(new Date(instance.retryAt)) : "" };
+  const args = { time: instance.retryAt ? time(new Date(instance.retryAt)) : "" };
   return listingRow(
     instance,
     words("p", `index.state.${instance.state}`, args, instance.state === "failing" ? "outcome bad" : "facts"),
+    ...(instance.state === "failing" && instance.error ? [technicalDetails(instance.error)] : []),
   );
 }
 

@@ -4,7 +4,7 @@ import { getNetworkSettings, type NetworkChange } from "../api/network.ts";
 import { button, outcome, words } from "../buttons.ts";
 import { el } from "../dom.ts";
 import { hush, say } from "../i18n.ts";
-import { applyNetwork } from "../network/apply.ts";
+import { applyNetwork, notListening } from "../network/apply.ts";
 import "../words/network.ts";
 
 export interface Situation {
@@ -40,6 +40,7 @@ export function browserSetup({ admin, webrtc }: Situation): HTMLElement | undefi
     }
     const origin = isSecureContext ? location.origin : await secureOrigin();
     if (origin) reopen(origin);
+    else if ((await getNetworkSettings()).https.failed) throw notListening();
     else say(result, "network.browser.noAddress");
   }
 
