@@ -70,9 +70,10 @@ func (c *Crawler) step(ctx context.Context, s *site) (err error) {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	s.NotBefore = time.Now().Add(s.delay())
 	if _, ok := errors.AsType[remoteError](err); ok {
 		err = c.backOff(ctx, s, err)
+	} else {
+		s.NotBefore = time.Now().Add(s.delay())
 	}
 	if err != nil {
 		return err
