@@ -37,9 +37,10 @@ export class WhepSource implements Source {
     const { receiver } = pc.addTransceiver("video", { direction: "recvonly" });
     const stream = new MediaStream([receiver.track]);
     pc.addTransceiver("audio", { direction: "recvonly" });
-    pc.ontrack = ({ track }) => {
+    pc.ontrack = ({ track, streams }) => {
       stream.addTrack(track);
-      if (track.kind === "audio") receiver.jitterBufferTarget = audioDelay;
+      // For a source without audio, the browser still reports an audio track, but in no stream.
+      if (track.kind === "audio" && streams.length > 0) receiver.jitterBufferTarget = audioDelay;
     };
     pc.onconnectionstatechange = () => {
       if (pc.connectionState !== "connected") return;
