@@ -47,6 +47,9 @@ func (s *Service) buildIdentity(ctx context.Context) (err error) {
 	return nil
 }
 
+// recordDomain stores the host of BaseURL as the instance's domain. If the domain is provisional
+// and no follow depends on the recorded domain, it stores nothing. It returns follows.ErrDomain if
+// followers know the instance by another domain.
 func (s *Service) recordDomain(ctx context.Context, onTrial bool) error {
 	ctx, cancel := context.WithTimeout(ctx, setDomainTimeout)
 	defer cancel()
@@ -55,7 +58,7 @@ func (s *Service) recordDomain(ctx context.Context, onTrial bool) error {
 			return err
 		}
 	}
-	return s.follows.Settle(ctx, s.addrs.Host())
+	return s.follows.Settle(ctx, s.addrs.Host()) // record the domain
 }
 
 // ConfirmDomain records the instance's domain once it is no longer provisional (see
@@ -70,6 +73,10 @@ func (s *Service) ConfirmDomain(ctx context.Context) {
 }
 
 // buildOutbound builds the parts that send activities and serve mirrored videos.
+//
+// Delivery renders each change log entry through a chain of Tellers. The mirror exchange handles
+// entries about mirrors and passes the rest to discussion. Discussion handles entries about
+// comments and passes the rest to the publisher.
 func (s *Service) buildOutbound() (err error) {
 	o, p := s.o, s.publisher
 	s.discussion = discussion.New(discussion.Options{
@@ -144,6 +151,7 @@ func (s *Service) clockIsSet() bool { return time.Until(s.o.EarliestTime()) < ht
 // outbox queues activities for delivery, or drops them while federation is suspended.
 type outbox struct{ s *Service }
 
+// Post queues an activity for one inbox, to be signed by the given local actor.
 func (o outbox) Post(ctx context.Context, inbox, actor string, body []byte) error {
 	if o.s.suspendedReason != "" {
 		return nil
@@ -163,10 +171,11 @@ func (o urgentOutbox) Post(ctx context.Context, inbox, actor string, body []byte
 	return err
 }
 
-// activityHandler processes authenticated incoming activities. It also tells delivery that the
+// activityHandler processes authenticated incoming activities. It also notifies delivery that the
 // sender is reachable.
 type activityHandler struct{ s *Service }
 
+// Take handles one incoming activity. It implements inbox.Taker.
 func (h activityHandler) Take(ctx context.Context, sender string, a *activitypub.Activity) error {
 	h.s.delivery.Contacted(ctx, activitypub.HostOf(sender))
 	return h.s.flows.Take(ctx, sender, a)

@@ -8,17 +8,19 @@ import (
 	"shoal/internal/storage/replica"
 )
 
-// Downloads computes the download sizes of replays. It reads each replay's index, either locally or
-// from the node that would serve the replay.
+// Downloads computes the download sizes of replays. Its Movies field is the source of MP4
+// downloads, which reads each replay's index either locally or from another node.
 type Downloads struct{ Movies *replica.Movies }
 
-// Size implements rest.Downloads.
+// Size returns the size in bytes of a replay's main download, or 0 if it is unknown. It implements
+// rest.Downloads.
 func (d Downloads) Size(v *catalog.Video) int64 {
 	main, _ := d.FileSizes(v)
 	return main
 }
 
-// FileSizes implements Options.FileSizes.
+// FileSizes returns the sizes in bytes of a replay's main and audio-only downloads. Both are 0
+// unless the replay has exactly one recording. It implements Options.FileSizes.
 func (d Downloads) FileSizes(v *catalog.Video) (main, audio int64) {
 	if len(v.Recordings) != 1 {
 		return 0, 0
@@ -27,7 +29,8 @@ func (d Downloads) FileSizes(v *catalog.Video) (main, audio int64) {
 	return sizes.Main, sizes.Audio
 }
 
-// IsMP3 implements Options.IsMP3.
+// IsMP3 reports whether a replay's audio is MP3. It also reports true for an audio-only replay that
+// cannot be read right now. It implements Options.IsMP3.
 func (d Downloads) IsMP3(v *catalog.Video) bool {
 	return slices.ContainsFunc(v.Recordings, func(r catalog.Recording) bool {
 		sizes := d.Movies.Sizes(r.Session)
@@ -35,7 +38,7 @@ func (d Downloads) IsMP3(v *catalog.Video) bool {
 	})
 }
 
-// Qualities implements rest.QualityDownloads.
+// Qualities lists the downloads of a replay's lower qualities. It implements rest.QualityDownloads.
 func (d Downloads) Qualities(v *catalog.Video) (all []links.Quality) {
 	if len(v.Recordings) == 1 {
 		for _, q := range d.Movies.Sizes(v.Recordings[0].Session).Qualities {

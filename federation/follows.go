@@ -22,7 +22,8 @@ type followSources struct {
 	subscriptions *subscriptions.Subscriptions
 }
 
-// Follows implements intake.Follows.
+// Follows reports whether the instance follows the host or one of the actors, or whether a user
+// subscribes to one of the actors. It implements intake.Follows.
 func (f followSources) Follows(ctx context.Context, host string, actors ...string) (bool, error) {
 	if ok, err := f.followStore.Follows(ctx, host, actors...); ok || err != nil {
 		return ok, err
@@ -30,13 +31,14 @@ func (f followSources) Follows(ctx context.Context, host string, actors ...strin
 	return f.subscriptions.HasSubscriber(ctx, actors...)
 }
 
-// Actors implements intake.Follows.
+// Actors returns the IDs of a host's followed or subscribed actors, and whether the whole instance
+// is followed. It implements intake.Follows.
 func (f followSources) Actors(ctx context.Context, host string) ([]string, bool, error) {
 	ids, entire, err := f.followStore.Actors(ctx, host)
 	if err != nil || entire {
 		return ids, entire, err
 	}
-	all, err := f.subscriptions.Elsewhere(ctx)
+	all, err := f.subscriptions.Elsewhere(ctx) // all subscribed remote channels
 	for _, c := range all {
 		if activitypub.HostOf(c.URL) == host {
 			ids = append(ids, c.URL)
@@ -45,7 +47,8 @@ func (f followSources) Actors(ctx context.Context, host string) ([]string, bool,
 	return ids, false, err
 }
 
-// Forget implements flows.Follows. It also removes the subscriptions to the deleted actor.
+// Forget removes the follows of a deleted remote actor and the subscriptions to it. It implements
+// flows.Follows.
 func (f followSources) Forget(ctx context.Context, remoteActor string) error {
 	if err := f.subscriptions.RemoveChannel(ctx, remoteActor); err != nil {
 		return err

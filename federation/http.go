@@ -26,6 +26,10 @@ func (s *Service) Suspended() bool { return s.suspendedReason != "" }
 
 // ConfigureAPI fills in the REST API's options for comments, subscriptions, playlists, moderation,
 // notifications and remote instances.
+//
+// Several options have older names. Remarks is the comment store, Stranded is the reason for a
+// suspension, Elsewhere refreshes remote videos, Carried finds the playlist of a mirrored video,
+// and Office is the moderation service.
 func (s *Service) ConfigureAPI(o *rest.Options) {
 	o.Remarks, o.Subscriptions, o.Playlists = s.comments, s.subscriptions, s.playlists
 	o.Notices = notices.New(s.o.State, s.o.State, s.o.State.Now)

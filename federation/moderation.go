@@ -18,13 +18,14 @@ type unblockedFollows struct {
 	moderation *moderation.Moderation
 }
 
-// Audience implements delivery.Follows.
+// Audience lists the inboxes of followers whose host is not blocked. It implements
+// delivery.Follows.
 func (f unblockedFollows) Audience(ctx context.Context) ([]follows.Receiver, error) {
 	all, err := f.Follows.Audience(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return f.moderation.Quiet(ctx, all)
+	return f.moderation.Quiet(ctx, all) // drop the blocked hosts
 }
 
 // blockChecker returns a function that reports whether a host is blocked.
@@ -38,10 +39,12 @@ type commentAdapter struct {
 	addrs activitypub.Addresses // zero if federation is disabled
 }
 
-// Comment implements moderation.Comments.
+// Comment looks up a comment by its ActivityPub ID, or by its numeric ID if id is "". It implements
+// moderation.Comments.
 func (ca commentAdapter) Comment(ctx context.Context, number int64, id string) (moderation.Comment, error) {
 	var c comments.Comment
 	var err error
+	// The ActivityPub ID of a local comment ends in "/comments/" and the numeric ID.
 	if p, local := ca.addrs.Place(id); local && p.Kind == activitypub.VideoPlace && p.At(0) == "comments" && len(p.Below) == 2 {
 		if number, err = strconv.ParseInt(p.At(1), 10, 64); err != nil {
 			return moderation.Comment{}, catalog.ErrNotFound
@@ -59,7 +62,8 @@ func (ca commentAdapter) Comment(ctx context.Context, number int64, id string) (
 	return moderation.Comment{ID: c.ID, URL: c.URL, Text: c.Text, Account: c.Author.Name, Video: c.Video}, err
 }
 
-// RemoveComments implements moderation.Comments.
+// RemoveComments deletes an account's comments and ratings, and returns the number of deleted
+// comments. It implements moderation.Comments.
 func (ca commentAdapter) RemoveComments(ctx context.Context, account string) (int, error) {
 	return ca.ForgetNamed(ctx, account)
 }

@@ -1,11 +1,11 @@
 // Package federation makes an instance a PeerTube-compatible member of the fediverse. It assembles
 // and runs the components in its subpackages.
 //
-// Exported names in the subpackages are released API and keep some older terms. Facts is the
-// catalog or the replicated state. At is the instance's URL scheme (activitypub.Addresses). Faces
-// are avatars and banners, and Remarks are comments and ratings. A Letter is an activity queued for
-// one inbox, and a Teller builds the activities that announce a change. Elsewhere means on a remote
-// instance.
+// Exported names in the subpackages must stay compatible, so they keep some older terms. Facts is
+// the catalog or the replicated state. At builds and parses the instance's URLs (see
+// activitypub.Addresses). Faces are avatars and banners, and Remarks are comments and ratings. A
+// Letter is an activity queued for one inbox, and a Teller builds the activities that announce a
+// change. News is the change log. Elsewhere means on a remote instance.
 package federation
 
 import (
@@ -82,7 +82,7 @@ type Options struct {
 	Faces   *avatars.Store // avatars and banners
 
 	// EarliestTime returns a lower bound for the true time. Nothing is signed while the system
-	// clock is far behind it.
+	// clock is far behind that bound.
 	EarliestTime func() time.Time
 	// Busy reports whether the node is serving live streams, in which case deliveries slow down.
 	Busy func() bool
@@ -138,11 +138,11 @@ type Service struct {
 	edgeClient      *fetch.Client // separate, so that a slow segment cannot delay deliveries
 	publisher       *publish.Publisher
 	actors          *actors.Actors
-	discussion      *discussion.Discussion
+	discussion      *discussion.Discussion // federates comments and ratings
 	mirrors         *mirrors.Exchange
 	delivery        *delivery.Delivery
 	mirrorAnnouncer *mirrors.Herald
-	views           *views.Views
+	views           *views.Views // exchanges viewer counts
 	intake          *intake.Intake         // imports remote videos
 	selections      *selections.Selections // imports remote playlists
 	flows           *flows.Flows           // handles incoming activities
@@ -151,7 +151,7 @@ type Service struct {
 	edge            Edge
 }
 
-// New builds a Service. The caller runs Run and calls Close after it has returned.
+// New builds a Service. The caller must call Run, and call Close after Run has returned.
 func New(ctx context.Context, o Options) (*Service, error) {
 	s := &Service{
 		o:             o,

@@ -37,8 +37,8 @@ type Activity struct {
 	Actor   string          `json:"actor"`
 	Object  Target          `json:"object"`
 
-	Expires *Time    `json:"expires,omitempty"` // View
-	Result  *Counter `json:"result,omitempty"`  // View
+	Expires *Time    `json:"expires,omitempty"` // View only
+	Result  *Counter `json:"result,omitempty"` // View only
 
 	Content   string `json:"content,omitempty"`   // Flag only, as are the next four fields
 	MediaType string `json:"mediaType,omitempty"` // text/markdown
@@ -46,16 +46,16 @@ type Activity struct {
 	StartAt   *int64 `json:"startAt,omitempty"` // seconds
 	EndAt     *int64 `json:"endAt,omitempty"`
 
-	InReplyTo string `json:"inReplyTo,omitempty"` // ApproveReply, RejectReply
+	InReplyTo string `json:"inReplyTo,omitempty"` // ApproveReply and RejectReply only
 
-	Published Time `json:"published,omitzero"` // Mastodon
+	Published Time `json:"published,omitzero"` // sent by Mastodon
 
 	// Creator is the creator of the linked-data signature, or "" if there is none. Do not trust it
 	// unless the signature was verified. The inbox verifies the signature of activities that may be
 	// forwarded.
 	Creator string `json:"-"`
-	// Text is the activity's raw JSON as received, for forwarding. It is empty unless it came
-	// through the inbox.
+	// Text is the activity's raw JSON as received, for forwarding. It is empty unless the activity
+	// came through the inbox.
 	Text []byte `json:"-"`
 
 	invalidAudience bool // to or cc had an entry without an ID
@@ -118,8 +118,8 @@ type ViewForm int
 
 // The forms of a View.
 const (
-	ViewCount   ViewForm = iota + 1 // adds Stands() views
-	ViewViewer                      // adds Stands() viewers until Expires
+	ViewCount   ViewForm = iota + 1 // adds views; Activity.Stands returns how many
+	ViewViewer // adds viewers until Expires; Activity.Stands returns how many
 	ViewCounter                     // sets the total number of viewers until Expires
 )
 

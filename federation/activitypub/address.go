@@ -14,7 +14,8 @@ const InstanceName = "peertube"
 const Public = "https://www.w3.org/ns/activitystreams#Public"
 
 // Addresses builds and parses the URLs of one instance, in PeerTube's layout (activitypub/url.ts).
-// Names, UUIDs and IDs are not escaped, so they must be path segments that Place accepts.
+// Names, UUIDs and IDs are not escaped, so they must be plain path segments that the URL parser,
+// Addresses.Place, accepts.
 type Addresses struct {
 	base string // "https://host[:port]"
 	host string // lower case
@@ -60,7 +61,8 @@ func (a Addresses) SharedInbox() string { return a.base + "/inbox" }
 // Handle returns an actor's WebFinger handle, name@host.
 func (a Addresses) Handle(name string) string { return name + "@" + a.host }
 
-// URLs below an actor, which may be local or remote with the same layout.
+// The following functions build the URLs below an actor's ID. They also work for remote actors that
+// use the same layout.
 
 // KeyID returns the ID of an actor's key.
 func KeyID(actor string) string { return actor + "#main-key" }
@@ -100,7 +102,8 @@ func Comments(video string) string { return video + "/comments" }
 // Chapters returns the URL of a video's chapter list.
 func Chapters(video string) string { return video + "/chapters" }
 
-// Announce returns the stable ID of a video's share by the actor with the given local ID.
+// Announce returns the stable ID of an Announce (a share) of a video. The id argument is the local
+// ID of the sharing actor.
 func (a Addresses) Announce(uuid, id string) string { return Announces(a.Video(uuid)) + "/" + id }
 
 // Comment returns the ID of a local account's comment on a local or remote video.
@@ -137,15 +140,15 @@ func (a Addresses) AcceptID(id string) string { return a.base + "/accepts/follow
 func (a Addresses) RejectID(id string) string { return a.base + "/rejects/follows/" + id }
 
 // LikeID returns the ID of an account's Like. Ratings are not served, so the ID is a URL fragment.
-// PeerTube refetches IDs without a fragment every week, and deletes the ratings that it cannot find
-// (activitypub-cleaner.ts).
+// If the ID had no fragment, PeerTube would refetch it every week and delete the rating when the
+// fetch failed (activitypub-cleaner.ts).
 func LikeID(account, id string) string { return account + "#likes/" + id }
 
 // DislikeID returns the ID of an account's Dislike.
 func DislikeID(account, id string) string { return account + "#dislikes/" + id }
 
-// ViewID returns the ID of an instance's View. id identifies the video, and viewer distinguishes
-// its views.
+// ViewID returns the ID of an instance's View. The id argument identifies the video, and the viewer
+// argument makes the ID unique among that video's Views.
 func ViewID(instance, id, viewer string) string {
 	return instance + "/views/videos/" + id + "/" + viewer
 }

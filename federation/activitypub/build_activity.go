@@ -24,6 +24,7 @@ func (b Builder) Reject(follow *Activity, id string) *Activity {
 	return b.answerFollow(TypeReject, b.At.RejectID(id), follow)
 }
 
+// answerFollow builds an Accept or Reject that embeds the Follow.
 func (b Builder) answerFollow(kind, id string, follow *Activity) *Activity {
 	embedded := &Activity{Type: TypeFollow, ID: follow.ID, Actor: follow.Actor, Object: URL(follow.Object.ID())}
 	return &Activity{Context: contextPlain, Type: kind, ID: id, Actor: follow.Object.ID(), Object: Whole(embedded)}
@@ -69,6 +70,7 @@ func (b Builder) Update(actor string, o Object, at time.Time) (*Activity, error)
 // object's audience.
 func (b Builder) wrap(kind, id, actor string, o Object) (*Activity, error) {
 	a := &Activity{Type: kind, ID: id, Actor: actor}
+	// Each case copies the object, so that hoist does not clear the caller's @context.
 	hoist := func(context *json.RawMessage, to, cc []string) {
 		a.Context, *context, a.To, a.Cc = *context, nil, to, cc
 	}
@@ -104,8 +106,8 @@ func (b Builder) wrap(kind, id, actor string, o Object) (*Activity, error) {
 	return a, nil
 }
 
-// Delete builds the public Delete of a local object. actor is the account that owns the video, or
-// the deleted account itself.
+// Delete builds the public Delete of a local object. The actor is the object's owner. When an actor
+// is deleted, it is both the actor and the object.
 func (b Builder) Delete(actor, object string, cc ...string) *Activity {
 	return &Activity{
 		Context: contextPlain, To: []string{Public}, Cc: append([]string{}, cc...), Type: TypeDelete, ID: DeleteID(object), Actor: actor,
@@ -113,7 +115,8 @@ func (b Builder) Delete(actor, object string, cc ...string) *Activity {
 	}
 }
 
-// Like builds an account's Like. id is the rating's local ID and owner is the video's account.
+// Like builds an account's Like. The id argument is the rating's local ID, and the owner is the
+// account that owns the video.
 func (b Builder) Like(account, video, owner, id string) *Activity {
 	return b.rating(TypeLike, LikeID(account, id), account, video, owner)
 }
@@ -129,9 +132,9 @@ func (b Builder) rating(kind, id, account, video, owner string) *Activity {
 	}
 }
 
-// ViewCount builds a View that adds one view. id is the video's local ID, and viewer is a string
-// that makes the activity's ID unique. For a remote video, the recipient is the video's owner. For
-// a local video, the recipients are Public and the followers.
+// ViewCount builds a View that adds one view. The id argument is the video's local ID, and the
+// viewer argument makes the activity's ID unique. For a remote video, the recipient is the video's
+// owner. For a local video, the recipients are Public and the followers.
 func (b Builder) ViewCount(video, id, viewer string, recipients ...string) *Activity {
 	return &Activity{
 		Context: contextView, To: append([]string{}, recipients...), Cc: []string{}, ID: ViewID(b.At.Instance(), id, viewer), Type: TypeView,

@@ -4,7 +4,8 @@ package activitypub
 // URLs.
 type Builder struct{ At Addresses }
 
-// Application builds the instance actor. Its username is InstanceName, regardless of f.Name.
+// Application builds the instance actor. Its username is InstanceName, regardless of the name in
+// the input.
 func (b Builder) Application(f ActorFacts) *Actor {
 	f.Name = InstanceName
 	return b.actor(TypeApplication, b.At.Instance(), f)

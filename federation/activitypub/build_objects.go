@@ -21,8 +21,9 @@ func (b Builder) Comment(f CommentFacts) *Note {
 	return n
 }
 
-// DeletedComment builds the Tombstone of a comment deleted at f.Updated. It keeps inReplyTo so that
-// remote instances can still resolve the thread of its replies.
+// DeletedComment builds the Tombstone of a deleted comment, using CommentFacts.Updated as the time
+// of deletion. It keeps inReplyTo so that remote instances can still resolve the thread of its
+// replies.
 func (b Builder) DeletedComment(f CommentFacts) *Tombstone {
 	n := b.Comment(f)
 	return &Tombstone{
@@ -31,8 +32,9 @@ func (b Builder) DeletedComment(f CommentFacts) *Tombstone {
 	}
 }
 
-// LivePost builds a channel's Note announcing that a stream has started: a line of plain text
-// ("Venue is live: Monday") and a link. It has no attachment, so that Mastodon renders a preview
+// LivePost builds the Note with which a channel announces that a stream has started. The Note
+// contains a line of plain text ("Venue is live: Monday") and a link to the watch page. The id
+// argument identifies the broadcast. The Note has no attachment, so that Mastodon renders a preview
 // card from the page's OpenGraph tags.
 func (b Builder) LivePost(channel, videoUUID, id, line, page string, at time.Time, tags []string) *Note {
 	actor := b.At.Channel(channel)
@@ -49,9 +51,9 @@ func (b Builder) LivePost(channel, videoUUID, id, line, page string, at time.Tim
 	return n
 }
 
-// CacheFile builds the offer of a mirror. id is from Addresses.Redundancy, optionally with a
-// suffix. The video argument is the mirrored video's ID. The folder is the base URL of its files,
-// without a trailing slash. A zero expiry time means that the offer does not expire.
+// CacheFile builds the offer of a mirror. The id argument comes from Addresses.Redundancy and may
+// have a suffix. The video argument is the mirrored video's ID. The folder is the base URL of its
+// files, without a trailing slash. A zero expiry time means that the offer does not expire.
 func (b Builder) CacheFile(id, video, folder string, expires time.Time) *CacheFile {
 	c := &CacheFile{
 		Context: contextCache, Type: TypeCacheFile, ID: id, Object: video,

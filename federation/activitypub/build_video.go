@@ -59,8 +59,8 @@ func (b Builder) Video(f VideoFacts) (*Video, error) {
 		v.URL = append(v.URL, hls)
 	}
 	if f.Tracker {
-		// There is only a WebSocket tracker. Without this link PeerTube would assume both a
-		// WebSocket and an HTTP one.
+		// Shoal has only a WebSocket tracker. Without this link, PeerTube would assume that there
+		// is an HTTP tracker as well.
 		v.URL = append(v.URL, Link{
 			Type: TypeLink, Name: linkSocket, Rel: []string{relTracker, relSocket}, Href: "ws" + strings.TrimPrefix(b.At.Base(), "http") + "/tracker/socket",
 		})
@@ -77,7 +77,8 @@ func omitIfShort(text string) string {
 	return text
 }
 
-// padName pads name to PeerTube's minimum of three characters; one or two emoji are too short.
+// padName pads name to PeerTube's minimum of three characters. PeerTube would reject a title of
+// only one or two emoji, for example.
 func padName(name string) string { return name + strings.Repeat("\u00A0", max(0, 3-charCount(name))) }
 
 // state maps the phase to PeerTube's video state. A permanent stream that has ended is waiting.
@@ -91,8 +92,8 @@ func (l *LiveFacts) state() int {
 	return StateWaiting
 }
 
-// link builds the HLS entry of a video's "url" property. Its Tag field is never nil, because
-// PeerTube would drop the entry.
+// link builds the HLS entry of a video's "url" property. The entry's Tag field is never nil,
+// because PeerTube drops an entry that has no tag list.
 func (h *HLSFacts) link(uuid string) (Link, error) {
 	l := Link{Type: TypeLink, MediaType: MediaHLS, Href: h.Playlist, Tag: []Link{}}
 	for _, hash := range h.Infohashes {

@@ -165,6 +165,8 @@ func (n jsonObject) playlist() *Playlist {
 	return p
 }
 
+// collection decodes a collection or one of its pages. Embedded items are decoded only if the
+// collection is the top-level document.
 func (n jsonObject) collection(depth int) *Collection {
 	c := &Collection{
 		ID: n.text("id"), Type: n.kind(), TotalItems: n.integer("totalItems"), First: n.id("first"), Next: n.id("next"),
@@ -189,6 +191,7 @@ func (n jsonObject) collection(depth int) *Collection {
 	return c
 }
 
+// activity decodes an activity and its embedded object, if there is exactly one.
 func (n jsonObject) activity(depth int) *Activity {
 	to, toValid := n.ids("to")
 	cc, ccValid := n.ids("cc")
@@ -204,6 +207,7 @@ func (n jsonObject) activity(depth int) *Activity {
 		a.Expires = &t
 	}
 	if r := n.child("result"); r != nil && a.Type == TypeView {
+		// A missing count stays at -1, which Rules rejects.
 		a.Result = &Counter{Type: r.kind(), InteractionType: r.text("interactionType"), Count: -1}
 		if count := r.integer("userInteractionCount"); count != nil {
 			a.Result.Count = *count

@@ -1,5 +1,6 @@
 package activitypub
 
+// attributions reads a list of actors, each of which is a URL or an object with an ID.
 func (n jsonObject) attributions(key string) []Attribution {
 	var out []Attribution
 	for _, v := range n.list(key) {
@@ -99,7 +100,7 @@ func (n jsonObject) subtitles(key string) []Subtitle {
 	out := []Subtitle{}
 	for _, o := range n.children(key) {
 		s := Subtitle{ID: o.text("identifier"), Name: o.text("name"), URL: o.href("url"), Automatic: o.boolean("automaticallyGenerated")}
-		for _, l := range o.children("url") { // PeerTube 8: one of several forms
+		for _, l := range o.children("url") { // PeerTube 8 lists several formats
 			if l.text("mediaType") == "text/vtt" {
 				s.URL = l.id("href")
 			}

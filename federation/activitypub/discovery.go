@@ -80,8 +80,8 @@ func (b Builder) WebFinger(name, actor, page string) *JRD {
 	return j
 }
 
-// ParseHandle splits "acct:name@host", "@name@host" or "name@host". host is lower case and includes
-// any port.
+// ParseHandle splits "acct:name@host", "@name@host" or "name@host". The returned host is in lower
+// case and includes any port.
 func ParseHandle(s string) (name, host string, ok bool) {
 	s = strings.TrimPrefix(strings.TrimPrefix(s, "acct:"), "@")
 	name, host, ok = strings.Cut(s, "@")

@@ -10,7 +10,7 @@ type ActorFacts struct {
 	Support     string
 	Created     time.Time
 	PublicKey   string  // PEM, see httpsig.MarshalPublicKey
-	Avatar      []Image // Type is filled in
+	Avatar      []Image // the Builder fills in each image's Type
 	Banner      []Image
 	Account     string // for a channel, the name of the owning account
 }
@@ -20,7 +20,7 @@ type Phase int
 
 // The phases of a live stream.
 const (
-	Waiting Phase = iota + 1 // no encoder: new, or a permanent stream between broadcasts
+	Waiting Phase = iota + 1 // no encoder: a new stream, or a permanent one between broadcasts
 	Running                  // the playlist is playable
 	Ended                    // finished; a permanent stream then waits again
 )
@@ -29,8 +29,8 @@ const (
 // internal videos, which are never federated.
 type VideoFacts struct {
 	UUID        string
-	Account     string // name of the owner
-	Channel     string // name
+	Account     string // name of the owning account
+	Channel     string // name of the channel
 	Unlisted    bool
 	Name        string
 	Description string // Markdown
@@ -41,7 +41,7 @@ type VideoFacts struct {
 	Language    *Identifier
 	Sensitive   bool
 	Comments    int // CommentsOn, CommentsOff, CommentsApproval
-	Downloads   bool
+	Downloads   bool // viewers may download the video
 
 	Published  time.Time // for a stream, its start time
 	Originally time.Time // original publication date; zero if unknown
@@ -51,7 +51,7 @@ type VideoFacts struct {
 
 	Page       string     // watch page URL; "" for the video's ID
 	Embed      string     // embedded player URL, or ""
-	Pictures   []Image    // thumbnails: JPEG, ideally 280x157 and 850x480; MediaType and Type are filled in
+	Pictures   []Image // JPEG thumbnails, ideally 280x157 and 850x480; the Builder sets their types
 	Storyboard *TileSheet // nil if there is none
 	Captions   []Subtitle
 	Aspect     float64 // width divided by height; 0 if unknown
@@ -82,8 +82,8 @@ type HLSFacts struct {
 // FileFacts describes one resolution of a recording. Remote instances list only the qualities that
 // have a file.
 type FileFacts struct {
-	// The last path segment must contain the video's UUID, because PeerTube requires file names to
-	// be unique across all videos.
+	// The last path segment of URL must contain the video's UUID, because PeerTube requires file
+	// names to be unique across all videos.
 	URL    string
 	Width  int
 	Height int
@@ -101,8 +101,8 @@ type CommentFacts struct {
 	Markdown  bool // otherwise Content is HTML
 	Published time.Time
 	Updated   time.Time
-	To        []string // besides Public: the video's owner and the parent's author
-	Cc        []string // followers of the commenter
+	To        []string // recipients besides Public: the video's owner and the parent comment's author
+	Cc        []string // the commenter's followers collection
 	Approval  string   // id of the ApproveReply, "" if there is none
 }
 
@@ -111,7 +111,7 @@ type PlaylistFacts struct {
 	UUID, Name, Description string
 	Account, Channel        string // names; Channel may be ""
 	Unlisted                bool
-	Total                   int64
+	Total                   int64 // number of videos
 	Published, Updated      time.Time
-	Picture                 *Image
+	Picture                 *Image // the thumbnail, or nil
 }

@@ -79,11 +79,13 @@ func checkLimits(text []byte) error {
 	return nil
 }
 
-// first returns a value, or the first non-null element if it is an array. In JSON-LD, and thus for
-// a linked-data signature, a single value is equivalent to an array that contains it, even if the
-// array also has nulls and duplicates. Likewise, a typed number or boolean is equivalent to its
-// string form. An instance that forwards a document can choose any of these forms, so all must be
-// accepted.
+// first returns the value under key. If that value is an array, it returns the first non-null
+// element.
+//
+// In JSON-LD, a single value is equivalent to an array that contains it, even if the array also has
+// nulls and duplicates. Likewise, a typed number or boolean is equivalent to its string form. An
+// instance that forwards a document can switch between these forms without breaking the linked-data
+// signature, so the accessors must accept all of them.
 func (n jsonObject) first(key string) any {
 	list, ok := n[key].([]any)
 	if !ok {
@@ -217,7 +219,8 @@ func (n jsonObject) id(key string) string {
 	return ""
 }
 
-// ids returns the IDs in a list, or nil if key is absent. valid is false if an entry has no ID.
+// ids returns the IDs in a list, or nil if key is absent. The valid result is false if an entry has
+// no ID.
 func (n jsonObject) ids(key string) (out []string, valid bool) {
 	if n[key] == nil {
 		return nil, true

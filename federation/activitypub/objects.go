@@ -230,8 +230,8 @@ type Collection struct {
 	ID         string          `json:"id"`
 	Type       string          `json:"type"`
 	TotalItems *int64          `json:"totalItems,omitempty"`
-	First      string          `json:"first,omitempty"` // of a collection
-	Next       string          `json:"next,omitempty"`  // of a page
+	First      string          `json:"first,omitempty"` // a collection's first page
+	Next       string          `json:"next,omitempty"` // a page's next page
 	Prev       string          `json:"prev,omitempty"`
 	PartOf     string          `json:"partOf,omitempty"`
 	Items      []Item          `json:"orderedItems,omitzero"`

@@ -98,8 +98,9 @@ func charCount(s string) int {
 	return n
 }
 
-// lengthWithin reports whether s has between minimum and limit characters. It also limits the
-// uncounted variation selectors: a character and its selector take at most 7 bytes.
+// lengthWithin reports whether s has between minimum and limit characters, as counted by charCount.
+// That count ignores variation selectors, so the length in bytes is limited too. A character and
+// its selector take at most 7 bytes.
 func lengthWithin(s string, minimum, limit int) bool {
 	n := charCount(s)
 	return n >= minimum && n <= limit && len(s) <= 7*limit

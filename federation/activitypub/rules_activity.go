@@ -1,16 +1,17 @@
 package activitypub
 
 const (
-	maxReport        = 3000
+	maxReport        = 3000 // characters in a report's text
 	statusCompleted  = "CompletedActionStatus"
 	interactionWatch = TypeWatchAction // interactionType of a Counter of all viewers
 	interactionView  = "ViewAction"    // interactionType (schema.org) of a Counter that weights a View
 )
 
-// Activity validates an activity and its embedded object, if any. In addition to PeerTube's rules,
-// the activity's ID and any object that it creates, updates or deletes must be on the actor's host,
-// and an actor may undo only its own activities. The caller must check that the actor is the
-// signer. A Create of a Note does not need inReplyTo.
+// Activity validates an activity and its embedded object, if any. The caller must check that the
+// actor is the signer. A Create of a Note does not need inReplyTo.
+//
+// Two rules apply in addition to PeerTube's. The activity's ID, and any object that it creates,
+// updates or deletes, must be on the actor's host. An actor may undo only its own activities.
 func (r Rules) Activity(a *Activity) error {
 	var v validation
 	v.require(activityTypes[a.Type], "type")
@@ -37,6 +38,8 @@ func (r Rules) Activity(a *Activity) error {
 	case TypeDelete:
 		v.require(SameHost(a.Object.ID(), a.Actor), "object (host differs from the actor's)")
 	case TypeView:
+		// A View may have a counter. The counter is either a total number of viewers, which needs
+		// an expiry time, or a positive weight (see Activity.Together).
 		c := a.Result
 		v.require(c == nil || c.Type == typeCounter && (c.InteractionType == interactionWatch && c.Count >= 0 && a.Expires != nil || c.InteractionType == interactionView && c.Count > 0), "result")
 	case TypeFlag:

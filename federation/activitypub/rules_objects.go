@@ -10,7 +10,8 @@ func (r Rules) Note(o *Note) error {
 	return v.err(o)
 }
 
-// Post is like Note but does not require inReplyTo, as for a channel's post to Mastodon.
+// Post is like Note but does not require inReplyTo. It validates top-level posts, such as a
+// channel's announcement of a live stream.
 func (r Rules) Post(o *Note) error {
 	var v validation
 	r.checkNote(o, &v)

@@ -55,7 +55,8 @@ func (r Rules) hasChannel(o *Video) bool {
 	})
 }
 
-// normalize normalizes o as PeerTube does (videos.ts, setRemoteVideoContent and related functions).
+// normalize drops unusable links and tags, truncates text and fills in defaults, as PeerTube does
+// (videos.ts, setRemoteVideoContent and related functions).
 func (r Rules) normalize(o *Video) {
 	o.URL = slices.DeleteFunc(o.URL, func(l Link) bool { return !r.validLink(l) })
 	if o.Tag = slices.DeleteFunc(o.Tag, func(t Tag) bool { return t.Type != TypeHashtag || !lengthWithin(t.Name, 2, 30) }); len(o.Tag) > maxTags {
@@ -85,7 +86,7 @@ func (r Rules) normalize(o *Video) {
 }
 
 // validLink reports whether an entry of a video's "url" property is usable. PeerTube silently drops
-// the others.
+// unusable entries.
 func (r Rules) validLink(l Link) bool {
 	if l.Type != TypeLink {
 		return false

@@ -43,8 +43,8 @@ func parseSeconds(s string) (int64, bool) {
 	return int64(n), begins && ends && err == nil && len(digits) <= 15
 }
 
-// Attribution is an actor in attributedTo. PeerTube 6 writes objects, except for playlists, and
-// PeerTube 8 writes bare strings, for which Type is "".
+// Attribution is an actor in attributedTo. PeerTube 6 writes it as an object with a type, except in
+// playlists. PeerTube 8 writes a bare URL, in which case Type is "".
 type Attribution struct {
 	Type string
 	ID   string
@@ -122,7 +122,7 @@ type Tag struct {
 	Href string `json:"href,omitempty"`
 }
 
-// Identifier is a category, a licence or a language: an entry of PeerTube's lists.
+// Identifier is an entry from PeerTube's list of categories, licences or languages.
 type Identifier struct {
 	ID   string `json:"identifier"` // a number for a category, written as text
 	Name string `json:"name,omitempty"`

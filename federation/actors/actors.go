@@ -63,8 +63,8 @@ func New(o Options) *Actors {
 	return &Actors{o: o, actors: newCache[actor](o.Now), byHandle: newCache[string](o.Now)}
 }
 
-// Get returns the actor with the given ID. Setting refresh forces a refetch, at most once a minute.
-// The result is shared and must not be modified.
+// Get returns the actor with the given ID. If refresh is true, the actor is fetched again, but at
+// most once a minute. The result is shared and must not be modified.
 func (a *Actors) Get(ctx context.Context, id string, refresh bool) (*activitypub.Actor, error) {
 	cached, err := a.get(ctx, id, refresh)
 	return cached.Actor, err
@@ -105,7 +105,8 @@ func (a *Actors) fetch(ctx context.Context, id string) (actor, int, error) {
 	return actor{doc, key}, bytes, nil
 }
 
-// Key implements httpsig.KeySource. name is an actor's URL, its key's URL or acct:name@host.
+// Key implements httpsig.KeySource. The name argument is an actor's URL, its key's URL or
+// acct:name@host.
 func (a *Actors) Key(ctx context.Context, name string, refresh bool) (owner string, key *rsa.PublicKey, err error) {
 	if strings.HasPrefix(name, "acct:") {
 		if name, err = a.resolveHandle(ctx, name, refresh); err != nil {
@@ -140,8 +141,8 @@ func (a *Actors) Near(name string, refresh bool) bool {
 	return ok
 }
 
-// Known returns the cached key, however old, without fetching. ok is false if there is none or it
-// was invalidated.
+// Known returns the cached key, however old, without fetching. The ok result is false if no key is
+// cached or the key was invalidated.
 func (a *Actors) Known(name string) (owner string, key *rsa.PublicKey, ok bool) {
 	if strings.HasPrefix(name, "acct:") {
 		if name, ok = a.byHandle.lastKnown(name); !ok {

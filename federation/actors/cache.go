@@ -13,12 +13,13 @@ import (
 const (
 	// cacheTTL is the cache lifetime, as in PeerTube (ACTIVITY_PUB.ACTOR_REFRESH_INTERVAL).
 	cacheTTL = 48 * time.Hour
-	// refetchInterval is the minimum interval between fetches of a name. goneRefetchInterval
-	// replaces it for deleted actors, because large instances broadcast thousands of account
-	// deletions.
+	// refetchInterval is the minimum interval between two fetches of the same cache entry.
+	// goneRefetchInterval replaces it for deleted actors, because large instances broadcast
+	// thousands of account deletions.
 	refetchInterval, goneRefetchInterval = time.Minute, 10 * time.Minute
 
-	// maxNames and maxBytes limit a cache. A PeerTube actor takes 2 kB.
+	// maxNames and maxBytes limit a cache's number of entries and its total size. A PeerTube actor
+	// takes 2 kB.
 	maxNames, maxBytes = 8192, 8 << 20
 	// maxFailed limits the separate cache of failed lookups, so that made-up names cannot evict
 	// valid entries.
@@ -38,7 +39,7 @@ type cache[V any] struct {
 	inFlight map[string]chan struct{}          // fetches in progress; closed when done
 }
 
-// entry is the cached state of a name.
+// entry is the cached result of looking up one name.
 type entry[V any] struct {
 	name        string
 	value       V
@@ -103,8 +104,8 @@ func (c *cache[V]) fetch(ctx context.Context, name string, done chan struct{}, f
 	}
 }
 
-// getCached reports whether get would return a value or an error without fetching, and returns the
-// value.
+// getCached returns the cached value without fetching. The ok result is true if get would not fetch
+// either, because a value or an error is cached.
 func (c *cache[V]) getCached(name string, refresh bool) (value V, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -125,6 +126,8 @@ func (c *cache[V]) cachedLocked(name string, refresh bool) (value V, _ error, ok
 		return value, nil, false
 	}
 	c.lruFor(e).Get(name) // mark as recently used
+	// The last fetch failed. An older value is still usable unless the caller asked for a fresh
+	// value.
 	if e.err != nil && (refresh || !e.hasValue) {
 		return value, e.err, true
 	}
@@ -196,7 +199,7 @@ func (c *cache[V]) lastKnown(name string) (value V, ok bool) {
 	return e.value, e.hasValue && !e.stale
 }
 
-// invalidate invalidates name, so that it is refetched when it is next needed.
+// invalidate marks the entry for name as stale, so that it is refetched when it is next needed.
 func (c *cache[V]) invalidate(name string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -54,7 +54,7 @@ func (a *Actors) queryWebFinger(ctx context.Context, account string) (string, er
 
 // Instance returns a host's instance actor. It follows the link in the host's NodeInfo, and falls
 // back to the account "peertube". It returns ErrNoInstance if the host has neither. Discovery is
-// not cached, because the admin who asks may have just fixed the remote host.
+// not cached, because an admin may be retrying right after the remote host was fixed.
 func (a *Actors) Instance(ctx context.Context, host string) (*activitypub.Actor, error) {
 	host = strings.ToLower(host)
 	id, err := a.nodeInfoActorID(ctx, host)
@@ -89,7 +89,8 @@ func (a *Actors) nodeInfoActorID(ctx context.Context, host string) (string, erro
 	return links.Link(activitypub.RelApplication), nil
 }
 
-// fetchJRD fetches a JRD document. As in PeerTube, the request is unsigned.
+// fetchJRD fetches a JSON Resource Descriptor, the response format of WebFinger and NodeInfo
+// discovery. As in PeerTube, the request is unsigned.
 func (a *Actors) fetchJRD(ctx context.Context, host, url, accept string) (*activitypub.JRD, error) {
 	if host == a.o.At.Host() {
 		return nil, fmt.Errorf("%.200s: %w", host, ErrOurs)

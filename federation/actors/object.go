@@ -20,6 +20,8 @@ func (a *Actors) Object(ctx context.Context, id string) (activitypub.Object, err
 	return o, err
 }
 
+// fetchObject is like Object with a limit on the response size. It also returns the document's size
+// in bytes.
 func (a *Actors) fetchObject(ctx context.Context, id string, limit int64) (activitypub.Object, int, error) {
 	id, _, _ = strings.Cut(id, "#")
 	o, bytes, err := a.fetchDocument(ctx, id, limit)
@@ -49,7 +51,8 @@ func (a *Actors) doConfirming404(ctx context.Context, host string, r fetch.Reque
 	}
 	links, linksErr := a.fetchJRD(ctx, host, a.baseURL(host)+"/.well-known/nodeinfo", "application/json")
 	if linksErr != nil || links.Link(activitypub.RelApplication) == r.URL {
-		// not %w, so that callers do not treat the object as deleted
+		// The error is formatted with %v instead of %w, so that callers do not treat the object as
+		// deleted.
 		return nil, fmt.Errorf("instance discovery failed for %.200s: %v", host, err)
 	}
 	return a.o.Client.Do(ctx, r)
@@ -68,7 +71,8 @@ func (a *Actors) fetchDocument(ctx context.Context, url string, limit int64) (ac
 	if from := strings.ToLower(resp.URL.Host); from != host {
 		return nil, 0, fmt.Errorf("%w: %.200s redirects to %.200s", ErrRefused, url, from)
 	}
-	// A host may also serve user uploads, which must not be accepted as its objects.
+	// Check the content type, because a host may also serve files that its users uploaded. Such
+	// files must not be accepted as the host's own objects.
 	switch kind, _, _ := mime.ParseMediaType(resp.Header.Get("Content-Type")); kind {
 	case "application/activity+json", "application/ld+json":
 	default:

@@ -23,7 +23,7 @@ import (
 )
 
 const (
-	// maxBytes is the cache size, enough for a few hundred images. Browsers cache them
+	// maxBytes is the cache size, enough for a few hundred images. Browsers cache the images
 	// indefinitely, so requests are rare.
 	maxBytes = 8 << 20
 	// maxFileSize limits one file. PeerTube's previews are up to 200 kB, which is also the size of
@@ -58,7 +58,7 @@ var (
 		}
 		return nil, ""
 	}}
-	// A changed image gets a new URL, but captions may be edited in place.
+	// Only captions expire. A changed image gets a new URL, but captions may be edited in place.
 	captionClass = &fileClass{accept: "text/vtt", ttl: 10 * time.Minute, validate: func(body []byte) ([]byte, string) {
 		if text, err := captions.Clean(body); err == nil && len(text) <= maxFileSize {
 			return text, "text/vtt"
@@ -81,7 +81,7 @@ type Client interface {
 // Assets fetches and caches remote files. It is safe for concurrent use.
 type Assets struct {
 	client Client
-	slots  chan struct{}
+	slots  chan struct{} // semaphore for all fetches
 	seed   maphash.Seed
 	hosts  [64]chan struct{} // semaphores, indexed by a hash of the host
 
@@ -164,8 +164,8 @@ func (a *Assets) get(ctx context.Context, key cacheKey) (data []byte, contentTyp
 	return c.data, c.contentType, nil
 }
 
-// findOrAdd returns the cache entry for key, creating it if needed. If isFetcher is true, the
-// caller must fetch it.
+// findOrAdd returns the cache entry for key, creating it if needed. If isFetcher is true, the entry
+// is new and the caller must fetch the file.
 func (a *Assets) findOrAdd(key cacheKey) (c *cachedFile, isFetcher bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -200,6 +200,7 @@ func (a *Assets) fetch(ctx context.Context, c *cachedFile) {
 		c.expires = time.Now().Add(ttl)
 	}
 	close(c.done)
+	// If the entry was evicted during the fetch, its data does not count toward the cache size.
 	if cached, _ := a.cache.Peek(c.cacheKey); cached != c {
 		return
 	}

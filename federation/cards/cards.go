@@ -43,7 +43,7 @@ func New(f Facts, images Faces, origin func(*http.Request) (string, error)) *Car
 	return &Cards{catalog: f, avatars: images, origin: origin}
 }
 
-// isViewable reports whether an anonymous client may see a preview of v. If not, even the title
+// isViewable reports whether an anonymous client may see a preview of v. Otherwise even the title
 // must stay hidden. The ref argument is the ID, UUID or alias that the client used in the link. An
 // unlisted video is viewable only by its UUID, because numeric IDs can be guessed. A video that is
 // processing or has failed is visible only to its owner.
@@ -97,7 +97,7 @@ func (c *Cards) Channel(r *http.Request, name string) string {
 	}
 	h.profile("/c/", ch.Name, "videoChannelName", ch.DisplayName)
 	c.addAvatar(r.Context(), h, avatars.Slot{OwnerType: avatars.Channel, Owner: ch.ID, Kind: avatars.Avatar})
-	if ch.URL == "" {
+	if ch.URL == "" { // only local channels have a podcast feed
 		h.feed("/feeds/podcast/videos.xml?videoChannelId="+strconv.FormatInt(ch.ID, 10), ch.DisplayName+" (podcast)")
 	}
 	return h.String()

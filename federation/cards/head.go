@@ -28,11 +28,12 @@ func (h *head) meta(attribute, name, content string) {
 	h.WriteString("<meta " + attribute + `="` + name + `" content="` + html.EscapeString(content) + "\">\n")
 }
 
-// platform tells clients that the instance has PeerTube's API.
+// platform writes the og:platform element, which tells clients that the instance has PeerTube's
+// API.
 //
-// yt-dlp looks for the exact text that PeerTube writes, and then only tries HTTPS on port 443. On
-// other origins the attributes are swapped, so that yt-dlp falls back to the page's schema.org
-// data.
+// yt-dlp looks for the exact text that PeerTube writes. If it finds that text, it calls the API,
+// but only over HTTPS on port 443. On any other origin, the order of the two attributes is
+// therefore swapped. yt-dlp then misses the element and uses the page's schema.org data.
 func (h *head) platform() {
 	if host, ok := strings.CutPrefix(h.origin, "https://"); ok && !strings.Contains(host, ":") {
 		h.meta("property", "og:platform", "PeerTube")
@@ -41,6 +42,7 @@ func (h *head) platform() {
 	h.WriteString(`<meta content="PeerTube" property="og:platform">` + "\n")
 }
 
+// link writes a link element. The title is written only if there is a media type.
 func (h *head) link(rel, kind, title, href string) {
 	h.WriteString(`<link rel="` + rel + `"`)
 	if kind != "" {
@@ -78,7 +80,8 @@ func (h *head) player(title, page, embed string) {
 	h.meta("name", "twitter:player:height", strconv.Itoa(playerHeight))
 }
 
-// profile writes the elements common to channel and account pages.
+// profile writes the elements common to channel and account pages. The page's path is the prefix
+// followed by the name. The feed's URL passes the name in the given query parameter.
 func (h *head) profile(path, name, parameter, title string) {
 	page := h.origin + path + url.PathEscape(name)
 	h.link("canonical", "", "", page)
@@ -132,6 +135,7 @@ type broadcastEvent struct {
 	End   string `json:"endDate,omitempty"`
 }
 
+// newVideoObject builds a video's structured data. The string arguments are absolute URLs.
 func newVideoObject(v *catalog.Video, h *head, page, embed, preview string) videoObject {
 	published := v.Published
 	if published.IsZero() {

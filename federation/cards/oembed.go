@@ -127,6 +127,7 @@ func videoRef(origin, text string) string {
 	return ""
 }
 
+// buildOEmbed builds the oEmbed response for a video. The caller must finish it with scaleToFit.
 func (c *Cards) buildOEmbed(r *http.Request, origin, ref string) (*oEmbed, error) {
 	v, err := c.catalog.Video(r.Context(), ref)
 	if errors.Is(err, catalog.ErrNotFound) {
@@ -147,8 +148,9 @@ func (c *Cards) buildOEmbed(r *http.Request, origin, ref string) (*oEmbed, error
 	}, err
 }
 
-// scaleToFit scales the player to the limits, keeping its aspect ratio, and builds the iframe. As
-// oEmbed requires, it omits a thumbnail that exceeds the limits.
+// scaleToFit scales the player to the limits, keeping its aspect ratio. It then replaces e.HTML,
+// which holds only the player's URL until now, with the iframe. As oEmbed requires, it omits a
+// thumbnail that exceeds the limits.
 func (e *oEmbed) scaleToFit(maxWidth, maxHeight int) {
 	if maxWidth != 0 && maxWidth < e.Width {
 		e.Width, e.Height = maxWidth, max(maxWidth*playerHeight/playerWidth, 1)

@@ -44,6 +44,8 @@ type playlistCard struct {
 	thumbnailPath      string // empty unless the first video is public
 }
 
+// playlistCard looks up a playlist by the reference in a link. It returns errNoPlaylist unless that
+// link gives anonymous access to the playlist.
 func (c *Cards) playlistCard(ctx context.Context, ref string) (*playlistCard, error) {
 	if c.playlists == nil {
 		return nil, errNoPlaylist
@@ -104,6 +106,8 @@ func playlistRef(path string) string {
 	return ""
 }
 
+// playlistOEmbed builds the oEmbed response for a playlist. The caller must finish it with
+// scaleToFit.
 func (c *Cards) playlistOEmbed(r *http.Request, origin, ref string) (*oEmbed, error) {
 	p, err := c.playlistCard(r.Context(), ref)
 	if err != nil {

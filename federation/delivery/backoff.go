@@ -9,19 +9,20 @@ const (
 	// daily and its direct activities are dropped.
 	lostAfter         = 7 * 24 * time.Hour
 	lostRetryInterval = 24 * time.Hour
-	// maxLateness is the longest that an attempt may be overdue. If it is later than that, the
-	// overdue time does not count towards lostAfter.
+	// maxLateness is how long an attempt may be overdue in normal operation. A longer delay means
+	// that the node was off or that the clock jumped, so it does not count towards lostAfter.
 	maxLateness = time.Hour
 )
 
 // failureState is the failure and backoff state of an inbox or a whole host.
 type failureState struct {
 	failures             int // consecutive failures; 0 if healthy
-	failingSince, nextAt time.Time
-	error                string
+	failingSince, nextAt time.Time // time of the first failure, and of the next scheduled attempt
+	error                string // reason for the last failure
 
-	// An extra attempt is made before the next scheduled attempt, either on request or to announce
-	// a running stream. It does not count as a failure or lengthen the backoff.
+	// The next three fields control extra attempts. An extra attempt happens before the scheduled
+	// attempt, either on request or to announce a running stream. If it fails, it does not increase
+	// the failure count or lengthen the backoff.
 	retryRequested bool      // Retry has requested an extra attempt
 	lastAttempt    time.Time // the latest attempt; zero after a change of leader
 	retryAfter     time.Time // the host has asked for no attempt before this
@@ -42,7 +43,7 @@ func (t *failureState) recordFailure(now time.Time, reason string, minDelay time
 	if t.failures == 0 {
 		t.failingSince = now
 	} else if lateness := now.Sub(t.nextAt); lateness > maxLateness && !t.lost {
-		t.failingSince = t.failingSince.Add(lateness) // nothing was tried meanwhile: the node was off, or the clock jumped
+		t.failingSince = t.failingSince.Add(lateness) // see maxLateness
 	}
 	backoff := maxBackoff
 	if t.failures < 13 { // a larger shift exceeds maxBackoff and eventually overflows
@@ -58,13 +59,13 @@ func (t *failureState) recordFailure(now time.Time, reason string, minDelay time
 	return t.lost && !wasLost
 }
 
-// isExtraAttempt reports whether an attempt at the given time is an extra one.
+// isExtraAttempt reports whether an attempt at the given time would precede the scheduled attempt.
 func (t *failureState) isExtraAttempt(now time.Time) bool {
 	return t.failures > 0 && tooEarly(now, t.nextAt)
 }
 
-// nextAttempt returns the time of the next attempt, extra or not. The urgent argument is true if a
-// running stream is waiting to be announced.
+// nextAttempt returns the time of the next attempt, whether that is the scheduled attempt or an
+// extra attempt. The urgent argument is true if a running stream is waiting to be announced.
 func (t *failureState) nextAttempt(urgent bool) time.Time {
 	if t.retryRequested {
 		return time.Time{}
@@ -83,7 +84,7 @@ func (t *failureState) nextAttempt(urgent bool) time.Time {
 // maxBackoff in the future, the clock was set back, and the attempt does not wait.
 func tooEarly(now, dueAt time.Time) bool { return now.Before(dueAt) && dueAt.Sub(now) <= maxBackoff }
 
-// clear resets t after a success.
+// clear resets the failure state after a success.
 func (t *failureState) clear() {
 	if t.failures > 0 {
 		*t = failureState{dirty: true}

@@ -3,7 +3,7 @@ package delivery
 import "time"
 
 // uncommittedSince returns the time of the oldest uncommitted change, or the zero time if there is
-// none. urgent is true if delivery to a host is blocked until the next checkpoint.
+// none. The urgent result is true if delivery to a host is blocked until the next checkpoint.
 func (s *scheduler) uncommittedSince() (since time.Time, urgent bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -16,7 +16,7 @@ func (s *scheduler) takeCheckpoint(now time.Time) checkpoint {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var cp checkpoint
-	cp.Left, s.removedInboxes = s.removedInboxes, nil
+	cp.Left, s.removedInboxes = s.removedInboxes, nil // the fields are described at the checkpoint type
 	cp.Letters, s.finishedDirect = s.finishedDirect, nil
 	cp.Well, s.recovered = s.recovered, nil
 	more := false
@@ -45,7 +45,8 @@ func (s *scheduler) takeCheckpoint(now time.Time) checkpoint {
 	return cp
 }
 
-// addFailure adds t to the checkpoint if it has changed. It returns true if there is no room.
+// addFailure adds the failure state of a host or inbox to the checkpoint if that state has changed.
+// It returns true if the checkpoint has no room for the state.
 func (cp *checkpoint) addFailure(subject string, t *failureState, urgent bool, now time.Time) (full bool) {
 	switch {
 	case !t.dirty:
@@ -53,7 +54,7 @@ func (cp *checkpoint) addFailure(subject string, t *failureState, urgent bool, n
 	case len(cp.Failing)+len(cp.Well) >= maxCheckpointEntries:
 		return true
 	case t.failures == 0:
-		cp.Well = append(cp.Well, subject)
+		cp.Well = append(cp.Well, subject) // the host or inbox has recovered
 	default:
 		cp.Failing = append(cp.Failing, failureRecord{
 			subject, t.failures, now.Sub(t.failingSince).Milliseconds(), max(t.nextAttempt(urgent).Sub(now), 0).Milliseconds(), t.error,
@@ -63,8 +64,8 @@ func (cp *checkpoint) addFailure(subject string, t *failureState, urgent bool, n
 	return false
 }
 
-// finishCheckpoint records whether cp was committed. If ok is false, its contents are included in a
-// later checkpoint.
+// finishCheckpoint records whether cp was committed. If the commit failed, the contents of cp are
+// included in a later checkpoint.
 func (s *scheduler) finishCheckpoint(cp *checkpoint, ok bool, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -70,8 +70,8 @@ func (d queueDirect) Apply(tx *state.Tx) (any, error) {
 	case hostCount >= maxDirectPerHost:
 		return nil, ErrFull
 	case total >= maxDirectTotal:
-		// Drop the oldest direct activity. Its host must be unreachable, because activities for
-		// reachable hosts are sent within seconds.
+		// Drop the oldest direct activity. Its host is evidently unreachable, because activities
+		// for reachable hosts are sent within seconds.
 		if _, err := tx.Exec(`DELETE FROM delivery_letter WHERE id = (SELECT min(id) FROM delivery_letter)`); err != nil {
 			return nil, err
 		}
@@ -94,17 +94,17 @@ type checkpoint struct {
 	Failing []failureRecord `json:"failing,omitempty"`
 }
 
-// cursor is an inbox's position in the change log. Seen is the last entry that it received, and
-// Even is the value of Seen when it was last fully caught up.
+// cursor is an inbox's position in the change log. Seen is the sequence number of the last entry
+// that the inbox received. Even is the value that Seen had when the inbox was last fully caught up.
 type cursor struct {
 	URL  string `json:"url"`
 	Seen int64  `json:"seen"`
 	Even int64  `json:"even"`
 }
 
-// failureRecord is the stored failureState of Subject, a host name or inbox URL. Lasted is how long
-// it has been failing, and Wait the time until the next attempt. The times are relative to now, so
-// that the clocks of different nodes are never compared.
+// failureRecord is the stored form of a failureState. Subject is a host name or inbox URL. Lasted
+// is how long the subject has been failing, and Wait is the time until the next attempt. The times
+// are relative to now, so that the clocks of different nodes are never compared.
 type failureRecord struct {
 	Subject  string `json:"subject"`
 	Failures int    `json:"failures"`

@@ -41,7 +41,9 @@ type Catalog interface {
 
 // Follows lists the followers that receive public changes. follows.Follows implements it.
 type Follows interface {
+	// Audience lists the inboxes of all accepted followers.
 	Audience(ctx context.Context) ([]follows.Receiver, error)
+	// Followers returns a page of incoming follows and the total number of matches.
 	Followers(ctx context.Context, by follows.Filter) ([]follows.Follow, int, error)
 	// Forget removes all follows that involve a remote actor.
 	Forget(ctx context.Context, remoteActor string) error
@@ -49,8 +51,9 @@ type Follows interface {
 
 // Teller builds the activities that announce a change. Tell renders a change log entry as zero or
 // more messages, using the current state. The cursor is the receiving inbox's position in the log.
-// The result may depend on the cursor only through the comparison n.Since > cursor. Tell may be
-// slow. publish.Publisher implements it.
+// The result may depend on the cursor only through the comparison n.Since > cursor, which is true
+// if the inbox does not know the changed object yet. Tell may be slow. publish.Publisher implements
+// it.
 type Teller interface {
 	Tell(ctx context.Context, n catalog.News, cursor int64) ([]publish.Message, error)
 }
@@ -71,8 +74,9 @@ type Options struct {
 	Client   Client
 	// Sign signs a request as the local actor with the given URL.
 	Sign func(r *http.Request, body []byte, actor string) error
-	// Now returns the time. Nothing is sent until Sane reports that the clock is set.
+	// Now returns the time.
 	Now  func() time.Time
+	// Sane reports whether the system clock is set. Nothing is sent until it is set.
 	Sane func() bool
 	// Random returns numbers from 0 to 1 for retry jitter.
 	Random func() float64

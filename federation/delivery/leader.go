@@ -24,8 +24,8 @@ const (
 	checkpointInterval = 2 * time.Second
 	// itemsPerTurn is the number of items that a host receives before it yields to other hosts.
 	itemsPerTurn = 16
-	// listingDutyDivisor limits the time spent listing followers to 1/listingDutyDivisor when the
-	// state changes constantly.
+	// listingDutyDivisor limits the cost of listing followers when the state changes constantly.
+	// Listing takes at most 1/listingDutyDivisor of the elapsed time.
 	listingDutyDivisor = 20
 	// finalCheckpointTimeout is the timeout for the final checkpoint when the node stops or loses
 	// leadership.
@@ -42,12 +42,12 @@ type leader struct {
 
 	// Owned by the goroutine that runs lead.
 	index           uint64 // state index at the last complete poll
-	loaded          bool
+	loaded          bool // the previous leader's progress has been loaded
 	lastDirectID    int64     // ID of the last direct activity read
 	listedAt        time.Time // when the followers were last listed
-	listingDuration time.Duration
-	pollFailed      bool
-	waitingForClock bool // waiting for the clock to be set
+	listingDuration time.Duration // how long that listing took
+	pollFailed      bool // the last poll failed
+	waitingForClock bool // deliveries are pending, but the system clock is not set
 	lastCheckpoint  time.Time
 
 	streamsCheckedAt time.Time // when findStreams last ran
@@ -97,6 +97,7 @@ func (d *Delivery) lead(ctx context.Context) {
 
 // poll polls the state, queues the hosts that have work and updates the metrics.
 func (l *leader) poll(ctx context.Context) {
+	// Log only the first of several consecutive failures.
 	if err := errors.Join(l.refresh(ctx), l.findStreams(ctx)); err != nil != l.pollFailed && ctx.Err() == nil {
 		if l.pollFailed = err != nil; l.pollFailed {
 			l.o.Log.Warn("failed to read the delivery queue; retrying", "error", err)
@@ -105,6 +106,7 @@ func (l *leader) poll(ctx context.Context) {
 	waiting, failing := l.scheduler.enqueueDue(l.o.Now())
 	l.metrics.waiting.Set(float64(waiting))
 	l.metrics.failing.Set(float64(failing))
+	// Warn once about an unset clock, and only if it is holding up a delivery.
 	if clockOK := l.o.Sane(); clockOK || waiting > 0 {
 		if !clockOK && !l.waitingForClock {
 			l.o.Log.Warn("federation delivery paused until the system clock is set")
@@ -120,8 +122,8 @@ func (l *leader) refresh(ctx context.Context) error {
 		return nil
 	}
 	if !l.loaded {
-		// Catch up, so that a direct activity delivered by the previous leader is not resent after
-		// a later one.
+		// Catch up with the Raft log first. Otherwise a direct activity that the previous leader
+		// delivered could be sent again, and arrive out of order.
 		if err := l.o.Leader.Consistent(ctx); err != nil {
 			return err
 		}
@@ -157,6 +159,7 @@ func (l *leader) refresh(ctx context.Context) error {
 		return fmt.Errorf("read latest outbox position: %w", err)
 	}
 	start := time.Now()
+	// Skip the listing if the last listing was too recent (see listingDutyDivisor).
 	if l.loaded && len(direct) == 0 && start.Sub(l.listedAt) < listingDutyDivisor*l.listingDuration {
 		l.scheduler.setLogPosition(logEnd)
 		return nil // l.index is unchanged, so a later poll lists the audience
@@ -175,9 +178,9 @@ func (l *leader) refresh(ctx context.Context) error {
 }
 
 // startWorkers starts workers for queued hosts, up to Options.Hosts. Unhealthy hosts get at most
-// half of the slots, so that they cannot delay healthy ones.
+// half of the slots, so that they cannot delay healthy hosts.
 func (l *leader) startWorkers(ctx context.Context) {
-	if !l.o.Sane() {
+	if !l.o.Sane() { // the system clock is not set
 		return
 	}
 	l.mu.Lock()
@@ -252,8 +255,9 @@ func (l *leader) removeFollowers(ctx context.Context, inbox string) error {
 	}
 }
 
-// maybeCheckpoint starts a checkpoint if one is due. Progress is batched for checkpointInterval,
-// unless a host is waiting for its first cursor to be committed.
+// maybeCheckpoint starts a checkpoint if one is due. Checkpoints are at least checkpointInterval
+// apart. New progress also waits that long to be batched, unless a host is waiting for its first
+// cursor to be committed.
 func (l *leader) maybeCheckpoint(ctx context.Context) {
 	now := time.Now()
 	since, urgent := l.scheduler.uncommittedSince()

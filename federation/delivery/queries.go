@@ -49,13 +49,15 @@ func readFailures(ctx context.Context, q state.Querier, due int64) (map[string]f
 	return all, err
 }
 
+// readDirect returns the queued direct activities whose ID is greater than the given ID, in order.
 func readDirect(ctx context.Context, q state.Querier, after int64) (all []directActivity, err error) {
 	var l directActivity
 	err = scanEach(ctx, q, func() { all = append(all, l) }, []any{&l.id, &l.inbox}, `SELECT id, inbox FROM delivery_letter WHERE id > ? ORDER BY id`, after)
 	return all, err
 }
 
-// loadDirect reads a direct activity's signer and body. ok is false if it no longer exists.
+// loadDirect reads a direct activity's signer and body. The ok result is false if the activity no
+// longer exists.
 func (d *Delivery) loadDirect(ctx context.Context, id int64) (actor string, body []byte, ok bool, err error) {
 	err = d.o.Facts.Read(ctx, func(q state.Querier) error {
 		return q.QueryRowContext(ctx, `SELECT actor, body FROM delivery_letter WHERE id = ?`, id).Scan(&actor, &body)
@@ -67,12 +69,12 @@ func (d *Delivery) loadDirect(ctx context.Context, id int64) (actor string, body
 type Inbox struct {
 	URL     string
 	Host    string
-	Seen    int64 // cursor: its position in the change log; 0 if it receives no public changes
+	Seen    int64 // the inbox's position in the change log; 0 if it receives no public changes
 	Letters int   // number of queued direct activities
 	// Failures counts consecutive failed attempts to reach the inbox or its host. The remaining
 	// fields are set only if it is positive.
 	Failures int
-	Since    time.Time
+	Since    time.Time // time of the first of those failures
 	Next     time.Time // time of the next attempt
 	Error    string    // short description
 	Lost     bool      // the inbox has failed for a week and is retried daily

@@ -14,9 +14,9 @@ import (
 const (
 	// renderCacheSize is the number of cached renderings. A video's messages take 10 to 30 kB.
 	renderCacheSize = 64
-	// renderCacheTTL is the cache lifetime. Some changes, such as a channel's new avatar, create no
-	// change log entry for the video. The lifetime limits how long such changes are missing from
-	// messages.
+	// renderCacheTTL is the lifetime of a cached rendering. Some changes, such as a channel's new
+	// avatar, create no change log entry for the video. The lifetime limits how long such changes
+	// are missing from messages.
 	renderCacheTTL = 10 * time.Second
 	// maxRenderAttempts is how many times rendering may fail before the entry is skipped for all
 	// inboxes.
@@ -41,7 +41,7 @@ type renderer struct {
 
 // renderKey is the cache key of rendered messages.
 type renderKey struct {
-	seq          int64
+	seq          int64 // sequence number of the change log entry
 	isNewToInbox bool // for an inbox that does not know the subject
 }
 
@@ -94,6 +94,8 @@ func (r *renderer) render(ctx context.Context, n catalog.News, isNewToInbox bool
 	r.cache[key] = entry
 	r.mu.Unlock()
 
+	// Tell only compares the cursor with the entry's Since, so these two values stand in for all
+	// inboxes.
 	cursor := n.Since
 	if isNewToInbox {
 		cursor--

@@ -21,12 +21,13 @@ const (
 	// contactInterval is the minimum time between retries that are triggered by incoming requests
 	// from one host. Each node applies it separately.
 	contactInterval = 30 * time.Second
-	maxContacts     = 1024
+	maxContacts     = 1024 // hosts whose last such retry is remembered
 	retryTimeout    = 2 * time.Second
 )
 
 // pausedCondition selects the failure records of host ?1 and its inboxes that are not due at time
-// ?2. An empty host selects all.
+// ?2. An empty host selects the records of all hosts. The range comparisons match the URLs below
+// the host, because '0' is the character after '/'.
 const pausedCondition = `next > ?2 AND (?1 IN ('', subject)
 	OR subject > 'https://' || ?1 || '/' AND subject < 'https://' || ?1 || '0'
 	OR subject > 'http://' || ?1 || '/' AND subject < 'http://' || ?1 || '0')`
@@ -66,7 +67,7 @@ func (d *Delivery) retry(ctx context.Context, host string) (paused bool, err err
 	return paused, err
 }
 
-// Contacted calls Retry for a host that has sent an authenticated request, and so is probably
+// Contacted calls Retry for a host that has sent an authenticated request. Such a host is probably
 // reachable again. It is rate-limited, because the host's inbox may still fail.
 func (d *Delivery) Contacted(ctx context.Context, host string) {
 	if at, ok := d.contacts.Get(host); ok && time.Since(at) < contactInterval {
@@ -89,8 +90,8 @@ func (l *leader) readRetries(ctx context.Context, q state.Querier, now time.Time
 	l.scheduler.mu.Lock()
 	defer l.scheduler.mu.Unlock()
 	for subject, stored := range due {
-		// A stored record that has a different failure count, or was due before the last attempt,
-		// is an outdated checkpoint and not a request.
+		// A due record is a retry request only if it has the current failure count and became due
+		// after the last attempt. Any other due record comes from an outdated checkpoint.
 		if t := l.scheduler.failureOf(subject); t != nil && t.failures == stored.failures && stored.nextAt.After(t.lastAttempt) {
 			t.retryRequested = true
 		}
@@ -140,8 +141,8 @@ func (l *leader) findStreams(ctx context.Context) error {
 	return nil
 }
 
-// oldestFailingCursor returns the lowest cursor of the failing inboxes that are not lost. ok is
-// false if there is no such inbox.
+// oldestFailingCursor returns the lowest cursor of the failing inboxes that are not lost. The ok
+// result is false if there is no such inbox.
 func (s *scheduler) oldestFailingCursor() (seen int64, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -46,11 +46,11 @@ type host struct {
 	name        string
 	inboxes     map[string]*inbox
 	failure     failureState // set if the host is unreachable or asks for a delay
-	pausedUntil time.Time    // paused until then because of a local problem
+	pausedUntil time.Time // end of a pause caused by a local problem
 	slow        bool         // its last response was slow
 	queued      bool
 	busy        bool // a worker is delivering to it
-	queueIndex  int  // index in scheduler.queues of the queue it was taken from
+	queueIndex  int // index in scheduler.queues of the queue that last held the host
 }
 
 // unhealthy reports whether the host is slow or failing, so that a request may tie up a worker.
@@ -70,13 +70,14 @@ type inbox struct {
 	dirty              bool    // the cursor needs to be committed
 	direct             []int64 // IDs of its queued direct activities
 	failure            failureState
-	refusals           [2]int    // refusals of the next change log entry and direct activity
-	skipForwardedUntil time.Time // receives no forwarded activities until then
+	refusals           [2]int // refusal counts: [0] of the next log entry, [1] of the next direct activity
+	skipForwardedUntil time.Time // the inbox gets no forwarded activities before this time
 	lastTurn           uint64    // value of scheduler.turns when it was last served
 }
 
-// item is one unit of delivery work. If directID is set, it is that direct activity. Otherwise it
-// is the first change log entry after the cursor.
+// item is one unit of delivery work. If directID is set, the item is the direct activity with that
+// ID. Otherwise the item is the first change log entry after the cursor. The other fields are
+// copied from the inbox and the scheduler, so that a worker can read them without the lock.
 type item struct {
 	inbox         string
 	follows       []string
@@ -106,6 +107,7 @@ func (s *scheduler) load(cursors []cursor, direct []directActivity, failures map
 		in.subscribed, in.committed, in.seen, in.caughtUpAt = true, true, c.Seen, c.Even
 	}
 	for subject, t := range failures {
+		// Time past the scheduled attempt does not count as failing, because nothing was tried.
 		t.lost = min(now.Sub(t.failingSince), t.nextAt.Sub(t.failingSince)) >= lostAfter
 		switch h, in := s.hosts[subject], s.inboxes[subject]; {
 		case h != nil:
@@ -198,6 +200,7 @@ func (s *scheduler) removeIfUnused(in *inbox, now time.Time) {
 	}
 }
 
+// forgetFailure makes the next checkpoint delete the failure record of a removed host or inbox.
 func (s *scheduler) forgetFailure(subject string, t *failureState, now time.Time) {
 	if t.failures > 0 || t.dirty {
 		s.recovered = append(s.recovered, subject)
@@ -268,7 +271,7 @@ func (s *scheduler) dueInbox(h *host, now time.Time) *inbox {
 }
 
 // acquireHost dequeues a host and marks it busy, or returns nil. Healthy hosts come first, and
-// unhealthy ones are taken only if allowUnhealthy is true.
+// unhealthy hosts are taken only if allowUnhealthy is true.
 func (s *scheduler) acquireHost(allowUnhealthy bool) (h *host, unhealthy bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -298,7 +301,8 @@ func (s *scheduler) nextItem(h *host, now time.Time) (item, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	in := s.dueInbox(h, now)
-	// A host that has become unhealthy must give up its slot in the healthy queue.
+	// A host that has become unhealthy must give up its worker, which was allotted to a healthy
+	// host.
 	if in == nil || queueFor(h) > h.queueIndex {
 		return item{}, false
 	}
@@ -405,8 +409,9 @@ func (s *scheduler) dropDirect(in *inbox, now time.Time) {
 	s.removeIfUnused(in, now)
 }
 
-// recordResponse records a response from any host. After a period without responses, the hosts that
-// began to fail during it are retried at once, because the local network was probably down.
+// recordResponse records a response from any host. If no host has responded for a while, the local
+// network was probably down. The hosts that began to fail during that period are then retried at
+// once.
 func (s *scheduler) recordResponse(now time.Time) {
 	before := s.lastResponse
 	s.lastResponse = now

@@ -68,6 +68,7 @@ func (l *leader) deliverItem(ctx context.Context, i *item) result {
 		}
 		return l.send(ctx, i.inbox, publish.Message{Actor: actor, Body: body})
 	}
+	// Only the first entry is sent. The second entry shows whether the inbox is then caught up.
 	changes, err := l.o.Catalog.News(ctx, i.cursor, 2)
 	if err != nil {
 		return l.localFailure(ctx, err)
@@ -81,6 +82,7 @@ func (l *leader) deliverItem(ctx context.Context, i *item) result {
 	}
 	r := result{}
 	for _, m := range all {
+		// Except is set only on a forwarded activity, which is never sent back to its origin host.
 		if followsAny(m.Locals, i.follows) && (m.Except == "" || m.Except != activitypub.HostOf(i.inbox) && !i.skipForwarded) {
 			elapsed := r.elapsed
 			r = l.send(ctx, i.inbox, m)
@@ -94,12 +96,16 @@ func (l *leader) deliverItem(ctx context.Context, i *item) result {
 	return r
 }
 
-// messages returns what an inbox must receive for a change log entry. The cursor does not prove
-// that the inbox knows the subject: the entry may have moved to the end of the log before the inbox
-// was served, or a response may have been lost. Unless the inbox certainly knows the subject, it
-// gets both the creation and the later changes, without duplicates. A deletion is always sent.
+// messages returns the messages that an inbox must receive for a change log entry.
+//
+// The cursor does not prove that the inbox knows the subject. The entry may have moved to the end
+// of the log before the inbox was served, or a response may have been lost. Unless the inbox
+// certainly knows the subject, it gets both the creation and the later changes, without duplicates.
+// A deletion is always sent.
 func (l *leader) messages(ctx context.Context, i *item, n catalog.News) (all []publish.Message, err error) {
 	if n.Since > i.caughtUpAt && !n.Gone {
+		// If the entry's Seq equals its First, the subject has not changed since its first
+		// publication.
 		if all, err = l.renderer.render(ctx, n, true); err != nil || n.Seq == n.First {
 			return all, err
 		}
@@ -120,6 +126,8 @@ func followsAny(locals, follows []string) bool {
 	return slices.ContainsFunc(locals, func(name string) bool { return slices.Contains(follows, name) })
 }
 
+// localFailure returns the result for an item that was not sent because of a problem on this node.
+// It logs only the first of several consecutive failures.
 func (l *leader) localFailure(ctx context.Context, err error) result {
 	if errors.Is(err, errNotReady) {
 		return result{outcome: outcomeLocalError, minRetryDelay: pollInterval}
@@ -136,8 +144,8 @@ type signError struct{ error }
 func (e signError) Unwrap() error { return e.error }
 
 // send posts a message to an inbox. A forwarded activity is not retried after an error status or a
-// timeout, and such errors do not count as failures of the inbox. The cause may be a third party,
-// for example an author whose key the recipient cannot fetch.
+// timeout, and such errors do not count as failures of the inbox. A third party may be the cause,
+// for example if the recipient cannot fetch the author's key.
 func (l *leader) send(ctx context.Context, inbox string, m publish.Message) result {
 	start, forwarded := time.Now(), m.Except != ""
 	var timeout time.Duration
@@ -172,7 +180,7 @@ func (l *leader) send(ctx context.Context, inbox string, m publish.Message) resu
 	l.renderFailed.Store(false)
 	r := classify(err)
 	if timedOut || forwarded && r.responded && err != nil {
-		r = result{}
+		r = result{} // count a failed forward as done; see the doc comment
 	}
 	r.elapsed, r.forwarded = time.Since(start), forwarded
 	l.metrics.seconds.Observe(r.elapsed.Seconds())
@@ -190,6 +198,7 @@ func (l *leader) yieldCPU(ctx context.Context, elapsed time.Duration) {
 	_ = retry.Sleep(ctx, min(8*elapsed, 15*time.Millisecond))
 }
 
+// outcomeLabel returns the "result" label of shoal_delivery_messages_total.
 func outcomeLabel(f outcomeKind, err error) string {
 	switch {
 	case f != outcomeDone:
@@ -200,7 +209,8 @@ func outcomeLabel(f outcomeKind, err error) string {
 	return "taken"
 }
 
-// classify classifies the result of a request.
+// classify converts a request's error, which may be nil, to a delivery result. Permanent errors
+// count as outcomeDone, because a retry would not help.
 func classify(err error) result {
 	if s := (*fetch.StatusError)(nil); errors.As(err, &s) {
 		r := result{responded: true, minRetryDelay: s.RetryAfter, error: s.Error()}
@@ -223,7 +233,8 @@ func classify(err error) result {
 	return result{outcome: outcomeUnreachable, error: failureReason(err)}
 }
 
-// failureReason returns the short failure reason to store for a request that got no response.
+// failureReason returns the short failure reason to store for a request that got no response. The
+// strings are kept in the replicated state, and failureText translates them for display.
 func failureReason(err error) string {
 	var name *net.DNSError
 	var cert *tls.CertificateVerificationError

@@ -35,7 +35,7 @@ type countedStream struct {
 }
 
 // runViewerCounts sends the viewer counts of running streams to followers until ctx ends.
-// Deliveries are not tracked or retried, because each count replaces the previous one.
+// Deliveries are not tracked or retried, because each count replaces the previous count.
 func (l *leader) runViewerCounts(ctx context.Context) {
 	if l.o.Viewers == nil {
 		return
@@ -60,7 +60,8 @@ func (l *leader) runningStreams(ctx context.Context) ([]catalog.Video, error) {
 }
 
 // sendViewerCounts sends the counts that are due. A count of zero is sent once, and only after a
-// positive count.
+// positive count. The sent map holds the streams whose last sent count was positive, by UUID, and
+// is updated in place.
 func (l *leader) sendViewerCounts(ctx context.Context, sent map[string]countedStream) {
 	streams, err := l.runningStreams(ctx)
 	if err != nil {
@@ -72,7 +73,7 @@ func (l *leader) sendViewerCounts(ctx context.Context, sent map[string]countedSt
 		v := &streams[i]
 		n, last := l.o.Viewers(v.UUID), sent[v.UUID]
 		switch {
-		case n == 0:
+		case n == 0: // the next loop sends the zero, if it is needed
 		case time.Since(last.sentAt) < countInterval-countPollInterval/2:
 			current[v.UUID] = last
 		default:

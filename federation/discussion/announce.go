@@ -12,7 +12,9 @@ import (
 	"shoal/internal/catalog/comments"
 )
 
-// buildNote builds the Note for a local account's comment.
+// buildNote builds the Note for a local account's comment. It returns catalog.ErrNotFound if the
+// comment is remote or deleted, if it awaits approval on a local video, or if the video is not
+// federated.
 func (d *Discussion) buildNote(ctx context.Context, v *catalog.Video, c *comments.Comment) (*activitypub.Note, error) {
 	if c.URL != "" || c.State != comments.Visible && v.Remote == nil || c.State == comments.Deleted || !isFederated(v) {
 		return nil, catalog.ErrNotFound
@@ -66,6 +68,8 @@ func (d *Discussion) Tell(ctx context.Context, n catalog.News, cursor int64) ([]
 	if err != nil {
 		return nil, err
 	}
+	// Skip the deletion of a comment that the inbox never received, and any comment that is not
+	// visible.
 	if n.Gone && n.Since > cursor || !n.Gone && c.State != comments.Visible {
 		return nil, nil
 	}
@@ -84,7 +88,7 @@ func (d *Discussion) Tell(ctx context.Context, n catalog.News, cursor int64) ([]
 		}
 		actor := d.o.At.Account(cmp.Or(author, n.Account))
 		a = d.build.Delete(actor, d.commentID(&c), activitypub.Followers(actor))
-	case c.URL != "":
+	case c.URL != "": // a remote comment, which is forwarded unchanged
 		if m.Body, err = d.Letter(ctx, id); err != nil || m.Body == nil { // the original activity
 			return nil, err
 		}

@@ -41,11 +41,11 @@ type Teller interface {
 type Options struct {
 	At      activitypub.Addresses // this instance's URLs
 	Rules   activitypub.Rules
-	Remarks *comments.Store
+	Remarks *comments.Store // comments and ratings
 	Videos  Videos
 	Actors  Actors
-	Letters Letters
-	Teller  Teller
+	Letters Letters // the outgoing queue
+	Teller  Teller // renders all other change log entries
 	// Key returns the key of all local actors.
 	Key func(context.Context) (*rsa.PrivateKey, error)
 	Now func() time.Time

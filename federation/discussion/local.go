@@ -84,7 +84,9 @@ func (d *Discussion) parentActor(ctx context.Context, c *comments.Comment) strin
 	return parent.Author.URL
 }
 
-// Approve publishes a held comment on a local video and notifies its author.
+// Approve publishes a comment that was held for approval on a local video. It notifies the
+// comment's author if that author is remote. Otherwise it notifies the remote author of the parent
+// comment, if any.
 func (d *Discussion) Approve(ctx context.Context, id int64, approval string) (comments.Comment, error) {
 	c, err := d.Remarks.Approve(ctx, id, approval)
 	if err != nil {
@@ -102,7 +104,8 @@ func (d *Discussion) Approve(ctx context.Context, id int64, approval string) (co
 	return c, nil
 }
 
-// notifyDecision notifies a remote author that a held comment was approved or rejected.
+// notifyDecision notifies a remote author that a held comment was approved or rejected. The build
+// function is Builder.ApproveReply or Builder.RejectReply.
 func (d *Discussion) notifyDecision(ctx context.Context, v *catalog.Video, c *comments.Comment, build func(account, comment, inReplyTo, id string) *activitypub.Activity) {
 	video, owner := d.videoIDs(v)
 	inReplyTo := video
@@ -133,16 +136,16 @@ func (d *Discussion) Delete(ctx context.Context, id int64) (comments.Comment, er
 		author = d.o.At.Account(previous.Author.Name)
 	}
 	switch {
-	case v.Remote != nil:
+	case v.Remote != nil: // notify the video's origin if the comment is local
 		if previous.Author.URL == "" {
 			d.sendDirect(ctx, owner, d.build.Delete(author, d.commentID(&previous), owner), nil)
 		}
-	case previous.Author.URL != "":
+	case previous.Author.URL != "": // a remote comment on a local video: notify its author
 		if previous.State == comments.Held {
 			d.notifyDecision(ctx, &v, &previous, d.build.RejectReply) // PeerTube ignores it
 		}
 		d.sendDirect(ctx, author, d.build.Delete(owner, d.commentID(&previous), author), nil)
-	case parentAuthor != "":
+	case parentAuthor != "": // a local reply to a remote comment: notify the parent's author
 		d.sendDirect(ctx, parentAuthor, d.build.Delete(author, d.commentID(&previous), parentAuthor), nil)
 	}
 	return c, nil

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// A host may send maxWritesPerHost comments and ratings per limitWindow. Each costs a separate
-// write on every node.
+// A host may send maxWritesPerHost comments and ratings per limitWindow. Each of them costs a
+// separate write on every node.
 const (
 	maxWritesPerHost = 300
 	limitWindow      = time.Minute
@@ -32,6 +32,7 @@ type hostLimiter struct {
 	total       int
 }
 
+// allow counts one event for the host, or returns errRateLimited if a limit has been reached.
 func (l *hostLimiter) allow(host string, now time.Time) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

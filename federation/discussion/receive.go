@@ -12,8 +12,8 @@ import (
 )
 
 // Take processes an authenticated activity and reports whether it concerned a comment or rating.
-// sender is the actor that delivered it. An activity without effect returns nil or an error that
-// wraps activitypub.ErrRefused.
+// The sender is the actor that delivered the activity. An activity without effect returns nil or an
+// error that wraps activitypub.ErrRefused.
 func (d *Discussion) Take(ctx context.Context, sender string, a *activitypub.Activity) (handled bool, err error) {
 	switch a.Type + " " + a.Object.Type() {
 	case "Create Note", "Update Note":
@@ -88,7 +88,8 @@ func (d *Discussion) resolveTarget(ctx context.Context, id string) (v catalog.Vi
 		return v, 0, catalog.ErrNotFound
 	}
 	v, err = d.o.Videos.Video(ctx, p.Name)
-	// Remote videos have their own IDs, and numeric references can be guessed.
+	// Accept only a local video's UUID. A remote video has its own ActivityPub ID, and numeric
+	// references can be guessed.
 	if err == nil && (v.Remote != nil || v.UUID != p.Name) {
 		err = catalog.ErrNotFound
 	}
@@ -147,8 +148,9 @@ func (d *Discussion) handleComment(ctx context.Context, sender string, a *activi
 	if err != nil && !errors.Is(err, comments.ErrNotFound) {
 		return err
 	}
-	// Forward the comment only if its author signed it, and again when it is edited or carries the
-	// approval.
+	// A comment on a local video is forwarded to followers only if its author signed it. It is
+	// forwarded again when it is edited or carries the approval. Storing the raw activity causes
+	// the forwarding.
 	isNew := err != nil || n.ReplyApproval != "" || existing.Text != text
 	if isNew && a.Creator != "" && v.Remote == nil && d.forwardLimiter.allow(activitypub.HostOf(sender), d.o.Now()) == nil {
 		c.Activity = a.Text
@@ -189,7 +191,7 @@ func authorOf(a *activitypub.Actor) comments.Author {
 }
 
 // recordEarlyRemoval remembers the removal of an unknown comment or rating, which may still be in
-// transit. It ignores IDs that are local or belong to the actor or a stored video.
+// transit. It ignores local IDs, the actor's own ID and the IDs of stored videos.
 func (d *Discussion) recordEarlyRemoval(ctx context.Context, sender, actor, id string) error {
 	if id == actor || d.o.At.Owns(id) {
 		return nil
@@ -208,8 +210,8 @@ func authorByID(actor string) comments.Author {
 	return comments.Author{Name: "?@" + activitypub.HostOf(actor), URL: actor}
 }
 
-// handleDelete removes a comment at the request of its author or the video's origin. It returns
-// false if the object is not a known comment.
+// handleDelete removes a comment at the request of its author or the video's origin. The boolean
+// result is false if the object is not a known comment.
 func (d *Discussion) handleDelete(ctx context.Context, sender string, a *activitypub.Activity) (bool, error) {
 	c, err := d.findComment(ctx, a.Object.ID())
 	if errors.Is(err, comments.ErrNotFound) {
@@ -222,6 +224,8 @@ func (d *Discussion) handleDelete(ctx context.Context, sender string, a *activit
 	if err != nil {
 		return true, catalog.IgnoreNotFound(err)
 	}
+	// The actor must be the comment's author or be on the video's origin instance. In addition, the
+	// sender must be the author or be allowed to deliver activities about the video.
 	if byOrigin := v.Remote != nil && activitypub.SameHost(a.Actor, v.Remote.URL); !byOrigin && c.Author.URL != a.Actor || !mayDeliver(&v, sender, a.Actor) && c.Author.URL != sender {
 		return true, nil
 	}
@@ -266,6 +270,7 @@ func (d *Discussion) handleDecision(ctx context.Context, sender string, a *activ
 	return d.signAndQueue(ctx, inbox, create)
 }
 
+// ignoreNotFound returns nil for comments.ErrNotFound, and err otherwise.
 func ignoreNotFound(err error) error {
 	if errors.Is(err, comments.ErrNotFound) {
 		return nil

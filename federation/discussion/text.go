@@ -106,8 +106,8 @@ func hrefOf(t *html.Token) string {
 	return ""
 }
 
-// linkText returns the text for a link. Mastodon abbreviates URLs and mentions, so these are
-// expanded. Hashtags stay as they are, and any other link text is followed by the URL.
+// linkText returns the text for a link. Mastodon abbreviates URLs and mentions, so linkText expands
+// them. Hashtags stay as they are, and any other link text is followed by the URL.
 func linkText(label, href string) string {
 	label = strings.TrimSpace(label)
 	_, bare, _ := strings.Cut(href, "://")

@@ -16,10 +16,10 @@ const reorderWindow = 2 * time.Second
 // undoableID returns the ID under which to look for an Undo that arrived before this rating. It
 // returns "" if an earlier Undo must not cancel the rating.
 //
-// PeerTube uses one ID for all of a user's likes of a video, and one for the dislikes. If a rating
-// were lost in transit, its Undo would cancel the next rating, and the error would carry over to
-// every later rating. An Undo therefore cancels such a rating only if the two were plausibly
-// reordered in transit.
+// PeerTube uses the same ID each time a user likes a video, and another fixed ID for each dislike.
+// If a rating were lost in transit, its Undo would cancel the user's next rating, and the error
+// would carry over to every later rating. An earlier Undo therefore cancels a rating with a reused
+// ID only if the two activities were plausibly reordered in transit.
 func (d *Discussion) undoableID(ctx context.Context, rating *activitypub.Activity) (string, error) {
 	reused := strings.HasPrefix(rating.ID, rating.Actor+"/likes/") ||
 		strings.HasPrefix(rating.ID, rating.Actor+"/dislikes/")

@@ -18,7 +18,7 @@ import (
 
 // artworkPrefix is the path of podcast artwork, followed by CHANNELID-VERSION.jpg. Podcast
 // directories fetch artwork again only when its URL changes, so the version is derived from the
-// avatar or name that it shows.
+// avatar or channel name in the image.
 const artworkPrefix = Pattern + "podcast/artwork/"
 
 // artworkCacheSize is how many rendered images are cached. Each is at most 300 kB.
@@ -26,7 +26,7 @@ const artworkCacheSize = 16
 
 // artworkOf returns the path of a channel's artwork, and its avatar if it has one.
 func (h *Handler) artworkOf(ctx context.Context, c *catalog.Channel) (path string, avatar avatars.Image, err error) {
-	all, err := h.Faces(ctx)
+	all, err := h.Faces(ctx) // all avatars and banners
 	avatar = all[avatars.Slot{OwnerType: avatars.Channel, Owner: c.ID, Kind: avatars.Avatar}]
 	version := avatar.Name
 	if version == "" {
@@ -40,6 +40,8 @@ func (h *Handler) artworkOf(ctx context.Context, c *catalog.Channel) (path strin
 	return fmt.Sprintf("%s%d-%s.jpg", artworkPrefix, c.ID, version), avatar, err
 }
 
+// serveArtwork serves a local channel's podcast artwork. It renders the image on the first request
+// and then caches it.
 func (h *Handler) serveArtwork(w http.ResponseWriter, r *http.Request) error {
 	number, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, artworkPrefix), "-")
 	id, err := strconv.ParseInt(number, 10, 64)
@@ -50,7 +52,7 @@ func (h *Handler) serveArtwork(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return httpError(err)
 	}
-	if strings.Contains(channel.Name, "@") {
+	if strings.Contains(channel.Name, "@") { // a remote channel
 		return errNoOwner
 	}
 	path, avatar, err := h.artworkOf(r.Context(), &channel)

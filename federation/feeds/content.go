@@ -26,7 +26,7 @@ type feed struct {
 	instance        string // the instance's name
 	version         string
 	updated         time.Time // latest change to the content
-	channel         *catalog.Channel
+	channel         *catalog.Channel // nil unless this is a channel's feed
 	imageURL        string // URL of the avatar, logo or first video's preview, or ""
 	items           []item
 	podcast         podcasts.Settings
@@ -35,9 +35,9 @@ type feed struct {
 // item is a video in a feed.
 type item struct {
 	*catalog.Video
-	page, embed        string
-	thumbnail, preview string
-	media, alternate   mediaFile // alternate is for podcasts and may be zero
+	page, embed        string // URLs of the watch page and the embedded player
+	thumbnail, preview string // URLs of the small and the large image
+	media, alternate   mediaFile // alternate is a podcast's second enclosure and may be zero
 	published          time.Time
 }
 
@@ -63,6 +63,7 @@ func (h *Handler) load(ctx context.Context, origin, selfURL string, q query) (*f
 		origin: origin, selfURL: selfURL, pageURL: origin + "/", title: s.Name, description: cmp.Or(s.Short, s.Name), author: s.Name, authorURL: origin + "/",
 		language: cmp.Or(s.Language, "en"), instance: s.Name, version: h.Version,
 	}
+	// Use the tagline only if the admin has named the instance.
 	if s.Name != catalog.DefaultSettings().Name {
 		f.description = cmp.Or(branding.Tagline(s), s.Name)
 	}
@@ -105,7 +106,7 @@ func (h *Handler) load(ctx context.Context, origin, selfURL string, q query) (*f
 
 // setAvatar uses an account's or channel's avatar, if any, as the feed's image.
 func (h *Handler) setAvatar(ctx context.Context, f *feed, ownerKind avatars.OwnerType, owner int64) error {
-	all, err := h.Faces(ctx)
+	all, err := h.Faces(ctx) // all avatars and banners
 	if path := links.FaceOf(all, avatars.Slot{OwnerType: ownerKind, Owner: owner, Kind: avatars.Avatar}); path != "" {
 		f.imageURL = f.origin + path
 	}
@@ -145,7 +146,7 @@ func (h *Handler) restrictToSubscriptions(ctx context.Context, f *feed, filter *
 	if err != nil {
 		return err
 	}
-	user, err := h.Subscriptions.FeedOf(ctx, q.token)
+	user, err := h.Subscriptions.FeedOf(ctx, q.token) // the token's owner, or 0
 	if err != nil {
 		return err
 	}

@@ -20,7 +20,8 @@ func (h *Handler) loadPodcast(ctx context.Context, f *feed) (err error) {
 		return err
 	}
 	path, _, err := h.artworkOf(ctx, f.channel)
-	// Directories show the author below the title, where an account's name such as "root" means nothing.
+	// Use the channel as the author. Podcast directories show the author below the title, where an
+	// account name such as "root" would mean nothing.
 	f.imageURL, f.author, f.authorURL = f.origin+path, f.channel.DisplayName, f.pageURL
 	for n := range f.items {
 		if i := &f.items[n]; f.podcast.AudioOnly && i.alternate.url != "" {
@@ -56,6 +57,7 @@ func (f *feed) medium() string {
 	return "podcast"
 }
 
+// category returns the itunes:category element, with any subcategory nested in it.
 func (f *feed) category() xmlElement {
 	n := newElement("itunes:category", "", "text", f.podcast.Category)
 	if sub := f.podcast.Subcategory; sub != "" {
@@ -69,8 +71,9 @@ func (m mediaFile) alternateEnclosure(isDefault string) xmlElement {
 		withChildren(newElement("podcast:source", "", "uri", m.url))
 }
 
-// rssText returns text for an RSS description. Some apps read that as HTML and others as plain
-// text, so it is escaped only if HTML would change its meaning.
+// rssText returns text for an RSS description. Some apps read a description as HTML and others read
+// it as plain text. The text is therefore escaped only if reading it as HTML would change its
+// meaning.
 func rssText(text string) string {
 	if strings.Contains(text, "<") || html.UnescapeString(text) != text {
 		return html.EscapeString(text)

@@ -22,8 +22,8 @@ import (
 const Pattern = "/feeds/"
 
 const (
-	// maxVideos is the number of videos in a feed, as in PeerTube. A podcast has more, because apps
-	// drop episodes that leave the feed.
+	// maxVideos is the number of videos in a feed, as in PeerTube. A podcast feed has the higher
+	// limit maxEpisodes, because apps drop episodes that leave the feed.
 	maxVideos   = 20
 	maxEpisodes = 100
 )
@@ -36,13 +36,16 @@ type Facts interface {
 	Channel(ctx context.Context, name string) (catalog.Channel, error)
 	ChannelByID(ctx context.Context, id int64) (catalog.Channel, error)
 	Settings(ctx context.Context) (catalog.Settings, error)
+	// Index returns the index of the last change to the replicated state.
 	Index() uint64
 }
 
-// Subscriptions resolves a feed token to its user, or 0, and lists a user's subscribed channels.
-// subscriptions.Subscriptions implements it.
+// Subscriptions provides the data for a user's subscriptions feed. subscriptions.Subscriptions
+// implements it.
 type Subscriptions interface {
+	// FeedOf returns the user who owns a feed token, or 0.
 	FeedOf(ctx context.Context, token string) (user int64, err error)
+	// Names returns the names of a user's subscribed channels.
 	Names(ctx context.Context, user int64) ([]string, error)
 }
 
@@ -68,9 +71,11 @@ type Options struct {
 	Podcast func(ctx context.Context, channel int64) (podcasts.Settings, error)
 	// NotEpisodes returns the IDs of the videos to leave out of a channel's podcast. It may be nil.
 	NotEpisodes func(ctx context.Context, channel int64) ([]int64, error)
-	// Size is the length in bytes of a replay's file; 0 if it is not known. It is used if Sizes is nil.
+	// Size returns the length in bytes of a replay's file, or 0 if it is unknown. It is used if
+	// Sizes is nil.
 	Size func(*catalog.Video) int64
-	// Sizes returns the lengths in bytes of a replay's file and of its audio-only file; 0 if unknown.
+	// Sizes returns the lengths in bytes of a replay's file and of its audio-only file. An unknown
+	// length is 0.
 	Sizes   func(*catalog.Video) (main, audio int64)
 	Version string // the software version
 }
@@ -107,7 +112,8 @@ type format struct {
 
 // formats maps PeerTube's file extensions to formats.
 var formats = map[string]format{
-	// browsers display this type but download application/rss+xml
+	// ".xml" uses application/xml, because browsers display that type but download
+	// application/rss+xml.
 	"xml": {"application/xml; charset=utf-8", writeRSS},
 	"rss": {"application/rss+xml; charset=utf-8", writeRSS}, "rss2": {"application/rss+xml; charset=utf-8", writeRSS},
 	"atom": {"application/atom+xml; charset=utf-8", writeAtom}, "atom1": {"application/atom+xml; charset=utf-8", writeAtom},

@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 )
 
-// jsonFeed is version 1.1 of the format (https://www.jsonfeed.org/version/1.1/).
+// jsonFeed is a JSON Feed 1.1 document (https://www.jsonfeed.org/version/1.1/).
 type jsonFeed struct {
 	Version     string       `json:"version"`
 	Title       string       `json:"title"`

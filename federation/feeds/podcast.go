@@ -12,9 +12,9 @@ import (
 // podcastNamespace is the UUID namespace for podcast:guid.
 var podcastNamespace = uuid.MustParse("ead4c236-bf58-58c6-a2c6-a6b28d128cb6")
 
-// writePodcast writes RSS with Apple's tags and those of the podcast namespace
-// (https://github.com/Podcastindex-org/podcast-namespace). Streams are liveItems, so apps can
-// notify listeners when one starts.
+// writePodcast writes RSS with Apple's tags and the tags of the podcast namespace
+// (https://github.com/Podcastindex-org/podcast-namespace). Streams are written as liveItem
+// elements, so that apps can notify listeners when a stream starts.
 func writePodcast(f *feed) ([]byte, error) {
 	_, address, _ := strings.Cut(f.selfURL, "://")
 	channel := newElement("channel", "").withChildren(f.channelElements()...).withChildren(
@@ -52,8 +52,9 @@ func (f *feed) explicit() bool {
 // liveStates maps stream states to liveItem statuses.
 var liveStates = map[catalog.VideoState]string{catalog.WaitingForLive: "pending", catalog.Published: "live", catalog.LiveEnded: "ended"}
 
-// episode returns a video as an item or a stream as a liveItem. A stream's replay is a separate
-// item with the page URL as its guid. Each broadcast of a permanent stream is a new liveItem.
+// episode returns the XML element for a podcast entry. A video becomes an item element, and a
+// stream becomes a liveItem element. A stream's replay is a separate item with the page URL as its
+// guid. Each broadcast of a permanent stream is a new liveItem.
 func (i *item) episode(f *feed) xmlElement {
 	n, guid := newElement("item", ""), newElement("guid", i.page)
 	if i.IsLive {

@@ -18,8 +18,8 @@ import (
 	"shoal/internal/network/httpd"
 )
 
-// ErrHost means that a host or actor cannot be followed. Returned errors have its code, and a text
-// that gives the reason and the remedy.
+// ErrHost means that a host or actor cannot be followed. The returned errors match it with
+// errors.Is, but have their own text, which gives the reason and the remedy.
 var ErrHost = &state.Refusal{Code: "no_instance", Text: "This host cannot be followed."}
 
 func hostError(text string, args ...any) error {
@@ -125,7 +125,7 @@ func (f *Flows) parseHost(text string) (string, error) {
 		return "", hostError("%s is this instance. Enter the hostname of a remote instance.", host)
 	case !valid && ipErr != nil:
 		return "", hostError("%.100q is not a valid hostname. Enter a name such as peertube.example.org, using Punycode (xn--...) for international names.", text)
-	case f.o.Rules.Local:
+	case f.o.Rules.Local: // private networks are allowed
 		return host, nil
 	case ipErr == nil:
 		return "", hostError("%s is an IP address. Enter the instance's hostname, such as peertube.example.org.", host)
@@ -163,10 +163,11 @@ func (f *Flows) Unfollow(ctx context.Context, id int64) error {
 	return errors.Join(err, f.removeImported(ctx, &stored.Remote))
 }
 
-// removeImported removes the videos that were imported because this instance followed the actor r.
+// removeImported removes the videos that were imported because this instance followed the given
+// actor.
 func (f *Flows) removeImported(ctx context.Context, r *follows.Actor) error {
 	if r.Type == activitypub.TypeApplication {
-		return f.o.Videos.Forgotten(ctx, r.Host)
+		return f.o.Videos.Forgotten(ctx, r.Host) // remove all of the instance's videos
 	}
 	return f.o.Videos.ForgottenActor(ctx, r.URL)
 }
@@ -181,6 +182,8 @@ func (f *Flows) Reject(ctx context.Context, id int64) error {
 	return f.decide(ctx, id, follows.Rejected)
 }
 
+// decide stores an admin's decision on a follower and sends it. It then follows back if the Policy
+// says so.
 func (f *Flows) decide(ctx context.Context, id int64, s follows.State) error {
 	stored, err := f.o.Follows.Judge(ctx, id, s) // store the decision
 	if err != nil {
@@ -195,8 +198,8 @@ func (f *Flows) decide(ctx context.Context, id int64, s follows.State) error {
 	return nil
 }
 
-// sendDecision sends an Accept or Reject unless the follow is pending. PeerTube accepts these only
-// at the follower's own inbox.
+// sendDecision sends an Accept or Reject unless the follow is pending. PeerTube accepts these
+// activities only at the follower's own inbox.
 func (f *Flows) sendDecision(ctx context.Context, stored follows.Follow) error {
 	local, err := f.localActorURL(ctx, stored.Local)
 	if err != nil || local == "" {

@@ -44,9 +44,9 @@ func handlerKey(a *activitypub.Activity) string {
 }
 
 // Take handles an incoming activity. The caller must have verified that the activity comes from its
-// actor. The sender is the actor that delivered it, which differs for a forwarded activity.
-// Forwarded activities are ignored unless they concern comments, ratings, mirrors or views, so that
-// a third party cannot replay an old follow or an old version of a video.
+// actor. The sender is the actor that delivered the activity. The two actors differ if the activity
+// was forwarded. Forwarded activities are ignored unless they concern comments, ratings, mirrors or
+// views, so that a third party cannot replay an old follow or an old version of a video.
 //
 // Take returns only temporary errors. An activity that can never have an effect is not an error.
 func (f *Flows) Take(ctx context.Context, sender string, a *activitypub.Activity) error {
@@ -107,6 +107,7 @@ func (f *Flows) isBlocked(ctx context.Context, a *activitypub.Activity) (bool, e
 	return f.onBlocklist(ctx, host, actor.PreferredUsername+"@"+host)
 }
 
+// onBlocklist reports whether the host or one of the accounts ("name@host") is blocked.
 func (f *Flows) onBlocklist(ctx context.Context, host string, accounts ...string) (bool, error) {
 	if f.o.Muted == nil {
 		return false, nil
@@ -131,8 +132,9 @@ func (f *Flows) handleFollow(ctx context.Context, a *activitypub.Activity) error
 	return f.followBack(ctx, stored)
 }
 
-// followBack follows an accepted instance in return if the Policy says so, unless a follow already
-// exists. Without that check, two instances that follow back would loop forever.
+// followBack follows an accepted instance in return if the Policy says so. It does nothing if that
+// instance is already followed. Otherwise two instances that both follow back would exchange
+// Follows forever.
 func (f *Flows) followBack(ctx context.Context, follower follows.Follow) error {
 	if follower.State != follows.Accepted || follower.Local != activitypub.InstanceName {
 		return nil
@@ -175,9 +177,10 @@ func (f *Flows) handleUndoFollow(ctx context.Context, a *activitypub.Activity) e
 	if !ok || len(p.Below) > 0 {
 		return nil
 	}
-	return f.o.Follows.Unfollowed(ctx, a.Actor, p.Name, undone.ID)
+	return f.o.Follows.Unfollowed(ctx, a.Actor, p.Name, undone.ID) // remove the follower
 }
 
+// handleAccept marks an outgoing follow as accepted and starts importing the actor's videos.
 func (f *Flows) handleAccept(ctx context.Context, a *activitypub.Activity) error {
 	if err := f.o.Follows.Answered(ctx, a.Actor, f.localFollower(a), follows.Accepted); err != nil {
 		return err
@@ -186,9 +189,10 @@ func (f *Flows) handleAccept(ctx context.Context, a *activitypub.Activity) error
 	if err != nil {
 		return err
 	}
-	return f.o.Videos.Followed(ctx, actor)
+	return f.o.Videos.Followed(ctx, actor) // import the actor's existing videos
 }
 
+// handleReject marks an outgoing follow as rejected and removes the videos that it had imported.
 func (f *Flows) handleReject(ctx context.Context, a *activitypub.Activity) error {
 	if err := f.o.Follows.Answered(ctx, a.Actor, f.localFollower(a), follows.Rejected); err != nil {
 		return err
@@ -237,6 +241,8 @@ func (f *Flows) handleUpdateVideo(ctx context.Context, a *activitypub.Activity) 
 	return f.o.Videos.Updated(ctx, a.Actor, a.Object.Object.(*activitypub.Video))
 }
 
+// handleDelete removes the playlist or video with the deleted ID. If the actor has deleted itself,
+// its videos, comments, ratings and follows are removed.
 func (f *Flows) handleDelete(ctx context.Context, a *activitypub.Activity) error {
 	id := a.Object.ID()
 	if f.o.Playlists != nil {
@@ -261,7 +267,7 @@ func (f *Flows) handlePlaylist(ctx context.Context, a *activitypub.Activity) err
 	if !ok || f.o.Playlists == nil {
 		return nil
 	}
-	return f.o.Playlists.Told(ctx, a.Actor, p)
+	return f.o.Playlists.Told(ctx, a.Actor, p) // queue the playlist for import
 }
 
 // handleView handles a View unless its sender is blocked.
@@ -272,7 +278,7 @@ func (f *Flows) handleView(ctx context.Context, sender string, a *activitypub.Ac
 	if blocked, err := f.onBlocklist(ctx, activitypub.HostOf(sender)); err != nil || blocked {
 		return err
 	}
-	return f.o.Views.Heard(ctx, sender, a)
+	return f.o.Views.Heard(ctx, sender, a) // count the views or viewers
 }
 
 func (f *Flows) handleUpdateActor(ctx context.Context, a *activitypub.Activity) error {
@@ -280,7 +286,7 @@ func (f *Flows) handleUpdateActor(ctx context.Context, a *activitypub.Activity) 
 	if err := f.o.Actors.Told(actor); err != nil { // update the cached actor
 		return err
 	}
-	return f.o.Videos.Renamed(ctx, actor)
+	return f.o.Videos.Renamed(ctx, actor) // update the stored profile
 }
 
 // handleFlag passes an abuse report to Reports.

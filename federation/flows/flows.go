@@ -114,17 +114,17 @@ type Policy struct {
 // Options configures a Flows.
 type Options struct {
 	At    activitypub.Addresses // this instance's URLs
-	Rules activitypub.Rules     // Local also allows following hosts on private networks
+	Rules activitypub.Rules // Rules.Local also allows following hosts on private networks
 
 	Actors    Actors
 	Follows   Follows
-	Letters   Letters
+	Letters   Letters // the outgoing queue
 	Videos    Videos
 	Remarks   Remarks   // if nil, comments and ratings are ignored
 	Views     Views     // if nil, remote viewers are not counted
 	Mirrors   Mirrors   // may be nil
 	Playlists Playlists // may be nil
-	Names     Names
+	Names     Names // looks up local accounts and channels
 	Reports   Reports // may be nil
 
 	Policy func(context.Context) (Policy, error)

@@ -9,8 +9,8 @@ func RegisterDepartures(reg *state.Registry) {
 }
 
 // departureTables is schema version 1. Accepted followers of a deleted actor remain until their
-// inbox has received the deletion (see catalog.News), while pending and rejected ones are removed
-// at once. An actor that reuses the name starts without followers.
+// inbox has received the deletion from the change log (see catalog.News), while pending and
+// rejected followers are removed at once. An actor that reuses the name starts without followers.
 const departureTables = `
 CREATE TRIGGER follow_account_departed AFTER DELETE ON account WHEN instr(OLD.name, '@') = 0 BEGIN
 	DELETE FROM follow WHERE ours = 0 AND local = OLD.name AND state <> 1;

@@ -7,8 +7,8 @@ import (
 	"shoal/cluster/state"
 )
 
-// Domain returns the instance's recorded domain (see Settle), or "" if there is none. unconfirmed
-// is true if the domain may belong to another instance (see Doubt).
+// Domain returns the instance's recorded domain (see Settle), or "" if there is none. The
+// unconfirmed result is true if the domain may belong to another instance (see Doubt).
 func (f *Follows) Domain(ctx context.Context) (host string, unconfirmed bool, err error) {
 	err = f.reader.Read(ctx, func(q state.Querier) (err error) {
 		if host, err = state.Value[string](ctx, q, "follows", `SELECT coalesce((SELECT host FROM follow_domain), '')`); err == nil {
@@ -46,9 +46,9 @@ func (markDomainUnconfirmed) Apply(tx *state.Tx) (any, error) {
 	return n > 0, err
 }
 
-// Settle records the instance's domain: the host, including any port, by which remote instances
-// know this one. Remote instances keep this instance's URLs forever, so the domain cannot change
-// while any follow exists. In that case Settle returns ErrDomain with an explanation.
+// Settle records the instance's domain. The domain is the host, including any port, by which remote
+// instances know this instance. Remote instances keep this instance's URLs forever, so the domain
+// cannot change while any follow exists. In that case Settle returns ErrDomain with an explanation.
 func (f *Follows) Settle(ctx context.Context, host string) error {
 	unchanged := false
 	if err := f.reader.Read(ctx, func(q state.Querier) (err error) {
@@ -61,7 +61,7 @@ func (f *Follows) Settle(ctx context.Context, host string) error {
 	return err
 }
 
-// setDomain records a host name. Its result is the previous one, or "".
+// setDomain records a host name. Its result is the previously recorded host name, or "".
 type setDomain struct {
 	Host string `json:"host"`
 }

@@ -10,9 +10,10 @@ import (
 
 // Followed records an incoming follow, in which a remote actor follows a local actor, and returns
 // it. A pair of actors has at most one follow, and a later Follow activity replaces the earlier
-// activity. If s is Pending, an existing follow keeps its state. A rejected follow stays rejected
-// until Judge or Unfollowed is called. Followed returns ErrUndone if the activity's Undo arrived
-// first. It can also return ErrInvalid or ErrFull.
+// activity. If the requested state is Pending, an existing follow keeps its state. A rejected
+// follow stays rejected until an admin accepts it (see Judge) or it is removed (see Unfollowed).
+// Followed returns ErrUndone if the activity's Undo arrived first. It can also return ErrInvalid or
+// ErrFull.
 func (f *Follows) Followed(ctx context.Context, remote Actor, local, activity string, s State) (Follow, error) {
 	remote, err := remote.normalize()
 	if err != nil {
@@ -71,11 +72,12 @@ func (putFollower) Kind() string { return "follows.follower.put/1" }
 // putFollowerResult is putFollower's result.
 type putFollowerResult struct {
 	Follow Follow
-	Undone bool
+	Undone bool // the Follow's Undo arrived first, so nothing was stored
 }
 
 func (p putFollower) Apply(tx *state.Tx) (any, error) {
-	// Consume a remembered Undo, because some servers reuse one ID for every follow of a pair.
+	// If this Follow's Undo arrived first, reject the Follow. Delete the remembered Undo too,
+	// because some servers reuse the same ID when the actor follows again.
 	undone, err := tx.Exec(`DELETE FROM follow_undone WHERE activity = ? AND host = ?`, p.Activity, p.Remote.Host)
 	if err != nil || undone > 0 {
 		return putFollowerResult{Undone: undone > 0}, err
@@ -142,8 +144,8 @@ type undoFollower struct {
 func (undoFollower) Kind() string { return "follows.follower.undo/1" }
 
 func (u undoFollower) Apply(tx *state.Tx) (any, error) {
-	// Some servers give the undone Follow a new ID, so match by pair. Ignore an Undo of the
-	// previous Follow, which a newer one has already replaced.
+	// Match by the pair of actors, because some servers give the undone Follow a new ID. However,
+	// ignore an Undo of the previous Follow, which a newer Follow has already replaced.
 	existing, err := queryInt(tx, `SELECT count(*) FROM follow WHERE remote = ? AND local = ? AND ours = 0`, u.Remote, u.Local)
 	if err != nil {
 		return nil, err
@@ -169,8 +171,8 @@ func (u undoFollower) storeEarlyUndo(tx *state.Tx) error {
 		id, u.Activity, u.Host, tx.Now().UnixMilli()); err != nil {
 		return err
 	}
-	// Evict the oldest. The limit per host keeps one host from evicting the entries of others until
-	// the total is very large.
+	// Evict expired and excess entries, oldest first. Because of the limit per host, one host
+	// cannot evict other hosts' entries until the total is very large.
 	_, err = tx.Exec(`DELETE FROM follow_undone WHERE at < ?1 OR id <= ?2
 		OR id IN (SELECT id FROM follow_undone WHERE host = ?3 ORDER BY id DESC LIMIT -1 OFFSET ?4)`,
 		tx.Now().Add(-undoneTTL).UnixMilli(), id-maxUndone, u.Host, maxUndonePerHost)

@@ -11,7 +11,7 @@ import (
 
 // Follow records an outgoing follow, in which a local actor follows a remote actor. It returns the
 // follow, and the caller must send the Follow activity. An existing follow keeps its state, except
-// that a rejected one becomes pending with a new activity ID. Follow may return ErrInvalid or
+// that a rejected follow becomes pending with a new activity ID. Follow may return ErrInvalid or
 // ErrFull.
 func (f *Follows) Follow(ctx context.Context, remote Actor, local string) (Follow, error) {
 	remote, err := remote.normalize()
@@ -21,8 +21,9 @@ func (f *Follows) Follow(ctx context.Context, remote Actor, local string) (Follo
 	return state.Do[Follow](ctx, f.proposer, putFollowing{Remote: remote.encode(), Local: local, Activity: uuid.NewString()})
 }
 
-// FollowQuietly is like Follow, but on behalf of subscribers. A new follow is marked Quiet, which
-// hides it from public lists. An admin's existing follow stays public.
+// FollowQuietly is like Follow, but records a follow that exists only because local users subscribe
+// to the actor. A new follow is marked Quiet, which hides it from public lists. An admin's existing
+// follow stays public.
 func (f *Follows) FollowQuietly(ctx context.Context, remote Actor, local string) (Follow, error) {
 	remote, err := remote.normalize()
 	if err != nil {
@@ -116,7 +117,7 @@ func (d dropFollowing) Apply(tx *state.Tx) (any, error) {
 	return previous, err
 }
 
-// Forget removes all follows of and by a deleted remote actor.
+// Forget removes all incoming and outgoing follows of a deleted remote actor.
 func (f *Follows) Forget(ctx context.Context, remoteActor string) error {
 	known := false
 	if err := f.reader.Read(ctx, func(q state.Querier) (err error) {

@@ -15,14 +15,14 @@ const (
 	maxName              = 255    // bytes
 	maxOutgoing          = 2_000  // outgoing follows added by admins
 	maxSubscriberFollows = 10_000 // outgoing follows on behalf of subscribers
-	maxUndone            = 5_000  // remembered Undos
+	maxUndone            = 5_000 // remembered Undos that arrived before their Follow
 	maxUndonePerHost     = 100    // remembered Undos per host
 	undoneTTL            = time.Hour
 )
 
 // Follower limits must be the same on every node. They are variables only so that tests can lower them.
 var (
-	maxPerLocalActor = 20_000  // followers of the instance, of an account, of a channel; see putFollower.checkLimits
+	maxPerLocalActor = 20_000 // followers of one local actor; see putFollower.checkLimits
 	maxPerHost       = 5_000   // followers from one host
 	maxIncoming      = 100_000 // followers of all local actors together
 )
@@ -52,8 +52,8 @@ type Actor struct {
 	URL  string // its ID
 	Type string // activitypub.TypeApplication for an instance
 	Name string
-	// Host is URL's lower-case host, including any port. On input it is ignored and derived from
-	// URL.
+	// Host is URL's lower-case host, including any port. Methods that accept an Actor ignore this
+	// field and derive it from URL.
 	Host        string
 	Inbox       string
 	SharedInbox string // "" if it has none
@@ -121,7 +121,10 @@ func Register(reg *state.Registry) {
 	reg.Add(putFollower{}, undoFollower{}, decideFollower{}, putFollowing{}, answerFollowing{}, dropFollowing{}, forgetActor{}, setDomain{}, markDomainUnconfirmed{})
 }
 
-// tables is schema version 1.
+// tables is schema version 1. In the follow table, "ours" is the direction (see incoming and
+// outgoing), and "via" is the inbox that receives deliveries. The follow_undone table remembers
+// Undos that arrived before their Follow. In follow_domain, "doubtful" marks an unconfirmed domain
+// (see Doubt).
 const tables = `
 CREATE TABLE follow (
 	id INTEGER PRIMARY KEY,

@@ -141,8 +141,9 @@ func (f *Follows) HowMany(ctx context.Context, locals ...string) (map[string]int
 }
 
 // Stands returns the outgoing follow state for each remote actor ID. It considers both the follow
-// of that actor and the follow of its instance, and returns the better state (Accepted, then
-// Pending, then Rejected). The state is Pending if there is no follow yet.
+// of that actor and the follow of its instance, and returns the better of the two states. Accepted
+// is better than Pending, and Pending is better than Rejected. The state is Pending if there is no
+// follow yet.
 func (f *Follows) Stands(ctx context.Context, actors ...string) (map[string]State, error) {
 	all := make(map[string]State, len(actors))
 	err := f.reader.Read(ctx, func(q state.Querier) (err error) {
@@ -165,7 +166,7 @@ func (f *Follows) Ours(ctx context.Context) ([]Follow, error) {
 }
 
 // Actors returns the IDs of a host's actors that this instance follows, including pending follows.
-// hasInstance is true if one of them is the host's instance actor.
+// The hasInstance result is true if one of them is the host's instance actor.
 func (f *Follows) Actors(ctx context.Context, host string) (ids []string, hasInstance bool, err error) {
 	err = f.reader.Read(ctx, func(q state.Querier) (err error) {
 		ids, err = queryMany(ctx, q, func(s scanner) (id string, err error) {

@@ -11,9 +11,9 @@ import (
 const (
 	maxHeaderBytes   = 8 << 10 // bytes of a Signature header, which is 1.5 KB for an 8192-bit key
 	maxParams        = 16
-	maxNames         = 32
+	maxNames         = 32 // signed headers
 	maxKeyID         = 2000 // PeerTube's limit on IDs
-	maxSignatureSize = 8192 / 8
+	maxSignatureSize = 8192 / 8 // bytes, for an 8192-bit key
 	maxSeconds       = 1 << 40 // bounds created and expires; far in the future, but cannot overflow
 )
 
@@ -26,7 +26,7 @@ type Header struct {
 	Expires   time.Time // zero if absent
 	Value     []byte    // the signature
 
-	created, expires string // the original text, which is what is signed
+	created, expires string // the parameters' original text, which the signature covers
 }
 
 // ParseHeader parses a Signature header. It skips a leading "Signature" scheme, as found in an
@@ -147,7 +147,7 @@ func (h *Header) setParameters(p map[string]string) error {
 }
 
 // parseUnixTime parses a Unix time. If allowFraction is set, a fractional part is accepted and
-// truncated. The "expires" parameter may have one (section 2.1.5).
+// truncated. The "expires" parameter may have a fractional part (section 2.1.5).
 func parseUnixTime(s string, allowFraction bool) (time.Time, error) {
 	if s == "" {
 		return time.Time{}, nil

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// MinBits and MaxBits limit the size of a remote key. PeerTube uses 2048 bits and some servers
-	// 4096. Beyond 8192, a verification takes milliseconds.
+	// MinBits and MaxBits limit the size of a remote key. PeerTube uses 2048 bits, and some servers
+	// use 4096. With more than 8192 bits, one verification would take milliseconds.
 	MinBits = 2048
 	MaxBits = 8192
 
@@ -73,7 +73,7 @@ func CheckSize(key *rsa.PublicKey, minimum int) error {
 
 // KeyName normalizes a keyId to either an http(s) URL without its fragment or "acct:name@host",
 // which is resolved by WebFinger. As in PeerTube, "https://h/a#main-key" and "https://h/a" name the
-// same key. host is lower case and includes any port. Errors wrap ErrMalformed.
+// same key. The returned host is in lower case and includes any port. Errors wrap ErrMalformed.
 func KeyName(keyID string) (name, host string, err error) {
 	if rest, isAcct := strings.CutPrefix(keyID, "acct:"); isAcct {
 		user, host, ok := strings.Cut(rest, "@")

@@ -39,10 +39,11 @@ type Signer struct {
 	KeyID string // as given in the request
 }
 
-// Verify verifies a request's signature. body is the complete raw body. The signature must cover
-// (request-target), host, date or (created) and, unless the method is GET or HEAD, the body's
-// digest. The target may be signed with or without its query, since PeerTube omits it. If
-// verification fails, Verify refetches the key once. Errors wrap those of this package; see Status.
+// Verify verifies a request's signature. The body must be complete and unmodified. The signature
+// must cover (request-target), host, and either date or (created). Unless the method is GET or
+// HEAD, it must also cover the body's digest. The target may be signed with or without its query,
+// since PeerTube omits it. If verification fails, Verify refetches the key once. Errors wrap those
+// of this package; see Status.
 func (v *Verifier) Verify(ctx context.Context, r *http.Request, body []byte) (Signer, error) {
 	h, err := v.parseSignature(r)
 	if err != nil {
@@ -217,8 +218,9 @@ func (h Header) signatureString(r *http.Request, target string) (string, error) 
 	return b.String(), nil
 }
 
-// lookupKey looks up a key and checks its size and that its owner is on the keyId's host. An acct:
-// name may resolve to another host, because WebFinger is authoritative for it.
+// lookupKey looks up a key and checks its size. It also checks that the key's owner is on the
+// keyId's host. An acct: name may resolve to another host, because WebFinger is authoritative for
+// it.
 func (v *Verifier) lookupKey(ctx context.Context, name, host string, refresh bool) (string, *rsa.PublicKey, error) {
 	owner, key, err := v.Keys.Key(ctx, name, refresh)
 	switch {

@@ -15,8 +15,8 @@ import (
 // errActor means that an activity could not be proven to come from its actor.
 var errActor = errors.New("activity was not signed by its actor")
 
-// authenticate authenticates an activity and returns the actor that delivered it. sender is "" if
-// the activity should be acknowledged but ignored.
+// authenticate authenticates an activity and returns the actor that delivered it. The returned
+// sender is "" if the activity should be acknowledged but ignored.
 func (in *Inbox) authenticate(r *http.Request, body []byte, a *activitypub.Activity, keys keyFetcher) (sender string, _ error) {
 	v := httpsig.Verifier{Keys: keys, Now: in.o.Now, Host: in.o.Host, MinBits: in.o.MinBits}
 	signer, err := v.Verify(r.Context(), r, body)
@@ -27,10 +27,10 @@ func (in *Inbox) authenticate(r *http.Request, body []byte, a *activitypub.Activ
 		return "", err
 	case a.Actor != signer.Owner && activitypub.HostOf(a.Actor) == in.o.Host:
 		return "", nil // a local activity forwarded back to this instance
-	case a.Actor != signer.Owner:
+	case a.Actor != signer.Owner: // forwarded, so the actor's linked-data signature is required
 		return signer.Owner, in.verifyLDSignature(r.Context(), body, a.Actor, keys)
 	case a.Creator != "" && isForwardable(a) && in.verifyLDSignature(r.Context(), body, a.Actor, keys) != nil:
-		a.Creator = "" // followers would reject the signature too
+		a.Creator = "" // do not forward it; followers would reject the signature too
 	}
 	return signer.Owner, nil
 }
@@ -62,6 +62,7 @@ func (in *Inbox) verifyLDSignature(ctx context.Context, body []byte, actor strin
 	if err != nil {
 		return fmt.Errorf("%w: %w", errActor, err)
 	}
+	// Try the cached key first, and then a fresh key in case the actor has replaced it.
 	for _, refresh := range []bool{false, true} {
 		owner, key, err := keys.Key(ctx, name, refresh)
 		switch {

@@ -85,8 +85,10 @@ func isCommentOrRating(a *activitypub.Activity) bool {
 	return false
 }
 
-// unlessDuplicate calls process unless the activity is a duplicate: either the signed request is a
-// replay, or the body equals the actor's last recent activity about the same object.
+// unlessDuplicate calls process unless the activity is a duplicate. It is a duplicate if the same
+// signed request was processed before. It is also a duplicate if its body equals the actor's last
+// activity about the same object, within duplicateWindow. The signature argument is a hash of the
+// request's signature, and subjectKey is a hash of the sender, actor and object.
 func (in *Inbox) unlessDuplicate(signature, subjectKey uint64, body []byte, process func() error) (duplicate bool, _ error) {
 	now, hash := in.o.Now(), maphash.Bytes(in.seed, body)
 	if in.dedup.has(signature, signature, now) || in.dedup.has(subjectKey, hash, now) {

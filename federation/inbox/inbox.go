@@ -29,7 +29,7 @@ const maxBodyBytes = 1 << 20
 const retryAfter = 30 * time.Second
 
 // Patterns are the ServeMux patterns of the shared inbox and of the account and channel inboxes.
-// All are handled alike, because an activity names its own target.
+// All inboxes are handled alike, because an activity names its own target.
 var Patterns = []string{"POST /inbox", "POST /accounts/{name}/inbox", "POST /video-channels/{name}/inbox"}
 
 // Keys looks up actors' public keys. *actors.Actors implements it.
@@ -37,8 +37,8 @@ type Keys interface {
 	httpsig.KeySource
 	// Near reports whether a key lookup is cached, so that Key would return without a fetch.
 	Near(name string, refresh bool) bool
-	// Known returns the cached key, however old, without fetching. ok is false if there is none or
-	// it was invalidated.
+	// Known returns the cached key, however old, without fetching. The ok result is false if no key
+	// is cached or the key was invalidated.
 	Known(name string) (owner string, key *rsa.PublicKey, ok bool)
 }
 
@@ -122,7 +122,7 @@ func (in *Inbox) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 const (
-	outcomeAccepted  = "taken"
+	outcomeAccepted  = "taken" // these are the values of the metric's "outcome" label
 	outcomeDuplicate = "repeated"
 	outcomeRefused   = "refused"
 	outcomeDeferred  = "later"
@@ -137,7 +137,8 @@ func refuse(status int, message string, cause error) (string, error) {
 	return outcome, &httpd.Error{Status: status, Message: message, Cause: cause}
 }
 
-// handle reads, authenticates and processes one request. outcome is its label in the metrics.
+// handle reads, authenticates and processes one request. The outcome result is the request's label
+// in the metrics.
 func (in *Inbox) handle(r *http.Request) (outcome string, _ error) {
 	address := in.addressKey(r)
 	if !in.requestLimiter.Allow(address, in.o.Now()) {
@@ -149,6 +150,8 @@ func (in *Inbox) handle(r *http.Request) (outcome string, _ error) {
 	}
 	defer release()
 	if r.ContentLength < 0 || r.ContentLength > largeBodySize {
+		// Large bodies have their own counters, under the key address+1 for this address and the
+		// key 0 for the total.
 		release, ok := acquireAll(&in.bodySlots, slotKey{address + 1, maxLargePerAddress}, slotKey{0, maxLargeTotal})
 		if !ok {
 			return refuse(http.StatusServiceUnavailable, "too many concurrent large activities; retry later", nil)

@@ -23,18 +23,18 @@ type keyFetcher struct {
 func (f keyFetcher) Key(ctx context.Context, name string, refresh bool) (string, *rsa.PublicKey, error) {
 	owner, key, err := f.lookup(ctx, name, refresh)
 	if !refresh && errors.Is(err, errBusy) {
-		if owner, key, ok := f.in.o.Keys.Known(name); ok {
+		if owner, key, ok := f.in.o.Keys.Known(name); ok { // the cached key, however old
 			return owner, key, nil
 		}
 	}
 	return owner, key, err
 }
 
-// lookup serializes lookups of the same key, so that one caller fetches it and the rest find it
-// cached.
+// lookup serializes lookups of the same key, so that one caller fetches the key and the other
+// callers find it in the cache.
 func (f keyFetcher) lookup(ctx context.Context, name string, refresh bool) (string, *rsa.PublicKey, error) {
 	in := f.in
-	if in.o.Keys.Near(name, refresh) {
+	if in.o.Keys.Near(name, refresh) { // cached, so no fetch is needed
 		return in.o.Keys.Key(ctx, name, refresh)
 	}
 	release, err := acquire(ctx, &in.keyLocks, in.hash("name", name))
@@ -42,7 +42,7 @@ func (f keyFetcher) lookup(ctx context.Context, name string, refresh bool) (stri
 		return "", nil, fmt.Errorf("%w: %w", httpsig.ErrKeyUnavailable, err)
 	}
 	defer release()
-	if !in.o.Keys.Near(name, refresh) {
+	if !in.o.Keys.Near(name, refresh) { // still not cached after the wait
 		release, err := f.reserve(ctx, name)
 		if err != nil {
 			return "", nil, err
@@ -60,6 +60,8 @@ func (f keyFetcher) reserve(ctx context.Context, name string) (release func(), _
 		return nil, err
 	}
 	hostKey, now := f.in.hash("host", host), f.in.o.Now()
+	// The slot with key 0 counts all fetches. Related hosts may use the capacity between
+	// keyFetchesUnrelated and keyFetchesTotal.
 	acquire := func(limit int) (func(), bool) {
 		return acquireAll(&f.in.keyFetches, slotKey{f.address, keyFetchesPerAddress}, slotKey{f.site, keyFetchesPerSite}, slotKey{hostKey, keyFetchesPerHost}, slotKey{0, limit})
 	}

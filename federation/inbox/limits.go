@@ -17,11 +17,11 @@ const (
 	// bytes have lower limits, per address and in total, because a slow upload holds memory.
 	maxBodiesPerAddress, maxLargePerAddress, maxLargeTotal, largeBodySize = 64, 4, 32, 64 << 10
 
-	// An unknown signer costs a key fetch from a host that the sender chooses. The keyRate
-	// constants limit fetches per keyRateWindow, and the keyFetches constants limit concurrent
-	// fetches. One address or site (an IPv6 /48) that forges key IDs cannot exhaust a host's
-	// allowance or the total. Some capacity is reserved for hosts that have a follow relationship
-	// with this instance.
+	// Verifying an unknown signer requires fetching its key from a host that the sender chooses.
+	// The keyRate constants limit fetches per keyRateWindow, and the keyFetches constants limit
+	// concurrent fetches. One address or site (an IPv6 /48) that forges key IDs cannot exhaust a
+	// host's allowance or the total. Some capacity is reserved for hosts that have a follow
+	// relationship with this instance.
 	keyRateByAddress, keyRateBySite, keyRateByHost, keyRateWindow                                    = 60, 120, 240, time.Minute
 	keyFetchesPerAddress, keyFetchesPerSite, keyFetchesPerHost, keyFetchesUnrelated, keyFetchesTotal = 4, 16, 4, 48, 64
 
@@ -30,12 +30,13 @@ const (
 	maxActivePerHost, maxWaiting, queueTimeout = 4, 100, 5 * time.Second
 
 	// maxFollows limits the follow, mirror and report activities from a host, and from an address,
-	// per followWindow. Each costs a separate write on every node, whereas video updates are
-	// batched. Addresses are limited too because host names are cheap to create.
+	// per followWindow. Each of these activities costs a separate write on every node, whereas
+	// video updates are batched. Addresses are limited too because host names are cheap to create.
 	maxFollows, followWindow = 60, time.Minute
 
 	// maxComments limits the comments and ratings, including their removal, from an address per
-	// commentWindow. These are also written individually. The Taker enforces the limit per host.
+	// commentWindow. These are also written individually. The activity handler (Options.Taker)
+	// enforces a separate limit per host.
 	maxComments, commentWindow = 600, time.Minute
 
 	// maxEntries limits the entries in each table, which take 50 to 120 bytes each.
@@ -92,7 +93,7 @@ type slotKey struct {
 	limit int
 }
 
-// acquireAll acquires a slot for every key, or for none.
+// acquireAll acquires a slot for every key. If any key is at its limit, it acquires no slots.
 func acquireAll(table *slotTable, keys ...slotKey) (release func(), ok bool) {
 	var releases []func()
 	release = func() {

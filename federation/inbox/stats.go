@@ -23,6 +23,7 @@ func (in *Inbox) Stats() Stats {
 	return Stats{maps.Clone(c.successes), maps.Clone(c.errors), c.waiting, now.Sub(c.started)}
 }
 
+// counters holds the running counts behind Stats.
 type counters struct {
 	started time.Time
 
@@ -31,12 +32,14 @@ type counters struct {
 	waiting           int
 }
 
+// begin records that an authenticated activity is queued or being processed.
 func (c *counters) begin() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.waiting++
 }
 
+// end records the result of an activity that begin has counted.
 func (c *counters) end(kind string, err error) {
 	if !activitypub.IsActivityType(kind) { // the sender must not be able to grow the maps
 		kind = ""

@@ -21,7 +21,7 @@ const (
 type writeBuffer struct {
 	mu        sync.Mutex
 	waiting   map[string]*catalog.Video // by ActivityPub ID; nil means delete
-	writing   map[string]*catalog.Video
+	writing   map[string]*catalog.Video // the changes in the current write
 	writeDone chan struct{} // closed when the current write ends; nil if there is none
 
 	added   chan struct{} // signaled when an entry is added
@@ -72,8 +72,8 @@ func (b *writeBuffer) enqueue(ctx context.Context, id string, v *catalog.Video) 
 	}
 }
 
-// latest returns the uncommitted version of a video. v is nil for a pending deletion, and known is
-// false if nothing is pending.
+// latest returns the uncommitted version of a video. The video is nil for a pending deletion. The
+// boolean result is false if no change is pending.
 func (b *writeBuffer) latest(id string) (v *catalog.Video, known bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -167,6 +167,7 @@ func (i *Intake) runWriter(ctx context.Context) {
 	}
 }
 
+// store commits deletions and updates of remote videos to the catalog.
 func (i *Intake) store(ctx context.Context, videos []catalog.Video, deleted []string) error {
 	if len(deleted) > 0 {
 		if _, err := i.o.Shelf.DropElsewhere(ctx, deleted...); err != nil {

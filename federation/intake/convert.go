@@ -89,7 +89,7 @@ func (i *Intake) toCatalogVideo(o *activitypub.Video, channel, account *activity
 		v.Tags = append(v.Tags, strings.TrimPrefix(t.Name, "#"))
 	}
 	if a := o.AspectRatio; a > 0.01 && a < 100 {
-		v.Aspect = int64(math.Round(a * 10000))
+		v.Aspect = int64(math.Round(a * 10000)) // the catalog stores the ratio in units of 1/10,000
 	}
 	if !activitypub.SameHost(v.Remote.Page, o.ID) {
 		v.Remote.Page = o.ID
@@ -149,7 +149,8 @@ func accountOf(a *activitypub.Actor, host string) catalog.Account {
 
 // imageURL returns the URL of the image that best fits width. Many images declare no width.
 func imageURL(all []activitypub.Image, width int) string {
-	usable := slices.DeleteFunc(slices.Clone(all), func(p activitypub.Image) bool { return p.MediaType == "image/gif" }) // see federation/assets
+	// Skip GIFs, which package federation/assets does not proxy.
+	usable := slices.DeleteFunc(slices.Clone(all), func(p activitypub.Image) bool { return p.MediaType == "image/gif" })
 	return bestFit(usable, width, func(p activitypub.Image) int { return p.Width }).URL
 }
 

@@ -57,7 +57,8 @@ func (i *Intake) crawlOutbox(ctx context.Context, actor *activitypub.Actor) {
 	}
 }
 
-// reportAccounts waits until the videos among ids are stored, and calls Crawled for their accounts.
+// reportAccounts waits until the crawled videos are stored, and then calls Options.Crawled for
+// their accounts. IDs that do not belong to a stored video are ignored.
 func (i *Intake) reportAccounts(ctx context.Context, ids map[string]bool) {
 	ctx, cancel := context.WithTimeout(ctx, crawlTimeout)
 	defer cancel()
@@ -99,14 +100,14 @@ func (i *Intake) scheduleCrawls(ctx context.Context) {
 		return
 	}
 	for wait := initialCrawlDelay; retry.Sleep(ctx, wait) == nil; wait = crawlInterval {
-		ids, err := i.o.Rounds(ctx)
+		ids, err := i.o.Rounds(ctx) // the followed actors
 		if err != nil {
 			i.o.Log.Warn("failed to list followed actors", "error", err)
 		}
 		for _, id := range ids {
 			actor, err := i.o.World.Get(ctx, id, false)
 			if err == nil {
-				err = i.Followed(ctx, actor)
+				err = i.Followed(ctx, actor) // queue a crawl
 			}
 			if err != nil && ctx.Err() == nil {
 				i.o.Log.Debug("failed to crawl followed instance", "actor", id, "error", err)
@@ -142,7 +143,7 @@ func (i *Intake) importOutbox(ctx context.Context, actor *activitypub.Actor, see
 		if !ok {
 			return n, fmt.Errorf("%w: got type %.40s, expected a collection", ErrRefused, o.ObjectType())
 		}
-		if next = page.Next; len(page.Items) == 0 && next == "" {
+		if next = page.Next; len(page.Items) == 0 && next == "" { // an outbox without items only links to its first page
 			next = page.First
 		}
 		for _, item := range page.Items {
@@ -154,8 +155,9 @@ func (i *Intake) importOutbox(ctx context.Context, actor *activitypub.Actor, see
 			if n >= maxVideos {
 				return n, nil
 			}
-			// A stored video is refreshed when it is viewed. Streams are refetched, as they may
-			// have ended.
+			// A stored video is refreshed when it is viewed. Streams are refetched, because they
+			// may have ended. Videos that were stored only by a user's lookup (Remote.Found) are
+			// refetched so that they count as followed.
 			if v, err := i.o.Shelf.VideoElsewhere(ctx, id); err == nil && !v.IsLive && !v.Remote.Found {
 				n++
 				continue

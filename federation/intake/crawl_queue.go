@@ -13,9 +13,9 @@ import (
 const (
 	// crawlQueueSize is the capacity of the crawl queue. Admins follow instances one at a time.
 	crawlQueueSize = 1000
-	// Each Accept triggers a crawl, and a remote actor can send an Accept as often as it likes.
-	// Crawls of one actor are therefore limited to a burst of crawlBurst, enough for an admin who
-	// is experimenting, and then one every crawlCooldown.
+	// Each Accept triggers a crawl, and a remote actor can send an Accept as often as it likes. An
+	// actor is therefore crawled at most crawlBurst times in quick succession, and then once every
+	// crawlCooldown. The burst leaves room for an admin who is experimenting.
 	crawlBurst    = 3
 	crawlCooldown = 20 * time.Minute
 )
@@ -50,8 +50,8 @@ func (q *crawlQueue) add(actor *activitypub.Actor) error {
 	return nil
 }
 
-// next dequeues the first actor that may be crawled. If there is none, wait is the time until one
-// is due, or 0 if the caller should wait for q.added.
+// next dequeues the first actor that may be crawled. If there is no such actor, the wait result is
+// the time until a crawl is due. A wait of 0 means that the caller should wait for q.added.
 //
 // The rate limit is a leaky bucket. Each crawl adds crawlCooldown to the actor's time in drainedAt.
 // A crawl must wait while that time is too far in the future.

@@ -30,12 +30,15 @@ type World interface {
 // Shelf is the store of remote videos. catalog.Catalog implements it. In method names, Elsewhere
 // means remote.
 type Shelf interface {
+	// PutElsewhere creates or updates remote videos, and lists the videos that it skipped.
 	PutElsewhere(ctx context.Context, videos []catalog.Video) (skipped []string, err error)
+	// DropElsewhere deletes remote videos by ActivityPub ID.
 	DropElsewhere(ctx context.Context, urls ...string) (int, error)
 	// The Forget methods delete all videos of a host or an actor. The except argument lists
 	// accounts and channels whose videos are kept.
 	ForgetElsewhere(ctx context.Context, host string, except ...string) (int, error)
 	ForgetActorElsewhere(ctx context.Context, url string, except ...string) (int, error)
+	// VideoElsewhere returns the remote video with the given ActivityPub ID.
 	VideoElsewhere(ctx context.Context, url string) (catalog.Video, error)
 	// VideoOfElsewhere returns an arbitrary video of a remote account or channel.
 	VideoOfElsewhere(ctx context.Context, actor string) (catalog.Video, error)
@@ -53,19 +56,20 @@ type Follows interface {
 
 // Options configures an Intake.
 type Options struct {
-	World   World
-	Shelf   Shelf
+	World   World // fetches remote objects
+	Shelf   Shelf // stores remote videos
 	Follows Follows
 	// Rounds returns the IDs of the followed actors to crawl daily, to recover activities missed
 	// during downtime. It returns an empty list unless this node is the leader. It may be nil.
 	Rounds func(ctx context.Context) ([]string, error)
 	// Finger resolves a handle to an actor. If it is nil, channels cannot be looked up by handle.
 	Finger func(ctx context.Context, handle string) (*activitypub.Actor, error)
-	Rules  activitypub.Rules // Local also accepts media over plain HTTP
+	Rules  activitypub.Rules // Rules.Local also accepts media over plain HTTP
 	// Admits, if not nil, reports whether content from a host and the given accounts ("name@host")
 	// is allowed.
 	Admits func(ctx context.Context, host string, accounts ...string) (bool, error)
-	// Crawled is called for each account whose videos a crawl has stored. It may be nil.
+	// Crawled is called after a crawl, once for each account that owns a crawled video. It may be
+	// nil.
 	Crawled func(ctx context.Context, account *activitypub.Actor) error
 	Now     func() time.Time
 	Log     *slog.Logger
@@ -84,8 +88,8 @@ type Intake struct {
 	lastRefresh map[string]time.Time // time of the last refresh request, by video ID
 }
 
-// refreshQueueSize is the capacity of the refresh queue. Requests beyond it are dropped, and a
-// later view repeats them.
+// refreshQueueSize is the capacity of the refresh queue. Requests are dropped while the queue is
+// full. A later view of the video repeats the request.
 const refreshQueueSize = 100
 
 // New returns an Intake.
@@ -176,7 +180,7 @@ func (i *Intake) acceptVideo(ctx context.Context, sourceURL string, o *activityp
 	if err != nil {
 		return err
 	}
-	v.Remote.Found = !followed
+	v.Remote.Found = !followed // kept only because a user looked it up
 	if ok, err := i.admits(ctx, v.Remote.Host, v.Channel.Account.Name, v.Channel.Name); err != nil {
 		return err
 	} else if !ok {
@@ -295,8 +299,8 @@ func (i *Intake) Forgotten(ctx context.Context, host string) error {
 	return err
 }
 
-// ForgottenActor removes the videos of an unfollowed account or channel, except those covered by
-// another follow.
+// ForgottenActor removes the videos of an unfollowed account or channel, except for the videos that
+// another follow still covers.
 func (i *Intake) ForgottenActor(ctx context.Context, id string) error {
 	keep, keepAll, err := i.actorsToKeep(ctx, activitypub.HostOf(id))
 	if err != nil || keepAll || slices.Contains(keep, id) {
@@ -318,8 +322,8 @@ func (i *Intake) actorsToKeep(ctx context.Context, host string) (actors []string
 	return i.o.Follows.Actors(ctx, host)
 }
 
-// belongsTo reports whether v belongs to one of the given account or channel IDs. It is false for a
-// pending deletion.
+// belongsTo reports whether v belongs to one of the given account or channel IDs. It returns false
+// if v is nil, which represents a pending deletion.
 func belongsTo(v *catalog.Video, actors ...string) bool {
 	return v != nil && (slices.Contains(actors, v.Channel.URL) || slices.Contains(actors, v.Channel.Account.URL))
 }

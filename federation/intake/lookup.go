@@ -79,7 +79,7 @@ func (i *Intake) fetchForUser(ctx context.Context, address string) (uuid string,
 	if err != nil {
 		return "", err
 	}
-	v.Remote.Found = !followed
+	v.Remote.Found = !followed // kept only because a user looked it up
 	if skipped, err := i.o.Shelf.PutElsewhere(ctx, []catalog.Video{v}); err != nil || len(skipped) > 0 {
 		return "", errors.Join(err, fmt.Errorf("%w: %.200s was not stored", ErrRefused, address))
 	}
@@ -115,7 +115,8 @@ func (i *Intake) FindChannel(ctx context.Context, text string) (channel *activit
 	return channel, err
 }
 
-// importNewest imports a channel's newest videos, skipping those that are stored already or fail.
+// importNewest imports a channel's newest videos, skipping videos that are already stored or cannot
+// be imported.
 func (i *Intake) importNewest(ctx context.Context, actor *activitypub.Actor) error {
 	next := actor.Outbox
 	for range 2 { // the outbox, and its first page

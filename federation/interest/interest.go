@@ -57,8 +57,8 @@ type Options struct {
 const (
 	// pollInterval is the interval for polling for state changes.
 	pollInterval = time.Second
-	// planningDutyDivisor limits the time spent planning to 1/planningDutyDivisor when the state
-	// changes constantly.
+	// planningDutyDivisor limits the cost of planning when the state changes constantly. Planning
+	// takes about 1/planningDutyDivisor of the elapsed time at most.
 	planningDutyDivisor = 20
 	// maxConcurrentHosts is the number of hosts contacted concurrently, and followTimeout is the
 	// timeout per channel.
@@ -107,12 +107,13 @@ type leader struct {
 	backoffs map[string]backoff // by channel ID
 }
 
+// lead reconciles follows until the node loses leadership or ctx ends.
 func (i *Interest) lead(ctx context.Context) {
 	l := &leader{Interest: i, lastResend: map[int64]time.Time{}, backoffs: map[string]backoff{}}
 	tick := retry.Tick(pollInterval)
 	var lastIndex uint64
 	var next time.Time // when to reconcile even without a change
-	var notBefore time.Time
+	var notBefore time.Time // earliest time of the next pass; see planningDutyDivisor
 	failing := false
 	for {
 		changed := i.o.Leader.Changed()
@@ -173,7 +174,7 @@ func (l *leader) reconcile(ctx context.Context) (planningTime time.Duration, err
 
 // plan compares users' subscriptions with the outgoing follows.
 func (l *leader) plan(ctx context.Context) (p plan, err error) {
-	wanted, err := l.o.Subscriptions.Elsewhere(ctx)
+	wanted, err := l.o.Subscriptions.Elsewhere(ctx) // subscribed remote channels
 	if err != nil {
 		return p, err
 	}
@@ -202,6 +203,8 @@ func (l *leader) plan(ctx context.Context) (p plan, err error) {
 			continue
 		}
 		f := known[c.URL]
+		// This channel's follow is needed. Subscriber follows that remain in the map are ended
+		// below.
 		delete(known, c.URL)
 		if (f == nil || l.shouldResend(f, now)) && !l.backingOff(c.URL, now) {
 			p.follow[host] = append(p.follow[host], c.URL)

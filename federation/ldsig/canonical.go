@@ -15,14 +15,16 @@ import (
 const (
 	maxDepth  = 32
 	maxValues = 2500 // a Video of ten resolutions in two forms has 1,200
-	// maxList limits the length of a list. Statements form a set, so the cost is quadratic.
+	// maxList limits the length of a list. RDF statements form a set, and removing a list's
+	// duplicates takes quadratic time.
 	maxList       = 200
 	maxBlankNodes = 1024 // blank nodes (nodes without an ID)
 
-	// maxAmbiguous limits the number of indistinguishable blank nodes that are adjacent to other
-	// indistinguishable nodes. URDNA2015 tries all permutations of such nodes. Blank nodes form
-	// trees here, so such nodes come in at least two identical groups, and 12 of them cost at most
-	// 5! = 120 permutations.
+	// maxAmbiguous limits the work of URDNA2015, which tries all permutations of ambiguous blank
+	// nodes. A blank node is ambiguous if it is indistinguishable from another blank node, and is
+	// adjacent to a node that is also indistinguishable. Blank nodes form trees here, so ambiguous
+	// nodes come in at least two identical groups. Twelve of them therefore cost at most 5! = 120
+	// permutations.
 	maxAmbiguous = 12
 )
 
@@ -80,7 +82,7 @@ func canonicalHash(doc map[string]any) (sum [sha256.Size]byte, err error) {
 
 // checkNames rejects constructs that a plain JSON reader would miss or interpret differently:
 // keywords, nested contexts, IRIs as property names and nested lists. It also enforces the size
-// limits. budget is the remaining number of values allowed.
+// limits. The budget argument is the number of values that are still allowed.
 func checkNames(v any, depth int, budget *int) error {
 	if *budget--; depth > maxDepth || *budget < 0 {
 		return fmt.Errorf("%w: more than %d nesting levels or %d values", ErrTooLarge, maxDepth, maxValues)
@@ -104,7 +106,8 @@ func checkNames(v any, depth int, budget *int) error {
 				return fmt.Errorf("%w: property name %.80q is not allowed", ErrContext, key)
 			}
 			if _, isMap := value.(map[string]any); !isMap && (key == "contentMap" || key == "nameMap" || key == "summaryMap") {
-				// it would be an alias of the plain text property
+				// With a plain string value, the property would be an alias of content, name or
+				// summary.
 				return fmt.Errorf("%w: %q requires a language map", ErrContext, key)
 			}
 			if err := checkNames(value, depth+1, budget); err != nil {
@@ -119,10 +122,10 @@ func checkNames(v any, depth int, budget *int) error {
 var languagePattern = regexp.MustCompile(`^[a-zA-Z]+(-[a-zA-Z0-9]+)*$`)
 
 // checkCovered checks that everything in an expanded document becomes an RDF statement. JSON-LD
-// drops what it does not understand, which could then be changed without breaking the signature.
-// Each node must also be described in only one place, so that its properties cannot be moved to
-// where a plain JSON reader would miss them. The described set holds the IDs of the nodes seen so
-// far.
+// drops anything that it does not understand, so a forwarder could change such data without
+// breaking the signature. Each node must also be described in only one place. Otherwise a forwarder
+// could move its properties to where a plain JSON reader would miss them. The described set holds
+// the IDs of the nodes seen so far.
 func checkCovered(v any, described map[string]bool) error {
 	switch v := v.(type) {
 	case []any:
@@ -244,8 +247,8 @@ func checkComplexity(set *ld.RDFDataset) error {
 	return nil
 }
 
-// formatNode formats the subject or object of a statement, relative to the blank node with the ID
-// selfID.
+// formatNode formats the subject or object of a statement, so that blank nodes can be compared. The
+// blank node with the ID selfID becomes "_:a", and every other blank node becomes "_:z".
 func formatNode(node ld.Node, selfID string) string {
 	switch {
 	case !ld.IsBlankNode(node):

@@ -15,8 +15,8 @@ import (
 var files embed.FS
 
 const (
-	maxContexts = 16  // entries of a @context: PeerTube has 4, Mastodon 3
-	maxTerms    = 256 // of all inline contexts: a Mastodon actor has 40
+	maxContexts = 16 // entries in a @context; PeerTube has 4 and Mastodon has 3
+	maxTerms    = 256 // terms in all inline contexts together; a Mastodon actor has 40
 )
 
 // loader serves only the embedded contexts.
@@ -42,6 +42,8 @@ type contexts struct {
 	knownIRIs map[string]bool     // the set of those IRIs
 }
 
+// embeddedContexts parses the embedded contexts on first use, and records the IRIs of every known
+// term.
 var embeddedContexts = sync.OnceValue(func() *contexts {
 	docs := loader{}
 	for u, name := range map[string]string{ActivityStreams: "activitystreams", SecurityV1: "security-v1"} {
@@ -132,6 +134,7 @@ func (c *contexts) parseContext(local any) (*ld.Context, error) {
 	if len(terms) > maxTerms {
 		return nil, fmt.Errorf("%w: too many terms (%d)", ErrContext, len(terms))
 	}
+	// Most documents begin with the embedded contexts, so reuse their parsed forms.
 	start := c.empty
 	if list[0] == ActivityStreams {
 		start, list = c.activityStreams, list[1:]

@@ -101,8 +101,8 @@ func (d *Document) Verify(key *rsa.PublicKey, minBits int) error {
 }
 
 // Sign encodes doc as JSON and appends a signature. Its @context (see Context) must define every
-// term. Otherwise both Verify and PeerTube (in jsonld "safe" mode) would reject it. creator is the
-// ID of the actor's publicKey.
+// term. Otherwise both Verify and PeerTube (in jsonld "safe" mode) would reject it. The creator
+// argument is the ID of the actor's publicKey.
 func Sign(doc any, creator string, key *rsa.PrivateKey, now time.Time) ([]byte, error) {
 	text, err := marshal(doc)
 	if err != nil {
@@ -142,8 +142,9 @@ func Sign(doc any, creator string, key *rsa.PrivateKey, now time.Time) ([]byte, 
 	return append(out, '}'), nil
 }
 
-// optionsQuads returns the signature options as N-Quads. They are already canonical: one node with
-// sorted statements. The expiry time may be "", because only Mastodon sets it.
+// optionsQuads returns the signature options as N-Quads. The result is already canonical, because
+// it describes one node with sorted statements. The expiry time may be "", because only Mastodon
+// sets it.
 func optionsQuads(creator, created, expires string) string {
 	const typed = `"^^<http://www.w3.org/2001/XMLSchema#dateTime> .` + "\n"
 	quads := `_:c14n0 <http://purl.org/dc/terms/created> "` + created + typed + `_:c14n0 <http://purl.org/dc/terms/creator> <` + creator + "> .\n"
@@ -175,7 +176,7 @@ func parseObject(text []byte) (map[string]any, error) {
 	return content, nil
 }
 
-// marshal is json.Marshal without HTML escaping, which other implementations do not use.
+// marshal is json.Marshal without HTML escaping, to match other implementations.
 func marshal(v any) ([]byte, error) {
 	var b bytes.Buffer
 	enc := json.NewEncoder(&b)

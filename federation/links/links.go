@@ -33,6 +33,7 @@ func OnAir(v *catalog.Video) bool { return v.OnAir() }
 // Page returns the path of a video's watch page.
 func Page(v *catalog.Video) string { return "/w/" + catalog.ShortUUID(v.UUID) }
 
+// tabPath matches the path of a tab on an account or channel page. The group is the page's path.
 var tabPath = regexp.MustCompile(`^(/(?:a|c|accounts|video-channels)/[^/]+)/(?:videos|video-channels|video-playlists)/?$`)
 
 // TrimTab removes the tab name from the path of a PeerTube account or channel page. For example,
@@ -42,9 +43,9 @@ func TrimTab(path string) string { return tabPath.ReplaceAllString(path, "$1") }
 // Embed returns the path of a video's embeddable player.
 func Embed(v *catalog.Video) string { return "/videos/embed/" + v.UUID }
 
-// Playlist returns the path of the HLS playlist for third-party players: the classic (not
-// low-latency) playlist of a running stream, or a replay's playlist. It returns "" if nothing is
-// playable.
+// Playlist returns the path of a replay's or running stream's HLS playlist, for third-party
+// players. For a stream, it is the classic playlist, which has no low-latency parts. It returns ""
+// if nothing is playable.
 func Playlist(v *catalog.Video) string {
 	switch {
 	case OnAir(v):
@@ -90,7 +91,7 @@ func Shared(v *catalog.Video, s *catalog.Settings) bool {
 	return s.Sharing != catalog.SharingOff && (v.Privacy == catalog.Public || v.Privacy == catalog.Unlisted)
 }
 
-// Live returns the path of a stream's classic playlist. It can be published before the stream
+// Live returns the path of a stream's classic playlist. The path can be published before the stream
 // starts.
 func Live(v *catalog.Video) string { return Media + v.UUID + "/classic.m3u8" }
 
@@ -107,8 +108,8 @@ func fileStem(v *catalog.Video) string {
 	return v.UUID + "-" + strconv.Itoa(height)
 }
 
-// ShownBytes estimates the size in bytes of recording r as video v plays it. The result is less
-// than r.Bytes if the replay is trimmed.
+// ShownBytes estimates the size in bytes of the part of recording r that video v plays. The result
+// is less than r.Bytes if the replay is trimmed.
 func ShownBytes(v *catalog.Video, r catalog.Recording) int64 {
 	if v.Duration <= 0 || v.Duration >= r.Duration {
 		return r.Bytes
@@ -119,7 +120,7 @@ func ShownBytes(v *catalog.Video, r catalog.Recording) int64 {
 // File returns the path of a replay's MP4 file for playback.
 func File(v *catalog.Video) string { return Media + v.UUID + "/" + FileName(v) }
 
-// Download returns the path of the same file as an attachment.
+// Download returns the path that serves a replay's MP4 file as an attachment.
 func Download(v *catalog.Video) string { return Downloads + FileName(v) }
 
 // Quality is a replay's file in a resolution other than the main one.
@@ -149,7 +150,7 @@ func Episode(v *catalog.Video) string { return Media + v.UUID + "/" + v.UUID + "
 // Torrent returns the path of the torrent for File.
 func Torrent(v *catalog.Video) string { return "/lazy-static/torrents/" + fileStem(v) + "-hls.torrent" }
 
-// TorrentDownload returns the path of the same torrent as an attachment.
+// TorrentDownload returns the path that serves the torrent as an attachment.
 func TorrentDownload(v *catalog.Video) string {
 	return "/download/torrents/" + fileStem(v) + "-hls.torrent"
 }

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// An offer tells a video's origin that this instance mirrors it. It expires after
+	// An offer tells a video's origin that this instance mirrors the video. The offer expires after
 	// offerLifetime, in case this instance disappears, and is resent every renewInterval.
 	offerLifetime, renewInterval = 48 * time.Hour, 24 * time.Hour
 	// pollInterval is the interval for polling the state, and retryDelay is the retry delay after
@@ -38,7 +38,7 @@ type Letters interface {
 
 // HeraldOptions configures a Herald.
 type HeraldOptions struct {
-	At      activitypub.Addresses
+	At      activitypub.Addresses // this instance's URLs
 	Mirrors *Mirrors
 	Leader  Leader
 	Letters Letters
@@ -92,11 +92,11 @@ func (h *Herald) reconcile(ctx context.Context) (changed bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	old := map[string]offer{}
+	old := map[string]offer{} // stored offers by URL; those left after the next loop are obsolete
 	for _, o := range all {
 		old[o.URL] = o
 	}
-	var pending, sent writeOffers
+	var pending, sent writeOffers // committed before and after the announcements, respectively
 	var due []offer
 	for _, o := range want {
 		if h.At.Owns(o.Playlist) || o.Inbox == "" {
@@ -105,6 +105,7 @@ func (h *Herald) reconcile(ctx context.Context) (changed bool, err error) {
 		o.URL = h.At.Redundancy(o.Video) + "/" + strconv.FormatInt(o.Since, 10)
 		previous, exists := old[o.URL]
 		delete(old, o.URL)
+		// Told is the time of the last announcement, or 0 if the offer was never announced.
 		if o.Told = previous.Told; !exists || o != previous {
 			pending.Put = append(pending.Put, o)
 		}
@@ -128,7 +129,7 @@ func (h *Herald) reconcile(ctx context.Context) (changed bool, err error) {
 	}
 	for _, o := range old {
 		if o.Told != 0 {
-			// not retried, because the offer expires anyway
+			// A failed Undo is not retried, because the offer expires anyway.
 			errs = append(errs, h.sendOffer(ctx, o, false))
 		}
 	}
@@ -165,7 +166,7 @@ func (h *Herald) sendOffer(ctx context.Context, o offer, active bool) error {
 			return err
 		case !active:
 			a = build.Undo(a)
-		case o.Told != 0:
+		case o.Told != 0: // announced before, so this is a renewal
 			to := a.To
 			if a, err = build.Update(instance, file, now); err != nil {
 				return err

@@ -7,7 +7,8 @@ import (
 	"shoal/internal/api"
 )
 
-// Operations returns the routes of the mirror policy. m is nil if federation is disabled.
+// Operations returns the routes of the mirror policy. The receiver is nil if federation is
+// disabled.
 func (m *Mirrors) Operations() []api.Operation {
 	return []api.Operation{
 		api.Handle(api.Operation{ID: "getMirrorRules", Method: "GET", Path: "/federation/mirrors", Access: api.Admin, Summary: "Get the policy for which instances can mirror local videos."}, m.getMirrorRules),

@@ -29,7 +29,8 @@ func (m *Mirrors) Put(ctx context.Context, mirror Mirror, activity []byte) error
 	return err
 }
 
-// putMirror writes a mirror.
+// putMirror is the command that adds or updates a mirror. Letter is the raw activity to forward to
+// followers, if any.
 type putMirror struct {
 	URL     string `json:"url"`
 	Video   string `json:"video"`
@@ -74,7 +75,7 @@ func (p putMirror) Apply(tx *state.Tx) (any, error) {
 	return true, storeActivity(tx, p.Video, p.URL, host, p.Letter)
 }
 
-// errOr returns err if it is not nil, and otherwise r.
+// errOr returns err if it is not nil, and the refusal otherwise.
 func errOr(r *state.Refusal, err error) error {
 	if err != nil {
 		return err
@@ -82,9 +83,10 @@ func errOr(r *state.Refusal, err error) error {
 	return r
 }
 
-// storeActivity stores a mirror's activity for forwarding in one of the video's maxPerVideo slots.
-// It prefers the mirror's current slot, then an unused slot, and finally a slot whose mirror no
-// longer exists.
+// storeActivity stores a mirror's activity so that it can be forwarded. Each video has maxPerVideo
+// numbered slots for such activities (the "place" column), which bounds its change log entries. The
+// function prefers the mirror's current slot, then an unused slot, and finally a slot whose mirror
+// no longer exists.
 func storeActivity(tx *state.Tx, video, url, host string, activity []byte) error {
 	if len(activity) == 0 {
 		return nil
@@ -124,7 +126,8 @@ func (m *Mirrors) Drop(ctx context.Context, url, actor string, activity []byte) 
 	return err
 }
 
-// dropMirror removes a mirror.
+// dropMirror is the command that removes a mirror. Letter is the raw Undo to forward to followers,
+// if any.
 type dropMirror struct {
 	URL    string `json:"url"`
 	Actor  string `json:"actor"`
@@ -145,7 +148,7 @@ func (d dropMirror) Apply(tx *state.Tx) (any, error) {
 }
 
 // storedActivity returns the activity to forward from one of a video's slots, and its origin host.
-// body is nil if the activity is obsolete.
+// The body is nil if the activity is obsolete.
 func (m *Mirrors) storedActivity(ctx context.Context, video string, slot int) (body []byte, host string, err error) {
 	err = m.reader.Read(ctx, func(q state.Querier) error {
 		err := q.QueryRowContext(ctx, `SELECT body, host FROM mirror_letter l WHERE video = ? AND place = ?

@@ -29,7 +29,7 @@ type Teller interface {
 
 // Options configures an Exchange.
 type Options struct {
-	At      activitypub.Addresses
+	At      activitypub.Addresses // this instance's URLs
 	Rules   activitypub.Rules
 	Mirrors *Mirrors
 	Videos  Videos
@@ -53,9 +53,9 @@ type Exchange struct {
 // NewExchange returns an Exchange.
 func NewExchange(o Options) *Exchange { return &Exchange{o.Mirrors, o} }
 
-// Take processes an authenticated activity and reports whether it concerned a mirror. sender is the
-// actor that delivered it. An activity without effect returns nil, a *state.Refusal or an error
-// that wraps activitypub.ErrRefused.
+// Take processes an authenticated activity and reports whether it concerned a mirror. The sender is
+// the actor that delivered the activity. An activity without effect returns nil, a *state.Refusal
+// or an error that wraps activitypub.ErrRefused.
 func (x *Exchange) Take(ctx context.Context, sender string, a *activitypub.Activity) (handled bool, err error) {
 	file, ok := a.Object.Object.(*activitypub.CacheFile)
 	undone, isNested := a.Object.Object.(*activitypub.Activity)
@@ -88,7 +88,7 @@ func (x *Exchange) findVideo(ctx context.Context, id string) (catalog.Video, err
 		return catalog.Video{}, catalog.ErrNotFound
 	}
 	v, err := x.o.Videos.Video(ctx, p.Name)
-	// numeric IDs and other references can be guessed
+	// Accept only a local video's UUID, because numeric IDs and other references can be guessed.
 	if err == nil && (v.Remote != nil || v.UUID != p.Name) {
 		err = catalog.ErrNotFound
 	}
@@ -105,6 +105,7 @@ func mayDeliver(v *catalog.Video, sender, actor string) bool {
 	return sender == actor && (v.Privacy == catalog.Public || v.Privacy == catalog.Unlisted)
 }
 
+// handleOffer stores a new or renewed mirror if the admin's policy accepts its host.
 func (x *Exchange) handleOffer(ctx context.Context, sender string, a *activitypub.Activity, file *activitypub.CacheFile) error {
 	host := activitypub.HostOf(a.Actor)
 	if ok, err := x.admits(ctx, host); err != nil || !ok {
@@ -129,8 +130,8 @@ func (x *Exchange) handleOffer(ctx context.Context, sender string, a *activitypu
 	return x.Put(ctx, mirror, activityToForward(&v, a))
 }
 
-// isUsableBase reports whether an HTTPS page can load media from URLs that consist of this base URL
-// and a file name.
+// isUsableBase reports whether players can use a mirror's base URL. An HTTPS page must be able to
+// load from it, and it must be possible to append a file name.
 func (x *Exchange) isUsableBase(base string) bool {
 	return (strings.HasPrefix(base, "https://") || x.o.Rules.Local) && !strings.ContainsAny(base, "?#")
 }

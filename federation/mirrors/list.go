@@ -12,17 +12,17 @@ type Mirrored struct {
 	ID         int64
 	UUID, Name string
 	URL        string   // ActivityPub ID of a remote video; "" for a local one
-	Mirrors    []Mirror // only Base and Expires are set; both are zero for this instance's own mirror
+	Mirrors    []Mirror // only Base and Expires are set, and only if the mirror is remote
 }
 
-// ListLocal lists the local videos that remote instances mirror, by name.
+// ListLocal lists the local videos that remote instances mirror, sorted by name.
 func (m *Mirrors) ListLocal(ctx context.Context) ([]Mirrored, error) {
 	return m.list(ctx, `SELECT v.id, v.uuid, v.name, '', m.base, m.expires FROM mirror m CROSS JOIN video v ON v.uuid = m.video
 		WHERE (m.expires = 0 OR m.expires > ?) AND v.id NOT IN (SELECT video_id FROM elsewhere_video)
 		ORDER BY v.name, v.id, m.url`, m.now().UnixMilli())
 }
 
-// ListRemote lists the remote videos that this instance mirrors, by name.
+// ListRemote lists the remote videos that this instance mirrors, sorted by name.
 func (m *Mirrors) ListRemote(ctx context.Context) ([]Mirrored, error) {
 	return m.list(ctx, `SELECT DISTINCT v.id, v.uuid, v.name, o.id, '', 0 FROM mirror_offer o CROSS JOIN video v ON v.uuid = o.video
 		ORDER BY v.name, v.id`)

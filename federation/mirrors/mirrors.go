@@ -10,14 +10,14 @@ import (
 	"shoal/cluster/state"
 )
 
-// Limits on remote offers, which every node stores in rows of about 500 bytes plus their
-// activities. Raft commands enforce the counts, so changing a released limit requires a new
-// command.
+// Limits on the mirrors that remote instances offer. Every node stores each mirror in a row of
+// about 500 bytes, plus its activity. Raft commands enforce the counts, so changing a released
+// limit requires a new command.
 const (
 	maxURL          = 500 // bytes
 	maxName         = 500 // bytes of name@host
 	maxActivitySize = 16 << 10
-	maxPerVideo     = 16 // a player picks one per segment, so more would not help
+	maxPerVideo     = 16 // a player picks one mirror per segment, so more mirrors would not help
 	maxPerHost      = 500
 	maxTotal        = 5_000
 	maxHosts        = 100 // in Rules.Hosts
@@ -39,7 +39,7 @@ type Mirror struct {
 	Actor   string // URL of the offering actor
 	Name    string // that actor's name@host
 	Base    string // base URL of the files, without a trailing slash
-	Expires time.Time
+	Expires time.Time // zero for never
 }
 
 // Host returns the offering actor's host.
@@ -51,7 +51,8 @@ func (m *Mirror) Host() string {
 // subjectSeparator separates the video UUID from the slot number in a change log entry's subject.
 const subjectSeparator = "/mirrors/"
 
-// parseSubject parses the subject of a change log entry. ok is false if it is not about a mirror.
+// parseSubject parses the subject of a change log entry. The ok result is false if the entry is not
+// about a mirror.
 func parseSubject(s string) (video string, slot int, ok bool) {
 	video, number, ok := strings.Cut(s, subjectSeparator)
 	if !ok {

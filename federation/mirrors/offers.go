@@ -29,7 +29,7 @@ var (
 	ErrHelps    = &state.Refusal{Code: "helps_enough", Text: "The limit on mirrored instances has been reached. Stop mirroring another instance first."}
 )
 
-// Carried describes a mirrored video: a remote video that this instance mirrors.
+// Carried describes a remote video that this instance mirrors.
 type Carried struct {
 	Playlist string // URL at the origin
 	Live     bool
@@ -83,18 +83,17 @@ func (h mirrorHost) Apply(tx *state.Tx) (any, error) {
 	return true, err
 }
 
-// offer records that this instance mirrors a remote video. Since is the video's publication time,
-// and Told is when its origin was last notified, or 0. Both are Unix milliseconds.
+// offer records that this instance mirrors a remote video. Times are Unix milliseconds.
 type offer struct {
-	URL      string `json:"url"`
-	Video    string `json:"video"`
-	ID       string `json:"id"`
-	Account  string `json:"account"`
-	Inbox    string `json:"inbox"`
-	Playlist string `json:"playlist"`
+	URL      string `json:"url"` // base of the offer's CacheFile IDs
+	Video    string `json:"video"` // the video's UUID
+	ID       string `json:"id"` // the video's ActivityPub ID
+	Account  string `json:"account"` // ID of the video's owner
+	Inbox    string `json:"inbox"` // inbox of the origin instance
+	Playlist string `json:"playlist"` // URL of the playlist at the origin
 	Live     bool   `json:"live,omitempty"`
-	Since    int64  `json:"since"`
-	Told     int64  `json:"told,omitempty"`
+	Since    int64  `json:"since"` // the video's publication time
+	Told     int64  `json:"told,omitempty"` // when the origin was last notified, or 0
 }
 
 const offerColumns = `url, video, id, account, inbox, playlist, live, since, told`
@@ -113,7 +112,7 @@ func (m *Mirrors) offers(ctx context.Context) ([]offer, error) {
 
 // wantedOffers lists the offers that should exist, with URL unset.
 func (m *Mirrors) wantedOffers(ctx context.Context) (all []offer, err error) {
-	hosts, err := m.Helped(ctx)
+	hosts, err := m.Helped(ctx) // the mirrored hosts
 	if err != nil || len(hosts) == 0 {
 		return nil, err
 	}

@@ -18,7 +18,7 @@ type Accept string
 // The policies.
 const (
 	Nobody     Accept = "nobody"
-	Followings Accept = "followings" // instances that this one follows
+	Followings Accept = "followings" // instances that this instance follows
 	Chosen     Accept = "chosen"     // the hosts in Rules.Hosts
 	Anybody    Accept = "anybody"
 )
@@ -38,7 +38,8 @@ func (m *Mirrors) Rules(ctx context.Context) (r Rules, err error) {
 	return r, err
 }
 
-// Wanted reports whether the policy accepts mirrors at all, that is, whether it is not Nobody.
+// Wanted reports whether remote instances may mirror local videos, which is true for every policy
+// except Nobody.
 func (m *Mirrors) Wanted(ctx context.Context) (bool, error) {
 	r, err := m.Rules(ctx)
 	return err == nil && r.Accept != Nobody, err
@@ -112,6 +113,7 @@ func (s setRules) Apply(tx *state.Tx) (any, error) {
 		ON CONFLICT (one) DO UPDATE SET accept = excluded.accept, hosts = excluded.hosts`, s.Accept, s.Hosts); err != nil {
 		return nil, err
 	}
+	// This SQL condition selects the mirrors that the new policy forbids.
 	unwanted := map[Accept]string{
 		Nobody:     `1`,
 		Chosen:     `host NOT IN (SELECT value FROM json_each((SELECT hosts FROM mirror_rules)))`,

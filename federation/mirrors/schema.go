@@ -9,7 +9,9 @@ func Register(reg *state.Registry) {
 	reg.Add(putMirror{}, dropMirror{}, setRules{}, mirrorHost{}, writeOffers{})
 }
 
-// tables is schema version 1. Times are Unix milliseconds.
+// tables is schema version 1. Times are Unix milliseconds. The mirror table holds the mirrors that
+// remote instances offer. The mirror_letter table holds their latest activities for forwarding, in
+// numbered slots per video (see storeActivity). The news table is the catalog's change log.
 const tables = `
 CREATE TABLE mirror (
 	url TEXT PRIMARY KEY, -- id of the CacheFile
@@ -81,7 +83,8 @@ const dropUnfollowedSQL = `
 		AND host NOT IN (SELECT host FROM follow WHERE ours = 1 AND state = 1);
 `
 
-// offerTables is schema version 2, for mirroring remote instances.
+// offerTables is schema version 2, for mirroring remote instances. The mirror_helped table lists
+// the mirrored hosts, and mirror_offer holds this instance's offers (see offer).
 const offerTables = `
 CREATE TABLE mirror_helped (
 	host TEXT PRIMARY KEY -- whose videos are carried
@@ -105,8 +108,8 @@ END;
 `
 
 // mp3ResetSQL is schema version 3, a one-time migration. Earlier releases listed MP3 replays as
-// MP4, so remote mirrors of them must be downloaded again. The step runs once every node lists
-// these replays as MPEG-TS.
+// MP4, so remote mirrors of them must be downloaded again. The step runs only after every node has
+// been upgraded to list these replays as MPEG-TS.
 //
 // It adds a change log entry with slot 0 for each public audio-only replay that has a mirror.
 // Exchange.Tell passes such entries to Options.Publisher. This instance does not know about mirrors

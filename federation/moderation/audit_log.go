@@ -19,7 +19,7 @@ const (
 type Deed struct {
 	ID      int64
 	At      time.Time // time of the action
-	Who     string    // username
+	Who     string // name of the user who acted
 	Deed    string    // machine-readable action, such as "blockUser"
 	About   string    // target, such as "user alice" or "video 6b1f3a52-…"
 	Account string    // the owner, if the target is a video
@@ -38,7 +38,7 @@ type addLogEntry struct {
 func (addLogEntry) Kind() string { return "moderation.log.note/1" }
 
 // Note appends an entry to the audit log. It ignores the entry's ID and At fields. Entries cannot
-// be changed or deleted.
+// be changed, and are deleted only when they expire.
 func (m *Moderation) Note(ctx context.Context, d Deed) error {
 	n := addLogEntry{d.Who, d.Deed, sanitize(d.About, maxLine), sanitize(d.Account, maxURL), sanitize(d.Text, maxText)}
 	_, err := state.Newest(ctx, m.proposer, addLogEntryV2(n), n)

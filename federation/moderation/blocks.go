@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	maxBlocks = 20_000 // for the instance
-	maxMutes  = 500    // per user
+	maxBlocks = 20_000 // instance-wide blocks
+	maxMutes  = 500 // personal mutes per user
 )
 
 // Instance is the Owner of instance-wide blocks.
@@ -48,7 +48,7 @@ type putBlock struct {
 
 func (putBlock) Kind() string { return "moderation.block.put/1" }
 
-// Block adds a block, or updates the reason of an existing one. It may return ErrInvalid or
+// Block adds a block, or updates the reason of an existing block. It may return ErrInvalid or
 // ErrFull.
 func (m *Moderation) Block(ctx context.Context, b Block) (Block, error) {
 	b = b.normalize()
@@ -176,7 +176,7 @@ func (m *Moderation) blockedBy(ctx context.Context, owner int64) (accounts, host
 type BlockFilter struct {
 	Part
 	Owner  int64
-	Hosts  bool // list instance blocks instead of account blocks
+	Hosts  bool // list blocked hosts instead of blocked accounts
 	Search string
 }
 

@@ -40,9 +40,9 @@ type Comments interface {
 // Flags accepts abuse reports from remote instances and resolves the subjects of reports. It is
 // safe for concurrent use.
 type Flags struct {
-	At         activitypub.Addresses
+	At         activitypub.Addresses // this instance's URLs
 	Moderation *Moderation
-	Facts      Facts
+	Facts      Facts // the catalog
 	Comments   Comments // may be nil
 }
 
@@ -112,7 +112,7 @@ func (f *Flags) resolveSubject(ctx context.Context, id string) (Subject, error) 
 			return Subject{}, err
 		}
 		return f.Account(ctx, c.Account.Name)
-	case p.Kind == activitypub.VideoPlace && p.At(0) == "posts":
+	case p.Kind == activitypub.VideoPlace && p.At(0) == "posts": // resolved to its stream below
 	case len(p.Below) > 0 || p.Kind != activitypub.VideoPlace && p.Kind != activitypub.AccountPlace:
 		return f.Comment(ctx, 0, id)
 	case p.Kind == activitypub.AccountPlace:

@@ -10,7 +10,7 @@ import (
 // Message is a message about a report, from the reporter or a moderator.
 type Message struct {
 	ID        int64
-	Writer    string // name
+	Writer    string // the author's name
 	Moderator bool
 	Text      string
 	Created   time.Time

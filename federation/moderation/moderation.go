@@ -17,8 +17,8 @@ var (
 	ErrTaken    = &state.Refusal{Code: "name_taken", Text: "This username has already been requested. Choose another one."}
 )
 
-// State is the review state of a report, registration request or host. The values are those of
-// PeerTube's API (packages/models/src/moderation/abuse/abuse-state.model.ts).
+// State is the review state of a report, registration request or host. The values match PeerTube's
+// API (packages/models/src/moderation/abuse/abuse-state.model.ts).
 type State int
 
 // The states.
@@ -55,7 +55,9 @@ func Register(reg *state.Registry) {
 	reg.AddSince(7, putRequestV2{}, addLogEntryV2{})
 }
 
-// tables is schema version 1.
+// tables is schema version 1. In moderation_report, "origin" is the reporter's host, or "@" and the
+// name of a local reporter, and "passed" is when the report was forwarded. The moderation_log table
+// is the audit log, in which "deed" is the action.
 const tables = `
 CREATE TABLE moderation_report (
 	id INTEGER PRIMARY KEY,
@@ -181,6 +183,7 @@ type filter struct {
 	args  []any
 }
 
+// add appends a condition and its arguments. It does nothing if the first argument is false.
 func (f *filter) add(wanted bool, condition string, args ...any) {
 	if wanted {
 		f.where, f.args = append(f.where, condition), append(f.args, args...)

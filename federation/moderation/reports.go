@@ -12,8 +12,8 @@ import (
 	"shoal/cluster/state"
 )
 
-// Limits on reports, which are untrusted input of at most 10 kB per row. Raft commands enforce the
-// counts, so changing a released limit requires a new command.
+// Limits on reports. Each report is untrusted input and takes at most 10 kB. Raft commands enforce
+// the counts, so changing a released limit requires a new command.
 const (
 	maxPerOrigin     = 200  // per remote host or local user
 	maxRemoteReports = 2000 // from all remote hosts
@@ -53,12 +53,12 @@ type Report struct {
 	Activity   string // ID of the Flag; "" for a local report
 	Text       string
 	Categories []string
-	About      Subject
-	Start      int64 // seconds into the video; -1 for none
+	About      Subject // the reported content
+	Start      int64 // start of the reported part, in seconds; -1 for none
 	Until      int64
 	Note       string    // internal note by the moderators
 	Passed     time.Time // when it was forwarded to the subject's instance, or zero
-	Messages   int
+	Messages   int // number of messages
 	Created    time.Time
 	Updated    time.Time
 }
@@ -93,7 +93,7 @@ func (putReport) Kind() string { return "moderation.report.put/1" }
 // is deleted. Report may return ErrInvalid or ErrFull.
 func (m *Moderation) Report(ctx context.Context, r Report) (Report, error) {
 	r.Text = sanitize(r.Text, maxText)
-	// remote instances may not require a reason
+	// Only local reports need a reason, because some remote instances do not ask for one.
 	missingReason := utf8.RuneCountInString(r.Text) < minReport && r.Activity == ""
 	if missingReason || r.About.Ref == "" || r.Reporter == "" {
 		return Report{}, ErrInvalid
@@ -157,6 +157,7 @@ func (p putReport) makeRoom(tx *state.Tx) error {
 	if strings.HasPrefix(p.Origin, "@") {
 		return nil
 	}
+	// The range condition selects the remote origins, which do not start with "@".
 	n, err = state.Value[int](ctx, tx, "moderation data", `SELECT count(*) FROM moderation_report WHERE origin >= 'A' OR origin < '@'`)
 	if err != nil || n < maxRemoteReports {
 		return err
@@ -266,7 +267,7 @@ func (m *Moderation) ReportByID(ctx context.Context, id int64) (Report, error) {
 // Counts holds the numbers of reports related to one report.
 type Counts struct {
 	Same     int // about the same subject
-	Nth      int // this report's position among those, from 1
+	Nth      int // this report's position among the reports about that subject, from 1
 	Reporter int // by the same reporter
 	Account  int // about the same account or its content
 }

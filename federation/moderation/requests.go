@@ -20,7 +20,7 @@ type Request struct {
 	Name     string
 	Display  string
 	Email    string
-	Password string `json:"-"` // a hash; "" once it is decided
+	Password string `json:"-"` // the password's hash; "" once the request is decided
 	Text     string
 	Answer   string // the moderator's response
 	Created  time.Time

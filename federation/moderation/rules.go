@@ -23,7 +23,7 @@ const (
 // Rules are the admin's moderation settings.
 type Rules struct {
 	Registration Registration
-	MostUsers    int  // registration closes at this many users
+	MostUsers    int // maximum number of users; registration closes when it is reached
 	NewHosts     bool // videos from new hosts need a moderator's approval
 }
 
@@ -89,9 +89,9 @@ type Host struct {
 	Created time.Time
 }
 
-// Admits reports whether videos from a host and the given accounts may be shown. That requires that
-// neither the host nor any of the accounts is blocked, and that the host is not rejected or
-// awaiting review. If Rules.NewHosts is set, Admits queues an unknown host for review.
+// Admits reports whether videos from a host and the given accounts may be shown. The result is
+// false if the host or any of the accounts is blocked, or if the host is rejected or awaiting
+// review. If Rules.NewHosts is set, Admits queues an unknown host for review.
 func (m *Moderation) Admits(ctx context.Context, host string, accounts ...string) (bool, error) {
 	host = strings.ToLower(host)
 	if blocked, err := m.Muted(ctx, host, accounts...); err != nil || blocked {
@@ -101,7 +101,7 @@ func (m *Moderation) Admits(ctx context.Context, host string, accounts ...string
 	if err != nil {
 		return false, err
 	}
-	s := State(0)
+	s := State(0) // 0 means that the host has no review state
 	if err := m.reader.Read(ctx, func(q state.Querier) (err error) {
 		s, err = state.Value[State](ctx, q, "moderation data", `SELECT coalesce((SELECT state FROM moderation_host WHERE host = ?), 0)`, host)
 		return err
@@ -109,6 +109,7 @@ func (m *Moderation) Admits(ctx context.Context, host string, accounts ...string
 		return false, err
 	}
 	if s != 0 || !rules.NewHosts {
+		// A pending host is admitted if reviews have been turned off since it was queued.
 		return s == Accepted || s == 0 || !rules.NewHosts && s == Pending, nil
 	}
 	_, err = state.Do[bool](ctx, m.proposer, queueHost{host})

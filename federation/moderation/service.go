@@ -59,22 +59,22 @@ type Letters interface {
 // ErrOurs rejects forwarding a report about local content.
 var ErrOurs = &state.Refusal{Code: "report_ours", Text: "This report is about local content and cannot be forwarded."}
 
-// Office is the service that carries out the moderation decisions that affect remote instances. A
+// Office is the moderation service. It carries out the decisions that affect remote instances. A
 // call that fails partway can be repeated. It is safe for concurrent use.
 type Office struct {
-	At         activitypub.Addresses
+	At         activitypub.Addresses // this instance's URLs
 	Moderation *Moderation
 	Follows    Follows
 	Flows      Flows
 	Videos     Videos
-	Shelf      Shelf
+	Shelf      Shelf // stores remote videos
 	Actors     Actors
-	Letters    Letters
+	Letters    Letters // the outgoing queue
 }
 
 // maxRejects limits how many of a blocked host's followers are sent a Reject, because each Reject
 // costs one write. The remaining followers also stop receiving activities (see Quiet), and are
-// rejected if they follow again.
+// rejected if they follow again. The constant also serves as the page size in this file.
 const maxRejects = 100
 
 // Block blocks an instance or account. If the target is remote, Block also ends the follows in both
@@ -170,13 +170,13 @@ func (o *Office) Admit(ctx context.Context, host string, s State) error {
 		return err
 	}
 	if s != Accepted {
-		return o.Videos.Forgotten(ctx, host)
+		return o.Videos.Forgotten(ctx, host) // remove the host's videos
 	}
 	all, _, err := o.Follows.Following(ctx, follows.Filter{Host: host, Count: maxRejects})
 	for i := range all {
 		actor, e := o.Actors.Get(ctx, all[i].Remote.URL, false)
 		if e == nil {
-			e = o.Videos.Followed(ctx, actor)
+			e = o.Videos.Followed(ctx, actor) // import the actor's videos
 		}
 		err = errors.Join(err, e)
 	}
@@ -184,8 +184,8 @@ func (o *Office) Admit(ctx context.Context, host string, s State) error {
 }
 
 // Pass forwards a report to the instance of its subject. The signer argument names the local
-// account that signs it. That should be a moderator's account, so that the reporter stays
-// anonymous. Pass may return ErrOurs or ErrNotFound.
+// account that signs it. The signer should be a moderator, so that the reporter stays anonymous.
+// Pass may return ErrOurs or ErrNotFound.
 func (o *Office) Pass(ctx context.Context, id int64, signer string) error {
 	r, err := o.Moderation.ReportByID(ctx, id)
 	if err != nil {

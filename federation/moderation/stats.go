@@ -6,7 +6,8 @@ import (
 	"shoal/cluster/state"
 )
 
-// Stats counts the stored reports and registration requests, and those that are no longer pending.
+// Stats counts the stored reports and registration requests. The Processed fields count only the
+// items that are no longer pending.
 type Stats struct {
 	Reports, ReportsProcessed   int
 	Requests, RequestsProcessed int

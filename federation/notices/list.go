@@ -17,7 +17,7 @@ const (
 
 // Filter selects the notifications to list.
 type Filter struct {
-	Read  *bool
+	Read  *bool // nil for both read and unread
 	Kinds []Kind // empty for all
 	Old   bool   // oldest first instead of newest first
 	Start int
@@ -74,7 +74,9 @@ func queryNotices(ctx context.Context, q state.Querier, query string, args ...an
 // the video's ID + 1.
 
 // storedSQL selects the stored notifications whose subject still exists. An item that another
-// moderator has handled counts as read.
+// moderator has handled counts as read. The numbers compared with n.kind are Kind values. The
+// parameters are the user's ID, the user's name, whether the user is a moderator, and the oldest
+// time to list.
 const storedSQL = `SELECT n.id * 2, n.kind, n.at <= coalesce((SELECT at FROM notice_reader WHERE user = ?1), 0)
 		OR EXISTS (SELECT 1 FROM notice_read WHERE user = ?1 AND id = n.id * 2)
 		OR n.kind IN (3, 20, 100) AND coalesce(m.state, q.state, h.state) <> 1,
@@ -96,9 +98,11 @@ const storedSQL = `SELECT n.id * 2, n.kind, n.at <= coalesce((SELECT at FROM not
 
 // publishedSQL selects the videos that appeared in a user's subscribed channels since the user
 // subscribed. It omits the user's own videos and the videos of muted accounts. A remote video may
-// be imported later than it was published. The numbers are the values of video.class for published
-// videos that are public, internal or remote. The tally table says which of those classes a channel
-// has (see the catalog's schema).
+// be imported later than it was published, so the later of the two times is used. The numbers in
+// the t.class list are the values of video.class for published videos that are public, internal or
+// remote. The tally table says which of those classes a channel has (see the catalog's schema). The
+// parameters are the user's ID, the oldest and newest publication times, and the maximum number of
+// rows.
 const publishedSQL = `SELECT id, kind, at <= coalesce((SELECT at FROM notice_reader WHERE user = ?1), 0)
 		OR EXISTS (SELECT 1 FROM notice_read r WHERE r.user = ?1 AND r.id = new.id AND r.at >= new.at), at, who, ref, state, uuid, 0, channel
 	FROM (SELECT v.id * 2 + 1 AS id, CASE v.is_live WHEN 0 THEN 1 ELSE 21 END AS kind, max(v.published, v.created) AS at, a.name AS who, v.id AS ref,

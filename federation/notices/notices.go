@@ -7,7 +7,7 @@ import (
 	"shoal/cluster/state"
 )
 
-// Kind is the type of a notification. The values are those of PeerTube's API
+// Kind is the type of a notification. The values match PeerTube's API
 // (packages/models/src/users/user-notification.model.ts).
 type Kind int
 
@@ -20,15 +20,15 @@ const (
 	NewFollower   Kind = 10 // of the user's account or channel
 	Ready         Kind = 6  // the user's upload or replay is playable
 	Failed        Kind = 8  // processing the upload or replay failed
-	Removed       Kind = 4  // a moderator deleted the user's video (PeerTube: blocked it)
+	Removed       Kind = 4 // a moderator deleted the user's video; PeerTube uses it for a blocked video
 	ReportJudged  Kind = 15 // the user's report was accepted or rejected
-	ReportMessage Kind = 16 // about a report; moderators get the reporter's messages
+	ReportMessage Kind = 16 // a new message about a report, for the reporter or the moderators
 
 	// For moderators only.
 	NewReport    Kind = 3
 	NewRequest   Kind = 20  // a registration request
 	NewUser      Kind = 9   // a user has registered
-	NewInstance  Kind = 13  // an instance follows this one
+	NewInstance  Kind = 13 // a remote instance follows this instance
 	FollowedBack Kind = 14  // this instance followed back automatically
 	HostWaiting  Kind = 100 // a host awaits review; PeerTube's clients ignore this kind
 )
@@ -43,7 +43,7 @@ var Kinds = []Kind{
 type Reader struct {
 	User      int64
 	Name      string
-	Moderates bool
+	Moderates bool // the user is a moderator or admin
 }
 
 // Notice is a notification.
@@ -52,12 +52,12 @@ type Notice struct {
 	Kind Kind
 	Read bool
 	At   time.Time
-	Who  string // who caused it: name or name@host; "" for the instance and its moderators
+	Who  string // the causing account, as name or name@host; "" for the instance and its moderators
 	// Ref is the ID of the comment, follow, report, request, user, video or audit log entry.
 	Ref   int64
-	State int    // state of that row, as defined by its package
-	Video string // UUID of the related video, which no longer exists for Removed
-	// Thread is the thread of a comment.
+	State int // state of the row that Ref identifies, as defined by its package
+	Video string // UUID of the related video; for the kind Removed, that video no longer exists
+	// Thread is the ID of the comment's thread, if the notification is about a comment.
 	Thread int64
 	// Name depends on the kind. It is the followed local actor, the registering user, the host
 	// awaiting review, the title of the removed video or the channel of a new video.

@@ -7,12 +7,13 @@ import (
 	"shoal/cluster/state"
 )
 
-// maxReadMarks limits a user's individual read marks, and exceeds the number of notifications ever
-// listed. A Raft command enforces it, so changing it requires a new command.
+// maxReadMarks limits how many notifications a user can mark as read individually. It exceeds the
+// number of notifications that can be listed at once. A Raft command enforces it, so changing it
+// requires a new command.
 const maxReadMarks = 1000
 
-// Read marks notifications as read by ID. It ignores those that are already read or belong to other
-// users.
+// Read marks notifications as read by ID. It ignores notifications that are already read or belong
+// to other users.
 func (n *Notices) Read(ctx context.Context, user Reader, ids ...int64) error {
 	all, err := n.listAll(ctx, user)
 	if err != nil {

@@ -25,7 +25,10 @@ func Register(reg *state.Registry) {
 	reg.AddSince(5, notifyStreamOwner{})
 }
 
-// tables is schema version 1. Times are Unix milliseconds.
+// tables is schema version 1. Times are Unix milliseconds. The notice_reader table holds each
+// user's "read all" time, notice_read holds individual read marks, and notice_unwanted holds the
+// disabled kinds. The triggers skip disabled kinds and blocked or muted actors, and enforce the
+// limits.
 var tables = fmt.Sprintf(`
 CREATE TABLE notice (
 	id INTEGER PRIMARY KEY, -- it grows, and none is given twice
@@ -93,14 +96,15 @@ END;
 type triggerSpec struct {
 	name, condition string // the trigger's name and event
 	kind            Kind
-	ref, actor      string
+	ref, actor      string // expressions for Notice.Ref and Notice.Who
 	timestamp       string
-	recipients      string // selects the account a to notify; "" for all moderators
+	recipients      string // FROM and WHERE text that selects recipients as "a"; "" for all moderators
 }
 
-// triggers create the notifications. A comment may arrive late, and a broadcast's end may be
-// recorded long afterwards. The triggers therefore never date a notification before the user's
-// previous notification or the user's "read all" mark.
+// triggers holds the SQL triggers that create the notifications. The remark table holds comments. A
+// comment may arrive late, and a broadcast's end may be recorded long afterwards. The triggers
+// therefore never date a notification before the user's previous notification or the user's "read
+// all" mark.
 var triggers = func() (all string) {
 	for _, e := range []triggerSpec{
 		{

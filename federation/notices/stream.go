@@ -7,7 +7,7 @@ import (
 	"shoal/cluster/state"
 )
 
-// Kinds for a stream's owner. PeerTube has no equivalent.
+// Notification kinds for a stream's owner. PeerTube has no equivalent.
 const (
 	NoSource Kind = 101 // dead air: the stream has no source
 	Silence  Kind = 102 // dead air: its source sends silence
@@ -26,6 +26,7 @@ func (n *Notices) AboutStream(ctx context.Context, stream string, kind Kind) err
 	return n.propose(ctx, notifyStreamOwner{stream, kind})
 }
 
+// notifyStreamOwner is the command behind AboutStream.
 type notifyStreamOwner struct {
 	Stream string `json:"stream"`
 	Notice Kind   `json:"kind"`

@@ -7,9 +7,9 @@ import (
 	"shoal/internal/catalog"
 )
 
-// Announce builds the share of a public video by the instance or the video's channel. actorName is
-// that actor's name, which is also the last segment of the share's stable ID. Announce returns
-// catalog.ErrNotFound if that actor does not share the video.
+// Announce builds the share of a public video by the instance or the video's channel. The actorName
+// argument names the sharing actor, and is also the last segment of the share's stable ID. Announce
+// returns catalog.ErrNotFound if that actor does not share the video.
 func (p *Publisher) Announce(v *catalog.Video, actorName string) (*activitypub.Activity, error) {
 	var actor string
 	switch {
@@ -25,7 +25,8 @@ func (p *Publisher) Announce(v *catalog.Video, actorName string) (*activitypub.A
 	return p.build.Announce(actor, v.UUID, actorName, p.followerCollections(v.Channel.Account.Name, v.Channel.Name)...), nil
 }
 
-// Create builds the account's Create of a video in its current state. Errors are as for Video.
+// Create builds the account's Create of a video in its current state. It returns the same errors as
+// Publisher.Video.
 func (p *Publisher) Create(ctx context.Context, v *catalog.Video) (*activitypub.Activity, error) {
 	o, err := p.Video(ctx, v)
 	if err != nil {

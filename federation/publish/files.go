@@ -6,11 +6,12 @@ import (
 	"shoal/internal/catalog"
 )
 
-// mirrorLimitPercent is PeerTube's limit on the download of a video that it mirrors, as a
-// percentage of the total size of the video's listed files.
+// mirrorLimitPercent is how much PeerTube will download when it mirrors a video. It is a percentage
+// of the total size of the video's listed files.
 const mirrorLimitPercent = 105
 
-// files lists a replay's downloads: the main file, other resolutions and, if there is one, the audio-only file.
+// files lists a replay's downloads: the main file, other resolutions and, if there is one, the
+// audio-only file.
 func (p *Publisher) files(v *catalog.Video) []activitypub.FileFacts {
 	main := activitypub.FileFacts{URL: p.absoluteURL(links.File(v))}
 	audio := activitypub.FileFacts{URL: p.absoluteURL(links.AudioFile(v))}
@@ -39,7 +40,8 @@ func (p *Publisher) files(v *catalog.Video) []activitypub.FileFacts {
 		files = append(files, audio)
 	}
 	// A mirror fetches the recorded files, which have a header for every frame. At low bit rates
-	// these headers exceed PeerTube's tolerance, so the last file's size must cover the excess.
+	// these headers exceed PeerTube's tolerance, so the excess is added to the listed size of the
+	// last file.
 	needed := stored*100/mirrorLimitPercent + 1
 	files[len(files)-1].Size += max(0, needed-listed)
 	return files

@@ -23,8 +23,8 @@ const (
 	keyType = "PRIVATE KEY" // PKCS #8
 )
 
-// Key returns the key with which all local actors sign. The first call in the cluster generates it,
-// which takes a second or two on a board and needs a quorum.
+// Key returns the key with which all local actors sign. The first call in the cluster generates the
+// key. That call needs a quorum, and takes a second or two on a Raspberry Pi-class board.
 func (p *Publisher) Key(ctx context.Context) (*rsa.PrivateKey, error) {
 	select {
 	case p.keyLock <- struct{}{}:
@@ -36,7 +36,7 @@ func (p *Publisher) Key(ctx context.Context) (*rsa.PrivateKey, error) {
 	if err != nil {
 		return nil, fmt.Errorf("load instance key: %w", err)
 	}
-	if text == p.keyText { // an administrator can replace the key
+	if text == p.keyText { // compare the text, because an administrator can replace the key
 		return p.key, nil
 	}
 	key, err := parseKey(text)

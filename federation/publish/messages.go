@@ -19,7 +19,7 @@ type Message struct {
 	Actor  string   // URL of the signing actor
 	Locals []string // names of the local actors whose followers receive it
 	Body   []byte
-	Except string // for a forwarded activity, its origin host, which is skipped
+	Except string // for a forwarded activity, its origin host, which does not receive it
 }
 
 // Tell renders a change log entry as an ordered list of messages, which may be empty. The cursor is
@@ -32,6 +32,7 @@ type Message struct {
 // Tell waits up to 0.5 s for the change to reach all nodes. If no other change is pending, it waits
 // up to 3 s for an actor or playlist to stop changing.
 func (p *Publisher) Tell(ctx context.Context, n catalog.News, cursor int64) ([]Message, error) {
+	// The entry's Video field names its subject, which may also be an actor or a playlist.
 	known := n.Since <= cursor
 	if n.IsActor() {
 		return p.deleteActor(&n)
@@ -39,10 +40,10 @@ func (p *Publisher) Tell(ctx context.Context, n catalog.News, cursor int64) ([]M
 	if uuid, ok := strings.CutPrefix(n.Video, playlists.ChangeKeyPrefix); ok {
 		return p.playlistMessages(ctx, &n, uuid, known)
 	}
-	if strings.Contains(n.Video, "/") {
+	if strings.Contains(n.Video, "/") { // the path of an actor whose profile changed
 		return p.updateProfile(ctx, n)
 	}
-	if n.Gone {
+	if n.Gone { // deleted, or no longer public
 		if !known {
 			return nil, nil
 		}
@@ -124,8 +125,8 @@ func (p *Publisher) deleteActor(n *catalog.News) ([]Message, error) {
 
 // replacesStream reports whether v is a recent replay with the same ID as its stream. Like
 // PeerTube, Shoal announces it again, so that instances that missed the stream find it. Instances
-// that saw the stream get the same share again, which has no effect. Replays are re-announced for
-// only a day. Otherwise every edit or view would put an old replay in new followers' timelines.
+// that saw the stream get the same share again and ignore it. Replays are re-announced for only a
+// day. Otherwise every edit or view would put an old replay in new followers' timelines.
 func (p *Publisher) replacesStream(ctx context.Context, v *catalog.Video) (bool, error) {
 	if v.IsLive || p.now().Sub(v.Published) > v.Duration+24*time.Hour {
 		return false, nil
@@ -166,7 +167,7 @@ func (b *messageBatch) add(a *activitypub.Activity, err error, locals ...string)
 }
 
 // addAnnounces adds the shares by the instance and the channel. The instance's share goes only to
-// its own followers, because others do not know that actor.
+// its own followers, because other recipients do not know the instance actor.
 func (b *messageBatch) addAnnounces() {
 	channel := b.video.Channel.Name
 	a, err := b.p.Announce(b.video, activitypub.InstanceName)
@@ -175,8 +176,8 @@ func (b *messageBatch) addAnnounces() {
 	b.add(a, err, activitypub.InstanceName, channel, b.video.Channel.Account.Name)
 }
 
-// addCreate adds a Create for the account's followers. Mastodon does not show them the shares of a
-// channel that they do not follow.
+// addCreate adds a Create for the account's followers. They need it because Mastodon shows a
+// channel's shares only to that channel's followers.
 func (b *messageBatch) addCreate() {
 	if b.err != nil {
 		return
@@ -214,7 +215,8 @@ func (b *messageBatch) addLivePost() {
 		b.add(nil, err)
 		return
 	}
-	// A broadcast has one post, however often its recording rolls over.
+	// A long broadcast is split into several sessions but has only one post, so use the ID of its
+	// first session.
 	continuation, err := b.p.store.Continuation(b.ctx, s.UUID)
 	if err != nil {
 		b.add(nil, err)

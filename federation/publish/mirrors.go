@@ -7,8 +7,9 @@ import (
 	"shoal/internal/catalog"
 )
 
-// DropCopies returns the messages that make PeerTube discard its mirrored copy of an MP3 replay,
-// which an earlier release listed as MP4. It returns no messages for other videos.
+// DropCopies returns the messages that make PeerTube discard its mirrored copy of an MP3 replay.
+// Such copies are outdated, because an earlier release listed MP3 replays as MP4. It returns no
+// messages for other videos.
 //
 // PeerTube never downloads a mirrored copy again, but it deletes the copy when the video loses its
 // playlist. The first Update therefore omits the playlist, and the second Update restores it.
@@ -18,8 +19,8 @@ func (p *Publisher) DropCopies(ctx context.Context, uuid string) ([]Message, err
 	if err != nil || v.Privacy != catalog.Public || p.IsMP3 == nil || !p.IsMP3(&v) {
 		return nil, catalog.IgnoreNotFound(err)
 	}
-	// Backdate the first Update. Shoal instances need no reset, and ignore an Update that is older
-	// than the version that they have.
+	// Backdate the first Update. Shoal instances need no reset, and they ignore an Update that is
+	// older than their stored version.
 	bare := v
 	bare.Recordings, bare.Updated = nil, v.Created.Add(-time.Second)
 	batch := messageBatch{p: p, ctx: ctx}

@@ -12,7 +12,8 @@ import (
 )
 
 // playlistMessages builds the Create, Update or Delete of a public playlist. It waits until the
-// playlist has stopped changing.
+// playlist has stopped changing. The boolean argument is true if the receiving inbox already knows
+// the playlist.
 func (p *Publisher) playlistMessages(ctx context.Context, n *catalog.News, uuid string, known bool) ([]Message, error) {
 	account := p.At().Account(n.Account)
 	batch := messageBatch{p: p}

@@ -15,7 +15,8 @@ import (
 //go:embed locales/*.txt
 var locales embed.FS
 
-// announcement returns the text of a stream's post, in English if the language has no translation.
+// announcement returns the text of a stream's post, in the given language. It falls back to English
+// if there is no translation.
 func announcement(language, channel, name string) string {
 	text, err := locales.ReadFile("locales/" + language + ".txt")
 	if err != nil {

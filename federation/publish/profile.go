@@ -19,7 +19,7 @@ const debounceDelay = 3 * time.Second
 
 // debounce waits until the subject of change log entry n has been unchanged for debounceDelay. If
 // other entries are waiting, it uses the shorter propagationDelay. It reports whether n is still
-// the subject's latest entry. If not, a later entry announces the change.
+// the subject's latest entry. If n has been superseded, the later entry announces the change.
 func (p *Publisher) debounce(ctx context.Context, n *catalog.News, changed time.Time) (latest bool, err error) {
 	age, start := max(p.now().Sub(changed), 0), time.Now()
 	for {
@@ -41,9 +41,9 @@ func (p *Publisher) debounce(ctx context.Context, n *catalog.News, changed time.
 	}
 }
 
-// updateProfile builds the Update of a local actor's profile. n.Video holds the path of the actor's
-// ID (see internal/catalog/avatars). Followers of the instance also receive the Update, because
-// they store the actor's videos.
+// updateProfile builds the Update of a local actor's profile. For such an entry, n.Video holds the
+// path of the actor's ID instead of a UUID (see internal/catalog/avatars). Followers of the
+// instance also receive the Update, because they store the actor's videos.
 func (p *Publisher) updateProfile(ctx context.Context, n catalog.News) ([]Message, error) {
 	changed, err := p.changedAt(ctx, n)
 	if err != nil {
@@ -75,8 +75,8 @@ func (p *Publisher) updateProfile(ctx context.Context, n catalog.News) ([]Messag
 	return []Message{{Actor: a.ID, Locals: locals, Body: body}}, nil
 }
 
-// changedAt returns when the profile text or images of n's actor last changed. The instance's text
-// has no timestamp, so its changes are sent without delay.
+// changedAt returns when the profile text or images of the entry's actor last changed. The
+// instance's text has no timestamp, so its changes are sent without delay.
 func (p *Publisher) changedAt(ctx context.Context, n catalog.News) (last time.Time, err error) {
 	slot := avatars.Slot{OwnerType: avatars.Instance}
 	switch {

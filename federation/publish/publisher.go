@@ -20,8 +20,12 @@ type Facts interface {
 	Account(ctx context.Context, name string) (catalog.Account, error)
 	Channel(ctx context.Context, name string) (catalog.Channel, error)
 	Session(ctx context.Context, uuid string) (catalog.Session, error)
+	// Continuation returns a session's link to the earlier sessions of the same broadcast.
 	Continuation(ctx context.Context, session string) (catalog.Continuation, error)
+	// SessionOf returns the session in which a replay was recorded, or a stream's latest session.
 	SessionOf(ctx context.Context, replayOrLiveUUID string) (catalog.Session, error)
+	// WithdrawnBroadcasts returns the UUIDs of the last broadcasts of a stream that was deleted or
+	// is no longer public.
 	WithdrawnBroadcasts(ctx context.Context, uuid string) ([]string, error)
 	AccountByID(ctx context.Context, id int64) (catalog.Account, error)
 	ChannelByID(ctx context.Context, id int64) (catalog.Channel, error)
@@ -29,7 +33,9 @@ type Facts interface {
 	// News returns the change log entries after the given sequence number.
 	News(ctx context.Context, after int64, limit int) ([]catalog.News, error)
 	Captions(ctx context.Context, uuid string) ([]catalog.Caption, error)
+	// Event returns a stream's event details, which include its announced start times.
 	Event(ctx context.Context, uuid string) (catalog.Event, error)
+	// Secret returns an instance secret, and creates it if it does not exist.
 	Secret(ctx context.Context, name string, create func() string) (string, error)
 }
 
@@ -70,11 +76,11 @@ type Publisher struct {
 	now       func() time.Time
 
 	keyLock chan struct{}   // held while loading or generating the key
-	key     *rsa.PrivateKey // guarded by keyLock, like its PEM text
-	keyText string
+	key     *rsa.PrivateKey // guarded by keyLock
+	keyText string // the PEM text of key; guarded by keyLock
 }
 
-// New returns a Publisher. now must be the clock that timestamps the catalog's rows.
+// New returns a Publisher. The now function must be the clock that timestamps the catalog's rows.
 func New(addrs activitypub.Addresses, store Facts, images Faces, lists Playlists, now func() time.Time) *Publisher {
 	return &Publisher{build: activitypub.Builder{At: addrs}, store: store, avatars: images, playlists: lists, now: now, keyLock: make(chan struct{}, 1)}
 }

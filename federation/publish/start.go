@@ -14,10 +14,10 @@ const (
 	// announced, as on PeerTube. Waiting viewers start playing at once, and would stall repeatedly
 	// with fewer segments.
 	startSegments = 4
-	// startTimeout bounds the wait, which also delays later activities.
+	// startTimeout limits the wait for those segments, because later activities are delayed too.
 	startTimeout = time.Minute
-	// startEstimate is the wait on a node that cannot see the stream, such as a witness, which
-	// handles no media.
+	// startEstimate is a fixed wait for a node that cannot count the stream's segments. A witness
+	// node, for example, handles no media.
 	startEstimate = 10 * time.Second
 )
 

@@ -82,7 +82,7 @@ func (p *Publisher) addSharing(ctx context.Context, v *catalog.Video, settings *
 	}
 	query := links.FederatedQuery(v)
 	f.HLS.Playlist += query
-	f.Tracker = links.Shared(v, settings)
+	f.Tracker = links.Shared(v, settings) // true if viewers may use P2P
 	listsHashes := f.Tracker
 	if !listsHashes && p.Copied != nil {
 		if listsHashes, err = p.Copied(ctx); err != nil { // true if mirroring is allowed

@@ -28,8 +28,8 @@ func (s *Service) Operations() []api.Operation {
 		}))
 }
 
-// SiteOf returns the function that Service.Handler needs to find this instance's name and the
-// origin of a request.
+// SiteOf returns the argument for Service.Handler. The returned function looks up this instance's
+// name and the origin of a request.
 func SiteOf(c *catalog.Catalog, originOf func(*http.Request) (string, error)) func(*http.Request) (Site, error) {
 	return func(r *http.Request) (Site, error) {
 		origin, err := originOf(r)
@@ -42,9 +42,9 @@ func SiteOf(c *catalog.Catalog, originOf func(*http.Request) (string, error)) fu
 }
 
 // HasRoom reports whether the index may grow. It requires 2 GiB of free space above the disk's
-// reserve; on a small disk, a tenth of the disk's size is enough. That is twice the level at which
-// 24/7 broadcasts start to delete their replays, so the index neither displaces replays nor stops
-// recordings.
+// reserve; on a small disk, a tenth of the disk's size is enough. Continuous (24/7) broadcasts
+// start to delete their replays only at half that much free space, so the index neither displaces
+// replays nor stops recordings.
 func HasRoom(d blob.Disk) bool {
 	return d.Err != nil || d.Free-d.Reserve >= min(2<<30, d.Total/10)
 }

@@ -25,12 +25,14 @@ const Prefix = "/search-index"
 // page.
 var Patterns = []string{Prefix + "/api/", Prefix + "/opensearch.xml"}
 
-// maxBody leaves room for the block lists that PeerTube sends with each search.
+// maxBody limits a request body, in bytes. It leaves room for the block lists that PeerTube sends
+// with each search.
 const maxBody = 256 << 10
 
 // Site is this instance's name and its origin (scheme://host) as a client sees it.
 type Site struct{ Name, Origin string }
 
+// handler serves the index's public routes.
 type handler struct {
 	service *Service
 	site    func(*http.Request) (Site, error)
@@ -115,9 +117,9 @@ func readQuery(w http.ResponseWriter, r *http.Request) (*sepia.Query, error) {
 	return q, nil
 }
 
-// listings returns the indexed instances. Those that opt out through robots.txt are not listed.
+// listings returns the indexed instances. Instances that opt out through robots.txt are not listed.
 func (h handler) listings(r *http.Request) ([]Listing, error) {
-	reply, err := h.service.call(r.Context(), request{})
+	reply, err := h.service.call(r.Context(), request{}) // an empty request asks for the status
 	listings := []Listing{}
 	for _, in := range reply.Status.Instances {
 		if in.State != "disallowed" {
@@ -127,8 +129,8 @@ func (h handler) listings(r *http.Request) ([]Listing, error) {
 	return listings, err
 }
 
-// hosts returns the whole list in the format of PeerTube's instance directory, so that it can be
-// another index's list URL.
+// hosts returns the whole list in the format of PeerTube's instance directory, so that another
+// index can use this route as its list URL.
 func (h handler) hosts(w http.ResponseWriter, r *http.Request) error {
 	listings, err := h.listings(r)
 	if err != nil {

@@ -22,8 +22,8 @@ import (
 )
 
 const (
-	// maxInstances limits each of the two lists: the one entered in the settings and the one that
-	// is downloaded.
+	// maxInstances limits the length of a list of instances. It applies separately to the list in
+	// the settings and to the downloaded list.
 	maxInstances = 5000
 	maxListBytes = 4 << 20
 	maxListPages = 100
@@ -146,6 +146,7 @@ func fetchList(ctx context.Context, client crawl.Client, address string) (map[st
 		if len(all) > maxInstances {
 			return nil, fmt.Errorf("the list has more than %d instances", maxInstances)
 		}
+		// Stop after the last page, or if a page added no new hosts.
 		if start += count; start >= total || len(all) == before {
 			break
 		}

@@ -16,16 +16,16 @@ import (
 )
 
 const (
-	listInterval      = time.Hour
-	listRetryInterval = 5 * time.Minute
+	listInterval      = time.Hour // between downloads of the list of instances
+	listRetryInterval = 5 * time.Minute // after a failed download
 )
 
 // downloadedList is the last list from Settings.ListURL. It is saved in the index, so that
 // results survive a restart while the list's server is down.
 type downloadedList struct {
 	URL     string
-	Origins map[string]string
-	Checked time.Time
+	Origins map[string]string // scheme://host by host; nil until a download succeeds
+	Checked time.Time // time of the last download attempt
 	Error   string
 }
 
@@ -70,7 +70,7 @@ func startLocal(ctx context.Context, s *Service) (_ *localIndex, err error) {
 	return l, nil
 }
 
-// wake applies changed settings.
+// wake makes the crawler and the list updater read the settings again.
 func (l *localIndex) wake() {
 	l.crawler.Wake()
 	select {
@@ -125,6 +125,7 @@ func (l *localIndex) updateList(ctx context.Context) error {
 	if list.Error != "" {
 		interval = listRetryInterval
 	}
+	// Nothing is due if the URL is unchanged and is either empty or was checked recently.
 	if reload := l.reloadList.Swap(false); list.URL == settings.ListURL && (list.URL == "" || !reload && time.Since(list.Checked) < interval) {
 		return nil
 	}
@@ -149,7 +150,7 @@ type cachedPlan struct {
 	crawl.Plan
 	settings *Settings
 	list     *downloadedList
-	blocked  []string
+	blocked  []string // blocked hosts
 }
 
 func (l *localIndex) plan(ctx context.Context) (*crawl.Plan, error) {

@@ -11,8 +11,8 @@ import (
 	"shoal/internal/network/rpc"
 )
 
-// PeerService is the name of the streams on which nodes query the index. Each stream carries one
-// request and one reply, as JSON.
+// PeerService is the name of the RPC service with which other nodes query the index. Each
+// connection carries one request and one reply, as JSON.
 const PeerService = "search"
 
 // maxRequests bounds the requests that run or wait for one of the index's connections.
@@ -30,6 +30,7 @@ type request struct {
 	Refresh bool
 }
 
+// reply answers a request. Page is set for a search, and Status for a status request.
 type reply struct {
 	Page   sepia.Page
 	Status Status

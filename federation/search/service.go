@@ -32,7 +32,8 @@ import (
 const (
 	// searchTimeout includes the wait for a free connection to the index.
 	searchTimeout = 5 * time.Second
-	// checkInterval is how often a node checks whether it should store the index, and retries after an error.
+	// checkInterval is how often a node checks whether it should store the index. It is also the
+	// retry delay after an error.
 	checkInterval = 30 * time.Second
 )
 
@@ -49,7 +50,7 @@ type Node struct {
 
 // Options configures a Service.
 type Options struct {
-	Dir      string // for the index; created when needed
+	Dir      string // directory of the index; created when needed
 	Settings *siteconfig.Store
 	Client   crawl.Client
 	// Blocks returns the instance's blocked accounts (name@host) and hosts.
@@ -70,7 +71,7 @@ type Options struct {
 type Service struct {
 	o        Options
 	settings func(context.Context) (*Settings, error)
-	requests atomic.Int32
+	requests atomic.Int32 // requests in progress on the local index
 	local    atomic.Pointer[localIndex] // nil unless this node stores the index
 	failure  atomic.Pointer[failure]    // why the local index or the last remote search failed
 }
@@ -93,8 +94,8 @@ func New(o Options) *Service {
 	}}
 }
 
-// Prepare validates new settings and chooses the node for the index. The previous settings, old,
-// may be nil.
+// Prepare validates new settings and chooses the node for the index. The last argument holds the
+// previous settings and may be nil.
 func (s *Service) Prepare(ctx context.Context, settings Settings, old *Settings) (Settings, error) {
 	if err := settings.Normalize(); err != nil {
 		return settings, err
@@ -114,7 +115,8 @@ func (s *Service) Prepare(ctx context.Context, settings Settings, old *Settings)
 }
 
 // owner returns the node that stores the index. If the configured node has left the cluster, all
-// nodes choose the same replacement. An outage does not move the index, which takes days to rebuild.
+// nodes choose the same replacement. The index does not move when its node is merely offline,
+// because rebuilding it takes days.
 func (s *Service) owner(ctx context.Context, settings *Settings) (string, error) {
 	nodes, err := s.o.Nodes(ctx)
 	if err != nil || len(nodes) == 0 {
@@ -197,7 +199,8 @@ func (s *Service) reconcile(ctx context.Context) (mode string, err error) {
 		err = errors.New("the search index was damaged and will be rebuilt")
 		err = errors.Join(err, os.RemoveAll(s.o.Dir))
 	default:
-		// A lasting failure is reported again every checkInterval.
+		// Clear an old failure. A failure that persists would have been recorded again within
+		// checkInterval.
 		if f := s.failure.Load(); f != nil && time.Since(f.at) > 2*checkInterval {
 			s.failure.CompareAndSwap(f, nil)
 		}
@@ -215,8 +218,8 @@ func (s *Service) stopLocal() {
 	}
 }
 
-// IndexURL returns the URL of the index that Search uses, or "" if fediverse search is off. origin
-// is the URL of this instance.
+// IndexURL returns the URL of the index that Search uses, or "" if fediverse search is off. The
+// origin argument is the URL of this instance.
 func (s *Service) IndexURL(ctx context.Context, origin string) (string, error) {
 	switch settings, err := s.settings(ctx); settings.Mode {
 	case ModeRemote:

@@ -14,8 +14,8 @@ const SettingName = "search"
 // The values of Settings.Mode.
 const (
 	ModeOff    = "off"
-	ModeRemote = "remote"
-	ModeIndex  = "index"
+	ModeRemote = "remote" // query another server's index
+	ModeIndex  = "index" // crawl instances and serve an index
 )
 
 // Settings configures fediverse search. Fields that the mode does not use are kept.

@@ -44,7 +44,7 @@ func (s *Service) Status(ctx context.Context) (Status, error) {
 	}
 	var status Status
 	if settings.Mode == ModeIndex {
-		reply, err := s.call(ctx, request{})
+		reply, err := s.call(ctx, request{}) // an empty request asks for the status
 		if status = reply.Status; err != nil {
 			status.Error = err.Error()
 		}

@@ -10,7 +10,8 @@ import (
 	"shoal/internal/network/fetch"
 )
 
-// Every element takes a request, and PeerTube allows 500 requests in 10 s.
+// The rate limit for fetches. Each playlist element needs its own request, and PeerTube allows 500
+// requests in 10 s.
 const (
 	requestsPerSecond = 20
 	requestBurst      = 100
@@ -23,8 +24,9 @@ func (s *Selections) fetchObject(ctx context.Context, id string) (activitypub.Ob
 	return s.o.World.Object(ctx, id)
 }
 
-// fetchItemIDs returns up to limit IDs from a collection or its first page. Pages must be on the
-// same host as the owner URL.
+// fetchItemIDs returns up to limit item IDs from a collection, following its pages. It starts at
+// the given URL of the collection or of its first page. Pages must be on the same host as the
+// owner's URL.
 func (s *Selections) fetchItemIDs(ctx context.Context, owner, next string, limit int) (ids []string, err error) {
 	seen := map[string]bool{}
 	for !seen[next] && activitypub.SameHost(next, owner) && len(seen) < maxPages && len(ids) < limit {

@@ -17,14 +17,16 @@ const (
 	firstVideos = 5
 )
 
-// Importer stores remote content that nobody follows. *intake.Intake implements it.
+// Importer imports remote videos and channels on request, even if they are not followed.
+// *intake.Intake implements it.
 type Importer interface {
 	FindVideo(ctx context.Context, url string) (uuid string, err error)
 	FindChannel(ctx context.Context, url string) (*activitypub.Actor, error)
 }
 
-// Find imports or refreshes the public playlist with the given ID, even if nobody follows its owner.
-// It returns once a new playlist is stored with its first videos. Run imports the others.
+// Find imports or refreshes the public playlist with the given ID, even if nobody follows its
+// owner. It returns once a new playlist is stored with its first videos. Run imports the remaining
+// videos later.
 func (s *Selections) Find(ctx context.Context, id string) error {
 	ctx, cancel := context.WithTimeout(ctx, findTimeout)
 	defer cancel()
@@ -41,7 +43,7 @@ func (s *Selections) Find(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	if _, err = s.o.Stored(ctx, p.UUID); err != nil {
+	if _, err = s.o.Stored(ctx, p.UUID); err != nil { // the playlist is not stored yet
 		err = s.importPlaylist(ctx, &fetchTask{account: owner, playlist: p, limit: firstVideos, importVideos: true})
 	}
 	if !errors.Is(err, errDeleted) && !s.upToDate(ctx, p) {

@@ -64,9 +64,9 @@ type Shelf interface {
 type Options struct {
 	At     activitypub.Addresses // this instance's URLs
 	Rules  activitypub.Rules
-	World  World
+	World  World // fetches remote objects
 	Videos Videos
-	Shelf  Shelf
+	Shelf  Shelf // stores remote playlists
 	Log    *slog.Logger
 
 	// Only Find and Backfill use the following fields. Stored returns a stored playlist, and Admits
@@ -85,11 +85,12 @@ type Selections struct {
 	mu        sync.Mutex
 	waiting   map[string]*fetchTask // by playlist ID
 	nextFetch map[string]time.Time  // earliest time of the next fetch
-	importing map[*fetchTask]bool   // imports in progress; true once Gone is called for the playlist
+	importing map[*fetchTask]bool // imports in progress; the value is true if the playlist was deleted meanwhile
 	queued    chan struct{}         // signaled when a playlist is queued
 }
 
-// fetchTask is a playlist to fetch. account is the ID of its account.
+// fetchTask is a playlist to fetch. The account field is the ActivityPub ID of the playlist's
+// owner.
 type fetchTask struct {
 	account  string
 	playlist *activitypub.Playlist
@@ -115,9 +116,9 @@ func (s *Selections) Told(ctx context.Context, actor string, p *activitypub.Play
 		return nil
 	}
 	if !p.IsPublic() {
-		return s.Gone(ctx, actor, p.ID)
+		return s.Gone(ctx, actor, p.ID) // no longer public, so remove it
 	}
-	if _, err := s.o.Videos.VideoOfElsewhere(ctx, actor); err != nil {
+	if _, err := s.o.Videos.VideoOfElsewhere(ctx, actor); err != nil { // the account must have a stored video
 		return catalog.IgnoreNotFound(err)
 	}
 	s.enqueue(&fetchTask{account: actor, playlist: p, limit: maxVideos}, fetchDelay)
@@ -149,8 +150,8 @@ func (s *Selections) enqueue(t *fetchTask, delay time.Duration) {
 	}
 }
 
-// Gone removes a playlist that its host has deleted. id may identify another kind of object, which
-// is ignored.
+// Gone removes a playlist that its host has deleted. It does nothing if id identifies another kind
+// of object.
 func (s *Selections) Gone(ctx context.Context, actor, id string) error {
 	if !activitypub.SameHost(actor, id) {
 		return nil
@@ -227,6 +228,8 @@ func (s *Selections) importPlaylist(ctx context.Context, t *fetchTask) error {
 		delete(s.importing, t)
 	}()
 	p := t.playlist
+	// The catalog stores remote accounts and channels only with their videos, so look them up
+	// through a video.
 	accountVideo, err := s.o.Videos.VideoOfElsewhere(ctx, t.account)
 	if err != nil || accountVideo.Channel.Account.URL != t.account {
 		return catalog.IgnoreNotFound(err)
@@ -329,6 +332,8 @@ func (s *Selections) findVideo(ctx context.Context, id string) (catalog.Video, e
 // maxDuration is an upper bound on any video's duration, in seconds.
 const maxDuration = 1e8
 
+// wholeSeconds truncates an optional offset to whole seconds. It returns nil if the offset is
+// missing or out of range.
 func wholeSeconds(f *float64) *int64 {
 	if f == nil || !(*f >= 0 && *f < maxDuration) {
 		return nil

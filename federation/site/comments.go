@@ -7,7 +7,8 @@ import (
 	"shoal/federation/activitypub"
 )
 
-// serveComment serves a local comment or its Create. The video may be remote.
+// serveComment serves a local comment or its Create. The path below the video is comments/ID or
+// comments/ID/activity. The video may be remote.
 func (h *Handler) serveComment(w http.ResponseWriter, r *http.Request, p activitypub.Place) error {
 	if len(p.Below) > 3 || len(p.Below) == 3 && p.At(2) != "activity" {
 		return errNotFound
@@ -19,7 +20,7 @@ func (h *Handler) serveComment(w http.ResponseWriter, r *http.Request, p activit
 	if n, ok := o.(*activitypub.Note); ok && len(p.Below) == 3 {
 		return sendActivity(w, r)(h.build.Create(n.AttributedTo, n))
 	}
-	return sendObject(w, r, o) // 200 even for a Tombstone, or PeerTube would drop the replies
+	return sendObject(w, r, o) // even a Tombstone gets 200; otherwise PeerTube would drop the replies
 }
 
 // commentItems lists a page of a video's comment IDs.

@@ -1,7 +1,7 @@
-// Package site serves this instance's public federation documents. Remote instances use them for
-// discovery. They are NodeInfo, WebFinger, and ActivityPub actors, videos and their collections.
-// Browsers are sent to the corresponding web page.
+// Package site serves this instance's public federation documents. These are the NodeInfo and
+// WebFinger discovery documents, and the ActivityPub actors, videos and collections. Browsers are
+// sent to the corresponding web page.
 //
-// It is read-only (see federation/inbox for incoming activities) and serves only what
+// The package is read-only (see federation/inbox for incoming activities) and serves only what
 // federation/publish renders. All of that is public, so requests are not authenticated.
 package site

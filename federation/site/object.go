@@ -20,7 +20,7 @@ const (
 	maxPage = 1 << 20
 )
 
-// serveObject serves the object at p.
+// serveObject serves the object that a parsed local URL identifies.
 func (h *Handler) serveObject(w http.ResponseWriter, r *http.Request, p activitypub.Place) error {
 	switch p.Kind {
 	case activitypub.AccountPlace, activitypub.ChannelPlace:
@@ -126,7 +126,8 @@ func (h *Handler) serveActor(w http.ResponseWriter, r *http.Request, p activityp
 	return errNotFound
 }
 
-// serveMissingActor responds for a missing account or channel, with a Tombstone if it once existed.
+// serveMissingActor responds for a missing account or channel, with a Tombstone if it once existed
+// and with 404 otherwise.
 func (h *Handler) serveMissingActor(w http.ResponseWriter, r *http.Request, p activitypub.Place) error {
 	deleted, err := h.Facts.HasDeparted(r.Context(), p.Name)
 	if err != nil {

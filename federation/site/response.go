@@ -10,8 +10,9 @@ import (
 	"shoal/federation/activitypub"
 )
 
-// Cache-Control values. Objects must be revalidated, which the ETag makes cheap. An instance that
-// got a stale stream from a cache would miss its start and not refetch it for days.
+// Cache-Control values. Objects must be revalidated, which the ETag makes cheap. If an instance got
+// a stale stream object from a cache, it would miss the stream's start and not refetch the object
+// for days.
 const (
 	cacheRevalidate = "no-cache"
 	cacheTenMinutes = "public, max-age=600"
@@ -26,6 +27,7 @@ func send(w http.ResponseWriter, r *http.Request, contentType, cache string, doc
 	return sendText(w, r, contentType, cache, text)
 }
 
+// sendText responds with an encoded document and its ETag, and handles conditional requests.
 func sendText(w http.ResponseWriter, r *http.Request, contentType, cache string, text []byte) error {
 	sum := sha256.Sum256(text)
 	header := w.Header()
@@ -42,7 +44,8 @@ func sendObject(w http.ResponseWriter, r *http.Request, o activitypub.Object) er
 	return send(w, r, activitypub.MediaActivity, cacheRevalidate, o)
 }
 
-// sendActivity returns a function that responds with a builder's activity or returns its error.
+// sendActivity returns a function that takes the two results of a call that builds an activity. The
+// function responds with the activity, or returns the error.
 func sendActivity(w http.ResponseWriter, r *http.Request) func(*activitypub.Activity, error) error {
 	return func(a *activitypub.Activity, err error) error {
 		if err != nil {

@@ -35,13 +35,14 @@ type Facts interface {
 
 // Follows counts follow relationships.
 type Follows interface {
-	// Count returns a local actor's numbers of followers and follows. name is
-	// activitypub.InstanceName for the instance.
+	// Count returns a local actor's numbers of followers and follows. For the instance itself, the
+	// name is activitypub.InstanceName.
 	Count(ctx context.Context, name string) (followers, following int, err error)
 }
 
 // Remarks provides comments and ratings. discussion.Discussion implements it.
 type Remarks interface {
+	// Count returns the number of all comments and the number of local comments.
 	Count(context.Context) (all, local int, err error)
 	// Tallies returns the rating and comment counts of the given videos.
 	Tallies(ctx context.Context, videos ...string) (map[string]comments.Tally, error)
@@ -53,9 +54,9 @@ type Remarks interface {
 
 // Options configures a Handler.
 type Options struct {
-	Remarks   Remarks
+	Remarks   Remarks // comments and ratings
 	Publisher *publish.Publisher
-	Facts     Facts
+	Facts     Facts // the catalog
 	Follows   Follows
 	// Open reports whether visitors may register or request an account.
 	Open    func(context.Context) (bool, error)
@@ -118,8 +119,8 @@ func (h *Handler) Pages(pages http.Handler) http.Handler {
 	})
 }
 
-// parsePagePath parses the path of a video, playlist, channel or account page. kind is 0 for other
-// paths.
+// parsePagePath parses the path of a video, playlist, channel or account page. The returned kind is
+// 0 for other paths.
 func parsePagePath(path string) (kind activitypub.Kind, ref string) {
 	for prefix, kind := range map[string]activitypub.Kind{
 		"/w/": activitypub.VideoPlace, "/w/p/": activitypub.PlaylistPlace, "/c/": activitypub.ChannelPlace, "/a/": activitypub.AccountPlace,

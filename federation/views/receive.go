@@ -14,6 +14,7 @@ import (
 // the Views of other instances.
 func (v *Views) Heard(ctx context.Context, sender string, a *activitypub.Activity) error {
 	now, id := v.o.Now(), a.Object.ID()
+	// Every form except ViewCount reports current viewers and has an expiry time.
 	if a.ViewForm() != activitypub.ViewCount && !a.Expires.After(now) {
 		return nil
 	}
@@ -33,6 +34,7 @@ func (v *Views) Heard(ctx context.Context, sender string, a *activitypub.Activit
 		}
 		return nil
 	}
+	// The video is remote, so only its origin may deliver Views for it.
 	if a.ViewForm() == activitypub.ViewCount || !activitypub.SameHost(sender, id) {
 		return nil // a remote video's view count comes with its object
 	}

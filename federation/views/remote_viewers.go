@@ -10,15 +10,16 @@ import (
 )
 
 const (
-	// maxPerInstance caps what one instance may report: its viewers per video, and its views per
-	// hour over all videos. PeerTube has no such limit.
+	// maxPerInstance caps the viewers that one instance may report for a video. It also caps the
+	// views that the instance may report per hour, over all videos. PeerTube has no such limit.
 	maxPerInstance = 1000
 	// maxTotalViewers caps the total viewer count reported by a video's origin.
 	maxTotalViewers = 100_000_000
 	// maxLifetime caps the lifetime of a reported viewer or count. PeerTube uses 2 minutes.
 	maxLifetime = 10 * time.Minute
-	// Limits on the remote counts: entries in total and per host, and videos with a total from
-	// their origin. An entry takes about 100 bytes.
+	// maxEntries and maxEntriesPerHost limit the stored viewer reports, which take about 100 bytes
+	// each. maxTotals limits the number of videos with a total from their origin, and also the size
+	// of the maps that are keyed by host.
 	maxEntries, maxEntriesPerHost, maxTotals = 50_000, 5000, 4096
 )
 
@@ -101,7 +102,7 @@ func earlierOf(a, b time.Time) time.Time {
 	return b
 }
 
-// sweep removes expired entries.
+// sweep removes expired entries. The caller must hold c.mu.
 func (c *remoteCounts) sweep(now time.Time) {
 	for host, hostEntries := range c.hosts {
 		for key, e := range hostEntries {

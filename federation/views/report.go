@@ -20,16 +20,16 @@ import (
 
 const (
 	// numSlots is the number of a video's viewers that are reported individually. The first slot
-	// also carries the remainder.
+	// also carries the number of remaining viewers, which is called its weight.
 	numSlots = 12
-	// viewerTTL is the lifetime of a reported viewer and renewInterval the interval for resending
-	// it, as in PeerTube.
+	// viewerTTL is the lifetime of a reported viewer and renewInterval is the interval for
+	// resending its View, as in PeerTube.
 	viewerTTL, renewInterval = 2 * time.Minute, 90 * time.Second
 	// minResendInterval is the minimum interval for resending the first slot when its weight
 	// changes, and for reporting views.
 	minResendInterval = 30 * time.Second
 	// maxConcurrentHosts is the number of hosts contacted concurrently. maxVideos limits the videos
-	// reported per round; the rest wait for the next.
+	// reported per round; the other videos wait for the next round.
 	maxConcurrentHosts, maxVideos = 8, 100
 	// sendTimeout is the timeout for one message, and failureBackoff is how long a host is skipped
 	// after a failure.
@@ -39,7 +39,8 @@ const (
 
 // report tracks what has been reported to a remote video's origin.
 type report struct {
-	// random prefix of the View IDs, stable while anyone watches to avoid double counting
+	// idPrefix is the random prefix of the View IDs. It stays the same while anyone is watching, so
+	// that the origin does not count viewers twice.
 	idPrefix    string
 	sentAt      []time.Time // when each slot was last sent
 	firstWeight int         // viewers that the first slot last represented
@@ -92,7 +93,7 @@ func (v *Views) sendReports(ctx context.Context) {
 		r, n := v.reports[video], viewers[video]
 		due, viewsDue := r.dueSlots(n, now), r.views > 0 && now.Sub(r.viewsSentAt) >= minResendInterval
 		if len(due) == 0 && !viewsDue {
-			if n == 0 && r.views == 0 && (len(r.sentAt) == 0 || now.Sub(r.sentAt[0]) > viewerTTL) {
+			if n == 0 && r.views == 0 && (len(r.sentAt) == 0 || now.Sub(r.sentAt[0]) > viewerTTL) { // nothing left to report or renew
 				delete(v.reports, video)
 			}
 			continue

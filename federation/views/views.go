@@ -47,8 +47,9 @@ type Options struct {
 	Add func(video string, n int64)
 	// Muted, if not nil, reports whether a host is blocked and must not get reports.
 	Muted func(ctx context.Context, host string) (bool, error)
-	// Now returns the time. Nothing is sent until Sane reports that the clock is set.
+	// Now returns the time.
 	Now  func() time.Time
+	// Sane reports whether the system clock is set. Nothing is sent until it is set.
 	Sane func() bool
 	Log  *slog.Logger
 }
@@ -59,7 +60,7 @@ type Views struct {
 	local        *audience.Audience // local viewers of remote videos
 	remote       remoteCounts
 	reports      map[string]*report // by UUID; owned by Run
-	backoffUntil map[string]time.Time
+	backoffUntil map[string]time.Time // when each failing host may be contacted again
 }
 
 // New returns a Views.

@@ -8,12 +8,14 @@ import (
 	"shoal/internal/api"
 )
 
+// newWebhook is the request body for creating a webhook.
 type newWebhook struct {
 	Name   string   `json:"name" rule:"required,line,min=1,max=100"`
 	URL    string   `json:"url" rule:"required,max=2000" doc:"An http:// or https:// URL. It is never returned."`
 	Events []string `json:"events" rule:"required,max=20" doc:"Any of stream.started, stream.ended, stream.dead_air, replay.ready, report.created and node.lost."`
 }
 
+// webhookChange is the request body for updating a webhook.
 type webhookChange struct {
 	Name    *string   `json:"name" rule:"line,min=1,max=100"`
 	URL     *string   `json:"url" rule:"max=2000"`
@@ -106,6 +108,7 @@ func (s *Store) listWebhooks(c *api.Call, _, _ *api.None) (webhookList, error) {
 	return list, err
 }
 
+// asFieldError converts the Store's validation errors to API errors that name the invalid field.
 func asFieldError(err error) error {
 	switch {
 	case errors.Is(err, ErrURL):

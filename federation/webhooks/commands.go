@@ -10,13 +10,14 @@ import (
 // Raft commands enforce these limits, so changing one requires a new command.
 const (
 	maxWebhooks     = 10
-	deadAirInterval = time.Minute // identical dead air events within it are dropped
+	deadAirInterval = time.Minute // an identical dead air event within this interval is dropped
 )
 
 // ErrLimit is returned when the maximum number of webhooks already exists.
 var ErrLimit = &state.Refusal{Code: "webhook_limit", Text: "You can have at most 10 webhooks. Delete one first."}
 
-// execChange runs a statement. If the statement affects no row, it returns the given refusal error.
+// execChange runs a statement. If the statement affects no row, it returns the given refusal, which
+// may be nil.
 func execChange(tx *state.Tx, refusal error, query string, args ...any) error {
 	if err := tx.RequireTable("webhook"); err != nil {
 		return err
@@ -24,6 +25,7 @@ func execChange(tx *state.Tx, refusal error, query string, args ...any) error {
 	return tx.Change(refusal, query, args...)
 }
 
+// createWebhook is the command that adds a webhook, or fails with ErrLimit.
 type createWebhook struct {
 	ID     string `json:"id"`
 	Name   string `json:"name"`
@@ -70,6 +72,7 @@ func (c updateWebhook) Apply(tx *state.Tx) (any, error) {
 	return nil, nil
 }
 
+// removeWebhook is the command that deletes a webhook.
 type removeWebhook struct {
 	ID string `json:"id"`
 }
@@ -80,6 +83,7 @@ func (c removeWebhook) Apply(tx *state.Tx) (any, error) {
 	return nil, execChange(tx, catalog.ErrNotFound, `DELETE FROM webhook WHERE id = ?`, c.ID)
 }
 
+// sendTest is the command that queues a test event for one webhook.
 type sendTest struct {
 	ID string `json:"id"`
 }
@@ -91,6 +95,8 @@ func (c sendTest) Apply(tx *state.Tx) (any, error) {
 		SELECT 1 + `+lastDeliveryID+`, id, ?1, json_object('name', name), ?2, ?2 FROM webhook WHERE id = ?3`, Test, tx.Now().UnixMilli(), c.ID)
 }
 
+// reportDeadAir is the command that queues a dead air event, which means that a radio station has
+// no source or is silent.
 type reportDeadAir struct {
 	Stream string `json:"stream"`
 	Reason string `json:"reason"`

@@ -21,9 +21,9 @@ type nodeWatcher struct {
 	store *Store
 	nodes func(context.Context) ([]Node, error)
 
-	subscribed bool
-	lost       []string             // as recorded in the replicated state
-	missing    map[string]time.Time // since when each node has been offline
+	subscribed bool // some webhook subscribes to NodeLost
+	lost       []string // IDs of the nodes that the replicated state records as lost
+	missing    map[string]time.Time // when each offline node was first seen offline, by ID
 }
 
 // load reads the watcher's part of the replicated state.
@@ -36,7 +36,7 @@ func (w *nodeWatcher) load(ctx context.Context) (err error) {
 }
 
 // check records the nodes that have been offline for lostTimeout as lost, and clears the record of
-// those that are back or have left the cluster.
+// a node once it is back or has left the cluster.
 func (w *nodeWatcher) check(ctx context.Context, now time.Time) (err error) {
 	var nodes []Node
 	if w.subscribed {

@@ -30,8 +30,8 @@ var retryDelays = []time.Duration{
 }
 
 // newClient returns the client for deliveries. It allows private addresses, because only
-// administrators configure webhooks. It follows no redirects, which would drop the body or hand it
-// to another host.
+// administrators configure webhooks. It does not follow redirects, because a redirect would drop
+// the body or send it to another host.
 func newClient() *http.Client {
 	return &http.Client{
 		Timeout:       requestTimeout,
@@ -42,7 +42,7 @@ func newClient() *http.Client {
 
 // message is a pending delivery with all that is needed to send it.
 type message struct {
-	id, at, next, version        int64
+	id, at, next, version        int64 // times are Unix milliseconds; see the webhook_delivery table
 	attempts                     int
 	event, data                  string
 	webhook, url, secret, origin string
@@ -101,7 +101,9 @@ func (m message) messageID() string {
 	return fmt.Sprintf("msg_%x", sum[:16])
 }
 
-// result returns the record of an attempt that got a response, or failed with err.
+// result converts the response or error of a delivery attempt to the command that records the
+// attempt. It schedules a retry unless the delivery succeeded, was a test, got 410 Gone or has no
+// retries left.
 func (m message) result(res *http.Response, err error, now time.Time) attempt {
 	a := attempt{Delivery: m.id, Number: m.attempts + 1, At: m.at, State: Failed}
 	var retryAfter time.Duration

@@ -49,7 +49,7 @@ END;
 CREATE TABLE webhook_lost_node (id TEXT PRIMARY KEY) STRICT, WITHOUT ROWID;
 `
 
-// triggers queue an event in the transaction that causes it, so none is lost or queued twice.
+// triggers queue an event in the transaction that causes it, so no event is lost or queued twice.
 //
 // A stream starts and ends when its video enters and leaves state 1 (published), which is also when
 // followers are notified. Reconnects, rollovers and rehearsals do not change that state.
@@ -78,7 +78,7 @@ func onAirSQL(row string) string {
 	return fmt.Sprintf(`%[1]s.is_live AND %[1]s.state = 1 AND %[1]s.privacy <> 9`, row)
 }
 
-// videoDataSQL returns an expression for the JSON payload about a video row. The more argument
+// videoDataSQL returns an expression for the JSON payload about a video row. The second argument
 // holds extra arguments for json_object, and starts with a comma.
 func videoDataSQL(row, more string) string {
 	return fmt.Sprintf(`json_object('uuid', %[1]s.uuid, 'name', %[1]s.name, 'url', '/w/' || %[1]s.uuid,
@@ -90,8 +90,9 @@ func videoDataSQL(row, more string) string {
 // lastDeliveryID is an expression for the highest delivery ID used so far, including deleted rows.
 const lastDeliveryID = `coalesce((SELECT last FROM counter WHERE series = 'webhook_delivery'), 0)`
 
-// enqueueSQL returns a statement that adds a delivery for each webhook w that subscribes to an
-// event. The other arguments are SQL.
+// enqueueSQL returns a statement that adds a delivery for each webhook that subscribes to an event.
+// The remaining arguments are SQL fragments for the event's time, its JSON payload, extra tables
+// and extra conditions. They can refer to the webhook as "w".
 func enqueueSQL(event, at, data, join, where string) string {
 	return fmt.Sprintf(`INSERT INTO webhook_delivery (id, webhook, event, data, at, version)
 		SELECT row_number() OVER (ORDER BY w.id) + %[1]s, w.id, '%[2]s', %[3]s, %[4]s, %[4]s FROM webhook w%[5]s

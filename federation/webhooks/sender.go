@@ -29,7 +29,7 @@ type Sender struct {
 	Cluster Cluster
 	// Nodes lists the cluster's members. It is called only if a webhook subscribes to NodeLost.
 	Nodes     func(context.Context) ([]Node, error)
-	PublicURL string // for links; if empty, they use the origin at which the webhook was created
+	PublicURL string // base URL of links in payloads; if empty, each webhook's stored origin is used
 	Log       *slog.Logger
 
 	client *http.Client
@@ -48,7 +48,7 @@ func (s *Sender) Run(ctx context.Context) error {
 		watcher = nodeWatcher{store: s.Store, nodes: s.Nodes}
 		busy    sync.Map  // IDs of the webhooks that have a worker
 		heads   []message // the next delivery of each webhook
-		index   uint64    // the state's log index when heads was read
+		index   uint64 // the state's log index when the next deliveries were read
 	)
 	for range retry.Every(ctx, pollInterval) {
 		if !s.Cluster.Leads() {
@@ -89,8 +89,8 @@ func (s *Sender) due(m message) bool {
 	return wait <= 0 || wait > retryDelays[len(retryDelays)-1]
 }
 
-// drain sends a webhook's due deliveries. It first catches up with the log, because a new leader
-// may not have applied the results that its predecessor recorded.
+// drain sends a webhook's due deliveries. It first catches up with the Raft log, because a new
+// leader may not have applied the results that its predecessor recorded.
 func (s *Sender) drain(ctx context.Context, webhook string) {
 	for ctx.Err() == nil && s.Cluster.Consistent(ctx) == nil && s.Cluster.Leads() {
 		next, err := query(ctx, s.Store, scanMessage, messageQuery+` WHERE w.id = ?`, webhook)

@@ -1,8 +1,9 @@
-// Package webhooks sends events to URLs that administrators configure, in the Standard Webhooks format.
+// Package webhooks sends events to URLs that administrators configure. Requests use the Standard
+// Webhooks format.
 //
 // The queue is in the replicated state and only the leader sends, so an event is sent once per
-// cluster and survives restarts. If the leader fails between a request and the record of its result,
-// the next leader repeats the request with the same webhook-id.
+// cluster and survives restarts. If the leader fails after sending a request but before recording
+// the result, the next leader repeats the request with the same webhook-id.
 //
 // Secrets and URLs, which often contain a token, are never logged or listed.
 package webhooks
@@ -72,7 +73,7 @@ type Webhook struct {
 	Host       string // the URL's scheme and host
 	Events     []string
 	Enabled    bool
-	Deliveries []Delivery // the latest, newest first
+	Deliveries []Delivery // the latest deliveries, newest first
 }
 
 // Delivery is the status of one event for one webhook.

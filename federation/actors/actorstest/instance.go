@@ -22,7 +22,8 @@ import (
 	"shoal/internal/network/fetch"
 )
 
-// Key returns the key of all actors, and Other returns a key that belongs to no actor.
+// Key returns the private key that all simulated actors share, and Other returns a key that belongs
+// to no actor.
 var (
 	Key   = sync.OnceValue(newKey)
 	Other = sync.OnceValue(newKey)
@@ -41,7 +42,7 @@ type Instance struct {
 	activitypub.Builder // builds the instance's activities
 	*httptest.Server
 
-	Instance, Account, Channel *activitypub.Actor // peertube, alice, venue
+	Instance, Account, Channel *activitypub.Actor // named peertube, alice and venue
 
 	mu       sync.Mutex
 	paths    map[string]http.HandlerFunc // guarded by mu

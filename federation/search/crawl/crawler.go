@@ -2,7 +2,7 @@
 //
 // A crawl is a series of steps, each of which makes at most one request and then saves its
 // position. A pass is one complete crawl of an instance's lists. Instances take turns, so a large
-// or slow one does not hold up the others, and a restart repeats at most one request per instance.
+// or slow instance does not hold up the others. A restart repeats at most one request per instance.
 package crawl
 
 import (
@@ -50,7 +50,7 @@ type Options struct {
 	Log     *slog.Logger
 }
 
-// Crawler crawls the instances of a plan, and deletes all others from the index.
+// Crawler crawls the instances of a plan, and deletes all other instances from the index.
 type Crawler struct {
 	o    Options
 	wake chan struct{}
@@ -59,7 +59,8 @@ type Crawler struct {
 	tasks map[string]*task // by host
 }
 
-// task is the schedule of one instance. A worker changes a copy of its site.
+// task is the schedule of one instance. A worker changes a copy of the task, and the copy's site
+// field is written back afterwards.
 type task struct {
 	site
 	busy      bool
@@ -72,7 +73,7 @@ type site struct {
 	index.Instance
 	origin        string
 	robots        *robotstxt.Group // nil until fetched
-	hasAllDetails bool             // no video lacks its details
+	hasAllDetails bool // no stored video is waiting for its tags and full description
 }
 
 // New returns a Crawler that resumes from the progress saved in the index.
@@ -96,8 +97,8 @@ func (c *Crawler) Wake() {
 	}
 }
 
-// Refresh starts a new pass over every instance. It also retries failed instances, except those
-// that asked the crawler to wait.
+// Refresh starts a new pass over every instance. It also retries failed instances, unless they
+// asked the crawler to wait.
 func (c *Crawler) Refresh() {
 	c.mu.Lock()
 	for _, t := range c.tasks {
@@ -110,8 +111,8 @@ func (c *Crawler) Refresh() {
 	c.Wake()
 }
 
-// Scope returns the instances that searches may show under a plan. It takes effect at once,
-// whereas deleting the items of a removed instance takes time.
+// Scope returns the instances that searches may show under a plan. The scope hides a removed
+// instance at once, whereas deleting its items takes time.
 func (c *Crawler) Scope(plan *Plan) index.Scope {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -194,8 +195,9 @@ func (c *Crawler) addInstances(ctx context.Context, plan *Plan) error {
 	return nil
 }
 
-// claim marks the tasks that have waited longest as busy and returns copies of them. It also
-// returns the time until the next task is due.
+// claim assigns due tasks to the free workers, starting with the tasks that have waited longest. It
+// marks them as busy and returns copies of them. It also returns the time until the next task is
+// due.
 func (c *Crawler) claim(plan *Plan, hasRoom bool) (claimed []task, wait time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -205,9 +207,9 @@ func (c *Crawler) claim(plan *Plan, hasRoom bool) (claimed []task, wait time.Dur
 		switch until := t.dueAt(plan.Interval).Sub(now); {
 		case t.busy:
 			free--
-		case t.deleting, plan.Origins[host] == "" && !plan.Partial:
+		case t.deleting, plan.Origins[host] == "" && !plan.Partial: // deletions run even if the disk is full
 			due = append(due, t)
-		case plan.Origins[host] == "":
+		case plan.Origins[host] == "": // missing from a partial plan: neither crawled nor deleted
 		case until > 0:
 			wait = min(wait, until)
 		case hasRoom:
@@ -219,6 +221,7 @@ func (c *Crawler) claim(plan *Plan, hasRoom bool) (claimed []task, wait time.Dur
 		t.origin = plan.Origins[t.Host]
 		t.busy, t.deleting = true, t.deleting || t.origin == ""
 		if !t.Running && (t.requested || !now.Before(t.Finished.Add(plan.Interval))) {
+			// Start a new pass at the first page of the first list, and read robots.txt again.
 			t.Pass++
 			t.Running, t.Kind, t.Start, t.Pages, t.robots, t.requested = true, 0, 0, 0, nil, false
 		}

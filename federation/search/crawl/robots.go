@@ -16,10 +16,11 @@ var robotsLine = regexp.MustCompile(`(?i)^(?:user-agent\s*:\s*([^\s#]+)|((?:dis)
 
 // parseRobots returns the rules for Agent. It passes only the valid rules of the applicable group
 // to the robotstxt library, for two reasons. The library rejects a whole file for one invalid line,
-// contrary to RFC 9309, section 2.3.1.5, and its memory grows with the number of agents times the
-// number of rules.
+// contrary to RFC 9309, section 2.3.1.5. Its memory use also grows with the number of agents times
+// the number of rules.
 func parseRobots(body []byte) *robotstxt.Group {
-	// The rules for Agent are collected in own, and the rules for "*" in general.
+	// Rules for Agent and rules for "*" are collected separately. The rules for "*" apply only if
+	// no group names Agent.
 	var own, general strings.Builder
 	var hasOwnGroup, inOwn, inGeneral, inRules bool
 	text := strings.TrimPrefix(string(body), "\ufeff")
@@ -30,7 +31,7 @@ func parseRobots(body []byte) *robotstxt.Group {
 		}
 		agent, verb, path, delay := strings.ToLower(m[1]), m[2], m[3], m[4]
 		if agent != "" {
-			if inRules {
+			if inRules { // a user-agent line after rules starts a new group
 				inOwn, inGeneral, inRules = false, false, false
 			}
 			inOwn, inGeneral = inOwn || strings.HasPrefix(strings.ToLower(Agent), agent), inGeneral || agent == "*"

@@ -27,7 +27,7 @@ const (
 	maxResponse     = 4 << 20
 
 	pageSize = 100  // PeerTube's maximum
-	maxPages = 5000 // of one list
+	maxPages = 5000 // pages read from one list
 
 	minBackoff = time.Minute
 	maxBackoff = 6 * time.Hour
@@ -35,7 +35,8 @@ const (
 	maxFailureAge = 7 * 24 * time.Hour
 )
 
-// listQueries request the newest items first: see readPage.
+// listQueries holds the query string for each kind of list. The newest items must come first,
+// because the pagination in readPage depends on that order.
 var listQueries = [...]string{
 	sepia.Videos:    "sort=-publishedAt&isLocal=true&nsfw=both",
 	sepia.Channels:  "sort=-createdAt",
@@ -49,7 +50,9 @@ type remoteError struct{ error }
 
 func (e remoteError) Unwrap() error { return e.error }
 
-// step makes an instance's next request and saves its progress. It returns only errors of the index.
+// step makes an instance's next request and saves its progress. Between passes, it fetches the
+// details of incomplete videos. It returns only errors of the local index. A remote failure causes
+// a backoff instead.
 func (c *Crawler) step(ctx context.Context, s *site) (err error) {
 	var video *sepia.Video
 	if !s.Running {
@@ -189,7 +192,7 @@ func (c *Crawler) readPage(ctx context.Context, s *site) error {
 	s.Total = page.Total
 	s.Pages++
 	switch {
-	case s.Pages >= maxPages:
+	case s.Pages >= maxPages: // treat the list as finished
 	case s.Start > 0 && removed > 0:
 		s.Start = max(s.Start-removed, 0)
 		return nil
@@ -201,7 +204,7 @@ func (c *Crawler) readPage(ctx context.Context, s *site) error {
 		return err
 	}
 	s.Start, s.Pages = 0, 0
-	if s.Kind == sepia.Playlists {
+	if s.Kind == sepia.Playlists { // the last list of a pass
 		s.Running, s.Finished, s.hasAllDetails = false, time.Now(), false
 	} else {
 		s.Kind++
@@ -232,8 +235,9 @@ func (c *Crawler) store(ctx context.Context, s *site, items []json.RawMessage) e
 	return c.o.Index.Put(ctx, s.ID, s.Kind, s.Pass, entries)
 }
 
-// keepDetails copies the tags and the full description, which lists omit, from the stored video to
-// v. It reports whether they must be fetched because they are missing or outdated.
+// keepDetails copies the tags and the full description from the stored video to v, because an
+// instance's video list omits them. It reports whether these details are missing or outdated, and
+// so must be fetched.
 func (c *Crawler) keepDetails(ctx context.Context, s *site, v *sepia.Video) (incomplete bool, err error) {
 	old, incomplete, err := c.o.Index.Video(ctx, s.ID, v.UUID)
 	if old == nil {

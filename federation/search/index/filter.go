@@ -21,12 +21,12 @@ type Scope struct {
 
 // filter is a query's conditions other than its words.
 type filter struct {
-	required [][]string // an item needs one term of each group
-	excluded []string
-	where    string // SQL with only numbers in it
+	required [][]string // an item must have at least one term from each group
+	excluded []string // an item must have none of these terms
+	where    string // extra SQL conditions; they contain no text from the user
 }
 
-// newFilter returns false if nothing can match.
+// newFilter converts a query's conditions to a filter. It returns false if nothing can match.
 func newFilter(kind sepia.Kind, q *sepia.Query, scope Scope) (f filter, ok bool) {
 	hidden := slices.Clone(scope.Hidden)
 	for _, host := range q.BlockedHosts {
@@ -58,6 +58,7 @@ func newFilter(kind sepia.Kind, q *sepia.Query, scope Scope) (f filter, ok bool)
 		f.addVideoFilters(q)
 		oldest, newest = *cmp.Or(q.StartDate, &oldest), *cmp.Or(q.EndDate, &newest)
 	}
+	// Item IDs encode the kind and the age, so one range of IDs filters by both.
 	f.where += fmt.Sprintf(` AND text.rowid BETWEEN %d AND %d`, firstID(kind, newest), firstID(kind, oldest)|(1<<ageShift-1))
 	return f, true
 }
@@ -144,6 +145,7 @@ func numberFacets(name string, values []int64) (terms []string) {
 	return terms
 }
 
+// longUUIDs returns a copy of ids in which short UUIDs are expanded.
 func longUUIDs(ids []string) []string {
 	ids = slices.Clone(ids)
 	for i, id := range ids {

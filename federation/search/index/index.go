@@ -59,10 +59,10 @@ const (
 	ageShift      = 28
 	kindShift     = 60
 	maxInstanceID = 1<<(ageShift-instanceShift) - 1
-	maxAge        = 1<<(kindShift-ageShift) - 1
+	maxAge        = 1<<(kindShift-ageShift) - 1 // the largest age; an age is maxAge minus the Unix time of publication
 )
 
-// firstID returns the lowest ID of the items that were published in the same second as t.
+// firstID returns the lowest possible ID of an item that was published in the same second as t.
 func firstID(kind sepia.Kind, t time.Time) int64 {
 	return int64(kind)<<kindShift | (maxAge-min(max(t.Unix(), 0), maxAge))<<ageShift
 }
@@ -132,7 +132,7 @@ func IsCorrupt(err error) bool {
 	return ok && (e.Code()&0xff == sqlite3.SQLITE_CORRUPT || e.Code()&0xff == sqlite3.SQLITE_NOTADB)
 }
 
-// write runs f in a transaction. Transactions are short, so they are not interrupted.
+// write runs f in a transaction. Transactions are short, so canceling ctx does not interrupt them.
 func (x *Index) write(ctx context.Context, f func(*sql.Tx) error) error {
 	tx, err := x.writer.BeginTx(context.WithoutCancel(ctx), nil)
 	if err != nil {

@@ -45,7 +45,7 @@ func byViews(a, b *candidate) int { return cmp.Compare(a.views, b.views) }
 // sorts maps each sort field to a comparison for ascending order.
 var sorts = map[string]comparison{
 	"match":                 func(a, b *candidate) int { return cmp.Compare(a.score, b.score) },
-	"publishedAt":           func(a, b *candidate) int { return cmp.Compare(b.id, a.id) },
+	"publishedAt":           func(a, b *candidate) int { return cmp.Compare(b.id, a.id) }, // newer items have lower IDs
 	"createdAt":             func(a, b *candidate) int { return cmp.Compare(a.created, b.created) },
 	"originallyPublishedAt": func(a, b *candidate) int { return cmp.Compare(a.original, b.original) },
 	"duration":              func(a, b *candidate) int { return cmp.Compare(a.duration, b.duration) },
@@ -66,7 +66,8 @@ type search struct {
 }
 
 // Search returns a page of the items that contain all words of a query. The order depends only on
-// the query and the index. Its cost is bounded by ranking a limited set of candidates: see collect.
+// the query and the index. The cost is bounded, because only a limited set of candidates is ranked
+// (see collect).
 func (x *Index) Search(ctx context.Context, kind sepia.Kind, q *sepia.Query, scope Scope) (sepia.Page, error) {
 	page := sepia.Page{Data: []json.RawMessage{}}
 	if !ValidSort(q.Sort) {
@@ -137,8 +138,9 @@ func (s *search) collect(terms []string, field string, descending bool) error {
 	return s.addMostViewed(title, popularBucket, extraCandidates)
 }
 
-// addMostViewed adds matches by descending viewsBucket, until there are enough. It adds no more
-// than limit matches.
+// addMostViewed adds matches one viewsBucket at a time, from the highest bucket down to the given
+// lowest bucket. It stops once it has found extraCandidates matches, and never adds more than limit
+// matches.
 func (s *search) addMostViewed(terms []string, lowest int64, limit int) error {
 	for bucket, found := int64(maxViewsBucket), 0; bucket >= lowest && found < extraCandidates; bucket-- {
 		table := "text"
@@ -157,7 +159,7 @@ func (s *search) addMostViewed(terms []string, lowest int64, limit int) error {
 // addCandidates adds the newest or oldest matches in a full-text table, and returns how many it
 // found.
 func (s *search) addCandidates(table string, terms []string, limit int, oldest bool) (n int, err error) {
-	order := "ASC"
+	order := "ASC" // newer items have lower IDs
 	if oldest {
 		order = "DESC"
 	}
@@ -174,9 +176,9 @@ func (s *search) addCandidates(table string, terms []string, limit int, oldest b
 	return n, err
 }
 
-// score rates a match by its title, then by its views. A million views add slightly more to the
-// score than a title that consists only of the search terms. They add much less than having all
-// search terms in the title.
+// score rates a match by its title, then by its views. Having all search terms in the title is
+// worth 10 points, and a title without other words earns 2 more. The exact phrase and a preferred
+// language earn 2 points each. Views earn up to 2.4 points, which takes a million views.
 func score(c *candidate, terms, languages []string) float64 {
 	title := splitWords(c.name, false)
 	found := 0.0

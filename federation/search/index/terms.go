@@ -14,13 +14,13 @@ import (
 )
 
 // titlePrefix marks the words of a title. The full-text table has three types of term: words, title
-// words with this prefix, and facets, which encode attributes such as the language. Looking up a
-// title term reads far fewer rows than filtering by a title column would.
+// words with this prefix, and facets. A facet encodes an attribute such as the language. Looking up
+// a title term reads far fewer rows than filtering by a title column would.
 const titlePrefix = "_"
 
-// splitWords splits text into words, folded by state.SearchFold and without a plural s. Scripts
-// without spaces, such as Chinese, yield overlapping pairs of characters. If the singles argument
-// is true, each character of such a script is also a word.
+// splitWords splits text into words. It normalizes them with state.SearchFold and removes a plural
+// "s". Scripts without spaces, such as Chinese, yield overlapping pairs of characters. If the
+// boolean argument is true, each character of such a script is also a word.
 func splitWords(text string, singles bool) []string {
 	var all []string
 	separator := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsNumber(r) && !unicode.IsMark(r) }
@@ -56,6 +56,7 @@ func indexOrEnd(s string, f func(rune) bool) int {
 	return len(s)
 }
 
+// isUnspacedScript reports whether r belongs to a script that has no spaces between words.
 func isUnspacedScript(r rune) bool {
 	return r >= 0xe00 && (r == 'ー' ||
 		unicode.In(r, unicode.Han, unicode.Hiragana, unicode.Katakana, unicode.Thai, unicode.Lao, unicode.Khmer, unicode.Myanmar))
@@ -104,8 +105,8 @@ type record struct {
 	name, language         string
 	published              time.Time
 	created, original      int64 // Unix seconds; original is 0 if unknown
-	views, likes, duration int64 // views counts followers of a channel and videos of a playlist
-	terms                  string
+	views, likes, duration int64 // views holds a channel's follower count or a playlist's length
+	terms                  string // search terms, separated by spaces
 }
 
 // newRecord extracts an item's ranking columns and search terms.

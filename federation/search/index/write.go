@@ -30,8 +30,8 @@ type batch struct {
 	instance   int64
 	kind       sepia.Kind
 	statements map[string]*sql.Stmt
-	records    map[int64]record // whose terms are to be inserted, by item ID
-	added      int
+	records    map[int64]record // records whose terms still need to be inserted, by item ID
+	added      int // net change in the number of items
 	err        error
 }
 
@@ -46,7 +46,8 @@ func (x *Index) update(ctx context.Context, instance int64, kind sepia.Kind, f f
 			statements: map[string]*sql.Stmt{}, records: map[int64]record{},
 		}
 		f(b)
-		// FTS5 starts a new segment whenever an ID is lower than the previous one.
+		// Insert in ID order, because FTS5 starts a new segment whenever an ID is lower than the
+		// previous ID.
 		for _, id := range slices.Sorted(maps.Keys(b.records)) {
 			r := b.records[id]
 			b.exec(`INSERT INTO text (rowid, terms) VALUES (?, ?)`, id, r.terms)
@@ -127,6 +128,7 @@ func (b *batch) put(e Entry, pass int64) {
 		return
 	}
 	key, r := e.Item.Key(), newRecord(b.instance, b.kind, e.Item)
+	// The item's ID must lie in the range for its kind, publication time and instance.
 	first := firstID(b.kind, r.published) | b.instance<<instanceShift
 	last := first | (1<<instanceShift - 1)
 	old, exists := b.find(key)
@@ -139,7 +141,7 @@ func (b *batch) put(e Entry, pass int64) {
 	case !exists:
 		s.item = first
 		b.scanRow(`SELECT id + 1 FROM item WHERE id BETWEEN ? AND ? ORDER BY id DESC LIMIT 1`, []any{first, last}, &s.item)
-		if s.item > last { // the instance claims 16,384 items in one second
+		if s.item > last { // the range is full: the instance has 16,384 items in one second
 			return
 		}
 		s.document = b.exec(`INSERT INTO document (json) VALUES (?)`, data)
@@ -179,7 +181,7 @@ func (x *Index) Delete(ctx context.Context, instance int64, kind sepia.Kind, key
 	})
 }
 
-// Sweep deletes the items that were last listed before the given pass.
+// Sweep deletes the items that have not been listed since before the given crawl pass.
 func (x *Index) Sweep(ctx context.Context, instance int64, kind sepia.Kind, pass int64) error {
 	for after := ""; ; {
 		var keys []string

@@ -26,11 +26,11 @@ const (
 	maxURL         = 500
 )
 
-// maxItemBytes bounds an encoded item. Its lists are cut only after decoding, when they may take
-// twenty times as much memory.
+// maxItemBytes bounds an encoded item. The limit is needed because an item's lists are cut only
+// after decoding, and decoded lists may take twenty times as much memory.
 const maxItemBytes = 256 << 10
 
-// Image is an avatar. PeerTube reads its address from url or fileUrl, depending on the version.
+// Image is an avatar. PeerTube reads the image's URL from url or fileUrl, depending on the version.
 type Image struct {
 	Path    string `json:"path"`
 	URL     string `json:"url"`
@@ -238,7 +238,8 @@ func (l *Links) normalize(origin string, thumbnailPath *string, embedPath string
 	}
 }
 
-// checkOrigin returns the scheme and host of an item's URL, and normalizes actors on that host.
+// checkOrigin returns the scheme and host of an item's URL. It normalizes the actors, and returns
+// an error if any of them is on another host.
 func checkOrigin(address string, actors ...*Actor) (string, error) {
 	u := parseURL(address)
 	if u == nil {

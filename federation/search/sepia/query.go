@@ -30,8 +30,8 @@ func (k Kind) String() string {
 func (k Kind) SearchPath() string { return "/api/v1/search/" + k.String() }
 
 // Query is a search request. PeerTube sends it as the JSON body of a POST, and other clients send
-// it as a query string. The tags are those of package schema. Filters that do not apply to a kind
-// are ignored.
+// it as a query string. Package schema interprets the struct tags. Filters that do not apply to a
+// kind are ignored.
 type Query struct {
 	Search string `json:"search,omitempty" rule:"max=1000"`
 	Start  int    `json:"start" rule:"min=0,max=9000" default:"0"`
@@ -70,8 +70,9 @@ type Page struct {
 // maxPageItems is the largest Query.Count.
 const maxPageItems = 500
 
-// UnmarshalJSON keeps the first maxPageItems items. A slice of all the items of a hostile reply,
-// such as [0,0,0], would take many times the reply's size. Data is nil if there is no list.
+// UnmarshalJSON keeps the first maxPageItems items. Without that limit, a hostile reply with many
+// tiny items, such as [0,0,0], would take many times its size in memory. Data is nil if there is no
+// list.
 func (p *Page) UnmarshalJSON(data []byte) error {
 	var page struct {
 		Total int
