@@ -10,7 +10,7 @@ import (
 	"shoal/internal/network/httpd"
 )
 
-// ErrFull refuses a new viewer because the node has reached its memory or uplink budget.
+// ErrFull is the response to a new viewer when the node has reached its memory or uplink budget.
 var ErrFull = &httpd.Error{
 	Status: http.StatusServiceUnavailable, Code: "server_full", RetryAfter: 10 * time.Second,
 	Message: "the server is full: try again in a moment",
@@ -22,15 +22,17 @@ var ErrFull = &httpd.Error{
 // could just as well request media playlists directly.
 const resumeKey = "resume"
 
-// Capacity applies a node's budgets to viewers. The zero value admits everyone.
+// Capacity is a node's admission control. It checks new viewers against the node's memory, uplink
+// and CPU budgets. The zero value admits everyone.
 type Capacity struct {
 	// Reserve reports whether there is room for a viewer who needs bitRate bit/s.
 	Reserve func(bitRate int64) bool
 	// Sent counts the bytes sent by outputs that bypass package httpd. That package has its own
 	// counter.
 	Sent *atomic.Int64
-	// ReserveCPU admits a session of a costly transport, which calls release when it ends. The
-	// optional argument is true if the client can fall back to a cheaper transport.
+	// ReserveCPU admits a session that uses a CPU-intensive transport. The caller must call the
+	// returned function when the session ends. The argument is true if the client can fall back to
+	// a cheaper transport.
 	ReserveCPU func(optional bool) (release func(), ok bool)
 }
 
@@ -46,10 +48,11 @@ func (c Capacity) Admit(query string, bitRate int64) error {
 	return ErrFull
 }
 
-// AdmitLive is Admit for a viewer of a stream's main quality.
+// AdmitLive calls Admit with the bit rate of a stream's main quality.
 func (c Capacity) AdmitLive(query string, s *live.Stream) error { return c.Admit(query, BitRate(s)) }
 
-// AdmitCostly reserves CPU for a WHEP or WebTransport session, which must call release when it ends.
+// AdmitCostly reserves CPU for a WHEP or WebTransport session. The caller must call the returned
+// function when the session ends.
 func (c Capacity) AdmitCostly(r Request) (release func(), ok bool) {
 	if c.ReserveCPU == nil {
 		return func() {}, true

@@ -1,5 +1,5 @@
-// Package relay holds what all output protocols share: finding a live stream on any node, checking
-// a viewer's access to it, and subscribing to its chunks.
+// Package relay provides the functions that all output protocols share: finding a live stream on
+// any node, checking a viewer's access to it, and subscribing to its chunks.
 package relay
 
 import (
@@ -14,8 +14,8 @@ type Lives interface {
 	Stream(media.LiveID) (*live.Stream, bool)
 }
 
-// Follower is implemented by Lives that can pull a stream from another node. The stream keeps
-// arriving for as long as Lives.Stream is called for it every few seconds.
+// Follower is implemented by a stream registry (Lives) that can relay a stream from another node.
+// Relaying continues for as long as the stream is looked up with Lives.Stream every few seconds.
 type Follower interface {
 	// Follow waits a few seconds for the stream's first part. It fails if no node has the stream.
 	Follow(context.Context, media.LiveID) (*live.Stream, error)
@@ -28,10 +28,11 @@ type Gate interface {
 	Admit(id media.LiveID, query string) Verdict
 }
 
-// WindowGate is a Gate that can withhold an earlier broadcast that is still in memory.
+// WindowGate is a Gate that can withhold an earlier broadcast that is still in memory, for example
+// because it was private. An epoch identifies one encoder connection.
 type WindowGate interface {
 	// AdmitEpoch reports whether a stream's media of the given epoch may be served to a request
-	// that Admit has accepted. ended is true if this node has seen the broadcast end.
+	// that Admit has accepted. The last argument is true if this node has seen the broadcast end.
 	AdmitEpoch(id media.LiveID, epoch media.Epoch, ended bool) bool
 }
 

@@ -30,7 +30,8 @@ type Request struct {
 	From      netip.Addr // the viewer's IP address
 }
 
-// Source gives push protocols access to live streams.
+// Source gives access to live streams for the protocols that push media to viewers, such as RTSP
+// and WebRTC. It combines stream lookup, access checks and admission control.
 type Source struct {
 	Lives Lives
 	Gate  interface {
@@ -65,7 +66,7 @@ func (s *Source) Find(ctx context.Context, r Request) (*live.Stream, error) {
 		return nil, err
 	}
 	if f, ok := s.Lives.(Follower); ok {
-		_, _ = f.Follow(ctx, r.Stream) // a failure shows as a missing stream below
+		_, _ = f.Follow(ctx, r.Stream) // after a failure, the lookup below finds no stream
 	}
 	stream, ok := s.Lives.Stream(r.Stream)
 	if !ok {
@@ -77,10 +78,9 @@ func (s *Source) Find(ctx context.Context, r Request) (*live.Stream, error) {
 	return stream, nil
 }
 
-// Admit is Find for a viewer who starts to watch: once the viewer has access, it also reserves
-// capacity, or returns ErrFull. The need callback returns the viewer's bit rate in bit/s, or an
-// error if the output cannot serve the stream. If the callback is nil, Admit uses the bit rate of
-// the main quality.
+// Admit is like Find, but also reserves capacity for a new viewer. It returns ErrFull if the node
+// has no room. The callback returns the viewer's bit rate in bit/s, or an error if the output
+// cannot serve the stream. If the callback is nil, Admit uses the bit rate of the main quality.
 func (s *Source) Admit(ctx context.Context, r Request, need func(*live.Stream) (int64, error)) (*live.Stream, error) {
 	stream, err := s.Find(ctx, r)
 	if err != nil {
@@ -130,8 +130,8 @@ func (s *Source) Share(stream *live.Stream, o live.ViewerOptions, authorize func
 	}
 }
 
-// Count includes a viewer in the stream's audience until release is called. Subscribe does this
-// itself.
+// Count includes a viewer in the stream's audience until release is called. Callers of Subscribe do
+// not need to call Count.
 func (s *Source) Count(r Request) (release func()) {
 	if s.OnViewer == nil || r.Transport == "" {
 		return func() {}

@@ -9,7 +9,7 @@ import (
 // SettingName is the name of the instance-wide Setting.
 const SettingName = "edge"
 
-// Operations returns the routes of the setting and of the status.
+// Operations returns the API routes for edge mode's setting and status.
 func (p *Proxy) Operations() []api.Operation {
 	setting := api.SiteSetting[Setting, Setting, Setting]{
 		Name: SettingName, Summary: "origins and budget of edge mode",

@@ -9,15 +9,16 @@ import (
 )
 
 const (
-	// budgetBurst covers one segment, which all viewers of a live stream request at about the same
-	// time.
+	// budgetBurst is the size of the token bucket, as a time at the budget's rate. It covers one
+	// segment, because all viewers of a live stream request a segment at about the same time.
 	budgetBurst        = 4 * time.Second
 	budgetPollInterval = 100 * time.Millisecond
 	budgetSyncInterval = time.Second
 )
 
-// budget is a token bucket for the whole cluster. Every node keeps its own copy, and charges it
-// with the bytes that the other nodes report having sent.
+// budget is a token bucket that limits the bandwidth that the whole cluster sends in edge mode.
+// Every node keeps its own copy, and charges it with the bytes that the other nodes report having
+// sent.
 type budget struct {
 	mu        sync.Mutex
 	usedBytes float64 // bytes; drains at the budget's rate
@@ -54,8 +55,9 @@ func (p *Proxy) charge(limit, n int64) bool {
 	return ok
 }
 
-// chargeFunc returns a transfer's charge function. A segment is charged whole at its start, so that
-// it is never delayed. The rest of a long download waits for the budget.
+// chargeFunc returns the function that charges one response to the budget (see transfer.charge).
+// The first maxWholeFileSize bytes are charged up front, so that a segment is never delayed once it
+// has started. For the rest of a longer download, each write waits until the budget allows it.
 func (p *Proxy) chargeFunc(ctx context.Context, limit *int64) func(n, remaining int64) *failure {
 	started, prepaid := false, int64(0)
 	return func(n, remaining int64) *failure {

@@ -13,12 +13,12 @@ const (
 	// MaxCacheSize is the size of the cache on a node with enough memory, in bytes.
 	MaxCacheSize = 128 << 20
 
-	entryOverhead = 4 << 10 // also bounds the number of cached failures
+	entryOverhead = 4 << 10 // bytes added to each entry's size; this also bounds the number of cached failures
 	sweepInterval = time.Minute
 )
 
 // Cache is the memory that an Edge and a Proxy share. When it is full, the least recently used
-// block is evicted, whichever of the two cached it.
+// block is evicted, regardless of whether the Edge or the Proxy cached it.
 type Cache struct {
 	limit int64
 
@@ -46,6 +46,7 @@ type store struct {
 	sweeper     *time.Timer
 }
 
+// cacheKey identifies a block in a store.
 type cacheKey struct {
 	source any // an *upstream or a *video
 	host   string
@@ -59,11 +60,11 @@ type entry struct {
 	done     chan struct{}
 	store    *store
 	key      cacheKey
-	owner    string // the node that a Proxy fetches it from; empty for the origin
+	owner    string // the node from which a Proxy fetches the block; empty for the origin
 	expires  time.Time
 	lastUsed time.Time // when it was last requested
 	readers  int
-	size     int64        // counted until the entry is removed and has no readers
+	size     int64        // bytes; counts against the limits until the entry is removed and has no readers
 	element  *lru.Element // nil once removed
 }
 
@@ -110,8 +111,8 @@ func (s *store) cached(key cacheKey) *entry {
 }
 
 // startLoad adds an entry and fills it in the background with the result of load. The load function
-// receives the expired copy, if there is one. Until it returns, the entry's size is the reserve
-// argument, in bytes. The caller holds s.mu, and must release the entry.
+// receives the expired copy, if there is one. Until load returns, the entry counts as reservedBytes
+// against the limits. The caller holds s.mu, and must release the entry.
 func (s *store) startLoad(key cacheKey, reservedBytes int64, load func(e *entry, old object) object) (*entry, *failure) {
 	if s.ctx.Err() != nil {
 		return nil, errShutdown
@@ -141,8 +142,8 @@ func (s *store) startLoad(key cacheKey, reservedBytes int64, load func(e *entry,
 	return s.cached(key), nil
 }
 
-// await waits until an entry is loaded, and releases it if that fails. The fetch continues after
-// the timeout, so that the viewer's next attempt can use its result.
+// await waits until an entry is loaded, and releases the entry on failure. The fetch continues
+// after the timeout, so that the viewer's next attempt can use its result.
 func (s *store) await(ctx context.Context, e *entry, timeout time.Duration) (f *failure) {
 	if !e.isLoaded() {
 		f = s.wait(ctx, e.done, timeout)
@@ -188,9 +189,9 @@ func (s *store) expire(key cacheKey) bool {
 	return e != nil
 }
 
-// makeRoom evicts the least recently used entries that have no readers until n more bytes from host
-// fit, and reports whether it freed enough. The caller must hold s.mu. The same applies to remove,
-// freeIfUnused, resize and scheduleSweep.
+// makeRoom evicts the least recently used entries that have no readers until there is room for n
+// more bytes from the given host. It reports whether it freed enough. The caller must hold s.mu, as
+// must the callers of remove, freeIfUnused, resize and scheduleSweep.
 func (s *store) makeRoom(host string, n int64) bool {
 	for element := s.order.Back(); ; {
 		full, hostFull := s.size+n > s.limit, s.hostLimit > 0 && s.bytesByHost[host]+n > s.hostLimit
@@ -235,7 +236,7 @@ func (s *store) scheduleSweep() {
 	}
 }
 
-// sweep drops idle entries. It stops running once the store is empty.
+// sweep drops idle entries. It schedules the next sweep unless the store is empty.
 func (s *store) sweep() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -9,7 +9,8 @@ import (
 	"shoal/internal/network/httpd"
 )
 
-// directTimeout is short because ServeHTTP waits again for a request that AnswerDirect declines.
+// directTimeout limits how long AnswerDirect waits for a block. It is short, because after a
+// timeout the request goes to ServeHTTP, which waits for the block again.
 const directTimeout = time.Second
 
 // AnswerDirect implements httpd.Direct, the fast path that bypasses net/http. It serves what live

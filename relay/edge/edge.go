@@ -13,8 +13,9 @@ import (
 )
 
 const (
-	// viewerWaitTimeout is the longest that a viewer waits. After that, the origin instance is the
-	// better choice. A player asks for a segment of 2 to 4 s a few seconds before it needs it.
+	// viewerWaitTimeout limits how long a viewer's request waits. After that, the viewer is better
+	// served by the origin instance. A player asks for a segment of 2 to 4 s a few seconds before
+	// it needs it.
 	viewerWaitTimeout = 8 * time.Second
 	// fetchTimeout is the timeout of a fetch. It is longer than viewerWaitTimeout, so that a
 	// struggling origin does not have to send the same data again for the next viewer.
@@ -26,7 +27,7 @@ const (
 	redirectPeriod = time.Minute
 
 	maxHostBytes       = 32 << 20 // cached bytes per host: about 30 s of a live stream
-	maxVideos          = 100      // videos cached at once; an evicted one is fetched again
+	maxVideos          = 100      // videos cached at once; an evicted video is fetched again
 	maxWaitingPerVideo = 500      // waiting requests per video
 	maxWaiting         = 1000
 )
@@ -53,7 +54,8 @@ type Options struct {
 	Video   func(uuid string) (Video, bool)
 	Client  Client
 	Metrics prometheus.Registerer
-	// Cache may be shared with a Proxy. If it is nil, the Edge has its own, of MaxCacheSize bytes.
+	// Cache may be shared with a Proxy. If it is nil, the Edge creates a private cache of
+	// MaxCacheSize bytes.
 	Cache *Cache
 }
 
@@ -72,7 +74,7 @@ type Edge struct {
 type video struct {
 	Video
 	playlistURL *url.URL
-	playlists   []string // names that its multivariant playlist lists; replaced, never modified
+	playlists   []string // names of its media playlists; the slice is replaced, never modified
 	files       fileSet  // the media files that its playlists list
 	waiting     int
 	lastUsed    time.Time // when it was last requested or read
@@ -183,6 +185,7 @@ func (e *Edge) dropOldest() bool {
 	return oldest != ""
 }
 
+// dropUnused drops the videos that have not been requested for idleTTL.
 func (e *Edge) dropUnused() {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -9,9 +9,10 @@ import (
 	"shoal/internal/network/fetch"
 )
 
-// failure is why a file is not served.
+// failure describes why a file cannot be served. Its fields are exported because nodes send
+// failures to each other.
 type failure struct {
-	Reason  string // stable; see Problem
+	Reason  string // a stable code for Problem.Reason; empty if the origin is not at fault
 	Status  int    // 307 sends the viewer back to the origin
 	Message string // for viewers
 	Detail  string // for administrators

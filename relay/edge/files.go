@@ -11,19 +11,20 @@ import (
 )
 
 const (
-	// maxFiles limits the series tracked per video. A live stream has a few, and a recording has
-	// one per resolution or, if each segment is a file, about 30 per hour.
+	// maxFiles limits the number of series (see fileSet) per video. A live stream has a few series.
+	// A recording has one per resolution, or about 30 per hour if each segment is a separate file.
 	maxFiles = 2000
 	// seriesLength is the number of bits in seriesMembers.bits.
 	seriesLength = 64
 )
 
-// fileSet holds the media files that playlists list. Consecutively numbered files share an entry,
-// so that a long recording fits. Such an entry is called a series. A name without a number is a
-// series of its own.
+// fileSet is the set of media file names that appear in a video's playlists. Consecutively numbered
+// files share an entry, so that a long recording fits. Such an entry is called a series. A name
+// without a number is a series of its own.
 type fileSet map[series]seriesMembers
 
-// series identifies the names that differ only in the low bits of the number before the extension.
+// series identifies a range of up to seriesLength consecutively numbered file names. For example,
+// "seg64.ts" to "seg127.ts" form the series {"seg", ".ts", 64}.
 type series struct {
 	stem, extension string
 	first           uint64

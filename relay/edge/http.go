@@ -79,9 +79,10 @@ func (e *Edge) serve(w http.ResponseWriter, r *http.Request) *failure {
 	if !fileNamePattern.MatchString(name) {
 		return errNotFound
 	}
-	// A mirror fetches playlists without m3u8.MirrorQuery, so the file names in them lack the
-	// suffix that PeerTube's players request. These playlists list no fillers either, so a request
-	// for a filler fails without waiting.
+	// PeerTube's players request file names with m3u8.MirrorSuffix. A mirror fetches playlists
+	// without m3u8.MirrorQuery, so the names in its playlists lack that suffix. Its playlists also
+	// list no fillers (placeholder segments for breaks), so a request for a filler can fail without
+	// waiting.
 	name = m3u8.TrimMirrorSuffix(name)
 	if d, ok := m3u8.ParseDerived(name); ok && d.Filler > 0 {
 		return errNotFound
@@ -94,7 +95,7 @@ func (e *Edge) serve(w http.ResponseWriter, r *http.Request) *failure {
 	if f != nil {
 		return f
 	}
-	// These headers stop a browser from interpreting remote content as anything else.
+	// These headers stop a browser from interpreting remote content as anything other than media.
 	h := w.Header()
 	h.Set("Content-Type", cmp.Or(mediaTypes[path.Ext(name)], playlistType))
 	h.Set("X-Content-Type-Options", "nosniff")

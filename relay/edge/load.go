@@ -71,6 +71,8 @@ func (p *Proxy) load(u *upstream, e *entry, old object, owner string) object {
 			p.reportProblem(u, b.Name, o.Failure)
 		}
 	}
+	// If a later block failed, the file may have changed, so expire block 0 to recheck its version.
+	// If a playlist has changed, the files in it may be stale.
 	if o.Failure != nil && b.Number > 0 {
 		p.expire(u.key(block{Name: b.Name}))
 	} else if o.Failure == nil && path.Ext(b.Name) == ".m3u8" && o.Version != old.Version {

@@ -12,15 +12,16 @@ import (
 )
 
 const (
-	// liveBlockSize (4 s at 8 Mbit/s) is almost always a whole segment. A recording's blocks are
-	// smaller, because a viewer who needs only a few seconds must wait for a whole block.
+	// liveBlockSize is the block size for live streams. It holds 4 s at 8 Mbit/s, which is almost
+	// always a whole segment. A recording's blocks are smaller, because a viewer who needs only a
+	// few seconds must wait for a whole block.
 	liveBlockSize = 4 << 20
 	// liveTTL is the maximum age of a live stream's media playlist. playlistTTL is the maximum age
 	// of all other playlists, which change only when a new encoder connects.
 	liveTTL, playlistTTL = time.Second, 30 * time.Second
 )
 
-// request is a viewer's wait for one block of a mirrored video.
+// request holds the state of a viewer's request for one block of a mirrored video.
 type request struct {
 	*Edge
 	video    *video
@@ -48,7 +49,8 @@ func (e *Edge) get(ctx context.Context, v *video, b block) (*entry, *failure) {
 		if f == nil || f == errOverloaded || f == errReplaced || f == errShutdown {
 			return got, f
 		}
-		// The file is listed, so the origin may yet deliver it.
+		// The file is listed, so the origin may still deliver it. Retry once the cached failure has
+		// expired.
 		if f := r.sleep(failureTTL); f != nil {
 			return nil, f
 		}
@@ -66,6 +68,8 @@ func (r request) playlist(name string) (*entry, *failure) {
 	return r.awaitBlock(block{Name: name})
 }
 
+// mediaPlaylists loads the multivariant playlist and returns the names of the media playlists in
+// it.
 func (r request) mediaPlaylists() ([]string, *failure) {
 	master, f := r.awaitBlock(block{Name: r.video.masterName()})
 	if f != nil {
@@ -97,7 +101,8 @@ func (r request) awaitListing(name string) *failure {
 	return nil
 }
 
-// isListed reports whether a file may be fetched. It stays listed while viewers request it.
+// isListed reports whether a playlist has listed a file, which allows fetching it. The file stays
+// allowed for as long as viewers keep requesting it.
 func (r request) isListed(name string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -152,7 +157,7 @@ func (e *Edge) acquire(v *video, b block) (*entry, *failure) {
 	}
 	load, reserve := e.loadPlaylist, int64(0)
 	if isMedia(b.Name) {
-		load, reserve = e.loadMedia, v.blockSize() // the reservation limits the fetches from a slow host
+		load, reserve = e.loadMedia, v.blockSize() // reserving memory limits the concurrent fetches from a slow host
 	}
 	started, f := e.startLoad(v.key(b), reserve, func(*entry, object) object { return load(v, b) })
 	if f == errOverloaded {

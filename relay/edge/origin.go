@@ -20,7 +20,7 @@ const (
 	ProxyPrefix = "/edge/"
 
 	peerTubePath  = "/static/streaming-playlists/hls/"
-	hashesName    = "segments-sha256.json" // a recording's file has a UUID as a prefix
+	hashesName    = "segments-sha256.json" // for a recording, the video's UUID precedes this name
 	playlistType  = "application/vnd.apple.mpegurl"
 	hashesType    = "application/json"
 	maxDepth      = 8 // directories below an origin's path
@@ -95,7 +95,9 @@ func (o Origin) normalize(allowHTTP bool) (Origin, *SettingError) {
 }
 
 // localNetworks returns the origin's address if the administrator entered a literal private IP
-// address. Host names get no such exception, because someone else controls their DNS records.
+// address. Outbound requests may then reach that address, although private addresses are normally
+// blocked. Host names other than localhost get no such exception, because someone else controls
+// their DNS records.
 func (o Origin) localNetworks() []netip.Prefix {
 	u, err := url.Parse(o.URL)
 	if err != nil {

@@ -19,7 +19,8 @@ const (
 	peerTimeout = 2 * time.Second // to open a stream, or to get totals
 )
 
-// The largest message is the totals, with up to 35 kB for the problem of each origin.
+// The RPC settings for fetching blocks and totals. The largest message is a reply with totals,
+// which can hold a Problem of up to 35 kB for each origin.
 var (
 	blockService  = rpc.Service{Timeout: fetchTimeout + peerTimeout, MaxSize: maxWholeFileSize, NoNewline: true}
 	totalsService = rpc.Service{Name: Service, Timeout: peerTimeout, MaxSize: maxWholeFileSize, NoNewline: true}
@@ -40,14 +41,16 @@ type peerRequest struct {
 	Have  version // the caller's version; the reply omits the data if it is still current
 }
 
-// peerReply is followed by Length bytes of the object's data.
+// peerReply is the reply to a peerRequest. On the wire, Length bytes of the object's data follow
+// it.
 type peerReply struct {
 	Object object
 	Length int
 	Totals []Totals
 }
 
-// owner returns the node that fetches a block's stream from the origin, or "" if this node does.
+// owner returns the node that is responsible for fetching a block from the origin. All blocks of
+// one stream have the same owner. The result is "" if this node is the owner.
 func (p *Proxy) owner(u *upstream, b block) string {
 	ranked := rendezvous.Rank(u.Base()+b.stream(), p.o.Cluster.Online())
 	if len(ranked) == 0 || ranked[0] == p.o.Cluster.Self() {
@@ -110,8 +113,8 @@ func (p *Proxy) peerTotals(ctx context.Context) map[string][]Totals {
 	return all
 }
 
-// ServePeer answers one request of another node. If it closes the stream without a reply, that node
-// asks the origin.
+// ServePeer answers one request of another node. If ServePeer closes the connection without a
+// reply, the requesting node fetches the block from the origin.
 func (p *Proxy) ServePeer(_ string, stream net.Conn) {
 	c := blockService.Attach(context.Background(), stream)
 	defer c.Close()
@@ -141,7 +144,7 @@ func (p *Proxy) ServePeer(_ string, stream net.Conn) {
 	<-e.done
 	reply := peerReply{Object: e.object}
 	p.mu.Lock()
-	reply.Object.TTL = max(0, time.Until(e.expires)) // a copy expires with the original
+	reply.Object.TTL = max(0, time.Until(e.expires)) // the other node's copy expires together with this entry
 	p.mu.Unlock()
 	if e.Version != request.Have {
 		reply.Length = len(e.data)

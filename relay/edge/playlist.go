@@ -14,8 +14,8 @@ const (
 	maxLivePlaylistSize = 256 << 10 // bytes; a live playlist is about 2 kB and is read every second
 	maxPlaylistSize     = 2 << 20   // bytes; enough for a recording of twenty hours
 	maxMediaPlaylists   = 12
-	// maxRewrittenSize limits a rewritten playlist, which can grow because other URIs become
-	// absolute.
+	// maxRewrittenSize limits a rewritten playlist, which can be larger than the original because
+	// the URIs of files that are not mirrored become absolute.
 	maxRewrittenSize = 2 * maxPlaylistSize
 )
 
@@ -25,7 +25,7 @@ var mediaTypes = map[string]string{
 	".ts": "video/mp2t", ".mp4": "video/mp4", ".m4s": "video/iso.segment", ".m4v": "video/mp4", ".m4a": "audio/mp4", ".aac": "audio/aac",
 }
 
-// fileNamePattern matches the allowed file names. None of them can escape its directory.
+// fileNamePattern matches the allowed file names. A matching name cannot escape its directory.
 var fileNamePattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,199}$`)
 
 // playlist is a parsed remote playlist, with its text rewritten for viewers.

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// directQuery marks a request that was sent back to the origin. The origin's nginx rules do not
-	// redirect requests that have a query.
+	// directQuery marks a request that the proxy has redirected back to the origin. The origin's
+	// nginx rules do not redirect requests that have a query.
 	directQuery = "shoal=direct"
 	agentSuffix = " (edge mode)"
 )
@@ -32,7 +32,7 @@ type ProxyOptions struct {
 	// CacheSize bytes.
 	Cache     *Cache
 	CacheSize int64
-	// TotalsFile keeps the byte counts across restarts.
+	// TotalsFile is the path of the file that preserves the byte counts across restarts.
 	TotalsFile string
 	Log        *slog.Logger
 }
@@ -44,7 +44,7 @@ type Proxy struct {
 	o         ProxyOptions
 	newClient func(fetch.Options) Client
 	budget    budget
-	origins   map[Origin]*upstream // with Paused unset; guarded by mu
+	origins   map[Origin]*upstream // keyed by Origin with Paused cleared; guarded by mu
 }
 
 // NewProxy returns a Proxy, which the caller must close.

@@ -16,10 +16,11 @@ import (
 	"shoal/internal/sys/atomicfile"
 )
 
-// problemTTLSeconds is how long a problem counts as current, and how often it is logged.
+// problemTTLSeconds is how long a problem counts as current, and also the interval at which an
+// origin's problems are logged.
 const problemTTLSeconds = 60
 
-// Totals count the traffic of one origin.
+// Totals holds the traffic counters of one origin on one node.
 type Totals struct {
 	Origin   Origin
 	Sent     int64 // bytes, to viewers

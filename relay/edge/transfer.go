@@ -9,8 +9,8 @@ import (
 )
 
 // transfer sends a file from the cache. It lets http.ServeContent handle ranges and conditions, but
-// writes the body itself, without copying it. It holds the status back until the first bytes are
-// available.
+// writes the body itself, without copying it. It delays the status line until the first bytes are
+// available, so that an early failure can still become an error response.
 type transfer struct {
 	http.ResponseWriter
 	current   *entry // the block that is being sent; at first, block 0
@@ -28,8 +28,8 @@ type transfer struct {
 	failure  *failure
 }
 
-// serve sends the file. If it fails before sending anything, it returns the reason. It releases the
-// first block.
+// serve sends the file. If it fails before sending anything, it returns the reason. It always
+// releases the block in t.current.
 func (t *transfer) serve(r *http.Request, size int64) *failure {
 	defer t.release()
 	if strings.Contains(r.Header.Get("Range"), ",") {
@@ -71,8 +71,8 @@ func (t *transfer) begin() {
 	}
 }
 
-// ReadFrom sends the body. ServeContent calls it through io.CopyN, and r only gives the length of
-// the selected range.
+// ReadFrom sends the body. ServeContent calls it through io.CopyN, but r is never read. It only
+// supplies the length of the selected range.
 func (t *transfer) ReadFrom(r io.Reader) (sent int64, err error) {
 	selected, ok := r.(*io.LimitedReader)
 	if !ok {

@@ -33,7 +33,8 @@ const (
 	textTTL      = 500 * time.Millisecond // PeerTube's player retries a missing hash at this interval
 	// Failures are cached, so that clients cannot cause unlimited requests to the origin.
 	failureTTL = time.Second
-	// Later blocks are valid for as long as block 0 has the same version.
+	// blockTTL is the lifetime of the blocks after block 0. It can be long, because those blocks
+	// are used only while block 0 has the same version.
 	blockTTL = time.Hour
 )
 
@@ -56,9 +57,10 @@ type version struct {
 	Sum       uint32 // CRC-32 of the first block
 }
 
-// block names a part of a file. Block 0 determines the file's version, and the others depend on it.
+// block names a part of a file. Block 0 determines the file's version. Each later block includes
+// that version, so blocks of different versions are never mixed.
 type block struct {
-	Name    string // below the origin's directory
+	Name    string // the file's path, relative to the origin's directory
 	Number  int64
 	Version version // zero for block 0
 }
@@ -80,7 +82,8 @@ type object struct {
 
 func failedObject(err error) object { return object{Failure: classify(err), TTL: failureTTL} }
 
-// fetch requests a block from the origin. old is the expired copy, if there is one.
+// fetch requests a block from the origin. If the caller has an expired copy and the origin's file
+// is unchanged, fetch returns that copy with a new TTL.
 func (u *upstream) fetch(ctx context.Context, b block, old object) (object, error) {
 	kind, _ := contentType(b.Name)
 	isText := kind == playlistType || kind == hashesType
@@ -154,12 +157,13 @@ func (u *upstream) request(ctx context.Context, r fetch.Request, name string) (*
 	return got, nil
 }
 
+// validator returns a checksum of a response's ETag and Last-Modified, or 0 if it has neither.
 func validator(h http.Header) uint32 {
 	return crc32.ChecksumIEEE([]byte(h.Get("Etag") + h.Get("Last-Modified")))
 }
 
-// rewritePlaylist rewrites a playlist's URIs. The URIs of files that edge mode serves point to this
-// instance afterwards. All other URIs become absolute.
+// rewritePlaylist rewrites a playlist's URIs. In the result, files that edge mode can serve have
+// URIs that point to this instance. All other URIs become absolute.
 func (u *upstream) rewritePlaylist(name string, data []byte) ([]byte, error) {
 	base, err := url.Parse(u.Base() + name)
 	if err != nil {

@@ -9,29 +9,31 @@ import (
 )
 
 const (
-	// MaxChildren is the most slots that a machine should be given.
+	// MaxChildren is the highest recommended value for Member.Slots.
 	MaxChildren = 4
-	// MaxDepth is the most hops between the root and any member.
+	// MaxDepth is the maximum number of hops between the root and any member.
 	MaxDepth = 8
 	// None is the parent of the root, and of members that cannot be reached.
 	None = -1
 
+	// maxLocalChildren limits a member's children on its own network. They do not use its slots.
 	maxLocalChildren = 8
-	// hopCost is added to the round-trip time of each link, so that a detour must be clearly faster.
+	// hopCost is added to the round-trip time of each link, so that a path with more hops is chosen
+	// only if it is clearly faster.
 	hopCost = 30 * time.Millisecond
 )
 
 // Member is a machine that can receive the stream.
 type Member struct {
-	// Network names its local network, or is empty if it shares none. The stream enters each
-	// network once.
+	// Network names the member's local network. It is empty if no other member shares that network.
+	// The stream enters each network only once.
 	Network string
-	// Slots is how many children it can feed outside its network.
+	// Slots is how many children the member can feed outside its network.
 	Slots int
-	// Spare is how many more children it accepts if no other member has a slot.
+	// Spare is how many additional children the member accepts when no member has a free slot.
 	Spare int
-	// Early marks a member that needs the stream anyway. If it has slots, it is placed before all
-	// other members.
+	// Early marks a member that receives the stream even without viewers, such as a standby node.
+	// If such a member has slots, it is placed before all other members.
 	Early bool
 }
 
@@ -47,16 +49,16 @@ func Slots(uplink, stream int64) int {
 	return int(min(uplink/stream, MaxChildren))
 }
 
-// Plan returns the index of each member's parent. The first member is the root, and the order of the
-// others breaks ties.
+// Plan returns the index of each member's parent. The first member is the root, and the order of
+// the other members breaks ties.
 //
 // Members with more slots are placed first. Each member gets the parent through which the stream
 // reaches it soonest. The root exceeds its slots only for members that no other member can feed.
 func Plan(members []Member, rtt RTT) (parents []int) { return plan(members, rtt, nil) }
 
-// Replan is like Plan, but members keep their previous parents if they can, because a member that
-// moves briefly needs its own copy from the root. Members are moved anyway if that keeps the root
-// within its slots, starting with those that have no slots themselves.
+// Replan is like Plan, but members keep their previous parents if they can, because a member needs
+// its own copy from the root while it switches parents. If the root would exceed its slots, Replan
+// moves members anyway. It first tries moving only the members that have no slots.
 func Replan(members []Member, rtt RTT, previous []int) (parents []int) {
 	uploaderParents := slices.Clone(previous)
 	for i, m := range members {
@@ -102,7 +104,8 @@ func plan(members []Member, rtt RTT, previous []int) (parents []int) {
 		t.placeAll(slices.DeleteFunc(slices.Clone(waiting), func(i int) bool { return previous[i] != None }), slotVacancy)
 	}
 	for limit := slotVacancy; len(waiting) > 0 && limit <= overflowVacancy; limit++ {
-		// A member may be reachable only through another that comes later.
+		// After any progress, start again with the best kind of vacancy. A newly placed member may
+		// be the only possible parent of a member that is still waiting.
 		before := len(waiting)
 		if waiting = t.placeAll(waiting, limit); len(waiting) < before {
 			limit = slotVacancy - 1
@@ -114,7 +117,7 @@ func plan(members []Member, rtt RTT, previous []int) (parents []int) {
 	return parents
 }
 
-// vacancy is a kind of room for a child. Lower values are better.
+// vacancy classifies how a parent can accommodate another child. Lower values are better.
 type vacancy int
 
 const (
@@ -133,6 +136,7 @@ type position struct {
 	previousChildren     []int // children in the previous tree
 }
 
+// tree is the state of a tree while it is being planned. Members are identified by their index.
 type tree struct {
 	members   []Member
 	rtt       RTT
@@ -163,9 +167,9 @@ func (t *tree) order() []int {
 	return all
 }
 
-// placeAll places members in vacancies no worse than limit, and returns those that remain. It stops
-// as soon as a placement exceeds a parent's slots, because the newly placed member may have room
-// for the others.
+// placeAll places members in vacancies no worse than limit, and returns the members that are still
+// unplaced. It stops as soon as a placement exceeds a parent's slots, because the newly placed
+// member may have free slots for the remaining members.
 func (t *tree) placeAll(waiting []int, limit vacancy) (rest []int) {
 	for i, child := range waiting {
 		if t.positions[child].parent != None {

@@ -45,8 +45,8 @@ func (s *Server) awaitAnswer(ctx context.Context, t *target, query string, r *st
 	}
 }
 
-// acquireSlot reserves a slot for a held request, and reports whether one was free. If so, the
-// caller must call releaseSlot.
+// acquireSlot reserves a slot for a held (blocking) request, within both the server's and the
+// stream's limit. It reports whether a slot was free. On success, the caller must call releaseSlot.
 func (s *Server) acquireSlot(r *streamState) bool {
 	if s.heldRequests.Add(1) > int64(s.cfg.MaxHeld) {
 		s.heldRequests.Add(-1)

@@ -7,12 +7,14 @@ import (
 	"shoal/relay"
 )
 
+// serverFull is the response to a new viewer when the node is at capacity.
 var serverFull = bodyRefusal(relay.ErrFull.Status, relay.ErrFull.Problem(), []string{
 	"Content-Type", "application/problem+json", "Cache-Control", cachePrivatePlaylist,
 	"Retry-After", strconv.Itoa(int(relay.ErrFull.RetryAfter.Seconds())),
 })
 
-// Limit applies a node's budgets to new viewers. It must be called before the server is used.
+// Limit makes the server refuse new viewers when the node is at capacity. It must be called before
+// the server is used.
 func (s *Server) Limit(c relay.Capacity) { s.capacity = c }
 
 // refusesNewViewer reports whether the answer is a multivariant playlist that must be withheld

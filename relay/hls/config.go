@@ -18,8 +18,9 @@ type Config struct {
 	// PartHoldBack is how far players should stay from the end of a playlist, in part targets. The
 	// standard's minimum is 3. Higher values trade latency for smoother playback on bad networks.
 	PartHoldBack float64 `yaml:"part_hold_back"`
-	// MaxHeld limits the blocking requests held at one time, and MaxHeldPerLive is the same limit
-	// per stream. Each request costs a connection and about 20 KB, and a viewer has one or two.
+	// MaxHeld limits the number of blocking requests that the server holds at one time.
+	// MaxHeldPerLive limits that number for each stream. Each request costs a connection and about
+	// 20 KB, and a viewer has one or two such requests open.
 	MaxHeld        int `yaml:"max_held"`
 	MaxHeldPerLive int `yaml:"max_held_per_live"`
 }

@@ -39,7 +39,8 @@ func (s *Server) derivedFile(ctx context.Context, t *target) Answer {
 
 var errNotFetched = errors.New("failed to fetch the segment from another node")
 
-// originals looks up segments in a window, and fetches those whose bytes are on another node.
+// originals returns a function that looks up segments in a window. If a segment's bytes are on
+// another node, reading the segment fetches them.
 func (s *Server) originals(ctx context.Context, stream *live.Stream, w *live.Window) Originals {
 	return func(name m3u8.Name) (Original, bool) {
 		g := w.Segment(name.Number)

@@ -109,6 +109,7 @@ func (d *Deriver) Sum(scope string, name m3u8.Derived, find Originals) ([sha256.
 	return sum, err
 }
 
+// store caches a file, and evicts the oldest files if the cache is over its size limit.
 func (d *Deriver) store(key string, data []byte) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -118,6 +119,7 @@ func (d *Deriver) store(key string, data []byte) {
 	}
 }
 
+// derive builds a file without consulting the file cache.
 func (d *Deriver) derive(scope string, name m3u8.Derived, find Originals) (data []byte, err error) {
 	original, ok := find(name.Name)
 	if !ok {
@@ -127,6 +129,7 @@ func (d *Deriver) derive(scope string, name m3u8.Derived, find Originals) (data 
 	if err != nil {
 		return nil, err
 	}
+	// Each rendition is offered in one container only, so reject a name with the other extension.
 	if name.TS != (len(tracks) == 1 && m3u8.UsesTS(name.Rendition, tracks[0].Codec.RFC6381())) {
 		return nil, fs.ErrNotExist
 	}
@@ -141,8 +144,8 @@ func (d *Deriver) derive(scope string, name m3u8.Derived, find Originals) (data 
 	return repack.MPEGTS(data, tracks[0].Timescale), nil
 }
 
-// buildFiller returns a filler as fragmented MP4. The last parameter is the segment before the
-// break.
+// buildFiller returns a filler as fragmented MP4. beforeBreak is the last segment before the break.
+// The filler also needs the most recent keyframe, which may be in an earlier segment.
 func (d *Deriver) buildFiller(scope string, name m3u8.Derived, tracks []media.Track, last Original, find Originals) ([]byte, error) {
 	cacheKey := scope + "/" + name.Name.String()
 	if f, ok := d.fillers.Get(cacheKey); ok {

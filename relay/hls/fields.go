@@ -44,7 +44,7 @@ func (f *Fields) Append(dst []byte) []byte { return append(dst, f.lines...) }
 const (
 	// cacheForever is for files whose content never changes.
 	cacheForever = "public, max-age=31536000, immutable"
-	// cacheShort is for a playlist requested with _HLS_msn. It lasts six target durations.
+	// cacheShort is for a playlist requested with _HLS_msn. The lifetime is six target durations.
 	cacheShort = "public, max-age=12"
 	// cacheBriefly is for errors and other responses that may change soon.
 	cacheBriefly = "max-age=1"

@@ -24,7 +24,7 @@ func AdmittedWindow(gate Gate, s *live.Stream, r media.RenditionID) *live.Window
 // Verdict is an alias for [relay.Verdict].
 type Verdict = relay.Verdict
 
-// The verdicts.
+// The results of an access check. See [relay.Verdict].
 const (
 	Open        = relay.Open
 	Token       = relay.Token

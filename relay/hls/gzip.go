@@ -8,8 +8,9 @@ import (
 	"github.com/klauspost/compress/gzip"
 )
 
-// gzipLevel is the highest level that is almost free. A playlist takes 16 µs, and is 4 % smaller
-// than at level 3 and 2 % larger than at level 8, which takes three times as long.
+// gzipLevel is the highest compression level with negligible cost. Compressing a playlist takes 16
+// µs, and the result is 4% smaller than at level 3. Level 8 would save another 2%, but takes three
+// times as long.
 const gzipLevel = 5
 
 // Compressor gzips playlists one at a time, because an encoder holds about a megabyte and a live
@@ -55,7 +56,7 @@ func AcceptsGzip(header string) bool {
 }
 
 // hasPositiveWeight reports whether a weight such as "q=0.5" is above 0. A missing weight means 1.
-// A malformed one means 0, because every client understands uncompressed text.
+// A malformed weight means 0, because every client understands uncompressed text.
 func hasPositiveWeight(weight string) bool {
 	weight = strings.TrimSpace(weight)
 	if weight == "" {

@@ -17,12 +17,14 @@ import (
 // server.
 const HashFile = "segments-sha256.json"
 
-// hashTimeout limits how long the hash list waits for segments whose bytes and hash are only on
-// other nodes. Players request the list again if an entry is missing.
+// hashTimeout limits how long the hash list waits for a segment to be fetched from another node. A
+// fetch is needed if this node has neither the segment nor its hash. Players request the list again
+// if an entry is missing.
 const hashTimeout = 2 * time.Second
 
-// RecentHashes is the minimum period before the live edge for which a hash list includes fillers
-// and the segments of the rewind (DVR) window. A player at the live edge needs no older hashes.
+// RecentHashes is the minimum span of media, counted back from the live edge, that a hash list
+// covers when it includes fillers and rewind (DVR) segments. A player at the live edge needs no
+// older hashes.
 const RecentHashes = time.Minute
 
 // answerHashes responds with the hashes of all segments in memory. That includes segments no longer
@@ -96,7 +98,8 @@ func (s *Server) appendFetchedHashes(ctx context.Context, b []byte, stream *live
 	return b
 }
 
-// AppendHash appends one member of the JSON object and a comma. Names need no escaping.
+// AppendHash appends one entry of a hash list (a JSON member with the file name and its hash),
+// followed by a comma. Names need no escaping.
 func AppendHash[N interface{ Append([]byte) []byte }](b []byte, name N, sum *[sha256.Size]byte) []byte {
 	b = append(name.Append(append(b, '"')), `":"`...)
 	return append(hex.AppendEncode(b, sum[:]), `",`...)

@@ -25,7 +25,7 @@ func mergedFile(t *target, w *live.Window) Answer {
 
 // fetchMerged loads a merged file's segments from another node into the window, and then answers
 // from the window. Building the file for each viewer would take several megabytes per viewer. If a
-// fetch fails, fetchMerged returns the error response that the caller passed in.
+// fetch fails, fetchMerged returns its last argument, the caller's error response.
 func (s *Server) fetchMerged(ctx context.Context, f Fetcher, t *target, failure Answer) Answer {
 	for _, name := range t.name.Split() {
 		if _, err := f.Fetch(ctx, t.live, name); err != nil {

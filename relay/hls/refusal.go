@@ -15,6 +15,8 @@ type refusal struct {
 	body   []byte
 }
 
+// newRefusal returns a plain-text refusal. The optional arguments are alternating names and values
+// of extra header fields.
 func newRefusal(status int, text string, pairs ...string) *refusal {
 	pairs = append([]string{"Content-Type", "text/plain; charset=utf-8", "Cache-Control", cacheBriefly}, pairs...)
 	return bodyRefusal(status, []byte(text+"\n"), pairs)

@@ -22,17 +22,18 @@ const (
 	classicForm
 	masterForm        // main rendition only
 	classicMasterForm // main rendition only
-	rewindMasterForm  // classicMasterForm with m3u8.RewindQuery
+	rewindMasterForm  // like classicMasterForm, with m3u8.RewindQuery in the URIs
 	numForms
 )
 
 func (form playlistForm) isMaster() bool { return form >= masterForm }
 
-// playlistCache caches the playlists of one version of a rendition's window. Each is rendered on
-// first request. It does not reference the window, whose media is a thousand times larger.
+// playlistCache caches the playlists of one version of a rendition's window. Each playlist is
+// rendered on first request. The cache does not reference the window, whose media is a thousand
+// times larger.
 type playlistCache struct {
 	version uint64 // the window's version
-	first   uint64 // number of its oldest segment, which the gate can raise within a version
+	first   uint64 // number of the window's oldest segment; the gate can raise it without a new version
 
 	mu    sync.Mutex // held while rendering, so that each text is rendered once
 	texts [numForms][2]atomic.Pointer[renderedPlaylist]
@@ -65,8 +66,8 @@ type renderer struct {
 	steer   Steering
 }
 
-// playlist returns a playlist from cache p, rendering it if necessary. w must be the cache's
-// window. The secure flag is true for a request over TLS.
+// playlist returns a playlist from the cache, rendering it if necessary. The cache must belong to
+// window w. The secure flag is true for a request over TLS.
 func (wr *renderer) playlist(p *playlistCache, s *live.Stream, w *live.Window, form playlistForm, gzip, secure bool) *renderedPlaylist {
 	if form == deltaForm && !m3u8.CanSkip(w) {
 		form = fullForm
@@ -96,8 +97,8 @@ func (wr *renderer) playlist(p *playlistCache, s *live.Stream, w *live.Window, f
 	})
 }
 
-// getOrRender returns a cached playlist. On a miss, it calls the data function to render the
-// playlist. The caller must hold p.mu.
+// getOrRender returns a cached playlist. On a miss, or if the pathways have changed, it calls the
+// render function. The caller must hold p.mu.
 func (p *playlistCache) getOrRender(form playlistForm, gzip bool, r *pathwayList, render func() []byte) *renderedPlaylist {
 	slot := &p.texts[form][boolIndex(gzip)]
 	t := slot.Load()
@@ -124,7 +125,7 @@ func (wr *renderer) render(s *live.Stream, w *live.Window, form playlistForm, r 
 			}
 			rendition, ok := w.Last().Init.Rendition(r)
 			if !ok {
-				rendition.ID = r // an alternate, with the main rendition's parts
+				rendition.ID = r // an alternate (a lower quality), which shares the main rendition's part target
 			}
 			return variantURI(w.Last().Init, rendition)
 		}))
@@ -208,8 +209,9 @@ func appendRenditionReports(dst []m3u8.RenditionReport, s *live.Stream, w *live.
 // also works on nodes of the first release, and content steering may send a player to such a node.
 const noPartsQuery = "parts=no"
 
-// partsTooLong reports whether a rendition's parts need a longer PART-HOLD-BACK than the main
-// rendition's. All variants must share that value, so such a variant is listed without parts.
+// partsTooLong reports whether a rendition's parts need a longer PART-HOLD-BACK than the parts of
+// the main rendition. All variants must share one PART-HOLD-BACK, so such a rendition is listed
+// without parts.
 func partsTooLong(init *media.Init, r media.Rendition) bool { return r.PartTarget > init.PartTarget }
 
 // variantURI returns a rendition's URI in the low-latency multivariant playlist.

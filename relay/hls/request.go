@@ -9,8 +9,8 @@ import (
 	"shoal/internal/media"
 )
 
-// Prefix starts every path that this package serves, and is the one that PeerTube uses. The
-// stream's UUID and a file name follow it.
+// Prefix starts every path that this package serves. PeerTube uses the same prefix. The stream's
+// UUID and a file name follow it.
 const Prefix = "/static/streaming-playlists/hls/"
 
 // File names, and parts of playlist names.
@@ -20,8 +20,8 @@ const (
 	steeringFile   = "steering.json"
 	classicPrefix  = "classic-"
 	playlistSuffix = ".m3u8"
-	// rewindFile is the rewind playlist. Its name looks like that of a rendition's playlist, but
-	// relay/vod serves it.
+	// rewindFile is the rewind playlist. The name would parse as the playlist of a rendition called
+	// "dvr", but relay/vod serves this file.
 	rewindFile = "dvr.m3u8"
 )
 
@@ -47,7 +47,7 @@ type target struct {
 
 	// For media files.
 	name        m3u8.Name
-	derived     m3u8.Derived // the requested file, which is name or is derived from it
+	derived     m3u8.Derived // the requested file: either the file in the name field, or a file generated from it
 	rangeHeader string       // the Range header
 
 	// For playlists.

@@ -21,8 +21,8 @@ type Answer struct {
 
 	kind        kind
 	clientGone  bool // the client has disconnected
-	tryArchive  bool // an error, but the archive may have the file
-	onOtherNode bool // an error, but another node has the file
+	tryArchive  bool // the answer is an error, but the archive may have the file
+	onOtherNode bool // the answer is an error, but another node has the file
 	audioOnly   bool // the file on the other node has no video
 }
 

@@ -49,9 +49,9 @@ type Server struct {
 // New returns a Server. cfg must be valid. If gate is nil, every stream is public. New registers
 // metrics on reg, and fails if they are already registered.
 //
-// The archive, which may be nil, handles requests under Prefix that cannot be served from memory:
-// recordings, evicted segments and init segments, and streams that are not in the hub. It must
-// check access itself.
+// The archive is a fallback handler (see relay/vod), and may be nil. It handles requests under
+// Prefix that cannot be served from memory: recordings, evicted segments and init segments, and
+// streams that are not in the hub. The archive must check access itself.
 func New(hub Hub, gate Gate, archive http.Handler, cfg Config, reg prometheus.Registerer) (*Server, error) {
 	s := &Server{cfg: cfg, hub: hub, gate: gate, archive: archive, deriver: NewDeriver()}
 	s.stopping, s.stop = context.WithCancel(context.Background())
@@ -65,7 +65,7 @@ func New(hub Hub, gate Gate, archive http.Handler, cfg Config, reg prometheus.Re
 }
 
 // Close makes all current and future held requests fail, so that the HTTP server can shut down
-// gracefully. Requests that need not wait are still served.
+// gracefully. Requests that can be answered at once are still served.
 func (s *Server) Close() { s.stop() }
 
 // Answer responds to a request from memory. It may block for up to HoldFor (longer at the start of
@@ -170,7 +170,7 @@ func (s *Server) follow(ctx context.Context, id media.LiveID) {
 	}
 	defer s.heldRequests.Add(-1)
 	if s.heldRequests.Add(1) <= int64(s.cfg.MaxHeld) {
-		_, _ = f.Follow(ctx, id) // a failure shows as a missing stream
+		_, _ = f.Follow(ctx, id) // after a failure, the caller finds no stream in the hub
 	}
 }
 
@@ -184,7 +184,7 @@ func (s *Server) resolve(t *target) (a Answer, r *streamState, changed <-chan st
 	w := AdmittedWindow(s.gate, stream, t.rendition)
 	if w == nil {
 		a = noMediaYet.answer(t.kind)
-		// The archive may have media from an epoch that another node or process segmented.
+		// The archive may still have the file if another node or an earlier process produced it.
 		a.tryArchive = t.kind == initKind || t.kind == segmentKind
 		return a, nil, nil
 	}
@@ -267,8 +267,8 @@ func (s *Server) playlist(t *target, r *streamState, stream *live.Stream, w *liv
 }
 
 // part responds with a part, or returns wait == true if the request is for the part in the
-// playlist's preload hint. If a different part arrives instead, the request fails at once (section
-// 6.2.6).
+// playlist's preload hint. If a different part arrives instead, the request fails at once
+// (draft-pantos-hls-rfc8216bis, section 6.2.6).
 func (s *Server) part(t *target, w *live.Window) (_ Answer, wait bool) {
 	n := &t.name
 	if seg := w.Segment(n.Number); seg != nil && seg.Init.Epoch == n.Epoch && int64(n.Part) < int64(len(seg.Parts)) {

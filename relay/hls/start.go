@@ -24,9 +24,9 @@ type PublishedGate interface {
 	Published(media.LiveID) bool
 }
 
-// awaitStart holds a request for an advertised playlist, for up to HoldFor, until the broadcast has
-// media. The API publishes a stream when its encoder connects, which can be seconds earlier.
-// It reports whether it waited.
+// awaitStart holds a playlist request until the broadcast has media, for up to HoldFor. It reports
+// whether it waited. The wait is needed because the API advertises a stream's playlist as soon as
+// the encoder connects, which can be seconds before the first media.
 func (s *Server) awaitStart(ctx context.Context, t *target) bool {
 	if t.kind != masterKind && t.kind != classicKind && t.form != noPartsForm || !s.isStarting(t) {
 		return false
@@ -52,7 +52,8 @@ func (s *Server) isStarting(t *target) bool {
 		// An ended window may be left over from the previous broadcast. In that case, only requests
 		// for the multivariant playlist wait.
 		if w := AdmittedWindow(s.gate, stream, t.rendition); w != nil && !(w.Ended && t.kind == masterKind) {
-			// Players read the list of renditions only once.
+			// Players read the list of renditions only once, so wait for alternates that are
+			// starting.
 			return t.kind == masterKind && stream.AlternatesStarting()
 		}
 		if init := stream.Info().Init; init != nil && init.Data[t.rendition] == nil {

@@ -20,11 +20,12 @@ type Pathway struct {
 	ID   string // must satisfy m3u8.IsPathway; the same on all nodes
 	Node string // the node's ID in the cluster
 	URL  string // public URL, such as "https://node.example.org"; "" if none
-	Own  bool   // the pathway is this node
+	Own  bool   // true for the local node
 	Near bool   // the node is at the same site as this node
 	Up   bool   // the node is reachable and not being drained
 	// Leaving means that the node is reachable but being drained. Players use it as a last resort.
 	Leaving bool
+	// Load is the node's one-minute average load. At 0.9 or more, the node counts as busy.
 	Load    float64
 	// Full reports that the node refuses new viewers. Its current viewers stay.
 	Full bool
@@ -34,8 +35,8 @@ const (
 	// steeringTTL is the TTL of a steering manifest, in seconds.
 	steeringTTL = 10
 	// At a load of busyLoad or more, one in every steerAwayRatio players is steered to another
-	// node. Load is a one-minute average, so if all players moved at once, they would all move
-	// back.
+	// node. Only some players move because the load is a one-minute average. If all of them moved
+	// at once, they would overload the other node and all move back.
 	busyLoad       = 0.9
 	steerAwayRatio = 4
 )
@@ -59,7 +60,7 @@ type Steering struct {
 // for pathways.
 func NewSteering(pathways func() []Pathway) *Steering { return &Steering{pathways: pathways} }
 
-// Show is a content steering request. It describes the video being played and the player's HTTP
+// Show is the input of content steering. It describes the video being played and the player's HTTP
 // request.
 type Show struct {
 	ID   media.LiveID
@@ -83,7 +84,7 @@ type candidate struct {
 
 // candidates returns the pathways that may be offered to a player. This node comes first, followed
 // by the reachable nodes. Other nodes must use the request's scheme, because browsers block HTTP on
-// an HTTPS page. It returns nil if there is no choice.
+// an HTTPS page. The result is nil if the player would have no choice of pathways.
 func (st *Steering) candidates(s *Show) []candidate {
 	if st.pathways == nil {
 		return nil
@@ -258,9 +259,11 @@ func (st *Steering) rank(all []candidate, current string) []candidate {
 	slices.SortFunc(up, compare)
 	slices.SortFunc(leaving, compare)
 	if len(up)+len(leaving) == 0 {
-		return all[:1] // this node, which is evidently reachable
+		return all[:1] // this node, which must be reachable because it received the request
 	}
 	i := slices.IndexFunc(up, func(c candidate) bool { return c.ID == current })
+	// Move the current pathway to the front if it ranks lower only because of its load, unless this
+	// player is chosen to leave a busy node.
 	if i > 0 && up[i].hasStream == up[0].hasStream && up[i].Near == up[0].Near &&
 		(up[i].Load < busyLoad || up[0].Load >= busyLoad || st.busyRequests.Add(1)%steerAwayRatio != 0) {
 		kept := up[i]

@@ -12,13 +12,13 @@ import (
 
 // streamState is the server's state for one stream.
 type streamState struct {
-	// stream is a weak pointer, so that a streamState does not keep the media of a stream that the
-	// hub has dropped.
+	// stream is a weak pointer, so that a streamState does not keep a stream's media in memory
+	// after the hub has dropped the stream.
 	stream       weak.Pointer[live.Stream]
 	heldRequests atomic.Int64 // number of held requests
 
 	mu     sync.Mutex
-	caches map[media.RenditionID]*playlistCache // for each rendition's newest requested window
+	caches map[media.RenditionID]*playlistCache // per rendition, the cache for the newest window requested so far
 }
 
 // cacheFor returns the playlist cache for a window, creating it if necessary. It returns nil if a

@@ -13,7 +13,8 @@ type Config struct {
 	MaxPerAddress int `yaml:"max_per_address"`
 }
 
-// DefaultConfig leaves half of the default HTTP connections to viewers.
+// DefaultConfig limits listeners to half of the default HTTP connection limit, which leaves the
+// other half for viewers.
 func DefaultConfig() Config { return Config{MaxListeners: 5000, MaxPerAddress: 500} }
 
 // Validate reports all invalid limits.

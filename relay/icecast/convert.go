@@ -22,8 +22,8 @@ import (
 )
 
 const (
-	// converterQueueLength is how many sendIntervals ffmpeg may fall behind. It amounts to a
-	// minute, because ffmpeg's first start on a board is slow.
+	// converterQueueLength is the capacity of ffmpeg's input queue, which gets one entry per
+	// sendInterval. It holds a minute of audio, because ffmpeg's first start on a board is slow.
 	converterQueueLength = 120
 	finishTimeout        = 2 * time.Second
 )
@@ -66,6 +66,8 @@ func sameParameters(a, b media.Codec) bool {
 	return a.Name() == b.Name() && bytes.Equal(a.Config(), b.Config())
 }
 
+// startConverter starts converting from a source codec to a target format. It fails if the codec is
+// unsupported or maxConversions processes are already running.
 func startConverter(s *Server, from media.Codec, to mpegaudio.Format) (*converter, error) {
 	c := &converter{server: s, source: formatOf(from)}
 	demuxer := map[mpegaudio.Codec]string{mpegaudio.MP3: "mp3", mpegaudio.AAC: "aac"}[c.source.Codec]

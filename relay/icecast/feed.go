@@ -16,8 +16,8 @@ const (
 	// so the added latency does not matter.
 	sendInterval = 500 * time.Millisecond
 	// silenceDelay is how long audio may be missing before silence replaces it. It is shorter than
-	// burstDuration, so that receivers' buffers do not empty, and longer than the pauses that Ogg
-	// pages and the stream's parts cause.
+	// burstDuration, so that receivers' buffers do not empty, and longer than the pauses that occur
+	// normally, because audio arrives in whole Ogg pages and LL-HLS parts.
 	silenceDelay = 4 * time.Second
 	// offAirTimeout is how long listeners stay connected after the last audio of an ended stream.
 	// It covers the gap between one presenter and the next.
@@ -29,7 +29,8 @@ const (
 
 var errNoConverter = errors.New("this stream's audio must be converted for radio players")
 
-// feed produces a stream's audio in one format, whatever its source sends.
+// feed produces a stream's audio in one fixed format, for all listeners of that format. It converts
+// the audio if the source sends a different format.
 type feed struct {
 	feedKey
 	server *Server
@@ -133,8 +134,8 @@ func (f *feed) addChunks(chunks []audioChunk) error {
 	return err
 }
 
-// updateConverter starts or stops the converter if c comes from another encoder or has other
-// parameters.
+// updateConverter replaces the converter if the chunk comes from a new encoder connection or has
+// different codec parameters. No converter is used if the source already has the feed's format.
 func (f *feed) updateConverter(c audioChunk) error {
 	if f.sourceCodec != nil && c.Epoch == f.epoch && sameParameters(c.codec, f.sourceCodec) {
 		return nil
@@ -166,6 +167,7 @@ func (f *feed) addConverted() {
 	}
 }
 
+// addSilence appends silent frames that cover the time from f.filledUntil to the given time.
 func (f *feed) addSilence(until time.Time) {
 	frame := appendFrame(nil, f.format, f.codec.Silence())
 	rate := uint32(f.format.SampleRate)

@@ -24,8 +24,8 @@ import (
 
 // The URL paths that a Server handles.
 const (
-	// Prefix is followed by a station's name or a stream's UUID, and optionally by .mp3, .aac, .m3u,
-	// .pls or .json. On the Icecast port it may be left out.
+	// Prefix is followed by a station's name or a stream's UUID, and optionally by .mp3, .aac,
+	// .m3u, .pls or .json. On the Icecast port, the prefix is optional.
 	Prefix     = "/listen/"
 	StatusPath = "/status-json.xsl"
 )
@@ -99,11 +99,12 @@ func (s *Server) serveStream(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
+// serveTitles responds with a station's current and recent track titles, as JSON.
 func (s *Server) serveTitles(w http.ResponseWriter, r *http.Request, station Station) {
 	id := station.ID
 	current, recent := s.opts.Titles.Get(id)
 	if !s.opts.Titles.OnAir(id) {
-		current, recent = "", nil // the stream's privacy may have changed since
+		current, recent = "", nil // the stream's privacy may have changed since the titles were stored
 	}
 	plain := listenURL(r, station)
 	if s.opts.PlainPort != 0 && plain.Scheme == "https" {
@@ -133,6 +134,7 @@ func listenURL(r *http.Request, station Station) *url.URL {
 	return u
 }
 
+// oneLine replaces each run of white space and control characters with one space.
 func oneLine(s string) string {
 	return strings.Join(strings.FieldsFunc(s, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }), " ")
 }

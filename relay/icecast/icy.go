@@ -11,8 +11,8 @@ const metadataInterval = 16000
 // unchangedMetadata is the metadata block that keeps the current title.
 var unchangedMetadata = []byte{0}
 
-// icyMetadata returns a metadata block: a length in units of 16 bytes, and the padded text. A title
-// of titles.MaxLength fits.
+// icyMetadata returns a metadata block: a length in units of 16 bytes, and the padded text. The
+// block has room for a title of titles.MaxLength.
 func icyMetadata(title string) string {
 	// ICY has no escapes. Players end the value at the first "';".
 	text := "StreamTitle='" + strings.ReplaceAll(title, "';", "’;") + "';"

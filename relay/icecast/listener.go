@@ -38,7 +38,8 @@ type listener struct {
 	release  func()       // frees the client's listener slot
 }
 
-// serveAudio returns an error only if it has not started the response.
+// serveAudio admits a listener and sends it the stream's audio. It returns an error only if it has
+// not started the response.
 func (s *Server) serveAudio(w http.ResponseWriter, r *http.Request, request relay.Request, mp3Only bool) error {
 	l, err := s.admit(r.Context(), request, mp3Only)
 	if err != nil {
@@ -128,7 +129,8 @@ func (l *listener) close() {
 	l.server.release(l.feed)
 }
 
-// responseHead uses HTTP/1.0, because many receivers do not understand chunked encoding.
+// responseHead returns the status line and header of an audio response. It uses HTTP/1.0, because
+// many receivers do not understand chunked encoding.
 func responseHead(h http.Header) []byte {
 	head := bytes.NewBufferString("HTTP/1.0 200 OK\r\nConnection: close\r\n")
 	_ = h.Write(head)

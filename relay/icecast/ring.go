@@ -24,7 +24,7 @@ type block struct {
 	duration time.Duration
 	epoch    media.Epoch
 	segment  uint64 // number of the live segment in which it starts
-	title    string // as an ICY metadata block
+	title    string // the current track title, encoded as an ICY metadata block
 }
 
 // ring holds a feed's most recent audio, up to a duration of maxLag. It is safe for concurrent use.
@@ -46,7 +46,8 @@ func (r *ring) publish(blocks []block, err error) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	// Trimming first lets listeners keep up with a source that sends faster than real time.
+	// Trim before appending, so that new blocks are never evicted before listeners can read them,
+	// even if the source sends faster than real time.
 	for r.duration > maxLag {
 		r.duration -= r.blocks[0].duration
 		r.blocks = r.blocks[1:]

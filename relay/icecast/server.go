@@ -1,5 +1,5 @@
 // Package icecast serves the audio of live streams as an Icecast server does: one endless MP3 or
-// AAC response with ICY titles.
+// AAC response, with track titles embedded as ICY (SHOUTcast) metadata.
 //
 // All listeners of a stream who receive the same format share one feed. Twice a second the feed
 // turns the stream's new audio into a block, which each listener sends with a single write. A
@@ -37,7 +37,7 @@ type Station struct {
 	Name, Description string
 	Mount             string // replaces ID in URLs, unless it is empty
 
-	// Only Options.Public sets the following fields.
+	// The following fields are set only in the results of Options.Public.
 	Started  time.Time
 	Audience int         // viewers and listeners on all nodes
 	Init     *media.Init // nil if this node does not have the stream
@@ -50,7 +50,7 @@ type Options struct {
 	Titles *titles.Store
 	// Describe returns a stream's name and description. The server checks access before calling it.
 	Describe func(media.LiveID) Station
-	// Resolve returns the stream whose Station.Mount is name, or "".
+	// Resolve returns the stream that has the given Station.Mount, or "" if there is none.
 	Resolve func(ctx context.Context, name string) media.LiveID
 	// Public returns the public streams that are live on any node.
 	Public func() []Station

@@ -16,7 +16,8 @@ import (
 // listener receives at once.
 const fetchTimeout = time.Second
 
-// fetcher is implemented by relay.Lives that can load earlier segments from another node.
+// fetcher is implemented by a stream registry (relay.Lives) that can load earlier segments from
+// another node.
 type fetcher interface {
 	Fetch(context.Context, media.LiveID, m3u8.Name) ([]byte, error)
 }
@@ -56,7 +57,7 @@ func (r *windowReader) next(ctx context.Context) (chunks []audioChunk, live bool
 
 func (r *windowReader) window(ctx context.Context) *live.Window {
 	if f, ok := r.source.Lives.(relay.Follower); ok {
-		_, _ = f.Follow(ctx, r.id) // a failure shows as a missing stream below
+		_, _ = f.Follow(ctx, r.id) // after a failure, the lookup below finds no stream
 	}
 	stream, ok := r.source.Lives.Stream(r.id)
 	if !ok {

@@ -1,5 +1,5 @@
-// Package lookup connects the output protocols to the catalog, so that they do not have to import
-// it. It looks up a video's access rules, name and recordings.
+// Package lookup connects the output protocols to the catalog, so that the protocols do not have to
+// import the catalog. The package looks up a video's access rules, name and recordings.
 package lookup
 
 import (
@@ -16,7 +16,8 @@ import (
 	"shoal/relay/hls"
 )
 
-// Gate authorizes media requests with the library.
+// Gate implements relay.Gate. It authorizes media requests by the access rules in the media
+// library.
 type Gate struct{ *library.Library }
 
 var (

@@ -5,9 +5,10 @@ import (
 	"shoal/relay/hls"
 )
 
-// Pathways returns a function that lists the nodes for HLS content steering. If this node has no
-// URL of its own, the function uses the instance's public URL. The scheme of that URL shows whether
-// pages use HTTPS.
+// Pathways returns a function that lists the nodes for HLS content steering. The nodes come from
+// the table of node statuses (nodes.Board). If this node has no URL of its own, the function uses
+// the instance's public URL. Steering needs that URL's scheme to know whether pages are served over
+// HTTPS.
 func Pathways(board *nodes.Board, public string) func() []hls.Pathway {
 	return func() []hls.Pathway {
 		all, site := board.Routes(), ""

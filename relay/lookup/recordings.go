@@ -51,7 +51,7 @@ func (s Recordings) Live(uuid string) (vod.Live, bool) {
 	c, _ := s.Catalog.Continuation(ctx, st.Session) // on an error, rewinding stops at the last rollover
 	l := vod.Live{Session: st.Session, Previous: c.Previous}
 	if settings, err := s.Catalog.Settings(ctx); err == nil {
-		l.Back = settings.Replays.DVR
+		l.Back = settings.Replays.DVR // the length of the rewind window
 	}
 	return l, true
 }

@@ -55,7 +55,7 @@ func (d Stations) Public() (all []icecast.Station) {
 		}
 		s := d.Describe(id)
 		s.Started, s.Audience = running.Started, d.Viewers(string(id))
-		if stream, ok := d.Lives.Hub.Stream(id); ok { // unlike relay.Source, this does not keep a remote stream flowing
+		if stream, ok := d.Lives.Hub.Stream(id); ok { // unlike relay.Source, this lookup does not keep the node relaying the stream
 			s.Init = stream.Info().Init
 		}
 		all = append(all, s)

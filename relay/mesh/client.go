@@ -22,7 +22,7 @@ const (
 	rttSamples   = 3
 )
 
-// client is a peer's connection.
+// client is the node's side of one peer's connection.
 type client struct {
 	location
 	swarm *swarm
@@ -32,15 +32,15 @@ type client struct {
 	ctx   context.Context
 	stop  context.CancelCauseFunc
 
-	// The swarm's goroutine owns these.
+	// The remaining fields are owned by the swarm's goroutine.
 	push      wire.Push // the parts that the peer wants over its socket
 	id        wire.PeerID
 	maySignal map[wire.PeerID]bool // per neighbor; false once an SDP has been relayed to that neighbor
-	// creditedBytes is the part of feed.announcedBytes that was announced before this peer joined
-	// or has already been counted from its reports. The peer can report only the remainder as
-	// received from peers, so it cannot overstate the savings.
+	// creditedBytes stops a peer from overstating how much it received from other peers. It counts
+	// the bytes announced before the peer joined, plus the bytes accepted from its reports so far.
+	// A new report is capped at feed.announcedBytes minus creditedBytes.
 	creditedBytes int64
-	usedAt        time.Time // when a relay last had children
+	usedAt        time.Time // for a relay, when it last had children
 }
 
 func newClient(sw *swarm, conn socket, loc location, stun string) *client {
@@ -52,6 +52,7 @@ func newClient(sw *swarm, conn socket, loc location, stun string) *client {
 	return c
 }
 
+// run serves the peer until its connection ends or the swarm stops.
 func (c *client) run() {
 	var writer sync.WaitGroup
 	writer.Go(c.writeLoop)
@@ -64,8 +65,9 @@ func (c *client) run() {
 	writer.Wait()
 }
 
-// measureRTT pings the peer a few times and tells the swarm the shortest round trip. Browsers reply
-// outside the page's thread. The replies are handled during read.
+// measureRTT pings the peer a few times and reports the shortest round-trip time to the swarm.
+// Browsers reply outside the page's thread, so a busy page does not distort the result. measureRTT
+// returns at once; the pong handler runs later, during readLoop.
 func (c *client) measureRTT(conn *websocket.Conn) {
 	var sent time.Time
 	ping := func() {

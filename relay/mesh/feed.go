@@ -22,10 +22,11 @@ type feed struct {
 	announced []*media.Part // the parts announced in the latest update
 }
 
-// advance returns the update that takes peers from the previous window to this one.
+// advance moves the feed to a new window, and returns the update that describes the change to
+// peers.
 func (f *feed) advance(window *live.Window) wire.Update {
 	text := m3u8.AppendMedia(nil, &m3u8.MediaPlaylist{Window: window, PartHoldBack: time.Duration(f.holdBack * float64(window.PartTarget))})
-	// A hinted part has no hash yet, so only the node could serve it.
+	// Remove the preload hint. The hinted part has no hash yet, so peers could not share it.
 	lines := slices.DeleteFunc(strings.Split(strings.TrimSpace(string(text)), "\n"), func(line string) bool {
 		return strings.HasPrefix(line, "#EXT-X-PRELOAD-HINT:")
 	})
@@ -37,7 +38,7 @@ func (f *feed) advance(window *live.Window) wire.Update {
 	return u
 }
 
-// announce returns the new parts that can be shared. Players load any others over HTTP.
+// announce returns the new parts that can be shared. Players load all other parts over HTTP.
 func (f *feed) announce(window *live.Window) (parts []wire.Part) {
 	last := f.window.Last()
 	f.announced = nil

@@ -11,7 +11,8 @@ import (
 // Scope selects which viewers may be linked, and thus learn each other's addresses.
 type Scope uint8
 
-// The scopes.
+// The scopes, from most to least restrictive. With SameNetwork, only viewers on the same network
+// are linked.
 const (
 	Nobody Scope = iota
 	SameNetwork
@@ -19,8 +20,9 @@ const (
 )
 
 // Offer returns the URL path at which a viewer can join a stream's mesh, or "" if the viewer may
-// not join. The preferred result is false on the node's own LAN unless the node is busy, because
-// sharing over one Wi-Fi network doubles airtime.
+// not join. The second result reports whether the viewer should prefer the mesh. It is false for a
+// viewer on the node's own LAN unless the node is busy, because sharing over one Wi-Fi network
+// doubles airtime.
 func (s *Server) Offer(r *http.Request, id media.LiveID) (path string, preferred bool) {
 	loc, ok := locate(r, s.opts.Scope())
 	if !ok || !s.isPublic(id) {
@@ -44,8 +46,8 @@ type location struct {
 	onLAN        bool
 	isRelay      bool   // the peer is a relay instead of a viewer
 	network      string // only peers of the same network are linked
-	exclusionKey string // see tree.Planner.Join
-	nearby       string // see tree.Planner.SetNetwork
+	exclusionKey string // peers with the same non-empty key are never linked; see tree.Planner.Join
+	nearby       string // peers prefer parents with the same value; see tree.Planner.SetNetwork
 }
 
 // locate determines a viewer's location from the request. It returns false if the scope allows the
@@ -54,6 +56,7 @@ func locate(r *http.Request, scope Scope) (location, bool) {
 	remote, err := netip.ParseAddrPort(r.RemoteAddr)
 	addr := remote.Addr().Unmap().WithZone("")
 	proxied := len(r.Header["Forwarded"])+len(r.Header["X-Forwarded-For"])+len(r.Header["X-Real-Ip"]) > 0
+	// The viewer's real address is unknown, so it can join only if the scope allows any peer.
 	if err != nil || proxied || addr.IsLoopback() {
 		return location{}, scope == Everybody
 	}

@@ -37,7 +37,7 @@ func encodePart(seq uint32, p *media.Part) []byte {
 // isPart reports whether a message is from encodePart. All others are JSON.
 func isPart(message []byte) bool { return message[0] == 0 }
 
-// countSent records a message that a peer has been sent.
+// countSent adds the size of a sent message to the node's media traffic or to the signaling metric.
 func (s *Server) countSent(message []byte) {
 	if isPart(message) {
 		s.opts.Source.Capacity.CountSent(len(message))

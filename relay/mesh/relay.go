@@ -17,12 +17,13 @@ import (
 const (
 	// relayScale multiplies a relay's queue and request rate, because it has many more links.
 	relayScale = wire.MaxRelaySlots / wire.MaxSlots
-	// relayIdleTimeout is how long a relay without children stays in a swarm. The node sends it a
-	// copy of the stream during that time.
+	// relayIdleTimeout is how long a relay without children stays in a swarm. The timeout is short
+	// because the node keeps sending the stream to an idle relay.
 	relayIdleTimeout = 20 * time.Second
 )
 
-// ErrViolation marks the error of a relay that sent an invalid message, or too many.
+// ErrViolation is wrapped by the error that ServeRelay returns if a relay sends an invalid message
+// or too many messages.
 var ErrViolation = errors.New("mesh protocol error")
 
 // Need describes a swarm that would benefit from a relay. A relay is a volunteer's server with a
@@ -34,8 +35,8 @@ type Need struct {
 	Copies    int // how many copies of the stream the node sends, because too few viewers upload
 }
 
-// Needs lists the swarms that would cost the node less with another relay. Only swarms with the
-// scope Everybody are listed, because relays learn their children's addresses.
+// Needs lists the swarms in which another relay would reduce the node's upload. Only swarms with
+// the scope Everybody are listed, because relays learn their children's addresses.
 func (s *Server) Needs() (needs []Need) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -47,9 +48,9 @@ func (s *Server) Needs() (needs []Need) {
 	return needs
 }
 
-// ServeRelay adds an authenticated relay to a swarm, and returns once it has left. conn carries a
-// peer's messages, one per line, and ServeRelay closes it. The host argument is the host name that
-// the relay uses to reach this node.
+// ServeRelay adds an authenticated relay to a swarm, and returns once the relay has left. The
+// connection carries mesh messages, one per line, and ServeRelay closes it. The last argument is
+// the host name that the relay uses to reach this node.
 func (s *Server) ServeRelay(conn net.Conn, n Need, host string) error {
 	socket := &lineSocket{rpc.Service{MaxSize: wire.MaxRequest + 1}.Attach(context.Background(), conn), conn}
 	defer socket.close(nil)
@@ -96,7 +97,7 @@ func (sw *swarm) reviewRelays() {
 	sw.unservedCopies.Store(int64(unserved))
 }
 
-// lineSocket is a relay's socket.
+// lineSocket is a relay's socket. It carries one message per line.
 type lineSocket struct {
 	lines *rpc.Conn
 	conn  net.Conn
@@ -107,7 +108,7 @@ func (s *lineSocket) read(deadline time.Time) ([]byte, error) {
 	var line rpc.Line
 	err := s.lines.Receive(&line)
 	if errors.Is(err, rpc.ErrTooLarge) {
-		return make([]byte, wire.MaxRequest+1), nil // for the parser to reject
+		return make([]byte, wire.MaxRequest+1), nil // an oversized message, which the parser rejects
 	}
 	return []byte(line), err
 }

@@ -1,6 +1,7 @@
-// Package mesh coordinates viewers who pass a live stream's LL-HLS parts to each other over WebRTC.
-// Over one WebSocket per viewer, the node publishes the playlist and the hash of each part, assigns
-// parents and children, and relays session descriptions. See docs/design/mesh.md.
+// Package mesh coordinates peer-to-peer delivery of live streams. Viewers pass LL-HLS parts to each
+// other over WebRTC. Over one WebSocket per viewer, the node publishes the playlist and the hash of
+// each part, assigns parents and children, and relays session descriptions. See
+// docs/design/mesh.md.
 package mesh
 
 import (
@@ -35,7 +36,8 @@ type Options struct {
 	Source *relay.Source
 	// Scope returns the current sharing setting.
 	Scope func() Scope
-	// Busy reports whether the node needs help even from viewers on its own LAN.
+	// Busy reports whether the node is so loaded that even viewers on its own LAN should share
+	// parts.
 	Busy func() bool
 	// STUN returns the URI of the node's STUN server for a viewer, or "".
 	STUN func(*http.Request) string

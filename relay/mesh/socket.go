@@ -22,8 +22,9 @@ type socket interface {
 // webSocket is a viewer's socket.
 type webSocket struct{ conn *websocket.Conn }
 
-// newWebSocket returns a socket that discards unsent data when the viewer closes it. A viewer who
-// moves to a lower quality would otherwise share a slow link with the old quality's parts.
+// newWebSocket returns a socket that discards unsent data when the viewer closes it. Otherwise,
+// when a viewer switches to a lower quality, queued parts of the old quality would keep using the
+// viewer's slow link.
 func newWebSocket(conn *websocket.Conn) webSocket {
 	conn.SetCloseHandler(func(code int, _ string) error {
 		// The reply arrives only if nothing is queued before it.
@@ -36,7 +37,7 @@ func newWebSocket(conn *websocket.Conn) webSocket {
 
 const closeReplyTimeout = 20 * time.Millisecond
 
-// reset closes a connection without sending what the kernel still holds.
+// reset closes a connection and discards any unsent data in the kernel's buffer.
 func reset(conn net.Conn) {
 	switch c := conn.(type) {
 	case interface{ SetLinger(seconds int) error }:

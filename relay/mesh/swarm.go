@@ -26,13 +26,13 @@ type swarm struct {
 	savedBitrate   atomic.Int64
 	unservedCopies atomic.Int64 // see Need.Copies
 
-	// The goroutine that calls run owns these.
+	// The remaining fields are owned by the goroutine that calls run.
 	started    time.Time
 	feed       feed
 	lastID     wire.PeerID
 	clients    map[wire.PeerID]*client
 	planners   map[string]*tree.Planner // by network
-	savedBytes int64                    // bytes in this rateInterval
+	savedBytes int64                    // bytes that peers received from each other in this rateInterval
 }
 
 func newSwarm(s *Server, key swarmKey) *swarm {
@@ -76,7 +76,7 @@ func (sw *swarm) run() {
 // refresh publishes the newest window, or stops the swarm if the stream may no longer be shared.
 func (sw *swarm) refresh() {
 	source, id := sw.server.opts.Source, sw.stream.ID()
-	current, _ := source.Lives.Stream(id) // the lookup also keeps a remote stream flowing
+	current, _ := source.Lives.Stream(id) // the lookup also keeps this node relaying a stream from another node
 	switch window := relay.AdmittedWindow(source.Gate, sw.stream, sw.rendition); {
 	case !sw.server.isPublic(id) || sw.server.opts.Scope() != sw.scope:
 		sw.stop(closeError(websocket.CloseNormalClosure, "privacy or sharing settings changed"))

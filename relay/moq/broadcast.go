@@ -21,7 +21,9 @@ const (
 	checkInterval = 500 * time.Millisecond
 	// drainTimeout lets the last frames of a broadcast arrive. Closing a session discards them.
 	drainTimeout = 500 * time.Millisecond
-	// minGroupDuration avoids a stream per chunk for audio, where every chunk is a keyframe.
+	// minGroupDuration is the shortest duration of a group. A group starts at a keyframe and is
+	// sent on its own QUIC stream. Every audio chunk is a keyframe, so without a minimum each audio
+	// chunk would need a new stream.
 	minGroupDuration = 900 * time.Millisecond
 )
 
@@ -71,6 +73,8 @@ func (b *broadcast) watch() error {
 	}
 }
 
+// runTimers drives the pacer's timer, and periodically checks each session for stalls and lost
+// access.
 func (b *broadcast) runTimers() {
 	check := retry.Tick(checkInterval)
 	for {
@@ -91,8 +95,9 @@ func (b *broadcast) runTimers() {
 	}
 }
 
-// subscribe reads the stream for all viewers. When the stream stops being public, viewers without a
-// token lose their sessions before the next chunk is returned.
+// subscribe returns a subscription that reads a rendition on behalf of all viewers. When the stream
+// stops being public, the sessions of viewers without a token are closed before the next chunk is
+// returned.
 func (b *broadcast) subscribe(rendition media.RenditionID) *relay.Subscription {
 	o := live.ViewerOptions{Rendition: rendition, MaxLag: maxLag, MaxBytes: maxQueueBytes}
 	return b.server.opts.Source.Share(b.stream, o, func() error {
@@ -139,7 +144,8 @@ func (b *broadcast) closeTrack(t *track) {
 	}
 }
 
-// dropTrack makes the next subscriber start the track anew. The caller holds b.mu.
+// dropTrack stops a track and removes it, so that the next subscriber starts a new track. The
+// caller holds b.mu.
 func (b *broadcast) dropTrack(t *track) {
 	t.stop()
 	if b.tracks[t.key] == t {
@@ -160,14 +166,14 @@ func (b *broadcast) runTrack(ctx context.Context, t *track) {
 	b.pacer.notifyAll()
 }
 
-// addCatalogs adds the catalog, the JSON list of tracks, to t, and adds it again whenever it
-// changes.
+// addCatalogs feeds the catalog track. The catalog is the JSON list of the stream's tracks. A new
+// catalog frame is added whenever the list changes.
 func (b *broadcast) addCatalogs(ctx context.Context, t *track) {
 	var (
 		listed   []listing
 		previous []byte
 	)
-	alternates := retry.Tick(checkInterval) // no event signals that one has started or ended
+	alternates := retry.Tick(checkInterval) // poll, because no event signals that an alternate has started or ended
 	for {
 		init, changed := b.timeline.current()
 		if tracks := listTracks(b.stream, init); !slices.Equal(tracks, listed) {
@@ -201,14 +207,14 @@ func (b *broadcast) addMedia(ctx context.Context, t *track) {
 		source     *media.Track
 		inGroup    bool
 		groupStart time.Duration
-		previous   int64 // timestamp in microseconds
+		previous   int64 // timestamp of the group's previous frame, in microseconds
 		offset     time.Duration
 		placed     = true // false while an alternate is at a point that the timeline does not cover
 	)
 	for {
 		item, err := sub.Next(ctx)
 		if err != nil {
-			return // watch ends the sessions
+			return // broadcast.watch ends the sessions
 		}
 		if item.Restart {
 			source = item.Init.TrackOf(t.key.rendition, t.key.kind)

@@ -14,15 +14,16 @@ import (
 )
 
 const (
-	// broadcastName is the only broadcast of a session. Its suffix names the catalog format.
+	// broadcastName is the moq-lite name of the only broadcast that a session offers. Its suffix
+	// names the catalog format.
 	broadcastName = "live.hang"
 	catalogTrack  = "catalog.json"
 )
 
-// trackName returns a track's name in the catalog. The name changes with the decoder configuration,
-// so a subscription continues after an encoder reconnect only if the viewer's decoder can continue
-// too. An alternate's name includes its rendition, because alternates may share a track ID and a
-// configuration.
+// trackName returns a track's name in the catalog. The name includes a checksum of the decoder
+// configuration. If an encoder reconnects with a different configuration, the track therefore gets
+// a new name, and viewers must subscribe again with a new decoder. An alternate's name includes its
+// rendition, because alternates may share a track ID and a configuration.
 func trackName(t *media.Track, in media.RenditionID) string {
 	name := fmt.Sprintf("%s%d-%08x", t.Kind(), t.ID, crc32.ChecksumIEEE(t.Codec.Config()))
 	if isAlternate(in) {
@@ -34,7 +35,7 @@ func trackName(t *media.Track, in media.RenditionID) string {
 // isAlternate reports whether a rendition is an additional quality.
 func isAlternate(id media.RenditionID) bool { return id != media.Main && id != media.AudioOnly }
 
-// listing is a track of the catalog.
+// listing is a media track together with the key under which the catalog lists it.
 type listing struct {
 	trackKey
 	*media.Track
@@ -59,12 +60,14 @@ func listTracks(stream *live.Stream, init *media.Init) (all []listing) {
 	return all
 }
 
+// catalogSection is the JSON of a catalog's "video" or "audio" section.
 type catalogSection struct {
 	Renditions map[string]catalogEntry `json:"renditions"`
 	// Main is an extension that names the track of the main rendition.
 	Main string `json:"main"`
 }
 
+// catalogEntry is the JSON that describes one track in a catalog.
 type catalogEntry struct {
 	Codec       string    `json:"codec"`
 	Description string    `json:"description,omitempty"`
@@ -83,9 +86,9 @@ type container struct {
 	Init []byte `json:"init"`
 }
 
-// catalog describes a stream's tracks in the hang format, for one viewer. The interval is the
-// longest time between two writes to that viewer. The measured rates are used where the encoder has
-// not declared a bit rate.
+// catalog describes a stream's tracks in the catalog format named "hang". The interval is the
+// longest time between two writes to the viewers of this catalog. The measured rates are used where
+// the encoder has not declared a bit rate.
 func (s *Server) catalog(tracks []listing, rates map[media.RenditionID]live.Rate, interval time.Duration) ([]byte, error) {
 	sections := map[string]*catalogSection{}
 	hasChoice := slices.ContainsFunc(tracks, func(t listing) bool { return isAlternate(t.rendition) })

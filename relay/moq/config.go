@@ -5,11 +5,12 @@ import "fmt"
 // Config limits push playback.
 type Config struct {
 	// MaxConnections bounds this node's WebTransport and WebSocket sessions together. Zero disables
-	// both.
+	// both transports.
 	MaxConnections int `yaml:"max_connections"`
 }
 
-// DefaultConfig leaves the limit to the node's measured load.
+// DefaultConfig returns the highest allowed limit, so that in practice the node's measured load
+// limits the sessions.
 func DefaultConfig() Config { return Config{MaxConnections: 10_000} }
 
 // Validate reports an invalid limit.

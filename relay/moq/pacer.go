@@ -7,22 +7,24 @@ import (
 )
 
 const (
-	// smallAudience is the number of sessions up to which a node sends each frame at once.
+	// smallAudience is the largest number of sessions for which a node sends each frame
+	// immediately. With more sessions, the node is "crowded" and sends frames in batches.
 	smallAudience = 10
-	// shortInterval is the duration of the longest audio chunk. Every player already waits that long
-	// for audio, so a session can change to such batches at any time.
+	// shortInterval is the default interval between batches. It equals the duration of the longest
+	// audio chunk. Every player already waits that long for audio, so a session can start batching
+	// at this interval at any time.
 	shortInterval = 100 * time.Millisecond
-	// longInterval is the duration of a part. This interval needs a larger buffer in the player,
-	// and switching to it would stall playback, so only sessions that start on a crowded node use
-	// it.
+	// longInterval is a longer interval between batches, equal to the duration of an LL-HLS part.
+	// It needs a larger buffer in the player, and switching to it would stall playback, so only
+	// sessions that start on a crowded node use it.
 	longInterval = 200 * time.Millisecond
 	// intervalSlack lets a whole number of audio chunks slightly exceed longInterval, as parts do.
 	intervalSlack = 15 * time.Millisecond
 )
 
 // The cohorts of a pacer: groups of sessions that are woken together. Sessions with longInterval
-// are split into two cohorts. These send on consecutive ticks, which halves the bursts on the CPU
-// and the uplink.
+// are split into two cohorts. The two cohorts send on consecutive ticks, which halves the bursts on
+// the CPU and the uplink.
 const (
 	everyTick = iota
 	firstHalf
@@ -31,7 +33,7 @@ const (
 )
 
 // pacer decides when a broadcast's sessions send. A write costs far more than the bytes of one
-// frame, so on a crowded node they send only on ticks.
+// frame, so on a crowded node the sessions send only on ticks.
 //
 // A tick follows each audio chunk, because a player cannot use video that is ahead of its audio. A
 // timer supplies the ticks while there is no audio.
@@ -84,8 +86,8 @@ func (p *pacer) notifyAll() {
 	}
 }
 
-// deferFrame records that a new frame waits for the next ticks. audioEnd is where the frame ends on
-// the broadcast's timeline, or 0 if it is not audio.
+// deferFrame records that a new frame is waiting to be sent on a coming tick. audioEnd is where the
+// frame ends on the broadcast's timeline, or 0 if it is not audio.
 func (p *pacer) deferFrame(audioEnd time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -106,7 +108,9 @@ func (p *pacer) tickOnTimer() {
 	p.tick(shortInterval)
 }
 
-// tick wakes the cohorts that cannot wait for the next tick. The caller holds p.mu.
+// tick wakes the cohorts that are due. everyTick is always due. firstHalf is due if waiting for
+// another tick would exceed longInterval, and secondHalf is due one tick later. The argument is the
+// time since the previous tick. The caller holds p.mu.
 func (p *pacer) tick(step time.Duration) {
 	p.notify(everyTick)
 	if p.waited == 0 {
@@ -119,6 +123,7 @@ func (p *pacer) tick(step time.Duration) {
 	p.step = step
 }
 
+// notify wakes a cohort's sessions if they have unsent frames. The caller holds p.mu.
 func (p *pacer) notify(cohort int) {
 	if p.pending[cohort] {
 		p.pending[cohort] = false

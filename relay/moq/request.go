@@ -12,7 +12,8 @@ import (
 	"shoal/relay/moq/qmux"
 )
 
-// maxSubscriptions allows for a catalog and for switching both audio and video at once.
+// maxSubscriptions limits a session's active subscriptions. It leaves room for the catalog, and for
+// the old and new tracks while a viewer switches both audio and video.
 const maxSubscriptions = 6
 
 var errRefused = errors.New("unknown track or too many subscriptions")
@@ -24,7 +25,7 @@ func (s *session) start(ctx context.Context) {
 		return
 	}
 	if s.conn.Protocol() == lite05 {
-		// A failure here also fails AcceptStream.
+		// Ignore an error here, because AcceptStream will fail in the same way.
 		if stream, err := s.conn.OpenUniStream(ctx); err == nil {
 			s.reply(stream, setupMessage())
 		}
@@ -125,6 +126,7 @@ func (s *session) announce(stream Stream, prefix string) error {
 	return nil
 }
 
+// subscribe answers a SUBSCRIBE request and starts sending the track.
 func (s *session) subscribe(ctx context.Context, stream Stream, id uint64, key trackKey) error {
 	sub := &subscription{session: s, request: stream, id: id, sequence: s.groupCount.Load(), track: s.broadcast.openTrack(key)}
 	sub.ctx, sub.cancel = context.WithCancel(ctx)

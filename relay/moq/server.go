@@ -1,8 +1,8 @@
 // Package moq pushes live streams to viewers with moq-lite, a subset of Media over QUIC.
 //
 // A session carries one stream in the media format named "hang": a JSON catalog, and tracks whose
-// frames are the stream's CMAF chunks. This package serves sessions over WebSocket, and
-// relay/webtransport supplies them over QUIC.
+// frames are the stream's CMAF chunks. This package serves sessions over WebSocket, and package
+// relay/webtransport adds sessions over QUIC.
 //
 // All viewers of a stream share a broadcast, which reads the stream, checks access and keeps the
 // recent frames of each track. A session holds only a position in each track, and sends whatever is
@@ -73,7 +73,7 @@ type Options struct {
 // Server runs a node's moq-lite sessions. It is safe for concurrent use.
 type Server struct {
 	opts    Options
-	origin  uint64 // identifies this node to relays
+	origin  uint64 // random ID that identifies this node to moq-lite relays
 	metrics map[string]*metrics
 	ctx     context.Context
 	cancel  context.CancelCauseFunc
@@ -115,8 +115,8 @@ func (s *Server) Full() bool {
 	return s.ctx.Err() != nil || s.sessionCount >= s.opts.MaxConnections
 }
 
-// Accept checks a viewer's request, calls upgrade and runs a session in the background. If any of
-// that fails, it sends an HTTP error.
+// Accept checks a viewer's request, calls the upgrade function to get the connection, and runs a
+// session in the background. If a step fails, it sends an HTTP error.
 func (s *Server) Accept(w http.ResponseWriter, r *http.Request, transport string, upgrade func() (Conn, error)) {
 	err := s.accept(r, transport, upgrade)
 	switch {
@@ -163,8 +163,9 @@ func (s *Server) accept(r *http.Request, transport string, upgrade func() (Conn,
 		return err
 	}
 	v := &session{conn: conn, viewer: viewer, metrics: s.metrics[transport], interval: shortInterval, wake: make(chan struct{}, 1)}
-	// Other players size their buffer by the catalog's jitter. Shoal's player does so only if it
-	// sends the jitter parameter.
+	// Use longInterval only for players that size their buffer from the catalog's jitter field.
+	// Third-party players do. Shoal's player, identified by the heartbeat parameter, declares its
+	// support with the jitter parameter.
 	if s.isCrowded() && (!query.Has("heartbeat") || query.Has("jitter")) {
 		v.interval = longInterval
 	}
@@ -223,7 +224,7 @@ func (s *Server) closeBroadcast(b *broadcast) {
 	}
 }
 
-// isCrowded reports whether the node has too many viewers to send each frame at once.
+// isCrowded reports whether the node has too many viewers to send each frame immediately.
 func (s *Server) isCrowded() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

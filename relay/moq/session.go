@@ -15,9 +15,10 @@ import (
 const (
 	// requestTimeout is how long a new session may hold a connection slot without a request.
 	requestTimeout = 10 * time.Second
-	// stallTimeout closes a session that takes this long to accept one batch.
+	// stallTimeout is how long sending one batch may take before the session is closed.
 	stallTimeout = 15 * time.Second
-	// The bounds of what one track sends before the session's other tracks get their turn.
+	// The lower and upper limits on the bytes that one track sends in a batch, before the session's
+	// other tracks get their turn.
 	minBatchBytes, maxBatchBytes = 2 << 10, 256 << 10
 )
 
@@ -38,10 +39,10 @@ var (
 	errDisconnected = errors.New("connection closed")
 )
 
-// ErrVersion reports a client that supports none of Protocols.
+// ErrVersion means that a client supports none of the subprotocols that Protocols returns.
 var ErrVersion = errors.New("unsupported subprotocol; use one of " + strings.Join(Protocols(), ", "))
 
-// Optional methods of a Conn and its streams. Package qmux has them all.
+// Optional methods of a Conn and its streams. Package qmux implements all of them.
 type (
 	notifier interface{ AfterReady(func()) }
 	flusher  interface{ Flush() }
@@ -59,8 +60,8 @@ type session struct {
 	interval  time.Duration // shortInterval or longInterval
 	wake      chan struct{}
 	// maxVideoBytes limits the bytes of video per batch. On a slow link the limit falls to the
-	// number of bytes that the link carries in shortInterval, so that audio, which is sent whole,
-	// does not wait behind video.
+	// number of bytes that the link carries in shortInterval, so that audio does not wait behind
+	// video. This limit does not apply to audio.
 	maxVideoBytes int
 
 	fail         context.CancelCauseFunc // ends the session
@@ -76,7 +77,7 @@ type session struct {
 	subscriptions []*subscription // replaced, never modified
 }
 
-// run returns why the session ended.
+// run serves the viewer until the session ends, and returns the reason.
 func (s *session) run() error {
 	b := s.broadcast
 	ctx, fail := context.WithCancelCause(b.ctx)
@@ -84,7 +85,7 @@ func (s *session) run() error {
 	defer s.requestTimer.Stop()
 	b.pacer.add(s)
 	defer b.pacer.remove(s)
-	s.authorize() // the broadcast may have checked its viewers since this one was admitted
+	s.authorize() // access may have been revoked between admission and joining the pacer
 
 	leave := b.server.opts.Source.Count(s.viewer)
 	s.running.Add(1)
@@ -151,7 +152,7 @@ func (s *session) checkStall() {
 	}
 }
 
-// sendBatch sends the new frames of all tracks, in one write if the transport can.
+// sendBatch sends the new frames of all tracks, in one write if the transport supports queuing.
 func (s *session) sendBatch() {
 	s.sending.Store(1)
 	defer s.sending.Store(0)
@@ -168,6 +169,8 @@ func (s *session) sendBatch() {
 		}
 	}
 	s.flush()
+	// Adapt the video limit. After a slow batch, lower it to what the link carries in
+	// shortInterval. After a fast batch that reached the limit, double it.
 	if took := time.Since(began); took > shortInterval {
 		s.maxVideoBytes = max(minBatchBytes, int(int64(w.sentBytes)*int64(shortInterval)/int64(took)))
 	} else if w.sentBytes >= s.maxVideoBytes {
@@ -184,9 +187,9 @@ func (s *session) flush() {
 	}
 }
 
-// whenReady runs f, which reads from a Conn or Stream, in its own goroutine. If possible, it starts
-// the goroutine only when input is available, because the stacks of waiting goroutines would be
-// most of a session's memory.
+// whenReady runs f in its own goroutine. The input is the Conn or Stream from which f reads. If the
+// input supports it, whenReady starts the goroutine only when input is available, because the
+// stacks of waiting goroutines would be most of a session's memory.
 func (s *session) whenReady(input any, f func()) {
 	n, ok := input.(notifier)
 	if !ok {

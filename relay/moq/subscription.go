@@ -36,7 +36,8 @@ func (s *subscription) send(w *writer) bool {
 		limit = s.session.maxVideoBytes
 	}
 	batch := s.track.read(&s.cursor, limit)
-	// This must follow the read: a viewer loses access before the first restricted frame is added.
+	// Check access after the read, not before it. Access is revoked before the first restricted
+	// frame is added to the track, so a later check covers every frame in the batch.
 	if len(batch.frames) > 0 {
 		s.session.checkAccess(batch.frames[0])
 	}
@@ -77,7 +78,7 @@ func (s *subscription) openGroup(w *writer) error {
 		return err
 	}
 	s.group.Store(&group)
-	if err := s.ctx.Err(); err != nil { // abort may have missed the group
+	if err := s.ctx.Err(); err != nil { // a concurrent abort may have run before the group was stored
 		return err
 	}
 	w.buffers = append(w.buffers, groupHeader(s.id, s.sequence))
@@ -86,8 +87,9 @@ func (s *subscription) openGroup(w *writer) error {
 	return nil
 }
 
-// write empties w into the open group, and ends the group if fin is set. After an error the rest of
-// the group is dropped: a viewer may cancel a group and stay subscribed.
+// write empties w into the open group, and ends the group if fin is set. After an error, the rest
+// of the group is dropped but the subscription continues, because a viewer may cancel a single
+// group.
 func (s *subscription) write(w *writer, fin bool) {
 	switch group := s.group.Load(); {
 	case group == nil:
@@ -109,7 +111,7 @@ func (s *subscription) resetGroup() {
 type writer struct {
 	buffers   [][]byte
 	joined    []byte
-	sentBytes int // bytes
+	sentBytes int
 }
 
 var writers = sync.Pool{New: func() any { return new(writer) }}
@@ -123,7 +125,8 @@ func (w *writer) writeTo(stream SendStream, fin bool) error {
 		w.sentBytes += n
 		return err
 	}
-	// quic-go ends a packet, and with it a GSO batch, at the end of each write.
+	// Join the buffers into one write, because quic-go ends the packet and its GSO (segmentation
+	// offload) batch at the end of each write.
 	w.joined = w.joined[:0]
 	for _, b := range w.buffers {
 		w.joined = append(w.joined, b...)

@@ -13,9 +13,11 @@ import (
 )
 
 const (
-	// restartGap is the least gap at a discontinuity. It leaves room for reordered frames.
+	// restartGap is the minimum gap in the timeline at a discontinuity. It leaves room for
+	// reordered frames.
 	restartGap = 300 * time.Millisecond
-	// maxRuns is how many discontinuities one track may lag behind another.
+	// maxRuns is how many runs the timeline remembers. It limits how many discontinuities one track
+	// may lag behind another track.
 	maxRuns = 8
 )
 
@@ -30,7 +32,8 @@ type timeline struct {
 	arrived time.Time     // when that chunk was first seen
 }
 
-// run is a stretch of media with one Init. offset is added to its timestamps.
+// run is the media between two discontinuities, which shares one Init. offset is added to its
+// timestamps.
 type run struct {
 	init   *media.Init
 	offset time.Duration

@@ -14,7 +14,8 @@ const (
 	maxQueueBytes = 8 << 20
 )
 
-// frame is encoded once for all viewers. It is immutable.
+// frame is a moq-lite frame, encoded once for all viewers. It is immutable. The short header has no
+// timestamp, and is used for protocol versions before 05.
 type frame struct {
 	header, shortHeader, data []byte
 	startsGroup, endsGroup    bool
@@ -44,7 +45,7 @@ type track struct {
 	subscriberCount int // guarded by broadcast.mu
 
 	mu     sync.Mutex
-	frames []*frame // readers keep parts of it, so elements are never overwritten
+	frames []*frame // readers keep subslices, so elements are never overwritten
 	first  uint64   // number of frames[0]
 	group  uint64   // number of the frame that starts the latest group
 	bytes  int
@@ -54,17 +55,17 @@ type track struct {
 // cursor is a viewer's position in a track.
 type cursor struct {
 	next uint64
-	// since is when the viewer last moved to the latest group. Frames that were added earlier count
-	// as late only from that time.
+	// since is when the viewer last moved to the latest group. For frames that were added before
+	// then, the viewer's lag is measured from this time.
 	since time.Time
 }
 
 // batch is what a viewer should send next.
 type batch struct {
 	frames  []*frame
-	skipped bool // frames were left out before these
+	skipped bool // frames before this batch were skipped
 	more    bool // further frames are available
-	last    bool // the track ends after these
+	last    bool // the track ends after this batch
 }
 
 func (t *track) add(f *frame) {
@@ -109,6 +110,9 @@ func (t *track) read(c *cursor, limit int) (b batch) {
 	now := time.Now()
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	// If the viewer's next frame has been evicted or the viewer lags by more than maxLag, skip to
+	// the latest group. If that group is already behind the cursor or incomplete in the buffer,
+	// skip to the end instead.
 	if c.next < t.first || c.next < t.end() && now.Sub(t.frames[c.next-t.first].added) > maxLag && now.Sub(c.since) > maxLag {
 		next := t.group
 		if next < max(c.next, t.first) {

@@ -46,6 +46,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
+// limitBuffer applies socketBufferSize and maxUnsent to the TCP socket underneath conn.
 func limitBuffer(conn net.Conn) {
 	switch c := conn.(type) {
 	case syscall.Conn:
@@ -61,6 +62,7 @@ func limitBuffer(conn net.Conn) {
 	}
 }
 
+// socketConn adapts a QMux connection over WebSocket to the Conn interface.
 type socketConn struct {
 	*qmux.Conn
 	protocol string

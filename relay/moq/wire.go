@@ -99,6 +99,7 @@ func readMessage(r quicvarint.Reader) ([]byte, error) {
 	return body, err
 }
 
+// decoder reads the fields of a message. It sets truncated if the message is too short.
 type decoder struct {
 	rest      []byte
 	truncated bool
@@ -121,8 +122,8 @@ func (d *decoder) bytes(n uint64) (b []byte) {
 
 func (d *decoder) string() string { return string(d.bytes(d.number())) }
 
-// encodeVarints encodes varints. It also serves for one-byte fields, whose values here are below
-// 64.
+// encodeVarints encodes varints. It is also used for one-byte fields, because a varint below 64
+// takes one byte and all such fields here are below 64.
 func encodeVarints(values ...uint64) (b []byte) {
 	for _, v := range values {
 		b = quicvarint.Append(b, v)
@@ -180,6 +181,7 @@ func groupHeader(subscription, sequence uint64) []byte {
 // group's previous frame, in microseconds. Versions before 05 have no timestamp, and use the short
 // form.
 func frameHeader(delta int64, size int) (header, short []byte) {
+	// The delta is zigzag-encoded, because it can be negative.
 	timestamp := uint64(delta<<1 ^ delta>>63)
 	header = encodeVarints(timestamp, uint64(size))
 	return header, header[quicvarint.Len(timestamp):]

@@ -13,11 +13,13 @@ import (
 	"shoal/internal/media"
 )
 
-// Each alternate rendition has its own connection, so that it cannot delay the main one. The source
-// lists its alternates in the body of heartbeat frames, which older nodes ignore.
+// This file relays alternates, which are the lower-quality renditions of a stream. Each alternate
+// has its own connection, so that it cannot delay the main rendition. The source lists its
+// alternates in the body of heartbeat frames. Older nodes ignore that body.
 
 // alternatesMark starts the body of a heartbeat frame that lists alternates (the lower qualities).
-// It is not a valid varint, so no list of groups starts with it.
+// A heartbeat body can also hold segment groups (see groups.go). The mark is not a valid varint, so
+// it cannot be mistaken for the start of those groups.
 var alternatesMark = bytes.Repeat([]byte{0xff}, 11)
 
 // sendHeartbeat tells the follower that the source is alive, and which alternates it has.
@@ -70,7 +72,7 @@ func (r *Relay) serveAlternate(c net.Conn, br *bufio.Reader, w *writer, body []b
 	return parent.Alternate(rendition) != nil
 }
 
-// alternateFollower follows the alternates of one source.
+// alternateFollower receives a stream's alternates from one source node.
 type alternateFollower struct {
 	follow *followedStream
 	source string
@@ -96,6 +98,8 @@ func (a *alternateFollower) start(ids []media.RenditionID) {
 	}
 }
 
+// receive relays one alternate of the given stream until the connection fails or the alternate is
+// dropped. It always returns the reason as an error.
 func (a *alternateFollower) receive(parent *live.Stream, id media.RenditionID) error {
 	request := func(b []byte) []byte { return appendText(appendText(b, string(parent.ID())), string(id)) }
 	conn, err := a.follow.relay.dial(a.ctx, a.source, alternateFrame, request)

@@ -13,16 +13,17 @@ const (
 	// digestInterval is how long digests may wait to share a packet. The digest of a part's last
 	// chunk is sent at once, so the follower's viewers see no extra latency.
 	digestInterval = 100 * time.Millisecond
-	// minPromptChunkSize applies to a follower that has children. It cannot forward a chunk until
-	// the digest arrives, so batched digests would make it send in bursts, which cost its children
-	// a round trip. For such a follower, only the digests of chunks below this size are batched.
-	// Those are typically audio chunks.
+	// minPromptChunkSize is the chunk size from which digests are sent without batching to a
+	// follower that has children. Such a follower cannot forward a chunk until the digest arrives.
+	// Batched digests would make it send in bursts, and each burst would cost its children a round
+	// trip. Digests of smaller chunks, which are typically audio, are still batched.
 	minPromptChunkSize = 1000 // bytes
 )
 
 // digest is the start of the SHA-256 of a chunk frame's body.
 type digest [16]byte
 
+// digestOf returns the digest of a chunk frame's body, which is head followed by data.
 func digestOf(head, data []byte) digest {
 	h := sha256.New()
 	h.Write(head)
@@ -30,7 +31,8 @@ func digestOf(head, data []byte) digest {
 	return digest(h.Sum(nil))
 }
 
-// digestCache holds the digests of recent chunks, which all followers need at about the same time.
+// digestCache holds the digests of recent chunks, because all followers need the same digests at
+// about the same time.
 type digestCache [64]atomic.Pointer[cachedDigest]
 
 type cachedDigest struct {
@@ -38,6 +40,7 @@ type cachedDigest struct {
 	sum   digest
 }
 
+// get returns the digest of a chunk, and computes it if it is not cached.
 func (d *digestCache) get(c *media.Chunk) digest {
 	slot := &d[(c.Seq+uint64(len(c.Data)))%uint64(len(d))]
 	entry := slot.Load()
@@ -48,7 +51,8 @@ func (d *digestCache) get(c *media.Chunk) digest {
 	return entry.sum
 }
 
-// requestDigests applies a digestsFrame, and reports whether it changed anything.
+// requestDigests handles a follower's request to receive digests instead of chunks. A non-empty
+// body asks for digests without batching. It reports whether the sender's mode changed.
 func (v *sender) requestDigests(body []byte) bool {
 	prompt := len(body) > 0
 	changed := v.promptDigests.Swap(prompt) != prompt

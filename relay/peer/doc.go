@@ -14,13 +14,14 @@
 // The source first sends the index of everything in memory (see live.Snapshot), then each new
 // chunk. Older media, and media skipped on a slow link, is listed without its bytes
 // (media.Part.Absent) and is fetched on demand. Each part is fetched only once, and newer parts are
-// fetched first. The follower's acknowledgements bound how far ahead the source may be, so network
-// queues cannot add latency.
+// fetched first. The source limits the amount of data that the follower has not acknowledged, so
+// network queues cannot add latency.
 //
 // A node follows a stream from the first request for it until it has been idle for a while. If the
 // stream moves to another node, the same live.Stream follows it there, and waiting requests keep
-// waiting. Hop lists prevent relay loops. A follower that is not a cluster member is a guest, and
-// gets only public media (see Relay.ServeGuest).
+// waiting. Each connection carries a hop list, the nodes that the stream has passed through, to
+// prevent relay loops. A follower that is not a cluster member is a guest, and gets only public
+// media (see Relay.ServeGuest).
 //
 // A volunteer's relay may get the chunks from another relay, and only their digests (truncated
 // hashes) from the source (see Parents).

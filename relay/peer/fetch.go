@@ -16,7 +16,8 @@ import (
 )
 
 const (
-	// fetchTimeout is the timeout of a fetch. By then, the requester has stopped waiting.
+	// fetchTimeout limits the duration of a fetch. After this long, the viewer who needed the media
+	// has stopped waiting.
 	fetchTimeout = 5 * time.Second
 	// maxConcurrentFetches limits the concurrent fetches per stream. More fetches would only share
 	// the same bandwidth, and the newest media would arrive as late as the rest.
@@ -93,7 +94,8 @@ func (r *Relay) Fetch(ctx context.Context, id media.LiveID, name m3u8.Name) ([]b
 	return data, nil
 }
 
-// load fetches the given parts and waits for them, joining any fetches already in progress.
+// load fetches the given parts and waits for them, joining any fetches already in progress. It
+// returns the chunks by part number. A part that could not be fetched has no chunks.
 func (r *Relay) load(ctx context.Context, req *partsRequest) map[uint32][]*media.Chunk {
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
@@ -132,6 +134,7 @@ func (r *Relay) load(ctx context.Context, req *partsRequest) map[uint32][]*media
 }
 
 // transfer fetches parts from the stream's current source, or from other nodes that may have them.
+// When it returns, every fetch in the wanted map is marked as done, whether or not it succeeded.
 func (r *Relay) transfer(f *followedStream, req *partsRequest, wanted map[uint32]*fetch) {
 	ctx, cancel := context.WithTimeout(r.stopping, fetchTimeout)
 	defer cancel()
@@ -166,8 +169,8 @@ func (r *Relay) transfer(f *followedStream, req *partsRequest, wanted map[uint32
 	r.fetchFromAny(ctx, nodes, s, req, wanted)
 }
 
-// fetchFromAny requests parts from each node in turn. It adds the next node when a request ends
-// without all of them, or when nothing has arrived for hedgeDelay.
+// fetchFromAny requests parts from each node in turn. It asks the next node when a request ends
+// with parts still missing, or when nothing has arrived for hedgeDelay.
 func (r *Relay) fetchFromAny(ctx context.Context, nodes []string, s *live.Stream, req *partsRequest, wanted map[uint32]*fetch) {
 	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
@@ -208,7 +211,7 @@ func (r *Relay) fetchFromAny(ctx context.Context, nodes []string, s *live.Stream
 	}
 }
 
-// recordResult records the result of a request.
+// recordResult counts the result of a parts request in the metrics, and logs a failure.
 func (r *Relay) recordResult(req *partsRequest, node string, err error) {
 	if err == nil {
 		r.metrics.fetches.WithLabelValues("ok").Inc()
@@ -353,7 +356,8 @@ func newestMissing(id media.LiveID, w *live.Window) *partsRequest {
 	return nil
 }
 
-// prioritySemaphore is a semaphore that admits the waiter with the highest number first.
+// prioritySemaphore is a semaphore that admits the waiter with the highest priority first. Fetches
+// use the segment number as their priority, so the newest media is fetched first.
 type prioritySemaphore struct {
 	mu      sync.Mutex
 	free    int
@@ -367,6 +371,7 @@ type waiter struct {
 
 func newPrioritySemaphore(n int) *prioritySemaphore { return &prioritySemaphore{free: n} }
 
+// acquire waits for a free slot. It returns false if ctx ends first.
 func (s *prioritySemaphore) acquire(ctx context.Context, priority uint64) bool {
 	s.mu.Lock()
 	if s.free > 0 {

@@ -9,21 +9,22 @@ const (
 	// minWindowBytes is the number of unacknowledged bytes that is always allowed. It is less than
 	// a keyframe of a modest stream.
 	minWindowBytes = 32 << 10
-	// maxUnackedTime is how long a larger amount may stay unacknowledged. It exceeds the round-trip
-	// time of any reasonable cluster link plus the follower's acknowledgement delay.
+	// maxUnackedTime is how long more than minWindowBytes may stay unacknowledged. It exceeds the
+	// round-trip time of any reasonable cluster link plus the follower's acknowledgement delay.
 	maxUnackedTime = 500 * time.Millisecond
 )
 
 // flowControl limits the unacknowledged data in flight to a follower. Without it, megabytes of
 // network buffers would fill before the stream reader noticed a slow link, and the newest media
-// would wait behind them.
+// would wait behind the buffered data.
 type flowControl struct {
 	ackedBytes atomic.Uint64
-	wake       chan struct{} // capacity 1
+	wake       chan struct{} // signaled by each acknowledgement; capacity 1
 
 	unacked []pendingWrite // unacknowledged writes, oldest first; owned by the sender
 }
 
+// pendingWrite is a write that the follower has not acknowledged yet.
 type pendingWrite struct {
 	sent uint64 // cumulative bytes
 	at   time.Time
@@ -40,7 +41,7 @@ func (f *flowControl) ack(n uint64) {
 	}
 }
 
-// recordSent records the total number of bytes sent.
+// recordSent records the total number of bytes sent. Writes within 10 ms share one entry.
 func (f *flowControl) recordSent(n uint64, now time.Time) {
 	if len(f.unacked) == 0 || now.Sub(f.unacked[len(f.unacked)-1].at) > 10*time.Millisecond {
 		f.unacked = append(f.unacked, pendingWrite{n, now})

@@ -25,7 +25,7 @@ type followedStream struct {
 
 	// Guarded by the relay's lock.
 	lastUsed  time.Time
-	held      bool     // set by Hold
+	held      bool     // set by Relay.Hold
 	followers []string // nodes that follow the stream through this one
 	isIngest  bool     // this node is the ingest node
 	supplied  bool     // another node has supplied the stream since isIngest was last true
@@ -84,7 +84,8 @@ func (f *followedStream) run() {
 }
 
 // trySources tries the nodes in order until one supplies the stream, and relays from that node
-// until the connection ends. It reports whether the connection lasted longer than the retry delay.
+// until the connection ends. It reports whether a node supplied the stream for longer than
+// retryDelay.
 func (f *followedStream) trySources(nodes []string) (received bool) {
 	if i := slices.Index(nodes, f.timedOutSource); i >= 0 {
 		nodes = append(slices.Delete(nodes, i, i+1), f.timedOutSource)
@@ -135,6 +136,8 @@ func (f *followedStream) removeIfDone() bool {
 	f.relay.mu.Lock()
 	defer f.relay.mu.Unlock()
 	idle := !f.held && len(f.followers) == 0 && now.Sub(f.lastUsed) > idleTimeout
+	// Keep f unless it is idle, or it is a relayed stream that is not held and has either expired
+	// or never started.
 	if !idle && !(!f.held && (expired || neverStarted) && !f.isIngest) {
 		return false
 	}
@@ -184,8 +187,9 @@ func (f *followedStream) signalReady() {
 	}
 }
 
-// waitingNodes returns the nodes that are waiting for the stream, starting with this one. To
-// prevent loops, a source must not get the stream from any of them.
+// waitingNodes returns the nodes that are waiting for the stream, starting with this one. The list
+// is sent to the source, which must not get the stream from any listed node. waitingNodes returns
+// errLoop if the source itself depends on this node for the stream.
 func (f *followedStream) waitingNodes(source string) ([]string, error) {
 	f.relay.mu.Lock()
 	defer f.relay.mu.Unlock()
@@ -207,7 +211,8 @@ func (f *followedStream) setUpstream(source string, hops []string) {
 
 // watchSource cancels ctx when the stream should come from a different node or is no longer needed.
 // It checks four times a second. If the current source is still a valid fallback, it stays in use
-// until the preferred node has the stream. A change of the tree thus does not interrupt playback.
+// until the preferred node has the stream. A change to the relay tree thus does not interrupt
+// playback.
 func (f *followedStream) watchSource(ctx context.Context, cancel context.CancelCauseFunc, source string) {
 	best, _ := f.relay.Source(f.id)
 	lastProbe := time.Now()
@@ -229,6 +234,7 @@ func (f *followedStream) watchSource(ctx context.Context, cancel context.CancelC
 	}
 }
 
+// isCandidate reports whether a node is the stream's preferred source or one of its fallbacks.
 func (f *followedStream) isCandidate(node string) bool {
 	all, _ := f.relay.sources(f.id)
 	return slices.Contains(all, node)

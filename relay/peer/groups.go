@@ -8,9 +8,9 @@ import (
 	"shoal/internal/live"
 )
 
-// snapshot writes a snapshot. Its groups (see live.Group) go first, in the body of a heartbeat
-// frame, because the first release ignores that body but rejects unknown frames and longer
-// snapshots.
+// snapshot writes a snapshot. The snapshot's segment groups (see live.Group) are sent first, in the
+// body of a heartbeat frame. This keeps the first release compatible: it ignores the body of a
+// heartbeat, but rejects unknown frame kinds and snapshots with extra fields.
 func (w *writer) snapshot(n *live.Snapshot) error {
 	if err := w.frame(heartbeatFrame, func(b []byte) []byte { return appendGroups(b, n) }, nil); err != nil {
 		return err
@@ -18,7 +18,8 @@ func (w *writer) snapshot(n *live.Snapshot) error {
 	return w.frame(snapshotFrame, func(b []byte) []byte { return appendSnapshot(b, n) }, nil)
 }
 
-// appendGroups appends a snapshot's groups, each with its hash in every rendition, if known.
+// appendGroups appends a snapshot's segment groups. Each group is followed by one SHA-256 per
+// rendition. A hash is empty if it is unknown or if the group has only one segment.
 func appendGroups(b []byte, n *live.Snapshot) []byte {
 	b = binary.AppendUvarint(b, n.Position.Omitted.Segments)
 	b = binary.AppendUvarint(b, n.Position.Omitted.Discontinuities)

@@ -29,6 +29,7 @@ type guest struct {
 	reject func(error)
 }
 
+// readFrame reads a follower's frame. A guest's frames are limited to maxGuestFrame bytes.
 func (g *guest) readFrame(r *bufio.Reader) (kind byte, body []byte, err error) {
 	if g == nil {
 		return readFrame(r)
@@ -45,6 +46,8 @@ func (g *guest) check(err error) error {
 	return err
 }
 
+// mayFollow reports whether the follower may request a stream. A guest may request only public
+// streams.
 func (g *guest) mayFollow(id media.LiveID) bool {
 	return g == nil || g.gate.Admit(id, "") == relay.Open
 }
@@ -54,6 +57,7 @@ func (g *guest) mayWatch(s *live.Stream) bool {
 	return g == nil || g.mayFollow(s.ID()) && relay.AdmittedWindow(g.gate, s, media.Main) != nil
 }
 
+// mayFetch reports whether the follower may fetch the requested parts.
 func (g *guest) mayFetch(s *live.Stream, req *partsRequest) bool {
 	if g == nil {
 		return true
@@ -62,6 +66,8 @@ func (g *guest) mayFetch(s *live.Stream, req *partsRequest) bool {
 	return w != nil && w.Segment(req.segment) != nil && g.mayHaveEpoch(req.live, req.epoch, w.Ended)
 }
 
+// mayHaveEpoch reports whether the guest may receive media from the given epoch of a stream. g must
+// not be nil.
 func (g *guest) mayHaveEpoch(id media.LiveID, epoch media.Epoch, ended bool) bool {
 	epochs, ok := g.gate.(relay.WindowGate)
 	return g.mayFollow(id) && (!ok || epochs.AdmitEpoch(id, epoch, ended))

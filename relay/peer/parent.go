@@ -15,12 +15,13 @@ import (
 )
 
 const (
-	// A parent may need a moment to get the stream, or to learn of its child.
+	// Connecting to a parent is retried, because the parent may need a moment to get the stream or
+	// to learn that this follower is its child.
 	parentAttempts   = 5
 	parentRetryDelay = 500 * time.Millisecond
 	// A parent may fail maxFaults times in a row, and then once per faultInterval. Some faults are
-	// tolerated because even an honest parent is late whenever a machine upstream of it is late. It
-	// also leaves a gap in the alternate renditions when it reconnects.
+	// tolerated because even an honest parent is late whenever a machine upstream of it is late. An
+	// honest parent also leaves a gap in the alternate renditions when it reconnects.
 	maxFaults     = 3
 	faultInterval = 20 * time.Second
 )
@@ -28,7 +29,8 @@ const (
 // Parent is an untrusted machine that supplies a stream's chunks in place of the source.
 type Parent struct {
 	ID string // for Network.Open
-	// Timeout is how long after its digest a chunk may arrive.
+	// Timeout is the maximum delay between a digest from the source and the matching chunk from the
+	// parent.
 	Timeout time.Duration
 	// RTT is the round-trip time to the parent.
 	RTT time.Duration
@@ -38,7 +40,7 @@ type Parent struct {
 
 // maxSilence returns how long a parent may send nothing. The period is long enough to retransmit a
 // lost heartbeat. A parent that is only waiting for its own parent still sends heartbeats, so this
-// detects a dead parent long before Timeout.
+// limit detects a dead parent long before Parent.Timeout expires.
 func (p Parent) maxSilence() time.Duration {
 	return min(heartbeatInterval+50*time.Millisecond+3*p.RTT, readTimeout)
 }
@@ -84,6 +86,7 @@ type digestResolver struct {
 	feed       atomic.Pointer[parentFeed] // never replaced after the parent has passed its trial
 }
 
+// arrivedFrame is a frame from the source with its arrival time, or the error that ended reading.
 type arrivedFrame struct {
 	kind byte
 	body []byte
@@ -91,9 +94,9 @@ type arrivedFrame struct {
 	err  error
 }
 
-// useParents makes conn take its chunks from a parent whenever one is assigned. The kind and
-// request arguments define the request frame that is sent to the parent. The caller must call the
-// returned stop function.
+// useParents makes conn take its chunks from a parent whenever one is assigned. The arguments
+// "kind" and "request" give the kind and the body of the request frame for the parent. The caller
+// must call the returned stop function.
 func (f *followedStream) useParents(ctx context.Context, conn *upstreamConn, rendition media.RenditionID, kind byte, request func([]byte) []byte) (stop func()) {
 	r := f.relay
 	if r.Parents == nil {
@@ -115,8 +118,9 @@ func (f *followedStream) useParents(ctx context.Context, conn *upstreamConn, ren
 	}
 }
 
-// readSource reads and acknowledges the source's frames. It runs independently of the next method,
-// so that a parent's delays cannot add up unnoticed.
+// readSource reads and acknowledges the source's frames. It runs in its own goroutine, so each
+// digest gets its true arrival time even while the consumer is waiting for a chunk. A parent's
+// delays therefore cannot add up unnoticed.
 func (o *digestResolver) readSource(conn *upstreamConn) {
 	var acked uint64
 	for asked, prompt := false, false; ; {
@@ -126,6 +130,8 @@ func (o *digestResolver) readSource(conn *upstreamConn) {
 			parent, _ := o.parents.Parent(o.live)
 			forwarded = parent.Forwarded
 		}
+		// Once the parent has passed its trial, ask the source for digests. Ask again whenever this
+		// follower gains or loses children, because that decides whether digests may be batched.
 		if err == nil && (!asked || forwarded != prompt) && o.feed.Load().isProven() {
 			asked, prompt, conn.ackedAt = true, forwarded, time.Time{}
 			var request []byte
@@ -151,7 +157,8 @@ func (o *digestResolver) readSource(conn *upstreamConn) {
 	}
 }
 
-// next returns the source's next frame.
+// next returns the source's next frame. For a digest frame, it waits for the matching chunk from
+// the parent and returns that chunk instead.
 func (o *digestResolver) next() (kind byte, body []byte, err error) {
 	var f arrivedFrame
 	select {
@@ -177,7 +184,8 @@ func (o *digestResolver) next() (kind byte, body []byte, err error) {
 	if err == nil || o.ctx.Err() != nil {
 		return chunkFrame, body, err
 	}
-	// A parent stops sending once it learns that it has been replaced.
+	// Count a fault only if the parent is still assigned, because a parent stops sending once it
+	// learns that it has been replaced.
 	if now, ok := o.parents.Parent(o.live); ok && now.ID == feed.id && !o.allowFault(feed.id) {
 		o.parents.Failed(feed.id, err)
 	}
@@ -203,7 +211,7 @@ func (o *digestResolver) readParents(dial func(id string) (*upstreamConn, error)
 			err = feed.collect(o.ctx, conn)
 		}
 		if feed.fail(err); feed.isProven() || o.ctx.Err() != nil {
-			return // next reports the error if a chunk is missing
+			return // digestResolver.next reports the error if a chunk is missing
 		}
 		o.feed.Store(nil)
 		if failures++; failures == parentAttempts || errors.Is(err, errParentSlow) {

@@ -9,9 +9,11 @@ import (
 )
 
 const (
-	// trialDuration is how long a parent has to deliver a chunk within half of its timeout.
+	// trialDuration is the maximum length of a parent's trial (see Parents). To pass, the parent
+	// must deliver one chunk at most half of Parent.Timeout later than the source does.
 	trialDuration = 10 * time.Second
-	// maxPending limits the source's chunks that are remembered until the parent sends them too.
+	// maxPending limits how many of the source's chunks are remembered while waiting for the
+	// parent's copies.
 	maxPending = 512
 	// maxUnverifiedBytes limits the bytes from a parent that have not matched a digest. Each
 	// matched chunk reduces the count by its size plus a quarter. The extra quarter allows for
@@ -40,15 +42,17 @@ type parentFeed struct {
 	pending         []pendingChunk    // digests of chunks received from the source
 	unverifiedBytes int
 	trialStart      time.Time // when the first chunk came from the source
-	proven          bool      // the parent is in step with the source
+	proven          bool      // the parent has passed its trial
 	err             error
 }
 
+// unverifiedChunk is a chunk from the parent that has not been matched with the source's data yet.
 type unverifiedChunk struct {
 	sum  digest
 	body []byte
 }
 
+// pendingChunk records a chunk that the source has sent and the parent has not sent yet.
 type pendingChunk struct {
 	sum digest
 	at  time.Time
@@ -176,6 +180,8 @@ func (p *parentFeed) await(ctx context.Context, sum digest, deadline time.Time) 
 	}
 }
 
+// take returns the body of the chunk that matches the given digest. It returns nil and no error if
+// the chunk may still arrive.
 func (p *parentFeed) take(sum digest) ([]byte, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -17,12 +17,13 @@ import (
 )
 
 const (
-	// openTimeout is the timeout for connecting to a source, and again for sending the request.
+	// openTimeout limits connecting to a source. The same limit then applies to sending the
+	// request.
 	openTimeout = time.Second
 	// readTimeout is the read timeout, a little over three heartbeats. Any byte received resets it.
 	readTimeout = 900 * time.Millisecond
-	// pauseGrace is an extra wait after a parent's deadline has passed. This machine may have been
-	// the one that stalled, in which case the data is already in its socket.
+	// pauseGrace is an extra wait after a parent's deadline has passed. The delay may have been a
+	// stall on this machine, in which case the data is already waiting in the socket.
 	pauseGrace = 50 * time.Millisecond
 	// ackInterval is the interval between acknowledgements.
 	ackInterval = 50 * time.Millisecond
@@ -31,7 +32,7 @@ const (
 	parentAckInterval = 150 * time.Millisecond
 )
 
-// upstreamConn is a connection to a source.
+// upstreamConn is a follower's connection to a source or a parent.
 type upstreamConn struct {
 	net.Conn
 	r             *bufio.Reader
@@ -42,6 +43,7 @@ type upstreamConn struct {
 	resolver      *digestResolver // if set, the resolver reads and acknowledges the frames
 }
 
+// next returns the next frame. If the connection has a resolver, digests are replaced with chunks.
 func (c *upstreamConn) next() (kind byte, body []byte, err error) {
 	if c.resolver != nil {
 		return c.resolver.next()
@@ -49,6 +51,7 @@ func (c *upstreamConn) next() (kind byte, body []byte, err error) {
 	return c.read()
 }
 
+// read reads one frame directly from the connection.
 func (c *upstreamConn) read() (kind byte, body []byte, err error) {
 	kind, body, err = readFrame(c.r)
 	c.receivedBytes += uint64(headSize + len(body))
@@ -92,8 +95,8 @@ func (r *Relay) dial(ctx context.Context, node string, kind byte, request func([
 	return conn, nil
 }
 
-// awaitRoute waits for the source's hop list, which means that it accepted the request. That can
-// take a while, because the source may have to get the stream from another node.
+// awaitRoute waits for the source's hop list. The source sends the list once it has accepted the
+// request. That can take a while, because the source may have to get the stream from another node.
 func (c *upstreamConn) awaitRoute(self string) ([]string, error) {
 	for {
 		kind, body, err := c.next()
@@ -208,6 +211,8 @@ func (c *upstreamConn) acknowledge() error {
 	return c.sendAck()
 }
 
+// sendAck sends an acknowledgement if the interval has passed. While received frames are still
+// buffered, it waits up to ackInterval longer, so that one acknowledgement covers those frames too.
 func (c *upstreamConn) sendAck() error {
 	now, interval := time.Now(), ackInterval
 	if c.timeout != 0 {

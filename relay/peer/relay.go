@@ -27,12 +27,12 @@ const (
 	retryDelay = 150 * time.Millisecond
 	// sourceCheckInterval is the interval at which a stream's source is rechecked.
 	sourceCheckInterval = 250 * time.Millisecond
-	// lingerTimeout is how long a stream is kept after it ends or loses its source, the same as on
-	// its ingest node.
+	// lingerTimeout is how long a stream is kept after it ends or loses its source. The ingest node
+	// keeps a stream for the same time.
 	lingerTimeout = 2 * time.Minute
 )
 
-// ErrNowhere means that the stream has no reachable ingest node.
+// ErrNowhere is the "no source" error. It means that the stream has no reachable ingest node.
 var ErrNowhere = errors.New("stream has no reachable origin node")
 
 // Network opens connections to other nodes. transport.Transport implements it.
@@ -50,13 +50,14 @@ type Options struct {
 	// stream has no ingest node. Source must answer from memory.
 	Source func(media.LiveID) (node string, ok bool)
 	// Others returns fallback nodes, best first. They are tried if the node from Source lacks the
-	// stream. That node and this node are ignored if they appear in the result. Others may be nil.
+	// stream. The result may include the local node and the node from Source; both are ignored.
+	// Others may be nil.
 	Others func(media.LiveID) []string
 	// WireVersion returns the newest cluster wire version that a node speaks. It must answer from
 	// memory, and may be nil.
 	WireVersion func(node string) (version int, known bool)
 	// Parents assigns other relays to supply the chunks, and may be nil. It requires sources that
-	// can send digests. Every node that accepts volunteers' relays can do that.
+	// can send digests. Every node that accepts volunteers' relays can send them.
 	Parents Parents
 	Log     *slog.Logger
 	Metrics prometheus.Registerer // may be nil
@@ -170,7 +171,8 @@ func (r *Relay) startFollowing(id media.LiveID) (*followedStream, error) {
 }
 
 // Hold follows a stream until Release, even without requests or a source, and fetches its missing
-// media. A standby (shadow) node uses it to keep everything that the ingest node has.
+// media. A stream's standby node calls Hold to keep a complete copy of the media in the ingest
+// node's memory.
 func (r *Relay) Hold(id media.LiveID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -11,11 +11,12 @@ import (
 // maxRenditions bounds the renditions of an init or a snapshot.
 const maxRenditions = 32
 
-// isAlternate reports whether a rendition's part target and tracks follow its init segment on the
-// wire. For the main and audio-only renditions, these values are implied. That keeps their encoding
-// readable by every release.
+// isAlternate reports whether a rendition is an alternate (a lower quality). On the wire, an
+// alternate's init segment is followed by its part target and tracks. The main and audio-only
+// renditions omit these values, so that every release can read their encoding.
 func isAlternate(id media.RenditionID) bool { return id != media.Main && id != media.AudioOnly }
 
+// appendRenditionList appends the ID and init segment of each of the init's renditions.
 func appendRenditionList(b []byte, i *media.Init) []byte {
 	all := i.Renditions()
 	b = binary.AppendUvarint(b, uint64(len(all)))
@@ -33,7 +34,8 @@ func appendRenditionList(b []byte, i *media.Init) []byte {
 	return b
 }
 
-// renditionList fills in i.Data and i.Alternates. The tracks must have been read.
+// renditionList decodes the output of appendRenditionList into the init's Data and Alternates
+// fields. The init's tracks must already have been read.
 func (r *reader) renditionList(i *media.Init) {
 	for range r.count(maxRenditions) {
 		id := r.rendition()

@@ -18,8 +18,8 @@ type Node struct {
 // the local site relays from the owner, and the site's other nodes relay from the entry node. Only
 // one copy of the stream thus enters the site.
 //
-// The alive argument lists the reachable nodes that carry media, in any order. Nodes of a site that
-// see the same list choose the same entry node, which varies from stream to stream.
+// The last argument lists the reachable nodes that handle media, in any order. Given the same list,
+// all nodes at a site choose the same entry node. The choice varies from stream to stream.
 func Route(live media.LiveID, self, owner string, alive []Node) []string {
 	site := func(id string) string {
 		if i := slices.IndexFunc(alive, func(n Node) bool { return n.ID == id }); i >= 0 {

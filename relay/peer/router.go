@@ -19,13 +19,14 @@ type Router struct {
 	Owners func() map[media.LiveID]string
 	// Online returns the reachable nodes that carry media.
 	Online func() []Node
-	// Index returns a number that changes whenever the replicated state does.
+	// Index returns a number that changes whenever the replicated state changes.
 	Index func() uint64
 	// Topology returns the links between the nodes, from which each stream's tree is planned. If
 	// Topology is nil or returns false, the Router falls back to the Route function, as older
 	// releases do.
 	Topology func() ([]nodes.Vertex, bool)
-	// Shadow returns the node that backs up a stream, or "". It is required with Topology.
+	// Shadow returns a stream's standby node, or "" if it has none. It is required if Topology is
+	// set.
 	Shadow func(media.LiveID) string
 
 	mu        sync.Mutex
@@ -49,6 +50,7 @@ func (r *Router) Others(id media.LiveID) []string {
 	return all[min(1, len(all)):]
 }
 
+// route returns a stream's upstream nodes, best first, or nil if the stream has no ingest node.
 func (r *Router) route(id media.LiveID) []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -19,8 +19,8 @@ import (
 const (
 	// heartbeatInterval is the interval between a source's heartbeats.
 	heartbeatInterval = 250 * time.Millisecond
-	// upstreamWait is how long a follower is kept waiting for a stream that this node must first
-	// get from another node.
+	// upstreamWait is how long a follower may be kept waiting while this node gets the requested
+	// stream from another node.
 	upstreamWait = 1500 * time.Millisecond
 	// writeTimeout is the write timeout, after which the follower is assumed to have stopped
 	// reading.
@@ -32,6 +32,7 @@ const (
 // the follower disconnects or the relay closes.
 func (r *Relay) Serve(node string, c net.Conn) { r.serveConn(node, c, nil) }
 
+// serveConn implements Serve and ServeGuest. The guest is nil for a cluster member.
 func (r *Relay) serveConn(node string, c net.Conn, g *guest) {
 	defer func() { _ = c.Close() }()
 	r.mu.Lock()
@@ -174,7 +175,7 @@ func (r *Relay) awaitStream(c net.Conn, w *writer, q *streamRequest) (*live.Stre
 }
 
 // addFollower registers node as a follower and returns the hop list to send to it. It returns false
-// if that would form a loop.
+// if the relay is closed or if serving the node would form a loop.
 func (r *Relay) addFollower(node string, q *streamRequest) (f *followedStream, hops []string, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -247,8 +248,8 @@ func (v *sender) sendRoute(hops []string) error {
 	return v.w.frame(routeFrame, func(b []byte) []byte { return appendTexts(b, hops) }, nil)
 }
 
-// pump sends stream events until the follower disconnects, the stream is dropped or the relay
-// closes.
+// pump sends stream events and heartbeats until the follower disconnects, the stream is dropped or
+// the relay closes.
 func (v *sender) pump() {
 	tick := time.NewTicker(heartbeatInterval)
 	defer tick.Stop()
@@ -319,6 +320,8 @@ func (v *sender) keepAlive() bool {
 	return v.w.Flush() == nil
 }
 
+// send writes one stream event to the buffer. It fails if the follower is not allowed to receive
+// the event or is too old to parse its codecs.
 func (v *sender) send(e *live.Event) error {
 	sendEpoch := func(kind byte, epoch media.Epoch) error {
 		return v.w.frame(kind, func(b []byte) []byte { return appendEpoch(b, epoch) }, nil)
@@ -347,14 +350,16 @@ func (v *sender) send(e *live.Event) error {
 	return sendEpoch(interruptFrame, e.Epoch)
 }
 
-// sendParts sends the requested parts. It returns false if any part is unavailable.
+// sendParts sends the requested parts. It returns false if any part is unavailable, and the caller
+// then sends notFoundFrame. After a write error it returns true, because no reply can be sent.
 func (r *Relay) sendParts(c net.Conn, w *writer, req *partsRequest, follower *guest) bool {
 	s, ok := r.Hub.Stream(req.live)
 	if !ok || req.hops >= maxHops || !follower.mayFetch(s, req) {
 		return false
 	}
 	if missing := missingParts(s, req); len(missing) > 0 {
-		// This node is itself a relay, and so far has only the index.
+		// This node relays the stream too, and has only the index entries of these parts. Fetch
+		// their bytes first.
 		rest := *req
 		rest.parts, rest.hops = missing, req.hops+1
 		r.load(r.stopping, &rest)

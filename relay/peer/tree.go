@@ -12,7 +12,7 @@ import (
 )
 
 // maxLocalRTT is the longest round-trip time within a local network. A slower link between two
-// private networks is a VPN.
+// private addresses is assumed to be a VPN.
 const maxLocalRTT = 10 * time.Millisecond
 
 // graph holds the nodes that may carry one stream, with its ingest node first.
@@ -74,7 +74,7 @@ func (g graph) parent(self, shadow string) (string, bool) {
 	return g[parent].ID, true
 }
 
-// members describes the nodes to the planner. The shadow argument names the stream's standby node,
+// members describes the nodes to the planner. The argument is the ID of the stream's standby node,
 // which the planner places before the other nodes.
 func (g graph) members(shadow string) []fanout.Member {
 	var bitRate int64

@@ -61,8 +61,8 @@ type writer struct {
 
 func newWriter(w io.Writer) *writer { return &writer{Writer: bufio.NewWriterSize(w, 32<<10)} }
 
-// frame writes a frame of the given kind. The body starts with the bytes appended by the add
-// function, and ends with the data argument. Large data is not copied.
+// frame writes a frame of the given kind. The body consists of the bytes that appendFields appends,
+// followed by the payload. Either may be nil. A large payload is not copied.
 func (w *writer) frame(kind byte, add func([]byte) []byte, data []byte) error {
 	w.buf = append(w.buf[:0], 0, 0, 0, 0, kind)
 	if add != nil {
@@ -210,6 +210,7 @@ func (r *reader) flag() bool {
 	return v == 1
 }
 
+// number reads an unsigned varint, and fails if the value exceeds the limit.
 func (r *reader) number(limit uint64) uint64 {
 	v, n := binary.Uvarint(r.b)
 	if n <= 0 || v > limit {
@@ -259,6 +260,7 @@ func (r *reader) texts(limit int) []string {
 	return all
 }
 
+// live reads a stream ID, which must be in canonical form.
 func (r *reader) live() media.LiveID {
 	text := r.text(36)
 	id, err := media.ParseLiveID(text)

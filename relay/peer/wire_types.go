@@ -16,9 +16,12 @@ import (
 	"shoal/internal/media/codec"
 )
 
+// This file encodes and decodes the bodies of init, chunk and snapshot frames.
+
+// cursor is a position in a stream, from which a follower can resume.
 type cursor = live.Cursor
 
-// Limits on decoded values, far above anything a cutter produces.
+// Limits on decoded values, far above anything that package segmenter/cutter produces.
 const (
 	maxTracks          = 8
 	maxSegments        = 8192
@@ -48,10 +51,12 @@ func appendInit(b []byte, i *media.Init) []byte {
 	return appendRenditionList(b, i)
 }
 
-// fillersMark separates an init's reason from its count of fillers. The count is stored inside the
-// reason, because older releases reject an init with extra fields but pass the reason on unchanged.
+// fillersMark separates an init's Reason from its count of fillers, the segments that stand in for
+// media during a break. The count is stored inside the reason, because older releases reject an
+// init with extra fields but forward the reason unchanged.
 const fillersMark = " +"
 
+// reasonWithFillers returns the init's reason with the filler count appended, in at most 64 bytes.
 func reasonWithFillers(i *media.Init) string {
 	var count string
 	if i.CountsFillers {
@@ -231,6 +236,8 @@ func appendSnapshot(b []byte, n *live.Snapshot) []byte {
 	return append(b, rest...)
 }
 
+// appendRendition appends one rendition of a snapshot. The callback returns an init's position in
+// the snapshot's list of inits.
 func appendRendition(b []byte, o *live.RenditionSnapshot, index func(*media.Init) uint64) []byte {
 	b = appendText(b, string(o.ID))
 	b = binary.AppendUvarint(b, uint64(o.PartTarget))
@@ -315,6 +322,7 @@ func (r *reader) initRef(inits []*media.Init) *media.Init {
 	return inits[n]
 }
 
+// renditionSnapshot decodes the output of appendRendition.
 func (r *reader) renditionSnapshot(n *live.Snapshot, inits []*media.Init) live.RenditionSnapshot {
 	o := live.RenditionSnapshot{
 		ID: r.rendition(), PartTarget: r.duration(maxPartTarget), Fed: r.flag(), Fresh: r.flag(), Discontinuity: r.number(math.MaxInt64),
@@ -338,6 +346,8 @@ func (r *reader) renditionSnapshot(n *live.Snapshot, inits []*media.Init) live.R
 	k := len(o.Segments)
 	open := k > 0 && !o.Segments[k-1].Complete
 	pending := r.count(maxPendingChunks)
+	// Pending chunks need an unfinished segment. An unfinished segment must use the stream's
+	// current init, and that init must include the rendition (Fed).
 	if pending > 0 && !open || open && (!o.Fed || o.Segments[k-1].Init != n.Init) {
 		r.fail()
 	}
@@ -355,6 +365,7 @@ func (r *reader) renditionSnapshot(n *live.Snapshot, inits []*media.Init) live.R
 	return o
 }
 
+// segment decodes a segment's index entry. Its parts have sizes but no bytes.
 func (r *reader) segment(inits []*media.Init) *media.Segment {
 	g := &media.Segment{
 		Number: r.number(math.MaxInt64 - 1), Init: r.initRef(inits), Discontinuity: r.flag(), DiscontinuitySequence: r.number(math.MaxInt64),

@@ -38,7 +38,7 @@ func dialError(err error) error {
 }
 
 // sendError explains why publishing stopped. RTMP has no standard error for an unsupported codec,
-// so an early disconnect is attributed to the codec if the stream has an unusual one.
+// so an early disconnect is attributed to the codec if that codec is not widely supported.
 func sendError(err error, init *media.Init, isEarly bool) error {
 	var unusual []string
 	for _, t := range mainTracks(init) {

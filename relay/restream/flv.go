@@ -34,7 +34,7 @@ var flvFormats = map[string]flvFormat{
 }
 
 // muxer turns chunks into FLV tags. Its clock starts at 0 and continues without a gap when the
-// source reconnects or media is skipped, because servers reject timestamps that go back.
+// source reconnects or media is skipped, because servers reject decreasing timestamps.
 type muxer struct {
 	send func(t rtmp.Type, ms uint32, body []byte) error
 
@@ -45,6 +45,7 @@ type muxer struct {
 	buf    []byte
 }
 
+// muxTrack is a track's FLV format and the decoder configuration that was last sent for it.
 type muxTrack struct {
 	flvFormat
 	kind   rtmp.Type

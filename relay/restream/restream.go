@@ -1,7 +1,8 @@
 // Package restream forwards live streams to other RTMP and RTMPS servers without transcoding.
 //
-// Each target is a job on the stream's ingest node, with its own connection and bounded queue. It
-// uses Shoal's RTMP client, whose reader bounds what an untrusted server can send.
+// Each target server is handled by a background job on the node that receives the stream. The job
+// has its own connection and bounded queue. It uses Shoal's own RTMP client, which limits how much
+// data an untrusted server can send.
 package restream
 
 import (
@@ -28,7 +29,7 @@ import (
 )
 
 const (
-	// A target that falls further behind skips to the next keyframe.
+	// A target that falls behind by more than these limits skips to the next keyframe.
 	maxLag        = 5 * time.Second
 	maxQueueBytes = 8 << 20
 	// Some servers check the key and the codecs only after they have received media. A target is

@@ -76,8 +76,9 @@ func (s Setting) View() (v View) {
 // the field's name.
 type FieldError = api.FieldError
 
-// Apply validates the request and returns the new setting. ownKey is the key of the stream itself.
-// The error is a *FieldError or wraps fetch.ErrForbidden.
+// Apply validates the request and returns the new setting. ownKey is the stream's own key, which no
+// target may use. The last argument is true if an administrator made the request, which allows
+// private addresses. The error is a *FieldError or wraps fetch.ErrForbidden.
 func (r Request) Apply(old Setting, ownKey string, admin bool) (s Setting, err error) {
 	for i, in := range r.Targets {
 		t, err := in.resolve(old, admin)
@@ -108,7 +109,8 @@ func (in RequestedTarget) resolve(old Setting, admin bool) (Target, error) {
 		t = old.Targets[i]
 	}
 	t.Paused = in.Paused
-	// A saved key is never sent to a different URL, where the caller could read it.
+	// A saved key is never sent to a different URL, because the user could then capture the key on
+	// their own server.
 	if key == "" && address != "" && address == t.URL {
 		return t, nil
 	}

@@ -68,14 +68,16 @@ func formatOf(c media.Codec) (format.Format, packetizer, error) {
 	return nil, nil, fmt.Errorf("%s cannot be sent over RTSP", c.Name())
 }
 
-// nalPacketizer repeats the parameter sets before each keyframe, so that they can change.
+// nalPacketizer returns the packetizer for H.264 or H.265. It repeats the parameter sets before
+// each keyframe, so that they can change during a session.
 func nalPacketizer(parameters [][]byte, encode func([][]byte) ([]*rtp.Packet, error)) packetizer {
 	return func(sample []byte, key bool) ([]*rtp.Packet, error) {
 		var units [][]byte
 		if key {
 			units = slices.Clone(parameters)
 		}
-		// mediacommon's AVCC refuses frames with many slices.
+		// Split the NAL units by hand, because mediacommon's AVCC parser refuses frames with many
+		// slices.
 		for len(sample) > 4 {
 			size := int64(binary.BigEndian.Uint32(sample))
 			if sample = sample[4:]; size < 2 || size > int64(len(sample)) {

@@ -31,7 +31,8 @@ type Config struct {
 	MaxConnections int `yaml:"max_connections"`
 }
 
-// DefaultConfig suits a board: every packet is sent separately to each player.
+// DefaultConfig returns a limit that suits a single-board computer. The limit is low because every
+// packet is sent separately to each player.
 func DefaultConfig() Config { return Config{MaxConnections: 50} }
 
 // Validate reports an invalid limit.
@@ -95,7 +96,8 @@ func refuse(err error) *base.Response {
 	case errors.Is(err, relay.ErrNotLive):
 		r.StatusCode = base.StatusNotFound
 	case errors.Is(err, relay.ErrForbidden):
-		// Digest would need the password in plain text, and only its hash is stored.
+		// Offer Basic authentication only. Digest would need the password in plain text, and only
+		// its hash is stored.
 		r.StatusCode, r.Header = base.StatusUnauthorized, base.Header{"WWW-Authenticate": {`Basic realm="Shoal"`}}
 	}
 	return r

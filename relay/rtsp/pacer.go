@@ -15,11 +15,12 @@ const (
 	// maxTrackLag is how far one track may arrive behind the other and still be sent on time. ffmpeg
 	// collects up to 0.7 s of AAC in one RTP packet.
 	maxTrackLag = 750 * time.Millisecond
-	// jitterMargin is buffered on top of the lag between the tracks.
+	// jitterMargin is how much media is buffered in addition to the lag between the tracks.
 	jitterMargin = 50 * time.Millisecond
 	// The pace differs from real time by 1/slewDivisor, to catch up or to refill the buffer.
 	slewDivisor = 200
-	// The rest of a backlog stays in the subscription, which skips it if the player is slow.
+	// maxReadAhead and maxQueued limit the pacer's queue. Any further backlog stays in the
+	// subscription, which skips media if the player is slow.
 	maxReadAhead = time.Second
 	maxQueued    = 1024
 )
@@ -34,7 +35,8 @@ type subscription interface {
 // from its arrival times, so a burst or a fast catch-up moves audio and video apart.
 type pacer struct {
 	sub subscription
-	// startBuffer is the least media that is buffered at a restart, before the lag is known.
+	// startBuffer is the minimum duration of media to buffer at a restart, when the lag between the
+	// tracks is not known yet.
 	startBuffer time.Duration
 
 	queue   []live.Item // sorted by start
@@ -43,7 +45,7 @@ type pacer struct {
 
 	// The following durations are on the stream's clock, and are reset at each restart.
 	first, newest time.Duration // start of the first and of the newest chunk
-	position      time.Duration // chunks up to here are due
+	position      time.Duration // the playback position; chunks that start by this time are due
 	lag           time.Duration // the largest lag of any chunk behind the newest chunk
 	advancedAt    time.Time     // when position was updated
 }

@@ -28,14 +28,16 @@ const (
 	maxLag         = 12 * time.Second
 	maxQueueBytes  = 16 << 20
 	reportInterval = 2 * time.Second
-	// GStreamer revises each track's clock during its first seconds, and realigns them only at a report.
+	// GStreamer revises each track's clock during its first seconds, and realigns the tracks only
+	// when it receives a sender report. Reports are therefore sent more often during startPeriod.
 	startReportInterval = 100 * time.Millisecond
 	startPeriod         = 3 * time.Second
 	// restartGap separates the timestamps before and after a discontinuity.
 	restartGap = 40 * time.Millisecond
-	// queueRetryDelay is the wait for room in the library's write queue, which cannot block.
+	// queueRetryDelay is the delay before retrying a write when gortsplib's queue is full. That
+	// library has no blocking write.
 	queueRetryDelay = 5 * time.Millisecond
-	// ntpEpoch is 1970 in seconds since 1900.
+	// ntpEpoch is the offset from the NTP epoch (1900) to the Unix epoch (1970), in seconds.
 	ntpEpoch = 2208988800
 )
 
@@ -55,6 +57,7 @@ type Playback struct {
 	lastReport  time.Time
 }
 
+// track is the RTP state of one track of a Playback.
 type track struct {
 	media     *description.Media
 	codec     media.Codec
@@ -99,7 +102,8 @@ func newPlayback(o *Output, server *gortsplib.Server, viewer relay.Request, init
 // Stream describes the tracks to the RTSP server.
 func (p *Playback) Stream() *gortsplib.ServerStream { return p.stream }
 
-// Header returns the RTP-Info field for the first response to PLAY, by which players align the tracks.
+// Header returns the RTP-Info field for the first response to PLAY. Players use it to align the
+// tracks. Header returns nil once playback has started.
 func (p *Playback) Header(s *gortsplib.ServerSession, u *base.URL) base.Header {
 	if !p.origin.IsZero() {
 		return nil
@@ -220,7 +224,8 @@ func (p *Playback) send(ctx context.Context, s *gortsplib.ServerSession, t *trac
 	return nil
 }
 
-// write waits for room in the session's queue. The server closes a player that stops reading.
+// write sends an RTP packet, waiting for room in the session's queue if necessary. The server
+// closes a player that stops reading.
 func write(ctx context.Context, s *gortsplib.ServerSession, m *description.Media, packet *rtp.Packet) error {
 	for {
 		err := s.WritePacketRTP(m, packet)

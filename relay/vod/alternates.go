@@ -12,12 +12,13 @@ import (
 	"shoal/relay/hls"
 )
 
-// lateStartSegments is how many of the oldest segments an alternate's rewind playlist may lack.
+// lateStartSegments is how many segments later than the main rendition an alternate's rewind
+// playlist may start and still be listed.
 const lateStartSegments = 3
 
-// worthListing reports whether a replay offers a rendition. Gaps in an alternate (a lower quality)
-// are filled from the main rendition, so an alternate that covers less than half of the replay
-// would mostly play the wrong quality.
+// worthListing reports whether a replay should offer a rendition. Gaps in an alternate (a lower
+// quality) are filled from the main rendition, so an alternate that covers less than half of the
+// replay would mostly play the wrong quality.
 func worthListing(recs []*sessionRecording, r media.RenditionID) bool {
 	if !recording.IsAlternate(r) {
 		return true
@@ -49,8 +50,9 @@ func heightOf(recs []*sessionRecording, r media.RenditionID) (height int) {
 	return height
 }
 
-// rewindVariants lists the renditions that reach back as far as the main rendition. w is the main
-// rendition's window. A player that switched to a shorter playlist would lose its position.
+// rewindVariants lists the renditions that can be rewound as far as the main rendition. The others
+// are omitted, because a player that switched to a shorter playlist would lose its position. w is
+// the main rendition's window.
 func (s *Server) rewindVariants(stream *live.Stream, w *live.Window, l Live) []m3u8.Variant {
 	all := hls.Variants(stream, w, rewindPlaylistFile)
 	alternates := stream.Alternates()
@@ -58,6 +60,8 @@ func (s *Server) rewindVariants(stream *live.Stream, w *live.Window, l Live) []m
 		return all
 	}
 	rec, err := s.open(l.Session)
+	// The oldest available segment is in the recording if the recording continues into the window
+	// without a gap. Otherwise it is the first segment in memory.
 	oldest := func(r media.RenditionID, w *live.Window) uint64 {
 		first := w.Retained()[0].Number
 		if err == nil {

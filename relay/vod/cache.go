@@ -22,15 +22,15 @@ const (
 type cacheKey struct {
 	kind      kind
 	uuid      string
-	rendition string // or another name that distinguishes texts of one kind
+	rendition string // the rendition, or another name that distinguishes entries of the same kind
 }
 
 // contentVersion is the version of a playlist's content. When it changes, the playlist is rendered
 // again.
 type contentVersion struct {
 	sessions string // the sessions that it lists
-	segments uint64 // segment count, or the last segment number for rewind
-	bytes    int64  // for replays, where a segment may be replaced by a better copy
+	segments uint64 // segment count; for a rewind playlist, the last segment number
+	bytes    int64  // total size of a replay; it changes when a segment is replaced by a better copy
 	ended    bool
 	first    [2]uint64 // for rewind playlists; see relay.FirstSegment
 	breaks   [3]uint64 // for classic playlists; see live.Breaks.Version
@@ -65,7 +65,7 @@ type cacheEntry struct {
 	text    *cachedText // nil until first rendered
 }
 
-// cachedText is an immutable rendered playlist.
+// cachedText is an immutable rendered playlist or hash list.
 type cachedText struct {
 	gzipped []byte
 	length  int    // uncompressed
@@ -107,6 +107,7 @@ func (c *playlistCache) cached(key cacheKey, version contentVersion) *cachedText
 	return b.text
 }
 
+// newText compresses a playlist and computes its ETag. It does not add the result to the cache.
 func (c *playlistCache) newText(plain []byte) *cachedText {
 	return &cachedText{
 		gzipped: c.compressor.Compress(plain), length: len(plain),

@@ -9,12 +9,13 @@ import (
 	"shoal/relay"
 )
 
-// longPlaylistSegments is a number of segments. Playlists of at least this length are rendered one
-// at a time, because rendering needs about 300 bytes per segment, or 40 MB for a three-day replay.
+// longPlaylistSegments is the segment count from which a playlist counts as long. Long playlists
+// are rendered one at a time, because rendering needs about 300 bytes per segment, or 40 MB for a
+// three-day replay.
 const longPlaylistSegments = 5000
 
-// Limit applies a node's budgets to new viewers, and bounds the cache of compressed playlists. It
-// must be called before the server is used.
+// Limit makes the server refuse new viewers when the node is at capacity, and bounds the size of
+// the cache of compressed playlists. It must be called before the server is used.
 func (s *Server) Limit(c relay.Capacity, cacheBytes int64) { s.capacity, s.cache.limit = c, cacheBytes }
 
 // BitRate returns the average bit rate of a video's main quality, or 0 if it is not stored here.

@@ -24,13 +24,14 @@ type classicState struct {
 	breaks  live.Breaks
 	windows []*live.Window // windows of the requested renditions that have a segment to list
 	version contentVersion
-	// Live is set only when a text is rendered, because looking it up queries the database.
+	// Live holds the stream's rewind settings. It is set only on a cache miss, because looking it
+	// up queries the database.
 	Live
 }
 
 // serveClassic responds with a classic playlist or hash list that covers the rewind window. Remote
-// instances play these playlists. If the stream has no recording, the response therefore still
-// lists the segments in memory.
+// instances depend on these playlists, so the request must not fail if the stream has no recording.
+// In that case, the response lists only the segments in memory.
 func (s *Server) serveClassic(v *exchange, a *resource) error {
 	if !m3u8.HasRewind(v.r.URL.RawQuery) {
 		return noFile
@@ -56,6 +57,8 @@ func (s *Server) serveClassic(v *exchange, a *resource) error {
 	return s.servePlaylistText(v, t)
 }
 
+// classicState takes a snapshot of the requested stream. For a hash list it covers all renditions,
+// and for a playlist only the requested rendition.
 func (s *Server) classicState(a *resource) (*classicState, error) {
 	stream, ok := s.hub.Stream(media.LiveID(a.uuid))
 	if !ok {
@@ -82,7 +85,7 @@ func (s *Server) classicState(a *resource) (*classicState, error) {
 	return c, nil
 }
 
-// recentMerged returns the end of w.Merged(), without the cost of merging every group.
+// recentMerged returns the last few entries of w.Merged(), without the cost of merging every group.
 func recentMerged(w *live.Window) []live.MergedSegment {
 	n := len(w.Groups)
 	for n > 0 && w.Groups[n-1].First > w.Last().Number { // a rendition can lag behind the groups
@@ -94,7 +97,7 @@ func recentMerged(w *live.Window) []live.MergedSegment {
 }
 
 // recentSegments returns a rendition's most recent segments and fillers, covering the given span.
-// If the all flag is set, the result includes entries that the playlist still withholds.
+// If includeWithheld is set, the result includes entries that are not listed in the playlist yet.
 func (s *Server) recentSegments(c *classicState, w *live.Window, span time.Duration, all bool) []live.MergedSegment {
 	l := c.Live
 	l.Back = span
@@ -110,6 +113,8 @@ func (s *Server) recentSegments(c *classicState, w *live.Window, span time.Durat
 func (s *Server) serveClassicHashes(v *exchange, a *resource, c *classicState) error {
 	const recent, complete = "recent", "complete"
 	version := fmt.Sprintf("-%08x", crc32.ChecksumIEEE(fmt.Append(nil, c.version)))
+	// The placeholder ETag "older" makes another node return its recent list too, if the list has
+	// to be fetched from that node.
 	extent, older := complete, ""
 	if etag := v.r.Header.Get("If-None-Match"); etag != "" && !strings.Contains(etag, version) {
 		extent, older = recent, `"older"`
@@ -126,7 +131,8 @@ func (s *Server) serveClassicHashes(v *exchange, a *resource, c *classicState) e
 	return v.serveText(&cachedText{t.gzipped, t.length, extent + version}, "application/json", privateRevalidate)
 }
 
-// appendClassicHashes appends the list. It omits the hashes of media that cannot be read.
+// appendClassicHashes appends a JSON object with the hashes of the segments in the most recent span
+// of the stream. It omits the hashes of media that cannot be read.
 func (s *Server) appendClassicHashes(b []byte, c *classicState, span time.Duration) []byte {
 	var recs []*sessionRecording
 	var hashers []*recording.Hasher

@@ -19,8 +19,8 @@ import (
 
 const (
 	fetchTimeout = 5 * time.Second
-	// maxFetchedSize limits a fetched text, in bytes. Two hours of hashes take 320 KB per
-	// rendition.
+	// maxFetchedSize limits a playlist or hash list from another node, in bytes. Two hours of
+	// hashes take 320 KB per rendition.
 	maxFetchedSize = 8 << 20
 )
 
@@ -50,7 +50,8 @@ func (s *Server) classicText(v *exchange, a *resource, c *classicState, key cach
 	return found.(*cachedText), err
 }
 
-// fetchText gets the requested text from the node that records a session. The result has no token.
+// fetchText gets the requested playlist or hash list from the node that records a session. It
+// removes the viewer's token from the result, so that the result can be shared with other viewers.
 func (s *Server) fetchText(v *exchange, session, etag string) (plain []byte, ok bool) {
 	defer func() { // Pass aborts the handler if the response breaks off
 		if p := recover(); p != nil {
@@ -59,7 +60,7 @@ func (s *Server) fetchText(v *exchange, session, etag string) (plain []byte, ok 
 			}
 		}
 	}()
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(v.r.Context()), fetchTimeout) // other viewers wait too
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(v.r.Context()), fetchTimeout) // other viewers share this fetch
 	defer cancel()
 	r := &http.Request{
 		Method: http.MethodGet, Host: v.r.Host, URL: &url.URL{Path: v.r.URL.Path, RawQuery: m3u8.RewindQuery},
@@ -89,7 +90,7 @@ func (s *Server) fetchText(v *exchange, session, etag string) (plain []byte, ok 
 	return plain, !bytes.Contains(plain, []byte(m3u8.TokenKey+"="))
 }
 
-// bufferedResponse is an http.ResponseWriter that keeps the response.
+// bufferedResponse is an http.ResponseWriter that stores the response in memory.
 type bufferedResponse struct {
 	header http.Header
 	status int

@@ -12,7 +12,8 @@ import (
 	"shoal/relay/hls"
 )
 
-// serveDerived responds with an MPEG-TS segment or a filler, made from a recorded segment.
+// serveDerived responds with a file that is generated from a recorded segment: either its MPEG-TS
+// version or a filler for a break in the stream.
 func (s *Server) serveDerived(v *exchange, a *resource, rec *sessionRecording) error {
 	scope := a.uuid + retimedPrefix("", a.shift)
 	data, err := s.deriver.File(scope, a.name, originals(nil, rec))
@@ -39,7 +40,8 @@ func (s *Server) hasFiller(a *resource) bool {
 	return breaks.HasFiller(a.name.Number, a.name.Filler)
 }
 
-// originals looks up segments in a window, which may be nil, and then in recordings.
+// originals returns a function that finds the source segment of a derived file. The function
+// searches the window first, and then the recordings. The window may be nil.
 func originals(w *live.Window, recs ...*sessionRecording) hls.Originals {
 	return func(name m3u8.Name) (hls.Original, bool) {
 		if w != nil {

@@ -6,8 +6,8 @@ import (
 	"unicode/utf8"
 )
 
-// maxFileNameLength limits a file name, in bytes. File systems allow 255, and browsers may add a
-// number.
+// maxFileNameLength limits a file name, in bytes. File systems allow 255, and browsers may append a
+// number to make the name unique.
 const maxFileNameLength = 200
 
 // attachment returns a Content-Disposition value for a download named after the video, with the

@@ -2,11 +2,11 @@
 // downloads. For running streams it serves rewind (DVR) playlists, and segments that were evicted
 // from memory, at their original URLs.
 //
-// It handles the URLs under hls.Prefix that relay/hls cannot serve from memory, and those under
-// DownloadPrefix. Playlists are rendered on first request, cached in compressed form while there is
-// room, and shared by all viewers. Files are sent with sendfile where possible. In a cluster,
-// multivariant playlists list every node, starting with those that store the recording, and every
-// node serves the steering manifest (see Server.Steer).
+// The package handles all URLs under DownloadPrefix, and the URLs under hls.Prefix that relay/hls
+// cannot serve from memory. Playlists are rendered on first request, cached in compressed form
+// while there is room, and shared by all viewers. Files are sent with sendfile where possible. In a
+// cluster, multivariant playlists list every node, starting with the nodes that store the
+// recording. Every node serves the steering manifest (see Server.Steer).
 //
 // The package never modifies a recording and never waits for new media. An hls.Gate authorizes
 // every request.

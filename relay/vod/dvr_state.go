@@ -39,6 +39,8 @@ func (r *rewindStates) get(s *live.Stream, epoch media.Epoch, library Library) (
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if running {
+		// When the entry changes, also remove the entries of streams that have been garbage
+		// collected.
 		if old, ok := r.all[s.ID()]; !ok || old.Live != current || old.epoch != epoch || old.stream.Value() != s {
 			maps.DeleteFunc(r.all, func(_ media.LiveID, old rewindState) bool { return old.stream.Value() == nil })
 			r.all[s.ID()] = rewindState{stream: weak.Make(s), Live: current, epoch: epoch}
@@ -65,9 +67,9 @@ func (r *rewindStates) shouldLog(uuid string) bool {
 
 var noMediaYet = &httpd.Error{Status: http.StatusNotFound, Message: "the stream has no media yet: try again in a second", MaxAge: time.Second}
 
-// rewindableStream returns a stream that is still in memory, a rendition's window and the rewind
-// settings. Once the stream has left memory, its recording belongs to another video, which may have
-// different access rules.
+// rewindableStream returns the requested stream, the window of the given rendition, and the
+// stream's rewind settings. It fails if the stream is no longer in memory. By then, the recording
+// belongs to a separate replay video, which may have different access rules.
 func (s *Server) rewindableStream(a *resource, r media.RenditionID) (*live.Stream, *live.Window, Live, error) {
 	stream, ok := s.hub.Stream(media.LiveID(a.uuid))
 	if !ok {

@@ -21,12 +21,12 @@ import (
 const (
 	// cacheForever is for files whose content never changes.
 	cacheForever = "public, max-age=31536000, immutable"
-	// cachePrivate is for such files when requested with a token. An hour lets the viewer seek
+	// cachePrivate replaces cacheForever for a request with a token. An hour lets the viewer seek
 	// back, and the token expires not much later.
 	cachePrivate = "private, max-age=3600, immutable"
-	// cacheRevalidate is for files that may grow or shrink, which caches revalidate by ETag.
+	// cacheRevalidate is for files that may grow or shrink. Caches revalidate them by ETag.
 	cacheRevalidate = "no-cache"
-	// privateRevalidate is for such files when requested with a token.
+	// privateRevalidate replaces cacheRevalidate for a request with a token.
 	privateRevalidate = "private, no-cache"
 )
 
@@ -53,7 +53,7 @@ func (s *Server) serveFile(v *exchange, a *resource) error {
 	return noFile
 }
 
-// segmentSource is a recording that segments may be served from.
+// segmentSource is a recording that may contain a requested segment.
 type segmentSource struct {
 	session string
 	since   time.Time // older segments are not served; zero for no limit
@@ -113,7 +113,9 @@ func (s *Server) serveSegment(v *exchange, a *resource) error {
 		if !ok || m.Size() == 0 || rec.Shift(m[0].Run) != a.shift {
 			continue
 		}
-		// A filler is listed for longer than the segment before its break.
+		// Skip segments that have left the rewind window. A filler is generated from the segment
+		// before its break, but is listed later than that segment, so its offset is added to the
+		// date.
 		if m[0].Date.Add(time.Duration(a.name.Filler) * live.FillerDuration).Before(from.since) {
 			continue
 		}
@@ -126,7 +128,7 @@ func (s *Server) serveSegment(v *exchange, a *resource) error {
 		remoteSessions = append(remoteSessions, from.session) // the ingest node may know of the break
 	}
 	if len(sources) == 0 && !withheld {
-		// the stream is not in this node's memory
+		// The stream is not in this node's memory, but another node may be recording it.
 		if l, ok := s.library.Live(a.uuid); ok && l.Back > 0 {
 			remoteSessions = append(remoteSessions, l.Session)
 		}
@@ -170,7 +172,7 @@ func (v *exchange) serveRun(rec *sessionRecording, run recording.Run, name strin
 	return nil
 }
 
-// serveMerged answers with the concatenation of several segments.
+// serveMerged responds with a merged segment, which is the concatenation of consecutive segments.
 func (v *exchange) serveMerged(rec *sessionRecording, m recording.Merged, name string) error {
 	if !spansRuns(m) {
 		return v.serveRun(rec, *m[0].Run, name, m[0].Offset, m.Size())
@@ -212,6 +214,7 @@ func (v *exchange) serveRemoteRun(rec *sessionRecording, run recording.Run, name
 	return nil
 }
 
+// fileSection returns a byte range of f, or the whole file if size is negative.
 func fileSection(f *os.File, offset, size int64) (io.ReadSeeker, error) {
 	if size < 0 {
 		return f, nil
@@ -248,7 +251,8 @@ func mediaType(video bool) string {
 // openCompleteVideo is like openVideo, but forwards or refuses the request while a part of the
 // video is on another node. A client cannot tell a truncated file from a complete file.
 func (s *Server) openCompleteVideo(v *exchange, a *resource) (Video, []*sessionRecording, error) {
-	// This comes first, because a recording that is already open does not see later additions.
+	// Check for truncation before opening the recordings, because an open recording does not see
+	// segments that are added later.
 	video, _ := s.library.Video(a.uuid)
 	switch {
 	case a.download && len(video.Recordings) > 0 && !video.Download:

@@ -10,9 +10,9 @@ import (
 )
 
 // serveHashes responds with the SHA-256 of every segment of a replay. The format is PeerTube's for
-// byte-range playlists: a JSON object keyed by file name, then by inclusive byte range. An MPEG-TS
-// segment has just a hash. The list is streamed instead of cached, because it is long, compresses
-// poorly and is requested once per player.
+// byte-range playlists: a JSON object keyed by file name, then by inclusive byte range. The entry
+// for an MPEG-TS segment is a single hash, without byte ranges. The list is streamed instead of
+// cached, because it is long, compresses poorly and is requested once per player.
 func (s *Server) serveHashes(v *exchange, a *resource) error {
 	_, recs, err := s.openVideo(v, a)
 	if err != nil {
@@ -49,10 +49,13 @@ func (s *Server) serveHashes(v *exchange, a *resource) error {
 	return nil
 }
 
-// writeHashes writes the list. Like the playlist, it omits runs whose index cannot be read.
+// writeHashes writes the JSON body for serveHashes. Like the playlist, it omits runs whose index
+// cannot be read.
 func (s *Server) writeHashes(v *exchange, uuid string, recs []*sessionRecording) error {
 	out := bufio.NewWriterSize(v.w, sendBufferSize)
 	_ = out.WriteByte('{') // Flush reports any error
+	// currentFile is the file whose object of byte ranges is open. entryEnd is the text that must
+	// be written before the next file's entry.
 	current, closing, suffix := "", "", v.tsSuffix()
 	for _, rec := range recs {
 		hasher := rec.Hasher()

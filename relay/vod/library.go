@@ -38,7 +38,7 @@ type Video struct {
 // Live describes the recording and rewind (DVR) settings of a running live stream.
 type Live struct {
 	Session string        // the session being recorded
-	Back    time.Duration // length of the rewind (DVR) window, or 0 if rewind is off
+	Back    time.Duration // length of the rewind (DVR) window; 0 if rewind is off
 	// Previous is the session that was being recorded before the last rollover, or "". A rollover
 	// splits a long broadcast into separate recordings. Rewinding past the start of Session
 	// continues in Previous.
@@ -66,7 +66,7 @@ type Elsewhere interface {
 	Pass(w http.ResponseWriter, r *http.Request, sessions []string) bool
 }
 
-// singleNode is the Elsewhere of a single node.
+// singleNode implements Elsewhere for a node without a cluster. It finds no remote recordings.
 type singleNode struct{}
 
 func (singleNode) Better(string) bool                                     { return false }

@@ -30,8 +30,8 @@ func locate(uuid string, rec *sessionRecording, m recording.Merged, ts bool) (fi
 }
 
 // playlistFiles lists a replay's segments, merged from keyframe to keyframe. A run whose index
-// cannot be read is left out, so that the rest can be played. If mp4 is set, MP3 is listed as it is
-// stored, not as MPEG-TS.
+// cannot be read is left out, so that the rest can be played. If forceMP4 is set, MP3 audio is
+// listed in its stored MP4 form instead of as MPEG-TS.
 func (s *Server) playlistFiles(a *resource, recs []*sessionRecording, mp4 bool) ([]m3u8.File, error) {
 	recs, err := retimed(recs...)
 	if err != nil {
@@ -53,7 +53,7 @@ func (s *Server) playlistFiles(a *resource, recs []*sessionRecording, mp4 bool) 
 				continue
 			}
 			m, size := aligned.Own, aligned.Own.Size()
-			if m == nil { // a hole in an alternate
+			if m == nil { // the alternate has a gap here, so list the main rendition's segment
 				if m = aligned.Timeline; canSubstitute(runs, first.Run) {
 					size = m.Size()
 				}
@@ -83,8 +83,8 @@ func (s *Server) playlistFiles(a *resource, recs []*sessionRecording, mp4 bool) 
 	return all, nil
 }
 
-// isSeamless reports whether the media continues across a reconnect between two segments. The main
-// rendition decides, so that all playlists have the same discontinuities.
+// isSeamless reports whether the media continues across a reconnect between two segments. It always
+// examines the main rendition, so that all playlists have the same discontinuities.
 func isSeamless(rec *sessionRecording, previous, next *recording.RunSegment) bool {
 	runA, a, okA := rec.Find(media.Main, previous.Run.Epoch, previous.Number)
 	runB, b, okB := rec.Find(media.Main, next.Run.Epoch, next.Number)
@@ -96,8 +96,8 @@ func isSeamless(rec *sessionRecording, previous, next *recording.RunSegment) boo
 	return errA == nil && errB == nil && bytes.Equal(initA, initB)
 }
 
-// isUndecodable reports whether a segment after a hole in the recording should be skipped, because
-// its keyframe is missing and another keyframe follows soon.
+// isUndecodable reports whether a segment after a gap in the recording should be skipped. That is
+// the case if the segment does not start with a keyframe and a keyframe follows soon.
 func isUndecodable(rec *sessionRecording, s *recording.RunSegment) bool {
 	if s.Independent || s.Size == 0 {
 		return false

@@ -12,7 +12,8 @@ import (
 	"shoal/relay/hls"
 )
 
-// With the query format=mp4, a replay's media playlist lists MP3 as it is stored, not as MPEG-TS.
+// With the query format=mp4, a replay's media playlist lists MP3 audio in its stored MP4 form
+// instead of as MPEG-TS.
 const formatKey, mp4Format = "format", "mp4"
 
 // servePlaylist responds with a replay's media playlist.
@@ -77,6 +78,7 @@ func versionOf(recs []*sessionRecording, renditions ...media.RenditionID) (versi
 	return version
 }
 
+// renderVOD renders a replay's media playlist. It returns noVideo if there is nothing to list.
 func renderVOD(files []m3u8.File, longest time.Duration) ([]byte, error) {
 	segmentCount, maxNameLength := 0, 0
 	for i := range files {
@@ -127,8 +129,9 @@ func (s *Server) serveMaster(v *exchange, a *resource) error {
 
 // mp4Variant returns the MP4 equivalent of an MPEG-TS variant, for programs that save a replay.
 // yt-dlp 2023 fails on MP3 in MPEG-TS because it mistakes the audio for AAC. Given two equal
-// variants, it chooses the last. The MP4 variant identifies MP3 by its MP4 object type. Browsers do
-// not accept that codec string, so hls.js ignores the variant.
+// variants, yt-dlp chooses the last, so the MP4 variant is listed second. The MP4 variant
+// identifies MP3 by its MP4 object type. Browsers do not accept that codec string, so hls.js
+// ignores the variant.
 func mp4Variant(v m3u8.Variant) m3u8.Variant {
 	v.URI += "?" + formatKey + "=" + mp4Format
 	v.Codecs = "mp4a.6B"
@@ -202,8 +205,8 @@ func (s *Server) servePlaylistText(v *exchange, t *cachedText) error {
 	return v.serveText(t, playlistType, cacheRevalidate)
 }
 
-// serveText responds with a cached text. The cache argument is the Cache-Control value to use if
-// the video is public.
+// serveText responds with a cached text. It sends cacheControl as the Cache-Control header if the
+// video is public.
 func (v *exchange) serveText(t *cachedText, contentType, cache string) error {
 	h := v.w.Header()
 	useGzip := hls.AcceptsGzip(strings.Join(v.r.Header["Accept-Encoding"], ","))

@@ -17,13 +17,15 @@ const DownloadPrefix = "/download/streaming-playlists/hls/videos/"
 const (
 	playlistSuffix = ".m3u8"
 	fileSuffix     = "-fragmented.mp4"
-	episodeFile    = "audio.m4a" // the file of height 0, named as podcast apps require
+	episodeFile    = "audio.m4a" // the audio-only MP4 file; podcast apps require this extension
 	rewindFile     = "dvr.m3u8"
 	rewindPrefix   = "dvr-"
 	masterName     = "master"
-	// classicPrefix starts the names of classic playlists, which relay/hls passes on for rewinding.
+	// classicPrefix starts the names of classic playlists, which relay/hls hands to this package
+	// when a request asks for the rewind window.
 	classicPrefix = "classic-"
-	// steeringName ends the names of steering manifests. relay/hls serves those of live streams.
+	// steeringName ends the names of steering manifests. The manifests of live streams are served
+	// by relay/hls.
 	steeringName = "steering.json"
 )
 
@@ -45,7 +47,8 @@ func steeringFile(uuid string) string { return uuid + "-" + steeringName }
 // rewindSteeringFile is the name of the steering manifest for rewind.
 const rewindSteeringFile = rewindPrefix + steeringName
 
-// HashFile returns the name of a replay's hash list. relay/hls serves those of live streams.
+// HashFile returns the name of a replay's hash list. The hash lists of live streams are served by
+// relay/hls.
 func HashFile(uuid string) string { return uuid + "-" + hls.HashFile }
 
 // playlistFile returns the name of a replay's media playlist.
@@ -89,8 +92,8 @@ type resource struct {
 	classic   bool          // a classic playlist or hash list that covers the rewind window
 }
 
-// parsePath parses a path, and returns false if it names nothing. Only one spelling of each path is
-// accepted, apart from m3u8.MirrorSuffix, so that caches store each file once.
+// parsePath parses a path, and returns false if it is not a valid resource path. Only one spelling
+// of each path is accepted, apart from m3u8.MirrorSuffix, so that caches store each file once.
 func parsePath(path string) (a resource, ok bool) {
 	if file, ok := strings.CutPrefix(path, DownloadPrefix); ok {
 		if len(file) < uuidLength || !a.parseUUID(file[:uuidLength]) {
@@ -146,7 +149,7 @@ func parsePath(path string) (a resource, ok bool) {
 
 const uuidLength = 36
 
-// parseUUID sets a.uuid, and reports whether s is a UUID in canonical form.
+// parseUUID sets the uuid field, and reports whether s is a UUID in canonical form.
 func (a *resource) parseUUID(s string) bool {
 	id, err := media.ParseLiveID(s)
 	a.uuid = string(id)

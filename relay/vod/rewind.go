@@ -17,12 +17,14 @@ import (
 const batchSize = 128
 
 // rewindPlaylist returns the rewind playlist of a window. The window must have at least one merged
-// segment. Segment groups that are no longer in memory are rebuilt from the recording and numbered
-// backwards. They thus keep the names and numbers that they had in the classic playlist.
+// segment. Segment groups that are no longer in memory are rebuilt from the recording, and numbered
+// backwards from the oldest group in memory. They thus keep the names and numbers that they had in
+// the classic playlist.
 func (s *Server) rewindPlaylist(stream *live.Stream, w *live.Window, l Live) *m3u8.PartlessPlaylist {
 	all := w.Merged()
 	oldest := all[0]
-	// The oldest group may start, and depend on a keyframe, well before the rewind window does.
+	// Read further back than the rewind window, because the oldest group and its keyframe may start
+	// well before the window.
 	span := l.Back + 3*live.MaxGroup*live.TargetDuration
 	main := s.earlierSegments(stream, media.Main, l, oldest.Segment, span)
 	own := main
@@ -103,6 +105,7 @@ type backwardCollector struct {
 	found     []*media.Segment
 }
 
+// add collects the segment that precedes b.oldest, and derives its discontinuity sequence number.
 func (b *backwardCollector) add(g media.Segment) {
 	g.DiscontinuitySequence = b.oldest.DiscontinuitySequence
 	if b.oldest.Discontinuity && g.DiscontinuitySequence > 0 {
@@ -112,7 +115,7 @@ func (b *backwardCollector) add(g media.Segment) {
 	b.remaining -= g.Duration
 }
 
-// read continues collecting from a recording.
+// read collects earlier segments from a recording, until it has enough or reaches a gap.
 func (b *backwardCollector) read(rec *sessionRecording, r media.RenditionID) error {
 	for _, run := range slices.Backward(rec.Runs(r)) {
 		if run.First >= b.oldest.Number {

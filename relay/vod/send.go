@@ -11,11 +11,12 @@ import (
 	"shoal/internal/live/m3u8"
 )
 
-// sendBufferSize is how much of a playlist a request holds at a time, in bytes.
+// sendBufferSize is the size of each request's output buffer, in bytes.
 const sendBufferSize = 32 << 10
 
-// send writes the playlist, with the token, if any, in every URI. It streams from the shared
-// compressed copy, because the playlist of a three-day replay takes 20 MB uncompressed.
+// send writes the playlist. If the token is not empty, it is added to every URI. The text is
+// streamed from the shared compressed copy, because the playlist of a three-day replay takes 20 MB
+// uncompressed.
 func (t *cachedText) send(w io.Writer, token string, compress bool) error {
 	if compress && token == "" {
 		_, err := w.Write(t.gzipped)
@@ -31,7 +32,8 @@ func (t *cachedText) send(w io.Writer, token string, compress bool) error {
 	case !compress:
 		return copyWithToken(w, plain, token)
 	}
-	// A stateful compressor would hold a megabyte for as long as a slow client takes.
+	// A stateful compressor would hold a megabyte of memory until a slow client had finished
+	// reading.
 	z, _ := gzip.NewWriterLevel(w, gzip.StatelessCompression) // the level is valid
 	return errors.Join(copyWithToken(z, plain, token), z.Close())
 }

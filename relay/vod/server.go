@@ -77,7 +77,8 @@ var (
 	badMethod          = &httpd.Error{Status: http.StatusMethodNotAllowed, Message: "method not allowed: use GET, HEAD or OPTIONS"}
 )
 
-// refusal returns an error that may be cached for a second, because players retry immediately.
+// refusal returns an error response that may be cached for a second, because players retry
+// immediately.
 func refusal(status int, message string) *httpd.Error {
 	return &httpd.Error{Status: status, Message: message, MaxAge: time.Second}
 }
@@ -116,6 +117,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// result classifies the outcome of a request, as an index into resultNames.
 func result(err error) int {
 	if err == nil {
 		return served
@@ -163,8 +165,8 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, a *resource) erro
 	return s.serveSegment(v, a)
 }
 
-// admit checks access, now and for as long as the response is being sent. It returns the token that
-// grants access, or "" for a public video.
+// admit checks access, and arranges for the response to be aborted if access is later revoked. It
+// returns the token that grants access, or "" for a public video.
 func (s *Server) admit(w http.ResponseWriter, a *resource, query string) (token string, err error) {
 	if s.gate == nil {
 		return "", nil
@@ -195,8 +197,9 @@ type exchange struct {
 	token string
 }
 
-// openVideo returns the requested video and its remaining recordings, in order. If a recording is
-// missing here and another node has answered the request, it returns errForwarded.
+// openVideo returns the requested video and those of its recordings that this node can read, in
+// order. If a recording is missing here and another node has answered the request, it returns
+// errForwarded.
 func (s *Server) openVideo(v *exchange, a *resource) (Video, []*sessionRecording, error) {
 	video, all, missingErr, err := s.localRecordings(a)
 	if err != nil {
@@ -212,12 +215,12 @@ func (s *Server) openVideo(v *exchange, a *resource) (Video, []*sessionRecording
 }
 
 // localRecordings returns the requested video and the recordings of it that this node can read, in
-// order. If those recordings are complete, the result named missing is nil. Otherwise it is the
-// error to send if no other node can answer.
+// order. If those recordings are complete, missingErr is nil. Otherwise missingErr is the error to
+// send if no other node can answer.
 //
-// If that error is noVideo, the caller should send it only when this node has no recordings at all.
-// If it is unavailable, the caller should always send it, because players would cache an incomplete
-// replay playlist.
+// If missingErr is noVideo, the caller should send it only when this node has no recordings at all.
+// If missingErr is the "unavailable" error, the caller should always send it, because players would
+// cache an incomplete replay playlist.
 func (s *Server) localRecordings(a *resource) (video Video, all []*sessionRecording, missingErr *httpd.Error, err error) {
 	video, ok := s.library.Video(a.uuid)
 	if !ok {
@@ -250,10 +253,10 @@ func (s *Server) localRecordings(a *resource) (video Video, all []*sessionRecord
 	return video, all, missingErr, nil
 }
 
-// sessionRecording is a session's recording.
+// sessionRecording is an open recording together with its session ID.
 type sessionRecording struct {
 	*recording.Recording
-	session string // with the version of its trim, for cache keys and entity tags
+	session string // session ID plus the version of its trim, for cache keys and ETags
 }
 
 func (s *Server) open(session string) (*sessionRecording, error) {

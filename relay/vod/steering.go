@@ -24,8 +24,8 @@ func (s *Server) sessions(a *resource) []string {
 	return video.Recordings
 }
 
-// steeringInfo returns the steering description for the sessions' recordings. file is the name of
-// the steering manifest.
+// steeringInfo returns the input of content steering (an hls.Show) for the sessions' recordings.
+// manifestFile is the name of the steering manifest.
 func (s *Server) steeringInfo(v *exchange, a *resource, file string, sessions []string) *hls.Show {
 	var holders []string
 	var lookedUp, local bool
@@ -65,7 +65,7 @@ func (s *Server) serveSteered(v *exchange, steering *hls.Show, playlist []byte) 
 
 // serveRemoteMaster gets the multivariant playlist from a node that has the recordings, and adds
 // this node's pathways. Without steering, it proxies the request and returns errForwarded, which
-// tells the caller not to write a response. done is false if no node can answer.
+// tells the caller not to write a response. The boolean result is false if no node can answer.
 func (s *Server) serveRemoteMaster(v *exchange, steering *hls.Show, sessions []string) (done bool, err error) {
 	if forward.IsForwarded(v.r) || !s.steer.Steers(steering) {
 		return s.cluster.Pass(v.w, v.r, sessions), errForwarded
@@ -116,7 +116,8 @@ func (s *Server) serveManifest(v *exchange, a *resource) error {
 	return nil
 }
 
-// maxMasterSize limits a captured multivariant playlist. Shoal's are a few hundred bytes.
+// maxMasterSize limits a captured multivariant playlist. Shoal's multivariant playlists are a few
+// hundred bytes long.
 const maxMasterSize = 64 << 10
 
 // capturedResponse is a ResponseWriter that buffers another node's response.

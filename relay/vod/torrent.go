@@ -15,7 +15,8 @@ import (
 	"shoal/relay/hls"
 )
 
-// The path prefixes of torrents, as on PeerTube. UUID-HEIGHT-hls.torrent follows.
+// TorrentPrefix and TorrentDownloadPrefix are the path prefixes of torrents, the same as on
+// PeerTube. A file name of the form UUID-HEIGHT-hls.torrent follows the prefix.
 const (
 	TorrentPrefix         = "/lazy-static/torrents/"
 	TorrentDownloadPrefix = "/download/torrents/"
@@ -33,6 +34,7 @@ type TorrentOptions struct {
 	Public func(uuid string) bool
 }
 
+// torrentServer generates torrent files for the MP4 downloads of replays.
 type torrentServer struct {
 	*Server
 	opts   TorrentOptions
@@ -109,8 +111,9 @@ func (t *torrentServer) serveTorrent(w http.ResponseWriter, r *http.Request) err
 	return nil
 }
 
-// writeTorrent sends each piece's hash as soon as it is known. The first request for a long video
-// takes minutes on a small machine, and clients and proxies would drop a silent connection.
+// writeTorrent writes a bencoded torrent, and sends each piece's hash as soon as it is known. The
+// first request for a long video takes minutes on a small machine, and clients and proxies would
+// drop a silent connection.
 func (t *torrentServer) writeTorrent(v *exchange, a *resource, m *recording.MP4, file fileVersion, private bool) {
 	name := MovieFile(a.uuid, a.height)
 	seed := v.r.Header.Get(originHeader) + hls.Prefix + a.uuid + "/" + name

@@ -17,8 +17,8 @@ const (
 	// maxPieces and maxHashedFiles limit the cached hashes to 5 MiB.
 	maxPieces      = 4096
 	maxHashedFiles = 64
-	// maxHashPause caps the pause after a piece, so that one stalled read is not followed by an
-	// equally long pause for all files.
+	// maxHashPause caps the pause after a piece, so that one stalled read does not also suspend the
+	// hashing of all files for an equally long time.
 	maxHashPause = 2 * time.Second
 )
 
@@ -39,11 +39,11 @@ func (f fileVersion) pieceLength() int64 {
 func (f fileVersion) pieces() int { return int((f.size + f.pieceLength() - 1) / f.pieceLength()) }
 
 // pieceHasher computes and caches the SHA-1 hashes of torrent pieces. It hashes one piece at a time
-// and then pauses for as long as that took, so any number of requests use at most half of one core
-// and half of the disk's time. An interrupted request's progress is kept.
+// and then pauses for as long as the hashing took. All requests together therefore use at most half
+// of one core and half of the disk's time. An interrupted request's progress is kept.
 type pieceHasher struct {
 	sums     *lru.Cache[fileVersion, string] // concatenated hashes of a file's first pieces
-	pauseEnd chan time.Time                  // holds the end of the pause, unless a piece is being hashed
+	pauseEnd chan time.Time                  // holds the end time of the pause; empty while a piece is being hashed
 }
 
 func newPieceHasher() *pieceHasher {

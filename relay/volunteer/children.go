@@ -18,10 +18,11 @@ import (
 )
 
 const (
-	// admissionDelay is how long an unknown relay's connection waits, because it may arrive before
-	// the directive that names it as a child.
+	// admissionDelay is how long a connection from an unknown relay is kept before it is rejected.
+	// The connection may arrive before the directive (see link.Directive) that assigns that relay
+	// as a child.
 	admissionDelay = time.Second
-	maxUnadmitted  = 32 // connections, including handshakes
+	maxUnadmitted  = 32 // connections not yet admitted as children, including handshakes
 	requestRate    = 20 // per second and child
 	requestBurst   = 100
 )
@@ -58,7 +59,8 @@ func newTransport(conn net.PacketConn) *quic.Transport {
 	}
 }
 
-// acceptChildren serves the relays that the primary node assigns to this one, until ctx ends.
+// acceptChildren serves the child relays that the primary node assigns to this relay, until ctx
+// ends.
 func (r *Relay) acceptChildren(ctx context.Context, listener *quic.Listener) {
 	for {
 		conn, err := listener.Accept(ctx)
@@ -99,7 +101,8 @@ func (r *Relay) serveChild(ctx context.Context, conn link.Conn) {
 	}
 }
 
-// childGate admits a child to the streams for which it is assigned to this relay.
+// childGate is the access check for one child relay. It allows a stream only if the primary node
+// has assigned the child to this relay for that stream.
 type childGate struct {
 	*Relay
 	id string

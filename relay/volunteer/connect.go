@@ -20,7 +20,8 @@ const (
 	checkInterval = 250 * time.Millisecond
 	helloTimeout  = 10 * time.Second
 	// Delays between attempts to connect. Once the relay is connected to one node, it dials the
-	// other nodes less often. They are less urgent, and a node behind NAT never answers.
+	// other nodes less often. Those connections are less urgent, and a node behind NAT never
+	// answers.
 	minRetryDelay   = 500 * time.Millisecond
 	maxRetryDelay   = 8 * time.Second
 	otherNodesDelay = 20 * time.Second
@@ -28,7 +29,7 @@ const (
 
 var errRevoked = errors.New("the invitation has been revoked: ask the instance's administrator for a new one")
 
-// node is a connection to one node.
+// node is the relay's connection to one node of the cluster.
 type node struct {
 	id        string
 	conn      link.Conn
@@ -135,7 +136,7 @@ func (r *Relay) connect(ctx context.Context, config *tls.Config, to link.Peer) e
 	r.tasks.Go(func() { r.acceptSwarms(n) })
 	r.tasks.Go(func() {
 		for range retry.Poll(conn.Context(), link.ReportInterval) {
-			_ = n.control.Send(r.report(n)) // a failure ends readDirectives too
+			_ = n.control.Send(r.report(n)) // after a failure, readDirectives fails too and cleans up
 		}
 	})
 	r.tasks.Go(func() {
@@ -155,7 +156,7 @@ func (r *Relay) greet(n *node) (err error) {
 	defer time.AfterFunc(helloTimeout, func() { n.conn.Close(link.CodeBye, "the node did not answer") }).Stop()
 	stream, err := n.conn.Open(n.conn.Context())
 	if err != nil {
-		return context.Cause(n.conn.Context()) // only the connection's end makes Open fail
+		return context.Cause(n.conn.Context()) // Open fails only if the connection has ended
 	}
 	n.control = rpc.Service{MaxSize: link.MaxDirective}.Attach(context.Background(), stream)
 	if err := n.control.Send(r.report(n)); err != nil {
@@ -179,6 +180,7 @@ func (r *Relay) readDirectives(n *node) error {
 	}
 }
 
+// report builds the relay's status report for a node.
 func (r *Relay) report(to *node) link.Report {
 	failed := r.parents.failures()
 	report := link.Report{

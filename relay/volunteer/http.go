@@ -16,8 +16,8 @@ import (
 	"shoal/relay/volunteer/link"
 )
 
-// statusPath is the route for a relay's Status. The same route changes a relay's settings, or turns
-// a server into a relay.
+// statusPath is the route for a relay's Status. The same route changes a relay's settings, and on a
+// node it turns the server into a relay.
 const statusPath = "/api/v1/shoal/relay"
 
 // Status is the information on a relay's status page.
@@ -69,7 +69,8 @@ func (r *Relay) Mount(mux *http.ServeMux, stored *Store) {
 	mux.Handle("POST /api/v1/videos/{id}/views", httpd.HandlerFunc(r.serveView))
 }
 
-// playback is the part of a node's reply that the player needs for LL-HLS.
+// playback mimics a node's reply to GET /api/v1/shoal/lives/{id}. It has only the fields that the
+// player needs for LL-HLS.
 type playback struct {
 	UUID          media.LiveID `json:"uuid"`
 	Name          string       `json:"name"`

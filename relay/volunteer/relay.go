@@ -1,7 +1,7 @@
 // Package volunteer runs a volunteer's relay. A relay is a machine outside the cluster that donates
-// its upload bandwidth to public streams. It connects to every reachable node and follows streams
-// as a node would (see package peer). Nodes add the relay to swarms of viewers, and the relay
-// uploads to those viewers. It also serves the streams on its own network.
+// its upload bandwidth to public streams. It connects to every reachable node and receives streams
+// in the same way as a node does (see package relay/peer). Nodes add the relay to swarms of
+// viewers, and the relay uploads to those viewers. It also serves the streams on its own network.
 //
 // A relay keeps everything in memory. The first node that it connects to is its primary node. That
 // node sends directives, which list the streams and the relay's parents and children. Package pool
@@ -49,9 +49,10 @@ type Options struct {
 
 // Relay is a volunteer's relay. It is safe for concurrent use.
 type Relay struct {
-	// Streams supplies the streams of an HLS server, whose gate must be the Relay.
+	// Streams supplies the streams for the relay's HLS server. That server must use the Relay as
+	// its gate (access check).
 	Streams *peer.Relay
-	// LocalBytes counts what the HTTP server sends.
+	// LocalBytes counts the bytes that the HTTP server sends.
 	LocalBytes atomic.Int64
 
 	o         Options
@@ -60,7 +61,7 @@ type Relay struct {
 	upload    *rate.Limiter // in bytes
 	tasks     sync.WaitGroup
 	parents   *parents
-	children  sync.Map // map of link.Conn, by ID
+	children  sync.Map // connected child relays: a link.Conn for each relay ID
 
 	swarmCount, remoteViewers atomic.Int64
 	remoteBytes               atomic.Int64
@@ -171,7 +172,7 @@ func (r *Relay) forgetWithdrawn() {
 	}
 }
 
-// State is a relay's connection to its cluster.
+// State is the state of a relay's connection to its cluster.
 type State string
 
 // The states.

@@ -21,7 +21,8 @@ import (
 // DefaultUploadLimit is a relay's default upload limit, in bit/s.
 const DefaultUploadLimit = 10_000_000
 
-// ErrInUse refuses to turn a server into a relay, because its site would go offline.
+// ErrInUse means that a server cannot become a relay, because it hosts a site that would go
+// offline.
 var ErrInUse = api.CodeErrorf(http.StatusConflict, "relay_server_in_use",
 	"This server has its own videos or users, or belongs to a cluster, so it cannot become a relay.")
 
@@ -41,13 +42,15 @@ func (s RelaySettings) Parse() (link.Invitation, error) {
 
 var errUploadLimit = errors.New("the upload limit must be between 1 and 10000 Mbit/s")
 
-// Store keeps the settings that make "shoal serve" run a relay instead of a node. The node's data
-// stays where it is.
+// Store keeps the settings that make "shoal serve" run a relay instead of a node. The node's
+// existing data is left untouched.
 type Store struct {
 	Dir string // the data directory
-	// Restart is called after a change through the API, which takes effect at the next start.
+	// Restart restarts the server. It is called after a change through the API, because changes
+	// take effect only at startup.
 	Restart func()
-	// Unused reports whether the node may become a relay. It is nil on a relay.
+	// Unused reports whether the node is unused, and may therefore become a relay. It is nil on a
+	// relay.
 	Unused func(context.Context) (bool, error)
 }
 
@@ -123,7 +126,8 @@ func (s *Store) Operations() []api.Operation {
 	})}
 }
 
-// edit changes or removes a relay's settings. A relay has no accounts, so its invitation is the password.
+// edit returns the handler that changes or removes a relay's settings. A relay has no accounts, so
+// its invitation is the password.
 func (s *Store) edit(current link.Invitation) httpd.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		settings := &RelaySettings{}

@@ -20,7 +20,8 @@ import (
 )
 
 const (
-	// burstSeconds of the upload limit may be sent at once, because all viewers get a keyframe together.
+	// burstSeconds is the burst size of the upload limiter, in seconds at the full rate. A burst is
+	// needed because all viewers receive each keyframe at the same time.
 	burstSeconds = 2
 	maxJoinSize  = 1 << 10 // bytes
 )
@@ -44,6 +45,8 @@ func (r *Relay) acceptSwarms(n *node) {
 	}
 }
 
+// runSwarm reads a link.Join from a QUIC stream, and takes part in that swarm until the QUIC stream
+// ends.
 func (r *Relay) runSwarm(n *node, stream net.Conn) error {
 	ctx := n.conn.Context()
 	lines := rpc.Service{MaxSize: maxJoinSize}.Attach(context.Background(), stream)
@@ -66,7 +69,8 @@ func (r *Relay) runSwarm(n *node, stream net.Conn) error {
 	})
 }
 
-// bufferedConn reads what follows the first line of a stream.
+// bufferedConn continues reading a QUIC stream after its first line. It reads through the line
+// reader, which may have buffered further bytes.
 type bufferedConn struct {
 	net.Conn
 	lines *rpc.Conn

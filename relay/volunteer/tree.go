@@ -26,7 +26,8 @@ const (
 	levelTimeout  = 200 * time.Millisecond
 )
 
-// parents holds the connections to the relays that feed this one. It implements peer.Parents.
+// parents holds the connections to the parent relays, which supply chunks to this relay. It
+// implements peer.Parents.
 type parents struct {
 	relay *Relay
 
@@ -96,8 +97,9 @@ func (p *parents) dial(ctx context.Context, to link.Peer) {
 	})
 }
 
-// stayConnected returns once the relay is no longer a parent. A broken connection is dialed again
-// and does not count as a failure, because package peer detects any missing chunk itself.
+// stayConnected connects to a parent, and keeps the connection until it breaks or the parent is no
+// longer assigned. A broken connection is dialed again and does not count as a failure, because
+// package peer detects any missing chunk itself.
 func (p *parents) stayConnected(ctx context.Context, to link.Peer) error {
 	config, err := p.relay.o.Invitation.Secret.TLS(to.ID)
 	if err != nil {
@@ -130,7 +132,8 @@ func (r *Relay) streams() []link.Stream {
 	return r.nodes[0].directive.Streams
 }
 
-// maintainTree dials the parents and awaits the children that the primary node names, until ctx ends.
+// maintainTree keeps the relay connected to its assigned parents and reachable by its assigned
+// children, until ctx ends.
 func (r *Relay) maintainTree(ctx context.Context) {
 	for range retry.Every(ctx, checkInterval) {
 		for _, s := range r.streams() {
@@ -156,8 +159,9 @@ func (r *Relay) punchHole(child link.Peer) {
 	}
 }
 
-// places lists the streams that the relay receives, and how many relays it can feed with each. Up
-// to half of the upload limit is available for feeding other relays.
+// places returns a placement request for each stream that the relay receives, with the number of
+// child relays that it can feed. Up to half of the upload limit is available for feeding other
+// relays.
 func (r *Relay) places() (all []link.Place) {
 	following := r.Streams.Following()
 	ids := slices.Sorted(maps.Keys(following))

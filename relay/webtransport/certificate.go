@@ -21,7 +21,7 @@ const (
 	clockTolerance = 4 * 24 * time.Hour
 )
 
-// certificates chooses between the node's HTTPS certificate and a self-signed one.
+// certificates chooses between the node's HTTPS certificate and a self-signed certificate.
 type certificates struct {
 	trusted *tls.Config // may be nil
 
@@ -30,8 +30,8 @@ type certificates struct {
 	created time.Time
 }
 
-// pinned reports whether clients that connect to host get the self-signed certificate, whose hash
-// they must pin.
+// pinned reports whether clients that connect to the given host get the self-signed certificate.
+// Those clients must pin the certificate's hash.
 func (c *certificates) pinned(host string) bool {
 	return c.trusted == nil || host == "" || host == "localhost" || net.ParseIP(host) != nil
 }
@@ -43,7 +43,8 @@ func (c *certificates) get(hello *tls.ClientHelloInfo) (*tls.Certificate, error)
 	return c.trusted.GetCertificate(hello)
 }
 
-// hash returns the SHA-256 that clients of host must pin, in hexadecimal, or "" if they need none.
+// hash returns the SHA-256 that clients of host must pin, in hexadecimal, or "" if they get a
+// publicly trusted certificate.
 func (c *certificates) hash(host string) string {
 	if !c.pinned(host) {
 		return ""

@@ -32,7 +32,7 @@ import (
 const HashPattern = "GET /certificate.sha256"
 
 const (
-	// sessionTimeout closes a connection that has not started a session.
+	// sessionTimeout is how long a connection may stay open without starting a session.
 	sessionTimeout = 10 * time.Second
 	// closeTimeout lets the reason for closing a session arrive before its connection is closed.
 	closeTimeout = time.Second
@@ -154,8 +154,9 @@ func (s *Server) serve(ctx context.Context, conn *quic.Conn) {
 	_ = server.ServeQUICConn(conn) // fails only if the client has already left
 }
 
-// checkProtocols refuses a request before the upgrade, so that the client can still fall back to
-// WebSocket. Firefox cannot offer subprotocols, so the query may name one instead.
+// checkProtocols returns moq.ErrVersion if the client offers no supported subprotocol. It runs
+// before the upgrade, so that the client can still fall back to WebSocket. Firefox cannot offer
+// subprotocols, so the query may name one instead.
 func checkProtocols(r *http.Request) error {
 	const header = "WT-Available-Protocols"
 	if r.Header.Get(header) == "" {

@@ -8,7 +8,8 @@ type Config struct {
 	MaxConnections int `yaml:"max_connections"`
 }
 
-// DefaultConfig leaves the limit to the node's measured load.
+// DefaultConfig returns a high limit, so that in practice the node's measured load limits the
+// sessions.
 func DefaultConfig() Config { return Config{MaxConnections: 1000} }
 
 // Validate reports an invalid limit.

@@ -15,7 +15,8 @@ import (
 )
 
 const (
-	// A longer or larger group of pictures is not kept, and new viewers wait for a keyframe.
+	// The feed keeps the latest group of pictures (GOP) for new viewers. If the GOP exceeds these
+	// limits, it is discarded and new viewers wait for the next keyframe.
 	maxGOPDuration = 10 * time.Second
 	maxGOPPackets  = 8 << 20 / maxPayload
 	// restartGap separates the timestamps before and after a discontinuity.
@@ -59,7 +60,8 @@ func newFeed(s *Server, stream *live.Stream) *feed {
 	return f
 }
 
-// feedGate admits a feed without a token. Each session checks its own viewer's access per frame.
+// feedGate is the access check for a feed's own subscription, and always admits it. Each session
+// checks its own viewer's access per frame.
 type feedGate struct{ relay.WindowGate }
 
 func (feedGate) Admit(media.LiveID, string) relay.Verdict { return relay.Open }
@@ -142,7 +144,8 @@ func (f *feed) writeAudio(t *media.Track, c *media.Chunk) {
 		f.transcoder = startTranscoder(f.ctx, f.server, t.Codec, f.publish)
 	}
 	if err := f.transcoder.write(c, f.offset); err != nil {
-		// A process that has worked for a while is restarted with the next chunk.
+		// If ffmpeg had been working for a while, it is restarted with the next chunk. Otherwise
+		// the audio cannot be converted, so its sessions are disconnected.
 		if !f.transcoder.wasStable() && f.ctx.Err() == nil {
 			f.server.audioFailed(f.stream.ID(), err)
 			f.disconnect(media.Audio)
@@ -163,7 +166,8 @@ func (f *feed) stopAudio() {
 	}
 }
 
-// publish never blocks. It disconnects a session whose queue is full.
+// publish queues a frame for all sessions. It never blocks, and instead disconnects a session whose
+// queue is full.
 func (f *feed) publish(fr *frame) {
 	f.mu.Lock()
 	if fr.kind == media.Video {

@@ -32,7 +32,8 @@ var opusCapability = pion.RTPCodecCapability{
 // by the parameter sets in the stream, whichever profile was negotiated.
 var h264Profiles = []string{"42e01f", "42001f", "4d001f", "64001f", "640c1f"}
 
-// h264Capability offers no PLI feedback, because an RTMP encoder cannot be asked for a keyframe.
+// h264Capability describes H.264 with the given profile. It offers no picture loss indication
+// (PLI), because an RTMP encoder cannot be asked for a keyframe.
 func h264Capability(profile string) pion.RTPCodecCapability {
 	return pion.RTPCodecCapability{
 		MimeType: pion.MimeTypeH264, ClockRate: 90000, RTCPFeedback: []pion.RTCPFeedback{{Type: "nack"}},

@@ -17,8 +17,8 @@ import (
 )
 
 // At a constant bit rate all Opus packets have the same size, so the output needs no container. A
-// container would add latency. aresample replaces undecodable input with silence, so the number of
-// packets gives the time.
+// container would add latency. The aresample filter replaces undecodable input with silence, so a
+// packet's timestamp can be derived by counting packets.
 const (
 	ffmpegArgs = "-threads 1 -probesize 32 -analyzeduration 0 -f aac -i pipe:0 -map 0:a " +
 		"-filter_threads 1 -af aresample=48000:async=1:min_hard_comp=0.01:first_pts=0 -ac 2 " +
@@ -32,8 +32,9 @@ const (
 	// maxAudioDrift is how far the sample count may differ from the stream's timestamps before the
 	// output is shifted to match.
 	maxAudioDrift = 30 * time.Millisecond
-	// maxAudioLag drops the backlog that builds up while ffmpeg starts. A receiver would mistake
-	// the backlog for jitter and add latency.
+	// maxAudioLag is how close the output must get to the input before it is published. Earlier
+	// output is dropped, because it is a backlog from while ffmpeg was starting. A receiver would
+	// mistake the backlog for jitter and add latency.
 	maxAudioLag = 160 * time.Millisecond
 	// audioTimeout is how much input ffmpeg may leave unconverted before it counts as stuck.
 	audioTimeout = 15 * time.Second
@@ -47,7 +48,7 @@ var ffmpegLimits = sandbox.Limits{Memory: 512 << 20, Time: 24 * time.Hour}
 type transcoder struct {
 	codec   media.Codec
 	input   chan []byte
-	samples int64 // written so far
+	samples int64 // number of samples written to ffmpeg so far
 	cancel  context.CancelFunc
 	done    chan struct{}
 	err     error // set before done is closed
@@ -91,7 +92,8 @@ func (t *transcoder) maxLag() time.Duration {
 	return max(maxAudioLag, 4*time.Duration(t.codec.FrameTicks(1000))*time.Millisecond)
 }
 
-// write queues a chunk without blocking. offset maps its timestamps to those of the output.
+// write queues a chunk without blocking. The offset is added to the chunk's timestamps to get the
+// output's timestamps.
 func (t *transcoder) write(c *media.Chunk, offset time.Duration) error {
 	select {
 	case <-t.done:

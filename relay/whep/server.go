@@ -2,8 +2,8 @@
 //
 // Each watched stream has one feed, which splits H.264 frames into RTP payloads and converts AAC to
 // Opus. Sessions share those payloads, also for retransmission, and add only headers and
-// encryption. This is why pion's interceptors, which copy every packet for every viewer, are
-// unused.
+// encryption. The package does not use pion's interceptors, because they copy every packet for
+// every viewer.
 package whep
 
 import (
@@ -34,10 +34,12 @@ const (
 	maxAudioFailures   = 256
 )
 
-// Reason says why a stream cannot be played over WHEP. The values appear in the REST API.
+// Reason is an error that identifies why a stream cannot be played over WHEP. The values appear in
+// the REST API.
 type Reason string
 
-// The reasons.
+// The reasons: the video has B-frames, ffmpeg is missing or cannot convert the audio, a codec is
+// unsupported, or the node has no room for another session.
 const (
 	BFrames  Reason = "b_frames"
 	NoFFmpeg Reason = "ffmpeg"
@@ -127,7 +129,7 @@ func (s *Server) Unavailable(stream *live.Stream) Reason {
 // checkTracks returns why the wanted tracks of a stream cannot be sent, or "".
 func (s *Server) checkTracks(stream *live.Stream, init *media.Init, want kinds) Reason {
 	if want.video {
-		const highProfile = 100 // higher profiles have more bits or more chroma
+		const highProfile = 100 // higher profiles have more than 8 bits or more chroma than 4:2:0
 		if c, ok := init.Track(media.Video).Codec.(*codec.H264); !ok || c.Config()[1] > highProfile {
 			return Codec
 		}

@@ -19,9 +19,10 @@ const (
 	// reportInterval is short because receivers need two sender reports to synchronize the tracks,
 	// and because the player uses them to tell a paused encoder from a broken connection.
 	reportInterval = 500 * time.Millisecond
-	// queueFrames holds about ten seconds.
+	// queueFrames is the capacity of a session's queue, about ten seconds of frames.
 	queueFrames = 1024
-	// catchUpSpeed is how fast a new viewer plays from the latest keyframe to the live edge.
+	// catchUpSpeed is the multiple of real time at which a new viewer plays from the latest
+	// keyframe to the live edge.
 	catchUpSpeed = 4
 )
 
@@ -50,6 +51,7 @@ type session struct {
 	startPTS, startEdge time.Duration
 }
 
+// negotiate creates the peer connection and its tracks, and returns the SDP answer to the offer.
 func (v *session) negotiate(ctx context.Context, offer *sdp.SessionDescription) (answer []byte, err error) {
 	if v.pc, err = v.server.api.NewPeerConnection(pion.Configuration{}); err != nil {
 		return nil, err

@@ -15,7 +15,8 @@ import (
 const (
 	// streamID groups a session's tracks, so that receivers play them in sync.
 	streamID = "shoal"
-	// Packets kept for retransmission: over a second at 8 Mbit/s. Both must divide 65536.
+	// The number of packets kept for retransmission, which covers over a second at 8 Mbit/s. Both
+	// values must divide 65536, because the 16-bit sequence number is the index.
 	videoHistory, audioHistory = 1024, 64
 	// retransmitCost is the number of new packets that earn one retransmission. It bounds the
 	// traffic that a congested or malicious receiver can cause.

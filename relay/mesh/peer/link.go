@@ -61,7 +61,8 @@ func (l *link) do(task func()) {
 	})
 }
 
-// run returns when the connection has failed or was closed.
+// run sets up the WebRTC connection and its data channel. It returns when the connection has failed
+// or was closed.
 func (l *link) run() {
 	var config webrtc.Configuration
 	if l.welcome.STUN != "" {

@@ -1,5 +1,6 @@
-// Package peer is a mesh peer in Go, built on pion. It joins the same swarms as browsers, as a
-// viewer (Run) or as a relay (RunRelay).
+// Package peer implements a peer of the viewer mesh in Go, using the pion WebRTC library. A swarm
+// is a group of peers that share the parts of one live stream. This peer joins the same swarms as
+// browsers do, either as a viewer (Run) or as a volunteer's relay (RunRelay).
 package peer
 
 import (
@@ -108,6 +109,7 @@ func run(ctx context.Context, n upstream, o Options, slots func() int) error {
 	return context.Cause(p.ctx)
 }
 
+// socketURL derives the URL of a rendition's mesh WebSocket from the URL of its playlist.
 func socketURL(playlist *url.URL) string {
 	dir, file := path.Split(playlist.Path)
 	scheme := strings.Replace(playlist.Scheme, "http", "ws", 1)

@@ -19,10 +19,10 @@ import (
 type RelayOptions struct {
 	// Fetch returns a part from the relay's copy of the stream.
 	Fetch func(context.Context, wire.Part) ([]byte, error)
-	// Slots returns how many slots the relay may offer, up to wire.MaxRelaySlots. It is called on
-	// every tick.
+	// Slots returns how many slots the relay may offer, up to wire.MaxRelaySlots. A slot is one
+	// child in one tree. It is called on every tick.
 	Slots func() int
-	// WebRTC and Intercept are as in Options.
+	// WebRTC and Intercept have the same meaning as in Options.
 	WebRTC    *webrtc.API
 	Intercept func(scheduler.Host) scheduler.Host
 }
@@ -35,14 +35,15 @@ func RelaySettings() (s webrtc.SettingEngine) {
 	s.SetNetworkTypes([]webrtc.NetworkType{webrtc.NetworkTypeUDP4, webrtc.NetworkTypeUDP6})
 	s.SetDTLSRetransmissionInterval(200 * time.Millisecond)
 	// By default, a lost packet can delay a part by a second, and 1% loss shrinks the window below
-	// the size that a stream needs. Instead, a relay responds to congestion by offering fewer
-	// slots.
+	// the size that a stream needs. These settings weaken SCTP's congestion control; a relay
+	// responds to congestion instead by offering fewer slots.
 	s.SetSCTPRTOMin(300 * time.Millisecond)
 	s.SetSCTPMinCwnd(20 << 10)
 	return s
 }
 
-// RunRelay is like Run for a relay. It closes conn, whose other end is in mesh.Server.ServeRelay.
+// RunRelay is like Run, but joins as a relay. The node serves the other end of conn with
+// mesh.Server.ServeRelay. RunRelay closes conn.
 func RunRelay(ctx context.Context, conn net.Conn, o RelayOptions) error {
 	n := relayNode{conn, rpc.Service{MaxSize: maxUpdate}.Attach(ctx, conn), o.Fetch}
 	discard := func(wire.Part, []byte, wire.PeerID) {}

@@ -19,14 +19,14 @@ type link struct {
 	id            wire.PeerID
 	createdAt     time.Duration
 	open          bool
-	strikes       int
+	strikes       int // consecutive parts that this parent has failed to push
 	wastedFrames  int
 	bufferedBytes int
 	transfers     []transfer // oldest part first
 }
 
-// transfer is the state of one part on one link. Fragments from different links are never mixed,
-// so a wrong hash identifies the culprit.
+// transfer is the state of one part on one link. Fragments from different links are never mixed, so
+// a hash mismatch identifies the neighbor that sent bad data.
 type transfer struct {
 	seq          uint32
 	complete     bool // all fragments have arrived
@@ -65,7 +65,7 @@ func (l *link) keepTransfers(keep func(seq uint32) bool) {
 	})
 }
 
-// Opened records that a link can carry frames.
+// Opened records that the link to a peer is ready to carry frames.
 func (s *Scheduler) Opened(id wire.PeerID) {
 	if l := s.link(id); l != nil {
 		l.open = true
@@ -79,7 +79,8 @@ func (s *Scheduler) Closed(id wire.PeerID) {
 	}
 }
 
-// Receive handles a message from a neighbor, and takes ownership of it.
+// Receive handles a message from a neighbor. It keeps the message's bytes, so the caller must not
+// reuse them.
 func (s *Scheduler) Receive(now time.Duration, from wire.PeerID, message []byte) {
 	l := s.link(from)
 	if l == nil {
@@ -95,8 +96,8 @@ func (s *Scheduler) Receive(now time.Duration, from wire.PeerID, message []byte)
 	}
 }
 
-// handle processes a frame, and reports whether it was useful. Each part allows only a few useful
-// frames.
+// handle processes a frame, and reports whether it was useful. Only a few frames per part can be
+// useful, so a neighbor that floods the link is detected by counting the useless frames.
 func (s *Scheduler) handle(now time.Duration, l *link, f wire.Frame) bool {
 	if !s.accepts(f.Seq) {
 		return false

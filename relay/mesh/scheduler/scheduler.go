@@ -1,5 +1,7 @@
-// Package scheduler decides where a mesh peer gets each part and where it forwards it. It has no
-// I/O, clock or goroutines, so real and simulated peers run the same code.
+// Package scheduler decides how a mesh peer obtains and forwards each LL-HLS part. A part is
+// normally pushed by the peer's parent. If it is late, the peer pulls it from another neighbor, and
+// finally fetches it from the node (the server). The package has no I/O, clock or goroutines, so
+// real and simulated peers run the same code.
 //
 // internal/web/ui/mesh/scheduler.ts is the browser's version. Both must pass the vectors in
 // relay/mesh/testdata.
@@ -24,7 +26,7 @@ const (
 	// whole subtree.
 	fetchDelay = 850 * time.Millisecond
 	hopDelay   = 125 * time.Millisecond
-	pullLead   = 400 * time.Millisecond // neighbors are asked this long before the node
+	pullLead   = 400 * time.Millisecond // neighbors are asked for a part this long before it is fetched from the node
 	pushGrace  = 300 * time.Millisecond // a parent may push this long after the fetch time
 	maxStrikes = 3                      // consecutive parts that a parent may fail to push
 
@@ -43,16 +45,17 @@ type Host interface {
 	Send(to wire.PeerID, frame []byte)
 	// Fetch starts to download a part from the node. The host later calls Fetched.
 	Fetch(wire.Part)
-	// Deliver passes on a verified part, once. The sender's ID is zero if the part came from the
-	// node.
+	// Deliver hands a verified part to the player, once per part. The sender's ID is zero if the
+	// part came from the node.
 	Deliver(part wire.Part, data []byte, from wire.PeerID)
+	// Request sends a message to the node.
 	Request(wire.Request)
 }
 
-// Scheduler is one peer's state. Times are measured from its creation. It is not safe for
-// concurrent use.
+// Scheduler is one peer's state. All times are durations since the Scheduler was created. It is not
+// safe for concurrent use.
 type Scheduler struct {
-	dueAt         time.Duration // no part's timer expires before then
+	dueAt         time.Duration // earliest time at which any part's timer can expire
 	reportAt      time.Duration
 	parts         []part // consecutive, oldest first
 	settledParts  int    // number of leading parts whose only remaining timer is retention
@@ -86,8 +89,9 @@ func New(host Host) *Scheduler {
 // AllowUpload sets whether parts may be sent to other peers. The default is false.
 func (s *Scheduler) AllowUpload(allow bool) { s.upload.allowed = allow }
 
-// LimitSlots replaces the limit of wire.MaxSlots, for a relay that knows its uplink. The relay
-// offers all of its slots for as long as transfers are acknowledged in time.
+// LimitSlots marks the peer as a relay and sets its maximum number of slots, in place of
+// wire.MaxSlots. A slot is one child in one tree. The relay offers all of its slots for as long as
+// transfers are acknowledged in time.
 func (s *Scheduler) LimitSlots(n int) {
 	u := &s.upload
 	if u.probeDelay == 0 || u.slots >= u.limit {
@@ -115,7 +119,7 @@ func (s *Scheduler) SetRoute(now time.Duration, route wire.Route) {
 	}
 }
 
-// Announce records the node's next part.
+// Announce records that the node has announced a new part, and schedules its download.
 func (s *Scheduler) Announce(now time.Duration, announced wire.Part) {
 	s.parts, s.nextSeq = append(s.parts, part{Part: announced, announcedAt: now, fetchAt: now}), announced.Seq+1
 	p := &s.parts[len(s.parts)-1]
@@ -161,6 +165,7 @@ func (s *Scheduler) Tick(now time.Duration) {
 	}
 }
 
+// checkParts discards expired parts and runs the timers of the remaining parts.
 func (s *Scheduler) checkParts(now time.Duration) {
 	for len(s.parts) > 0 && now-s.parts[0].announcedAt >= retention {
 		s.parts[0] = part{}
@@ -193,6 +198,8 @@ func (p *part) dueAt() time.Duration {
 	return never
 }
 
+// report ends a report interval. It cleans up the links, adjusts the upload slots and sends a
+// Report to the node.
 func (s *Scheduler) report(now time.Duration) {
 	for _, l := range slices.Clone(s.links) {
 		l.wastedFrames = 0

@@ -10,13 +10,14 @@ const (
 	initialSlots = wire.Trees
 	ackTimeout   = 400 * time.Millisecond // a slower transfer counts as late
 	minSamples   = 6
-	maxPulls     = 6 // served per report interval
-	// relayPatience is how many late report intervals in a row a relay ignores, unless it has shrunk
-	// recently. Each child that it gives up after a brief delay costs the node a copy of the stream.
+	maxPulls     = 6 // Pulls served per report interval
+	// relayPatience is how many consecutive late report intervals a relay ignores, unless it has
+	// recently reduced its slots. A relay is slow to give up children, because each child that it
+	// drops costs the node a copy of the stream.
 	relayPatience = 2
 
-	// Slots cannot grow for a while after they shrink. This delay doubles on each failure and halves
-	// on each success.
+	// After the slot count shrinks, it cannot grow again until the probe delay has passed. The
+	// delay doubles on each failure and halves on each success.
 	minProbeDelay = 8 * time.Second
 	maxProbeDelay = time.Minute
 )
@@ -26,9 +27,9 @@ const (
 type upload struct {
 	allowed              bool
 	slots, limit         int           // the slots to offer, and their maximum; see wire.MaxSlots
-	samples, lateSamples int           // transfers since the last adjustment, and the late ones among them
+	samples, lateSamples int           // transfers since the last adjustment, and how many of them were late
 	lateIntervals        int           // consecutive report intervals with too many late transfers
-	relay                bool          // see LimitSlots
+	relay                bool          // the peer is a relay; see Scheduler.LimitSlots
 	pulls                int           // Pulls received in this report interval
 	probeAt              time.Duration // slots may not grow before this time
 	probeDelay           time.Duration
@@ -60,6 +61,8 @@ func (u *upload) adjust(now time.Duration, used int) int {
 	if !u.allowed {
 		return 0
 	}
+	// With enough samples, shrink if more than 2/5 of the transfers were late, and grow if at most
+	// 1/6 were late.
 	if u.samples >= minSamples || u.lateSamples >= minSamples/2 {
 		if u.lateSamples*5 > u.samples*2 {
 			u.shrink(now, used)

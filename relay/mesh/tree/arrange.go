@@ -9,7 +9,8 @@ import (
 )
 
 const (
-	// A move costs a new connection, so a peer with a parent moves only for a clear gain.
+	// Moving to another parent costs a new connection. A peer that has a parent therefore moves at
+	// most once per moveInterval, and only if it gets at least minGain levels closer to the root.
 	moveInterval = 4 * time.Second
 	minGain      = 2 // levels
 	// maxCandidates bounds the search on each level, which keeps planning linear.
@@ -25,7 +26,8 @@ type vertex struct {
 	moveAt   time.Duration // earliest time of a voluntary move
 }
 
-// capacity is this tree's share of the member's slots. The ID spreads remainders over the trees.
+// capacity returns how many children v can have in this tree. The member's slots are divided evenly
+// among the trees. The peer ID decides which trees get the remainder, so that no tree is favored.
 func (v *vertex) capacity() int {
 	return (v.slots + (int(v.id%wire.Trees)+v.tree)%wire.Trees) / wire.Trees
 }
@@ -63,7 +65,7 @@ func (v *vertex) detach() {
 	}
 }
 
-// trimChildren detaches all but the oldest children.
+// trimChildren detaches the newest children until at most the given number remain.
 func (v *vertex) trimChildren(keep int) {
 	for len(v.children) > keep {
 		v.children[len(v.children)-1].detach()
@@ -122,13 +124,14 @@ func arrange(now time.Duration, vertices []*vertex) {
 	}
 }
 
-// vacancies lists possible parents by depth. Entries go stale as peers move.
+// vacancies lists possible parents, indexed by their depth. Entries go stale as peers move, and
+// chooseParent removes them.
 type vacancies struct {
 	free         [wire.MaxDepth][]*vertex
 	displaceable [wire.MaxDepth][]*vertex // parents of a child that does not upload
 }
 
-// offer adds v as a possible parent, both to o and to the list of its own network.
+// offer adds v as a possible parent, both to this list and to the list of v's own network.
 func (o *vacancies) offer(v *vertex) {
 	o.add(v)
 	if v.seeksLocal {
@@ -149,7 +152,7 @@ func (o *vacancies) improve(now time.Duration, v *vertex) {
 	case v.seeksLocal && v.hasLocalParent():
 		parent = v.network.open.find(v, maxDepth)
 	case v.seeksLocal:
-		// On the last level, an uploader's slots would be lost.
+		// Keep an uploader off the deepest level, where it could not have children.
 		parent = v.network.open.find(v, wire.MaxDepth-max(v.height(), min(v.capacity(), 1)))
 		if parent != nil {
 			break
@@ -162,7 +165,7 @@ func (o *vacancies) improve(now time.Duration, v *vertex) {
 		return
 	}
 	if !parent.hasRoom() {
-		parent.nonUploadingChild().detach() // such peers choose last, so it is placed again in this pass
+		parent.nonUploadingChild().detach() // non-uploaders choose last, so this pass finds it a new parent
 	}
 	v.detach()
 	v.parent, v.moveAt, parent.children = parent, now+moveInterval, append(parent.children, v)
@@ -179,8 +182,8 @@ func (o *vacancies) add(v *vertex) {
 	}
 }
 
-// find returns the parent of the shallowest vacancy at maxDepth or above, or nil. An uploading peer
-// may displace a peer that does not upload.
+// find returns the shallowest possible parent for v, or nil. As its child, v would have a depth of
+// at most maxDepth. An uploading peer may displace a peer that does not upload.
 func (o *vacancies) find(v *vertex, maxDepth int) (parent *vertex) {
 	for depth := 0; depth < maxDepth && parent == nil; depth++ {
 		parent = chooseParent(&o.free[depth], v, func(p *vertex) bool { return p.hasRoom() && p.depth() == depth })

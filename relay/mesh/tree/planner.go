@@ -1,4 +1,6 @@
-// Package tree arranges the peers of a swarm into push trees. It has no I/O or clock.
+// Package tree arranges the peers of the viewer mesh into distribution trees. A swarm is the group
+// of peers that watch one rendition. In each tree, a root gets parts from the node (the server),
+// and every peer pushes them to its children. The package has no I/O or clock.
 //
 // The node plans centrally because it already has a connection to every peer: it learns of a
 // departure at once, and can rule out cycles and bound the depth without a distributed protocol.
@@ -16,7 +18,7 @@ const (
 	// PlanInterval is how often the owner calls Plan.
 	PlanInterval = 500 * time.Millisecond
 
-	dropTTL = time.Minute // how long a dropped link counts
+	dropTTL = time.Minute // how long a dropped link is held against its two peers
 	// relayDropTTL replaces dropTTL for the first dropped link between a viewer and a relay.
 	// It is short because the relay may be the viewer's only possible parent. Each further drop
 	// doubles the period, up to dropTTL.
@@ -54,8 +56,8 @@ type member struct {
 // drop records that a link to another peer was closed.
 type drop struct {
 	at, ttl         time.Duration
-	expired         bool // it no longer counts, except that the next drop is remembered longer
-	failure         bool // the other peer was a parent
+	expired         bool // the TTL has passed; the record is kept only to lengthen the next drop's TTL
+	failure         bool // the other peer was this peer's parent
 	reportedByChild bool // the other peer was a child, and reported the drop
 }
 
@@ -103,7 +105,8 @@ func (p *Planner) Report(id wire.PeerID, r wire.Report) {
 	}
 }
 
-// Drop separates two peers at the request of the first, and reports whether they were linked.
+// Drop removes the links between two peers at the reporter's request, and reports whether they were
+// linked.
 func (p *Planner) Drop(now time.Duration, reporter, other wire.PeerID) bool {
 	a, b := p.byID[reporter], p.byID[other]
 	if a == nil || b == nil {
@@ -156,7 +159,8 @@ func (m *member) leaveParent(parent *member) (removed bool) {
 	return removed
 }
 
-// applyDropLimits limits a peer according to its recently dropped links.
+// applyDropLimits restricts a peer that has had too many dropped links recently. A peer that keeps
+// losing parents gets no new links, and a peer that keeps losing children gets no slots.
 func (m *member) applyDropLimits(now time.Duration) {
 	maps.DeleteFunc(m.drops, func(_ wire.PeerID, d drop) bool { return now-d.at >= d.ttl+dropTTL })
 	failures, childDrops := 0, 0
@@ -173,14 +177,17 @@ func (m *member) applyDropLimits(now time.Duration) {
 		}
 	}
 	m.slots, m.isolated = m.offeredSlots, failures >= maxFailures
-	// Among a relay's many children, a few always fail.
+	// The limit grows with the number of slots, because a few of a relay's many children always
+	// fail.
 	if m.isolated || childDrops >= max(maxChildDrops, m.offeredSlots/(maxChildDrops*wire.Trees)) {
 		m.slots = 0
 	}
-	// Peers that share an address cannot always reach each other, as behind a carrier's NAT.
+	// Stop preferring local parents after a failure. Peers that share an address cannot always
+	// reach each other, for example behind carrier-grade NAT.
 	m.seeksLocal = m.network != nil && m.network.size > 1 && failures == 0
 }
 
+// updateRoute copies the member's current positions into m.route, and reports whether any changed.
 func (m *member) updateRoute() (changed bool) {
 	for tree := range m.vertices {
 		v, old := &m.vertices[tree], m.route[tree]

@@ -23,7 +23,7 @@ func (p *Planner) Unserved() int {
 	return roots / wire.Trees
 }
 
-// HasChildren reports whether a peer uploads to any other.
+// HasChildren reports whether a peer uploads to any other peer.
 func (p *Planner) HasChildren(id wire.PeerID) bool {
 	for tree := range wire.Trees {
 		if m := p.byID[id]; m != nil && len(m.vertices[tree].children) > 0 {

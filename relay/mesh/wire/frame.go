@@ -5,8 +5,8 @@ import (
 	"errors"
 )
 
-// FragmentSize is the payload of every Data frame except the last one of a part. It keeps messages
-// under the 16 KiB that all browsers accept.
+// FragmentSize is the payload size, in bytes, of every Data frame except a part's last frame. It
+// keeps messages under the 16 KiB that all browsers accept.
 const FragmentSize = 16000
 
 const (
@@ -30,7 +30,7 @@ type Frame struct {
 	Kind Kind
 	Seq  uint32
 
-	// Only Data frames have these.
+	// The remaining fields are used only by Data frames.
 	Size    int // size of the whole part
 	Index   int // index of the fragment
 	Payload []byte

@@ -2,8 +2,9 @@ package wire
 
 import "slices"
 
-// Patch lists the lines of a playlist in terms of its previous version. An element is either a
-// string, which is a new line, or a pair [start, end], which copies that range of old lines.
+// Patch describes a playlist as a change to its previous version. Each element is a string or a
+// pair. A string is a new line. A pair [start, end] copies that range of the old lines, excluding
+// end.
 type Patch []any
 
 // Diff returns a Patch that turns the old lines into the new lines.

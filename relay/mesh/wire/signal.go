@@ -40,7 +40,7 @@ type Update struct {
 type Welcome struct {
 	ID   PeerID `json:"id"`
 	STUN string `json:"stun,omitempty"` // URI of the node's STUN server (RFC 7064)
-	Push bool   `json:"push,omitempty"` // the node accepts a Push
+	Push bool   `json:"push,omitempty"` // the node accepts Push requests from this peer
 }
 
 // Part announces an LL-HLS part.
@@ -101,7 +101,7 @@ type Request struct {
 // Until. It replaces the previous Push.
 type Push struct {
 	Trees [Trees]bool `json:"trees"`
-	Until uint32      `json:"until"` // excluded
+	Until uint32      `json:"until"` // exclusive
 }
 
 // Report is a peer's periodic status.

@@ -49,13 +49,13 @@ type Conn struct {
 	err      error
 	streams  map[uint64]*Stream
 	incoming []*Stream
-	onReady  func() // see AfterReady
+	onReady  func() // the pending callback of AfterReady, or nil
 
 	// Flow control. Each pair is a running total and its limit.
 	sent, maxSent         uint64 // bytes
-	opened, maxOpened     uint64 // the server's streams
-	accepted, maxAccepted uint64 // the client's bidirectional streams
-	bidiWindow, uniWindow uint64 // bytes that a new stream may send
+	opened, maxOpened     uint64 // unidirectional streams that the server has opened
+	accepted, maxAccepted uint64 // bidirectional streams that the client has opened
+	bidiWindow, uniWindow uint64 // initial send limits of a new stream, in bytes
 }
 
 // Serve takes over a WebSocket. The caller must close the connection, also after an error.
@@ -70,7 +70,8 @@ func Serve(ws *websocket.Conn) *Conn {
 	c.send(serverParameters())
 	c.reading.Go(func() {
 		c.fail(c.read())
-		// Closing a socket with unread data would discard the reason that Close sends.
+		// Keep draining the socket. Closing it with unread data would reset the connection, and the
+		// client would lose the reason that Close sends.
 		_, _ = io.Copy(io.Discard, ws.NetConn())
 	})
 	return c
@@ -140,7 +141,8 @@ func (c *Conn) wait(ctx context.Context, ready func() bool) error {
 	return cmp.Or(c.err, ctx.Err())
 }
 
-// waitForCredit is like wait, but first flushes: the client grants credit only for what it has received.
+// waitForCredit is like wait, but flushes the queue before it blocks. The client grants more
+// flow-control credit only for data that it has received.
 func (c *Conn) waitForCredit(ctx context.Context, ready func() bool) error {
 	if !ready() {
 		c.mu.Unlock()
@@ -150,7 +152,8 @@ func (c *Conn) waitForCredit(ctx context.Context, ready func() bool) error {
 	return c.wait(ctx, ready)
 }
 
-// fail records the connection's first error, if any, and wakes all waiters.
+// fail records err unless the connection has already failed, and wakes all waiters. With a nil
+// error, it only wakes the waiters.
 func (c *Conn) fail(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -6,7 +6,7 @@ import (
 	"github.com/quic-go/quic-go/quicvarint"
 )
 
-// Frame types of RFC 9000, section 19, and those that QMux adds.
+// Frame types of RFC 9000, section 19, and the frame types that QMux adds.
 const (
 	framePadding            = 0x00
 	frameResetStream        = 0x04
@@ -41,6 +41,7 @@ const (
 	paramMaxStreamsUni    = 0x09
 )
 
+// frame is a decoded QUIC frame. Its kind determines which fields are set.
 type frame struct {
 	kind   uint64
 	stream uint64
@@ -49,7 +50,8 @@ type frame struct {
 	fin    bool
 }
 
-// parser reads a record. After an error it returns zero values.
+// parser reads a record, which is one WebSocket message with any number of frames. After an error
+// it returns zero values.
 type parser struct {
 	rest []byte
 	err  error
@@ -88,7 +90,7 @@ func (p *parser) frame() frame {
 	case frameStream:
 		f.stream, f.fin = p.number(), flags&flagFin != 0
 		if flags&flagOffset != 0 {
-			p.number() // TCP delivers in order
+			p.number() // skip the offset, because TCP delivers in order
 		}
 		if flags&flagLength != 0 {
 			f.data = p.bytes()
@@ -112,6 +114,7 @@ func (p *parser) frame() frame {
 	return f
 }
 
+// encode returns the values as QUIC varints.
 func encode(values ...uint64) []byte { return appendNumbers(make([]byte, 0, 8*len(values)), values...) }
 
 func appendNumbers(b []byte, values ...uint64) []byte {
@@ -121,6 +124,7 @@ func appendNumbers(b []byte, values ...uint64) []byte {
 	return b
 }
 
+// serverParameters returns the frame with the server's transport parameters.
 func serverParameters() []byte {
 	var b []byte
 	for _, p := range [][2]uint64{

@@ -9,6 +9,7 @@ import (
 	"github.com/gorilla/websocket"
 )
 
+// read processes the client's records until the connection fails.
 func (c *Conn) read() error {
 	for {
 		kind, r, err := c.ws.NextReader()
@@ -62,6 +63,7 @@ func (c *Conn) receive(record []byte) (reply []byte, err error) {
 	return reply, err
 }
 
+// setParameters applies the client's transport parameters, and ignores unknown parameters.
 func (c *Conn) setParameters(b []byte) error {
 	limits := map[uint64]*uint64{
 		paramMaxData: &c.maxSent, paramMaxStreamsUni: &c.maxOpened,
@@ -95,6 +97,7 @@ func (c *Conn) openUpTo(id uint64) error {
 	return nil
 }
 
+// receive applies a frame that is addressed to the stream. The caller holds conn.mu.
 func (s *Stream) receive(f frame) error {
 	switch {
 	case f.kind == frameMaxStreamData:

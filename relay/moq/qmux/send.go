@@ -10,10 +10,10 @@ import (
 	"shoal/internal/network/httpd"
 )
 
-// queue holds the WebSocket messages of a connection's next write. It frames them itself, because
-// the websocket package would copy each message and write it separately.
+// queue holds the WebSocket messages of a connection's next write. It builds the WebSocket framing
+// itself, because the websocket package would copy each message and write it separately.
 type queue struct {
-	buffers net.Buffers // parts of headers, and of the callers' data
+	buffers net.Buffers // slices of the headers field and of the callers' data, in order
 	headers []byte
 	unsent  net.Buffers // consumed by the write; a field so that it is not allocated
 }
@@ -32,8 +32,9 @@ func (q *queue) take(buffers [][]byte, size int) [][]byte {
 	return buffers
 }
 
-// enqueue starts a message (RFC 6455, section 5.2) with a copy of head. The caller holds writeLock,
-// and must add the remaining bytes with queue.take.
+// enqueue starts a message (RFC 6455, section 5.2) whose payload begins with a copy of head. The
+// last argument is the size of the rest of the payload, which the caller must add with queue.take.
+// The caller holds writeLock.
 func (c *Conn) enqueue(opcode byte, head []byte, remaining int) {
 	const final, length16 = 0x80, 126
 	if c.queue == nil {

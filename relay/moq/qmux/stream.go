@@ -21,7 +21,7 @@ type Stream struct {
 	readErr       error  // set when no more data will arrive
 	stopped       bool   // the client wants no more data
 	closed        bool   // FIN or RESET_STREAM was sent
-	onReady       func() // see AfterReady
+	onReady       func() // the pending callback of AfterReady, or nil
 }
 
 // Read implements io.Reader.
@@ -61,7 +61,8 @@ func (s *Stream) notify() {
 	}
 }
 
-// Write blocks while the socket is full or the client grants no credit.
+// Write sends b and flushes the connection. It blocks while the socket is full or the client grants
+// no credit.
 func (s *Stream) Write(b []byte) (n int, err error) {
 	defer s.conn.Flush()
 	return s.Queue([][]byte{b}, false)
@@ -112,6 +113,8 @@ func (s *Stream) Close() error {
 // Reset abandons the stream in both directions.
 func (s *Stream) Reset() { s.conn.commit(true, func() { s.end(true) }) }
 
+// end queues the frame that ends the sending side: FIN, or RESET_STREAM for a reset. A reset also
+// ends the receiving side. It must be called inside Conn.commit.
 func (s *Stream) end(reset bool) {
 	var frames []byte
 	switch {

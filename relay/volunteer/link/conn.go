@@ -11,7 +11,8 @@ import (
 	"shoal/internal/network/rpc"
 )
 
-// Codes with which a connection is closed. The reason follows as text.
+// QUIC error codes for closing a connection. CodeBye is a normal close, CodeRevoked means that the
+// invitation was revoked, and CodeProtocol reports a protocol violation.
 const (
 	CodeBye      quic.ApplicationErrorCode = 0
 	CodeRevoked  quic.ApplicationErrorCode = 1
@@ -20,7 +21,7 @@ const (
 )
 
 // Conn is a connection between a relay and a node. The relay opens the control stream, and then one
-// stream for each request of package peer. The node opens one stream for each swarm.
+// stream for each media request (see package relay/peer). The node opens one stream for each swarm.
 type Conn struct{ *quic.Conn }
 
 // Open opens a stream.
@@ -80,7 +81,8 @@ func (s *stream) Write(b []byte) (int, error) {
 	return s.Stream.Write(b)
 }
 
-// Close closes both directions. It delivers what was written, unless a Write is in progress.
+// Close closes both directions. Data that was already written is still delivered, unless a Write is
+// in progress.
 func (s *stream) Close() error {
 	s.CancelRead(0)
 	if !s.writing.TryLock() {

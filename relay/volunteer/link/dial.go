@@ -57,7 +57,8 @@ func Dial(ctx context.Context, t *quic.Transport, config *tls.Config, node strin
 	return first, nil
 }
 
-// dialAddress prefers a name's IPv4 address, which more networks can reach.
+// dialAddress connects to one address. If the host name has an IPv4 address, it uses that address,
+// because more networks can reach IPv4.
 func dialAddress(ctx context.Context, t *quic.Transport, config *tls.Config, address string) (*quic.Conn, error) {
 	host, service, _ := net.SplitHostPort(address)
 	port, err := net.DefaultResolver.LookupPort(ctx, "udp", service)

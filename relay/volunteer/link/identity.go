@@ -2,8 +2,8 @@
 // invitation, the QUIC connection and its messages. docs/design/relays.md describes the protocol.
 //
 // Each side is known by the digest of an Ed25519 key, and presents that key in a self-signed
-// certificate. The cluster's certificate authority plays no part, so a relay never holds anything
-// that a node would accept from a member, and neither side needs a clock.
+// certificate. The cluster's certificate authority is not involved, so a relay's credentials can
+// never authenticate it as a cluster member. Neither side needs a correct clock.
 package link
 
 import (
@@ -31,7 +31,7 @@ var encoding = base32.StdEncoding.WithPadding(base32.NoPadding)
 // ErrImpostor means that the other side does not have the expected key.
 var ErrImpostor = errors.New("the server is not the one that issued the invitation")
 
-// Secret is the seed of a relay's key, or of the key that a cluster shows to its relays.
+// Secret is the seed of a relay's key, or of the key that a cluster's nodes present to relays.
 type Secret []byte
 
 // NewSecret returns a random Secret.
@@ -46,7 +46,7 @@ func (s Secret) key() ed25519.PrivateKey {
 	return ed25519.NewKeyFromSeed(seed[:])
 }
 
-// ID returns the public name of the secret's holder.
+// ID returns the public identifier for the secret: a digest of its public key.
 func (s Secret) ID() string { return idOf(s.key().Public().(ed25519.PublicKey)) }
 
 func idOf(key ed25519.PublicKey) string {

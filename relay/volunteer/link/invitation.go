@@ -16,7 +16,8 @@ const (
 	maxInvitation    = 4096 // characters
 	maxAddress       = 260  // a DNS name and a port
 
-	// MaxAddresses limits the addresses in an invitation, and those of one node.
+	// MaxAddresses limits the number of addresses in an invitation, and the number of addresses per
+	// node.
 	MaxAddresses = 8
 )
 
@@ -41,7 +42,8 @@ func (i Invitation) String() string {
 	return invitationPrefix + encoding.EncodeToString(binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(b)))
 }
 
-// ParseInvitation is the inverse of String. It ignores case and white space, which email adds.
+// ParseInvitation is the inverse of String. It ignores case and white space, because email clients
+// may wrap the text.
 func ParseInvitation(text string) (Invitation, error) {
 	text, ok := strings.CutPrefix(strings.ToUpper(strings.Join(strings.Fields(text), "")), invitationPrefix)
 	if !ok || len(text) > maxInvitation {

@@ -39,17 +39,18 @@ type Report struct {
 	UploadLimit int64  `json:"uploadLimit"` // bit/s
 	// Dialed is the address at which the relay reached the node.
 	Dialed string `json:"dialed"`
-	// Primary is true in the reports to the relay's primary node. The relay follows only that
-	// node's Directive.
+	// Primary is true in the reports to the relay's primary node. That is the first node to which
+	// the relay connected, and the relay obeys only that node's Directive.
 	Primary bool `json:"primary,omitempty"`
-	// Places lists the streams that the relay receives.
+	// Places lists the streams that the relay receives, each with the number of children that it
+	// can feed.
 	Places []Place `json:"places,omitempty"`
-	// Failed lists the relays that have recently failed to feed this one.
+	// Failed lists the IDs of parent relays that have recently failed to supply the sender.
 	Failed []string `json:"failed,omitempty"`
 	Usage
 }
 
-// Place is a relay's request for a position in a stream's tree of relays.
+// Place is a placement request: it asks the node to include the relay in a stream's tree of relays.
 type Place struct {
 	Stream media.LiveID `json:"stream"`
 	Slots  int          `json:"slots"` // how many relays the sender can feed
@@ -91,13 +92,14 @@ type Stream struct {
 	// Parent, if set, is the relay that supplies the stream's chunks. Digests still come from a
 	// node.
 	Parent *Peer `json:"parent,omitempty"`
-	// Depth is how many hops the chunks take from the node.
+	// Depth is the number of hops from the node to this relay.
 	Depth int `json:"depth,omitempty"`
-	// Children are the relays that may take the chunks from this one.
+	// Children are the relays that may receive the stream's chunks from this relay.
 	Children []Peer `json:"children,omitempty"`
 }
 
-// Join is the first line of a stream that a node opens. The messages of a mesh peer follow.
+// Join asks a relay to join a swarm of viewers. It is the first line on a QUIC stream that a node
+// opens. The rest of that stream carries mesh messages (see relay/mesh/wire).
 type Join struct {
 	Stream    media.LiveID      `json:"stream"`
 	Rendition media.RenditionID `json:"rendition"`
@@ -105,7 +107,7 @@ type Join struct {
 
 var wordPattern = regexp.MustCompile(`^[!-~]{1,64}$`)
 
-// ParseReport decodes and validates a Report. Its errors do not repeat the input.
+// ParseReport decodes and validates a Report. Its error messages never quote the untrusted input.
 func ParseReport(line []byte) (Report, error) {
 	var r Report
 	switch {

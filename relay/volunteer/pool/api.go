@@ -12,7 +12,8 @@ import (
 	"shoal/internal/network/rpc"
 )
 
-// StatusService is the cluster service through which a node lists its relays for the others.
+// StatusService is the cluster service through which a node reports its connected relays to the
+// other nodes.
 const StatusService = "relays"
 
 var statusCall = rpc.Service{Name: StatusService, Timeout: time.Second, MaxSize: 1 << 20}
@@ -45,10 +46,12 @@ type RelayConnection struct {
 	SentBytes     int64     `json:"sentBytes" doc:"To viewers and other relays, since it started."`
 }
 
+// newRelay is the request body for inviting a relay.
 type newRelay struct {
 	Name string `json:"name" rule:"required,line,min=1,max=60" doc:"Who lends the relay. Only administrators see it."`
 }
 
+// relayInvitation is the response to inviting a relay.
 type relayInvitation struct {
 	ID         string   `json:"id"`
 	Invitation string   `json:"invitation" doc:"A secret that cannot be retrieved later."`

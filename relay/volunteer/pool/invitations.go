@@ -25,7 +25,7 @@ var (
 	errNotFound   = api.Errorf(http.StatusNotFound, "Relay not found.")
 )
 
-// setting is the replicated list of relays. It holds none of their secrets.
+// setting is the replicated list of relays. It holds the relays' IDs but not their secrets.
 type setting struct {
 	Secret link.Secret    `json:"secret"` // seed of the key that nodes show to relays
 	Relays []invitedRelay `json:"relays"`
@@ -47,15 +47,16 @@ func HasRelays(ctx context.Context, settings *siteconfig.Store) (bool, error) {
 	return s != nil && len(s.Relays) > 0, err
 }
 
-// Invite admits a new relay. The host argument is an additional host name that the relay can use to
-// reach this node. It may be "".
+// Invite creates an invitation for a new relay. The name identifies the relay to administrators.
+// The host is an additional host name that the relay can use to reach this node, and may be "".
 func (p *Pool) Invite(ctx context.Context, name, host string, now time.Time) (link.Invitation, error) {
 	if p.o.Port == 0 {
 		return link.Invitation{}, errStandalone
 	}
 	secret := link.NewSecret()
 	stored, err := siteconfig.Update(ctx, p.o.Settings, settingName, func(old *setting) (setting, error) {
-		// Revoking every relay thus retires a key that a stolen node may have held.
+		// The first invitation creates a new cluster key. An administrator can therefore replace a
+		// compromised key by revoking every relay.
 		if old == nil || len(old.Relays) == 0 {
 			old = &setting{Secret: link.NewSecret()}
 		}

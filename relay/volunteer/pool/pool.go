@@ -1,5 +1,6 @@
-// Package pool manages volunteers' relays on a node. It keeps their invitations, serves their
-// connections, and adds them to the swarms that lack uploaders.
+// Package pool manages volunteers' relays on a node. A relay is an outside machine that donates
+// upload bandwidth. The package stores the relays' invitations, serves their connections, and adds
+// them to swarms (groups of viewers who share a stream) that lack uploaders.
 //
 // A relay is not a cluster member and is not trusted. It receives only media that an anonymous
 // viewer with a link could watch. Its reports affect only how much the node uses it.
@@ -44,17 +45,19 @@ type Options struct {
 	Port int
 	// Nodes lists the nodes that carry media, this one first.
 	Nodes func() []link.Peer
-	// Peers lists the other nodes that are online, and Open reaches them.
+	// Peers lists the other nodes that are online, and Open connects to one of them.
 	Peers func() []string
 	Open  rpc.Open
 
-	// Streams lists the running and recently ended streams. The pool omits those that Gate withholds.
+	// Streams lists the running and recently ended streams. The pool offers a stream to relays only
+	// if Gate admits it without a token.
 	Streams func() []link.Stream
 	Gate    relay.Gate
-	// ServeMedia is peer.Relay.ServeGuest.
+	// ServeMedia serves a relay's request for media. It is normally peer.Relay.ServeGuest.
 	ServeMedia func(id string, c net.Conn, gate relay.Gate, reject func(error))
 	Mesh       Mesh
-	// Obstacle names the setting that keeps relays from remote viewers, if any. See Status.
+	// Obstacle returns a code for the setting that prevents relays from serving remote viewers, or
+	// "" if there is none. See Status.Obstacle.
 	Obstacle func() string
 
 	Log     *slog.Logger
@@ -80,8 +83,8 @@ type Pool struct {
 	problems map[string]string   // why a relay was last rejected
 }
 
-// New returns a Pool. The caller must register TLS and Serve under link.ALPN and ServeStatus under
-// StatusService, and call Run.
+// New returns a Pool. The caller must register the TLS and Serve methods for link.ALPN, register
+// ServeStatus under StatusService, and call Run.
 func New(o Options) *Pool {
 	f := obs.Must(o.Metrics)
 	p := &Pool{
@@ -144,6 +147,7 @@ func (p *Pool) review(ctx context.Context, sessions []*session) {
 	p.recruit(sessions)
 }
 
+// directive builds the part of a directive that is the same for all relays.
 func (p *Pool) directive() *link.Directive {
 	d := &link.Directive{Node: p.o.Self}
 	for _, n := range p.o.Nodes() {
@@ -164,7 +168,8 @@ func (p *Pool) list() []*session {
 	return slices.Collect(maps.Values(p.sessions))
 }
 
-// add returns the relay's previous session, if any, or false if the pool has stopped.
+// add registers a session, and returns the same relay's previous session, if any. It returns false
+// if the pool has stopped.
 func (p *Pool) add(s *session) (previous *session, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

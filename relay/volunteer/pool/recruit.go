@@ -18,15 +18,15 @@ const (
 	// rejoinDelay gives other relays a turn before a relay that has left a swarm is added to it
 	// again.
 	rejoinDelay = 10 * time.Second
-	// minViewers is how many viewers a relay must be able to serve, because feeding the relay costs
-	// the node one copy of the stream.
+	// minViewers is the smallest number of viewers for which adding a relay is worthwhile, because
+	// feeding the relay costs the node one copy of the stream.
 	minViewers = 2
 )
 
 func joinOf(n mesh.Need) link.Join { return link.Join{Stream: n.Stream, Rendition: n.Rendition} }
 
-// recruit adds the relays with the most capacity to each swarm that lacks uploaders, until they
-// cover its need.
+// recruit adds relays to each swarm that lacks uploaders, until the swarm's need is covered. It
+// chooses the relays with the most capacity first.
 func (p *Pool) recruit(sessions []*session) {
 	now := time.Now()
 	maps.DeleteFunc(p.recruitedAt, func(_ link.Join, at time.Time) bool { return now.Sub(at) > recruitInterval })
@@ -55,8 +55,9 @@ func (p *Pool) recruit(sessions []*session) {
 	}
 }
 
-// capacity returns how many viewers the relay could serve if it joined a swarm now. It divides its
-// upload evenly among its swarms.
+// capacity returns how many viewers the relay could serve if it joined a swarm now. A relay divides
+// its upload evenly among its swarms. The result is 0 if the relay is in this swarm, has recently
+// left it, or is in too many swarms.
 func (s *session) capacity(need mesh.Need, now time.Time) int {
 	report, joined, excluded := s.report.Load(), 0, false
 	for join, value := range s.swarms.Range {

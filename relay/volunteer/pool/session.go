@@ -37,14 +37,15 @@ type session struct {
 	since      time.Time
 	limit      *rate.Limiter
 	report     atomic.Pointer[link.Report]
-	directives chan *link.Directive // holds the newest one that has not been sent
+	directives chan *link.Directive // holds the newest directive that has not been sent
 	joins      chan mesh.Need
-	// swarms maps a link.Join to the zero time while the relay is in that swarm, and afterwards to
-	// the time until which it is not added again.
+	// swarms maps a link.Join to a time.Time. The time is zero while the relay is in that swarm.
+	// After the relay has left, it is the earliest time at which the relay may be added again.
 	swarms sync.Map
 }
 
-// Serve serves a connection that was negotiated with TLS, until it ends.
+// Serve serves a relay's connection until it ends. The handshake must have used the configuration
+// from Pool.TLS.
 func (p *Pool) Serve(c *quic.Conn) {
 	s := &session{
 		pool: p, id: link.PeerID(c.ConnectionState().TLS), conn: link.Conn{Conn: c}, since: time.Now(),
@@ -61,6 +62,8 @@ func (p *Pool) Serve(c *quic.Conn) {
 	p.noteRejection(s.id, context.Cause(c.Context()))
 }
 
+// noteRejection counts a connection that this node closed because of a revoked invitation or a
+// protocol violation. It logs only a relay's first violation.
 func (p *Pool) noteRejection(id string, cause error) {
 	switch e, ok := errors.AsType[*quic.ApplicationError](cause); {
 	case !ok || e.Remote:

@@ -17,14 +17,15 @@ const (
 	// rootSlots is how many relays the node feeds directly. It leaves bandwidth worth about one
 	// copy of the stream for sending digests to the other relays.
 	rootSlots = 3
-	// A relay gets no children while at least maxComplaints relays report it as a failed parent and
-	// every current child of it reports it too. If a relay itself reports maxComplaints or more
-	// failed parents, its reports are ignored, because the fault is probably its own. Such a relay
-	// is still assigned parents, and the node feeds it until one of them works.
+	// maxComplaints is the threshold for distrusting a relay. A relay gets no children while at
+	// least this many relays report it as a failed parent, provided that all of its current
+	// children are among them. If a relay itself reports this many failed parents, its reports are
+	// ignored, because the fault is probably its own. Such a relay is still assigned parents, and
+	// the node feeds it until one of those parents works.
 	maxComplaints = 3
 )
 
-// candidate is what the planner knows of a relay.
+// candidate holds the planner's information about a relay.
 type candidate struct {
 	id      string
 	address netip.AddrPort // as the node sees it
@@ -39,7 +40,8 @@ func (c *candidate) peer() link.Peer {
 // reportsFailure reports whether c lists another relay as a failed parent.
 func (c *candidate) reportsFailure(other string) bool { return slices.Contains(c.report.Failed, other) }
 
-// canFeed reports whether a relay can be the parent of another.
+// canFeed reports whether c can be the parent of the given relay. Their addresses must have the
+// same family and scope, and the child must not have reported c as failed.
 func (c *candidate) canFeed(child *candidate) bool {
 	a, b := c.address.Addr(), child.address.Addr()
 	sameScope := a.Is4() == b.Is4() && a.IsPrivate() == b.IsPrivate() && a.IsLoopback() == b.IsLoopback()
@@ -48,7 +50,7 @@ func (c *candidate) canFeed(child *candidate) bool {
 
 // position is a relay's place in a stream's tree.
 type position struct {
-	parent   *link.Peer // nil for the node
+	parent   *link.Peer // nil if the node is the parent
 	depth    int
 	children []link.Peer
 }
@@ -84,6 +86,7 @@ func (t trees) next(streams []link.Stream, all []candidate) trees {
 // planTree returns the position of each relay that receives a stream. Relays keep their previous
 // parents where possible.
 func planTree(stream media.LiveID, all []candidate, previousTree map[string]position) map[string]position {
+	// Index 0 of relays and members stands for the node.
 	relays, members, index := []candidate{{}}, []fanout.Member{{Slots: rootSlots}}, map[string]int{}
 	complaints := map[string]int{}
 	for _, c := range all {
