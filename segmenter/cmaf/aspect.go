@@ -11,10 +11,11 @@ type anamorphic interface {
 	DisplayWidth() int
 }
 
-// withAspectRatio rewrites boxes so that the video track has a pasp box and its display width
-// (ISO/IEC 14496-12, sections 12.1.4 and 8.3.2). Browsers ignore the ratio in the SPS, and the fmp4
-// package writes neither the pasp box nor the display width. The boxes come from that package, so
-// their sizes are not checked.
+// withAspectRatio rewrites a sequence of MP4 boxes. It adds a pixel aspect ratio (pasp) box to the
+// video track and sets the track's display width (ISO/IEC 14496-12, sections 12.1.4 and 8.3.2).
+// Browsers ignore the ratio in the SPS, and the fmp4 package writes neither the pasp box nor the
+// display width. The input comes from the fmp4 package and is trusted, so box sizes are not
+// checked.
 func withAspectRatio(boxes []byte, c anamorphic) (out []byte) {
 	for len(boxes) > 0 {
 		size, name := binary.BigEndian.Uint32(boxes), string(boxes[4:boxHeader])

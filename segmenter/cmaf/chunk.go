@@ -39,8 +39,8 @@ const (
 	trunBaseSize = boxHeader + 12
 )
 
-// layout records which fields a chunk writes once (in tfhd) and which per sample (in trun), and the
-// resulting box sizes.
+// layout records which fields a chunk writes once (in tfhd) and which fields it writes per sample
+// (in trun). It also holds the resulting box sizes.
 type layout struct {
 	tfhdFlags, trunFlags  uint32
 	moofSize, trafSize    int // sizes in bytes
@@ -91,8 +91,8 @@ func (l *layout) tfhdSize() int {
 // with exactly the capacity it needs.
 //
 // A duration or flags shared by all samples are written once, in tfhd. Composition offsets are
-// signed, and are written only if one is nonzero. The overhead for one video frame is 108 bytes, or
-// 112 with a composition offset.
+// signed, and are written only if at least one of them is nonzero. The overhead for one video frame
+// is 108 bytes, or 112 with a composition offset.
 func Chunk(dst []byte, seq, track uint32, dts int64, samples []Sample) []byte {
 	l := newLayout(samples)
 	if need := len(dst) + l.moofSize + boxHeader + l.payloadSize; cap(dst) < need {

@@ -8,10 +8,11 @@ import (
 // visualEntrySize is the length of a VisualSampleEntry's fields (ISO/IEC 14496-12, section 12.1.3).
 const visualEntrySize = 78
 
-// withConfig replaces the hvcC or av1C record in boxes. The fmp4 package leaves out the H.265 tier
-// and further parameter sets, copies emulation prevention bytes into the constraint flags, and can
-// only be given a simplified AV1 sequence header. The boxes are its output, so their sizes are not
-// checked.
+// withConfig replaces the codec configuration record (hvcC or av1C) in a sequence of MP4 boxes. The
+// records that the fmp4 package writes are inexact. It leaves out the H.265 tier and any additional
+// parameter sets, copies emulation prevention bytes into the constraint flags, and accepts only a
+// simplified AV1 sequence header. The input comes from the fmp4 package and is trusted, so box
+// sizes are not checked.
 func withConfig(boxes, record []byte) (out []byte) {
 	for len(boxes) > 0 {
 		size, name := binary.BigEndian.Uint32(boxes), string(boxes[4:boxHeader])

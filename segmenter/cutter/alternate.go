@@ -12,21 +12,24 @@ import (
 const (
 	// historySpan is how much of the main rendition is remembered for alternates that lag.
 	historySpan = 5 * time.Second
-	// maxJoinLag is how far behind an alternate may be when it starts. It is below the lag at which
-	// the stream drops an alternate, so that a slow alternate is not added and dropped repeatedly.
+	// maxJoinLag is how far an alternate may lag behind the main rendition when it starts. It is
+	// less than the lag at which the stream drops an alternate, so that a slow alternate is not
+	// added and dropped repeatedly.
 	maxJoinLag = 2 * time.Second
-	// keyTolerance is how far apart two keyframes may be presented and still count as aligned.
+	// keyTolerance is the largest difference in presentation time at which two keyframes count as
+	// aligned.
 	keyTolerance = 100 * time.Millisecond
 	// roundingTolerance covers timestamps that were rounded to milliseconds.
 	roundingTolerance = 5 * time.Millisecond
-	// firstKeyTolerance applies after a discontinuity, where the first frame may be presented
-	// early.
+	// firstKeyTolerance replaces keyTolerance after a discontinuity, where the first frame may be
+	// presented early.
 	firstKeyTolerance = 300 * time.Millisecond
-	// clockStep is how far a frame's timestamp must precede a part to count as a restart of the
-	// encoder's clock, not as a frame that is merely early or late.
+	// clockStep detects a restart of the encoder's clock. If a frame's timestamp precedes the
+	// current part by more than clockStep, the clock is assumed to have restarted. A smaller
+	// difference is ordinary jitter.
 	clockStep = time.Second
-	// maxEmptyParts is how many parts in a row an alternate may lack video that the main rendition
-	// has.
+	// maxEmptyParts is how many consecutive parts of an alternate may be without video while the
+	// main rendition has video. Beyond that, the alternate is dropped.
 	maxEmptyParts = 3
 	// maxMissedKeys is how many misaligned keyframes an alternate may have before Misaligned
 	// reports it.
@@ -44,7 +47,8 @@ type AlternateOutput interface {
 	DropAlternate(media.RenditionID, media.Epoch)
 }
 
-// mainPart is a part of the main rendition, which alternates copy with their own video.
+// mainPart describes a part of the main rendition. Each alternate emits a matching part, with the
+// same audio and its own video.
 type mainPart struct {
 	init        *media.Init
 	segment     uint64
@@ -53,13 +57,14 @@ type mainPart struct {
 	audio       []*media.Chunk
 	videoSeq    uint64 // sequence number of the first video chunk
 
-	// On the written clock, in video ticks.
+	// start and end bound the part's video, in video ticks on the written clock (see the package
+	// comment). They are equal if the part has no video.
 	start, end int64
 	// offset is the written clock minus the encoder's clock.
 	offset int64
 
-	// The frames that the encoder sent, excluding repeated ones. Times are on the encoder's clock,
-	// in video ticks.
+	// The remaining fields describe the frames that the encoder sent, excluding repeated frames.
+	// Times are on the encoder's clock, in video ticks.
 	frames             int
 	startsWithKeyframe bool // the first frame is a keyframe
 	firstDTS, endDTS   int64
@@ -89,12 +94,12 @@ type alternate struct {
 	id         media.RenditionID // empty until the alternate has an aligned keyframe
 	init       *media.Init       // Init of the main rendition, at the last part
 	position   int               // history index of the next part to emit
-	dtsShift   int64             // main DTS minus own DTS of the same frame
-	ptsShift   int64             // main PTS minus own PTS of the same frame
+	dtsShift   int64             // a frame's DTS in the main rendition minus its DTS in this track
+	ptsShift   int64             // the same difference for the PTS
 	segment    uint64
 	part       uint32
 	emptyParts int // parts in a row without a frame
-	missedKeys int // keyframes that arrived in time and matched none of the main rendition
+	missedKeys int // keyframes that arrived in time but matched no keyframe of the main rendition
 }
 
 // Alternate accepts a frame of an additional video track, with times on the encoder's clock (see
@@ -141,7 +146,8 @@ func (c *Cutter) dropAlternate(a *alternate) {
 	}
 }
 
-// addToHistory adds a chunk of the main rendition to the history. u is its frame if it is video.
+// addToHistory adds a chunk of the main rendition to the history. u is the chunk's frame for video,
+// and nil for audio.
 func (c *Cutter) addToHistory(chunk *media.Chunk, u *media.Unit) {
 	if c.alternateOut == nil || c.video == nil {
 		return
@@ -173,6 +179,7 @@ func (c *Cutter) addToHistory(chunk *media.Chunk, u *media.Unit) {
 	}
 }
 
+// closeHistoryPart moves the open part into the history, and lets each alternate emit it.
 func (c *Cutter) closeHistoryPart(endsSegment bool) {
 	h := &c.history
 	if h.open.init == nil {
@@ -221,8 +228,9 @@ func (c *Cutter) advanceAlternate(a *alternate) {
 	}
 }
 
-// startAlternate starts a rendition at the oldest group of pictures whose keyframe is in the
-// alternate's queue.
+// startAlternate tries to start an alternate's rendition, and reports whether it did. The rendition
+// starts at the oldest segment in the history that has a matching keyframe in the alternate's
+// queue.
 func (c *Cutter) startAlternate(a *alternate) bool {
 	h := &c.history
 	if len(h.parts) == 0 || len(a.queue) == 0 {
@@ -232,7 +240,8 @@ func (c *Cutter) startAlternate(a *alternate) bool {
 	inTime := newest.endDTS-a.queue[len(a.queue)-1].DTS <= a.ticks(maxJoinLag)
 	if inTime {
 		for i := range h.parts {
-			// A segment's name must never be used for other bytes.
+			// Skip segment numbers that this rendition has already used, because a segment's name
+			// must always refer to the same bytes.
 			if p := &h.parts[i]; p.startsGroup() && p.segment >= c.nextAlternate[c.alternateID(a)] && a.alignedKey(p) >= 0 {
 				a.id, a.position, a.emptyParts, a.missedKeys = c.alternateID(a), h.firstIndex+i, 0, 0
 				return true
@@ -290,6 +299,9 @@ func (a *alternate) framesFor(p *mainPart) (n int, complete bool) {
 		u := &a.queue[i]
 		dts := u.DTS + a.dtsShift
 		nextGroup := i > 0 && u.Independent() && u.PTS+a.ptsShift > p.maxPTS+a.ticks(roundingTolerance)
+		// The part ends before this frame if the frame is past the part's end, the encoder's clock
+		// has restarted, the frame starts the next keyframe group, or the part has no tick left for
+		// another frame.
 		if dts >= end || dts < p.firstDTS-a.ticks(clockStep) || nextGroup || int64(i) >= p.end-p.start {
 			return i, true
 		}

@@ -12,13 +12,14 @@ const (
 	// videoPauseThreshold decides when video counts as paused. Once the audio extends past the last
 	// video frame by videoPauseThreshold plus one part target, audio forms parts on its own. The
 	// wait is needed because video up to 0.5 s late can still fill the gap, and because some
-	// encoders interleave their tracks a second at a time. Video that is even later starts a new
-	// run.
+	// encoders interleave their tracks a second at a time. If the video is more than 0.5 s late,
+	// the producer of the units starts a new run.
 	videoPauseThreshold = time.Second
-	// maxQueuedAudio limits how much early audio waits for its video. The excess goes into the open
-	// part.
+	// maxQueuedAudio limits how much audio may be queued because it arrived ahead of the video. The
+	// excess goes into the open part.
 	maxQueuedAudio = 1500 * time.Millisecond
-	// maxPendingAudio limits held audio in every case. No known encoder reaches it.
+	// maxPendingAudio is the hard limit on queued audio, which also applies while no part is open.
+	// No known encoder reaches it.
 	maxPendingAudio = 5 * time.Second
 )
 
@@ -58,7 +59,7 @@ func (c *Cutter) writeAudio(u *media.Unit) error {
 }
 
 // videoIsPaused reports whether video has been missing for so long that audio must continue without
-// it. Audio that is only catching up with the video does not count.
+// it. Audio counts towards the pause only once it is ahead of the video.
 func (c *Cutter) videoIsPaused() bool {
 	a, v := c.audio, c.video
 	ahead := a.written - a.ticks(v.duration(v.written))
@@ -168,8 +169,9 @@ func (c *Cutter) emitAudioParts(final bool) error {
 		}
 	}
 	for len(c.audioQueue.samples) > 0 {
-		// Audio that arrived too late for earlier parts is included without counting towards the
-		// target. At most one part's worth is exempt, or the part could grow as large as a segment.
+		// Audio that arrived too late for earlier parts is added to this part without counting
+		// towards the part target. At most one part target of audio is exempt in this way;
+		// otherwise the part could grow as large as a segment.
 		start := a.written - c.audioQueue.length
 		room := target + min(a.ticks(c.lastPartEnd)-start, target)
 		if !final && c.audioQueue.length+a.frameTicks <= room {
@@ -194,7 +196,7 @@ func (c *Cutter) emitAudioParts(final bool) error {
 
 // audioLength returns the duration of a part without video, given the length and end time of its
 // audio in ticks. If the run has video, the part is measured from the end of the previous part,
-// wherever its own first frame starts.
+// regardless of where its own first frame starts.
 func (c *Cutter) audioLength(audio, end int64) time.Duration {
 	length := c.audio.duration(audio)
 	if c.video == nil {
@@ -206,8 +208,8 @@ func (c *Cutter) audioLength(audio, end int64) time.Duration {
 	return min(length, c.partTarget)
 }
 
-// emitAudio emits the first n held frames in chunks. The size argument is the maximum number of
-// frames per chunk. The flags go to the last chunk.
+// emitAudio emits the first n queued frames, in chunks of at most framesPerChunk frames. The end
+// flags are set on the last chunk.
 func (c *Cutter) emitAudio(n, framesPerChunk int, f endFlags) error {
 	for n > 0 {
 		k := min(n, framesPerChunk)

@@ -15,9 +15,9 @@ type Config struct {
 	AudioPartTarget time.Duration `yaml:"audio_part_target"`
 }
 
-// DefaultConfig returns a part target of 0.21 s, which video at 15, 20, 24, 25, 30, 50 or 60 fps
-// fills to at least 95 %. The audio part target is 1.05 s, which chunks of 4 AAC frames fill to 97
-// % (12 chunks at 48 kHz, 11 at 44.1 kHz).
+// DefaultConfig returns a part target of 0.21 s and an audio part target of 1.05 s. Video at 15,
+// 20, 24, 25, 30, 50 or 60 fps fills a part to at least 95%. Chunks of 4 AAC frames fill an audio
+// part to 97% (12 chunks at 48 kHz, or 11 at 44.1 kHz).
 func DefaultConfig() Config {
 	return Config{PartTarget: 210 * time.Millisecond, AudioPartTarget: 1050 * time.Millisecond}
 }

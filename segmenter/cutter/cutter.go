@@ -27,11 +27,13 @@ var (
 	ErrEmpty    = errors.New("empty access unit")
 )
 
-// Cutter segments one epoch of a live stream. It belongs to the goroutine of the encoder's
-// connection and is not safe for concurrent use. It must not be used after an error.
+// Cutter segments one epoch of a live stream, which is the media from one encoder connection. It
+// belongs to the goroutine of the encoder's connection and is not safe for concurrent use. It must
+// not be used after an error.
 //
-// A unit is one encoded frame. A run is the units from one Begin to the next, which share an init
-// segment. A track's written clock is the decode time of its next sample; see the package comment.
+// A unit is one encoded frame. A run is the sequence of units from one call of Begin to the next.
+// All units of a run share an init segment. A track's written clock is the decode time of its next
+// sample; see the package comment.
 type Cutter struct {
 	live  media.LiveID
 	epoch media.Epoch
@@ -53,7 +55,7 @@ type Cutter struct {
 	hasDate                                 bool          // the first unit has arrived and set init.Date
 	initSent                                bool          // init was emitted
 	runStart                                time.Duration // the run's time zero on the written clocks
-	video, audio                            *track        // nil if the run has none
+	video, audio                            *track        // nil if the run has no such track
 	plannedFrameTicks                       int64         // audio frame duration that the chunk sizes assume; 0 until planned
 	framesPerChunk, framesPerAudioOnlyChunk int           // audio frames per chunk, with and without video
 	hadKey                                  bool          // the run has had a keyframe
@@ -69,7 +71,7 @@ type Cutter struct {
 	origin             time.Duration // the run's time zero on the encoder's clock
 	history            history
 	alternates         []*alternate
-	alternateOut       AlternateOutput              // nil if out takes no alternates
+	alternateOut       AlternateOutput              // nil if the output does not accept alternates
 	alternateInitCount uint32                       // number of inits emitted for alternates
 	nextAlternate      map[media.RenditionID]uint64 // first unused segment number of each alternate
 }
@@ -152,7 +154,8 @@ func splitTracks(tracks []media.Track) (video, audio *media.Track, err error) {
 	return video, audio, nil
 }
 
-// chooseTargets sets the part targets, unless the stream already has them.
+// chooseTargets sets the part targets from the configuration, unless the stream's targets are
+// already fixed.
 func (c *Cutter) chooseTargets(video bool) {
 	if c.audioPartTarget == 0 {
 		c.audioPartTarget = c.cfg.AudioPartTarget
@@ -246,7 +249,7 @@ func (c *Cutter) recordArrival(t *track, u *media.Unit) {
 type endFlags struct{ part, segment bool }
 
 // emit builds a chunk from samples and sends it to the output. The caller must already have added
-// their duration to the open part. u is the frame for a video chunk, and nil for audio.
+// the samples' duration to the open part. u is the frame for a video chunk, and nil for audio.
 func (c *Cutter) emit(t *track, dts int64, samples []cmaf.Sample, u *media.Unit, f endFlags) error {
 	if !c.initSent {
 		if err := c.emitInit(); err != nil {

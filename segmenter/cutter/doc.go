@@ -9,11 +9,11 @@
 // # Time
 //
 // Each track has a written clock: the total duration of the samples written so far, which is the
-// decode time (tfdt) of the next one. A unit carries its time on the encoder's clock and an
+// decode time (tfdt) of the next sample. A unit carries its time on the encoder's clock and an
 // estimated duration. Its sample starts at the written clock and ends when the next unit is
 // expected. One sample therefore absorbs any rounding error or lateness, errors do not accumulate,
-// and no unit waits for the next to learn its duration. Decode times are contiguous, unless frames
-// are so long that lateness can never be recovered (see track.gapBefore).
+// and a unit can be written without waiting for the next unit. Decode times are contiguous, unless
+// frames are so long that lateness can never be recovered (see track.gapBefore).
 //
 // After a discontinuity, the new run continues from the furthest written clock, so decode times
 // never decrease within an epoch. Begin.NotBefore carries the clock over from the previous epoch.
@@ -25,28 +25,29 @@
 // the part target. A part is shorter than 85 % of the target only at the end of a segment or run,
 // or if the encoder was more than 0.5 s late.
 //
-// To keep parts full, a written clock may lag the encoder's clock by up to 0.5 s. That exceeds any
-// gap within a run, so variable frame rates still give full parts. After a gap, frames are early by
-// less than the gap until later frames make up for it. Frames that each fill a part (below 5.6 fps
-// with 0.21 s parts) leave no room for that. Once they lag by 0.1 s, they cause a short part or a
-// hole (see overflows and track.gapBefore).
+// To keep parts full, a written clock may lag the encoder's clock by up to 0.5 s. No gap between
+// the frames of a run is longer than that, so variable frame rates still give full parts. After a
+// gap, frames are written slightly early (by less than the gap), and the following samples are
+// lengthened until the clock has caught up. Catching up is impossible if a single frame fills a
+// part (below 5.6 fps with 0.21 s parts). Once such a track lags by 0.1 s, the Cutter emits a short
+// part or leaves a gap in the decode times (see overflows and track.gapBefore).
 //
-// An audio frame belongs to the part whose video reaches the frame's start. Early audio is held
-// until then, and late audio goes into the open part. As a result, a started part always has video,
-// a chunk's numbers are final when it is emitted, and a segment's audio is about as long as its
-// video.
+// An audio frame belongs to the part whose video covers the frame's start time. Early audio is held
+// until that video arrives, and late audio goes into the open part. As a result, a started part
+// always has video, a chunk's numbers are final when it is emitted, and a segment's audio is about
+// as long as its video.
 //
 // If video stops, audio is held for videoPauseThreshold, because late or bursty video may still
-// fill the pause and time must not be counted twice. After that, and at the end of a run, audio
-// forms parts on its own until video returns. A video part that is closed short for this reason
-// ends its segment. The first audio-only part is measured from the end of that part, because some
-// of that part's audio may have arrived too late for it.
+// fill the pause, and the same period must not appear in two parts. After that time, and at the end
+// of a run, audio forms parts on its own until video returns. A video part that is closed short for
+// this reason ends its segment. The first audio-only part is measured from the end of that part,
+// because some of that part's audio may have arrived too late for it.
 //
 // # Segments
 //
-// A segment ends before a keyframe if one arrives in time, and otherwise at the end of a part. Its
-// video and its audio are each shorter than 2.5 s, whatever the encoder does, so the duration never
-// rounds to more than EXT-X-TARGETDURATION.
+// A segment ends just before a keyframe. If no keyframe arrives in time, the segment ends at a part
+// boundary. Its video and its audio are each shorter than 2.5 s, whatever the encoder does, so the
+// duration never rounds to more than EXT-X-TARGETDURATION.
 //
 // # Alternates
 //

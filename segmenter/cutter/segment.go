@@ -11,18 +11,18 @@ const (
 	segmentLimit = targetDuration + 500*time.Millisecond - time.Millisecond
 )
 
-// segment is the open segment, or the next one if it is empty.
+// segment is the state of the segment that is being filled. It may still be empty.
 type segment struct {
 	number             uint64        // media sequence number
-	part               uint32        // number of the open part, or of the next
+	part               uint32        // number of the open part, or of the next part if none is open
 	length             time.Duration // duration of the closed parts in the main rendition
 	audioTicks         int64         // audio duration, in audio ticks
 	startsWithKeyframe bool
-	full               bool // had no room for audio that was due
+	full               bool // the segment had no room for audio that was due, and must end
 }
 
-// part is the open part, or the zero value if none is open. In a stream with video, the output
-// never sees an open part without video.
+// part is the state of the part that is being filled, called the open part. It is the zero value if
+// no part is open. In a stream with video, the output never sees an open part without video.
 type part struct {
 	videoTicks int64 // video duration, in video ticks
 	audioTicks int64 // audio duration, in audio ticks
@@ -79,10 +79,11 @@ func (c *Cutter) closeSegment() {
 	c.part = part{}
 }
 
-// keyframeEndsSegment reports whether a keyframe should start a new segment. That is true in three
-// cases. The open segment did not start with a keyframe; or it is long enough, to within half a
-// frame because encoders round their timestamps; or it would reach the limit before the next
-// keyframe, assuming a constant keyframe interval.
+// keyframeEndsSegment reports whether a keyframe should start a new segment. It should if the open
+// segment did not start with a keyframe. It also should if the segment has reached the target
+// duration, with a tolerance of half a frame because encoders round their timestamps. Finally, it
+// should if the segment would reach segmentLimit before the next keyframe, assuming a constant
+// keyframe interval.
 func (c *Cutter) keyframeEndsSegment() bool {
 	length := c.segment.length + c.partLength()
 	switch {

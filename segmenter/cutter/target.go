@@ -10,10 +10,10 @@ const maxTarget = targetDuration
 // must last at least 85 % of the part target (draft-pantos-hls-rfc8216bis, section 4.4.4.9).
 func isLongEnough[T int64 | time.Duration](length, target T) bool { return length*100 >= target*85 }
 
-// adjustTarget adapts a part target to the stream's initial frame duration. A target shorter than a
-// frame becomes one frame. If no whole number of frames fills 85 % of the target (at 6, 8 or 14
-// fps), the target grows to fit one more frame. It must not be used once the target has been
-// published.
+// adjustTarget adapts a part target to the stream's initial frame duration. If the target is
+// shorter than a frame, it is raised to one frame. If no whole number of frames fills 85 % of the
+// target (at 6, 8 or 14 fps), the target grows to fit one more frame. adjustTarget must not be
+// called once the target has been published.
 func adjustTarget(target, frame time.Duration) time.Duration {
 	if frame <= 0 {
 		return target

@@ -11,13 +11,13 @@ const (
 	// duration is adjusted. RTMP timestamps are whole milliseconds, and uniform durations matter
 	// more than one millisecond of accuracy.
 	videoSlack = time.Millisecond
-	// audioSlack is the same for audio. An AAC frame has a fixed duration, so writing a different
-	// duration causes a gap or an overlap. Some encoders use capture times, which vary by a few
-	// milliseconds, and lip sync tolerates 40 ms (EBU R37).
+	// audioSlack is the equivalent of videoSlack for audio frames. An AAC frame has a fixed
+	// duration, so writing a different duration causes a gap or an overlap. Some encoders use
+	// capture times, which vary by a few milliseconds, and lip sync tolerates 40 ms (EBU R37).
 	audioSlack = 10 * time.Millisecond
 
 	// maxLag is how far a written clock may lag in order to keep parts full. Audio and video are
-	// out of sync by that lag. It equals the lateness at which the producer of the units starts a
+	// out of sync by that lag. If a unit is later than maxLag, the producer of the units starts a
 	// new run.
 	maxLag = 500 * time.Millisecond
 	// maxSlowLag replaces maxLag for frames so long that later frames cannot recover the lag.
@@ -34,7 +34,7 @@ type track struct {
 	base            int64 // time zero of the run on the written clock
 	written         int64 // decode time of the next sample
 	started         bool  // a unit has arrived
-	frameTicks      int64 // frame duration, from the last unit that gave one
+	frameTicks      int64 // frame duration, from the most recent unit that specified a duration
 	lastSampleTicks int64 // duration of the last sample
 	reordered       bool  // decode order differs from presentation order
 	presented       int64 // latest presentation end time; the next run starts after it
@@ -77,9 +77,9 @@ func (t *track) recordArrival(u *media.Unit) {
 	t.reordered = t.reordered || u.PTS != u.DTS
 }
 
-// nominalDuration returns the sample duration that makes a unit last until the next unit is due. It
-// first advances the written clock over any hole. limit is the maximum sample duration, which the
-// caller enforces.
+// nominalDuration returns the sample duration that makes a unit last until the next unit is due. If
+// the unit is very late, it first advances the written clock to leave a gap (see gapBefore). limit
+// is the maximum sample duration, which the caller enforces.
 func (t *track) nominalDuration(u *media.Unit, limit int64) int64 {
 	late := t.base + u.DTS - t.written
 	gap := t.gapBefore(late, limit)
@@ -103,11 +103,13 @@ func (t *track) allowedLag(target int64) int64 {
 	return t.ticks(maxLag)
 }
 
-// gapBefore returns the gap to leave in decode time before a late sample, when even a sample of the
-// maximum duration would leave too much lag. Frames that do not fill a part catch up over the next
-// few samples, so within maxLag they get longer samples instead of a gap. Slow frames would never
-// catch up. Their gap is limited to the duration of the previous sample, because Media Source
-// Extensions treat a decode time step of more than two samples as a discontinuity and drop
+// gapBefore returns the gap to leave in decode time before a late sample. A gap is needed if even a
+// sample of the maximum duration would leave too much lag.
+//
+// At normal frame rates, the clock catches up over the next few samples, so a lag within maxLag
+// results in longer samples instead of a gap. If each frame fills a part, the clock would never
+// catch up. The gap for such frames is limited to the duration of the previous sample. Media Source
+// Extensions treat a decode time step of more than two samples as a discontinuity, and drop
 // everything until the next keyframe (section 3.5.8, coded frame processing).
 func (t *track) gapBefore(late, limit int64) int64 {
 	rest := late + t.frameTicks - limit

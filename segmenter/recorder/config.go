@@ -12,9 +12,9 @@ type Config struct {
 	// Keep is the retention period of a recording that exists only for rewind (DVR). Older media
 	// may be deleted. Zero keeps everything.
 	Keep time.Duration
-	// Room reports whether there is free disk space. Recording pauses while it returns false. It is
-	// called up to eight times a second on the recorder's goroutine. If Room is nil, the recorder
-	// assumes that there is always space.
+	// Room reports whether there is enough free disk space. Recording pauses while it returns
+	// false. It is called up to eight times a second on the recorder's goroutine. If Room is nil,
+	// the recorder assumes that there is always space.
 	Room func() bool
 	// Metrics is shared by all recordings, and may be nil.
 	Metrics *Metrics
@@ -45,7 +45,8 @@ const (
 // is split so that its oldest run can be deleted.
 const rewindRuns = 6
 
-// runDuration returns the duration of each such run, or 0 if Keep is not set.
+// runDuration returns the duration after which a new run is started, or 0 for no limit if Keep is
+// not set.
 func (c *Config) runDuration() time.Duration {
 	if c.Keep <= 0 {
 		return 0

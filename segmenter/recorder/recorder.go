@@ -62,8 +62,8 @@ type Recorder struct {
 // if necessary and keeps its contents. It fails if dir cannot be created or read.
 //
 // onFault, if not nil, is called with the error when writing starts to fail, and with nil on
-// recovery. Meanwhile the stream continues and the recorder retries. onFault runs on the recorder's
-// goroutine and must not block.
+// recovery. During a fault, the stream continues and the recorder retries. onFault runs on the
+// recorder's goroutine and must not block.
 func Record(stream *live.Stream, dir string, cfg Config, onFault func(error)) (*Recorder, error) {
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return nil, fmt.Errorf("create recording directory: %w", err)
@@ -99,7 +99,9 @@ func (r *Recorder) run(release func()) {
 		now := time.Now()
 		newMedia += r.poll(now, false)
 		if now.Sub(since) >= pollInterval-pollInterval/10 {
-			// After a pause, measure the rate from when media resumes, not across the pause.
+			// Stay in fast mode while the stream is idle or sends media much faster than real time.
+			// After a pause, stay in fast mode for one more interval, so that the rate is measured
+			// from when media resumes.
 			fast, wasIdle = wasIdle || newMedia == 0 || newMedia >= fastPollThreshold, newMedia == 0
 			since, newMedia = now, 0
 		}
@@ -130,7 +132,7 @@ func (r *Recorder) addWriters() {
 	}
 }
 
-// poll polls every rendition and returns the most new media that any of them had.
+// poll polls every rendition and returns the longest duration of new media in any rendition.
 func (r *Recorder) poll(now time.Time, final bool) (newMedia time.Duration) {
 	r.addWriters()
 	for _, rw := range r.writers {
@@ -213,8 +215,8 @@ func (r *Recorder) finish() {
 // stream has been ended or interrupted, because an open segment is not recorded.
 //
 // If the disk hangs until ctx ends, Finish returns the context's error. The goroutine then exits
-// once the disk responds, and Finish may be called again. With any other error, the last seconds
-// may be missing but the summary is still valid.
+// once the disk responds, and Finish may be called again. After any other error, the last seconds
+// of media may be missing, but the summary is still valid.
 func (r *Recorder) Finish(ctx context.Context) (Summary, error) {
 	r.stopping.Do(func() { close(r.stop) })
 	select {

@@ -26,8 +26,8 @@ type renditionWriter struct {
 	window *live.Window      // window at the last poll
 
 	started      bool   // the first segment to record has been found
-	nextSegment  uint64 // number of the open segment, or of the next one
-	partsWritten int    // how many of its parts were passed to w
+	nextSegment  uint64 // number of the segment that is being written, or of the next segment
+	partsWritten int    // how many of that segment's parts were passed to w
 	// hasGap is set if the next segment is not contiguous with what was recorded.
 	hasGap bool
 	// recordedEnd is the end time of the last segment that was recorded or skipped. seenEnd is the
@@ -37,7 +37,7 @@ type renditionWriter struct {
 	recordedEnd, seenEnd time.Duration
 	lost                 time.Duration
 
-	fault     error     // why recording is paused, if it is
+	fault     error     // why recording is paused; nil while it runs
 	retryAt   time.Time // time of the next attempt
 	flushedAt time.Time // time of the last write
 	syncedAt  time.Time // time of the last fsync
@@ -73,8 +73,8 @@ func (rw *renditionWriter) poll(w *live.Window, now time.Time, final bool) (newM
 	return newMedia
 }
 
-// seekStart finds the starting segment on first use. Later, it skips segments that left the window
-// before they could be recorded.
+// seekStart finds the first segment to record when it is first called. On later calls, it skips
+// segments that left the window before they could be recorded.
 func (rw *renditionWriter) seekStart(w *live.Window) {
 	newest := w.Last()
 	if !rw.started && newest.Number < rw.cfg.From {
@@ -157,8 +157,8 @@ func (rw *renditionWriter) writeParts(w *live.Window, final bool) (newMedia time
 }
 
 // localSegment returns s if its bytes are on this node, and otherwise nil. On a relaying node, the
-// bytes can arrive after the segment is listed. On the final poll, it skips ahead to the first
-// segment that has its bytes instead.
+// bytes can arrive after the segment is listed. The final poll cannot wait for them, so
+// localSegment then skips ahead to the first segment that has its bytes.
 func (rw *renditionWriter) localSegment(w *live.Window, s *media.Segment, final bool) *media.Segment {
 	if !s.Absent() {
 		return s
@@ -203,8 +203,8 @@ func (rw *renditionWriter) ensureRun(s *media.Segment) error {
 			return err
 		}
 	}
-	// Trim at the start of every run, because no run ever fills up if the encoder keeps
-	// reconnecting.
+	// Delete old runs at the start of every run, and not only after a full run. If the encoder
+	// keeps reconnecting, no run ever reaches its full duration.
 	if rw.cfg.Keep > 0 {
 		freed, err := recording.TrimOldest(rw.dir, rw.id, rw.cfg.Keep)
 		rw.bytes -= freed
@@ -222,7 +222,7 @@ func (rw *renditionWriter) ensureRun(s *media.Segment) error {
 	return nil
 }
 
-// flushIfDue flushes the buffered parts and syncs the files, each when it is due.
+// flushIfDue writes the buffered parts if a write is due, and syncs the files if a sync is due.
 func (rw *renditionWriter) flushIfDue(now time.Time, final bool) error {
 	if rw.w == nil {
 		return nil

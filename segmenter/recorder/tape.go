@@ -11,9 +11,10 @@ import (
 	"shoal/internal/storage/recording"
 )
 
-// Tape is a synchronous recorder for media that comes from a file. It is a cutter output, and
-// writes the same format as a Recorder. There are no viewers and nothing may be lost, so it writes
-// synchronously. It starts no goroutine and is not safe for concurrent use.
+// Tape is a synchronous recorder for media that comes from a file. It implements cutter.Output, and
+// writes the same format as a Recorder. It can block on the disk because there are no viewers, and
+// it must do so because no media may be lost. It starts no goroutine and is not safe for concurrent
+// use.
 type Tape struct {
 	stream      *live.Stream
 	epoch       media.Epoch
@@ -23,8 +24,8 @@ type Tape struct {
 	lastSegment uint64 // media sequence number of the last chunk
 }
 
-// maxTapeSegmentBytes limits the size of a segment, and therefore memory use. It fits 2.5 s at 100
-// Mbit/s.
+// maxTapeSegmentBytes limits the size of a segment, and therefore memory use. The limit is enough
+// for 2.5 s at 100 Mbit/s.
 const maxTapeSegmentBytes = 32 << 20
 
 // errLost means that a segment left memory before it was written, which is a bug.

@@ -48,7 +48,7 @@ func (r Recorder) Catch(ctx context.Context, session, node string, before uint64
 	return r.Replicas.Catch(ctx, session, node, before)
 }
 
-// Join merges the recording of session src into that of session dst. It implements
+// Join merges the recording of session src into the recording of session dst. It implements
 // broadcast.Joiner.
 func (r Recorder) Join(ctx context.Context, src, dst string) error {
 	return r.Replicas.Join(ctx, src, dst)
@@ -78,6 +78,7 @@ func (r Recorder) Record(ctx context.Context, stream *live.Stream, l *broadcast.
 	return &activeRecording{rec, r, session}, nil
 }
 
+// logFaults returns a callback that logs when the recording of the named stream fails or recovers.
 func (r Recorder) logFaults(live string) func(error) {
 	return func(err error) {
 		if err != nil {
@@ -171,8 +172,8 @@ func (r Recorder) localReplica(session string) (*broadcast.Recorded, error) {
 	return s, nil
 }
 
-// LatestInit returns the init segment of a stream's broadcast, and whether it is known to have no
-// video. After a restart, this information is available only from the recording.
+// LatestInit returns the init segment of a stream's broadcast, and whether the broadcast is known
+// to have no video. After a restart, this information is available only from the recording.
 func (r Recorder) LatestInit(lives *broadcast.Lives, id media.LiveID) (init []byte, audioOnly bool) {
 	s, ok := lives.Get(id)
 	if !ok {
@@ -208,8 +209,8 @@ func toRecorded(s recording.Summary) *broadcast.Recorded {
 	}
 }
 
-// activeRecording is a recording in progress. Package broadcast compares them, so it is used as a
-// pointer.
+// activeRecording is a recording in progress. It is always used as a pointer, because package
+// broadcast compares recordings by identity.
 type activeRecording struct {
 	*recorder.Recorder
 	owner   Recorder
@@ -236,14 +237,15 @@ func (a *activeRecording) Progress() broadcast.Progress {
 	return broadcast.Progress{Bytes: p.Bytes, Duration: p.Duration, Err: p.Err}
 }
 
-// FinishBefore implements broadcast.Truncater. Other nodes can copy the recording only after
-// Finish, so they never see the part that is cut off.
+// FinishBefore finishes the recording and discards the segments from number n onwards. It
+// implements broadcast.Truncater. Other nodes can copy the recording only after Finish, so they
+// never see the part that is cut off.
 func (a *activeRecording) FinishBefore(ctx context.Context, n uint64) (*broadcast.Recorded, error) {
 	dir, err := a.owner.Store.Recording(a.session)
 	if err != nil {
 		return nil, err
 	}
-	_, _ = a.Recorder.Finish(ctx) // the second call reports its error
+	_, _ = a.Recorder.Finish(ctx) // a.Finish below reports the same error
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}

@@ -12,6 +12,8 @@ import (
 
 const settingName = "rollover"
 
+// setting is the per-stream rollover setting. A rollover ends the current recording of a long
+// broadcast, publishes it as a replay, and starts a new recording.
 type setting struct {
 	Minutes int64 `json:"minutes" rule:"min=0,max=1440" doc:"Length of each replay. 0 selects the default: 6 hours, or 24 for a one-time stream."`
 	KeepAll bool  `json:"keepAll" doc:"Pause recording when the disk is full, instead of deleting the oldest replays of a continuous broadcast."`
@@ -23,8 +25,8 @@ var Routes api.Routes = api.Setting[setting, setting, setting]{
 	Save: func(_ context.Context, _ api.SettingRequest, in setting, _ *setting) (setting, error) { return in, nil },
 }
 
-// Length returns a function that reads a stream's replay length, or 0 for the default. It is for
-// register.Rollovers.Length.
+// Length returns a function that reads a stream's replay length, or 0 for the default. Use the
+// function as register.Rollovers.Length.
 func Length(settings *streamconfig.Store) func(context.Context, media.LiveID) (time.Duration, error) {
 	return func(ctx context.Context, id media.LiveID) (time.Duration, error) {
 		s, err := streamconfig.Get[setting](ctx, settings, id, settingName)
@@ -36,7 +38,7 @@ func Length(settings *streamconfig.Store) func(context.Context, media.LiveID) (t
 }
 
 // KeepsAll returns a function that reports whether a stream's replays must be kept even when the
-// disk is full. It is for retention.RunningRecordings.KeepsAllReplays.
+// disk is full. Use the function as retention.RunningRecordings.KeepsAllReplays.
 func KeepsAll(settings *streamconfig.Store, lives *broadcast.Lives) func(context.Context, string) (bool, error) {
 	return func(ctx context.Context, id string) (bool, error) {
 		s, err := streamconfig.Get[setting](ctx, settings, media.LiveID(id), settingName)
