@@ -15,17 +15,17 @@ import (
 const (
 	minMemory = 64 << 20
 	minUplink = 100_000
-	// assumedMemory stands in for a machine that does not report its memory.
+	// assumedMemory is the memory size to assume if the machine does not report it.
 	assumedMemory = 1 << 30
-	// max32Bit leaves room in the 3 GiB address space of a 32-bit process.
+	// max32Bit caps the budget of a 32-bit process, to leave room in its 3 GiB address space.
 	max32Bit = 2 << 30
 )
 
 // Config holds a node's budgets.
 type Config struct {
-	// Memory is in bytes. If it is 0, the budget is derived from the machine.
+	// Memory is the memory budget in bytes. If it is 0, the budget is derived from the machine.
 	Memory int64 `yaml:"memory_bytes"`
-	// Uplink is in bit/s. If it is 0, the instance's setting applies.
+	// Uplink is the upload bandwidth budget in bit/s. If it is 0, the instance's setting applies.
 	Uplink int64 `yaml:"uplink_bit_rate"`
 }
 

@@ -11,8 +11,9 @@ import (
 	"shoal/internal/sys/atomicfile"
 )
 
-// The interval between saves starts at firstSaveInterval and doubles up to lastSaveInterval. The
-// early saves let ages grow even on a board that always loses power soon after it starts.
+// The interval between saves starts at firstSaveInterval and doubles up to lastSaveInterval. Saving
+// often at first ensures that ages still increase on a machine that always loses power soon after
+// it starts.
 const (
 	firstSaveInterval = 5 * time.Minute
 	lastSaveInterval  = time.Hour
@@ -21,7 +22,8 @@ const (
 // Ages measures how long items, such as recordings, have existed, so that they can be deleted by
 // age. An age is never too high, whatever the wall clock does. It counts the time that this node
 // has been running. The time that the node was switched off counts only if the clock was confirmed
-// (see Clock.Confirmed) both before and after. Losing the file only makes items younger.
+// (see Clock.Confirmed) both before and after that period. The ages are stored in a file. If that
+// file is lost, items only appear younger, so nothing is deleted early.
 //
 // Ages is not safe for concurrent use.
 type Ages struct {
@@ -61,8 +63,9 @@ func OpenAges(path string, c *Clock, trustedUntil time.Time) *Ages {
 // IsNew reports whether nothing has ever been saved.
 func (a *Ages) IsNew() bool { return a.isNew }
 
-// Update replaces the set of items, given as creation dates by key, and periodically saves the
-// ages. A new item starts at age 0, whatever its date, except as OpenAges describes.
+// Update replaces the set of items, and periodically saves the ages. The argument maps each item's
+// key to its creation date. The dates are used only by the first Update of a new file (see
+// OpenAges). After that, a new item starts at age 0.
 func (a *Ages) Update(dates map[string]time.Time) error {
 	a.advance()
 	isFirstUpdate := a.isNew && a.entries == nil
@@ -77,7 +80,7 @@ func (a *Ages) Update(dates map[string]time.Time) error {
 	a.dirty = a.dirty || len(entries) != len(a.entries)
 	a.entries = entries
 	if isFirstUpdate {
-		return a.write() // even if it is empty, so that the next process trusts no dates
+		return a.write() // write even an empty file, so that the next process does not trust the dates
 	}
 	if !a.dirty || time.Since(a.savedAt) < a.saveInterval {
 		return nil

@@ -9,13 +9,15 @@ import (
 )
 
 const (
-	// Tolerance is the largest change of a clock that does not count as a step, or jump.
+	// Tolerance is the largest clock adjustment that does not count as a step. A step is a jump of
+	// the wall clock.
 	Tolerance = time.Minute
 	// ConfirmAfter is how long a synchronized clock must run without a step before it is trusted.
 	ConfirmAfter = time.Hour
 )
 
-// Plausible reports whether t could have come from a clock that was ever set.
+// Plausible reports whether t is recent enough to be a real date. A clock that was never set
+// reports a time far in the past.
 func Plausible(t time.Time) bool { return t.UTC().Year() >= 2026 }
 
 // Clock is a wall clock. The zero value reads the system clock, and never reports the time as
@@ -23,12 +25,13 @@ func Plausible(t time.Time) bool { return t.UTC().Year() >= 2026 }
 type Clock struct {
 	// Wall replaces time.Now in tests.
 	Wall func() time.Time
-	// Synchronized reports whether a time server controls the clock, or nil if that is unknown.
+	// Synchronized reports whether a time server controls the clock. It returns nil if that is
+	// unknown.
 	Synchronized func() *bool
 
 	mu          sync.Mutex
 	last        Reading
-	syncedSince time.Time // since when it has been synchronized without a step; zero if it is not
+	syncedSince time.Time // start of the current period of synchronization without a step; zero if unsynchronized
 }
 
 // Now returns the wall time.

@@ -30,7 +30,7 @@ type Encoder struct {
 	options []string
 }
 
-// Hardware reports whether the encoder is a device.
+// Hardware reports whether the encoder uses a hardware device.
 func (e Encoder) Hardware() bool { return len(e.Devices) > 0 }
 
 // Args returns the output options for a bit rate in bit/s. Timestamps pass through in milliseconds.
@@ -126,8 +126,8 @@ func (e *Encoders) firstWorking(ctx context.Context, candidates []Encoder) Encod
 	return Software()
 }
 
-// probe encodes a few frames and checks that the keyframes are where they were requested.
-// Renditions could not be switched otherwise.
+// probe encodes a few frames and checks that the keyframes are where they were requested. Players
+// can switch between renditions only if the keyframes are aligned.
 func probe(ctx context.Context, box *sandbox.Sandbox, e Encoder) error {
 	const timeout = 30 * time.Second
 	ctx, cancel := context.WithTimeout(ctx, timeout)
@@ -151,7 +151,7 @@ func probe(ctx context.Context, box *sandbox.Sandbox, e Encoder) error {
 func frameTypes(stream []byte) string {
 	var types []byte
 	for nal := range bytes.SplitSeq(stream, []byte{0, 0, 1}) {
-		if len(nal) < 2 || nal[1]&0x80 == 0 { // first_mb_in_slice is not 0
+		if len(nal) < 2 || nal[1]&0x80 == 0 { // skip all but a frame's first slice (first_mb_in_slice is 0)
 			continue
 		}
 		switch h264.NALUType(nal[0] & 31) {

@@ -126,7 +126,8 @@ const (
 
 var (
 	logPrefix = regexp.MustCompile(`\[[^\]]* @ 0x[0-9a-f]+\] `)
-	// ffmpeg 7 follows the cause of a failure with several lines that do not name it.
+	// logFollowUp matches the generic lines that ffmpeg 7 prints after the actual cause of a
+	// failure.
 	logFollowUp = regexp.MustCompile(`^(Error (opening input|muxing|submitting|writing trailer|closing)|Task finished|Terminating thread|Nothing was written)`)
 )
 

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// restartInterval is the least time between two starts.
+	// restartInterval is the minimum time between two starts.
 	restartInterval = time.Second
 	// maxSilentRuns is how many processes in a row may exit without output. After that many, the
 	// input is assumed to be at fault and ffmpeg is not restarted.
@@ -22,11 +22,12 @@ const (
 // crashes or is killed. The zero value is ready to use. It is not safe for concurrent use.
 type Restarter struct {
 	startedAt  time.Time
-	err        error // of the last process
+	err        error // the error of the last process
 	silentRuns int
 }
 
-// Run is like the function Run, but first waits if the last process started a moment ago.
+// Run is like the function Run, but first waits until restartInterval has passed since the previous
+// start.
 func (r *Restarter) Run(ctx context.Context, box *sandbox.Sandbox, c Command) error {
 	if !r.startedAt.IsZero() {
 		box.Logger().Warn("ffmpeg exited during a live conversion; restarting it", "error", r.err)

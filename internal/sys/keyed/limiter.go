@@ -1,5 +1,5 @@
-// Package keyed limits the rate or concurrency of something separately for each key, such as an
-// address, a host or a user. Its types are safe for concurrent use.
+// Package keyed provides rate limits and concurrency limits that apply separately to each key, such
+// as an address, a host or a user. Its types are safe for concurrent use.
 package keyed
 
 import (
@@ -9,7 +9,7 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// evictionSample is how many buckets a full Limiter compares to make room for a new one.
+// evictionSample is how many buckets a full Limiter examines when it chooses a bucket to evict.
 const evictionSample = 8
 
 // Limiter is a token bucket per key.
@@ -40,7 +40,8 @@ func (l *Limiter[K]) Allow(key K, now time.Time) bool {
 	return l.buckets[key].AllowN(now, 1)
 }
 
-// Delay returns how long key must wait until Allow succeeds, or 0. It counts nothing.
+// Delay returns how long key must wait until Allow succeeds, or 0. Unlike Allow, it does not count
+// an event.
 func (l *Limiter[K]) Delay(key K, now time.Time) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -11,8 +11,8 @@ var ErrQueueFull = errors.New("too many concurrent requests")
 
 // Semaphore is a FIFO semaphore per key. A key uses memory only while it is held or awaited.
 type Semaphore[K comparable] struct {
-	Slots      int // per key
-	MaxWaiting int // per key; 0 means no limit
+	Slots      int // concurrent holders per key
+	MaxWaiting int // waiting callers per key; 0 means no limit
 
 	mu     sync.Mutex
 	queues map[K]*queue
@@ -20,7 +20,7 @@ type Semaphore[K comparable] struct {
 
 type queue struct {
 	slots chan struct{}
-	users int // holding a slot or waiting
+	users int // callers that hold a slot or are waiting for one
 }
 
 // Acquire waits for one of key's slots. On success the caller must call release.

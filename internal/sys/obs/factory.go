@@ -21,7 +21,7 @@ func Must(reg prometheus.Registerer) *Factory {
 	return &Factory{reg: reg, fail: func(err error) { panic(err) }}
 }
 
-// Try is like Must, but the Factory keeps its errors for Err.
+// Try is like Must, but the Factory collects errors instead of panicking. Factory.Err returns them.
 func Try(reg prometheus.Registerer) *Factory {
 	f := &Factory{reg: reg}
 	f.fail = func(err error) { f.errs = append(f.errs, err) }

@@ -85,8 +85,8 @@ func (h *Health) respond(w http.ResponseWriter, r *http.Request, registered map[
 	_ = json.NewEncoder(w).Encode(report)
 }
 
-// ProbeReady requests /readyz from a local listener, and returns the first failed check that is not
-// named in ignore.
+// ProbeReady requests /readyz from a local listener, and returns an error for the first failed
+// check. Checks whose names are passed as the final arguments are ignored.
 func ProbeReady(ctx context.Context, addr net.TCPAddr, ignore ...string) error {
 	if addr.IP.IsUnspecified() {
 		addr.IP = net.IPv4(127, 0, 0, 1)
@@ -105,7 +105,7 @@ func ProbeReady(ctx context.Context, addr net.TCPAddr, ignore ...string) error {
 		return nil
 	}
 	var report Report
-	_ = json.NewDecoder(res.Body).Decode(&report) // the status is enough without it
+	_ = json.NewDecoder(res.Body).Decode(&report) // if the body is invalid, the status code is reported instead
 	for _, name := range slices.Sorted(maps.Keys(report.Components)) {
 		if c := report.Components[name]; !c.OK && !slices.Contains(ignore, name) {
 			return fmt.Errorf("%s: %s", name, c.Reason)

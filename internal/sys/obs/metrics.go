@@ -10,7 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 )
 
-// maxConcurrentScrapes limits concurrent scrapes. Further ones get 503.
+// maxConcurrentScrapes limits concurrent scrapes. Additional scrapes get status 503.
 const maxConcurrentScrapes = 4
 
 // NewRegistry returns a node's registry, with the Go runtime and process collectors and

@@ -18,8 +18,9 @@ func Sleep(ctx context.Context, d time.Duration) error {
 	return ctx.Err()
 }
 
-// Grid aligns the timers of periodic work. Waking an idle process costs more than most polls do, so
-// loops whose intervals are multiples of Grid wake at the same moments.
+// Grid is the period to which Tick aligns timers. Loops whose intervals are multiples of Grid wake
+// at the same moments. That saves CPU time, because waking an idle process costs more than most
+// polls do.
 const Grid = 250 * time.Millisecond
 
 // Tick is like time.Tick, but if interval is a multiple of Grid, it delays the ticks by less than
@@ -32,8 +33,8 @@ func Tick(interval time.Duration) <-chan time.Time {
 	return ticker.C
 }
 
-// Every returns an iterator that yields at each Tick until ctx ends. Ticks that a slow iteration
-// misses are skipped.
+// Every returns an iterator that yields at each Tick until ctx ends. If an iteration is slow, the
+// missed ticks are skipped.
 func Every(ctx context.Context, interval time.Duration) iter.Seq[struct{}] {
 	return ticks(ctx, interval, false)
 }

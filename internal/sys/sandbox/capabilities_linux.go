@@ -6,8 +6,8 @@ import "golang.org/x/sys/unix"
 const networkCapabilities = 1<<unix.CAP_NET_ADMIN | 1<<unix.CAP_NET_RAW
 
 // dropInheritedCapabilities keeps the calling thread's children from inheriting its ambient
-// capabilities. It also drops the network capabilities, which a child that stays root would keep.
-// The thread must have no_new_privs.
+// capabilities. It also drops the network capabilities, because a child that keeps running as root
+// would otherwise retain them. The thread must already have no_new_privs set.
 func dropInheritedCapabilities() error {
 	_ = unix.Prctl(unix.PR_CAP_AMBIENT, unix.PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0) // absent before Linux 4.3
 	header := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}

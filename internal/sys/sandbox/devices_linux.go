@@ -47,8 +47,9 @@ func allowDevices(rules uintptr, handled uint64, devices []string) error {
 	return err
 }
 
-// deviceGroups returns the groups that own the given devices, except root's group. A program must
-// be added to them if the node runs as root. Otherwise the program keeps the node's groups.
+// deviceGroups returns the groups that own the given devices, except root's group. If the node runs
+// as root, the program runs as another user and must be added to these groups. Otherwise the
+// program keeps the node's groups.
 func deviceGroups[ID int | uint32](devices []string) (groups []ID) {
 	for _, path := range devices {
 		var stat unix.Stat_t

@@ -8,9 +8,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// deniedSyscalls lists the system calls that create sockets (io_uring can too) or inspect other
-// processes. It covers all architectures, because a 64-bit node may start a 32-bit program. The
-// numbers are from the kernel's syscall tables.
+// deniedSyscalls lists the system calls that create sockets or inspect other processes. It includes
+// io_uring_setup, because io_uring can create sockets. The list covers all architectures, because a
+// 64-bit node may start a 32-bit program. The numbers are from the kernel's syscall tables.
 var deniedSyscalls = []struct {
 	arch  uint32
 	calls []uint32
@@ -24,7 +24,9 @@ var deniedSyscalls = []struct {
 // x32 is the first system call number of the x32 ABI, which shares x86-64's architecture value.
 const x32 = 0x40000000
 
-// seccompFilter returns a seccomp filter that fails refused calls with EACCES and allows the rest.
+// seccompFilter returns a seccomp filter that makes the calls in deniedSyscalls fail with EACCES,
+// and allows all other calls. It also denies every call from the x32 ABI or from an unlisted
+// architecture.
 func seccompFilter() (p []unix.SockFilter) {
 	const deny = unix.SECCOMP_RET_ERRNO | uint32(unix.EACCES)
 	load := func(offset uint32) {

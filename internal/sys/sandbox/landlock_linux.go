@@ -60,7 +60,8 @@ func applyLandlock(cmd *exec.Cmd, devices []string) error {
 	if err != nil {
 		return err
 	}
-	// the rights of Landlock version 1
+	// Start with all the rights of Landlock version 1, and add those of later versions if the
+	// kernel supports them.
 	rules := unix.LandlockRulesetAttr{Handled_access_fs: unix.LANDLOCK_ACCESS_FS_REFER - 1}
 	for _, more := range []struct {
 		since   uintptr

@@ -17,7 +17,8 @@ import (
 // then executes the program.
 const launcherName = "shoal-sandbox"
 
-// A launcher holds the launcher's settings. It is passed as JSON, followed by the command line.
+// launcher holds the settings of the launcher process. They are passed as JSON in its first
+// argument, followed by the program's command line.
 type launcher struct {
 	Protections protection
 	Limits      Limits
@@ -25,8 +26,9 @@ type launcher struct {
 	Private     []string
 }
 
-// The launcher runs from init so that every binary that uses this package has it, and because init
-// is locked to the main thread: capabilities, Landlock and seccomp apply per thread.
+// The launcher runs from init for two reasons. Every binary that imports this package can then act
+// as the launcher. Also, init is locked to the main thread, which matters because capabilities,
+// Landlock and seccomp apply per thread.
 func init() {
 	if len(os.Args) < 3 || os.Args[0] != launcherName {
 		return
@@ -53,7 +55,7 @@ func (l launcher) wrap(cmd *exec.Cmd) error {
 	cmd.Path = "/proc/self/exe" // valid even after an upgrade has replaced the file
 	attr := cmd.SysProcAttr
 	attr.Cloneflags |= syscall.CLONE_NEWNS
-	attr.Credential = nil // root changes user after mounting
+	attr.Credential = nil // the launcher changes user itself, after mounting
 	if attr.Cloneflags&syscall.CLONE_NEWUSER != 0 {
 		attr.UidMappings = []syscall.SysProcIDMap{{ContainerID: nobody, HostID: os.Geteuid(), Size: 1}}
 		attr.GidMappings = []syscall.SysProcIDMap{{ContainerID: nobody, HostID: os.Getegid(), Size: 1}}

@@ -12,11 +12,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// newRoot is where the root directory is assembled. Any directory that always exists would do: the
-// mount is private, and the files that it covers are opened first.
+// newRoot is where the root directory is assembled. Any directory that always exists would work,
+// because the mount is private and any needed files under it are opened before it is covered.
 const newRoot = "/dev"
 
-// libraryDirs returns the directories that a program may read. The path must be free of symlinks.
+// libraryDirs returns the directories that a program may read. The program's path must be free of
+// symlinks.
 func libraryDirs(program string) []string {
 	home := filepath.Dir(program)
 	return append(slices.Clone(systemLibraryDirs), filepath.Join(home, "lib"), filepath.Join(filepath.Dir(home), "lib"))
@@ -84,7 +85,7 @@ func openSources(visible []string, inputs []*os.File, private []string) ([]bindM
 	for _, path := range visible {
 		source, err := os.OpenFile(path, unix.O_PATH, 0)
 		if err != nil {
-			continue // no system has them all
+			continue // many of the paths exist only on some systems
 		}
 		b := bindMount{source: source, target: path}
 		for _, dir := range private {

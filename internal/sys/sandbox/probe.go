@@ -52,8 +52,9 @@ func (s *Sandbox) Protections(ctx context.Context, program string) (Report, erro
 	return r, nil
 }
 
-// probe finds the protections under which a program still runs. It tries them together, then one
-// by one. The mount namespace costs an extra exec, so it is left out where Landlock is enough.
+// probe finds the protections under which a program still runs. It first tries all of them
+// together. If that fails, it adds them one at a time. The mount namespace costs an extra exec, so
+// it is left out where Landlock is enough.
 func (s *Sandbox) probe(ctx context.Context, path string) (Report, error) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
@@ -96,6 +97,7 @@ func (s *Sandbox) probe(ctx context.Context, path string) (Report, error) {
 	return r, nil
 }
 
+// runVersion runs a program with -version under the given protections, to test that they work.
 func (s *Sandbox) runVersion(ctx context.Context, path string, protections protection) error {
 	var stderr strings.Builder
 	cmd := exec.CommandContext(ctx, path, "-version")

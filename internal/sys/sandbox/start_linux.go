@@ -24,8 +24,8 @@ const (
 	maxThreads = 2000
 )
 
-// start runs cmd with the given protections. Most of them apply to a thread and are inherited by
-// its children, so start restricts a dedicated thread. That thread must outlive the program,
+// start runs cmd with the given protections. Most protections apply to a thread and are inherited
+// by its children, so start restricts a dedicated thread. That thread must outlive the program,
 // because Pdeathsig kills the program when the thread exits.
 func start(cmd *exec.Cmd, l Limits, protections protection, private ...string) (*Process, error) {
 	p := &Process{cmd: cmd, exited: make(chan struct{}), ended: make(chan struct{})}
@@ -49,8 +49,9 @@ func start(cmd *exec.Cmd, l Limits, protections protection, private ...string) (
 	return p, nil
 }
 
-// onDisposableThread runs f on a thread that exits afterwards. The main thread cannot exit, so
-// onDisposableThread keeps it occupied while another thread runs f.
+// onDisposableThread runs f on a thread that exits afterwards. The main thread cannot exit. If the
+// caller is on the main thread, onDisposableThread therefore keeps that thread locked, which forces
+// f onto another thread.
 func onDisposableThread(f func()) {
 	runtime.LockOSThread()
 	if unix.Gettid() != unix.Getpid() {
@@ -110,8 +111,8 @@ func (p *Process) restrictAndStart(l Limits, protections protection, private []s
 }
 
 // lowerPriority increases the calling thread's nice value. It adds to the current value, because
-// only a privileged process may set a lower one. If the node runs with a negative nice value, the
-// increase starts from 0, because that priority is meant for the node alone.
+// only a privileged process may lower its nice value. If the node runs with a negative nice value,
+// the increase starts from 0, because that priority is meant for the node alone.
 func lowerPriority(increment int) error {
 	priority, err := unix.Getpriority(unix.PRIO_PROCESS, 0) // the system call returns 20 - nice
 	if err != nil {
@@ -143,8 +144,8 @@ func restrict(cmd *exec.Cmd, l Limits, protections protection) (err error) {
 	return err
 }
 
-// withRlimits wraps cmd in a shell that sets the limits and then execs the program. In most
-// containers, even root cannot set the limits of another user's process.
+// withRlimits wraps cmd in a shell that sets the limits and then execs the program. The shell is
+// needed because in most containers, even root cannot set the limits of another user's process.
 func withRlimits(cmd *exec.Cmd, l Limits) {
 	script := fmt.Sprintf(`ulimit -c 0 && ulimit -f 0 && ulimit -t %d && ulimit -d %d || exit; { ulimit -u %d || ulimit -p %[3]d; } 2>/dev/null; exec "$0" "$@"`,
 		capToHardLimit(unix.RLIMIT_CPU, seconds(l.Time)), capToHardLimit(unix.RLIMIT_DATA, uint64(l.Memory))>>10, maxThreads)
@@ -152,8 +153,8 @@ func withRlimits(cmd *exec.Cmd, l Limits) {
 	cmd.Path = "/bin/sh"
 }
 
-// setRlimits applies the limits to a running process, on a best-effort basis, where there is no
-// shell.
+// setRlimits applies the limits to a running process, on a best-effort basis. It is the fallback
+// for systems without a shell (see withRlimits).
 func setRlimits(pid int, l Limits) {
 	for resource, n := range map[int]uint64{unix.RLIMIT_CORE: 0, unix.RLIMIT_FSIZE: 0, unix.RLIMIT_CPU: seconds(l.Time), unix.RLIMIT_DATA: uint64(l.Memory)} {
 		_ = unix.Prlimit(pid, resource, &unix.Rlimit{Cur: n, Max: n}, nil)

@@ -18,6 +18,8 @@ func start(cmd *exec.Cmd, _ Limits, _ protection, _ ...string) (*Process, error)
 
 func landlockProtects(string, []string) (bool, error) { return false, errors.ErrUnsupported }
 
-// Pause and Resume do nothing.
-func (p *Process) Pause() error  { return nil }
+// Pause does nothing on this system.
+func (p *Process) Pause() error { return nil }
+
+// Resume does nothing on this system.
 func (p *Process) Resume() error { return nil }

@@ -1,8 +1,8 @@
 // Package spelling suggests the intended word for a mistyped key or flag.
 package spelling
 
-// Nearest returns the known word closest to word, or "" if none is close. It allows edits to a
-// third of the letters, and at least one.
+// Nearest returns the known word closest to word, or "" if none is close. A word is close if the
+// edit distance is at most a third of the mistyped word's length. One edit is always allowed.
 func Nearest(word string, known []string) string {
 	best, bestDistance := "", max(1, len(word)/3)+1
 	for _, k := range known {
