@@ -2,8 +2,9 @@ package catalog
 
 import "sync"
 
-// memo is a bounded cache of values that were read at one index of the replicated state. A hit takes
-// no lock, because the user of a media token is looked up for every chunk that a viewer receives.
+// memo is a bounded cache for query results. Its values are valid for one index (version) of the
+// replicated state. A cache hit takes no lock, because the cache is on the media path: a media
+// token's user is looked up for every chunk that a viewer receives.
 type memo[K comparable, V any] struct {
 	limit  int
 	values sync.Map // from K to memoValue[V]

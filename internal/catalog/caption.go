@@ -55,6 +55,7 @@ func canonicalLanguage(code string) string {
 	return strings.ToLower(code)
 }
 
+// putCaption is the Raft command behind PutCaption.
 type putCaption struct {
 	UUID     string `json:"uuid"`
 	Language string `json:"language"`
@@ -64,8 +65,8 @@ type putCaption struct {
 func (putCaption) Kind() string { return "catalog.caption.put/1" }
 
 // PutCaption stores a video's captions in a language, replacing any that exist. The body is stored
-// unchanged. It returns ErrNotFound, ErrRemote, or ErrInvalid if a size or count limit is
-// exceeded.
+// unchanged. PutCaption returns ErrInvalid if a size or count limit is exceeded. It can also return
+// ErrNotFound or ErrRemote.
 func (c *Catalog) PutCaption(ctx context.Context, uuid, language string, body []byte) error {
 	var check checker
 	check.language(&language)
@@ -94,6 +95,8 @@ func (p putCaption) Apply(tx *state.Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	// Count the video's other caption languages, and the size of the account's captions. Both
+	// figures exclude the captions that this command replaces.
 	var others, bytes int
 	if err := tx.QueryRow(`SELECT count(*) FILTER (WHERE p.video_id = ?1), COALESCE(SUM(length(p.body)), 0)
 		FROM video v JOIN caption p ON p.video_id = v.id WHERE v.account_id = ?2 AND (p.video_id <> ?1 OR p.language <> ?3)`,
@@ -113,6 +116,7 @@ func (p putCaption) Apply(tx *state.Tx) (any, error) {
 	return nil, err
 }
 
+// dropCaption is the Raft command behind DropCaption.
 type dropCaption struct {
 	UUID     string `json:"uuid"`
 	Language string `json:"language"`

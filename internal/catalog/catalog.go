@@ -15,6 +15,7 @@ type Catalog struct {
 	proposer state.Proposer
 	reader   state.Reader
 
+	// Caches of query results. A change to the replicated state invalidates them.
 	videos   memo[string, Video]
 	users    memo[int64, User]
 	settings memo[struct{}, Settings]
@@ -24,8 +25,8 @@ type Catalog struct {
 	events        memo[string, Event]
 }
 
-// memoSize is the number of videos cached between two changes of the state. Every media request
-// looks up its video, and a node carries a few dozen streams.
+// memoSize is the capacity of the per-video caches. Every media request looks up its video, so the
+// capacity must exceed the few dozen streams that a node serves at once.
 const memoSize = 128
 
 // New returns a Catalog that writes through p and reads through r.
@@ -42,8 +43,8 @@ func New(p state.Proposer, r state.Reader) *Catalog {
 	}
 }
 
-// Index returns the index of the last change to the replicated state. Earlier reads remain valid
-// for as long as it is unchanged.
+// Index returns the index of the last change to the replicated state. The results of earlier reads
+// remain valid for as long as the index is unchanged.
 func (c *Catalog) Index() uint64 { return c.reader.Index() }
 
 // readCached is like state.Get, but caches the result under key until the state changes.
@@ -80,9 +81,9 @@ func (p Page) limits() (limit, offset int) {
 	return min(limit, maxCount), offset
 }
 
-// orderBy builds an ORDER BY clause from a sort key such as "-createdAt", or from fallback if sort
-// is empty. The columns map translates the allowed keys to SQL. Ties are broken by uniqueColumn, so
-// the order is deterministic.
+// orderBy builds an ORDER BY clause from a sort key such as "-createdAt". An empty key selects the
+// fallback key. The columns map translates the allowed keys to SQL. Ties are broken by
+// uniqueColumn, so the order is deterministic.
 func orderBy(sort, fallback string, columns map[string]string, uniqueColumn string) (string, error) {
 	if sort == "" {
 		sort = fallback

@@ -7,8 +7,9 @@ import (
 )
 
 // changeLogTables is schema version 2. The news table is the change log from which federation
-// notifies remote instances. It has one row for each video that is or was public. Later steps and
-// other packages add rows for actors, comments and playlists.
+// notifies remote instances. It has one row for each video that is or was public. The fields of
+// News describe the columns. Later schema versions and other packages add rows for actors, comments
+// and playlists.
 //
 // Triggers maintain the table, so every command that changes a video is covered, including future
 // ones. The row with the highest sequence number is never deleted, so a number is never reused. A
@@ -82,15 +83,15 @@ const logRemovalTrigger = ` BEGIN
 END;`
 
 // News is an entry in the change log for remote instances. Each video that is or was Public has one
-// entry, which gets a new Seq on every change. A follower that is up to date at some Seq therefore
-// needs exactly the entries after it.
+// entry, which gets a new Seq on every change. To catch up, a follower therefore needs only the
+// entries whose Seq is greater than the last Seq that it received.
 type News struct {
 	Seq   int64  // starts at 1 and increases with each change
 	Video string // UUID
 	// Since is the Seq at which the video became public. A follower that has not reached this Seq
 	// does not know the video. If the video was withdrawn and later made public again, Since is the
-	// Seq of that return. If the video is currently gone, Since equals First, because a follower
-	// that was offline may still have the video from its first publication.
+	// Seq at which it became public again. If the video is currently gone, Since equals First,
+	// because a follower that was offline may still have the video from its first publication.
 	Since   int64
 	Gone    bool   // deleted, or no longer Public
 	Account string // name of the current or last owner

@@ -16,7 +16,7 @@ type NewChannel struct {
 	Name        string // letters, digits, hyphen, dot, underscore and colon, at most 50
 	DisplayName string // defaults to Name
 	Description string
-	Support     string
+	Support     string // how viewers can support the owner, such as a donation link
 }
 
 // ChannelChange is an update to a channel. Nil fields are left unchanged.
@@ -32,6 +32,7 @@ type AccountChange struct {
 	Description *string
 }
 
+// updateAccount is the Raft command behind UpdateAccount.
 type updateAccount struct {
 	Name        string  `json:"name"`
 	Display     *string `json:"display,omitempty"`
@@ -62,6 +63,7 @@ func (u updateAccount) Apply(tx *state.Tx) (any, error) {
 	return accountByName(context.Background(), tx, u.Name)
 }
 
+// createChannel is the Raft command behind CreateChannel.
 type createChannel struct {
 	Account     int64  `json:"account"`
 	Name        string `json:"name"`
@@ -123,6 +125,7 @@ func insertChannel(tx *state.Tx, n createChannel) (id int64, err error) {
 	return id, err
 }
 
+// updateChannel is the Raft command behind UpdateChannel.
 type updateChannel struct {
 	Name        string  `json:"name"`
 	Display     *string `json:"display,omitempty"`
@@ -156,6 +159,7 @@ func (u updateChannel) Apply(tx *state.Tx) (any, error) {
 	return channelByName(context.Background(), tx, u.Name)
 }
 
+// deleteChannel is the Raft command behind DeleteChannel.
 type deleteChannel struct {
 	Name string `json:"name"`
 }

@@ -137,6 +137,7 @@ func (c *Catalog) ChannelByID(ctx context.Context, id int64) (Channel, error) {
 	})
 }
 
+// channelSorts maps the keys of ChannelFilter.Sort to SQL.
 var channelSorts = map[string]string{
 	"id": "c.id", "name": "c.name", "displayName": "c.display COLLATE NOCASE", "createdAt": "c.created", "updatedAt": "c.updated",
 }

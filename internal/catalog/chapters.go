@@ -18,7 +18,8 @@ var chapterLine = regexp.MustCompile(`^(?:(\d{1,2}):)?(\d{1,2}):(\d{2})\s+(\S.{0
 
 // Chapters parses a recorded video's chapters from the first run of description lines that start
 // with a timestamp, as PeerTube does (packages/core-utils, parseChapters). It returns nil unless
-// there are at least two, in ascending order and within the video's duration.
+// there are at least two chapters, and their timestamps are ascending and within the video's
+// duration.
 func (v *Video) Chapters() []Chapter {
 	if v.IsLive {
 		return nil

@@ -8,7 +8,7 @@ import (
 )
 
 // A compound is a command that applies several older commands in one transaction, so that a request
-// cannot be applied in part. The older commands are called its steps.
+// takes effect either completely or not at all. The older commands are called its steps.
 type compound interface {
 	state.Command
 	steps() []state.Command // the first step returns a Video
@@ -26,6 +26,7 @@ func (c *Catalog) proposeCompound(ctx context.Context, cmd compound) (Video, err
 	return runSteps(cmd, func(step state.Command) (any, error) { return c.proposer.Propose(ctx, step) })
 }
 
+// applyCompound applies all steps of a compound command in one transaction.
 func applyCompound(tx *state.Tx, cmd compound) (any, error) {
 	return runSteps(cmd, func(step state.Command) (any, error) { return step.Apply(tx) })
 }
@@ -45,7 +46,7 @@ func runSteps(cmd compound, run func(state.Command) (any, error)) (v Video, err 
 	return v, nil
 }
 
-// appendStep appends an optional step.
+// appendStep appends a step to the list, unless the step is nil.
 func appendStep[C state.Command](steps []state.Command, step *C) []state.Command {
 	if step == nil {
 		return steps
@@ -53,6 +54,8 @@ func appendStep[C state.Command](steps []state.Command, step *C) []state.Command
 	return append(steps, *step)
 }
 
+// createLiveV2 is a compound command that creates a stream. It can also set the stream's Event and
+// the video fields that createLive lacks.
 type createLiveV2 struct {
 	Create createLive   `json:"create"`
 	Event  *updateEvent `json:"event,omitempty"`
@@ -67,6 +70,8 @@ func (c createLiveV2) steps() []state.Command {
 	return appendStep(appendStep([]state.Command{c.Create}, c.Event), c.Video)
 }
 
+// updateLiveV2 is a compound command that updates a stream's live settings and, optionally, its
+// Event.
 type updateLiveV2 struct {
 	Update updateLive   `json:"update"`
 	Event  *updateEvent `json:"event,omitempty"`
@@ -78,6 +83,8 @@ func (u updateLiveV2) Apply(tx *state.Tx) (any, error) { return applyCompound(tx
 
 func (u updateLiveV2) steps() []state.Command { return appendStep([]state.Command{u.Update}, u.Event) }
 
+// createUploadV2 is a compound command that creates an uploaded video and, optionally, sets its
+// thumbnail.
 type createUploadV2 struct {
 	Create createUpload `json:"create"`
 	Video  *updateVideo `json:"video,omitempty"`

@@ -8,8 +8,9 @@ import (
 )
 
 // cutoffTables is schema version 10. It records the last epoch of each stream's two most recently
-// ended broadcasts. Because it is replicated, even a node that missed the end of a broadcast can
-// tell that the media in its memory is stale.
+// ended broadcasts. (An epoch is a number that increases each time a node starts to ingest the
+// stream.) Because the table is replicated, even a node that missed the end of a broadcast can tell
+// that the media in its memory is stale.
 const cutoffTables = `
 CREATE TABLE broadcast_end (
 	video_id INTEGER PRIMARY KEY REFERENCES video ON DELETE CASCADE,
@@ -87,6 +88,8 @@ func (c *Catalog) Cutoff(ctx context.Context, uuid string) (Cutoff, error) {
 			cut.withholdEnded = v.IsLive && v.Access > 0
 		case err != nil:
 			return Cutoff{}, err
+		// Withhold the last broadcast too if the privacy or passwords have changed since it ended,
+		// if a new broadcast is running, or if its replay was withdrawn.
 		case v.Access != end.accessVersion, v.IsLive && v.State == Published, len(replays) > 0 && replays[0].withdrawn():
 			cut.lastWithheld = end.last
 		default:
@@ -96,8 +99,8 @@ func (c *Catalog) Cutoff(ctx context.Context, uuid string) (Cutoff, error) {
 	})
 }
 
-// replayStatus compares a session's replay with its stream. It is the zero value if the session has
-// no separate replay video.
+// replayStatus describes whether viewers of a stream may still watch the replay of one of its
+// sessions. It is the zero value if the session has no separate replay video.
 type replayStatus struct {
 	nextSegment uint64 // first segment of the next session after a rollover, or 0
 	deleted     bool
@@ -106,13 +109,13 @@ type replayStatus struct {
 	edited      bool // the replay's privacy or passwords changed after its creation
 }
 
-// withdrawn reports whether media was removed after the replay was created. A replay that is
-// restricted from the start does not count as withdrawn, because live viewers are still playing its
-// last seconds.
+// withdrawn reports whether the replay was deleted, trimmed or restricted after its creation. A
+// replay that is restricted from the start does not count as withdrawn, because live viewers are
+// still playing its last seconds.
 func (r replayStatus) withdrawn() bool { return r.deleted || r.trimmed || r.restricted && r.edited }
 
 // recentReplays returns the status of the replays of a stream's latest sessions, newest first. It
-// covers as many sessions as the longest live window can span.
+// reads enough sessions to cover all the media that a node can have in memory.
 func recentReplays(ctx context.Context, q state.Querier, stream *Video) ([]replayStatus, error) {
 	if ok, err := hasContinuations(ctx, q); err != nil || !ok {
 		return nil, err
@@ -163,8 +166,8 @@ func lastBroadcastEnd(ctx context.Context, q state.Querier, videoID int64) (broa
 // endSessionV2 is like endSession, and also records the broadcast's last epoch.
 type endSessionV2 struct {
 	endSession
-	Epoch       uint64 `json:"epoch"`
-	Provisional uint32 `json:"provisional,omitempty"`
+	Epoch       uint64 `json:"epoch"` // media.Epoch.N
+	Provisional uint32 `json:"provisional,omitempty"` // media.Epoch.P
 }
 
 func (endSessionV2) Kind() string { return "catalog.session.end/2" }

@@ -13,7 +13,8 @@ import (
 // different actor, and the deletion is no longer announced.
 //
 // It also records the last 20 broadcasts of a stream that is deleted or stops being public. Each of
-// those broadcasts was announced with a post, and the post must be deleted too.
+// those broadcasts was announced to followers with an ActivityPub post, and the post must be
+// deleted too.
 const deletedActorTables = `
 CREATE TABLE withdrawn_broadcast (
 	video TEXT NOT NULL, -- UUID, as the other
@@ -46,9 +47,10 @@ const withdrawBroadcasts = ` BEGIN
 END;`
 
 const (
-	// actorKeyPrefix is the prefix of an actor's key in the news table. The actor's name follows
-	// it.
+	// actorKeyPrefix is the prefix of an actor's key in the news table. The full key is the prefix
+	// followed by the actor's name in lower case.
 	actorKeyPrefix     = "actor/"
+	// deletedActorUpsert is the SQL clause that updates an actor's row if the row already exists.
 	deletedActorUpsert = ` ON CONFLICT (video) DO UPDATE SET seq = excluded.seq, gone = 1, account = excluded.account, channel = excluded.channel;`
 )
 
@@ -56,8 +58,8 @@ const (
 // is then in Account or Channel.
 func (n *News) IsActor() bool { return strings.HasPrefix(n.Video, actorKeyPrefix) }
 
-// HasDeparted reports whether name belongs to a deleted local account or channel and has not been
-// reused.
+// HasDeparted reports whether a local account or channel with the given name was deleted, and the
+// name has not been reused since.
 func (c *Catalog) HasDeparted(ctx context.Context, name string) (bool, error) {
 	return state.Get(ctx, c.reader, func(q state.Querier) (bool, error) {
 		if ok, err := hasChangeLog(ctx, q); err != nil || !ok {

@@ -9,7 +9,8 @@ import (
 	"shoal/cluster/state"
 )
 
-// Limits on the length of Event.Schedules and on Event.Absence.
+// MaxSchedules limits the number of a stream's start times (Event.Schedules). MaxAbsence limits its
+// reconnect timeout (Event.Absence).
 const (
 	MaxSchedules = 100
 	MaxAbsence   = 24 * time.Hour
@@ -28,10 +29,10 @@ func RegisterEvents(reg *state.Registry) {
 
 // eventTables stores each stream's Event and its open rehearsal.
 //
-// The triggers set Event.Released when a session begins and clear it when the session ends.
-// Clearing it returns the stream to rehearsal. A rollover fires both triggers, so it has no net
-// effect. A stream that runs unattended, such as a pulled camera, stays released, because nobody
-// would press Go live after an outage.
+// The triggers set Event.Released (the stream has gone live) when a session begins, and clear it
+// when the session ends. Clearing it returns the stream to rehearsal. A rollover (see RollOver)
+// fires both triggers, so it has no net effect. A stream that runs unattended, such as a pulled
+// camera, stays released, because nobody would press Go live after an outage.
 const eventTables = `
 CREATE TABLE live_event (
 	video_id INTEGER PRIMARY KEY REFERENCES live ON DELETE CASCADE,
@@ -68,22 +69,24 @@ END;
 // Event holds the settings that control how a stream's broadcasts start and end: rehearsal, breaks
 // and announced start times. With the zero value, broadcasts start and end with the encoder.
 type Event struct {
-	// Rehearsal keeps the encoder's media private until the stream is released.
+	// Rehearsal, if true, keeps the encoder's media private until the owner presses Go live.
 	Rehearsal bool
 	// Released is true once the owner has pressed Go live, and is cleared when the broadcast ends.
 	Released bool
 	// Absence is the reconnect timeout: how long a broadcast stays open without an encoder, even
 	// after a clean stop.
 	Absence time.Duration
-	// Schedules are the announced start times in ascending order. This is the only setting that
-	// remote streams have.
+	// Schedules are the announced start times in ascending order. For a remote stream, this is the
+	// only setting that is stored.
 	Schedules []time.Time
-	// Unattended is set if the stream stays released when its broadcast ends. See eventTables.
+	// Unattended is true if the stream runs without an operator, as a pulled camera does. Such a
+	// stream stays released when its broadcast ends.
 	Unattended bool
 	// LastBroadcast is the UUID of the latest broadcast that has ended, or "".
 	LastBroadcast string
-	// Paused is set while the owner has taken the open broadcast off the air, and BreakMessage is
-	// their message to viewers. Package breaks stores both.
+	// Paused is true while the owner has taken the open broadcast off the air for a break.
+	// BreakMessage is the owner's message to viewers during the break. Package breaks stores both
+	// fields.
 	Paused       bool
 	BreakMessage string
 
@@ -104,12 +107,13 @@ func (e Event) NextStart(now time.Time) time.Time {
 	return time.Time{}
 }
 
-// nextStartSQL is the SQL form of NextStart, for the video v of a list query. Its format argument
-// is a time in Unix milliseconds. Start times at or before that time are ignored.
+// nextStartSQL is the SQL form of NextStart. It expects the enclosing query to name the video table
+// v. Its %d verb takes a time in Unix milliseconds, and start times at or before that time are
+// ignored.
 const nextStartSQL = `(SELECT min(start_at) FROM live_schedule WHERE video_id = v.id
 	AND start_at > max(%d, (SELECT coalesce(max(end_at), 0) FROM session WHERE video_id = v.id)))`
 
-// Event returns a stream's Event, or the zero value for any other video.
+// Event returns a stream's Event. It returns the zero value if the video is not a stream.
 func (c *Catalog) Event(ctx context.Context, uuid string) (Event, error) {
 	return readCached(ctx, c, &c.events, uuid, func(q state.Querier) (e Event, err error) {
 		if ok, err := hasEvents(ctx, q); err != nil || !ok {
@@ -152,6 +156,7 @@ func (c *Catalog) HasEvents(ctx context.Context) (bool, error) {
 	return state.Get(ctx, c.reader, func(q state.Querier) (bool, error) { return hasEvents(ctx, q) })
 }
 
+// hasEvents reports whether eventTables has been applied.
 func hasEvents(ctx context.Context, q state.Querier) (bool, error) {
 	return state.HasTable(ctx, q, "live_event")
 }
@@ -159,8 +164,8 @@ func hasEvents(ctx context.Context, q state.Querier) (bool, error) {
 // EventChange is a change to an Event. Nil fields stay as they are.
 type EventChange struct {
 	Rehearsal *bool
-	Released  *bool
-	Absence   *time.Duration
+	Released  *bool // true to go live, false to return to rehearsal
+	Absence   *time.Duration // reconnect timeout
 	Schedules *[]time.Time
 }
 
@@ -215,6 +220,8 @@ func (e *EventChange) command(uuid string) (*updateEvent, error) {
 	return u, nil
 }
 
+// updateEvent is the Raft command behind UpdateEvent. Schedules holds Unix milliseconds, and is
+// used only if SetSchedules is true.
 type updateEvent struct {
 	UUID         string         `json:"uuid"`
 	Rehearsal    *bool          `json:"rehearsal,omitempty"`
@@ -246,6 +253,7 @@ func (u updateEvent) Apply(tx *state.Tx) (any, error) {
 	return nil, u.applySchedules(tx, &v)
 }
 
+// applySettings stores the rehearsal, Go live and reconnect timeout settings of a local stream.
 func (u updateEvent) applySettings(tx *state.Tx, v *Video) error {
 	running, err := isRunning(tx, v.ID)
 	if err != nil {
@@ -261,6 +269,7 @@ func (u updateEvent) applySettings(tx *state.Tx, v *Video) error {
 	return err
 }
 
+// applySchedules replaces the start times of a local or remote stream.
 func (u updateEvent) applySchedules(tx *state.Tx, v *Video) error {
 	if _, err := tx.Exec(`DELETE FROM live_schedule WHERE video_id = ?`, v.ID); err != nil {
 		return err

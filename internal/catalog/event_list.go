@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// nextStart returns the SQL for a listed video's next start time, which is NULL if it has none.
+// nextStart returns an SQL expression for a listed video's next start time. The expression is NULL
+// for a video without an upcoming start time.
 func (l *lister) nextStart() (string, error) {
 	if ok, err := hasEvents(l.ctx, l.q); err != nil || !ok {
 		return "NULL", err
@@ -20,7 +21,8 @@ func (l *lister) applySchedule(w *conditions) error {
 	}
 	next, err := l.nextStart()
 	if l.filter.OnlyScheduled {
-		// The class contains the state and is in the indexes, so other videos' rows are not read.
+		// Read the video's state from its class (see tables), because the class is in the indexes.
+		// SQLite then does not have to read the rows of videos that are not waiting.
 		w.where += fmt.Sprintf(` AND (v.class %% 256 / 4 <> %d OR %s IS NOT NULL)`, WaitingForLive, next)
 	}
 	if l.filter.ByNextStart {

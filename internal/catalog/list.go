@@ -50,8 +50,8 @@ type VideoFilter struct {
 	// Only moderators and administrators can list more than the default.
 	Privacies []Privacy
 
-	// Muted omits the videos of muted accounts and hosts, unless the list is for one account,
-	// channel or owner.
+	// Muted names the accounts and hosts whose videos are omitted. It is ignored if the list is for
+	// one account, channel or owner.
 	Muted Muted
 
 	// Search matches word prefixes in the name, tags and description, ignoring case and accents.
@@ -138,9 +138,9 @@ func (s scope) condition() (sql, index string) {
 	return "", "video_published"
 }
 
-// class is a group of videos with the same privacy, state, is_live and nsfw. The id field is their
-// value in the video.class column (see tables), and count is the number of such videos in the
-// scope.
+// class is a group of videos with the same privacy, state, is_live and nsfw columns. The id field
+// is the value of the video.class column, which packs those four columns into one number (see
+// tables). The count field is the number of the class's videos in the scope.
 type class struct {
 	id, count int64
 }
@@ -179,7 +179,7 @@ type lister struct {
 	q         state.Querier
 	filter    VideoFilter
 	sort      videoSort
-	direction string
+	direction string // "" or " DESC"
 	muted     []int64 // IDs of the accounts to omit
 }
 
@@ -207,8 +207,8 @@ func (l *lister) pageIDs() ([]int64, int, error) {
 	return l.listClasses(*listScope, classes)
 }
 
-// resolveScope resolves the filter's scope, and reports whether the viewer owns it. The scope is
-// nil if its account or channel does not exist.
+// resolveScope resolves the filter's scope, and reports whether the viewer owns it. The returned
+// scope is nil if the filter's account or channel does not exist.
 func (l *lister) resolveScope() (listScope *scope, isOwner bool, err error) {
 	f := &l.filter
 	if f.Channels != nil {
@@ -296,6 +296,7 @@ func (l *lister) classes(listScope scope, isOwner bool) ([]class, error) {
 		return nil, err
 	}
 	return slices.DeleteFunc(all, func(c class) bool {
+		// Unpack the class (see tables).
 		privacy, state, isLive, nsfw := Privacy(c.id/256), VideoState(c.id%256/4), c.id&2 != 0, c.id&1 != 0
 		remote := privacy == RemotePublic
 		if remote {
@@ -340,8 +341,9 @@ func (l *lister) notMutedCondition() string {
 // a list scans the sort's index over all videos. Otherwise it selects the matches and sorts them.
 const indexScanRatio = 16
 
-// listClasses lists whole classes, with no further conditions. The total comes from the tally
-// table, and each class can be read in order from an index.
+// listClasses returns a page of video IDs and the total, for a filter that needs no conditions
+// other than the classes. The total comes from the tally table, and each class can be read in order
+// from an index.
 func (l *lister) listClasses(listScope scope, classes []class) ([]int64, int, error) {
 	limit, offset := Page{l.filter.Start, l.filter.Count}.limits()
 	total := 0
@@ -361,6 +363,8 @@ func (l *lister) listClasses(listScope scope, classes []class) ([]int64, int, er
 	}
 	condition, index := listScope.condition()
 	condition += l.notMutedCondition()
+	// Choose an index. The scope's own index is ordered by publication date. For any other order,
+	// use the sort key's index if the scope contains a large enough share of all videos.
 	sorted := l.sort == byPublished && listScope.channelIDs == nil
 	if !sorted {
 		allVideos := int64(total)
@@ -422,7 +426,8 @@ func sqlIntList(all []int64) string {
 	return strings.Join(texts, ", ")
 }
 
-// listMatching lists the videos in the classes that also satisfy the conditions in w.
+// listMatching returns a page of video IDs and the total, for the videos in the classes that also
+// satisfy the extra conditions.
 func (l *lister) listMatching(listScope scope, classes []class, w conditions) ([]int64, int, error) {
 	limit, offset := Page{l.filter.Start, l.filter.Count}.limits()
 	condition, _ := listScope.condition()
@@ -449,6 +454,7 @@ func (l *lister) listMatching(listScope scope, classes []class, w conditions) ([
 	if err != nil || len(found) > 0 || offset == 0 {
 		return found, total, err
 	}
+	// The page is past the end of the list, so no row carried the count.
 	total, err = queryOne(l.ctx, l.q, "the number of videos", state.Column[int], `SELECT count(*)`+from, w.args...)
 	return nil, total, err
 }
@@ -477,18 +483,19 @@ func (l *lister) listFiltered(classes []class, conditions string, args []any) ([
 
 // conditions holds the search and filter conditions that a video's class cannot express.
 type conditions struct {
-	// from is a subquery that drives the join. Without it, SQLite would scan all videos and test
-	// each against the subquery.
+	// from is the start of the FROM clause: a subquery, named "found", that SQLite uses as the
+	// outer loop of the join. Without it, SQLite would scan all videos and test each video against
+	// the subquery.
 	from        string
-	where       string
-	args        []any
-	ranksByName bool // the column found.named is true if the name has all the words
+	where       string // conditions to append to the WHERE clause, each starting with AND
+	args        []any // arguments of the subquery and the conditions, in that order
+	ranksByName bool // the subquery has a column "named": the name contains all search words
 
 	bounded bool // at most maxSearchMatches videos match
 }
 
-// addSubquery adds a subquery that selects video IDs. The first one drives the join, and later ones
-// become conditions.
+// addSubquery adds a subquery that selects video IDs. The first subquery becomes the outer loop of
+// the join. Later subqueries become WHERE conditions.
 func (c *conditions) addSubquery(query string, args ...any) {
 	if c.from == "" {
 		c.from = `(` + query + `) AS found CROSS JOIN `

@@ -44,8 +44,8 @@ type NewLive struct {
 	Takeover      Takeover
 
 	Event    *EventChange
-	Original *time.Time // as in VideoChange
-	Poster   *int64     // as in VideoChange
+	Original *time.Time // original publication date, as in VideoChange
+	Poster   *int64     // thumbnail version, as in VideoChange
 }
 
 // LiveChange is an update to a stream's live settings. Nil fields are left unchanged.
@@ -75,6 +75,8 @@ func keyHash(key string) []byte {
 	return h[:]
 }
 
+// createLive is the Raft command that creates a stream. CreateLive proposes it as a step of
+// createLiveV2.
 type createLive struct {
 	UUID          string   `json:"uuid"`
 	Channel       int64    `json:"channel"`
@@ -102,8 +104,9 @@ func (createLive) Kind() string { return "catalog.live.create/1" }
 
 // CreateLive creates a stream in the WaitingForLive state. It can return ErrInvalid, ErrNotFound
 // for an unknown channel, ErrKeyTaken, ErrUUIDTaken, ErrLimitWaiting, or ErrQuota if the stream
-// saves replays and the owner's quota is used up. During a rolling upgrade, it can return an error
-// together with a stream that lacks Event, Original or Poster.
+// saves replays and the owner's quota is used up. During a rolling upgrade, the stream may be
+// created although setting its Event, Original or Poster fails. CreateLive then returns both the
+// stream and the error.
 func (c *Catalog) CreateLive(ctx context.Context, n NewLive) (Video, error) {
 	if n.Latency == 0 {
 		n.Latency = DefaultLatency
@@ -180,7 +183,8 @@ func (n createLive) Apply(tx *state.Tx) (any, error) {
 	return videoByUUID(ctx, tx, n.UUID)
 }
 
-// findExisting returns the stream with the command's UUID, if the command is a repeat.
+// findExisting returns the stream that an earlier attempt of this command created, if any. It
+// returns ErrUUIDTaken if a different local video has the UUID.
 func (n createLive) findExisting(tx *state.Tx) (v Video, ok bool, err error) {
 	v, err = videoByUUID(context.Background(), tx, n.UUID)
 	switch {
@@ -244,6 +248,8 @@ func quotaExhausted(tx *state.Tx, userID int64) (bool, error) {
 	return u.Quota != Unlimited && total >= u.Quota || u.DailyQuota != Unlimited && today >= u.DailyQuota, err
 }
 
+// updateLive is the Raft command that changes a stream's live settings. UpdateLive proposes it as a
+// step of updateLiveV2.
 type updateLive struct {
 	UUID          string    `json:"uuid"`
 	Permanent     *bool     `json:"permanent,omitempty"`
@@ -328,6 +334,7 @@ func touchVideo(tx *state.Tx, v *Video) (any, error) {
 	return videoByUUID(context.Background(), tx, v.UUID)
 }
 
+// rotateKey is the Raft command behind RotateKey.
 type rotateKey struct {
 	UUID string `json:"uuid"`
 	Key  string `json:"key"`
@@ -379,8 +386,8 @@ func (c *Catalog) LiveByKey(ctx context.Context, key string) (Video, error) {
 	if key == "" {
 		return Video{}, ErrNotFound
 	}
-	// Look up only the UUID. Rejecting a wrong key is then cheap, and for a valid key the rest
-	// comes from the cache of Catalog.Video.
+	// Look up only the UUID, so that rejecting a wrong key is cheap. For a valid key, the stream's
+	// other fields come from the cache of Catalog.Video.
 	uuid, err := state.Get(ctx, c.reader, func(q state.Querier) (string, error) {
 		return queryOne(ctx, q, "stream by key", state.Column[string],
 			`SELECT v.uuid FROM live l JOIN video v ON v.id = l.video_id WHERE l.key_hash = ?`, keyHash(key))

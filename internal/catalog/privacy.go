@@ -31,14 +31,15 @@ func (v *Video) ReplayMorePublic() bool {
 	return l != nil && l.SaveReplay && l.ReplayPrivacy != Protected && l.ReplayPrivacy.MorePublicThan(v.Privacy)
 }
 
-// AllowsFrameCapture reports whether a frame of v may become its thumbnail automatically. A
-// stream's thumbnail outlives the broadcast and becomes visible if the stream is made public later.
+// AllowsFrameCapture reports whether a frame of v may become its thumbnail automatically. Frames of
+// a non-public stream are not allowed, because the thumbnail outlives the broadcast and would
+// become visible if the stream were made public later.
 func (v *Video) AllowsFrameCapture() bool { return !v.IsLive || v.Privacy == Public }
 
 // tightenReplay is called when the privacy of stream v is about to change to next. It returns the
 // command that restricts the privacy of the stream's next replay, and reports whether that command
-// is needed. The replay's new setting is never more public than the owner's choice, even if the
-// stream's privacy changes again later.
+// is needed. The new setting is chosen so that the replay never becomes more public than the owner
+// originally chose, even if the stream's privacy changes again later.
 func tightenReplay(v *Video, next Privacy) (updateLive, bool) {
 	l := v.Live
 	if l == nil || !l.ReplayExplicit || !v.Privacy.MorePublicThan(next) || !l.ReplayPrivacy.MorePublicThan(next) {
@@ -75,8 +76,9 @@ func (u updateVideoV2) Apply(tx *state.Tx) (any, error) {
 	return u.updateVideo.Apply(tx)
 }
 
-// proposeVideoUpdate applies u and tightens the pending replay. During a rolling upgrade, this
-// needs two commands. The replay is restricted first, so that a failure in between exposes nothing.
+// proposeVideoUpdate applies u and, if necessary, restricts the privacy of the stream's next replay
+// (see tightenReplay). During a rolling upgrade, this needs two commands. The replay is restricted
+// first, so that a failure between the two commands exposes nothing.
 func (c *Catalog) proposeVideoUpdate(ctx context.Context, u updateVideo) (Video, error) {
 	v, err := state.Do[Video](ctx, c.proposer, updateVideoV2{u})
 	if !errors.Is(err, state.ErrNotYet) {

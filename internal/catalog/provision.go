@@ -45,10 +45,10 @@ func (provisionStreams) Kind() string { return "catalog.live.provision/1" }
 // or key.
 //
 // A new stream belongs to the first channel of the first administrator. Until an administrator
-// exists, the stream belongs to the instance's own account, and a later call moves it. A stream
-// that is no longer declared becomes an ordinary stream without a key. If a configured UUID belongs
-// to a local video that is not a stream, that video is left unchanged. This happens when a
-// non-permanent stream has become its replay.
+// exists, the stream belongs to the instance's own account, and a later call moves it to the
+// administrator. A stream that has been removed from the configuration becomes an ordinary stream
+// without a key. If a configured UUID belongs to a local video that is not a stream, that video is
+// left unchanged. This happens when a non-permanent stream has become its replay.
 //
 // Provision can return ErrInvalid, or ErrKeyTaken if an undeclared stream has one of the keys.
 func (c *Catalog) Provision(ctx context.Context, node string, lives []Declared) error {
@@ -112,7 +112,8 @@ func declaredByOtherNodes(nodes []string) string {
 }
 
 // declaredState is the stored state of a declared stream, for comparison with the configuration.
-// systemOwned is true if the instance's own account owns it.
+// isLive is false if the stream has become a replay. systemOwned is true if the instance's own
+// account (systemAccount) owns the stream.
 type declaredState struct {
 	declaredData
 	id                  int64
@@ -120,8 +121,9 @@ type declaredState struct {
 	isLive, systemOwned bool
 }
 
-// readDeclared reads, by UUID, the streams that the given node declares now or declared before. It
-// also includes other nodes' declared streams that have one of the wanted keys.
+// readDeclared returns the stored state of the streams that provisioning a node can affect, keyed
+// by UUID. These are the streams that the node declares now or declared before, and other nodes'
+// declared streams that use a key from the node's configuration.
 func readDeclared(ctx context.Context, q state.Querier, node string, want []declaredData) (map[string]declaredState, error) {
 	uuids, keys := make([]string, len(want)), make([]string, len(want))
 	for i, d := range want {
@@ -169,6 +171,8 @@ func isProvisioned(ctx context.Context, q state.Querier, node string, want []dec
 		}
 		delete(stored, d.UUID)
 	}
+	// Any remaining stream that is still declared was removed from the configuration or has lost
+	// its key to another stream.
 	for _, s := range stored {
 		if s.declaredBy != "" {
 			return false, nil
@@ -247,7 +251,8 @@ func (p provisionStreams) clearOldKeys(tx *state.Tx, stored map[string]declaredS
 	return nil
 }
 
-// create inserts the stream, in the instance's own channel if channel is 0.
+// create inserts the stream into the channel with the given ID. An ID of 0 selects the instance's
+// own channel.
 func (d declaredData) create(tx *state.Tx, channel int64) (err error) {
 	if channel == 0 {
 		if channel, err = systemChannel(tx); err != nil {

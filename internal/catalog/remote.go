@@ -11,7 +11,8 @@ import (
 
 // remoteTables is schema version 3. These tables hold the extra fields of videos, accounts and
 // channels from remote instances ("elsewhere" means remote). Their main rows are in the same tables
-// as the local rows. A remote account or channel is kept only while it has a video here.
+// as the local rows. A remote account or channel is kept only while at least one of its videos is
+// stored.
 const remoteTables = `
 CREATE TABLE elsewhere_account (
 	account_id INTEGER PRIMARY KEY REFERENCES account ON DELETE CASCADE,
@@ -55,8 +56,8 @@ const (
 	// all other commands.
 	putBatchSize    = 25
 	deleteBatchSize = 100
-	// fetchTimeMaxAge is how old a video's fetch time must be before an unchanged video is
-	// rewritten just to update that time.
+	// fetchTimeMaxAge limits how stale a video's stored fetch time can get. Fetching an unchanged
+	// video causes a write only if the stored fetch time is at least this old.
 	fetchTimeMaxAge = 24 * time.Hour
 )
 
@@ -102,8 +103,8 @@ func evictRemoteUUID(tx *state.Tx, uuid string) error {
 // remoteStep is the schema version that added remoteTables.
 const remoteStep = 3
 
-// requireStep returns state.ErrNotYet if a schema step has not been applied, because some nodes
-// still run an older release.
+// requireStep returns state.ErrNotYet if the catalog's schema has not reached the given version
+// ("step"). That is the case while some nodes still run an older release.
 func requireStep(tx *state.Tx, step int) error {
 	if tx.Versions().Schemas["catalog"] < step {
 		return state.ErrNotYet
@@ -185,7 +186,8 @@ func loadAccountURLs(ctx context.Context, q state.Querier, a *Account) error {
 	return err
 }
 
-// remoteByID returns the URL and image URLs of a remote actor. kind is "account" or "channel".
+// remoteByID returns the URL and image URLs of a remote actor. The kind argument is "account" or
+// "channel".
 func remoteByID(ctx context.Context, q state.Querier, kind string, id int64) (remoteActorData, error) {
 	return queryOne(ctx, q, "remote "+kind, func(s scanner) (a remoteActorData, err error) {
 		err = s.Scan(&a.URL, &a.Avatar, &a.Banner)
@@ -222,7 +224,8 @@ func (c *Catalog) VideoOfElsewhere(ctx context.Context, actor string) (Video, er
 	})
 }
 
-// hasRemoteVideos reports whether there are any remote videos. If not, their tables may not exist.
+// hasRemoteVideos reports whether there are any remote videos. If there are none, the remote tables
+// may not exist yet, so callers check this before they query those tables.
 func hasRemoteVideos(ctx context.Context, q state.Querier) (exists bool, err error) {
 	return queryOne(ctx, q, "video IDs", state.Column[bool], `SELECT EXISTS (SELECT 1 FROM tally WHERE kind = 0 AND of = 0 AND class >= ?)`, RemotePublic*256)
 }

@@ -93,13 +93,13 @@ func (d dropRemote) Apply(tx *state.Tx) (any, error) {
 	return len(ids), removeRemote(tx, ids...)
 }
 
-// pruneRemote deletes a batch of the videos of one remote host, account or channel. Most is the
-// maximum batch size.
+// pruneRemote is the Raft command that deletes one batch of remote videos. It selects the videos of
+// an account or channel if Actor is set, and the videos of Host otherwise.
 type pruneRemote struct {
 	Host  string `json:"host,omitempty"`
 	Actor string `json:"actor,omitempty"` // ActivityPub ID
-	Most  int    `json:"most"`
-	// But lists the ActivityPub IDs of accounts and channels whose videos are kept.
+	Most  int    `json:"most"` // maximum number of videos to delete
+	// But lists exceptions: the ActivityPub IDs of accounts and channels whose videos are kept.
 	But []string `json:"but,omitempty"`
 }
 
@@ -117,6 +117,7 @@ func (f pruneRemote) selectIDs(ctx context.Context, q state.Querier) ([]int64, e
 	if f.Actor != "" {
 		query, args = `SELECT id FROM (`+videosOf("?")+`) WHERE 1`+except+` ORDER BY id LIMIT ?`, []any{f.Actor, f.Actor, f.Most}
 	}
+	// The exceptions occur twice in the query, just before the LIMIT argument.
 	last := len(args) - 1
 	args = slices.Concat(args[:last], toArgs(f.But), toArgs(f.But), args[last:])
 	return list(ctx, q, "videos to delete", state.Column[int64], query, args...)
@@ -137,7 +138,8 @@ func (c *Catalog) ForgetActorElsewhere(ctx context.Context, url string, except .
 	return c.prune(ctx, pruneRemote{Actor: url, Most: deleteBatchSize, But: except})
 }
 
-// prune proposes f until it matches no more videos, and returns how many were deleted.
+// prune proposes the command repeatedly until it matches no more videos, and returns how many
+// videos were deleted.
 func (c *Catalog) prune(ctx context.Context, f pruneRemote) (n int, err error) {
 	for {
 		remaining, err := state.Get(ctx, c.reader, func(q state.Querier) ([]int64, error) {

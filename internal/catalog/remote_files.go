@@ -17,6 +17,7 @@ CREATE TABLE elsewhere_files (
 `
 
 const (
+	// filesStep is the schema version that added filesTables.
 	filesStep = 8
 	// maxCaptionURLs limits the total length of a video's caption URLs, in bytes. A PeerTube
 	// caption URL is about 100 bytes long.
@@ -52,8 +53,8 @@ func (f RemoteFiles) CaptionURL(language string) string {
 	return ""
 }
 
-// withinLimits returns f without duplicate caption languages, and with only the first captions that
-// fit the limits.
+// withinLimits returns a copy of f that respects maxCaptions and maxCaptionURLs. It drops the
+// captions that do not fit, and keeps only the first caption of each language.
 func (f RemoteFiles) withinLimits() RemoteFiles {
 	kept, bytesLeft := RemoteFiles{File: f.File}, maxCaptionURLs
 	for _, c := range f.Captions {
@@ -80,7 +81,8 @@ func writeFiles(tx *state.Tx, id int64, f RemoteFiles) error {
 	return err
 }
 
-// readFiles fills in the files of remote videos. idArgs holds their IDs as query arguments.
+// readFiles fills in the files of remote videos. The idArgs slice holds the videos' IDs as query
+// arguments.
 func readFiles(ctx context.Context, q state.Querier, videos map[int64]*Video, idArgs []any) error {
 	if ok, err := state.HasTable(ctx, q, "elsewhere_files"); err != nil || !ok {
 		return err

@@ -36,7 +36,7 @@ type remoteVideoData struct {
 	Duration    int64           `json:"duration,omitempty"`
 	Views       int64           `json:"views,omitempty"`
 	Aspect      int64           `json:"aspect,omitempty"`
-	Poster      int64           `json:"poster"`
+	Poster      int64           `json:"poster"` // thumbnail version
 	Updated     int64           `json:"updated"`
 	Published   int64           `json:"published"`
 	Original    int64           `json:"original,omitempty"`
@@ -45,7 +45,7 @@ type remoteVideoData struct {
 	Thumbnail   string          `json:"thumbnail,omitempty"`
 	Preview     string          `json:"preview,omitempty"`
 	Fetched     int64           `json:"fetched"`
-	Found       bool            `json:"found,omitempty"`
+	Found       bool            `json:"found,omitempty"` // stored only because of a search
 	Files       RemoteFiles     `json:"files,omitzero"`
 }
 
@@ -62,7 +62,8 @@ type remoteActorData struct {
 
 // Sanitize makes remote text meet the rules for local text, because a remote author cannot be asked
 // to correct it. It removes control characters and bidirectional controls, and truncates the text
-// to limit UTF-16 code units. Newlines become spaces unless keepNewlines is set.
+// to the given limit, counted in UTF-16 code units. Newlines become spaces unless keepNewlines is
+// set.
 func Sanitize(text string, limit int, keepNewlines bool) string {
 	text = strings.Map(func(r rune) rune {
 		switch {
@@ -78,7 +79,7 @@ func Sanitize(text string, limit int, keepNewlines bool) string {
 	return strings.TrimSpace(truncateUTF16(strings.TrimSpace(text), limit))
 }
 
-// encodeRemote sanitizes a remote video and converts it to its log encoding.
+// encodeRemote sanitizes a remote video and converts it to its encoding in the Raft log.
 func encodeRemote(v *Video) remoteVideoData {
 	r, account := v.Remote, &v.Channel.Account
 	e := remoteVideoData{
@@ -110,8 +111,8 @@ func encodeRemote(v *Video) remoteVideoData {
 	return e
 }
 
-// remoteVideo validates a remote video. A fault that sanitizing cannot fix is a bug in the code
-// that parsed the video.
+// remoteVideo validates a remote video. The video has already been sanitized, so an error indicates
+// a bug in the code that parsed the video.
 func (c *checker) remoteVideo(e *remoteVideoData) {
 	if e.Host == "" || e.URL == "" || e.UUID == "" {
 		c.fail("A remote video requires an ID, a host and a UUID.")
@@ -158,6 +159,8 @@ func (c *Catalog) PutElsewhere(ctx context.Context, videos []Video) (skipped []s
 		}
 		all = append(all, e)
 	}
+	// Keep only the videos that need a write: new videos, changed videos, and videos that were
+	// stored because of a search and have now arrived through a follow.
 	all, err = state.Get(ctx, c.reader, func(q state.Querier) (changed []remoteVideoData, err error) {
 		if batch, err := hasRemoteVideos(ctx, q); err != nil || !batch {
 			return all, err
@@ -192,7 +195,8 @@ func (c *Catalog) PutElsewhere(ctx context.Context, videos []Video) (skipped []s
 	return skipped, c.putRemoteSchedules(ctx, videos)
 }
 
-// unchanged reports whether the stored video v makes writing d unnecessary.
+// unchanged reports whether writing d is unnecessary, because the stored video v is newer or has
+// the same content.
 func (d remoteVideoData) unchanged(v *Video) bool {
 	stored := encodeRemote(v)
 	if d.Updated < stored.Updated {
@@ -222,7 +226,7 @@ func (p putRemote) Apply(tx *state.Tx) (any, error) {
 	return skipped, nil
 }
 
-// put writes one video. ok is false if it was skipped.
+// put inserts or updates one video. It returns false if the video was skipped (see PutElsewhere).
 func (d remoteVideoData) put(tx *state.Tx) (ok bool, err error) {
 	ctx := context.Background()
 	stored, err := remoteVideoByURL(ctx, tx, d.URL)
@@ -232,6 +236,7 @@ func (d remoteVideoData) put(tx *state.Tx) (ok bool, err error) {
 	if stored.ID != 0 && d.Updated < state.Millis(stored.Updated) {
 		return true, nil // a newer version is already stored
 	}
+	// The video is new, or its instance now reports a different UUID for the same URL.
 	if stored.UUID != d.UUID {
 		if _, err := videoByUUID(ctx, tx, d.UUID); !isNotFound(err) {
 			return false, err // the UUID belongs to another video
@@ -281,6 +286,7 @@ func (d remoteVideoData) put(tx *state.Tx) (ok bool, err error) {
 	if stored.ID == 0 || stored.Channel.ID == v.Channel.ID && stored.Channel.Account.ID == v.Channel.Account.ID {
 		return true, nil
 	}
+	// The video has moved, so its previous channel and account may have no videos left.
 	return true, deleteUnusedActors(tx, stored.Channel.ID, stored.Channel.Account.ID)
 }
 
@@ -307,6 +313,9 @@ func (d remoteVideoData) makeRoom(tx *state.Tx) (bool, error) {
 // put inserts or updates an actor and returns its ID. If accountID is 0, the actor is an account.
 // Otherwise it is a channel of the account with that ID.
 func (a remoteActorData) put(tx *state.Tx, accountID int64) (id int64, err error) {
+	// The SQL condition tests whether the stored row already has these values. An account has no
+	// support text or parent, but its condition still uses ?3 and ?4, so that both queries take the
+	// same arguments.
 	table, same := "account", `display = ?1 AND description = ?2 AND ?3 = '' AND ?4 = 0`
 	if accountID != 0 {
 		table, same = "channel", `display = ?1 AND description = ?2 AND support = ?3 AND account_id = ?4`

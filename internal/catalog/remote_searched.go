@@ -15,9 +15,11 @@ CREATE TABLE elsewhere_found (
 `
 
 const (
+	// searchedStep is the schema version that added searchedTables.
 	searchedStep = 7
-	// maxSearchedVideos limits the videos stored because of a search, across all hosts, because
-	// anyone who can search can add more. The most recently added are kept.
+	// maxSearchedVideos limits the videos stored because of a search, across all hosts. The limit
+	// is needed because anyone who can search can add videos. The most recently added videos are
+	// kept.
 	maxSearchedVideos = 2000
 )
 

@@ -10,11 +10,12 @@ import (
 
 // rolloverTables is schema version 12. A long broadcast "rolls over": its recording so far becomes
 // a replay, and a new session continues it. The broadcast is thus a chain of sessions, each with
-// its own replay. Every session but the first has a row here.
+// its own replay. Every session except the first has a row in session_continuation.
 //
-// Only the first session is announced with a post. The triggers below record those posts for
-// deletion. The triggers of deletedActorTables are not enough, because they record only the last 20
-// sessions, which may all be continuations.
+// Only a broadcast's first session is announced to followers with an ActivityPub post. When a
+// stream is deleted or stops being public, the triggers below record those sessions so that their
+// posts can be deleted. The triggers of deletedActorTables are not enough, because they record only
+// the last 20 sessions, which may all be continuations.
 const rolloverTables = `
 CREATE TABLE session_continuation (
 	session TEXT PRIMARY KEY REFERENCES session (uuid) ON DELETE CASCADE,
@@ -82,16 +83,17 @@ func (c *Catalog) CanRollOver(ctx context.Context) (bool, error) {
 
 // Rollover describes the end of one session and the start of the next within a broadcast.
 type Rollover struct {
-	Session, Next string // UUIDs
-	Segment       uint64 // first media sequence number of Next
+	Session, Next string // UUIDs of the session that ends and the session that starts
+	Segment       uint64 // first media sequence number of the next session
 	At            time.Time
-	Recording     Recording // of Session
+	Recording     Recording // recording of the session that ends
 	Error         string    // why a part of the recording is missing
 	ReplayName    string    // as in EndSession
 	NoReplay      bool      // save no replay of the next session, whatever the stream's setting
 }
 
-// rollOver ends a session and begins the next, and leaves the stream as it is.
+// rollOver is the Raft command behind RollOver. It ends a session and begins the next session,
+// without changing the stream's state.
 type rollOver struct {
 	End      endSession `json:"end"`
 	Next     string     `json:"next"`
@@ -129,6 +131,7 @@ func (r rollOver) Apply(tx *state.Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	// If the session has already ended, succeed only if this command is a repeat.
 	if !s.End.IsZero() {
 		k, err := continuationOf(ctx, tx, r.Next)
 		if err != nil || k.Previous != s.UUID {
@@ -194,8 +197,8 @@ func (r rollOver) beginNextSession(tx *state.Tx, v *Video, previous *Session) er
 }
 
 // RolledSessions lists a stream's sessions that ended in a rollover and still have their replay,
-// oldest first. It omits broadcasts shorter than minLength. The length of a running broadcast is
-// measured up to now.
+// oldest first. It omits the sessions of broadcasts shorter than minLength. The now argument is the
+// current time, which is used to measure the length of a running broadcast.
 func (c *Catalog) RolledSessions(ctx context.Context, stream string, minLength time.Duration, now time.Time) ([]Session, error) {
 	return state.Get(ctx, c.reader, func(q state.Querier) ([]Session, error) {
 		if ok, err := hasContinuations(ctx, q); err != nil || !ok {
@@ -212,6 +215,6 @@ func (c *Catalog) RolledSessions(ctx context.Context, stream string, minLength t
 }
 
 // MaxReplayBytes returns the size at which a recording rolls over early, or 0 if there is no such
-// limit. It is a quarter of the storage limit, so that deleting the oldest replay leaves most of
-// the recordings.
+// limit. The size is a quarter of the storage limit, so that deleting the oldest replay to free
+// space never removes most of the stored media.
 func (l ReplayLimits) MaxReplayBytes() int64 { return max(l.MaxBytes/4, 0) }

@@ -2,7 +2,9 @@ package catalog
 
 import "shoal/cluster/state"
 
-// Register adds the catalog's commands and tables.
+// Register adds the catalog's commands and tables. Each schema step is one schema version. The
+// number passed to AddSince is the version of the cluster's command set that introduced those
+// commands.
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "catalog", Steps: []string{tables, changeLogTables, remoteTables, uploadTables, textTables, deletedActorTables, searchedTables, filesTables, viewsTables, cutoffTables, foldedTextTables, rolloverTables, termTables, deletedReplayTrigger}, Derived: []string{"video_text", "video_term"}})
 	reg.Add(

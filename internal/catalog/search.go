@@ -70,8 +70,9 @@ const indexFoldedText = `INSERT INTO video_text (rowid, name, tags, description,
 // about 10 ms of CPU time, however many videos match.
 const maxSearchMatches = 5000
 
-// indexFeatures reports whether textTables and foldedTextTables have been applied. During a rolling
-// upgrade, a schema step is not applied until every node supports it.
+// indexFeatures reports whether textTables and foldedTextTables have been applied, in that order.
+// It recognizes each version by the name of its update trigger. During a rolling upgrade, a schema
+// step is not applied until every node supports it.
 func indexFeatures(ctx context.Context, q state.Querier) (full, folded bool, err error) {
 	trigger, err := queryOne(ctx, q, "search index", state.Column[string],
 		`SELECT coalesce(max(name), '') FROM sqlite_schema WHERE name IN ('video_rewritten', 'video_text_update')`)
@@ -86,6 +87,7 @@ func (l *lister) search(w *conditions, listScope scope, text string) error {
 	if err != nil {
 		return err
 	}
+	// Collect one FTS5 expression per word.
 	var match []string
 	for _, word := range strings.FieldsFunc(text, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }) {
 		switch {

@@ -25,6 +25,8 @@ func matchPrefix(ctx context.Context, q state.Querier, prefix string) (string, e
 	if ok, err := state.HasTable(ctx, q, "video_term"); err != nil || !ok {
 		return match, err
 	}
+	// Visit the indexed words that start with the prefix, in order. Appending "\x01" to a word
+	// gives the lower bound for the next word.
 	var completions []string
 	for from := prefix; len(completions) <= maxCompletions; {
 		next, err := list(ctx, q, "search terms", state.Column[string], `SELECT term FROM video_term WHERE term >= ? LIMIT 1`, from)

@@ -16,8 +16,8 @@ type NewSession struct {
 	Video    string // the stream's UUID
 	At       time.Time
 	MaxLives int  // limit on simultaneous broadcasts, or Unlimited
-	MaxUser  int  // the same limit for the stream's owner
-	NoReplay bool // overrides the stream's setting
+	MaxUser  int  // limit on the owner's simultaneous broadcasts, or Unlimited
+	NoReplay bool // save no replay, whatever the stream's setting
 }
 
 // EndSession describes how a broadcast ended.
@@ -38,7 +38,8 @@ type EndSession struct {
 }
 
 // storedQuotaError is the Session.Error of a broadcast that has no replay because the quota is used
-// up. A released command writes it to the replicated state, so it must not change.
+// up. A Raft command from an earlier release writes this text to the replicated state, so the text
+// must not change.
 const storedQuotaError = "The quota is used up: delete replays that are not needed, switch replays off, or ask an admin for more."
 
 // ErrorMessage returns s.Error as it is shown to users.
@@ -49,6 +50,7 @@ func (s *Session) ErrorMessage() string {
 	return s.Error
 }
 
+// beginSession is the Raft command behind BeginSession.
 type beginSession struct {
 	UUID     string `json:"uuid"`
 	Video    string `json:"video"`
@@ -137,6 +139,8 @@ func (n beginSession) checkAllowed(tx *state.Tx, v *Video) error {
 	return nil
 }
 
+// endSession is the original Raft command behind EndSession. endSessionV2 and endEmptySession
+// extend it.
 type endSession struct {
 	UUID       string         `json:"uuid"`
 	At         int64          `json:"at"`
@@ -159,10 +163,13 @@ type recordingData struct {
 
 func (endSession) Kind() string { return "catalog.session.end/1" }
 
-// EndSession ends a broadcast and returns its replay, if there is one. A non-permanent stream
-// becomes its own replay, under the same UUID; without a replay it moves to LiveEnded, unless
-// e.Empty is set. A permanent stream returns to WaitingForLive, and its replay is a new video. A
-// session that has already ended is left unchanged. EndSession returns ErrNotFound for an unknown
+// EndSession ends a broadcast and returns its replay, if there is one.
+//
+// A non-permanent stream becomes its own replay, under the same UUID. If there is no replay, the
+// stream moves to LiveEnded, unless e.Empty is set. A permanent stream returns to WaitingForLive,
+// and its replay is a new video.
+//
+// A session that has already ended is left unchanged. EndSession returns ErrNotFound for an unknown
 // session.
 func (c *Catalog) EndSession(ctx context.Context, e EndSession) (replay *Video, err error) {
 	var check checker
@@ -178,6 +185,7 @@ func (c *Catalog) EndSession(ctx context.Context, e EndSession) (replay *Video, 
 	if r := e.Recording; r != nil {
 		end.Recording = &recordingData{int64(r.Duration), r.Bytes, r.Width, r.Height, r.Rate, r.HasVideo, r.HasAudio}
 	}
+	// Try the newest command first, and fall back to older commands during a rolling upgrade.
 	v2 := endSessionV2{end, e.Epoch.N, e.Epoch.P}
 	if e.Empty {
 		if replay, err = state.Do[*Video](ctx, c.proposer, endEmptySession{v2}); !errors.Is(err, state.ErrNotYet) {
@@ -204,6 +212,7 @@ func (e endSession) Apply(tx *state.Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	// Choose the replay's UUID. It stays empty if there is no replay.
 	uuid := ""
 	if s.SaveReplay && e.Recording != nil {
 		uuid = v.UUID

@@ -51,8 +51,8 @@ func (c *Catalog) Sessions(ctx context.Context, videoUUID string, p Page) (sessi
 		` ORDER BY s.start_at DESC, s.id DESC`, limit, offset)
 }
 
-// OpenSessions lists the sessions that have not ended, oldest first. That includes those left open
-// by an earlier process.
+// OpenSessions lists the sessions that have not ended, oldest first. The list includes sessions
+// that were left open when a node stopped or crashed.
 func (c *Catalog) OpenSessions(ctx context.Context) ([]Session, error) {
 	return state.Get(ctx, c.reader, func(q state.Querier) ([]Session, error) {
 		return list(ctx, q, "the open broadcasts", scanSession, `SELECT `+sessionColumns+openSessions+` ORDER BY s.id`)

@@ -9,8 +9,8 @@ import (
 	"shoal/cluster/state"
 )
 
-// updateSettings replaces the settings. The proposer encodes them, so that all nodes store the same
-// bytes even if their releases know different fields.
+// updateSettings replaces the settings. The node that proposes the command encodes them as JSON, so
+// that all nodes store the same bytes even if their releases know different fields.
 type updateSettings struct {
 	Body string `json:"body"`
 }
@@ -106,7 +106,7 @@ type Stats struct {
 	Channels   int
 	Views      int64 // of all public videos
 	Bytes      int64 // of recordings
-	Elsewhere  int   // remote videos
+	Elsewhere  int   // number of remote videos
 }
 
 // Stats returns the instance statistics.

@@ -42,6 +42,7 @@ func ParseShortUUID(text string) (string, error) {
 	if len(text) != shortUUIDLength {
 		return "", ErrShortUUID
 	}
+	// For each digit, multiply the 128-bit value (high, low) by 58 and add the digit.
 	var high, low uint64
 	for _, r := range []byte(text) {
 		digit := strings.IndexByte(base58Alphabet, r)

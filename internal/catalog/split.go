@@ -24,10 +24,10 @@ func videoOfRecording(ctx context.Context, q state.Querier, session string) (Vid
 	return videoBy(ctx, q, `v.id = (SELECT video_id FROM recording WHERE session = ?)`, session)
 }
 
-// SplitReplay splits a replay. The remaining argument describes the recording that stays in the
-// replay, including its new dimensions and tracks. Each part becomes a new video with the replay's
-// details, passwords and age. The parts' sizes are deducted from the replay's size, so that a split
-// never makes a storage limit delete anything.
+// SplitReplay moves parts of a replay into videos of their own. The remaining argument describes
+// the recording that stays in the replay, including its new dimensions and tracks. Each part
+// becomes a new video with the replay's details, passwords and age. The parts' sizes are deducted
+// from the replay's size, so that a split never makes a storage limit delete anything.
 //
 // SplitReplay is called by a Raft command, so its effect must not change once it is released.
 func SplitReplay(tx *state.Tx, remaining Recording, parts []ReplayPart) error {

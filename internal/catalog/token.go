@@ -7,7 +7,8 @@ import (
 	"shoal/cluster/state"
 )
 
-// NewToken describes a login session to store. Its hashes are the hex SHA-256 of the secrets.
+// NewToken describes a login session to store. AccessHash and RefreshHash are the SHA-256 hashes of
+// the access and refresh tokens, in hexadecimal.
 type NewToken struct {
 	UserID         int64 // ignored by Refresh, which keeps the old user
 	AccessHash     string
@@ -57,7 +58,8 @@ func (n issueToken) Apply(tx *state.Tx) (any, error) {
 	return nil, n.insert(tx)
 }
 
-// insert stores the login unless it exists, and deletes excess and expired ones.
+// insert stores the login unless it exists, and deletes the user's logins beyond maxTokens. It also
+// deletes some expired logins of any user.
 func (n issueToken) insert(tx *state.Tx) error {
 	id, err := tx.NextID("token")
 	if err != nil {
@@ -125,13 +127,14 @@ func (r refreshToken) Apply(tx *state.Tx) (any, error) {
 	return tokenByAccess(ctx, tx, r.New.Access)
 }
 
+// revokeToken is the Raft command behind Revoke.
 type revokeToken struct {
 	Access string `json:"access"`
 }
 
 func (revokeToken) Kind() string { return "catalog.token.revoke/1" }
 
-// Revoke ends the login with an access hash. An unknown hash is not an error.
+// Revoke ends the login whose access token has the given hash. An unknown hash is not an error.
 func (c *Catalog) Revoke(ctx context.Context, accessHash string) error {
 	if _, err := c.TokenByAccess(ctx, accessHash); isNotFound(err) {
 		return nil // avoid a write, as in Refresh
@@ -145,6 +148,7 @@ func (r revokeToken) Apply(tx *state.Tx) (any, error) {
 	return nil, err
 }
 
+// revokeUser is the Raft command behind RevokeUser.
 type revokeUser struct {
 	User int64 `json:"user"`
 }
@@ -182,8 +186,8 @@ func tokenByAccess(ctx context.Context, q state.Querier, hash string) (Token, er
 	return queryOne(ctx, q, "login session", scanToken, `SELECT `+tokenColumns+tokenTables+` WHERE t.access = ?`, hash)
 }
 
-// TokenByAccess returns the login with an access hash, or ErrNotFound. The caller must check
-// whether it has expired and whether the user is blocked.
+// TokenByAccess returns the login whose access token has the given hash, or ErrNotFound. The caller
+// must check whether the login has expired and whether the user is blocked.
 func (c *Catalog) TokenByAccess(ctx context.Context, hash string) (Token, error) {
 	return state.Get(ctx, c.reader, func(q state.Querier) (Token, error) { return tokenByAccess(ctx, q, hash) })
 }

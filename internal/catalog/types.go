@@ -117,7 +117,7 @@ type Channel struct {
 	Name        string
 	DisplayName string
 	Description string
-	Support     string
+	Support     string // how viewers can support the owner, such as a donation link
 	Account     Account
 	Created     time.Time
 	Updated     time.Time
@@ -133,7 +133,7 @@ type Video struct {
 	Alias       string // short name in links; set for streams from a configuration file
 	Name        string
 	Description string
-	Support     string
+	Support     string // how viewers can support the owner, such as a donation link
 	Category    int64 // PeerTube's ID; 0 for none
 	Licence     int64 // PeerTube's ID; 0 for none
 	Language    string
@@ -141,7 +141,7 @@ type Video struct {
 	NSFW        bool
 	Privacy     Privacy
 	Comments    int // PeerTube's commentsPolicy: 1 on, 2 off, 3 with approval
-	Download    bool
+	Download    bool // viewers may download the video
 	State       VideoState
 	IsLive      bool
 	Duration    time.Duration // 0 for a live stream
@@ -155,14 +155,14 @@ type Video struct {
 	// Recordings lists the recordings that make up the video, in order. It is empty if there are
 	// none.
 	Recordings []Recording
-	// Aspect is width / height times 10,000, 0 if unknown.
+	// Aspect is the aspect ratio (width / height) times 10,000, or 0 if unknown.
 	Aspect int64
 	// Poster is the version of the thumbnail, or 0 if the video has none of its own.
 	Poster    int64
 	Created   time.Time
 	Updated   time.Time
 	Published time.Time
-	Original  time.Time // originallyPublishedAt; zero for none
+	Original  time.Time // original publication date; zero for none
 	// Remote holds the extra fields of a remote video, and is nil for a local one. A remote video
 	// never has Live or Recordings.
 	Remote *Remote `json:",omitempty"`
@@ -177,15 +177,16 @@ func (v *Video) OnAir() bool { return v.IsLive && v.State == Published }
 // Live holds the settings that only live streams have.
 type Live struct {
 	Key           string // the stream key, a secret that allows publishing
-	Permanent     bool
+	Permanent     bool // the stream can go live again after a broadcast ends
 	SaveReplay    bool
 	ReplayPrivacy Privacy
 	Latency       Latency
 	Takeover      Takeover
 	// Declared means that the stream is defined in a configuration file and is changed only there.
 	Declared bool
-	// ReplayExplicit is true if the owner chose ReplayPrivacy, and false if the replay follows the
-	// stream. It is not encoded, because the results of released commands must not change.
+	// ReplayExplicit is true if the owner chose ReplayPrivacy, and false if the replay inherits the
+	// stream's privacy (see FollowStream). It is omitted from JSON, because the encoded results of
+	// Raft commands must stay the same as in earlier releases.
 	ReplayExplicit bool `json:"-"`
 }
 
@@ -238,7 +239,7 @@ type Session struct {
 // Settings for one machine are in its configuration file.
 type Settings struct {
 	Name        string // of the instance
-	Short       string // one sentence
+	Short       string // one-sentence description
 	Description string // Markdown
 	Terms       string // Markdown
 	// SetUp means that the first-run setup has been completed.

@@ -11,9 +11,10 @@ import (
 
 // uploadTables is schema version 4, which adds uploads and captions.
 //
-// An upload's row is kept after processing, because it marks the video as exempt from the replay
-// limits. Remote instances are notified of an upload only once it is playable, so the news triggers
-// are recreated.
+// The column "made" is the time at which processing finished. An upload's row is kept after
+// processing, because it marks the video as exempt from the replay limits. Remote instances are
+// notified of an upload only once it is playable, so this version recreates the change log's
+// triggers (see changeLogTables).
 //
 // Captions are in the replicated state because they are small (about 30 KB per hour, compressed),
 // are written once, and are part of the video's metadata, like its description. They are thus on
@@ -81,8 +82,8 @@ type NewUpload struct {
 	PasswordHashes []string
 	Comments       int // 0 for 1 (enabled)
 	NoDownload     bool
-	Original       time.Time
-	Poster         *int64 `json:"-"` // as in VideoChange
+	Original       time.Time // original publication date; zero for none
+	Poster         *int64 `json:"-"` // thumbnail version, as in VideoChange
 
 	// These options are for the node that processes the file. The catalog does not store them.
 	NameFromTags bool `json:",omitempty"` // the file's artist and title replace Name
@@ -100,6 +101,8 @@ func (n *NewUpload) Check() error {
 	return check.err()
 }
 
+// createUpload is the Raft command that creates an uploaded video. CreateUpload proposes it as a
+// step of createUploadV2.
 type createUpload struct {
 	UUID        string   `json:"uuid"`
 	Session     string   `json:"session"`
@@ -186,8 +189,8 @@ func (n createUpload) Apply(tx *state.Tx) (any, error) {
 	return videoByUUID(ctx, tx, n.UUID)
 }
 
-// exceedsQuota reports whether storing this many more bytes would exceed a user's quota, counting
-// uploads that are still being processed.
+// exceedsQuota reports whether storing a file of the given size would exceed a user's quota.
+// Uploads that are still being processed count towards the quota.
 func exceedsQuota(ctx context.Context, q state.Querier, userID, bytes int64, now time.Time) (bool, error) {
 	if userID == 0 {
 		return false, nil
@@ -276,8 +279,9 @@ type failUpload struct {
 
 func (failUpload) Kind() string { return "catalog.upload.fail/1" }
 
-// FailUpload records why processing an upload under a session failed. It does nothing if the video
-// is already published, was deleted or was taken over by another node.
+// FailUpload records why processing an upload failed. The session argument is the Upload.Session of
+// the attempt that failed. It does nothing if the video is already published, was deleted or was
+// taken over by another node.
 func (c *Catalog) FailUpload(ctx context.Context, uuid, session, reason string) error {
 	_, err := c.proposer.Propose(ctx, failUpload{uuid, session, truncateUTF16(singleLine(reason), maxLongText)})
 	return err
@@ -314,7 +318,8 @@ func (f failUpload) Apply(tx *state.Tx) (any, error) {
 	return nil, err
 }
 
-// takeOverUpload reassigns an upload's processing to a node that has a replica of the file.
+// takeOverUpload reassigns an upload's processing to a node that has a replica of the file. From is
+// the ID of the lost node, and By is the ID of the node that takes over.
 type takeOverUpload struct {
 	UUID    string `json:"uuid"`
 	From    string `json:"from"`

@@ -14,12 +14,12 @@ import (
 type NewUser struct {
 	Name         string // a-z, 0-9, dot and underscore, at most 50
 	Email        string // "" for none
-	Display      string // defaults to Name
+	Display      string // display name; defaults to Name
 	PasswordHash string
 	Role         Role
 	Quota        int64 // bytes, or Unlimited
 	DailyQuota   int64 // bytes, or Unlimited
-	MustChange   bool
+	MustChange   bool // the user must change the password
 	Channel      string // handle of the first channel; defaults to NAME_channel
 }
 
@@ -34,10 +34,10 @@ type UserChange struct {
 	DailyQuota   *int64
 	PasswordHash *string
 	MustChange   *bool
-	Display      *string // of the account
-	Description  *string // of the account
-	// KeepToken is the access hash of a login that stays valid, so that users who change their own
-	// password stay logged in. It may be empty.
+	Display      *string // the account's display name
+	Description  *string // the account's description
+	// KeepToken is the hash of an access token whose login stays valid, so that users who change
+	// their own password stay logged in. It may be empty.
 	KeepToken string
 }
 
@@ -140,8 +140,9 @@ func (n createUser) insert(tx *state.Tx, channel string) (any, error) {
 	return userByID(context.Background(), tx, id)
 }
 
-// insertAccount inserts an account and its first channel, and returns the channel's ID. user is nil
-// for the instance's own account. If channelName is empty or taken, it is derived from name.
+// insertAccount inserts an account and its first channel, and returns the channel's ID. The user ID
+// is nil for the instance's own account. If channelName is empty or taken, the channel's name is
+// derived from the account's name.
 func insertAccount(tx *state.Tx, name, display, channelName string, user *int64) (channel int64, err error) {
 	id, err := tx.NextID("account")
 	if err != nil {
@@ -184,7 +185,8 @@ func emailTaken(tx *state.Tx, email string, exceptID int64) (taken bool, err err
 	return taken, nil
 }
 
-// refuseIf returns err if it is not nil, otherwise r if failed is true, and otherwise nil.
+// refuseIf converts the result of a check into an error. An error from the check itself takes
+// precedence. Otherwise refuseIf returns the refusal if the check failed, and nil if it passed.
 func refuseIf(failed bool, r *state.Refusal, err error) error {
 	if err != nil {
 		return err
@@ -195,6 +197,7 @@ func refuseIf(failed bool, r *state.Refusal, err error) error {
 	return nil
 }
 
+// updateUser is the Raft command behind UpdateUser. Keep is UserChange.KeepToken.
 type updateUser struct {
 	ID          int64   `json:"id"`
 	Email       *string `json:"email,omitempty"`
@@ -294,6 +297,7 @@ func isLastAdmin(tx *state.Tx, u User) (bool, error) {
 	return !others, nil
 }
 
+// deleteUser is the Raft command behind DeleteUser.
 type deleteUser struct {
 	ID int64 `json:"id"`
 }
@@ -323,9 +327,9 @@ func (d deleteUser) Apply(tx *state.Tx) (any, error) {
 	return removed, err
 }
 
-// listRemoved lists the videos and recordings that deleting an account or channel would remove.
-// column is "account_id" or "channel_id". It returns ErrLiveRunning or ErrDeclared if one of its
-// streams cannot be deleted.
+// listRemoved lists the videos and recordings that deleting an account or channel would remove. The
+// column argument is "account_id" or "channel_id". listRemoved returns ErrLiveRunning or
+// ErrDeclared if one of the videos is a stream that cannot be deleted.
 func listRemoved(tx *state.Tx, column string, id int64) (removed Removed, err error) {
 	var running, declared bool
 	if err := tx.QueryRow(`SELECT

@@ -81,6 +81,7 @@ func (c *Catalog) UserByName(ctx context.Context, nameOrEmail string) (u User, p
 	return u, passwordHash, err
 }
 
+// userSorts maps the keys of UserFilter.Sort to SQL.
 var userSorts = map[string]string{
 	"id": "u.id", "username": "u.name", "createdAt": "u.created", "role": "u.role",
 	"videoQuotaUsed": "(SELECT COALESCE(SUM(r.bytes), 0) FROM recording r WHERE r.account_id = a.id)",

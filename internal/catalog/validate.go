@@ -29,8 +29,8 @@ var (
 var reservedNames = []string{"peertube", systemAccount}
 
 // Length limits (PeerTube's server/core/initializers/constants.ts, CONSTRAINTS_FIELDS). Remote
-// instances reject longer values. Lengths are in UTF-16 code units, a count that is never lower
-// than PeerTube's.
+// instances reject longer values. Shoal counts UTF-16 code units, which never gives a shorter
+// length than PeerTube's way of counting.
 const (
 	minVideoName, maxVideoName = 3, 120
 	maxVideoDescription        = 10000

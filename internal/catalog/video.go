@@ -26,12 +26,13 @@ type VideoChange struct {
 	Download    *bool
 	ChannelID   *int64
 	Original    *time.Time // original publication date; the zero time for none
-	Aspect      *int64
-	Poster      *int64
+	Aspect      *int64 // see Video.Aspect
+	Poster      *int64 // thumbnail version; see Video.Poster
 	// PasswordHashes replace the video's passwords. They are kept only while the privacy is Protected.
 	PasswordHashes *[]string
 }
 
+// updateVideo is the original Raft command behind UpdateVideo. updateVideoV2 extends it.
 type updateVideo struct {
 	UUID        string    `json:"uuid"`
 	Name        *string   `json:"name,omitempty"`
@@ -46,7 +47,7 @@ type updateVideo struct {
 	Comments    *int      `json:"comments,omitempty"`
 	Download    *bool     `json:"download,omitempty"`
 	Channel     *int64    `json:"channel,omitempty"`
-	Original    *int64    `json:"original,omitempty"`
+	Original    *int64    `json:"original,omitempty"` // Unix milliseconds
 	Aspect      *int64    `json:"aspect,omitempty"`
 	Poster      *int64    `json:"poster,omitempty"`
 	Passwords   *[]string `json:"passwords,omitempty"`
@@ -54,9 +55,9 @@ type updateVideo struct {
 
 func (updateVideo) Kind() string { return "catalog.video.update/1" }
 
-// UpdateVideo updates a video. Tightening a stream's privacy also tightens its pending replay. It
-// can return ErrNotFound for the video or the channel, ErrInvalid, ErrRemote, or ErrDeclared for
-// renaming a stream from a configuration file.
+// UpdateVideo updates a video. Making a stream less public also restricts the privacy of its next
+// replay. UpdateVideo can return ErrNotFound for the video or the channel, ErrInvalid, ErrRemote,
+// or ErrDeclared for renaming a stream from a configuration file.
 func (c *Catalog) UpdateVideo(ctx context.Context, uuid string, u VideoChange) (Video, error) {
 	var check checker
 	check.line("name", u.Name, minVideoName, maxVideoName)
@@ -230,14 +231,16 @@ func writeTags(tx *state.Tx, v *Video) error {
 	return nil
 }
 
+// deleteVideo is the Raft command behind DeleteVideo.
 type deleteVideo struct {
 	UUID string `json:"uuid"`
 }
 
 func (deleteVideo) Kind() string { return "catalog.video.delete/1" }
 
-// DeleteVideo deletes a video or stream. It returns the sessions whose recordings the caller must
-// delete. It can return ErrNotFound, ErrLiveRunning, ErrDeclared or ErrRemote.
+// DeleteVideo deletes a video or stream. It returns the session UUIDs of the video's recordings,
+// and the caller must delete their files. It can return ErrNotFound, ErrLiveRunning, ErrDeclared or
+// ErrRemote.
 func (c *Catalog) DeleteVideo(ctx context.Context, uuid string) (recordings []string, err error) {
 	return state.Do[[]string](ctx, c.proposer, deleteVideo{uuid})
 }
@@ -269,8 +272,8 @@ func isRunning(tx *state.Tx, videoID int64) (running bool, err error) {
 	return running, nil
 }
 
-// removeVideo deletes a video, and clears the reference to it in any session that has it as its
-// replay. A non-empty reason becomes the error text of those sessions.
+// removeVideo deletes a video, and clears the replay column of the sessions that refer to the
+// video. A non-empty reason becomes the error text of those sessions.
 func removeVideo(tx *state.Tx, v *Video, reason string) error {
 	if _, err := tx.Exec(`UPDATE session SET replay = '', error = CASE WHEN ?1 <> '' THEN ?1 ELSE error END WHERE replay = ?2 AND replay <> ''`, reason, v.UUID); err != nil {
 		return err
@@ -305,6 +308,7 @@ func (d dropRecording) Apply(tx *state.Tx) (any, error) {
 	return nil, removeVideo(tx, &v, d.Reason)
 }
 
+// addViews is the Raft command behind AddViews.
 type addViews struct {
 	Views []videoViews `json:"views"`
 }

@@ -12,8 +12,8 @@ import (
 	"shoal/cluster/state"
 )
 
-// videoColumns are scanned by scanVideo. The l columns are NULL unless the video is a local live
-// stream.
+// videoColumns are scanned by scanVideo. The columns of the live table (l) are NULL unless the
+// video is a local live stream.
 const videoColumns = `v.id, v.uuid, v.alias, v.name, v.description, v.support, v.category, v.licence, v.language, v.tags, v.nsfw, v.privacy,
 	v.comments, v.download, v.state, v.is_live, v.duration, v.views, v.access, v.aspect, v.poster, v.created, v.updated, v.published, v.original,
 	l.key, l.permanent, l.save_replay, l.replay_privacy, l.latency, l.takeover, l.declared <> '', ` + channelColumns
@@ -186,8 +186,9 @@ func usedBytes(ctx context.Context, q state.Querier, userID int64, now time.Time
 	return total, today, nil
 }
 
-// ReplayUsage returns the total size of all replays, and up to 20 of the oldest, oldest first, as
-// candidates for deletion by size or age. Uploads are not replays and are excluded.
+// ReplayUsage returns the total size of all replays, and up to 20 of the oldest replays, oldest
+// first. Those replays are the candidates for deletion when a size or age limit is exceeded.
+// Uploads are not replays and are excluded.
 func (c *Catalog) ReplayUsage(ctx context.Context) (bytes int64, oldest []Video, err error) {
 	oldest, err = state.Get(ctx, c.reader, func(q state.Querier) ([]Video, error) {
 		uploads, err := state.HasTable(ctx, q, "upload")

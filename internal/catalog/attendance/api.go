@@ -10,7 +10,8 @@ import (
 	"shoal/internal/catalog"
 )
 
-// maxAudiencePoints bounds a reply. Longer broadcasts get a longer interval.
+// maxAudiencePoints limits the number of data points in a reply. For a longer broadcast, each point
+// covers several minutes.
 const maxAudiencePoints = 720
 
 // Routes describes GET /api/v1/shoal/videos/{id}/audience.
@@ -32,19 +33,21 @@ func (h Routes) Operations() []api.Operation {
 	}, h.get)}
 }
 
+// get returns a broadcast's viewer counts, grouped into at most maxAudiencePoints intervals.
 func (h Routes) get(c *api.Call, _, _ *api.None) (audienceReply, error) {
 	reply := audienceReply{Interval: 60, Viewers: []int{}}
 	s, err := c.Server.Catalog.SessionOf(c.Context(), c.Video.UUID)
 	if err != nil && !errors.Is(err, catalog.ErrNotFound) {
 		return reply, err
 	}
-	if s.UUID == "" && len(c.Video.Recordings) > 0 { // its stream was deleted
+	if s.UUID == "" && len(c.Video.Recordings) > 0 { // the replay's stream and sessions were deleted
 		s.UUID = c.Video.Recordings[0].Session
 	}
 	counts, err := h.Recorder.Counts(c.Context(), s.UUID)
 	if err != nil || len(counts) == 0 {
 		return reply, err
 	}
+	// The range covers the whole broadcast, including the minutes without viewers.
 	minutes := slices.Sorted(maps.Keys(counts))
 	first, last := minutes[0], minutes[len(minutes)-1]
 	if !s.Start.IsZero() {

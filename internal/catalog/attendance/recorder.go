@@ -73,13 +73,14 @@ func (r *Recorder) Run(ctx context.Context) error {
 		r.sample(ctx, r.opts.Now())
 		r.flush(ctx, r.opts.Now())
 	}
+	// Pass a future time, so that every batch is due and is saved before the node stops.
 	r.flush(context.WithoutCancel(ctx), r.opts.Now().Add(saveInterval))
 	return nil
 }
 
 // Counts returns a broadcast's history, including the counts that are not saved yet.
 func (r *Recorder) Counts(ctx context.Context, session string) (Counts, error) {
-	unsaved := r.pending(session) // read first, because a concurrent save removes them
+	unsaved := r.pending(session) // read first, or a concurrent save could hide counts
 	counts, err := loadCounts(ctx, r.opts.Reader, session, 0)
 	for minute, viewers := range unsaved {
 		counts[minute] = max(counts[minute], viewers)
@@ -87,6 +88,7 @@ func (r *Recorder) Counts(ctx context.Context, session string) (Counts, error) {
 	return counts, err
 }
 
+// pending returns a copy of a broadcast's unsaved counts.
 func (r *Recorder) pending(session string) Counts {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -36,12 +36,12 @@ type Auth struct {
 	log *slog.Logger
 	now func() time.Time
 
-	catchUp func(context.Context) // may be nil
+	catchUp func(context.Context) // see CatchUpWith; may be nil
 
 	cost      argonParams
 	hasher    *hasher
 	dummySalt []byte // salt for the dummy hash of an unknown user
-	logins    *throttle
+	logins    *throttle // throttles login attempts
 	unlocks   *throttle // throttles attempts at video passwords
 	sessions  sessionCache
 	mediaKey  atomic.Pointer[cachedSecret] // signs media tokens
@@ -121,6 +121,7 @@ func (a *Auth) Verify(ctx context.Context, password string, hashes ...string) (b
 	if len(password) > maxPasswordBytes { // cannot match, but must take the usual time
 		password, hashes = password[:maxPasswordBytes], nil
 	}
+	// Hashes with the same parameters and salt form a group, which needs only one computation.
 	type group struct {
 		argonParams
 		salt string

@@ -54,6 +54,7 @@ func (h *hasher) hash(ctx context.Context, p argonParams, password string, salt 
 	return sum, nil
 }
 
+// acquire reserves a place in the queue. It returns false if the queue is full.
 func (h *hasher) acquire() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()

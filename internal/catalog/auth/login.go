@@ -108,9 +108,9 @@ func (a *Auth) LogOut(ctx context.Context, accessToken string) error {
 }
 
 // ChangePassword sets a new password for the user identified by accessToken, and ends the user's
-// other logins. The other updates in the UserChange are applied in the same command. It can return
-// ErrInvalidCredentials if currentPassword is wrong, ErrPassword if nextPassword is not acceptable,
-// or *ErrThrottled.
+// other logins. The other updates in the UserChange are applied in the same Raft command.
+// ChangePassword can return ErrInvalidCredentials if currentPassword is wrong, ErrPassword if
+// nextPassword is not acceptable, or *ErrThrottled.
 func (a *Auth) ChangePassword(ctx context.Context, accessToken, currentPassword, nextPassword string, clientAddr netip.Addr, change catalog.UserChange) (catalog.User, error) {
 	u, err := a.Check(ctx, accessToken)
 	if err != nil {

@@ -18,8 +18,9 @@ const (
 	// gets the same media URLs each time.
 	mediaExpiryStep = 5 * time.Minute
 	maxMediaTTL     = 7 * 24 * time.Hour
-	// A token is its expiry in Unix seconds, optionally a user ID, and the first half of an
-	// HMAC-SHA256 (RFC 2104, section 5). Both lengths encode to Base64 without spare bits.
+	// A token consists of its expiry in Unix seconds, an optional user ID, and the first half of an
+	// HMAC-SHA256 (RFC 2104, section 5). These are their sizes in bytes. With or without the user
+	// ID, the total is a multiple of 3, so the Base64 encoding has no spare bits.
 	expirySize, userSize, macSize = 5, 6, 16
 )
 
@@ -70,7 +71,7 @@ func (a *Auth) issueMediaToken(ctx context.Context, v *catalog.Video, user int64
 }
 
 // CheckMediaToken returns nil if a token grants access to a video's media, ErrMediaToken if it does
-// not, or an error from the catalog. Its lookups are cached until the state changes.
+// not, or an error from the catalog. Its lookups are cached until the replicated state changes.
 func (a *Auth) CheckMediaToken(ctx context.Context, v *catalog.Video, token string) error {
 	t, ok := parseMediaToken(token)
 	if !ok {
@@ -116,19 +117,21 @@ func (t *mediaToken) encode() string {
 	return base64.RawURLEncoding.EncodeToString(append(b, t.mac[:]...))
 }
 
-// parseMediaToken accepts only the spelling that encode produces.
+// parseMediaToken decodes a token without verifying it. It accepts only the exact encoding that
+// encode produces.
 func parseMediaToken(token string) (t mediaToken, ok bool) {
 	var b [expirySize + userSize + macSize]byte
 	size := base64.RawURLEncoding.DecodedLen(len(token))
 	if len(token)%4 != 0 || size != len(b) && size != len(b)-userSize {
 		return t, false
 	}
-	// The decoder skips line breaks, which makes its output short.
+	// The decoder skips line breaks. Checking the decoded length rejects a token that contains any.
 	if n, err := base64.RawURLEncoding.Decode(b[:], []byte(token)); err != nil || n != size {
 		return t, false
 	}
 	t.expires, t.user = bigEndian(b[:expirySize]), bigEndian(b[expirySize:size-macSize])
 	copy(t.mac[:], b[size-macSize:])
+	// Reject an explicit user ID of 0, which encode would have omitted.
 	return t, t.user != 0 || size < len(b)
 }
 

@@ -11,8 +11,8 @@ import (
 	"golang.org/x/crypto/argon2"
 )
 
-// defaultCost is OWASP's second choice of argon2id parameters (Password Storage Cheat Sheet). A
-// hash takes about 0.2 s on a Raspberry Pi, and 19 MiB of memory.
+// defaultCost is the second of the argon2id parameter sets that OWASP recommends (Password Storage
+// Cheat Sheet). A hash takes about 0.2 s on a Raspberry Pi, and 19 MiB of memory.
 var defaultCost = argonParams{memory: 19 * 1024, time: 2, threads: 1}
 
 const (

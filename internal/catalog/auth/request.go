@@ -10,10 +10,10 @@ import (
 const (
 	accessCookie  = "shoal_access"
 	refreshCookie = "shoal_refresh"
-	// plainSuffix names the copies of both cookies that are set over plain HTTP. A node on a local
-	// network serves HTTP and HTTPS on one host. After a login over HTTPS, a browser neither sends
-	// the Secure cookies over HTTP nor lets HTTP replace them, so without the copies, logging in
-	// over HTTP would fail.
+	// plainSuffix is appended to the names of both cookies to form the names of their plain HTTP
+	// copies. The copies are needed because a node on a local network serves HTTP and HTTPS on one
+	// host. After a login over HTTPS, a browser neither sends the Secure cookies over HTTP nor lets
+	// an HTTP response replace them. Without the copies, logging in over HTTP would then fail.
 	plainSuffix = "_http"
 	// refreshPath is the only path to which the browser sends the refresh cookie.
 	refreshPath = "/api/v1/shoal/session"
@@ -37,6 +37,8 @@ func FromRequest(r *http.Request) string {
 // FromRequest.
 func RefreshFromRequest(r *http.Request) string { return fromCookie(r, refreshCookie) }
 
+// fromCookie returns the value of a cookie or, over plain HTTP, of its copy (see plainSuffix). It
+// returns "" if the request fails isSameOrigin.
 func fromCookie(r *http.Request, name string) string {
 	c, err := r.Cookie(name)
 	if err != nil && !isSecure(r) { // over HTTPS, the copy may belong to another login
@@ -81,6 +83,8 @@ func isSecure(r *http.Request) bool {
 	return r.TLS != nil || strings.EqualFold(r.Header.Get("X-Forwarded-Proto"), "https")
 }
 
+// setCookie sets a cookie and, over plain HTTP, its copy (see plainSuffix). An empty value deletes
+// both the cookie and the copy.
 func setCookie(w http.ResponseWriter, r *http.Request, name, path, value string, ttl time.Duration) {
 	c := &http.Cookie{
 		Name: name, Value: value, Path: path, HttpOnly: true, SameSite: http.SameSiteStrictMode, Secure: isSecure(r),

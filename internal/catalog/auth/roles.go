@@ -3,7 +3,7 @@ package auth
 import "shoal/internal/catalog"
 
 // Anonymous is the zero User, which stands for a client that is not logged in. Its Role equals
-// catalog.Admin, so every check must test the ID first.
+// catalog.Admin, so every permission check must first test that the user's ID is not 0.
 var Anonymous catalog.User
 
 // Access is what a viewer still needs in order to watch a video.

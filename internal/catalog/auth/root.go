@@ -18,9 +18,9 @@ const rootName = "root"
 // (SHOAL_ROOT_PASSWORD). If that is empty, it generates a random password that must be changed at
 // the first login.
 //
-// A random password is returned, and the caller must print it, because it cannot be recovered. The
-// password is also returned together with state.ErrUnknownOutcome. The caller must print it in that
-// case too, because the user may have been created.
+// EnsureRoot returns the password if it generated one. The caller must print that password, because
+// it cannot be recovered. The caller must also print it if the error is state.ErrUnknownOutcome,
+// because the user may have been created.
 func (a *Auth) EnsureRoot(ctx context.Context, password string) (generated string, err error) {
 	_, total, err := a.cat.Users(ctx, catalog.UserFilter{Count: 1})
 	if err != nil {
@@ -86,8 +86,8 @@ func (a *Auth) ResetPassword(ctx context.Context, name, password string) (genera
 	return generated, nil
 }
 
-// newPassword returns a password that is easy to type: 20 letters and digits in four groups, or 100
-// random bits.
+// newPassword returns a password that is easy to type: 20 letters and digits in four groups. It
+// contains 100 random bits.
 func newPassword() string {
 	s := strings.ToLower(base32.StdEncoding.EncodeToString(randomBytes(15)))[:20]
 	return s[:5] + "-" + s[5:10] + "-" + s[10:15] + "-" + s[15:]

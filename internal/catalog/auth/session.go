@@ -11,8 +11,7 @@ import (
 	"shoal/internal/catalog"
 )
 
-// maxSessions limits the logins cached between two changes of the state. Each takes about 400
-// bytes.
+// maxSessions is the capacity of a sessionCache. Each login takes about 400 bytes.
 const maxSessions = 1024
 
 // sessionCache caches logins until the replicated state changes.

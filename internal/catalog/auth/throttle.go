@@ -42,8 +42,8 @@ const (
 	// attack.
 	attackThreshold = 10
 	// maxEntries limits the entries in each table. An entry takes 100 bytes, so an attacker can
-	// fill about 1 MB. To gain attempts by evicting entries, the attacker needs maxEntries
-	// addresses.
+	// make a table grow to about 1 MB. To gain attempts by evicting entries, the attacker needs
+	// maxEntries addresses.
 	maxEntries = 8192
 )
 
@@ -56,8 +56,9 @@ type policy struct {
 
 var (
 	loginPolicy = policy{pairBackoff, underAttackBackoff, addressBackoff, siteBackoff, attackThreshold}
-	// A whole venue types a video's password from one address, and its typos may all arrive before
-	// the first correct entry. The long-term rate of guesses is the same as for logins.
+	// videoPolicy allows more failures, because everyone at a venue types a video's password from
+	// one address, and their typos may all arrive before the first correct entry. The long-term
+	// rate of guesses is the same as for logins.
 	videoPolicy = policy{
 		pair:            backoffPolicy{freeFailures: 60, decay: 10 * time.Minute},
 		underAttack:     backoffPolicy{freeFailures: 5, decay: 10 * time.Minute},
@@ -69,8 +70,8 @@ var (
 
 // failureCount is a count of failures that decays over time.
 type failureCount struct {
-	level float64
-	last  time.Time
+	level float64 // the count at the last failure
+	last  time.Time // time of the last failure
 }
 
 // levelAt returns the count that remains at a given time.
@@ -98,6 +99,8 @@ type throttle struct {
 	policy policy
 
 	mu        sync.Mutex
+	// The failure counts by (address, name) pair, by address, by ISP customer (see siteBackoff) and
+	// by name. A name is a username, or a video's UUID for video passwords.
 	pairs     *simplelru.LRU[uint64, failureCount]
 	addresses *simplelru.LRU[uint64, failureCount]
 	sites     *simplelru.LRU[uint64, failureCount]
@@ -151,6 +154,7 @@ func (t *throttle) check(name string, clientAddr netip.Addr, at time.Time, start
 	site, _ := t.sites.Get(a.site)
 	byName, _ := t.names.Get(a.name)
 
+	// Use the stricter policy if other addresses have failed too often with this name.
 	p := t.policy.pair
 	if byName.levelAt(at, t.policy.underAttack)-pair.levelAt(at, t.policy.pair) >= t.policy.attackThreshold {
 		p = t.policy.underAttack
@@ -181,9 +185,9 @@ func (a attempt) succeeded() {
 	t.decrement(t.names, a.name)
 }
 
-// forgiveOne ends a successful attempt at a shared password and cancels one earlier failure of the
-// same address at the same name. Resetting the count would let a guesser start afresh whenever
-// someone else at the same address enters the correct password.
+// forgiveOne ends a successful attempt at a shared password, such as a video's. It also cancels one
+// earlier failure with the same address and name. It does not reset the count, because a guesser
+// could then start afresh whenever someone else at the same address entered the correct password.
 func (a attempt) forgiveOne() {
 	t := a.throttle
 	t.mu.Lock()
@@ -197,7 +201,7 @@ func (a attempt) forgiveOne() {
 	}
 }
 
-// cancel cancels an attempt whose password was never checked.
+// cancel ends an attempt whose password was never checked, so that it does not count as a failure.
 func (a attempt) cancel() {
 	t := a.throttle
 	t.mu.Lock()

@@ -9,7 +9,7 @@ import (
 
 const (
 	tokenSize   = 32 // bytes; 256 bits cannot be guessed, so a fast hash is enough
-	tokenLength = 43 // characters
+	tokenLength = 43 // characters in Base64
 )
 
 // newToken returns a random token.

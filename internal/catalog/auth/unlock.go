@@ -15,7 +15,8 @@ import (
 // accessKeyLength is the length of macSize bytes in base64.
 const accessKeyLength = 22
 
-// Unlock checks a video's password or access key. It returns nil, ErrVideoPassword or *ErrThrottled.
+// Unlock checks a video's password or access key (see AccessKey). It returns nil, ErrVideoPassword
+// or *ErrThrottled.
 func (a *Auth) Unlock(ctx context.Context, v *catalog.Video, password string, clientAddr netip.Addr) error {
 	hashes, err := a.cat.PasswordHashes(ctx, v.UUID)
 	if err != nil {
@@ -27,7 +28,8 @@ func (a *Auth) Unlock(ctx context.Context, v *catalog.Video, password string, cl
 			return a.recordResult("video", nil)
 		}
 	}
-	// The time spent in the verifier's queue must not tell a throttled client that it guessed right.
+	// Reject a throttled client before it enters the verifier's queue. Otherwise the time that it
+	// spends in the queue would reveal whether its guess was right.
 	if wait := a.unlocks.delay(v.UUID, clientAddr, a.now()); wait > 0 {
 		return a.recordResult("video", &ErrThrottled{wait})
 	}

@@ -24,6 +24,7 @@ func newVerifiers() *verifiers {
 	return &verifiers{all: newLRU[[sha256.Size]byte, *verifier](maxVerifiers)}
 }
 
+// get returns the verifier for a video's password hashes, and creates it on first use.
 func (vs *verifiers) get(hashes []string) *verifier {
 	id := sha256.Sum256([]byte(strings.Join(hashes, "\n")))
 	vs.mu.Lock()
@@ -58,8 +59,8 @@ type verifier struct {
 }
 
 // check waits for a free slot, calls the attempt callback and returns its result. The callback
-// receives a verify function that reports whether the password is correct. The verify function uses
-// the cache if it can, and otherwise calls verifySlowly.
+// receives a function that reports whether the password is correct. That function answers from the
+// cache if possible, and otherwise calls verifySlowly.
 func (v *verifier) check(ctx context.Context, password string, attempt func(verify func() (bool, error)) error, verifySlowly func() (bool, error)) error {
 	mac := hmac.New(sha256.New, v.key)
 	mac.Write([]byte(password))
@@ -84,7 +85,7 @@ func (v *verifier) check(ctx context.Context, password string, attempt func(veri
 		case slots <- struct{}{}:
 			defer func() { <-slots }()
 			return attempt(verify)
-		case <-changed:
+		case <-changed: // another password was verified, so the cache may now have the answer
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
@@ -101,6 +102,8 @@ func (v *verifier) lookup(digest string) (correct, known bool, changed <-chan st
 	return correct, correct || v.passwordCount > 0 && len(v.verified) == v.passwordCount, v.verifiedChanged
 }
 
+// addVerified caches the HMAC of a correct password, and wakes the attempts that are waiting in
+// check.
 func (v *verifier) addVerified(digest string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()

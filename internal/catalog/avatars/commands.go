@@ -7,7 +7,8 @@ import (
 	"shoal/cluster/state"
 )
 
-// ownerTables maps each kind of owner to its table. The instance has none.
+// ownerTables maps each kind of owner to the catalog table that stores such owners. The instance
+// has no table.
 var ownerTables = map[OwnerType]string{Instance: "", Account: "account", Channel: "channel"}
 
 // file is an image in one of its sizes.
@@ -16,7 +17,8 @@ type file struct {
 	Body  []byte `json:"body"`
 }
 
-// putImage sets or replaces an owner's image.
+// putImage is the Raft command that sets or replaces an owner's image. Whose, Owner and For are the
+// OwnerType, Owner and Kind of the image's Slot.
 type putImage struct {
 	Whose OwnerType `json:"whose"`
 	Owner int64     `json:"owner,omitempty"`
@@ -60,7 +62,8 @@ func (p putImage) Apply(tx *state.Tx) (any, error) {
 	return Image{Name: p.Name, Kind: p.For, Updated: time.UnixMilli(now).UTC()}, nil
 }
 
-// dropImage deletes an image.
+// dropImage is the Raft command that deletes an image. Its fields have the same meaning as in
+// putImage.
 type dropImage struct {
 	Whose OwnerType `json:"whose"`
 	Owner int64     `json:"owner,omitempty"`

@@ -118,7 +118,7 @@ func (f *Store) Drop(ctx context.Context, slot Slot) error {
 }
 
 // All returns the descriptions of all images. The caller must not modify the result. It is cached
-// until an image changes, because lists show many images and each entry takes only 150 bytes.
+// until an image changes, because lists show many images and each description takes only 150 bytes.
 func (f *Store) All(ctx context.Context) (map[Slot]Image, error) {
 	index := f.reader.Index() // get the index first, so the query sees at least this state
 	f.mu.Lock()
@@ -132,6 +132,7 @@ func (f *Store) All(ctx context.Context) (map[Slot]Image, error) {
 		if err := q.QueryRowContext(ctx, `SELECT count(*), coalesce(max(id), 0) FROM face`).Scan(&fresh.rowCount, &fresh.maxID); err != nil {
 			return err
 		}
+		// The state has changed, but the cached images are still valid if no image has changed.
 		if cached.images != nil && cached.rowCount == fresh.rowCount && cached.maxID == fresh.maxID {
 			fresh.images = cached.images
 			return nil

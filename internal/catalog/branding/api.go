@@ -63,6 +63,7 @@ func AppearanceRoutes(c *catalog.Catalog) api.Routes {
 	}
 }
 
+// normalize validates a, and returns it with the color and the front page video in canonical form.
 func (a Appearance) normalize(ctx context.Context, c *catalog.Catalog) (Appearance, error) {
 	if rgba, ok := ParseColor(a.Color); ok {
 		a.Color = Hex(rgba)

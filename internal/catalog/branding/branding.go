@@ -55,7 +55,7 @@ type Brand struct {
 	files map[string][]byte
 }
 
-// Source returns the current Brand. It is safe for concurrent use.
+// Source provides the current Brand. It is safe for concurrent use.
 type Source struct {
 	settings   func(context.Context) (catalog.Settings, error)
 	appearance func(context.Context) (*Appearance, error)
@@ -70,8 +70,8 @@ func NewSource(c *catalog.Catalog, s *siteconfig.Store) *Source {
 	}
 }
 
-// Brand returns the same pointer until the brand changes. If the state cannot be read, it returns
-// the previous brand.
+// Brand returns the current brand. It returns the same pointer until the brand changes. If the
+// replicated state cannot be read, it returns the previous brand.
 func (s *Source) Brand(ctx context.Context) *Brand {
 	settings, errSettings := s.settings(ctx)
 	appearance, errAppearance := s.appearance(ctx)
@@ -89,7 +89,8 @@ func (s *Source) Brand(ctx context.Context) *Brand {
 	return next
 }
 
-// Tagline returns the instance's short description, unless it is Shoal's own slogan.
+// Tagline returns the instance's short description, unless it is Shoal's default slogan, in which
+// case it returns "".
 func Tagline(s catalog.Settings) string {
 	if s.Short == catalog.DefaultSettings().Short {
 		return ""

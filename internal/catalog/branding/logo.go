@@ -36,8 +36,9 @@ func NewLogo(r io.Reader) (*Logo, error) {
 	return l, err
 }
 
-// choosePlate returns the value of Logo.Plate. It judges by the contrast of the logo's outline: the
-// opaque pixels next to transparent ones.
+// choosePlate returns the value of Logo.Plate. It checks the contrast of the logo's outline,
+// meaning the opaque pixels next to transparent pixels. A background is needed if more than a fifth
+// of the outline is hard to see in one of the themes.
 func choosePlate(img *image.NRGBA) string {
 	const minContrast = 2 // WCAG contrast ratio
 	var outline, lostOnLight, lostOnDark int

@@ -49,12 +49,14 @@ func luminance(c color.RGBA) float64 {
 	return 0.2126*linear(c.R) + 0.7152*linear(c.G) + 0.0722*linear(c.B)
 }
 
+// contrast returns WCAG's contrast ratio of two colours.
 func contrast(a, b color.RGBA) float64 {
 	x, y := luminance(a)+0.05, luminance(b)+0.05
 	return max(x, y) / min(x, y)
 }
 
-// textOn returns black or white, whichever is easier to read. Its contrast is at least 4.58.
+// textOn returns black or white, whichever is readable on the background. The resulting contrast
+// ratio is at least 4.5.
 func textOn(background color.RGBA) color.RGBA {
 	if contrast(white, background) >= textContrast {
 		return white

@@ -1,8 +1,8 @@
 // Package catalogtest provides the catalog's tables and sample rows for tests of packages that
 // depend on them.
 //
-// It does not use the catalog's commands, because other packages' recorded command corpora would
-// then depend on those commands' encoding.
+// It does not use the catalog's commands, because other packages keep recorded commands as test
+// data, and that data would then depend on how the catalog encodes its commands.
 package catalogtest
 
 import (

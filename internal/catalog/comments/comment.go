@@ -22,8 +22,8 @@ type NewComment struct {
 	URL      string
 	At       time.Time
 	Activity []byte
-	// Origin is the video's host, or "" for a local video. A deletion of the comment by that host
-	// or by the author can arrive before the comment itself.
+	// Origin is the video's host, or "" for a local video. Activities can arrive out of order, so
+	// Put rejects a comment that this host or the author has already deleted (see Retract).
 	Origin string
 }
 
@@ -57,8 +57,8 @@ func (r *Store) Put(ctx context.Context, n NewComment) (Comment, error) {
 	return state.Do[Comment](ctx, r.proposer, c)
 }
 
-// putComment inserts a comment, or updates a remote one. Who is the author's key (see Author.key),
-// and Letter is NewComment.Activity.
+// putComment inserts a comment, or updates a remote one. The Who field is the author's key (see
+// Author.key), and the Letter field is the raw activity (see NewComment.Activity).
 type putComment struct {
 	Video   string `json:"video"`
 	ReplyTo int64  `json:"replyTo,omitempty"`
@@ -85,6 +85,7 @@ func (p putComment) Apply(tx *state.Tx) (any, error) {
 		if !errors.Is(err, ErrNotFound) {
 			return nil, err
 		}
+		// Check whether the comment's deletion arrived first (see Retract).
 		undone, err := state.Value[bool](context.Background(), tx, "comments and ratings", `SELECT EXISTS (SELECT 1 FROM remark_undone
 			WHERE what = ?1 AND at >= ?2 AND (who = ?3 OR host = ?4))`, p.URL, oldestRetraction(tx), p.Who, p.Origin)
 		if err != nil {
@@ -189,6 +190,8 @@ func (p putComment) checkLimits(tx *state.Tx) error {
 	if !exists {
 		return ErrVideo
 	}
+	// The query checks the limits per video and per author. For a remote comment, it also checks
+	// the limits per host and the limit on all remote comments.
 	full, err := state.Value[bool](ctx, tx, "comments and ratings", `SELECT (SELECT count(*) FROM remark WHERE video = ?1 AND state <> 2) >= CASE ?5 WHEN '' THEN ?2 ELSE ?8 END
 		OR (SELECT count(*) FROM remark WHERE who = ?3 AND video = ?1) >= ?4
 		OR ?5 <> '' AND ((SELECT count(*) FROM remark WHERE host <> '' AND host = ?5 AND video = ?1) >= ?6
@@ -200,8 +203,9 @@ func (p putComment) checkLimits(tx *state.Tx) error {
 	return err
 }
 
-// Approve makes a held comment visible. For a local comment on a remote video, approval is the ID
-// of the approving activity; otherwise it is "". Approve can return ErrNotFound.
+// Approve makes a held comment visible. For a local comment on a remote video, the approval
+// argument is the ID of the approving activity. For any other comment, it is "". Approve can return
+// ErrNotFound.
 func (r *Store) Approve(ctx context.Context, id int64, approval string) (Comment, error) {
 	if len(approval) > maxURL {
 		return Comment{}, ErrInvalid
@@ -224,8 +228,8 @@ func (a approveComment) Apply(tx *state.Tx) (any, error) {
 	return commentBy(tx, `id = ?`, a.ID)
 }
 
-// Delete replaces a comment with a tombstone, which keeps its replies attached and stops it from
-// being stored again. It can return ErrNotFound.
+// Delete replaces a comment with a tombstone, which keeps the replies attached and stops the
+// comment from being stored again. Delete can return ErrNotFound.
 func (r *Store) Delete(ctx context.Context, id int64) (Comment, error) {
 	return state.Do[Comment](ctx, r.proposer, deleteComment{id})
 }

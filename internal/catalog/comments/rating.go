@@ -47,7 +47,7 @@ func (r *Store) RateBy(ctx context.Context, video string, author Author, v Value
 	return state.Do[Change](ctx, r.proposer, putRating{video, author.key(), author.host(), v, activity})
 }
 
-// putRating sets an author's rating of a video.
+// putRating sets an author's rating of a video. The Who field is the author's key (see Author.key).
 type putRating struct {
 	Video string `json:"video"`
 	Who   string `json:"who"`
@@ -86,6 +86,8 @@ func (p putRating) Apply(tx *state.Tx) (any, error) {
 	if !exists {
 		return nil, ErrVideo
 	}
+	// The query checks the limit per video. For a remote rating, it also checks the limit per host
+	// and the limit on all ratings.
 	full, err := state.Value[bool](ctx, tx, "comments and ratings", `SELECT coalesce((SELECT likes + dislikes FROM remark_tally WHERE video = ?1), 0) >= ?2
 		OR ?3 <> '' AND (SELECT count(*) FROM remark_rating WHERE host <> '' AND host = ?3)
 			>= min(?4, ?5 - (SELECT coalesce(sum(likes + dislikes), 0) FROM remark_tally))`, p.Video, maxRatings, p.Host, maxRatingsPerHost, maxRatingsTotal)

@@ -7,9 +7,10 @@ import (
 	"shoal/cluster/state"
 )
 
-// Retract records that a remote actor has deleted a comment or undone a rating that is not stored
-// here. objectID is the ID of the comment or of the rating's activity. Activities can arrive in any
-// order, so the record is kept for an hour. Retract can return ErrInvalid.
+// Retract records that a remote actor has deleted a comment or undone a rating that this instance
+// has not stored. objectID is the ID of the comment or of the rating's activity. Activities can
+// arrive in any order, so the record is kept for an hour in case the comment or rating arrives
+// later. Retract can return ErrInvalid.
 func (r *Store) Retract(ctx context.Context, author Author, objectID string) error {
 	if !author.valid() || author.URL == "" || objectID == "" || len(objectID) > maxURL {
 		return ErrInvalid
@@ -31,9 +32,9 @@ func (r *Store) RetractedAt(ctx context.Context, author Author, id string) (time
 
 // retract records a deletion that arrived before the object that it deletes.
 type retract struct {
-	Who  string `json:"who"`
+	Who  string `json:"who"` // the actor's ActivityPub ID
 	Host string `json:"host"`
-	What string `json:"what"`
+	What string `json:"what"` // ID of the comment or of the rating's activity
 }
 
 func (retract) Kind() string { return "remarks.undone.put/1" }

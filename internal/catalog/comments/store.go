@@ -14,8 +14,9 @@ import (
 const MaxText = 3000
 
 // Limits. Remote comments are stored on every node, in rows of typically 400 bytes and at most
-// 13,000 bytes. The limits keep any one author or host from using up all the space. Released
-// commands enforce these values, so changing one requires a new command.
+// 13,000 bytes. The limits keep any one author or host from using up all the space. Raft commands
+// enforce these values and must behave the same in every release, so changing a value requires a
+// new command.
 const (
 	maxURL      = 2000  // characters, as in other ActivityPub servers
 	maxName     = 500   // of name@host

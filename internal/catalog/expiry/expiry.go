@@ -1,6 +1,6 @@
 // Package expiry deletes old notifications, unanswered registration requests and moderation log
-// entries. It uses their measured age (see clock.Ages) instead of their dates, so that a wrong
-// clock deletes nothing early.
+// entries. It uses the time that the node has seen elapse (see clock.Ages) instead of the stored
+// dates, so that a wrong clock deletes nothing early.
 package expiry
 
 import (
@@ -38,7 +38,7 @@ var tables = []table{
 // Register adds the package's command.
 func Register(reg *state.Registry) { reg.AddSince(7, remove{}) }
 
-// remove deletes a table's expiring rows up to an ID.
+// remove is the Raft command that deletes a table's expiring rows whose IDs are at most Through.
 type remove struct {
 	Table   string `json:"table"`
 	Through int64  `json:"through"`
@@ -85,6 +85,8 @@ type group struct {
 	newest time.Time
 }
 
+// expire updates the ages of all groups. On the leader, it also deletes the groups that have
+// expired.
 func (j *Job) expire(ctx context.Context) error {
 	groups, err := j.groups(ctx)
 	if err != nil {

@@ -73,6 +73,7 @@ func (l *Library) Video(uuid string) (*catalog.Video, bool) {
 	return &e.Video, true
 }
 
+// lookup returns a video's entry from the cache, and loads it from the catalog on a miss.
 func (l *Library) lookup(uuid string) (*entry, error) {
 	index := l.catalog.Index()
 	l.mu.RLock()
@@ -100,7 +101,9 @@ func (l *Library) load(uuid string, index uint64) (*entry, error) {
 	if v.Video, err = l.catalog.Video(ctx, uuid); err == nil {
 		v.cutoff, err = l.catalog.Cutoff(ctx, v.UUID)
 	}
-	if errors.Is(err, catalog.ErrNotFound) || err == nil && v.Remote != nil { // a remote video must not shadow a rehearsal ID
+	// If no local video has the UUID, it may be the ID of a stream's rehearsal. A rehearsal takes
+	// precedence over a remote video, because a remote instance can choose any UUID.
+	if errors.Is(err, catalog.ErrNotFound) || err == nil && v.Remote != nil {
 		if stream, streamErr := l.catalog.Video(ctx, string(catalog.RehearsalID(media.LiveID(uuid)))); streamErr == nil && stream.Live != nil {
 			v, err = &entry{Video: stream.Rehearsal()}, nil
 		}
@@ -118,6 +121,7 @@ func (l *Library) load(uuid string, index uint64) (*entry, error) {
 	return v, nil
 }
 
+// store caches an entry that was read at the given index of the replicated state.
 func (l *Library) store(index uint64, v *entry) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -144,7 +148,7 @@ const (
 	Expired                   // the token has expired but is otherwise valid
 )
 
-// Admit checks access to a video's media. token is a media token, or "" for none.
+// Admit checks access to a video's media. The token argument is a media token, or "" for none.
 func (l *Library) Admit(id media.LiveID, token string) Access {
 	v, err := l.lookup(string(id))
 	switch {

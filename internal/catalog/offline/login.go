@@ -75,7 +75,8 @@ func (s *Store) Revoke(ctx context.Context, accessHash string) error {
 			return err
 		}
 	}
-	// An uncommitted login is marked instead of removed, because it may be on its way to the leader.
+	// An uncommitted login is marked instead of removed, because Commit may be proposing it at this
+	// moment.
 	s.update(func(c *changes) {
 		if i := c.loginIndex(accessHash); i >= 0 {
 			c.Logins[i].LoggedOut = true

@@ -103,8 +103,9 @@ func (s *Store) save(c *changes) error {
 	return atomicfile.Write(s.path, text, 0o600)
 }
 
-// Cluster is the replicated state's connection to its leader.
+// Cluster reports on this node's connection to the Raft leader.
 type Cluster interface {
+	// Quorum reports whether this node can commit changes.
 	Quorum() bool
 	// Consistent waits until reads include every committed change.
 	Consistent(context.Context) error
@@ -129,9 +130,9 @@ func (s *Store) Run(ctx context.Context, c Cluster, endPending func(video string
 }
 
 // Commit proposes the pending changes that are still valid and drops the others. The catalog must
-// have caught up with the leader. The endPending function reports whether the end of one of a
-// stream's broadcasts is still uncommitted. Such a stream is skipped, because committing that end
-// would undo a later Go live.
+// have caught up with the leader. The endPending function reports whether a stream has a broadcast
+// that has ended on this node but is still open in the catalog. Commit skips such a stream for now,
+// because closing that broadcast returns the stream to rehearsal and would undo the Go live.
 func (s *Store) Commit(ctx context.Context, endPending func(video string) bool) error {
 	pending := s.pending.Load()
 	for _, l := range pending.Logins {
@@ -160,7 +161,8 @@ type credential struct {
 	Digest string `json:"digest"`
 }
 
-// credentialOf returns catalog.ErrNotFound or catalog.ErrBlocked for a user who cannot log in.
+// credentialOf returns a user and their current credential. It returns catalog.ErrNotFound or
+// catalog.ErrBlocked for a user who cannot log in.
 func (s *Store) credentialOf(ctx context.Context, id int64) (credential, catalog.User, error) {
 	u, err := s.User(ctx, id)
 	if err != nil {
@@ -173,7 +175,8 @@ func (s *Store) credentialOf(ctx context.Context, id int64) (credential, catalog
 	return credential{id, fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%d %s", u.Role, hash)))}, u, err
 }
 
-// verify returns the user, or catalog.ErrNotFound if c is no longer valid.
+// verify returns the user who holds a credential, or catalog.ErrNotFound if the credential is no
+// longer valid.
 func (s *Store) verify(ctx context.Context, c credential) (catalog.User, error) {
 	current, u, err := s.credentialOf(ctx, c.User)
 	if state.IsRefusal(err) || err == nil && current != c {

@@ -19,9 +19,9 @@ type release struct {
 	// (Video.Access) at that time.
 	By     credential `json:"by"`
 	Access int64      `json:"access"`
-	// Ended lists the last committed broadcast and the broadcasts that have ended on this node
-	// since then. Any other broadcast ran on the nodes that had quorum, and makes this change
-	// obsolete.
+	// Ended lists the UUIDs of the last committed broadcast and of the broadcasts that have ended
+	// on this node since then. If the catalog's last broadcast is not in this list, it ran on the
+	// nodes that had quorum, and this change is obsolete.
 	Ended []string `json:"ended"`
 }
 
@@ -69,8 +69,8 @@ func (s *Store) applies(ctx context.Context, r release, e catalog.Event) (bool, 
 }
 
 // SetReleased goes live or returns to rehearsal on behalf of a user whose permission the caller has
-// checked. It does nothing for a stream without rehearsals. Without quorum, it affects encoders on
-// this node only.
+// checked. It does nothing if the stream has rehearsals turned off. Without quorum, it affects
+// encoders on this node only.
 func (s *Store) SetReleased(ctx context.Context, v *catalog.Video, user int64, released bool) error {
 	e, err := s.Catalog.Event(ctx, v.UUID)
 	if err != nil || !e.Rehearsal {

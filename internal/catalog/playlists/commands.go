@@ -10,8 +10,9 @@ import (
 	"shoal/internal/catalog"
 )
 
-// Limits. On every node, a playlist takes up to 1.2 kB and an entry about 60 bytes. Released
-// commands enforce these values, so changing one requires a new command.
+// Limits. On every node, a playlist takes up to 1.2 kB and an entry about 60 bytes. Raft commands
+// enforce these values and must behave the same in every release, so changing a value requires a
+// new command.
 const (
 	maxPerAccount = 200
 	maxVideos     = 1_000 // per playlist
@@ -27,7 +28,7 @@ var (
 	}
 )
 
-// create creates a playlist. Its result is the new ID.
+// create is the command that creates a playlist. Its result is the new ID.
 type create struct {
 	UUID        string          `json:"uuid"`
 	Account     int64           `json:"account"`
@@ -116,6 +117,7 @@ func loadPlaylist(tx *state.Tx, id int64) (p Playlist, err error) {
 	return p, state.RowError(err, "playlist", ErrNotFound)
 }
 
+// drop deletes a playlist.
 type drop struct {
 	ID int64 `json:"id"`
 }

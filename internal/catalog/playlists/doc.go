@@ -1,6 +1,6 @@
 // Package playlists stores video playlists: each account's private "Watch later" list and the lists
-// that users create. Public playlists of remote accounts are in the same tables, with a privacy
-// value of their own, like remote videos in the catalog.
+// that users create. Public playlists of remote accounts are in the same tables. Like remote
+// videos, they have the privacy catalog.RemotePublic.
 //
 // Triggers delete a playlist with its account, remove a deleted video from all playlists, make a
 // playlist private when its channel is deleted, and add public playlists to the change log (see

@@ -20,7 +20,7 @@ type Playlist struct {
 	UUID        string
 	Account     int64 // catalog ID
 	Channel     int64 // catalog ID; 0 for none
-	Later       bool  // "Watch later"
+	Later       bool  // this is the account's "Watch later" playlist
 	Name        string
 	Description string
 	Privacy     catalog.Privacy // Public, Unlisted, Private or RemotePublic
@@ -31,9 +31,9 @@ type Playlist struct {
 	URL         string // ActivityPub ID, if remote
 }
 
-// SharedAs reports whether anyone may see the playlist when requesting it by ref, which is its
-// numeric ID, UUID or short UUID. An unlisted playlist is not visible by its numeric ID, which can
-// be guessed.
+// SharedAs reports whether an anonymous viewer may see the playlist. The ref argument is the
+// identifier in the request: a numeric ID, UUID or short UUID. An unlisted playlist is not visible
+// by its numeric ID, which can be guessed.
 func (p *Playlist) SharedAs(ref string) bool {
 	_, err := strconv.ParseInt(ref, 10, 64)
 	return p.Privacy != catalog.Private && (p.Privacy != catalog.Unlisted || err != nil)
@@ -44,8 +44,8 @@ type Element struct {
 	ID       int64
 	Position int   // from 1
 	Video    int64 // catalog ID
-	Start    *int64
-	Stop     *int64 // seconds, like Start; nil for no limit
+	Start    *int64 // seconds into the video; nil for its beginning
+	Stop     *int64 // seconds into the video; nil for its end
 }
 
 // Playlists stores playlists. It is safe for concurrent use.
@@ -155,7 +155,7 @@ type Filter struct {
 	Account, Channel int64 // catalog IDs; 0 for all
 	Hidden           bool  // include non-public playlists
 	LocalOnly        bool  // omit remote playlists
-	Later            *bool
+	Later            *bool // if set, list only (true) or omit (false) "Watch later" playlists
 	Search           string // substring of the name
 	// Sort is createdAt, updatedAt or name, with a "-" prefix for descending order. The default is
 	// -createdAt.
@@ -249,8 +249,9 @@ func (p *Playlists) Occurrences(ctx context.Context, account int64, videos ...in
 	return all, err
 }
 
-// SharedVideos returns a page of the video IDs in a playlist that anyone may see (see SharedAs). It
-// returns nil on any error, because the playlist's web page reports the error itself.
+// SharedVideos returns a page of a playlist's video IDs, provided that anonymous viewers may see
+// the playlist (see SharedAs). It returns nil on any error, because the playlist's web page reports
+// the error itself.
 func (p *Playlists) SharedVideos(ctx context.Context, ref string, start, count int) (videos []string) {
 	list, err := p.Get(ctx, ref)
 	if err != nil || !list.SharedAs(ref) {

@@ -37,6 +37,7 @@ type putRemote struct {
 func (putRemote) Kind() string { return "playlists.elsewhere.put/1" }
 
 func (p putRemote) Apply(tx *state.Tx) (any, error) {
+	// These UUIDs are reserved for local "Watch later" playlists.
 	if strings.HasPrefix(strings.ToLower(p.UUID), watchLaterPrefix) {
 		return nil, ErrNotFound
 	}

@@ -56,8 +56,9 @@ INSERT INTO playlist (id, uuid, account, channel, later, name, description, priv
 INSERT INTO counter (series, last) SELECT 'playlist', max(id) FROM playlist WHERE true HAVING max(id) > 0;
 `
 
-// ChangeKeyPrefix is the prefix of a playlist's key in the change log (see catalog.News). The UUID
-// follows it, forming the path of the playlist's ActivityPub ID.
+// ChangeKeyPrefix is the prefix of a playlist's key in the change log (see catalog.News). The full
+// key is the prefix followed by the playlist's UUID, and equals the path of the playlist's
+// ActivityPub ID.
 const ChangeKeyPrefix = "video-playlists/"
 
 // changeLogTriggers holds the triggers that add public playlists, and their removal, to the change

@@ -50,7 +50,8 @@ type videoPlugins struct {
 	Plugins []videoPlugin `json:"plugins"`
 }
 
-// Operations returns the plugin routes. throttle limits how often a user may write a video's data.
+// Operations returns the plugin routes. The throttle function limits how often a user may write a
+// video's data.
 func (s *Store) Operations(throttle func(*api.Call) error) []api.Operation {
 	const itemPath = "/plugins/{name}"
 	return []api.Operation{
@@ -164,7 +165,8 @@ func (s *Store) getVideoPlugins(c *api.Call, _, _ *api.None) (videoPlugins, erro
 
 func runsInPlayer(p Plugin) bool { return p.Enabled && p.Module != "" }
 
-// HasModules reports whether players should load plugins. A failed read must not stop playback.
+// HasModules reports whether players should load plugins. It returns false if the plugins cannot be
+// read, because that must not stop playback.
 func (s *Store) HasModules(ctx context.Context) bool {
 	all, _ := s.List(ctx)
 	return slices.ContainsFunc(all, runsInPlayer)

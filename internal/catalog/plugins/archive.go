@@ -56,6 +56,7 @@ func unpack(archive []byte) (map[string][]byte, error) {
 	return u.files, err
 }
 
+// isTar reports whether data has the magic string of a tar header, which is at offset 257.
 func isTar(data []byte) bool { return len(data) >= 262 && string(data[257:262]) == "ustar" }
 
 func (u *unpacker) readZip(archive []byte) error {

@@ -6,7 +6,8 @@ import (
 	"shoal/cluster/state"
 )
 
-// Refusals. A returned error has one of these codes, and often a more exact text.
+// Errors for a plugin or setting that is rejected. A returned error has one of these codes, and
+// often a more specific text.
 var (
 	ErrArchive    = &state.Refusal{Code: "plugin_bad_archive", Text: "The file is not a zip or tar.gz archive."}
 	ErrTooLarge   = &state.Refusal{Code: "plugin_too_large", Text: "The archive is larger than 4 MiB."}
@@ -18,7 +19,7 @@ var (
 	ErrLimit      = &state.Refusal{Code: "plugin_limit", Text: "You can install at most 16 plugins and themes. Remove one first."}
 )
 
-// refuse returns an error with kind's code and its own text.
+// refuse returns an error that has the code of the given refusal and a more specific text.
 func refuse(kind *state.Refusal, format string, args ...any) error {
 	return &state.Refusal{Code: kind.Code, Text: fmt.Sprintf(format, args...)}
 }

@@ -39,7 +39,8 @@ func (s *Store) ServeFile(w http.ResponseWriter, r *http.Request) {
 	if name == p.Theme {
 		content = append(content, p.customProperties()...)
 	}
-	// The revision differs if the page came from a node that is ahead of this one, or behind it.
+	// Allow caching only if the URL names the current revision. The revisions can differ if the
+	// page came from a node whose replicated state is newer or older than this node's.
 	if r.PathValue("revision") == p.Revision {
 		h.Set("Cache-Control", "public, max-age=31536000, immutable")
 	}
@@ -66,6 +67,7 @@ func (p *Plugin) customProperties() string {
 	return css.String()
 }
 
+// cssString quotes text as a CSS string.
 func cssString(text string) string {
 	var b strings.Builder
 	for _, r := range text {

@@ -63,6 +63,7 @@ func (t *Text) UnmarshalJSON(data []byte) error {
 	return json.Unmarshal(data, (*map[string]string)(t))
 }
 
+// parseManifest decodes and validates plugin.json.
 func parseManifest(data []byte) (Manifest, error) {
 	var m Manifest
 	if len(data) > maxManifestSize {
@@ -88,6 +89,7 @@ func parseManifest(data []byte) (Manifest, error) {
 	return m, nil
 }
 
+// problems returns a message for each invalid field.
 func (m *Manifest) problems() (all []string) {
 	check := func(ok bool, format string, args ...any) {
 		if !ok {
@@ -130,6 +132,7 @@ var settingTypes = map[string]string{
 	"color":   "a color such as #00675f",
 }
 
+// accepts reports whether a decoded JSON value is valid for the setting's type.
 func (s Setting) accepts(value any) bool {
 	switch v := value.(type) {
 	case string:
@@ -142,8 +145,8 @@ func (s Setting) accepts(value any) bool {
 	return false
 }
 
-// effectiveSettings returns a value for every setting. The default replaces a saved value that is
-// missing, or whose type an upgrade has changed.
+// effectiveSettings returns a value for every setting. It uses a setting's default if no value is
+// saved, or if an upgrade of the plugin has changed the setting's type.
 func (m *Manifest) effectiveSettings(saved map[string]any) map[string]any {
 	values := map[string]any{}
 	for _, s := range m.Settings {
@@ -155,6 +158,7 @@ func (m *Manifest) effectiveSettings(saved map[string]any) map[string]any {
 	return values
 }
 
+// checkSettings returns ErrSetting if a key is unknown or a value has the wrong type.
 func (m *Manifest) checkSettings(values map[string]any) error {
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		i := slices.IndexFunc(m.Settings, func(s Setting) bool { return s.Key == key })

@@ -16,7 +16,7 @@ import (
 // replicated in a single Raft command.
 const maxInstalledSize = 1 << 20
 
-// assetTypes are the files that a theme can include.
+// assetTypes maps the file extensions that a theme may include to their media types.
 var assetTypes = map[string]string{
 	".css": "text/css; charset=utf-8", ".svg": "image/svg+xml", ".png": "image/png", ".jpg": "image/jpeg",
 	".jpeg": "image/jpeg", ".gif": "image/gif", ".webp": "image/webp", ".avif": "image/avif",
@@ -68,6 +68,7 @@ func findManifest(files map[string][]byte) (string, error) {
 	case len(found) > 0:
 		return found[0], nil
 	}
+	// There is no manifest. Look for common mistakes, in order to give a helpful error.
 	for _, name := range names {
 		switch base := strings.ToLower(path.Base(name)); {
 		case base == manifestName+".txt":
@@ -81,8 +82,8 @@ func findManifest(files map[string][]byte) (string, error) {
 	return "", ErrNoManifest
 }
 
-// collect copies the manifest's module, or its theme and assets, from the folder root into p.Files,
-// and validates them.
+// collect copies the manifest's module, or its theme and assets, into p.Files, and validates them.
+// The root argument is the archive folder that contains the manifest.
 func (p *Package) collect(files map[string][]byte, root string) error {
 	entry := &p.Manifest.Module
 	if p.Manifest.Theme != "" {

@@ -2,7 +2,8 @@
 // keeps their files, settings and per-video data in the replicated state. Every node and every
 // backup therefore has them.
 //
-// The server never runs a plugin. The web UI runs modules in a sandbox and links themes.
+// The server never runs a plugin. The web UI runs a plugin's JavaScript module in a sandbox, and
+// loads a theme as a style sheet.
 package plugins
 
 import (
@@ -99,8 +100,9 @@ func (s *Store) Get(ctx context.Context, name string) (Plugin, error) {
 	return Plugin{}, cmp.Or(err, error(catalog.ErrNotFound))
 }
 
-// Install adds and enables a plugin. If one of that name is installed, Install replaces its files
-// and keeps its state, settings and data. Enabling a theme disables the others.
+// Install adds and enables a plugin. If a plugin with the same name is installed, Install replaces
+// its files, and keeps its settings, its data and whether it is enabled. Enabling a theme disables
+// the others.
 func (s *Store) Install(ctx context.Context, p Package) error {
 	manifest, err := json.Marshal(p.Manifest)
 	if err != nil {
@@ -157,6 +159,7 @@ func (s *Store) SetData(ctx context.Context, name string, video int64, data json
 	return err
 }
 
+// readValue runs a query and returns the single column of its first row, if there is a row.
 func (s *Store) readValue(ctx context.Context, query string, args ...any) (value []byte, found bool, err error) {
 	err = s.reader.Read(ctx, func(q state.Querier) error {
 		rows, err := state.List(ctx, q, "plugin content", state.Column[[]byte], query, args...)

@@ -40,7 +40,7 @@ type Settings struct {
 	OwnerEmail  string `json:"ownerEmail"`  // published in the feed; may be empty
 }
 
-// Default holds the settings of a channel whose owner has not set any.
+// Default holds the settings of a channel whose owner has not saved any settings.
 var Default = Settings{Category: "TV & Film"}
 
 // Errors of Store.Set.
@@ -103,6 +103,7 @@ func (s *Store) Set(ctx context.Context, channel int64, p Settings) error {
 	return err
 }
 
+// set is the Raft command that replaces a channel's settings, except for the owner's email address.
 type set struct {
 	Channel     int64  `json:"channel"`
 	Category    string `json:"category"`

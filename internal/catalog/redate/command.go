@@ -19,13 +19,14 @@ type shift struct {
 	From int64 `json:"from"`
 	To   int64 `json:"to"`
 	By   int64 `json:"by"`
-	// Now, if set, moves the cluster's time back.
+	// Now, if not 0, is the time to which the cluster's clock is set back.
 	Now int64 `json:"now,omitempty"`
 }
 
 func (shift) Kind() string { return "redate.shift/1" }
 
 const (
+	// SQL conditions for the entries of updates. ?1 and ?2 are shift.From and shift.To.
 	inRange        = ` BETWEEN ?1 AND ?2`
 	localVideo     = ` AND id NOT IN (SELECT video_id FROM elsewhere_video)`
 	sessionInRange = `(start_at` + inRange + ` OR end_at = 0 AND start_at <= ?2)`
@@ -40,7 +41,9 @@ var updates = []struct{ table, change string }{
 		AND id IN (SELECT video_id FROM session WHERE end_at = 0))` + localVideo},
 	{"session_continuation", `first_start = first_start + ?3 WHERE first_start` + inRange + ` OR first_start <= ?2
 		AND first IN (SELECT k.first FROM session_continuation k JOIN session s ON s.uuid = k.session WHERE s.end_at = 0)`},
-	// The minute is in the primary key, so the rows pass through negative values to avoid conflicts.
+	// The minute is in the primary key, so moving a row could collide with a row that has not moved
+	// yet. The first update therefore stores the new minutes as negative numbers, and the second
+	// update makes them positive again.
 	{"attendance", `minute = -(minute + ?3 / 60000) - 1 WHERE minute <= ?2 / 60000
 		AND session IN (SELECT uuid FROM session WHERE ` + sessionInRange + `)`},
 	{"attendance", `minute = -minute - 1 WHERE minute < 0`},
@@ -48,7 +51,8 @@ var updates = []struct{ table, change string }{
 	{"session", `end_at = end_at + ?3 WHERE end_at` + inRange},
 	{"recording", `made = made + ?3 WHERE made` + inRange},
 	{"token", `created = created + ?3, access_expires = access_expires + ?3, refresh_expires = refresh_expires + ?3 WHERE created` + inRange},
-	// A join token has no creation date, so it is never extended.
+	// A join token has no creation date, so its expiry is moved only when the cluster's clock is
+	// set back. A token's lifetime is thus never extended.
 	{"member_token", `expires = expires + ?3 WHERE ?4 <> 0`},
 	{"member", `joined = joined + ?3 WHERE joined` + inRange},
 	{"remark", `created = created + ?3 WHERE host = '' AND created` + inRange},

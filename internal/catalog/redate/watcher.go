@@ -1,11 +1,10 @@
 // Package redate corrects stored dates after a jump (step) of the system clock. A step happens, for
 // example, when a board without a clock battery first reaches a time server.
 //
-// The monotonic clock shows exactly how long ago this process saw something happen. After a step,
-// the leader can therefore correct the timestamps that were written since the process started, by
-// adding the size of the step. Timestamps that a time server had confirmed are left unchanged. The
-// cluster's replicated clock normally only advances, but after a backward step the leader can set
-// it back too.
+// Comparing the system clock with the monotonic clock gives the exact size of a step. The leader
+// adds that amount to the timestamps that were written since its process started. Timestamps that a
+// time server had confirmed are left unchanged. The cluster's replicated clock normally only
+// advances, but after a backward step the leader can set it back too.
 //
 // The clock can still be wrong after a step, so expiry must use measured age (clock.Ages), never
 // stored dates.
@@ -31,11 +30,14 @@ const (
 	maxPending   = 16 // shifts that wait to be committed
 )
 
-// Cluster is the replicated state.
+// Cluster is the Watcher's view of the Raft cluster.
 type Cluster interface {
 	state.Proposer
+	// Now returns the cluster's time.
 	Now() time.Time
+	// Leads reports whether this node is the leader.
 	Leads() bool
+	// Consistent waits until reads include every committed change.
 	Consistent(context.Context) error
 }
 
@@ -48,15 +50,15 @@ type Watcher struct {
 	clockSet chan struct{}
 
 	last, lastSystem clock.Reading // the cluster's time and the system clock at the last check
-	earliest         clock.Reading // lower bound on the true time; stepping below it needs confirmation
-	unconfirmedSince time.Time     // the first unconfirmed date; zero while the cluster's time is confirmed
-	rewindUntil      time.Time     // until then, the cluster's time may follow an unconfirmed clock back
+	earliest         clock.Reading // lower bound on the true time; an earlier clock must be confirmed
+	unconfirmedSince time.Time     // start of the dates that no time server has confirmed, or zero
+	rewindUntil      time.Time     // end of the current rewindWindow
 	leading          bool          // this node is the leader and has caught up with the log
 	pending          []shift       // steps that are not committed yet
 }
 
-// New returns a Watcher of the dates that are written from now on. The earliest argument is a lower
-// bound on the true time.
+// New returns a Watcher that corrects the dates written from now on. The earliest argument is a
+// lower bound on the true time.
 func New(c Cluster, system *clock.Clock, earliest time.Time, log *slog.Logger) *Watcher {
 	w := &Watcher{
 		cluster: c, clock: system, log: log, clockSet: make(chan struct{}, 1),
@@ -102,6 +104,7 @@ func (w *Watcher) check(ctx context.Context) {
 	if step := now.StepSince(w.last); step != 0 {
 		w.noteStep(now, step, wasLeading && w.leading)
 	}
+	// The system clock was set back to a time that is not before the known lower bound.
 	if system.StepSince(w.lastSystem) < 0 && system.StepSince(w.earliest) >= 0 {
 		w.rewindUntil = time.Now().Add(rewindWindow)
 	}
@@ -117,6 +120,8 @@ func (w *Watcher) check(ctx context.Context) {
 		}
 		w.pending = w.pending[1:]
 	}
+	// If the cluster's time agrees with a confirmed system clock, all dates so far are correct. If
+	// the system clock is behind and can be trusted, move the cluster's time back.
 	switch offset := system.StepSince(now); {
 	case offset == 0 && confirmed:
 		w.unconfirmedSince, w.earliest = time.Time{}, now
@@ -128,6 +133,8 @@ func (w *Watcher) check(ctx context.Context) {
 // noteStep logs a step of the clock and, on the leader, queues the shift that corrects the dates.
 func (w *Watcher) noteStep(now clock.Reading, step time.Duration, leading bool) {
 	w.log.Warn("the clock jumped", "by", step.Round(time.Second), "to", now.Wall.UTC())
+	// The shift's date range stays empty unless this node, as the leader, has written unconfirmed
+	// dates. With an empty range, the shift moves only the start of running broadcasts.
 	s := shift{From: math.MaxInt64, To: w.last.At(now).UnixMilli(), By: step.Milliseconds()}
 	if w.unconfirmedSince.IsZero() || !leading {
 		w.unconfirmedSince = w.last.Wall

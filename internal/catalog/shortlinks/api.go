@@ -80,7 +80,7 @@ func (s *Store) Redirect(notFound http.Handler) http.Handler {
 			notFound.ServeHTTP(w, r)
 			return nil
 		}
-		// Browsers keep the fragment, which may hold an access key.
+		// The URL's fragment may hold a video's access key. Browsers carry it over to the target.
 		target := url.URL{Path: "/w/" + uuid, RawQuery: r.URL.RawQuery}
 		w.Header().Set("Cache-Control", "no-store")
 		http.Redirect(w, r, target.String(), http.StatusFound)

@@ -30,7 +30,8 @@ func Normalize(name string) (string, bool) {
 	return name, validName.MatchString(name)
 }
 
-// randomName returns 60 random bits, such as "k7m2-x9qp-4hfd". The alphabet has no 0, 1, l or o.
+// randomName returns a name with 60 random bits, such as "k7m2-x9qp-4hfd". The alphabet omits 0, 1,
+// l and o, which are easy to confuse.
 func randomName() string {
 	const alphabet = "23456789abcdefghijkmnpqrstuvwxyz"
 	b := make([]byte, 14)

@@ -1,7 +1,8 @@
 // Package shortlinks stores readable names for videos in the replicated state.
 //
-// A chosen name can be guessed, so it leads to a video that is not public only if the owner has
-// agreed to that. The rule is checked on every visit, because a video's privacy can change.
+// A name that the owner has chosen can be guessed. Such a link therefore works for a non-public
+// video only if the owner has agreed to that. The rule is checked on every visit, because a video's
+// privacy can change.
 package shortlinks
 
 import (
@@ -26,7 +27,8 @@ var (
 	ErrName  = &state.Refusal{Code: "short_link_invalid", Text: "A link name must have 3 to 48 letters (a-z), digits or hyphens."}
 	ErrTaken = &state.Refusal{Code: "short_link_taken", Text: "Another video uses this link. Choose a different name."}
 	ErrLimit = &state.Refusal{Code: "short_link_limit", Text: "A video can have at most 5 short links. Remove one first."}
-	// ErrGuessable is returned for a chosen name without the owner's consent.
+	// ErrGuessable is returned if the owner chooses a name for a non-public video without setting
+	// Link.AnyPrivacy.
 	ErrGuessable = &state.Refusal{
 		Code: "short_link_guessable", Text: "This video is not public. Confirm that the link may be guessed, or use a random link.",
 	}
@@ -50,7 +52,8 @@ CREATE INDEX short_link_video ON short_link (video_id);`
 // Link is a name for a video.
 type Link struct {
 	Name string
-	// AnyPrivacy is set if the name is random, or its owner has accepted that it can be guessed.
+	// AnyPrivacy makes the link work even while the video is not public. It is set if the name is
+	// random, or if the owner has accepted that the name can be guessed.
 	AnyPrivacy bool
 }
 
@@ -121,6 +124,7 @@ func (s *Store) Resolve(ctx context.Context, name string) (uuid string, err erro
 	return uuid, nil
 }
 
+// add is the Raft command behind Store.Add.
 type add struct {
 	Video      int64  `json:"video"`
 	Name       string `json:"name"`
@@ -149,6 +153,7 @@ func (c add) Apply(tx *state.Tx) (any, error) {
 		c.Name, c.AnyPrivacy, last+1, c.Video)
 }
 
+// remove is the Raft command behind Store.Remove.
 type remove struct {
 	Video int64  `json:"video"`
 	Name  string `json:"name"`

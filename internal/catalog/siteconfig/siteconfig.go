@@ -1,8 +1,8 @@
 // Package siteconfig stores named, instance-wide JSON settings in the replicated state.
 //
 // Each feature defines the type of its own setting. Settings may hold secrets, so they must not be
-// logged. Until every node supports them, all settings are unset and changes fail with
-// state.ErrNotYet.
+// logged. During a rolling upgrade, until every node supports this package, all settings are unset
+// and changes fail with state.ErrNotYet.
 package siteconfig
 
 import (
@@ -23,7 +23,7 @@ const (
 	retryInterval  = 100 * time.Millisecond
 )
 
-// ErrConflict is returned by Update if others keep changing the setting.
+// ErrConflict is returned by Update if concurrent changes to the setting make every attempt fail.
 var ErrConflict error = &state.Refusal{Code: "constraint", Text: "The setting was changed by someone else. Try again."}
 
 // Store reads and changes settings. It is safe for concurrent use.
@@ -131,6 +131,8 @@ func (s *Store) read(ctx context.Context, name string) (text string, err error) 
 	return text, nil
 }
 
+// write stores a setting. If the expected JSON is not nil, write returns ErrConflict unless the
+// setting still has that value.
 func (s *Store) write(ctx context.Context, name string, value any, old *string) error {
 	data, err := json.Marshal(value)
 	if err != nil {

@@ -44,6 +44,8 @@ type addPlays struct {
 	Plays  []playData `json:"plays"`
 }
 
+// playData is a Play as encoded in the Raft log. At is in Unix milliseconds, and Position is in
+// seconds.
 type playData struct {
 	At        int64  `json:"at"`
 	Title     string `json:"title"`
@@ -67,6 +69,7 @@ func (c addPlays) Apply(tx *state.Tx) (any, error) {
 	if err := tx.QueryRow(`SELECT coalesce(max(seq), 0) FROM play WHERE video_id = ?`, video).Scan(&last); err != nil {
 		return nil, err
 	}
+	// If this command is a retry, its entries can only be among the last len(c.Plays) rows.
 	repeatsAfter := last - int64(len(c.Plays))
 	for _, p := range c.Plays {
 		added, err := tx.Exec(`INSERT INTO play SELECT ?1, ?2, ?3, ?4, ?5, ?6, ?7, coalesce((SELECT id FROM session WHERE uuid = ?8), 0), ?9
@@ -81,6 +84,7 @@ func (c addPlays) Apply(tx *state.Tx) (any, error) {
 	return nil, err
 }
 
+// setGain stores a video's playback gain. A millibel is a hundredth of a decibel.
 type setGain struct {
 	Video     string `json:"video"`
 	Millibels int    `json:"millibels"`
@@ -96,6 +100,7 @@ func (c setGain) Apply(tx *state.Tx) (any, error) {
 	return nil, err
 }
 
+// setEpisode is the Raft command behind Store.SetEpisode.
 type setEpisode struct {
 	Session string `json:"session"`
 	Name    string `json:"name,omitempty"`

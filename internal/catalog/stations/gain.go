@@ -10,14 +10,15 @@ import (
 const (
 	// targetLoudness is the playback loudness of a station's tracks, in LUFS.
 	targetLoudness = -16
-	// maxPeak, in dBFS, limits how far a quiet track is amplified. It leaves room for rounding the
-	// gain of an MP3.
+	// maxPeak, in dBFS, limits how far a quiet track is amplified. It leaves some headroom, because
+	// the gain applied to an MP3 is rounded.
 	maxPeak = -1
 	// maxGain, in dB, keeps a track that is nearly silent from becoming noise.
 	maxGain = 24
 )
 
-// SetLoudness records an upload's integrated loudness in LUFS and its peak in dBFS.
+// SetLoudness computes and stores the gain that brings an upload to the target loudness. The
+// arguments are the upload's integrated loudness in LUFS and its peak in dBFS.
 func (s *Store) SetLoudness(ctx context.Context, video string, loudness, peak float64) error {
 	gain := min(targetLoudness-loudness, max(maxPeak-peak, 0), maxGain)
 	_, err := s.proposer.Propose(ctx, setGain{video, int(math.Round(gain * 100))})

@@ -37,6 +37,8 @@ func (s *Store) CheckName(ctx context.Context, id media.LiveID, mount string) (s
 		return "", nil
 	}
 	name, _, _ := SplitMount(mount)
+	// Reject a name that still ends in a suffix, because its mount point would be split
+	// differently.
 	if again, _, _ := SplitMount(name); again != name || !validName.MatchString(name) || reservedName.MatchString(name) {
 		return "", ErrName
 	}

@@ -22,7 +22,7 @@ const (
 	SourceFallback  = "fallback"
 )
 
-// Play is an entry of the play log.
+// Play is an entry in a station's play log, which lists the tracks that were broadcast.
 type Play struct {
 	At        time.Time `json:"at"`
 	Title     string    `json:"title" doc:"Empty if the source sent none."`
@@ -76,6 +76,8 @@ func (s *Store) Plays(ctx context.Context, id media.LiveID, from, to time.Time) 
 	}
 }
 
+// queryPlays reads a stream's log entries. The clauses are appended to the query, and the first
+// argument must be the stream's UUID.
 func (s *Store) queryPlays(ctx context.Context, clauses string, args ...any) ([]Play, error) {
 	return state.Get(ctx, state.TableReader(s.reader, "play"), func(q state.Querier) ([]Play, error) {
 		return state.List(ctx, q, "play log", func(r state.Row) (p Play, err error) {

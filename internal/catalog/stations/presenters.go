@@ -36,7 +36,7 @@ func (p Presenter) ID() string {
 // login is the result of looking up a presenter's password.
 type login struct {
 	Presenter
-	streamKey string // the stream key
+	streamKey string // key of the presenter's stream
 }
 
 // Login looks up a presenter by password, and returns their name and their stream's key. Both are

@@ -28,9 +28,9 @@ type Schedule struct {
 // Consent records the privacy settings under which the owner agreed to broadcast non-public videos.
 // It mirrors Consent in ingest/fallback, and covers all playlists of a schedule.
 type Consent struct {
-	Videos map[string]catalog.Privacy `json:"videos"`
-	Stream catalog.Privacy            `json:"stream"`
-	Replay catalog.Privacy            `json:"replay"`
+	Videos map[string]catalog.Privacy `json:"videos"` // each video's privacy
+	Stream catalog.Privacy            `json:"stream"` // the stream's privacy
+	Replay catalog.Privacy            `json:"replay"` // the privacy of the stream's replays
 
 	Playlists []string `json:"playlists,omitempty"`
 }
@@ -108,6 +108,7 @@ func (s *Schedule) CheckSlots() error {
 		start, length := slot.period()
 		for _, d := range slot.Days {
 			p := period{time.Duration(d-1)*day + start, length, slot.Name}
+			// Two periods overlap if either starts within the other. The week wraps around.
 			for _, other := range taken {
 				if (p.start-other.start+week)%week < other.length || (other.start-p.start+week)%week < p.length {
 					return &SlotError{i, "start", fmt.Sprintf("makes %q on %v overlap %q", slot.Name, time.Weekday(d%7), other.name)}
@@ -157,7 +158,7 @@ func (s *Schedule) Between(from, to time.Time) (all []Airing) {
 	// Look one day further in both directions. A slot can span midnight, and when daylight saving
 	// time ends, the repeated hour can belong to the day before a slot's start.
 	for midnight, last := date(from).Add(-day), date(to).Add(day); !midnight.After(last); midnight = midnight.Add(day) {
-		weekday := (int(midnight.Weekday())+6)%7 + 1
+		weekday := (int(midnight.Weekday())+6)%7 + 1 // 1 for Monday to 7 for Sunday
 		for i := range s.Slots {
 			if !slices.Contains(s.Slots[i].Days, weekday) {
 				continue

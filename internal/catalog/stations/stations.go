@@ -48,7 +48,7 @@ type Stream struct {
 	Station    *Settings // nil unless the stream is a station
 	Schedule   *Schedule // nil if it has none
 	Presenters []Presenter
-	// Fallback is the JSON of the setting of package ingest/fallback, or "".
+	// Fallback is the stream's fallback setting as JSON (see package ingest/fallback), or "".
 	Fallback string
 }
 
@@ -67,7 +67,7 @@ type Store struct {
 type snapshot struct {
 	index   uint64
 	streams map[media.LiveID]Stream
-	names   map[string]media.LiveID // in lower case
+	names   map[string]media.LiveID // by station name in lower case
 	logins  map[string]login        // by presenter ID
 }
 
@@ -104,6 +104,7 @@ func (s *Store) load(ctx context.Context) (*snapshot, error) {
 	return all, err
 }
 
+// add adds one stream setting to the snapshot. It ignores the settings of other features.
 func (all *snapshot) add(e streamconfig.Entry) (err error) {
 	stream := all.streams[e.Stream]
 	switch {

@@ -32,7 +32,7 @@ type Entry struct {
 	Name   string
 	JSON   string
 	Admin  bool   // an administrator saved it
-	Node   string // see Assign
+	Node   string // the node that runs the setting's job; see Assign
 	Key    string // the stream's current key
 }
 
@@ -50,7 +50,7 @@ func Get[T any](ctx context.Context, s *Store, stream media.LiveID, name string)
 	return value, err
 }
 
-// Lookup is like Get, and also returns Entry.Admin.
+// Lookup is like Get, and also reports whether an administrator saved the setting.
 func Lookup[T any](ctx context.Context, s *Store, stream media.LiveID, name string) (value *T, admin bool, err error) {
 	entries, err := s.query(ctx, `v.uuid = ? AND c.name = ?`, string(stream), name)
 	if err != nil || len(entries) == 0 {
@@ -63,8 +63,9 @@ func Lookup[T any](ctx context.Context, s *Store, stream media.LiveID, name stri
 	return value, entries[0].Admin, nil
 }
 
-// Set stores value as JSON. It returns catalog.ErrNotFound if there is no such stream, and
-// state.ErrNotYet until all nodes support settings.
+// Set stores value as JSON. The admin argument records whether an administrator saved it. Set
+// returns catalog.ErrNotFound if there is no such stream, and state.ErrNotYet until all nodes
+// support settings.
 func (s *Store) Set(ctx context.Context, stream media.LiveID, name string, value any, admin bool) error {
 	data, err := json.Marshal(value)
 	if err != nil {
@@ -80,8 +81,9 @@ func (s *Store) Delete(ctx context.Context, stream media.LiveID, name string) er
 	return err
 }
 
-// Assign records which node runs a setting's job. It does nothing if the assignment has changed
-// since e was read.
+// Assign records which node runs a setting's job, meaning the background work that the setting
+// requests, such as pulling from a camera. It does nothing if the assignment has changed since e
+// was read.
 func (s *Store) Assign(ctx context.Context, e Entry, node string) error {
 	_, err := s.proposer.Propose(ctx, assign{string(e.Stream), e.Name, e.Node, node})
 	return err

@@ -6,5 +6,6 @@
 // after the catalog's. A subscription to a remote channel remains even if the catalog has nothing
 // from that channel, and the channel's URL is stored for as long as it has a subscriber.
 //
-// The package does no network I/O. Subscriptions are private: others see only counts.
+// The package does no network I/O. Subscriptions are private: other users see only the number of
+// subscribers.
 package subscriptions

@@ -9,8 +9,8 @@ import (
 )
 
 // Limits. A subscription takes about 100 bytes on every node. A remote channel takes about 700 more
-// bytes, and causes one outgoing activity a day. Released commands enforce these values, so
-// changing one requires a new command.
+// bytes, and causes one outgoing activity a day. Raft commands enforce these values and must behave
+// the same in every release, so changing a value requires a new command.
 const (
 	maxPerUser = 1_000
 	maxTotal   = 100_000
