@@ -48,9 +48,9 @@ func (s *Store) Event(ctx context.Context, uuid string) (catalog.Event, error) {
 	return e, err
 }
 
-// applies reports whether r should override e.Released. This requires that no other broadcast has
-// run since r was recorded. For Go live, the user's credential and the stream's privacy and
-// passwords must also be unchanged.
+// applies reports whether r should override the stream's committed Event.Released. This requires
+// that no other broadcast has run since r was recorded. For Go live, the user's credential and the
+// stream's privacy and passwords must also be unchanged.
 func (s *Store) applies(ctx context.Context, r release, e catalog.Event) (bool, error) {
 	if r.Released == nil || !e.Rehearsal || !slices.Contains(r.Ended, e.LastBroadcast) {
 		return false, nil

@@ -134,7 +134,7 @@ func (w *Watcher) check(ctx context.Context) {
 func (w *Watcher) noteStep(now clock.Reading, step time.Duration, leading bool) {
 	w.log.Warn("the clock jumped", "by", step.Round(time.Second), "to", now.Wall.UTC())
 	// The shift's date range stays empty unless this node, as the leader, has written unconfirmed
-	// dates. With an empty range, the shift moves only the start of running broadcasts.
+	// dates. With an empty range, the shift moves only the dates of running broadcasts.
 	s := shift{From: math.MaxInt64, To: w.last.At(now).UnixMilli(), By: step.Milliseconds()}
 	if w.unconfirmedSince.IsZero() || !leading {
 		w.unconfirmedSince = w.last.Wall
