@@ -55,7 +55,8 @@ func (c *Call) authorize() error {
 	case c.Op.Access == Moderator && !auth.CanModerate(*c.User):
 		return Errorf(http.StatusForbidden, "This action requires the moderator or administrator role.")
 	}
-	if c.Request.Method == http.MethodGet { // some are long downloads
+	// A GET can be a long download, so abort it if the caller loses access in the meantime.
+	if c.Request.Method == http.MethodGet {
 		httpd.AbortWhen(c.Writer, c.userLostAccess)
 	}
 	return nil
@@ -84,8 +85,8 @@ func NotFound(err error, text string) error {
 	return err
 }
 
-// LocalName converts a handle to the catalog's name, which includes the host only for remote accounts
-// and channels.
+// LocalName converts a handle ("name" or "name@host") to the name in the catalog. It removes the
+// host if the host is this instance.
 func (c *Call) LocalName(handle string) string {
 	if name, host, _ := strings.Cut(handle, "@"); strings.EqualFold(host, c.Origin.Host) {
 		return name
@@ -143,8 +144,9 @@ func (c *Call) CheckVideo(v *catalog.Video, ref string) error {
 // RequestToken returns the request's unverified media token, or "".
 func (c *Call) RequestToken() string { return c.Request.URL.Query().Get(media.TokenKey) }
 
-// MediaToken returns a media token for a video that the caller may see. A caller admitted by a
-// token gets the same token back, so that tokens cannot renew themselves.
+// MediaToken returns a media token for a video that the caller may see. A caller who was admitted
+// by a token gets the same token back, so that a token cannot be exchanged for one that expires
+// later.
 func (c *Call) MediaToken(v *catalog.Video) (token string, expires time.Time, err error) {
 	if c.Grant.Token != "" && v.UUID == c.Video.UUID {
 		return c.Grant.Token, c.Grant.Expires, nil
@@ -178,8 +180,8 @@ func (c *Call) Viewer() catalog.Viewer {
 	return catalog.Viewer{UserID: c.User.ID, Role: c.User.Role, LoggedIn: true}
 }
 
-// CanList reports whether v may appear in the video lists that the caller sees. A video that is
-// accessible only through its link may not.
+// CanList reports whether v may appear in the video lists that the caller sees. Unlisted, private
+// and password-protected videos are listed only for their owner.
 func (c *Call) CanList(v *catalog.Video) bool {
 	switch v.Privacy {
 	case catalog.Public, catalog.RemotePublic:

@@ -24,7 +24,7 @@ var ImageFields = map[string]bool{"thumbnailfile": true, "previewfile": true, "a
 // MaxParts bounds the parts of a multipart body.
 const MaxParts = 200
 
-// ReadQuery fills q from the request's query.
+// ReadQuery decodes and validates the request's query string into the given struct pointer.
 func (c *Call) ReadQuery(q any) error {
 	if c.Op.Query == nil {
 		return nil
@@ -40,7 +40,8 @@ func (c *Call) ReadQuery(q any) error {
 	return DecodeError(err, "query")
 }
 
-// DecodeError converts validation errors to an Error. location is "body" or "query".
+// DecodeError converts validation errors to an Error, and returns other errors unchanged. The
+// location argument is "body" or "query".
 func DecodeError(err error, location string) error {
 	var fields schema.FieldErrors
 	if errors.As(err, &fields) {
@@ -49,8 +50,8 @@ func DecodeError(err error, location string) error {
 	return err
 }
 
-// readBody fills b from the request's body. The caller must call the returned function when it no
-// longer needs b.
+// readBody decodes and validates the request's body into the given pointer. The caller must call
+// the returned function when it no longer needs the decoded body.
 func (c *Call) readBody(b any) (done func(), err error) {
 	done = func() {}
 	if c.Op.Body == nil {
@@ -64,7 +65,7 @@ func (c *Call) readBody(b any) (done func(), err error) {
 	if c.Op.Images {
 		limit += 2 * MaxImage
 	}
-	// Unlike the limits on single fields, this one also counts the form parts that are discarded.
+	// Unlike the limits on single fields, this limit also counts the form parts that are discarded.
 	c.Request.Body = http.MaxBytesReader(c.Writer, c.Request.Body, limit+FormOverhead)
 	hasImages := c.Op.Images && contentType != TypeJSON
 	if hasImages {
@@ -102,8 +103,8 @@ func (c *Call) UnsupportedType() error {
 	return Errorf(http.StatusUnsupportedMediaType, "Content-Type must be %s.", strings.Join(c.Op.BodyTypes, " or "))
 }
 
-// decodeBody reads the body as an image, JSON or a form, according to contentType, and validates it
-// into b.
+// decodeBody reads the body as an image, JSON or a form, according to contentType, validates it,
+// and stores it in the given pointer.
 func (c *Call) decodeBody(contentType, boundary string, b any) error {
 	if image, ok := b.(*ImageBody); ok {
 		if !slices.Contains(imageTypes, contentType) {
@@ -166,6 +167,7 @@ func ReadError(err error) error {
 	return &Error{Status: status, Detail: "The request body is incomplete.", Cause: err}
 }
 
+// readForm parses a URL-encoded form of at most limit bytes into a tree for schema.Decode.
 func readForm(r io.Reader, limit int64) (any, error) {
 	data, err := ReadAtMost(r, limit)
 	if err != nil {
@@ -178,8 +180,8 @@ func readForm(r io.Reader, limit int64) (any, error) {
 	return schema.FromValues(values)
 }
 
-// readMultipart reads a multipart form with at most limit bytes of text. It keeps image files if
-// the images argument is true, and discards all other files.
+// readMultipart reads a multipart form with at most limit bytes of text. If keepImages is true, it
+// keeps the files of ImageFields. It discards all other files.
 func readMultipart(r *multipart.Reader, limit int64, keepImages bool) (any, error) {
 	values := url.Values{}
 	files := map[string]*schema.File{}

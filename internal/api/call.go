@@ -72,8 +72,8 @@ func (s *Server) serve(op *Operation, w http.ResponseWriter, r *http.Request) (e
 	return op.Run(c)
 }
 
-// Audit sets the target and text of the request's audit log entry. Use it if the path does not name
-// the target, or to log an operation that needs no special role.
+// Audit sets the target and text of the request's audit log entry. A handler calls it if the
+// request's path does not name the target, or to log an operation that any user may perform.
 func (c *Call) Audit(target, text string) { c.AuditTarget, c.AuditText = target, text }
 
 // WriteAudit writes the request's audit log entry, if it needs one.

@@ -71,12 +71,12 @@ func InvalidFields(fields schema.FieldErrors, location string) *Error {
 	}
 }
 
-// FieldError reports an invalid field of a request's body. A handler that returns one responds
-// with 400.
+// FieldError reports an invalid field of a request's body. If a handler returns a FieldError, the
+// response has status 400.
 type FieldError = schema.FieldError
 
-// Invalid returns a *FieldError. The text continues the field's name, as in "must be an rtsp:// URL",
-// and must not repeat secrets.
+// Invalid returns a *FieldError. The text is shown after the field's name, so it should read like
+// "must be an rtsp:// URL". It must not contain secrets.
 func Invalid(field, text string) error { return &FieldError{Field: field, Text: text} }
 
 // ErrorMap assigns an HTTP status and an API error code to each refusal code. The replicated state

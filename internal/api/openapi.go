@@ -71,6 +71,7 @@ func securitySchemes() schema.Object {
 // accessNames are the values of x-access in the document.
 var accessNames = map[Access]string{Anyone: "anyone", User: "user", Owner: "owner", Moderator: "moderator", Admin: "admin"}
 
+// describeOperation returns the OpenAPI Operation Object for an operation.
 func describeOperation(o *Operation, gen *schema.Generator) schema.Object {
 	d := schema.Object{
 		"operationId": o.ID,
@@ -119,8 +120,11 @@ func operationTag(o *Operation) string {
 	return name
 }
 
+// wildcard matches a path parameter such as {id}.
 var wildcard = regexp.MustCompile(`\{(\w+)\}`)
 
+// describeParameters returns the OpenAPI Parameter Objects for an operation's path, query and
+// headers.
 func describeParameters(o *Operation, gen *schema.Generator) []any {
 	var all []any
 	for _, m := range wildcard.FindAllStringSubmatch(o.Path, -1) {
@@ -150,7 +154,7 @@ func describeResponses(o *Operation, gen *schema.Generator) schema.Object {
 	case o.Reply == nil:
 	case o.Reply == reflect.TypeFor[Raw]() && o.ReplyType == TypeJPEG:
 		content := schema.Object{}
-		// Local images are JPEG, and remote ones keep their type.
+		// Local images are JPEG, but remote images are served in their original format.
 		for _, contentType := range []string{TypeJPEG, TypePNG, TypeWebP} {
 			content[contentType] = schema.Object{"schema": schema.Object{"type": "string", "contentMediaType": contentType}}
 		}

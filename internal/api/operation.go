@@ -58,7 +58,8 @@ type Operation struct {
 	Subject *Subject // the resource that {id} names in Path; nil for none
 	// CORS allows cross-origin requests. They carry no session, because the cookies are SameSite.
 	CORS bool
-	// Native marks Shoal's own endpoints, which accept only JSON bodies and reject unknown fields.
+	// Native marks an endpoint that is specific to Shoal instead of PeerTube-compatible. Such
+	// endpoints accept only JSON bodies and reject unknown fields.
 	Native bool
 	// Inline writes the operation's schemas in place in the OpenAPI document, instead of as shared
 	// components.
@@ -92,7 +93,7 @@ func (o *Operation) maxText() int64 {
 	return MaxText
 }
 
-// None is the query, body or reply type of an operation that has none.
+// None is a placeholder type for an operation that has no query, no body or no reply.
 type None struct{}
 
 // Raw is a reply that is sent as it is, without JSON encoding.
@@ -170,7 +171,8 @@ type FileBody struct{}
 // JSONBody is a request body that can be any JSON value.
 type JSONBody struct{}
 
-// HandleJSON makes an operation whose body has no fixed shape. It passes compact JSON to run.
+// HandleJSON completes o with a handler that accepts any JSON value of at most limit bytes. The
+// handler receives the JSON without insignificant whitespace.
 func HandleJSON(o Operation, limit int64, run func(*Call, json.RawMessage) error) Operation {
 	o.Body, o.BodyTypes, o.Status = TypeOf[JSONBody](), []string{TypeJSON}, http.StatusNoContent
 	o.Run = func(c *Call) error {
@@ -201,7 +203,7 @@ func OptionalTime(t time.Time) *time.Time {
 	return &t
 }
 
-// NotNil returns list, or an empty slice if it is nil, so that a reply has [] instead of null.
+// NotNil replaces a nil slice with an empty slice, so that a reply has [] instead of null.
 func NotNil[T any](list []T) []T {
 	if list == nil {
 		return []T{}

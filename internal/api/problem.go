@@ -8,7 +8,8 @@ type Problem struct {
 	Status int    `json:"status"`
 	Error  string `json:"error" doc:"Same as detail, for older clients."`
 	Code   string `json:"code,omitempty" doc:"Machine-readable error code."`
-	// Reason refines a code that clients already rely on.
+	// Reason gives a more specific cause than Code. It is a separate field, because clients already
+	// rely on the value of Code.
 	Reason string `json:"reason,omitempty" doc:"no_quorum if the code is unavailable because the node is cut off from its cluster."`
 	// InvalidParams holds the validation errors of a query or body, by field.
 	InvalidParams map[string]InvalidParam `json:"invalid-params,omitempty"`

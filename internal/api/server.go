@@ -86,8 +86,8 @@ func (s *Server) Add(ops ...Operation) {
 // Routes is the API of a feature, such as a Setting. Its paths are relative to /api/v1/shoal.
 type Routes interface{ Operations() []Operation }
 
-// Mount adds the routes of features. Their type names need not be unique, because their schemas
-// are inlined in the OpenAPI document.
+// Mount adds the routes of features. Different features may use the same names for their request
+// and reply types, because the schemas of those types are inlined in the OpenAPI document.
 func (s *Server) Mount(features ...Routes) {
 	for _, f := range features {
 		for _, op := range Native(f.Operations()...) {
@@ -100,8 +100,9 @@ func (s *Server) Mount(features ...Routes) {
 // Operations returns the operations that were added, in order.
 func (s *Server) Operations() []Operation { return s.operations }
 
-// livesPrefix is served by a second mux. "/videos/live/{id}" and "/videos/{id}/token" both match
-// "/videos/live/token", and a ServeMux rejects overlapping patterns if neither is more specific.
+// livesPrefix is the path prefix of the live stream routes, which need a ServeMux of their own. The
+// patterns "/videos/live/{id}" and "/videos/{id}/token" both match "/videos/live/token", and a
+// ServeMux rejects overlapping patterns if neither is more specific.
 const livesPrefix = "/api/v1/videos/live/"
 
 func (s *Server) muxOf(path string) *http.ServeMux {
@@ -164,6 +165,7 @@ var httpMethods = []string{http.MethodGet, http.MethodPost, http.MethodPut, http
 
 // notFound handles requests that match no operation, with 404, 405 or a CORS preflight response.
 func (s *Server) notFound(w http.ResponseWriter, r *http.Request) {
+	// Find out whether the path matches an operation with a different method.
 	var allowed []string
 	cors := false
 	for _, m := range httpMethods {

@@ -14,20 +14,22 @@ import (
 )
 
 // Setting is a per-stream setting. It declares GET, PUT and DELETE /api/v1/shoal/lives/{id}/NAME,
-// which the stream's owner and administrators may call. In is the request body, Stored is what
-// streamconfig keeps, and Out is what replies show. In and Out are structs with the tags of package
-// schema.
+// which the stream's owner and administrators may call.
+//
+// In is the type of the request body, Stored is the type that package streamconfig stores, and Out
+// is the type that replies show. In and Out are structs with the tags of package schema.
 type Setting[In, Stored, Out any] struct {
 	Name      string
 	Summary   string // completes "Get a stream's ...", for the OpenAPI document
 	AdminOnly bool   // only administrators may save it
 	// Save validates a request and returns the value to store. The old argument is the stored
-	// value, or nil if there is none. Save should return an error from Invalid, or one that wraps
-	// fetch.ErrForbidden.
+	// value, or nil if there is none. To reject the request, Save should return an error from
+	// Invalid, or an error that wraps fetch.ErrForbidden.
 	Save func(ctx context.Context, r SettingRequest, in In, old *Stored) (Stored, error)
 	// KeepsTarget, if set, reports whether a request leaves the setting's address and credentials
-	// alone. The setting then keeps the privileges that it was saved with, no matter which user
-	// changes it.
+	// unchanged. In that case SettingRequest.Admin describes the user who saved the address,
+	// instead of the caller. An owner can thus edit a setting whose private address an
+	// administrator entered.
 	KeepsTarget func(in In, old Stored) bool
 	// Show returns the value without its secrets. Show may be nil if Stored contains no secrets and
 	// is the same type as Out.
@@ -41,8 +43,8 @@ type SettingRequest struct {
 	Admin bool // the value may name private addresses; see Setting.KeepsTarget
 }
 
-// redactSetting returns the part of a stored setting that replies may contain. If f is nil, it
-// returns the whole setting.
+// redactSetting returns the part of a stored setting that replies may contain. The function
+// argument is Setting.Show. If that function is nil, redactSetting returns the whole setting.
 func redactSetting[Stored, Out any](f func(Stored) Out, value Stored) *Out {
 	if f == nil {
 		return any(&value).(*Out)
@@ -89,8 +91,8 @@ func (c *Call) CheckConfigure() error {
 	return nil
 }
 
-// load checks the caller's permission and returns the stored value, or nil. byAdmin reports whether
-// it was saved with an administrator's privileges.
+// load checks the caller's permission and returns the stored value, or nil. The byAdmin result
+// reports whether the value was saved with an administrator's privileges.
 func (s Setting[In, Stored, Out]) load(c *Call) (stored *Stored, byAdmin bool, err error) {
 	if err := c.CheckConfigure(); err != nil {
 		return nil, false, err

@@ -9,8 +9,8 @@ import (
 )
 
 // SiteSetting is an instance-wide setting. It declares GET, PUT and DELETE
-// /api/v1/shoal/settings/NAME, which only administrators may call. Its types are like those of
-// Setting, and siteconfig keeps the value under Name.
+// /api/v1/shoal/settings/NAME, which only administrators may call. Its type parameters have the
+// same meaning as those of Setting. Package siteconfig stores the value under the setting's name.
 type SiteSetting[In, Stored, Out any] struct {
 	Name    string
 	Summary string // completes "Get the ...", for the OpenAPI document

@@ -29,7 +29,8 @@ func NewSlots(size int, busyMessage string) *Slots {
 	return &Slots{size: size, busyMessage: busyMessage, heldByUser: map[int64]bool{}, released: make(chan struct{})}
 }
 
-// Acquire waits until the user gets a slot, and returns a function that releases the slot.
+// Acquire waits until the user gets a slot, and returns a function that releases the slot. It
+// returns a 503 error after 10 seconds.
 func (s *Slots) Acquire(ctx context.Context, user int64) (done func(), err error) {
 	timeout := time.NewTimer(10 * time.Second)
 	defer timeout.Stop()

@@ -7,9 +7,10 @@ import (
 	"shoal/internal/catalog/auth"
 )
 
-// Subject is a type of resource that {id} names in a path.
+// Subject is the type of resource, such as a video or a channel, that the {id} parameter of a path
+// identifies.
 type Subject struct {
-	Description string // of the parameter, for the OpenAPI document
+	Description string // describes the {id} parameter in the OpenAPI document
 	// Load, if set, runs before the handler and stores the resource in the call. It rejects a
 	// caller who may not see the resource. If the operation's Access is Owner, it also rejects a
 	// caller who may not manage the resource.
@@ -25,8 +26,8 @@ var (
 	UserSubject    = &Subject{"User ID.", (*Call).loadUser}
 )
 
-// CheckOwner returns a 403 error if the operation's Access is Owner and the caller does not manage
-// the resource in the path.
+// CheckOwner returns a 403 error if the operation's Access is Owner and the argument says that the
+// caller may not manage the resource in the path.
 func (c *Call) CheckOwner(manages bool) error {
 	if c.Op.Access == Owner && !manages {
 		return Errorf(http.StatusForbidden, "You don't have permission to manage another user's content.")
@@ -34,6 +35,7 @@ func (c *Call) CheckOwner(manages bool) error {
 	return nil
 }
 
+// loadVideo is the Subject.Load function of videos and live streams.
 func (c *Call) loadVideo(id string, live bool) (err error) {
 	c.Video, err = c.Server.Catalog.Video(c.Context(), id)
 	switch {
@@ -60,6 +62,7 @@ func (c *Call) loadAccount(id string) (err error) {
 	if c.Account, err = c.Server.Catalog.Account(c.Context(), c.LocalName(id)); err != nil {
 		return NotFound(err, "Account not found")
 	}
+	// No caller may manage an account through an operation that requires Owner access.
 	return c.CheckOwner(false)
 }
 

@@ -1,8 +1,9 @@
-// Package appliance declares the routes that manage a board: its first password, sensors, power,
-// clock, network, capture devices and updates. Packages in firmware and ingest/capture do the work.
+// Package appliance declares the API routes that manage a board, which is the single-board computer
+// of a Shoal appliance. The routes cover its first password, sensors, power, clock, network,
+// capture devices and updates. Packages in firmware and ingest/capture do the work.
 //
-// The routes cannot be in those packages, because the released API of federation/rest must still
-// serve them.
+// The routes cannot be declared in those packages. Package federation/rest must keep serving them
+// for compatibility, and it may not import those packages.
 package appliance
 
 import (
@@ -27,9 +28,9 @@ type BoardReporter interface {
 	Status(context.Context) Board
 }
 
-// BoardControl performs an appliance's root operations. Its methods return schema.FieldErrors for
-// invalid values. SetClock may also return ErrClockSynchronized. The text of any other error is
-// shown to the administrator.
+// BoardControl performs the operations that need root privileges on an appliance. Its methods
+// return schema.FieldErrors for invalid values. SetClock may also return ErrClockSynchronized. The
+// text of any other error is shown to the administrator.
 type BoardControl interface {
 	Reboot(context.Context) error
 	Shutdown(context.Context) error
@@ -78,7 +79,8 @@ func (r BoardRoutes) Operations() []api.Operation {
 	}
 }
 
-// checkBoardNode keeps a request for another node from acting on this one.
+// checkBoardNode returns a 404 error if the request selects another node, or if this node has no
+// BoardReporter.
 func (r BoardRoutes) checkBoardNode(q *boardQuery) error {
 	if r.Board == nil || q.Node != "" && q.Node != r.Node() {
 		return api.Errorf(http.StatusNotFound, "Node not found")
@@ -86,7 +88,7 @@ func (r BoardRoutes) checkBoardNode(q *boardQuery) error {
 	return nil
 }
 
-// applianceOnly returns a handler that calls f only if the request is for this node and this node
+// applianceOnly wraps a handler so that it runs only if the request is for this node and this node
 // is an appliance.
 func applianceOnly[B, R any](r BoardRoutes, f func(*api.Call, *B) (R, error)) func(*api.Call, *boardQuery, *B) (R, error) {
 	return func(c *api.Call, q *boardQuery, b *B) (reply R, err error) {
@@ -152,8 +154,8 @@ func (r BoardRoutes) putBoardClock(c *api.Call, b *BoardClock) (api.None, error)
 	return api.None{}, nil
 }
 
-// renewExpiredSession issues a new browser session if the request expired the caller's session by
-// moving the clock forward.
+// renewExpiredSession issues a new browser session if setting the clock forward has made the
+// caller's session expire.
 func renewExpiredSession(c *api.Call) {
 	if c.Request.Header.Get("Authorization") != "" {
 		return
@@ -162,7 +164,7 @@ func renewExpiredSession(c *api.Call) {
 		return
 	}
 	tokens, err := c.Server.Auth.Reissue(c.Context(), *c.User)
-	if err != nil { // the clock is set, and the admin can log in again
+	if err != nil { // only log it: the clock is set, and the admin can log in again
 		c.Server.Log.WarnContext(c.Context(), "failed to renew the session after setting the clock", "error", err)
 		return
 	}

@@ -17,15 +17,22 @@ const (
 )
 
 // Updater installs updates on appliances. A bundle is a signed system image, and a rollout installs
-// a bundle on one node after another. An empty node ID means this node. A *state.Refusal carries
-// the cause of a failure.
+// a bundle on one node after another. An empty node ID means this node. A method reports the cause
+// of a failure with a *state.Refusal.
 type Updater interface {
+	// Overview returns the update status of every node.
 	Overview(context.Context) (Updates, error)
+	// Upload stores and verifies a bundle on a node.
 	Upload(ctx context.Context, node string, size int64, body io.Reader) (UpdateBundle, error)
+	// Download makes a node fetch the bundle at its configured URL.
 	Download(ctx context.Context, node string) error
+	// Discard stops a node's bundle transfer, or removes its stored bundle.
 	Discard(ctx context.Context, node string) error
+	// Start starts a rollout. NewRollout describes the arguments.
 	Start(ctx context.Context, sha256 string, force, reinstall bool) error
+	// Force continues the running rollout even while a stream is live.
 	Force(context.Context) error
+	// Cancel cancels the running rollout.
 	Cancel(context.Context) error
 }
 
@@ -91,7 +98,8 @@ func (r UpdateRoutes) putBundle(c *api.Call) error {
 		if c.Request.ContentLength < 0 {
 			return api.Errorf(http.StatusLengthRequired, "Set the Content-Length header.")
 		}
-		// Verification can outlast the request's read deadline. A disconnect still ends the body.
+		// Ignore the request's cancellation, because verification can outlast the request's read
+		// deadline. If the client disconnects, reading the body still fails.
 		bundle, err = u.Upload(context.WithoutCancel(c.Context()), q.Node, c.Request.ContentLength, c.Request.Body)
 		return err
 	}); err != nil {

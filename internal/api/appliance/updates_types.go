@@ -35,7 +35,7 @@ type UpdateBundle struct {
 	SHA256  string `json:"sha256"`
 }
 
-// UpdateTransfer is a bundle on its way to a node.
+// UpdateTransfer is the progress of a bundle's transfer to a node.
 type UpdateTransfer struct {
 	Source   string       `json:"source" enum:"upload,url,node"`
 	Active   bool         `json:"active"`
@@ -79,7 +79,7 @@ type UpdateStep struct {
 	Error *UpdateError `json:"error"`
 }
 
-// NewRollout starts a rollout.
+// NewRollout is the request that starts a rollout.
 type NewRollout struct {
 	SHA256    string `json:"sha256" rule:"required,line,max=64" doc:"Checksum of a bundle that some node stores."`
 	Force     *bool  `json:"force" doc:"Update and reboot even while a stream is live."`

@@ -17,7 +17,7 @@ import (
 	"shoal/internal/network/nodes"
 )
 
-// Prefix starts the paths that the proxy fetches. A video's UUID and a file name follow it.
+// Prefix is the prefix of the paths that the proxy fetches. The full path is /cdn/UUID/FILE.
 const Prefix = "/cdn/"
 
 const settingName = "cdn"
@@ -36,7 +36,7 @@ var Routes api.Routes = api.SiteSetting[Setting, Setting, Setting]{
 func validateSetting(_ context.Context, in Setting, _ *Setting) (Setting, error) {
 	text := strings.TrimSuffix(strings.TrimSpace(in.URL), "/")
 	u, err := url.Parse(text)
-	// A Content-Security-Policy cannot name an IPv6 address.
+	// IPv6 addresses are rejected, because a Content-Security-Policy cannot name them.
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || !httpd.IsHost(u.Host) || strings.Contains(u.Hostname(), ":") ||
 		!strings.EqualFold(text, u.Scheme+"://"+u.Host) {
 		return Setting{}, api.Invalid("url", "must be an http or https URL without a path, such as https://cdn.example.org")
@@ -54,7 +54,8 @@ func New(store *siteconfig.Store) *CDN {
 	return &CDN{siteconfig.Cached[Setting](store, settingName)}
 }
 
-// Reachable returns the proxy's origin, or "" if the sender of r cannot reach it.
+// Reachable returns the proxy's origin, or "" if there is no proxy or the client that sent r cannot
+// reach it.
 func (c *CDN) Reachable(r *http.Request) string {
 	if s, _ := c.setting(r.Context()); s != nil {
 		return nodes.ViewerOf(r).URL(&nodes.Route{URL: s.URL})

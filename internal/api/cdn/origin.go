@@ -15,8 +15,8 @@ const (
 	cacheNever    = "private, no-store"
 )
 
-// Origin returns the handler for Prefix. hls serves the files under hlsPrefix, and isPublic reports
-// whether a video can be watched without a token.
+// Origin returns the handler for Prefix. The hls handler serves the HLS files under hlsPrefix. The
+// isPublic function reports whether a video can be watched without a token.
 func (c *CDN) Origin(hls http.Handler, hlsPrefix string, isPublic func(uuid string) bool) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Access-Control-Allow-Origin", "*")
@@ -32,8 +32,8 @@ func (c *CDN) Origin(hls http.Handler, hlsPrefix string, isPublic func(uuid stri
 			http.Error(w, "no public video has this UUID", http.StatusNotFound)
 		default:
 			// Remove any token, so that the HLS handler also refuses a video that has just become
-			// private. Set "resume", because the proxy is not a new viewer and a full node should
-			// still serve it.
+			// private. Set "resume", because the proxy is not a new viewer and must be served even
+			// if the node has reached its viewer limit.
 			query := r.URL.Query()
 			query.Del("videoFileToken")
 			query.Set("resume", "1")
@@ -45,7 +45,8 @@ func (c *CDN) Origin(hls http.Handler, hlsPrefix string, isPublic func(uuid stri
 	})
 }
 
-// cacheLimiter replaces a response's Cache-Control with one for the proxy.
+// cacheLimiter is a ResponseWriter that replaces a response's Cache-Control header with one of the
+// values for the proxy.
 type cacheLimiter struct {
 	http.ResponseWriter
 	started bool

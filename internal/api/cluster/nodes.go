@@ -1,6 +1,6 @@
 // Package cluster declares the API routes for managing a cluster. The routes list and change nodes,
-// and assign viewers to nodes. They cannot be in the top-level cluster package, because the
-// released API of federation/rest must still serve them.
+// and assign viewers to nodes. They cannot be declared in the top-level cluster package. Package
+// federation/rest must keep serving them for compatibility, and it may not import that package.
 package cluster
 
 import (
@@ -19,8 +19,8 @@ import (
 	"shoal/internal/network/nodes"
 )
 
-// Manager performs an admin's changes to the cluster. Rejections are a *state.Refusal, with the
-// code "member_unknown" for an unknown node and "token_unknown" for an unknown token.
+// Manager performs an admin's changes to the cluster. It rejects a change with a *state.Refusal,
+// with the code "member_unknown" for an unknown node and "token_unknown" for an unknown token.
 type Manager interface {
 	// Tokens lists the join tokens that are still valid, without their secrets.
 	Tokens(context.Context) ([]nodes.JoinToken, error)
@@ -37,7 +37,8 @@ type Manager interface {
 	Remove(ctx context.Context, node string) error
 }
 
-// Subjects of the routes. The Manager looks them up.
+// NodeSubject and TokenSubject describe the {id} parameter of the routes. They have no Load
+// function, because the Manager looks the IDs up.
 var (
 	NodeSubject  = &api.Subject{Description: "Node ID."}
 	TokenSubject = &api.Subject{Description: "Join token ID."}
@@ -46,7 +47,7 @@ var (
 // Routes describes the routes for admins.
 type Routes struct {
 	Node     func() string // returns this node's ID
-	Snapshot func(context.Context) (nodes.Picture, error)
+	Snapshot func(context.Context) (nodes.Picture, error) // returns this node's view of the cluster
 	Manager  Manager // nil on a standalone node
 }
 
@@ -103,12 +104,15 @@ func (r Routes) getNodes(c *api.Call, _ *api.None, _ *api.None) (Nodes, error) {
 	return reply, err
 }
 
+// toNodeState converts a node's status for the reply.
 func toNodeState(n *nodes.Node) NodeState {
 	s := NodeState{
 		ID: n.ID, Name: n.Name, Role: n.Role, Vote: string(n.Vote), Leader: n.Leader, Alive: n.Alive, LastHeard: api.OptionalTime(n.Heard),
 		Draining: n.Draining, Joined: api.OptionalTime(n.Joined), Site: n.Site, URL: n.URL, RTMP: api.NotNil(n.RTMP), Addresses: api.NotNil(n.Addresses),
 		Version: n.Version, Commands: n.Commands,
 	}
+	// Soft is the status that the node reports in its heartbeats. It is nil before the first
+	// report.
 	if n.Soft == nil {
 		return s
 	}
@@ -120,6 +124,7 @@ func toNodeState(n *nodes.Node) NodeState {
 	if t := n.Soft.Temperature; !math.IsNaN(t) {
 		l.Temperature = &t
 	}
+	// Count the streams that the node ingests (Owned) and relays (Followed).
 	for _, h := range n.Soft.Held {
 		if h.Owned {
 			l.Owned++
@@ -146,7 +151,7 @@ func toNodeLive(c *api.Call, l *nodes.Live) (NodeLive, error) {
 	}
 	v, err := c.Server.Catalog.Video(c.Context(), l.ID)
 	s.Name = v.Name
-	return s, catalog.IgnoreNotFound(err) // deleted, or not yet replicated to this node
+	return s, catalog.IgnoreNotFound(err) // the video may be deleted or not yet replicated here
 }
 
 func toJoinToken(t *nodes.JoinToken) JoinToken {
@@ -183,6 +188,7 @@ func (r Routes) manage(do func(Manager, context.Context, string) error) func(*ap
 	}
 }
 
+// drain returns an action for manage that starts or stops draining a node.
 func drain(on bool) func(Manager, context.Context, string) error {
 	return func(m Manager, ctx context.Context, id string) error { return m.Drain(ctx, id, on) }
 }

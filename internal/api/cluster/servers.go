@@ -29,8 +29,8 @@ type swarmAssigner interface {
 	assign(v *catalog.Video, reachable []string, current string, sharing bool) string
 }
 
-// serverQuery holds options that cannot be in the body, because older nodes reject unknown fields
-// there.
+// serverQuery holds the query parameters of the chooseServer operation. They cannot be in the body,
+// because nodes that run an older release reject unknown body fields.
 type serverQuery struct {
 	Sharing bool `json:"sharing" doc:"Whether the player shares the live stream with other viewers."`
 }
@@ -68,7 +68,7 @@ const maxServers = 8
 
 // Balancer implements Assigner with the nodes' reported load and viewer counts.
 type Balancer struct {
-	Board *nodes.Board
+	Board *nodes.Board // the table of all nodes' statuses
 	// Holders lists the nodes that store all recordings of a video.
 	Holders func(*catalog.Video) []string
 

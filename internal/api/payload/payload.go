@@ -1,6 +1,7 @@
 // Package payload holds the request and reply types of capture devices, transcoding (the ladder)
-// and the floating IP. These types share a package because the released API of
-// federation/rest/shape has aliases for them. A new feature declares its types in its own package.
+// and the floating IP. These types share a package because package federation/rest/shape must keep
+// exporting aliases for them, for compatibility. A new feature declares its types in its own
+// package.
 package payload
 
 // CaptureNodes lists the capture devices of every node.

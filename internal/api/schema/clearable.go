@@ -23,6 +23,7 @@ func (c *Clearable[T]) target() reflect.Value {
 	return reflect.ValueOf(&c.Value).Elem()
 }
 
+// inner returns the type of the field's value.
 func (*Clearable[T]) inner() reflect.Type { return reflect.TypeFor[T]() }
 
 // clearable is a *Clearable of any type.

@@ -49,6 +49,7 @@ type decoder struct {
 	errs FieldErrors
 }
 
+// invalid records a validation error, unless maxErrors have been recorded.
 func (d *decoder) invalid(path, format string, args ...any) {
 	if len(d.errs) < maxErrors {
 		d.errs = append(d.errs, FieldError{path, fmt.Sprintf(format, args...)})
@@ -62,6 +63,7 @@ func joinPath(path, name string) string {
 	return path + "." + name
 }
 
+// object decodes a map into a struct. In strict mode, it also reports unknown keys.
 func (d *decoder) object(path string, in map[string]any, out reflect.Value) {
 	fields := fieldsOf(out.Type())
 	for i := range fields {
@@ -98,8 +100,8 @@ func (d *decoder) defaultValue(f *field) any {
 	return json.Number(f.defaultText)
 }
 
-// field decodes one struct field, handling absent and null values. exists reports whether the input
-// has the field's key.
+// field decodes one struct field, handling absent and null values. The exists argument reports
+// whether the input has the field's key.
 func (d *decoder) field(path string, in any, exists bool, out reflect.Value, f *field) {
 	if d.Form && in == "null" {
 		in = nil
@@ -178,6 +180,7 @@ func (d *decoder) value(path string, in any, out reflect.Value, f *field) {
 	}
 }
 
+// list decodes an array into a slice. In lenient mode, a single value becomes a list of one.
 func (d *decoder) list(path string, in any, out reflect.Value, f *field) {
 	items, ok := in.([]any)
 	if !ok {
@@ -227,7 +230,7 @@ func (d *decoder) text(path string, in any, out reflect.Value, r *rule) {
 }
 
 // isForbiddenControl reports whether c is a disallowed control character. Line breaks and tabs are
-// allowed unless line is set.
+// allowed unless singleLine is set.
 func isForbiddenControl(c rune, singleLine bool) bool {
 	return unicode.IsControl(c) && (singleLine || c != '\n' && c != '\r' && c != '\t')
 }
@@ -291,6 +294,7 @@ func (d *decoder) integer(path string, in any, out reflect.Value, r *rule) {
 	}
 }
 
+// overflows reports whether n does not fit in the destination's integer type.
 func overflows(out reflect.Value, n int64) bool {
 	if out.CanUint() {
 		return n < 0 || out.OverflowUint(uint64(n))

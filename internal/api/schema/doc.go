@@ -2,8 +2,8 @@
 // tags, and generates the JSON Schema of the same types (draft 2020-12, as in OpenAPI 3.1).
 // Documentation and validation therefore cannot diverge.
 //
-// Input is untrusted. It cannot cause a panic, and its depth and the numbers of fields and items
-// are limited.
+// Input is untrusted. No input can cause a panic. The package limits the nesting depth, the number
+// of fields and the number of list items.
 //
 // Besides json, a field can have these tags:
 //

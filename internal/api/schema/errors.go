@@ -11,7 +11,7 @@ const maxErrors = 20
 // FieldError is a validation error for one field.
 type FieldError struct {
 	Field string // path such as "replaySettings.privacy"; "" for the whole input
-	Text  string // continues the field's name, as in "must be a URL"; never quotes a secret
+	Text  string // shown after the field's name, as in "must be a URL"; never quotes a secret
 }
 
 // Error returns the field's name followed by the text.

@@ -21,11 +21,11 @@ type rule struct {
 // field describes a struct field and its tags.
 type field struct {
 	name        string
-	index       []int
+	index       []int // for reflect.Value.FieldByIndex
 	typ         reflect.Type
 	omitempty   bool
 	rule        rule
-	item        rule
+	item        rule // for the items of a list
 	defaultText string // "" for none
 	format      string
 	doc         string
@@ -85,6 +85,8 @@ func flatten(all []field, t reflect.Type, parentIndex []int) []field {
 	return all
 }
 
+// parseRule parses a field's "rule" or "item" tag (see the package documentation). It panics if the
+// tag is invalid.
 func parseRule(t reflect.Type, sf reflect.StructField, tag string) (r rule) {
 	text := sf.Tag.Get(tag)
 	if text == "" {

@@ -23,11 +23,11 @@ type Generator struct {
 	entries map[string]entry
 }
 
-// entry is the schema of a named struct. body is true if it was generated for a request body.
+// entry is the schema of a named struct.
 type entry struct {
 	typ    reflect.Type
 	schema Object
-	body   bool
+	body   bool // generated for a request body instead of a response
 }
 
 // Entries returns the struct schemas collected so far, by name.
@@ -61,6 +61,8 @@ func (g *Generator) Parameters(t reflect.Type) []any {
 	return all
 }
 
+// schema returns the schema of a type, for a request if the flag is true and for a response
+// otherwise.
 func (g *Generator) schema(t reflect.Type, body bool) Object {
 	switch t {
 	case timeType:
@@ -125,6 +127,8 @@ func (g *Generator) reference(t reflect.Type, body bool) Object {
 		if e.body == body || e.schema == nil {
 			return ref
 		}
+		// The type is used in both a request and a response, so both uses must have the same
+		// schema.
 		if other := g.object(t, body); !equalJSON(other, e.schema) {
 			panic(fmt.Sprintf("schema: %s has different request and response schemas", t))
 		}
@@ -138,6 +142,7 @@ func (g *Generator) reference(t reflect.Type, body bool) Object {
 	return ref
 }
 
+// object returns the schema of a struct's fields.
 func (g *Generator) object(t reflect.Type, body bool) Object {
 	properties := Object{}
 	var required []any

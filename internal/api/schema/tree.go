@@ -70,8 +70,8 @@ func measureJSON(data []byte) (depth, separators int) {
 }
 
 // FromValues converts a query or form to a tree of string, []any and map[string]any. Names may be
-// paths in the style of qs and jQuery: a[b], a[0] or a[]. A repeated name becomes a list. The error
-// is a FieldErrors.
+// paths in the style of jQuery and the npm module qs: a[b], a[0] or a[]. A repeated name becomes a
+// list. The error is a FieldErrors.
 func FromValues(values url.Values) (any, error) {
 	var root formNode
 	keyCount := 0
@@ -201,13 +201,14 @@ func (b *formNode) isList() bool {
 	return true
 }
 
-// list returns the items in index order, with unindexed ones last. Gaps are closed, so a large
-// index costs no memory.
+// list returns the items in index order, followed by the items without an index. Unused indexes are
+// skipped, so a large index costs no memory.
 func (b *formNode) list() (any, bool) {
 	steps := make([]string, 0, len(b.children))
 	for step := range b.children {
 		steps = append(steps, step)
 	}
+	// Sorting by length and then by text puts decimal numbers in numeric order.
 	slices.SortFunc(steps, func(x, y string) int { return cmp.Or(cmp.Compare(len(x), len(y)), cmp.Compare(x, y)) })
 	if steps[0] == "" {
 		steps = append(steps[1:], "")
