@@ -12,7 +12,8 @@ import (
 	"shoal/internal/web"
 )
 
-// attachAlerts lists what needs attention, and sends alerts by email.
+// attachAlerts sets up the monitor that lists problems for administrators and sends alerts by
+// email.
 func (n *services) attachAlerts(deadAir *deadair.Monitor) {
 	detector := alerts.Detector{
 		Agent: n.agent, Lives: n.lives, DeadAir: deadAir, Library: n.library, Store: n.store, Capacity: n.capacity,

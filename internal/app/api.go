@@ -74,6 +74,7 @@ func (n *features) mountAPI() (*rest.API, error) {
 	for _, prefix := range rest.Prefixes {
 		n.mux.Handle(prefix, api)
 	}
+	// Forward the requests that concern another node's board, or an upload on another node.
 	boards := machine.Forward(api, n.proxy, n.agent.ID(), n.agent.Knows)
 	n.mux.Handle(appliance.BoardPath, boards)
 	n.mux.Handle(appliance.BoardPath+"/", boards)

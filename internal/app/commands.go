@@ -68,7 +68,7 @@ func commands(version string) *state.Registry {
 }
 
 // essentialCommands still work when the disk is nearly full. They keep streams on the air and let
-// the owner recover. Do not list commands through which visitors or remote instances can add data.
+// the owner recover. Do not list a command that lets visitors or remote instances add data.
 var essentialCommands = []string{
 	// Starting a node and staying reachable.
 	"catalog.secret.create", "catalog.live.provision", "catalog.live.release", "redate.shift",

@@ -23,7 +23,8 @@ import (
 	"shoal/internal/sys/obs"
 )
 
-// core holds a node's configuration, and collects the routes, servers and cleanups of all steps.
+// core holds a node's configuration, and collects the routes, servers and cleanups that the build
+// steps register (see the package documentation).
 type core struct {
 	cfg     *config.Config
 	opts    Options
@@ -43,7 +44,7 @@ type core struct {
 	endpoints     []rest.Endpoint     // see advertise
 	addrs         map[string]net.Addr // by listener name
 	previousPorts map[string]uint16   // see openPreferringLastPort
-	urlOnTrial    bool                // the public URL is undone unless an administrator confirms it
+	urlOnTrial    bool                // the public URL is new, and reverts unless an administrator confirms it
 	tcpListeners  map[string]*listen.TCP
 	listenMetrics *listen.Metrics
 	servers       []actor // in start order
@@ -102,8 +103,8 @@ func (n *core) serve(a actor) { n.servers = append(n.servers, a) }
 // mount adds a feature's routes to the REST API.
 func (n *core) mount(r api.Routes) { n.apiRoutes = append(n.apiRoutes, r) }
 
-// recordingMux is a ServeMux that remembers its patterns, so that a test can check that none
-// disappears.
+// recordingMux is a ServeMux that remembers its patterns, so that a test can check that no route
+// has been removed.
 type recordingMux struct {
 	handler  http.ServeMux
 	patterns []string

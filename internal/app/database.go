@@ -23,7 +23,7 @@ import (
 	"shoal/internal/sys/clock"
 )
 
-// database holds the replicated state and the stores in it.
+// database is the build step that holds the replicated state and the stores that use it.
 type database struct {
 	*sockets
 	updateTrial  *rollout.Trial // delays migrations until an update is confirmed; nil unless this is an appliance
@@ -35,15 +35,16 @@ type database struct {
 	avatars      *avatars.Store
 	plugins      *plugins.Store
 	webhooks     *webhooks.Store
-	settings     *streamconfig.Store
-	siteConfig   *siteconfig.Store
+	settings     *streamconfig.Store // per-stream settings
+	siteConfig   *siteconfig.Store // instance-wide settings
 	stations     *stations.Store
 	claims       *session.Store  // which node ingests each stream
 	dates        *redate.Watcher // corrects stored dates after the clock jumps
 	setupPending bool            // the configured streams are not committed yet; see finishSetup
 }
 
-// openDatabase opens the replicated state and creates what every instance needs.
+// openDatabase opens the replicated state and creates the initial data, such as the root user (see
+// setUpState).
 func openDatabase(ctx context.Context, s *sockets) (_ *database, err error) {
 	n, c := &database{sockets: s}, s.cfg.Cluster
 	o := agent.Options{
@@ -86,9 +87,11 @@ func openDatabase(ctx context.Context, s *sockets) (_ *database, err error) {
 	claims := session.Options{Proposer: db, Reader: db, Self: n.agent.ID(), Log: n.log}
 	if !n.agent.Standalone() {
 		n.addrs["cluster"] = n.agent.Addr()
+		// Certain is a read barrier: it waits until reads include every committed change.
 		claims.Peers, claims.Certain, claims.Folder = n.agent, db.Consistent, filepath.Join(n.cfg.Data, "cluster")
 	}
 	n.claims = session.New(claims)
+	// The true time cannot be earlier than the last change to the replicated state.
 	earliest := db.StoredTime()
 	if len(db.Servers()) > 1 { // the stored state may be empty or stale
 		earliest = db.Now()

@@ -22,7 +22,8 @@ import (
 	"shoal/segmenter/replay"
 )
 
-// features holds the results of newFeatures that the REST API needs.
+// features is the build step that adds the features without a server of their own. It holds the
+// services that later steps need.
 type features struct {
 	*outputs
 	capture *capture.Service
@@ -46,7 +47,7 @@ func newFeatures(o *outputs) *features {
 	n.mount(n.capture.Register())
 	n.agent.Handle(capture.DevicesService, capture.ServeDevices)
 	n.station = n.attachStations()
-	n.mount(breaks.Routes(n.lives, func() bool { return n.cluster.Versions().Commands >= 7 }))
+	n.mount(breaks.Routes(n.lives, func() bool { return n.cluster.Versions().Commands >= 7 })) // all nodes run 0.3.0 or later
 	n.serve(task("breaks", func(ctx context.Context) { breaks.Watch(ctx, n.settings, n.lives) }))
 	n.attachAlerts(n.attachDeadAir())
 	n.attachAttendance()
@@ -55,7 +56,7 @@ func newFeatures(o *outputs) *features {
 	return n
 }
 
-// nameInCluster returns this node's name, or "" if it has no peers.
+// nameInCluster returns this node's name, or "" if the cluster has no other nodes.
 func (n *services) nameInCluster() string {
 	if !n.agent.Several() {
 		return ""
@@ -70,7 +71,7 @@ func (n *database) notifyDroppedRung(ctx context.Context, stream media.LiveID) {
 	}
 }
 
-// captureNodes returns the nodes that can have capture devices, this one first.
+// captureNodes returns the nodes that can have capture devices, starting with this node.
 func (n *database) captureNodes() (nodes []capture.Node) {
 	if n.agent.Carries() { // this node serves media
 		nodes = append(nodes, capture.Node{ID: n.agent.ID(), Name: n.agent.Name()})
@@ -118,7 +119,7 @@ func (n *database) webhookNodes(ctx context.Context) (nodes []webhooks.Node, err
 	}
 	members, err := n.agent.Members(ctx)
 	for _, m := range members {
-		if !m.Expected {
+		if !m.Expected { // skip nodes that have never connected
 			nodes = append(nodes, webhooks.Node{ID: m.ID, Name: m.Name, Online: n.agent.Alive(m.ID)})
 		}
 	}

@@ -12,6 +12,8 @@ import (
 	"shoal/relay/edge"
 )
 
+// newFederation builds the service that federates with other instances over ActivityPub. If the
+// node has no federation URL, the service is built with federation turned off.
 func (n *services) newFederation(ctx context.Context) (_ *federation.Service, err error) {
 	files := federation.Downloads{Movies: replica.NewMovies(n.replicas)}
 	o := federation.Options{
@@ -40,7 +42,7 @@ func (n *services) newFederation(ctx context.Context) (_ *federation.Service, er
 // newEdge returns the cache that serves the remote videos that this instance mirrors.
 func (n *services) newEdge(client *fetch.Client, m *mirrors.Mirrors) (federation.Edge, error) {
 	return edge.New(edge.Options{Client: client, Cache: n.edgeCache, Metrics: n.metrics, Video: func(uuid string) (edge.Video, bool) {
-		v, ok := m.Carried(uuid)
+		v, ok := m.Carried(uuid) // look up the mirrored video
 		return edge.Video{Playlist: v.Playlist, Live: v.Live, Since: v.Since.UnixMilli()}, ok
 	}})
 }

@@ -26,8 +26,8 @@ type group struct {
 
 func (g *group) add(a actor) { g.actors = append(g.actors, a) }
 
-// run waits until ctx ends or an actor returns, and then stops all actors, allowing timeout for
-// each. It returns their errors. The end of ctx is not an error.
+// run waits until ctx ends or an actor returns, and then stops all actors, waiting up to the
+// timeout for each actor. It returns the actors' errors. The end of ctx is not an error.
 func (g *group) run(ctx context.Context, timeout time.Duration) error {
 	type result struct {
 		i   int
@@ -74,7 +74,8 @@ func (g *group) run(ctx context.Context, timeout time.Duration) error {
 	return errors.Join(errs...)
 }
 
-// untilCanceled returns an actor that stops run by canceling its context.
+// untilCanceled returns an actor that calls the given function, and stops it by canceling its
+// context.
 func untilCanceled(name string, run func(context.Context) error) actor {
 	ctx, cancel := context.WithCancel(context.Background())
 	return actor{name, func() error { return run(ctx) }, func(context.Context) error { cancel(); return nil }}

@@ -22,10 +22,12 @@ type httpSockets struct {
 	plain  *listen.TCP
 	secure *listen.TCP          // nil if HTTPS is off
 	h3     *httpd.HTTP3Acceptor // nil if HTTP/3 is off
-	// quic is the socket of HTTP/3 on a standalone node. Otherwise the cluster's socket is shared.
+	// quic is the UDP transport that carries HTTP/3 on a standalone node. It is nil on a cluster
+	// node, where HTTP/3 shares the cluster's socket.
 	quic *transport.Transport
 }
 
+// listenHTTP opens the sockets for HTTP and, if configured, HTTPS and HTTP/3.
 func (n *core) listenHTTP(ctx context.Context) (s httpSockets, err error) {
 	listenerCount := 1
 	if n.cfg.HTTPS != "" {
@@ -98,12 +100,13 @@ func (n *outputs) serveHTTP() {
 	}
 }
 
+// isUpload reports whether a request uploads a large file.
 func isUpload(r *http.Request) bool { return rest.IsUpload(r) || backup.IsUpload(r) }
 
 // handler returns the handler for all HTTP requests, including those forwarded by other nodes.
 func (n *identity) handler() http.Handler {
 	var h http.Handler = &n.mux.handler
-	if n.helper != nil { // connectivity probes on an appliance's access point
+	if n.helper != nil { // on an appliance, act as a captive portal for its Wi-Fi access point
 		h = portal.Redirect(n.cfg.PublicURL, machine.PortalPage(n.catalog), h)
 	}
 	if n.acme != nil {

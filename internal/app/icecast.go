@@ -10,7 +10,8 @@ import (
 	"shoal/internal/media"
 )
 
-// listenIcecast accepts Icecast sources, and listeners on the same port.
+// listenIcecast is the protocol function for Icecast. Its port serves both sources (encoders) and
+// radio listeners.
 func listenIcecast(ctx context.Context, n *core) (attachFunc, error) {
 	if n.cfg.Icecast == "" {
 		return nil, nil
@@ -30,6 +31,8 @@ func listenIcecast(ctx context.Context, n *core) (attachFunc, error) {
 	}, nil
 }
 
+// newIcecastServer returns the server for the Icecast port. If radio playback is off, it answers
+// listeners with 404.
 func (n *site) newIcecastServer(limiter *limit.Limiter) *icecast.Server {
 	listeners := http.NotFoundHandler()
 	if n.radio != nil {

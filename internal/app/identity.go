@@ -33,12 +33,13 @@ func newIdentity(ctx context.Context, db *database) (_ *identity, err error) {
 	return n, n.setUpTLS()
 }
 
-// inheritDomain sets PublicURL from the cluster's stored domain if it is not configured. A node
-// that has always been standalone does not inherit the domain. A restored backup does not inherit
-// it either, because it may be a test copy and must not federate as the instance.
+// inheritDomain sets PublicURL from the cluster's stored domain, unless PublicURL is configured. A
+// node that has always been standalone does not inherit the domain. A node restored from a backup
+// does not inherit the domain either, because the node may be a test copy and must not federate as
+// the instance.
 func (n *identity) inheritDomain(ctx context.Context) error {
 	host, unconfirmed, err := follows.New(n.cluster, n.cluster).Domain(ctx)
-	inherits := !n.ownDomain && host != "" && !unconfirmed && (n.agent.Joined() || n.agent.Several())
+	inherits := !n.ownDomain && host != "" && !unconfirmed && (n.agent.Joined() || n.agent.Several()) // Several: the cluster has other nodes
 	if inherits || n.cfg.IsLegacyDomain(host) {
 		n.cfg.PublicURL = "https://" + host
 	}
@@ -56,8 +57,8 @@ func (n *identity) warnIfNotFederating(ctx context.Context) error {
 	return err
 }
 
-// restartOnDomainChange restarts a node that inherits its domain when the cluster's domain changes.
-// It waits until the node has no streams.
+// restartOnDomainChange returns ErrRestart when the cluster's domain changes. It runs only on a
+// node that inherits its domain, and it waits until the node has no streams.
 func (n *storage) restartOnDomainChange(ctx context.Context) error {
 	store := follows.New(n.cluster, n.cluster)
 	lastIndex := uint64(0)

@@ -6,9 +6,10 @@ import (
 	"shoal/cluster/state"
 )
 
-// CheckLiveness returns an error if the node needs a restart, and blocks if its streams or its
-// database are deadlocked. A lost quorum or a full disk is not an error, because a restart would
-// not help. The check opens no connection, so a node at its connection limit also passes.
+// CheckLiveness returns an error if the node needs a restart. It never returns if the node's
+// streams or its database are deadlocked, so the caller must apply a timeout. A lost quorum or a
+// full disk is not an error, because a restart would not help. The check opens no connection, so a
+// node at its connection limit also passes.
 func (n *Node) CheckLiveness(ctx context.Context) error {
 	status := n.cluster.Status()
 	if status.Err == nil && !status.DiskFull {

@@ -15,7 +15,8 @@ import (
 	"shoal/relay/volunteer/pool"
 )
 
-// attachMembership lets admins join, add and revoke nodes from the browser.
+// attachMembership adds the routes with which administrators join a cluster, add nodes and revoke a
+// node's access.
 func (n *services) attachMembership() error {
 	n.revoker = &admin.Revoker{Agent: n.agent, Data: n.cfg.Data, Uses: n.usesSecret, Restart: n.requestRestart, Log: n.log}
 	n.revoker.Forget, n.revoker.ReplaceSecrets = n.admin().Forget, n.admin().ReplaceSecrets
@@ -26,8 +27,9 @@ func (n *services) attachMembership() error {
 	return n.revoker.Load()
 }
 
-// usesSecret reports whether the instance stores any secret for the given item of the revocation
-// checklist. It returns true if it cannot tell.
+// usesSecret reports whether the instance stores any secret for an item of the revocation
+// checklist. That checklist names the secrets that a revoked node knew and that should be replaced.
+// usesSecret returns true if the lookup fails.
 func (n *database) usesSecret(ctx context.Context, item string) bool {
 	hasSetting := func(name string) bool {
 		all, err := n.settings.List(ctx, name)
@@ -62,8 +64,8 @@ func (n *database) usesSecret(ctx context.Context, item string) bool {
 	return true
 }
 
-// announcedSite returns the name and port that mDNS announces to nodes that could join. It is empty
-// if this node has not been set up itself.
+// announcedSite returns the name and port that mDNS announces to nodes that could join. It returns
+// the zero value if this node's own first-run setup has not been done.
 func (n *database) announcedSite() discover.Site {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()

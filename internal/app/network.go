@@ -9,7 +9,7 @@ import (
 	"shoal/internal/app/netconfig"
 )
 
-// attachNetworkSettings lets administrators change the settings that store holds.
+// attachNetworkSettings lets administrators change the node's network settings from the browser.
 func (n *site) attachNetworkSettings(store *netconfig.Store) {
 	node := netconfig.Node{
 		ID: n.agent.ID(), Boot: n.bootID, Config: n.cfg, Port: n.port, Streams: n.runningStreams, Restart: n.requestRestart,

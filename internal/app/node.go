@@ -1,12 +1,14 @@
 // Package app builds a Shoal node from its configuration, runs it and stops it in order.
 //
-// It only connects packages that cannot import each other. New builds a node in steps, and each
-// step's result embeds the previous one:
+// The package has little logic of its own. It connects components that may not import each other.
+// New builds a node in steps. Each step returns a struct that embeds the result of the previous
+// step, in this order:
 //
 //	core, sockets, database, identity, storage, streams, services, outputs, features, site
 //
-// A function can therefore reach only the parts built up to the step passed as its argument.
-// Functions named attachX build a feature and register its routes and background work.
+// A function that receives one of these structs can therefore use only the parts that exist at that
+// step. The receiver of every step is named n, for node. Functions named attachX build a feature
+// and register its routes and background work.
 package app
 
 import (
@@ -68,7 +70,7 @@ func New(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
 		return nil, err
 	}
 	settings, ports := netconfig.Open(cfg, o.Log), listen.TakePorts(cfg.Data)
-	// If the network settings keep the node from starting, try again without the faulty ones.
+	// If the network settings keep the node from starting, try again without the faulty settings.
 	for {
 		core := newCore(settings.Config(), o)
 		core.previousPorts, core.urlOnTrial = maps.Clone(ports), settings.URLOnTrial()
@@ -86,7 +88,8 @@ func New(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
 	}
 }
 
-// build runs the steps after core in order. If it fails, the caller must close core.
+// build runs all build steps that follow newCore, in order. If it fails, the caller must call
+// core.Close.
 func build(ctx context.Context, core *core, settings *netconfig.Store) (*site, error) {
 	sockets, err := openSockets(ctx, core)
 	if err != nil {

@@ -60,7 +60,7 @@ func newOutputs(s *services) (_ *outputs, err error) {
 	}
 	n.moq, n.webtransport = s.attachMoQ()
 	n.radio = s.attachRadio()
-	n.statusBoard.Held = n.heldStreams
+	n.statusBoard.Held = n.heldStreams // the streams in this node's memory
 	return n, nil
 }
 
@@ -101,7 +101,8 @@ func (n *streams) attachWHEP() (*whep.Server, error) {
 	return server, nil
 }
 
-// attachMoQ pushes live streams over WebSocket and, if configured, WebTransport.
+// attachMoQ sets up push playback (Media over QUIC), which sends live streams over WebSocket and,
+// if configured, WebTransport.
 func (n *streams) attachMoQ() (*moq.Server, *webtransport.Server) {
 	if n.cfg.MoQ.MaxConnections == 0 {
 		return nil, nil
@@ -138,8 +139,9 @@ func (n *services) attachRadio() *icecast.Server {
 	return server
 }
 
-// servePush runs the outputs whose responses do not end by themselves. It must be called after
-// serveHTTP, so that these outputs stop before the HTTP server waits for its requests.
+// servePush registers the outputs whose responses last until the server ends them. It must be
+// called after serveHTTP. Servers stop in reverse order, so these outputs then stop before the HTTP
+// server waits for its requests to finish.
 func (n *outputs) servePush() {
 	if n.webtransport != nil {
 		n.serve(untilCanceled("webtransport", n.webtransport.Run))
@@ -172,7 +174,7 @@ func (n *outputs) heldStreams() (all []nodes.HeldStream) {
 	return all
 }
 
-// delivery returns how this node's viewers receive a stream.
+// delivery returns statistics on how this node's viewers receive a stream.
 func (n *outputs) delivery(id media.LiveID) nodes.Delivery {
 	d := n.audience.Delivery(string(id), time.Now())
 	d.SavedBitrate = int(min(n.mesh.SavedBitrate(id), math.MaxInt))

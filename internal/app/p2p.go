@@ -11,8 +11,8 @@ import (
 	"shoal/tracker/socket"
 )
 
-// attachP2P serves the WebSocket tracker and the mesh, through which viewers share media as far as
-// the sharing setting allows.
+// attachP2P serves the WebSocket tracker and the mesh, which let viewers share media peer to peer.
+// The instance's sharing setting determines which viewers may do so.
 func (n *services) attachP2P() (*mesh.Server, error) {
 	modes := map[catalog.Sharing]socket.Mode{catalog.SharingLocal: socket.Local, catalog.SharingOn: socket.On}
 	tracker, err := socket.New(socket.Options{
@@ -46,7 +46,8 @@ func (n *database) sharingSetting() catalog.Sharing {
 	return s.Sharing
 }
 
-// trackerNode returns the node that hosts the cluster's swarms.
+// trackerNode returns the node that runs the P2P tracker for the whole cluster. Nodes that see the
+// same online members choose the same node.
 func (n *database) trackerNode() string {
 	if online := n.agent.OnlineIDs(); len(online) > 0 {
 		return rendezvous.Rank("tracker", online)[0]
@@ -54,7 +55,7 @@ func (n *database) trackerNode() string {
 	return n.agent.ID()
 }
 
-// EnableSharing changes the instance's P2P sharing setting to all viewers.
+// EnableSharing turns on P2P sharing for all of the instance's viewers.
 func (n *Node) EnableSharing(ctx context.Context) error {
 	settings, err := n.catalog.Settings(ctx)
 	if err == nil {

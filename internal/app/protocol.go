@@ -17,8 +17,9 @@ type protocol func(ctx context.Context, n *core) (attachFunc, error)
 type attachFunc func(n *site) error
 
 // protocols are attached in this order and stopped in reverse. Sources stop first, so that the
-// media they have received is still segmented, recorded and served. An output belongs before
-// closeBroadcastsOnStop, or in newOutputs if the API or the pages refer to it.
+// media they have received is still segmented, recorded and served. To add an output protocol, list
+// it before closeBroadcastsOnStop. If the API or the pages refer to the output, build it in
+// newOutputs instead.
 var protocols = []protocol{
 	withoutSocket(closeBroadcastsOnStop),
 	listenRTMP,
@@ -33,7 +34,8 @@ func withoutSocket(attach attachFunc) protocol {
 	return func(context.Context, *core) (attachFunc, error) { return attach, nil }
 }
 
-// closeBroadcastsOnStop flushes the broadcasts after the sources stop and before the outputs do.
+// closeBroadcastsOnStop flushes the broadcasts after the sources have stopped and before the
+// outputs stop.
 func closeBroadcastsOnStop(n *site) error {
 	// Without quorum this takes the whole stopTimeout, and the next start finishes the work.
 	n.serve(onSlowStop("running broadcasts", n.closeBroadcasts))
@@ -45,8 +47,9 @@ func (n *streams) limiter(protocol string) *limit.Limiter {
 	return limit.New(protocol, n.cfg.Ingest, n.publish, n.log, n.metrics)
 }
 
-// advertise shows a protocol's addresses in the studio. listener is the name that was passed to
-// listenTCP or listenUDP, or "" for a protocol that runs over HTTP.
+// advertise lists a protocol's connection details on the studio page, where users set up their
+// encoder. The listener argument is the name that was passed to listenTCP or listenUDP, or "" for a
+// protocol that runs over HTTP.
 func (n *core) advertise(protocol, listener string, fields ...rest.Field) {
 	e := rest.Endpoint{Protocol: protocol, Listener: n.addrPort(listener), Fields: fields}
 	// A protocol's source and output are attached separately, and share one entry.

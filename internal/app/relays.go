@@ -16,7 +16,9 @@ import (
 	"shoal/relay/volunteer/pool"
 )
 
-// attachRelays accepts volunteers' relays on the cluster's socket, and lets an unused node become one.
+// attachRelays sets up relays, which are volunteers' machines outside the cluster that forward
+// public streams. It accepts their connections on the cluster's socket. It also adds the routes
+// that turn an unused node into a relay.
 func (n *services) attachRelays(swarms *mesh.Server) {
 	o := pool.Options{
 		Self: n.agent.ID(), Settings: n.siteConfig, Nodes: n.nodesForRelays, Peers: n.agent.OnlinePeers, Open: n.agent.Open,
@@ -35,7 +37,8 @@ func (n *services) attachRelays(swarms *mesh.Server) {
 	}
 }
 
-// nodesForRelays lists the online media nodes that relays can connect to, this one first.
+// nodesForRelays lists the online media nodes that accept connections from relays, starting with
+// this node.
 func (n *database) nodesForRelays() (all []link.Peer) {
 	if n.agent.Carries() { // this node serves media
 		self := link.Peer{ID: n.agent.ID(), Addresses: n.cfg.Cluster.Advertise}
@@ -94,7 +97,8 @@ func (n *database) relayStore() *volunteer.Store {
 	}}
 }
 
-// relayTaskStore stores the relay settings of an appliance's setup file.
+// relayTaskStore adapts volunteer.Store so that it can store the relay settings from an appliance's
+// setup file.
 type relayTaskStore struct{ store *volunteer.Store }
 
 func (r relayTaskStore) Apply(ctx context.Context, task setupfile.RelayTask) error {

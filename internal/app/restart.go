@@ -8,7 +8,8 @@ import (
 	"shoal/internal/network/listen"
 )
 
-// Some changes, such as network settings or a join, need a newly built node, and so a restart:
+// Some changes, such as network settings or a join, take effect only when the node is built again.
+// They use a restart within the process:
 //
 //  1. The feature prepares the change in the data directory, and calls requestRestart. An HTTP
 //     request that triggers the restart still gets its reply.
@@ -24,6 +25,7 @@ func (n *core) requestRestart() {
 	}
 }
 
+// awaitRestart returns ErrRestart when a restart is requested, or nil when ctx ends.
 func (n *core) awaitRestart(ctx context.Context) error {
 	select {
 	case <-n.restart:
@@ -33,7 +35,8 @@ func (n *core) awaitRestart(ctx context.Context) error {
 	}
 }
 
-// savePorts lets the next start reopen the same ports where the configuration says port 0.
+// savePorts records the listeners' ports. A listener that is configured with port 0 (any free port)
+// can then reopen the same port after the restart.
 func (n *core) savePorts() {
 	if err := listen.SavePorts(n.cfg.Data, n.addrs); err != nil {
 		n.log.Warn("failed to save the ports for the restart", "error", err)
@@ -48,8 +51,8 @@ type listenError struct {
 
 func (e listenError) Unwrap() error { return e.error }
 
-// openPreferringLastPort calls open with address. For port 0, it first tries the port from before a
-// restart.
+// openPreferringLastPort opens a socket with the given function. If the address has port 0, it
+// first tries the port that the listener had before a restart.
 func openPreferringLastPort[T any](n *core, name, address string, open func(address string) (T, error)) (T, error) {
 	if host, port, _ := net.SplitHostPort(address); port == "0" && n.previousPorts[name] != 0 {
 		previous := net.JoinHostPort(host, strconv.Itoa(int(n.previousPorts[name])))

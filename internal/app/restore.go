@@ -22,6 +22,7 @@ func Restore(ctx context.Context, cfg *config.Config, version string, r io.Reade
 	return backup.Restore(ctx, r, restoreTarget(cfg, version))
 }
 
+// restoreTarget describes this node's data directory and schema to package backup.
 func restoreTarget(cfg *config.Config, version string) backup.Target {
 	reg := commands(version)
 	self := members.Node{Name: cmp.Or(cfg.Cluster.Name, filepath.Base(cfg.Data)), Role: members.Media}
@@ -31,7 +32,8 @@ func restoreTarget(cfg *config.Config, version string) backup.Target {
 	}
 }
 
-// backupRoutes serves backups, and restores one for the next start.
+// backupRoutes returns the routes that download a backup and upload a backup to restore. The
+// restore is completed at the next start.
 func (n *services) backupRoutes() *backup.Routes {
 	return &backup.Routes{
 		Write: n.admin().Backup, Target: restoreTarget(n.cfg, n.opts.Version), Restart: n.requestRestart,
@@ -43,8 +45,8 @@ func (n *services) backupRoutes() *backup.Routes {
 	}
 }
 
-// prepareRestored prepares restored state. It forgets the replicas on the old cluster's nodes and
-// marks the instance's domain as unconfirmed.
+// prepareRestored adapts a restored database to its new cluster. It forgets the replicas of
+// recordings on the old cluster's nodes, and marks the instance's domain as unconfirmed.
 func prepareRestored(ctx context.Context, p state.Proposer, r state.Reader, removed []members.Node) error {
 	for _, n := range removed {
 		if err := replica.Forget(ctx, p, n.ID); err != nil {

@@ -10,6 +10,7 @@ import (
 	"shoal/internal/network/listen"
 )
 
+// listenRTMP is the protocol function for RTMP and, if configured, RTMPS.
 func listenRTMP(ctx context.Context, n *core) (attachFunc, error) {
 	// The RTMP server counts and limits connections itself, by address and by state.
 	l, err := n.listenTCP(ctx, "rtmp", n.cfg.RTMP, 2*n.cfg.Ingest.MaxConnections)
@@ -29,7 +30,7 @@ func listenRTMP(ctx context.Context, n *core) (attachFunc, error) {
 		if secure != nil {
 			n.advertise("rtmps", "rtmps", rest.Field{Name: "server", Value: "rtmps://{addr}/live"}, rest.Field{Name: "key", Value: "{key}"})
 			settings := n.tls.Clone()
-			// the ALPN list of HTTPS would reject clients that offer other protocols
+			// Clear the ALPN list of HTTPS, which would reject clients that offer other protocols.
 			settings.NextProtos = nil
 			n.serve(actor{"rtmps", func() error { return server.Serve(tls.NewListener(secure, settings)) }, server.Shutdown})
 		}
@@ -37,7 +38,7 @@ func listenRTMP(ctx context.Context, n *core) (attachFunc, error) {
 	}, nil
 }
 
-// rtmpAddresses returns where encoders reach this node.
+// rtmpAddresses returns the host:port addresses at which encoders can reach this node.
 func (n *core) rtmpAddresses() []string {
 	if n.cfg.Cluster.RTMP != "" {
 		return []string{n.cfg.Cluster.RTMP}

@@ -16,7 +16,8 @@ import (
 	rtspout "shoal/relay/rtsp"
 )
 
-// listenRTSP opens the RTSP port, and the UDP ports for RTP and RTCP next to it.
+// listenRTSP is the protocol function for RTSP ingest and playback. It opens the RTSP port and the
+// two adjacent UDP ports for RTP and RTCP.
 func listenRTSP(ctx context.Context, n *core) (attachFunc, error) {
 	if n.cfg.RTSP == "" {
 		return nil, nil

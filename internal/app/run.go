@@ -19,8 +19,8 @@ import (
 	"shoal/internal/sys/obs"
 )
 
-// Run serves until ctx ends or a part fails, then stops the parts and closes the node. Protocols
-// stop first, and the replicated state last, when nothing writes to it any more.
+// Run serves until ctx ends or a part fails, then stops the parts and closes the node. The
+// protocols stop first. The replicated state stops last, when nothing writes to it any more.
 func (n *Node) Run(ctx context.Context) error {
 	defer n.Close()
 	socket, err := control.Listen(n.cfg.Data)
@@ -72,7 +72,7 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	g.add(untilCanceled("replay splitting", splitter.Run))
 	g.add(untilCanceled("uploads", n.runUploads))
-	if n.floating != nil { // released after the servers have closed their connections
+	if n.floating != nil { // added before the servers, so the address is released after they stop
 		local := floating.Node{Listeners: n.tcpListeners, Lives: n.lives, Audience: n.audience, LocalSources: []string{pull.Name, capture.Name, fallback.Protocol}}
 		g.add(untilCanceled("floating IP", func(ctx context.Context) error { return n.floating.Run(ctx, local) }))
 	}

@@ -51,7 +51,7 @@ func (n *site) attachSearch() error {
 func (n *services) searchNodes(ctx context.Context) (nodes []search.Node, err error) {
 	all, err := n.agent.Members(ctx)
 	for _, m := range all {
-		if !m.Expected && m.Role != members.Witness {
+		if !m.Expected && m.Role != members.Witness { // Expected: has never connected
 			nodes = append(nodes, search.Node{ID: m.ID, Name: n.statusBoard.NameOf(m.ID)})
 		}
 	}

@@ -24,7 +24,7 @@ import (
 // services holds the parts outside the live media path.
 type services struct {
 	*streams
-	edgeCache  *edge.Cache // of edge mode and mirrors
+	edgeCache  *edge.Cache // shared by edge mode and mirrored videos
 	federation *federation.Service
 	uploads    *uploads.Uploads
 	updates    *rollout.Service // nil on a standalone node that is not an appliance
@@ -38,12 +38,13 @@ func newServices(ctx context.Context, s *streams) (_ *services, err error) {
 		return nil, err
 	}
 	n.onClose(n.federation.Close)
-	n.statusBoard.Told = n.federation.RemoteViewers
+	n.statusBoard.Told = n.federation.RemoteViewers // viewer counts from remote instances
 	if n.uploads, err = n.newUploads(); err != nil {
 		return nil, err
 	}
 	n.agent.Handle(uploads.Service, n.uploads.Handle)
-	// Any cluster node reports whether it is an appliance, and serves the update page for the others.
+	// Every cluster node runs the update service, even if it is not an appliance. It must be able
+	// to report that to its peers, and to serve the update page for the nodes that are appliances.
 	if n.helper != nil || !n.agent.Standalone() {
 		n.updates = n.newUpdates()
 		n.agent.Handle(rollout.PeerService, n.updates.Handle)
@@ -64,7 +65,8 @@ func newServices(ctx context.Context, s *streams) (_ *services, err error) {
 	return n, n.metrics.Register(metrics.Collector{Root: os.DirFS("/")})
 }
 
-// newStatusBoard returns the table of all nodes' statuses, which also samples this node's.
+// newStatusBoard returns the table of all nodes' statuses. The table also samples this node's own
+// status.
 func (n *streams) newStatusBoard() *nodes.Board {
 	o := nodes.Options{
 		Version: n.opts.Version, Started: n.started, RTMPPort: n.port("rtmp"), HTTPPort: n.port("http"), HTTPSPort: n.port("https"),
@@ -86,7 +88,7 @@ func (n *streams) newStatusBoard() *nodes.Board {
 	if !n.agent.Standalone() {
 		o.Claim = func(live string) (owner, shadow string, ok bool) {
 			st, ok := n.lives.Get(media.LiveID(live))
-			return st.Node, st.Shadow, ok && n.agent.Several() // a node that is alone claims nothing
+			return st.Node, st.Shadow, ok && n.agent.Several() // Shadow is the standby node; a single node reports no claims
 		}
 	}
 	return n.agent.NewBoard(o)
@@ -106,6 +108,7 @@ func (n *services) admin() *admin.Service {
 	}
 }
 
+// newUpdates builds the service that installs system updates on the cluster's appliances.
 func (n *streams) newUpdates() *rollout.Service {
 	return rollout.New(rollout.Options{
 		Self: n.agent.ID(), Helper: n.helper, URL: n.cfg.Appliance.UpdateURL, State: n.cluster,
@@ -119,6 +122,8 @@ func (n *streams) newUpdates() *rollout.Service {
 	})
 }
 
+// rolloutMembers lists the nodes that take part in an update. If the list of members is empty, as
+// on a single node, it returns only this node.
 func (n *database) rolloutMembers(ctx context.Context) ([]rollout.Member, error) {
 	members, err := n.agent.Members(ctx)
 	if len(members) == 0 {

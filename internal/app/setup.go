@@ -16,8 +16,8 @@ import (
 	"shoal/internal/sys/retry"
 )
 
-// setUpState waits for the replicated state and creates what every instance needs. Without quorum,
-// it leaves the rest to finishSetup.
+// setUpState waits for the replicated state and creates the initial data (see createDefaults).
+// Without quorum, it sets n.setupPending, and finishSetup completes the work later.
 func (n *database) setUpState(ctx context.Context) (err error) {
 	ctx = cluster.WaitForDisk(ctx)
 	if n.setupPending, err = n.agent.AwaitState(ctx, n.createDefaults); !n.setupPending {
@@ -35,7 +35,7 @@ func (n *database) finishSetup(ctx context.Context) {
 	if err == nil {
 		err = agent.RetryCommit(ctx, n.commitConfig)
 	}
-	if err != nil && ctx.Err() == nil { // not worth stopping the streams that run by now
+	if err != nil && ctx.Err() == nil { // only log it, because stopping the node would end its streams
 		n.log.Error("failed to apply the configured streams", "error", err)
 	}
 }
@@ -77,8 +77,8 @@ func (n *database) assignStreamIDs(ctx context.Context) error {
 	return nil
 }
 
-// provision commits a node's configured streams, and releases the streams that removed nodes had
-// configured.
+// provision commits a node's configured streams, and converts the streams that were configured on
+// removed nodes into ordinary streams.
 func provision(ctx context.Context, cfg *config.Config, cat *catalog.Catalog, c *cluster.Node) error {
 	lives := make([]catalog.Declared, len(cfg.Lives))
 	for i, l := range cfg.Lives {
@@ -103,8 +103,8 @@ func provision(ctx context.Context, cfg *config.Config, cat *catalog.Catalog, c 
 // progressInterval is how often a slow start reports what it is waiting for.
 const progressInterval = 5 * time.Second
 
-// reportProgress runs a start-up step that may take long on a slow card, and reports its current
-// activity to the log and to Options.OnProgress until it returns.
+// reportProgress runs a start-up step that may take long on a slow SD card. While the step runs,
+// reportProgress reports its current activity to the log and to Options.OnProgress.
 func (n *core) reportProgress(activity func() string, step func() error) error {
 	ctx, cancel := context.WithCancel(context.Background())
 	var reporter sync.WaitGroup

@@ -14,7 +14,7 @@ import (
 	"shoal/internal/web"
 )
 
-// site is the last step. It adds the REST API and the web pages, and so holds all of a node's
+// site is the last build step. It adds the REST API and the web pages, and so holds all of a node's
 // parts.
 type site struct {
 	*features

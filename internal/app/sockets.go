@@ -13,7 +13,8 @@ import (
 	"shoal/internal/network/webrtc"
 )
 
-// maxICETCPConnections allows for clients that try several of the node's addresses at once.
+// maxICETCPConnections limits the WebRTC connections over TCP. It is high because a client may try
+// several of the node's addresses at once.
 const maxICETCPConnections = 1024
 
 // sockets holds the listeners. They are opened before the data directory is read, so that a port in
@@ -23,9 +24,10 @@ type sockets struct {
 	webrtc          *webrtc.Endpoint // nil if WebRTC is off
 	http            httpSockets
 	webtransportUDP *net.UDPConn // nil if WebTransport is off
-	attach          []attachFunc // of the protocols that are on
+	attach          []attachFunc // one for each enabled protocol
 }
 
+// openSockets opens the listeners of HTTP and of every enabled protocol.
 func openSockets(ctx context.Context, c *core) (_ *sockets, err error) {
 	n := &sockets{core: c}
 	if n.webrtc, err = c.listenWebRTC(ctx); err != nil {
@@ -49,7 +51,7 @@ func openSockets(ctx context.Context, c *core) (_ *sockets, err error) {
 	return n, nil
 }
 
-// listenWebRTC opens the same port for UDP and TCP.
+// listenWebRTC opens the WebRTC sockets, using the same port number for UDP and TCP.
 func (n *core) listenWebRTC(ctx context.Context) (*webrtc.Endpoint, error) {
 	if n.cfg.WebRTC == "" {
 		return nil, nil
@@ -76,7 +78,7 @@ func (n *core) listenWebRTC(ctx context.Context) (*webrtc.Endpoint, error) {
 }
 
 // listenWebTransport opens the WebTransport socket. For port 0, it first tries the HTTP port's
-// number, because third-party moq-lite players use one URL for both.
+// number, because third-party moq-lite players use the same URL for WebTransport and WebSocket.
 func (n *core) listenWebTransport(ctx context.Context) (*net.UDPConn, error) {
 	if n.cfg.WebTransport == "" || n.cfg.MoQ.MaxConnections == 0 {
 		return nil, nil
@@ -89,8 +91,8 @@ func (n *core) listenWebTransport(ctx context.Context) (*net.UDPConn, error) {
 	return n.listenUDP(ctx, "webtransport", n.cfg.WebTransport)
 }
 
-// listenTCP opens a listener with a connection limit and metrics. It appears in addresses.json
-// under name and is closed with the node.
+// listenTCP opens a listener with a connection limit and metrics. The listener appears in
+// addresses.json under the given name, and is closed with the node.
 func (n *core) listenTCP(ctx context.Context, name, address string, limit int) (*listen.TCP, error) {
 	l, err := openPreferringLastPort(n, name, address, func(address string) (*listen.TCP, error) {
 		return listen.ListenTCP(ctx, name, address, limit, n.listenMetrics)
@@ -103,7 +105,8 @@ func (n *core) listenTCP(ctx context.Context, name, address string, limit int) (
 	return l, nil
 }
 
-// listenUDP opens a socket that appears in addresses.json under name and is closed with the node.
+// listenUDP opens a socket that appears in addresses.json under the given name, and is closed with
+// the node.
 func (n *core) listenUDP(ctx context.Context, name, address string) (*net.UDPConn, error) {
 	c, err := openPreferringLastPort(n, name, address, func(address string) (*net.UDPConn, error) { return listen.ListenUDP(ctx, name, address) })
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"shoal/ingest/srt"
 )
 
+// listenSRT is the protocol function for SRT ingest.
 func listenSRT(ctx context.Context, n *core) (attachFunc, error) {
 	if n.cfg.SRT == "" {
 		return nil, nil

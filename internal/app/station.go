@@ -9,7 +9,8 @@ import (
 	"shoal/internal/media"
 )
 
-// attachStations plays fallbacks and runs radio stations.
+// attachStations sets up radio stations and fallbacks. A fallback plays stored videos while a
+// stream has no source.
 func (n *services) attachStations() *station.Service {
 	s := station.New(station.Options{
 		Store: n.stations, Catalog: n.catalog, Lives: n.lives, Broadcasts: n.controller, PlayLog: n.playLog,

@@ -20,15 +20,16 @@ import (
 type storage struct {
 	*identity
 	hub       *live.Hub // the live streams in memory
-	store     *blob.Store
+	store     *blob.Store // recordings and thumbnails on this node's disk
 	trims     *trim.Store
 	proxy     *forward.Proxy // nil on a standalone node
 	replicas  *replica.Manager
 	retention *retention.Enforcer
 	sandbox   *sandbox.Sandbox
-	gallery   *gallery.Gallery
+	gallery   *gallery.Gallery // generates thumbnails
 }
 
+// openStorage opens the store of recordings, and builds the parts that manage its files.
 func openStorage(id *identity) (_ *storage, err error) {
 	n := &storage{identity: id, hub: live.NewHub(id.cfg.Live), trims: trim.NewStore(id.cluster, id.cluster)}
 	if n.store, err = blob.Open(n.cfg.Data, n.cfg.Storage, n.log, n.metrics); err != nil {
@@ -61,6 +62,7 @@ func openStorage(id *identity) (_ *storage, err error) {
 	return n, nil
 }
 
+// replicaNodes lists the cluster's members for the replica manager.
 func (n *database) replicaNodes(ctx context.Context) (nodes []replica.Node, err error) {
 	all, err := n.agent.Members(ctx)
 	for _, m := range all {

@@ -35,24 +35,25 @@ import (
 	"shoal/segmenter/replay"
 )
 
-// streams holds the live path between sources and outputs.
+// streams is the build step that holds the live path: the parts that carry media from sources to
+// outputs.
 type streams struct {
 	*storage
 	capacity        *capacity.Limiter
-	audience        *audience.Audience
-	titles          *titles.Store
+	audience        *audience.Audience // counts viewers
+	titles          *titles.Store // current track titles
 	playLog         *station.PlayLog
 	library         *library.Library
 	recorder        replay.Recorder
 	relay           *peer.Relay  // nil on a standalone node
 	statusBoard     *nodes.Board // all nodes' load and health
-	lives           *broadcast.Lives
+	lives           *broadcast.Lives // manages the lifecycle of broadcasts
 	closeBroadcasts func() // idempotent
-	controller      *remote.Controller
+	controller      *remote.Controller // controls broadcasts on any node
 	jobs            *jobs.Supervisor
 	converter       *convert.Converter // converts unsupported audio to AAC
 	encoders        *ffmpeg.Encoders
-	ladder          *ladder.Ladder
+	ladder          *ladder.Ladder // transcodes to lower qualities
 	publish         ingest.Open  // called by a source to start publishing
 	source          relay.Source // where outputs find a stream and check access to it
 }
@@ -83,7 +84,8 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 	}
 	if !n.agent.Standalone() {
 		n.source.Lives = n.relay
-		// Other nodes may need both services to finish their own recovery.
+		// Register these services before Recover, because other nodes may need them to finish their
+		// own recovery.
 		n.agent.Handle(replica.Service, n.replicas.Handle)
 		n.agent.Handle(peer.Service, n.relay.Serve)
 	}
@@ -128,7 +130,7 @@ func (n *streams) buildBroadcasts() {
 			return cmp.Or(s.Node, n.agent.ID()), ok && s.State.IsOpen()
 		},
 	})
-	reg := register.New(n.catalog, n.retention.Discard)
+	reg := register.New(n.catalog, n.retention.Discard) // the persistent record of streams and broadcasts
 	reg.Now, reg.Presenter = n.cluster.Now, n.stations.Login
 	reg.Shows = station.Shows{Store: n.stations, Status: status, Now: n.cluster.Now}
 	reg.OnReplay = func(video string) {
@@ -159,6 +161,8 @@ func (n *streams) buildBroadcasts() {
 	}
 	if !n.agent.Standalone() {
 		n.relay = n.newRelay()
+		// In a cluster, a stream can be claimed without quorum (Provisional), and has a standby
+		// node (its "shadow").
 		o.Cluster, o.Provisional, o.Draining = n.claims, true, n.agent.RefusesEncoders
 		o.Shadows, o.InUse, o.Folder = n.relay, n.relay.Follows, filepath.Join(n.cfg.Data, "cluster")
 		o.CanFill = func() bool { return n.cluster.Versions().Commands >= 7 } // all nodes run 0.3.0 or later
@@ -179,6 +183,7 @@ func (n *streams) buildBroadcasts() {
 	n.onClose(n.closeBroadcasts)
 }
 
+// The HLS server detects this interface at run time, so check it at compile time.
 var _ hls.Follower = (*peer.Relay)(nil)
 
 // newRelay returns the relay that pulls streams from other nodes.
@@ -209,7 +214,7 @@ func (n *streams) newRelay() *peer.Relay {
 		Self: n.agent.ID(), Network: n.agent, Hub: n.hub, Source: router.Source, Others: router.Others,
 		WireVersion: func(node string) (int, bool) {
 			m, ok := n.agent.MediaNode(node)
-			return m.Wire[1], ok
+			return m.Wire[1], ok // the highest wire protocol version that the node supports
 		},
 		Log: n.log, Metrics: n.metrics,
 	})

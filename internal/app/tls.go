@@ -54,8 +54,8 @@ func (n *identity) redirectToHTTPS(next http.Handler) http.Handler {
 	return next
 }
 
-// sharedSecret returns the cluster-wide secret stored under name. If there is none, it stores and
-// returns the newly generated value.
+// sharedSecret returns the cluster-wide secret with the given name. If the secret does not exist
+// yet, sharedSecret stores and returns the value that the caller has generated.
 func (n *identity) sharedSecret(name, generated string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()

@@ -45,9 +45,9 @@ func (n *services) newUploads() (*uploads.Uploads, error) {
 	})
 }
 
-// runUploads processes uploads once the state is current. After a power cut, the local state can
-// lack the video of a recent upload. The upload's file would then be removed as if the video had
-// been deleted.
+// runUploads processes uploads, after waiting until the replicated state is up to date. It waits
+// because, after a power cut, this node's database can lack the video of a recent upload. The
+// upload's file would then be removed as if the video had been deleted.
 func (n *services) runUploads(ctx context.Context) error {
 	if n.setupPending && agent.RetryCommit(ctx, n.cluster.Consistent) != nil {
 		<-ctx.Done()

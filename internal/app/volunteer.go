@@ -29,8 +29,8 @@ type RelayOptions struct {
 	Log     *slog.Logger
 }
 
-// Relay is the program running as a volunteer's relay instead of as a node. It has no database and
-// belongs to no cluster.
+// Relay is a volunteer's machine that forwards a cluster's public streams to viewers. It runs
+// instead of a Node. It has no database and belongs to no cluster.
 type Relay struct{ *core }
 
 // NewRelay opens a relay's sockets and builds its parts. The caller must call Run or Close.
@@ -121,9 +121,9 @@ func localOnly(h http.Handler) http.Handler {
 	})
 }
 
-// attachServeTasks adds the tasks that a relay shares with a node when "shoal serve" runs it. They
-// write addresses.json and handle restarts. On an appliance, they also apply the setup file and
-// report health after an update.
+// attachServeTasks adds the tasks that a relay needs when it is started by "shoal serve". As on a
+// node, these tasks write addresses.json and handle restarts. On an appliance, they also apply the
+// setup file and report health after an update.
 func (n *Relay) attachServeTasks(store *volunteer.Store) {
 	n.serve(untilCanceled("addresses", func(ctx context.Context) error {
 		if err := listen.WriteAddresses(n.cfg.Data, n.addrs); err != nil {

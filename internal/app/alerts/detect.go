@@ -16,8 +16,8 @@ import (
 )
 
 // lowDiskBytes is the threshold for the low-disk warning, measured as free space above the reserve.
-// It holds three hours at 2 Mbit/s. On a small disk, the threshold is a tenth of the disk's size
-// instead.
+// That space is enough for three hours of recording at 2 Mbit/s. On a small disk, the threshold is
+// a tenth of the disk's size instead.
 const lowDiskBytes = 2_700_000_000
 
 // Detector finds problems in the parts of a running node. All fields are required.
@@ -37,6 +37,8 @@ func (d Detector) Detect(ctx context.Context) []Problem {
 	return slices.Concat(d.streamProblems(), d.machineProblems(), d.clusterProblems(ctx))
 }
 
+// streamProblems reports the streams that are silent or have lost their source. It ignores streams
+// that their owner has paused.
 func (d Detector) streamProblems() (all []Problem) {
 	add := func(kind Kind, id media.LiveID) {
 		if v, ok := d.Library.Video(string(id)); ok && !d.Lives.IsPaused(id) {
@@ -56,6 +58,7 @@ func (d Detector) streamProblems() (all []Problem) {
 	return all
 }
 
+// machineProblems reports the problems with this node's disk, database, power supply and capacity.
 func (d Detector) machineProblems() (all []Problem) {
 	status := d.Agent.Node().Status()
 	switch disk := d.Store.Disk(); {
@@ -79,13 +82,14 @@ func (d Detector) machineProblems() (all []Problem) {
 	return all
 }
 
+// clusterProblems reports unreachable nodes and a lost quorum.
 func (d Detector) clusterProblems(ctx context.Context) (all []Problem) {
 	if !d.Agent.Several() { // a single node has no peers or quorum to lose
 		return nil
 	}
 	members, _ := d.Agent.Members(ctx) // machineProblems reports a failed database
 	for _, m := range members {
-		if !m.Expected && !d.Agent.Alive(m.ID) {
+		if !m.Expected && !d.Agent.Alive(m.ID) { // Expected: has never connected
 			all = append(all, Problem{Kind: NodeLost, Subject: m.ID, Name: m.Name})
 		}
 	}

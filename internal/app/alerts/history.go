@@ -13,8 +13,8 @@ import (
 // reminderInterval is how often a lasting problem is sent again.
 const reminderInterval = 24 * time.Hour
 
-// history remembers when any node last sent each problem. It is saved, so that a board that keeps
-// rebooting does not send an email each time.
+// history remembers when an email about each problem was last sent, by any node. It is saved to a
+// file, so that a board that keeps rebooting does not send an email each time.
 type history struct {
 	file string
 
@@ -29,7 +29,8 @@ func loadHistory(file string) *history {
 	var saved map[string]time.Time
 	if text, err := os.ReadFile(file); err == nil && json.Unmarshal(text, &saved) == nil {
 		for key, at := range saved {
-			// The result is monotonic, and not in the future even if the clock has gone back.
+			// Derive the time from time.Now, so that it has a monotonic clock reading. It is never
+			// in the future, even if the clock has been set back.
 			h.sentAt[key] = time.Now().Add(-max(0, time.Since(at)))
 		}
 	}

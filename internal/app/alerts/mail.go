@@ -27,6 +27,7 @@ const (
 	maxErrorLength = 300
 )
 
+// message is an email, without its addresses.
 type message struct {
 	sender        string // a display name
 	subject, body string
@@ -76,6 +77,7 @@ func (s *Setting) newSendError(field, action string, err error) *sendError {
 	return &sendError{field: field, text: fmt.Sprintf("%s: %.*s", action, maxErrorLength, text)}
 }
 
+// mailer sends email over SMTP.
 type mailer struct {
 	roots *x509.CertPool // nil means the system's root certificates
 }
@@ -163,7 +165,8 @@ func (a *loginAuth) Next([]byte) ([]byte, error) {
 	return []byte(answer), nil
 }
 
-// startSession starts the session. It never falls back to plain text.
+// startSession sets up TLS as the setting requires, and greets the SMTP server. It never falls back
+// to plain text.
 func (m *mailer) startSession(conn net.Conn, s *Setting) (c *smtp.Client, err error) {
 	config := &tls.Config{ServerName: s.Host, RootCAs: m.roots}
 	switch s.Security {

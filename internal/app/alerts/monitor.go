@@ -30,7 +30,8 @@ type Options struct {
 	Name func() string
 	// Detect returns what is wrong now. A problem without a name is about this node.
 	Detect func(context.Context) []Problem
-	// Doctor returns the doctor's findings. If thorough is set, it may load the machine. May be nil.
+	// Doctor, if set, runs the machine checks of package doctor and returns their findings. If
+	// thorough is true, it may also run checks that put load on the machine.
 	Doctor func(ctx context.Context, thorough bool) []Problem
 	// Peers returns the IDs of the other nodes that are connected.
 	Peers func() []string
@@ -42,7 +43,7 @@ type Options struct {
 	Texts     func(language string) map[string]string
 	SiteName  func(context.Context) string
 	PublicURL string // may be empty
-	// HistoryFile remembers across restarts what has been sent.
+	// HistoryFile is the path of the file that records which alerts have been sent.
 	HistoryFile string
 	Log         *slog.Logger
 }
@@ -55,11 +56,11 @@ type Monitor struct {
 	doctorRequests chan bool // requests a run of the doctor, thorough or not
 
 	mu            sync.Mutex
-	active        map[string]trackedProblem
-	findings      []Problem
+	active        map[string]trackedProblem // by Problem.key
+	findings      []Problem // from the doctor's last run
 	diagnosedAt   time.Time
-	checking      bool
-	failure       *trackedProblem // of the last email, if it failed
+	checking      bool // the doctor is running
+	failure       *trackedProblem // the EmailFailed problem, if the last email failed
 	failedSetting *Setting        // the setting that was used for the failed email
 }
 
@@ -86,7 +87,8 @@ func (m *Monitor) Run(ctx context.Context) error {
 	return nil
 }
 
-// withDefaultSubject sets p's subject and name to this node's, unless p has either.
+// withDefaultSubject sets p's subject and name to this node's, unless p already has a subject or a
+// name.
 func (m *Monitor) withDefaultSubject(p Problem) Problem {
 	if p.Name == "" && p.Subject == "" {
 		p.Subject, p.Name = m.o.Self, m.o.Name()
@@ -117,6 +119,7 @@ func (m *Monitor) detect(ctx context.Context) {
 	}
 }
 
+// runDoctor runs the doctor's checks on request and stores their findings, until ctx ends.
 func (m *Monitor) runDoctor(ctx context.Context) {
 	for {
 		select {
@@ -134,10 +137,10 @@ func (m *Monitor) runDoctor(ctx context.Context) {
 	}
 }
 
-// query asks a node for its report.
+// query is a request for a node's report.
 type query struct {
 	Findings bool `json:"findings,omitempty"` // include the doctor's findings, and refresh them if they are old
-	Recheck  bool `json:"recheck,omitempty"`  // refresh them now, thoroughly
+	Recheck  bool `json:"recheck,omitempty"`  // run the doctor now, including its thorough checks
 }
 
 // report is one node's reply to a query: its problems and the alerts that it knows were sent.

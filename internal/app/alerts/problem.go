@@ -2,8 +2,9 @@
 // admin overview page, and sends the urgent ones by email.
 //
 // Problems are not replicated, and sending writes nothing to the Raft log, so alerts also work
-// without quorum and on a full disk. Instead, nodes ask each other what is wrong and what has been
-// sent. Among the nodes that can reach each other, the node with the lowest ID sends the email.
+// without quorum and on a full disk. Instead, nodes query each other for their problems and for the
+// alerts that have been sent. Among the nodes that can reach each other, the node with the lowest
+// ID sends the email.
 package alerts
 
 import (
@@ -18,7 +19,7 @@ type Kind string
 
 // The kinds of problems.
 const (
-	DeadAir      Kind = "dead_air"
+	DeadAir      Kind = "dead_air" // a live stream is silent
 	SourceLost   Kind = "source_lost"
 	NodeLost     Kind = "node_lost"
 	NoQuorum     Kind = "no_quorum"
@@ -35,23 +36,23 @@ const (
 // policy sets whether and when a kind of problem is sent by email, and how long it is listed.
 type policy struct {
 	sendsEmail bool
-	delay      time.Duration // how long the problem must last to be sent
+	delay      time.Duration // how long the problem must last before it is emailed
 	holdTime   time.Duration // how long it stays listed after it was last seen
-	// localViewOnly is set if the problem depends on the observer, as a lost peer does. A node
-	// ignores other nodes' reports of such a problem.
+	// localViewOnly is set if the problem depends on which node observes it. For example, a peer
+	// may be unreachable from only one node. A node ignores other nodes' reports of such a problem.
 	localViewOnly bool
 }
 
 // policies holds the policy for each kind of problem. A kind without an entry is listed but never
 // emailed.
 var policies = map[Kind]policy{
-	DeadAir:      {sendsEmail: true}, // the stream's own setting is the delay
+	DeadAir:      {sendsEmail: true}, // no delay, because the stream's dead-air setting has its own
 	SourceLost:   {sendsEmail: true, delay: 15 * time.Second},
 	NodeLost:     {sendsEmail: true, delay: time.Minute, localViewOnly: true},
 	NoQuorum:     {sendsEmail: true, delay: time.Minute, localViewOnly: true},
 	DiskLow:      {sendsEmail: true},
 	DiskFull:     {sendsEmail: true},
-	Undervoltage: {sendsEmail: true, holdTime: 10 * time.Minute}, // the sensor reports a dip for two seconds
+	Undervoltage: {sendsEmail: true, holdTime: 10 * time.Minute}, // the sensor reports a dip for only two seconds
 }
 
 // Problem is something that needs attention.

@@ -13,8 +13,8 @@ import (
 
 const (
 	sendInterval = 5 * time.Second
-	// minEmailInterval is the shortest time between two emails. Problems that arise within it share
-	// one email.
+	// minEmailInterval is the shortest time between two emails. Problems that arise during this
+	// interval are combined into one email.
 	minEmailInterval = time.Minute
 	// maxRetryDelay limits the wait after a failure. Frequent failed logins can lock an account.
 	maxRetryDelay = 15 * time.Minute
@@ -23,9 +23,9 @@ const (
 // runSender emails the cluster's due problems whenever this node is the sender, until ctx ends.
 func (m *Monitor) runSender(ctx context.Context) {
 	var (
-		notBefore time.Time
+		notBefore time.Time // earliest time for the next email
 		delay     = minEmailInterval
-		waited    bool
+		waited    bool // problems were already due at the previous tick
 	)
 	for range retry.Every(ctx, sendInterval) {
 		setting, err := m.o.Setting(ctx)
@@ -57,6 +57,7 @@ func (m *Monitor) runSender(ctx context.Context) {
 // isSender reports whether this node has the lowest ID among the nodes that are able to send email.
 // If no node is able to send, every node keeps trying.
 func (m *Monitor) isSender(ctx context.Context) bool {
+	// If this node cannot send, it yields to any node that can, whatever that node's ID.
 	failed := m.report(query{}).cannotSend()
 	for _, node := range slices.Sorted(slices.Values(m.o.Peers())) {
 		if node > m.o.Self && !failed {
@@ -78,6 +79,8 @@ func (m *Monitor) dueProblems(problems []Problem, s *Setting) []Problem {
 			return true
 		}
 		age, sent := ages[p.key()]
+		// Omit a problem that was sent too recently, or that has lasted since it was sent. A
+		// lasting problem becomes due again when its history entry expires (see reminderInterval).
 		return sent && (age < s.RepeatMinutes*60 || p.Seconds >= age)
 	})
 }
@@ -107,8 +110,8 @@ func (m *Monitor) sendAlert(ctx context.Context, s *Setting, problems []Problem)
 	return delivered
 }
 
-// clearFailure forgets a failed email if the setting has changed since or the failure is a day old.
-// It reports whether it cleared a failure.
+// clearFailure forgets a failed email if the setting has changed since the failure, or if the
+// failure is a day old. It reports whether it cleared a failure.
 func (m *Monitor) clearFailure(current *Setting) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -31,7 +31,7 @@ type EmailSettings struct {
 	Language      string   `json:"language" rule:"line,max=3" doc:"The ISO 639 code of the emails' language. The default is English."`
 }
 
-// Setting says where alerts are sent.
+// Setting holds the SMTP server and the recipients of alert emails.
 type Setting struct {
 	EmailSettings
 	Password string `json:"password" rule:"line,max=1000" doc:"Never returned. If it is empty, the saved one is kept, unless the host, port, security or username changes."`
@@ -47,7 +47,8 @@ func isAddress(s string) bool {
 	return err == nil && a.Address == s && !strings.ContainsFunc(s, func(r rune) bool { return r > unicode.MaxASCII })
 }
 
-// validateSetting validates a request and adds the saved password. old may be nil.
+// validateSetting validates a request. If the request has no password, the result keeps the
+// password of the old setting, which may be nil.
 func validateSetting(_ context.Context, s Setting, old *Setting) (Setting, error) {
 	ip, err := netip.ParseAddr(s.Host)
 	if err != nil && !hostname.MatchString(s.Host) {
@@ -68,7 +69,8 @@ func validateSetting(_ context.Context, s Setting, old *Setting) (Setting, error
 	case s.Security == securityNone && s.Host != "localhost" && !ip.IsLoopback():
 		return s, api.Invalid("security", "must be starttls or tls to send a password")
 	case s.Password != "":
-	// Otherwise the saved password could be read by sending it to another server.
+	// Reuse the saved password only for the same server and username. Otherwise someone could learn
+	// the password by having it sent to their own server.
 	case old == nil || old.Host != s.Host || old.Port != s.Port || old.Security != s.Security || old.Username != s.Username:
 		return s, api.Invalid("password", "is required for a new server or username")
 	default:

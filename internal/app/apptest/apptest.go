@@ -44,7 +44,8 @@ func Start(tb testing.TB, cfg *config.Config) *Node {
 	return StartWithClock(tb, cfg, time.Now)
 }
 
-// StartWithClock is like Start, but the node reads the wall clock from now.
+// StartWithClock is like Start, but the node calls the given function instead of reading the
+// system's wall clock.
 func StartWithClock(tb testing.TB, cfg *config.Config, now func() time.Time) *Node {
 	tb.Helper()
 	return StartWithOptions(tb, cfg, app.Options{Now: now})

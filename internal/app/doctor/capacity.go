@@ -27,18 +27,19 @@ type Capacity struct {
 
 const (
 	initialViewers = 25
-	// cpuBudget is the share of all cores that the estimate spends. The rest is left for the network
-	// driver, which loopback bypasses, and for bursts.
+	// cpuBudget is the share of all CPU cores that the estimate allows the node to use. The rest is
+	// left for the network driver, which loopback bypasses, and for bursts.
 	cpuBudget = 0.5
-	// maxStalledShare is the share of playing time that viewers may lose.
+	// maxStalledShare is the share of playing time that viewers may spend stalled before playback
+	// no longer counts as smooth.
 	maxStalledShare = 0.005
 )
 
 // measurement is the result for one audience size.
 type measurement struct {
 	viewers       int
-	cores         float64 // used by the node
-	mbitPerSecond float64 // sent per second
+	cores         float64 // CPU cores used by the node
+	mbitPerSecond float64 // sent to all viewers
 	memoryBytes   int64
 	smooth        bool
 }
@@ -64,7 +65,8 @@ func (c Capacity) Run(ctx context.Context, w io.Writer) error {
 	budget := cpuBudget * float64(runtime.GOMAXPROCS(0))
 	var counters viewer.Counters
 	var best, last measurement
-	// The simulated viewers cost more than the node, so stop while a doubling still fits.
+	// The simulated viewers use more CPU than the node does. Stop once the node uses a third of the
+	// budget, because the next doubling would no longer fit on the machine.
 	for size := min(initialViewers, c.MaxViewers); size <= c.MaxViewers && last.cores < budget/3; size *= 2 {
 		joining := size - last.viewers
 		for range joining {

@@ -7,6 +7,8 @@ import (
 	"time"
 )
 
+// checkCertificates checks the configured certificate files, or the automatic certificates that the
+// running node serves.
 func (c *checker) checkCertificates(ctx context.Context) (results []result) {
 	if c.cfg.HTTPS == "" {
 		return []result{newResult(levelSkipped, "https is off")}
@@ -27,6 +29,7 @@ func (c *checker) checkCertificates(ctx context.Context) (results []result) {
 	return results
 }
 
+// checkCertificateFiles checks that the configured key pair loads, is valid and is trusted.
 func (c *checker) checkCertificateFiles() result {
 	pair, err := tls.LoadX509KeyPair(c.cfg.TLS.Cert, c.cfg.TLS.Key)
 	if err != nil {

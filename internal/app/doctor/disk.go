@@ -43,6 +43,7 @@ func (c *checker) checkDisk() []result {
 	usable := free - max(float64(c.cfg.Storage.Reserve), total*c.cfg.Storage.ReservePercent/100)
 	const advice = "Delete recordings under Admin > Storage, or use a larger disk."
 	switch {
+	// A running node already monitors its free space, so only the write speed is reported.
 	case c.inNode && usable <= 0:
 		return nil
 	case c.inNode:

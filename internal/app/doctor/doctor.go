@@ -18,6 +18,7 @@ import (
 	"shoal/internal/network/control"
 )
 
+// level is the severity of a result. Its value is the label in the report.
 type level string
 
 const (
@@ -47,7 +48,7 @@ func (r result) withAdvice(format string, args ...any) result {
 // networkTimeout bounds each lookup, connection and request.
 const networkTimeout = 5 * time.Second
 
-// checker holds what the checks read.
+// checker holds the inputs of the checks.
 type checker struct {
 	cfg      *config.Config
 	root     fs.FS // for /proc and /sys
@@ -56,7 +57,7 @@ type checker struct {
 	running  bool              // a node is running in the data directory
 	addrs    map[string]string // the running node's listeners, by name
 
-	floating *control.FloatingIP // of the running node; may be nil
+	floating *control.FloatingIP // the running node's floating IP status; may be nil
 
 	inNode        bool // the checks run inside the node
 	skipSpeedTest bool // skip the disk's write test
@@ -105,7 +106,7 @@ func newChecker(cfg *config.Config) *checker {
 	return &checker{cfg: cfg, root: os.DirFS("/"), resolver: net.DefaultResolver, now: time.Now()}
 }
 
-// runAll runs the checks and passes each one's results to show.
+// runAll runs the checks and calls the given function with each check's name and results.
 func (c *checker) runAll(ctx context.Context, show func(name string, results ...result)) {
 	show("config", c.checkConfig()...)
 	show("node", c.checkNode(ctx))
@@ -142,8 +143,8 @@ func (c *checker) checkConfig() []result {
 	return append(results, c.checkOldLimits()...)
 }
 
-// checkOldLimits warns about low viewer limits that come from release 9f09750f's sample
-// configuration. An upgrade keeps that file.
+// checkOldLimits warns about low viewer limits that come from the sample configuration of an
+// earlier release (9f09750f). An upgrade does not replace that file.
 func (c *checker) checkOldLimits() (results []result) {
 	check := func(key string, value, old int, transport string) {
 		if value == old && c.cfg.File() != "" {

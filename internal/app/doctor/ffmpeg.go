@@ -12,6 +12,8 @@ import (
 	"shoal/internal/sys/sandbox"
 )
 
+// checkFFmpeg checks that ffmpeg and ffprobe are installed, and that ffmpeg is recent enough and
+// has the required encoders.
 func checkFFmpeg(ctx context.Context) result {
 	const advice = `Install ffmpeg 4.4 or later ("apt install ffmpeg") and restart the node.`
 	for _, name := range []string{"ffmpeg", "ffprobe"} {
@@ -28,7 +30,7 @@ func checkFFmpeg(ctx context.Context) result {
 	var version string
 	var major, minor int
 	_, _ = fmt.Sscanf(string(out), "ffmpeg version %s", &version)
-	// Development builds have no version number, and pass.
+	// Development builds have no version number, so they skip this check.
 	_, err = fmt.Sscanf(strings.TrimPrefix(version, "n"), "%d.%d", &major, &minor)
 	if err == nil && (major < 4 || major == 4 && minor < 4) {
 		return newResult(levelWarning, "version %s is too old", version).withAdvice(advice)

@@ -7,6 +7,7 @@ import (
 	"shoal/internal/network/listen"
 )
 
+// floatingAdvice maps the problem codes of package floating to advice for the operator.
 var floatingAdvice = map[string]string{
 	floating.InUse:       "Choose an unused address outside the router's DHCP range.",
 	floating.NoSubnet:    "Check the node's cable, or choose an address in the nodes' subnet.",
@@ -16,8 +17,9 @@ var floatingAdvice = map[string]string{
 	floating.NoStatus:    "Start or upgrade that node.",
 }
 
-// checkFloatingIP reports the status of the floating IP as the running node sees it. If no such
-// status is available, it checks the configured address.
+// checkFloatingIP reports the status of the floating IP (the cluster's shared address, which one
+// node holds) as the running node sees it. If no such status is available, it checks the configured
+// address.
 func (c *checker) checkFloatingIP() (results []result) {
 	configured, err := listen.ParseFloatingIP(c.cfg.Cluster.VirtualIP)
 	s := c.floating

@@ -18,6 +18,8 @@ import (
 	"shoal/internal/network/listen"
 )
 
+// readAddresses returns the listener addresses that a running node has written to its data
+// directory, by listener name.
 func readAddresses(data string) (addrs map[string]string, err error) {
 	text, err := os.ReadFile(filepath.Join(data, listen.AddressesFile))
 	if err == nil {
@@ -26,7 +28,7 @@ func readAddresses(data string) (addrs map[string]string, err error) {
 	return addrs, err
 }
 
-// listener is a socket that the configuration asks for.
+// listener is a configured socket. The key is its configuration key, such as "http".
 type listener struct{ key, network, address string }
 
 // checkPorts checks that each configured port is free, or is held by the running node.
@@ -47,7 +49,8 @@ func (c *checker) checkPorts() (results []result) {
 	if c.cfg.HTTP3 && c.cfg.Cluster.Listen == "" {
 		all = append(all, listener{"http3", "udp", c.cfg.HTTPS})
 	}
-	// RTP and RTCP use the next even port and the one after. A running node has opened both.
+	// RTP uses the first even port at or above the RTSP port, and RTCP uses the next port. Skip
+	// them if the running node serves RTSP, because it has then opened both.
 	if host, text, err := net.SplitHostPort(c.cfg.RTSP); err == nil && c.addrs["rtsp"] == "" {
 		if port, _ := strconv.Atoi(text); port != 0 {
 			for _, p := range []int{port + port%2, port + port%2 + 1} {

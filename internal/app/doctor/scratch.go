@@ -23,6 +23,7 @@ import (
 	"shoal/relay/moq"
 )
 
+// testBitRate is the bit rate of the test stream, in bit/s.
 const testBitRate = 2_000_000
 
 const scratchConfig = `
@@ -39,15 +40,16 @@ tls: {local_ca: true, hosts: [127.0.0.1]}
 `
 
 // scratchNode is a temporary node with one stream. It is a separate process, so that its CPU time
-// excludes that of the encoder and the viewers.
+// can be measured apart from the encoder and the viewers.
 type scratchNode struct {
 	pid  int
 	push string      // WebSocket URL of the stream
-	tls  *tls.Config // for connecting to push
+	tls  *tls.Config // for connecting to the stream's URL
 	stop func()
 }
 
-// startScratchNode returns once the stream is playable.
+// startScratchNode starts a temporary node, publishes a test stream to it, and returns once the
+// stream is playable.
 func startScratchNode(ctx context.Context, program string, https bool) (_ *scratchNode, err error) {
 	clip, err := paddedClip()
 	if err != nil {
@@ -105,7 +107,8 @@ func startScratchNode(ctx context.Context, program string, https bool) (_ *scrat
 	if https {
 		origin = "wss://" + addrs["https"]
 	}
-	// The node has just created its certificate, and sends only the test clip.
+	// The node has just created its certificate, and sends only the test clip, so the certificate
+	// is not verified.
 	unverified := &tls.Config{InsecureSkipVerify: true}
 	return &scratchNode{cmd.Process.Pid, origin + moq.Prefix + string(id), unverified, stop}, nil
 }

@@ -12,7 +12,7 @@ import (
 // Path is the route of the settings. Its "node" parameter selects a node of the cluster.
 const Path = "/api/v1/shoal/network"
 
-// State reports a node's settings and whether each works.
+// State reports a node's network settings and whether each setting is working.
 type State struct {
 	Node       string          `json:"node" doc:"The node's ID."`
 	Boot       string          `json:"boot" doc:"Changes when the node restarts."`
@@ -137,6 +137,8 @@ func (s *Service) State(ctx context.Context) (State, error) {
 	return st, err
 }
 
+// listenerState reports the state of an optional listener. A listener that failed to open counts as
+// on.
 func (s *Service) listenerState(l listener) ProtocolState {
 	p := ProtocolState{
 		Name: l.name, Port: int(s.node.Port(l.name)), TCP: l.tcp, UDP: l.udpPortCount > 0, LockedBy: s.lockedBy(l.name), Error: s.store.failed[l.name],

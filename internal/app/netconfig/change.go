@@ -53,7 +53,8 @@ type HTTPSChange struct {
 	Email string `json:"email" rule:"line,max=254" doc:"Contact address for the public certificate authority."`
 }
 
-// invalid returns an error about a field: a protocol's name, https, email, publicUrl or federation.
+// invalid returns a validation error. The field is a protocol's name, "https", "email", "publicUrl"
+// or "federation".
 func invalid(field, code, text string) error {
 	e := api.InvalidFields(schema.FieldErrors{{Field: field, Text: text}}, "body")
 	if e.Code = code; code == codeLocked {
@@ -69,7 +70,7 @@ func (s *Service) lockedBy(key string) string {
 	switch {
 	case key == https.name:
 		return cmp.Or(s.node.Fixed, httpsLockedBy(base))
-	case key == "webtransport" && base.MoQ.MaxConnections == 0: // keeps its port closed
+	case key == "webtransport" && base.MoQ.MaxConnections == 0: // this setting keeps the WebTransport port closed
 		key = "moq.max_connections"
 	}
 	return cmp.Or(s.node.Fixed, base.LockedBy(key))
@@ -138,6 +139,7 @@ func (s *Service) check(next settings) error {
 	if err := s.checkPorts(next); err != nil {
 		return err
 	}
+	// Finally, validate the whole configuration, and attribute its first problem to a field.
 	_, err = next.apply(base)
 	problems, ok := errors.AsType[config.Problems](err)
 	if !ok {
@@ -151,7 +153,7 @@ func (s *Service) check(next settings) error {
 }
 
 // isOrigin reports whether a URL consists of a scheme, a host and perhaps a port. The configuration
-// is more lenient, because earlier releases were.
+// file accepts more URLs than this, for compatibility with earlier releases.
 func isOrigin(address string) bool {
 	u, err := url.Parse(address)
 	if err != nil {

@@ -19,8 +19,8 @@ const (
 )
 
 // Reachability is the result of a request from the node to its own public URL. It does not show
-// whether a firewall blocks outside clients. It can also fail wrongly behind a router without NAT
-// loopback.
+// whether a firewall blocks outside clients. Behind a router without NAT loopback, the request can
+// fail even though outside clients can connect.
 type Reachability struct {
 	Result string `json:"result" enum:"none,ok,dns,connection,certificate,elsewhere"`
 	Detail string `json:"detail,omitempty"`

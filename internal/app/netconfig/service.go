@@ -18,8 +18,8 @@ const confirmTimeout = 3 * time.Minute
 type Node struct {
 	ID     string
 	Boot   string         // differs after each restart
-	Config *config.Config // the active one
-	// Fixed, if set, is shown as the source of all settings, and none can be changed.
+	Config *config.Config // the active configuration
+	// Fixed, if not empty, locks all settings. Its text is shown as the source of the lock.
 	Fixed string
 	// Port returns the port of a listener, or 0 if it is off.
 	Port func(listener string) uint16

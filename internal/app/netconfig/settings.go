@@ -2,10 +2,10 @@
 // protocols, HTTPS, the public URL and federation.
 //
 // The settings belong to one node, and are needed before its database is open, so they are kept in
-// a file in the data directory. Earlier releases ignore that file. The settings only fill in
-// configuration keys that no flag, variable or file has locked, and a node applies them by
-// restarting. Every change begins on trial, and is undone if the node fails to start with it. A
-// change of the web address is also undone unless an administrator confirms it.
+// a file in the data directory. Earlier releases ignore that file. A setting takes effect only if
+// no flag, environment variable or configuration file has set (locked) its key. A node applies the
+// settings by restarting. Every change begins on trial, and is undone if the node fails to start
+// with it. A change of the web address is also undone unless an administrator confirms it.
 package netconfig
 
 import (
@@ -47,12 +47,12 @@ var protocols = []listener{
 	{"webtransport", 8080, false, 1},
 }
 
-// listeners has https first, because RTMPS needs it.
+// listeners holds all optional listeners. HTTPS comes first, because RTMPS depends on it.
 var listeners = append([]listener{https}, protocols...)
 
 // settings are an administrator's choices.
 type settings struct {
-	Ports        map[string]int `json:"ports,omitempty"`       // of the listeners that are on
+	Ports        map[string]int `json:"ports,omitempty"`       // the port of each enabled listener, by name
 	Certificate  string         `json:"certificate,omitempty"` // httpsLocal or httpsPublic
 	Email        string         `json:"email,omitempty"`
 	PublicURL    string         `json:"publicUrl,omitempty"`
@@ -110,7 +110,8 @@ func (s settings) withoutInstalled(base *config.Config) settings {
 	return s
 }
 
-// apply returns a copy of base with the settings. The error is config.Problems.
+// apply returns a copy of the base configuration with the settings added. Its error is of type
+// config.Problems.
 func (s settings) apply(base *config.Config) (*config.Config, error) {
 	values := map[string]string{}
 	for _, l := range protocols {

@@ -16,14 +16,15 @@ import (
 	"shoal/internal/sys/atomicfile"
 )
 
-// fileName is the file in the data directory.
+// fileName is the name of the settings file in the data directory.
 const fileName = "network.json"
 
 // settingsFile is the content of fileName.
 //
-// A change is first stored as Trial. The next start replaces Trial with Undone before it uses the
-// change, and only a confirmation moves it to Settings. So if that run ends unconfirmed for any
-// reason, including a power cut, the node returns to the settings that last worked.
+// A change is first stored in the Trial field. The next start reads the change and, before using
+// it, rewrites the file to say that the change was undone. Only a confirmation writes the change to
+// the Settings field. If that run ends without a confirmation for any reason, including a power
+// cut, the node therefore returns to the settings that last worked.
 type settingsFile struct {
 	Settings settings `json:"settings"`
 	Trial    *trial   `json:"trial,omitempty"`
@@ -79,7 +80,8 @@ func Open(base *config.Config, log *slog.Logger) *Store {
 	return s
 }
 
-// Saved returns a configuration with its node's confirmed settings. The node may be running.
+// Saved returns the base configuration with the node's confirmed settings added. It only reads the
+// file, so it may be called while the node is running.
 func Saved(base *config.Config) *config.Config {
 	f, _ := readSettings(base)
 	cfg, _ := f.Settings.applyValid(base)
@@ -87,7 +89,7 @@ func Saved(base *config.Config) *config.Config {
 }
 
 // readSettings returns the stored settings. If the file is missing or unreadable, it returns the
-// installation's initial settings, in the second case together with an error.
+// installation's initial settings. For an unreadable file, it also returns an error.
 func readSettings(base *config.Config) (f settingsFile, err error) {
 	text, err := os.ReadFile(filepath.Join(base.Data, fileName))
 	if err == nil {
