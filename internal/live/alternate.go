@@ -31,11 +31,11 @@ type alternate struct {
 	parent    *Stream
 	id        media.RenditionID
 	createdAt time.Time
-	relayed   bool // another node reports its interruptions and its end
+	relayed   bool // fed by another node, which also reports its interruptions and its end
 	dropped   bool
 }
 
-// Variant is a rendition that players may choose, with the init that describes it.
+// Variant is a rendition that players may choose, together with its init segment.
 type Variant struct {
 	media.Rendition
 	Init *media.Init
@@ -100,11 +100,13 @@ func (s *Stream) BeginAlternate(i *media.Init) error {
 		return fmt.Errorf("rendition %s at segment %d: %w", id, i.Segment, ErrOrder)
 	}
 	i.Discontinuity = main.Discontinuity
+	// Compute the discontinuity sequence number that applied just before this init.
 	before := main.DiscontinuitySequence
 	if i.Discontinuity {
 		before--
 	}
 	c := s.activeChild(id)
+	// Start a new child stream, unless the init directly continues the existing child.
 	if c == nil || c.position.Segment != i.Segment || c.position.DiscontinuitySequence != before || c.main.awaitingSegment {
 		c = s.newChild(id, media.Position{Segment: i.Segment, DiscontinuitySequence: before})
 		if err := s.attach(c); err != nil {
@@ -127,7 +129,8 @@ func (s *Stream) AppendAlternate(id media.RenditionID, chunk *media.Chunk) error
 	return c.append(chunk)
 }
 
-// DropAlternate withdraws an alternate, unless a higher epoch has continued it.
+// DropAlternate withdraws an alternate, unless the alternate already belongs to an epoch higher
+// than e.
 func (s *Stream) DropAlternate(id media.RenditionID, e media.Epoch) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -136,7 +139,8 @@ func (s *Stream) DropAlternate(id media.RenditionID, e media.Epoch) {
 	}
 }
 
-// ExpectAlternate registers an alternate that another node is about to send, unless it is active.
+// ExpectAlternate registers an alternate that another node is about to send. It does nothing if the
+// alternate is already active.
 func (s *Stream) ExpectAlternate(id media.RenditionID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -204,7 +208,8 @@ func (s *Stream) newChild(id media.RenditionID, at media.Position) *Stream {
 	return c
 }
 
-// attach makes c the alternate with its ID.
+// attach adds c to the stream's alternates. If there is already an alternate with the same ID,
+// attach drops it and puts c in its place.
 func (s *Stream) attach(c *Stream) error {
 	old := s.child(c.alt.id)
 	switch {
@@ -234,7 +239,7 @@ func (s *Stream) isStarting() bool {
 	return !s.alt.dropped && s.alternateWindow() == nil && time.Since(s.alt.createdAt) < alternateStartTimeout
 }
 
-// drop withdraws a child. Its last window stays available to the recorder.
+// drop withdraws s, which must be an alternate. Its last window stays available to the recorder.
 func (s *Stream) drop() {
 	if s.alt.dropped {
 		return
@@ -271,7 +276,7 @@ func (s *Stream) pruneChildren() {
 			if w == nil && time.Since(c.alt.createdAt) > maxAlternateLag || w != nil && s.isTooFarBehind(w) {
 				c.drop()
 			} else if w != nil && !groupsCover(w.Groups, w.Last()) && groupsCover(s.groups, w.Last()) {
-				c.findRendition(c.alt.id).dirty = true // it arrived first, and can now list its last group
+				c.findRendition(c.alt.id).dirty = true // the parent has caught up, so the child can list its last group
 				c.publish()
 			}
 		case w != nil && s.main.segmentByNumber(w.Last().Number) == nil:
@@ -289,8 +294,9 @@ func groupsCover(groups []Group, last *media.Segment) bool {
 // isTooFarBehind reports whether an alternate's window is too far behind the main rendition.
 func (s *Stream) isTooFarBehind(w *Window) bool {
 	last := w.Last()
+	// A relayed alternate can arrive before the main rendition, so it may be ahead.
 	if last.Init.Epoch.Compare(s.epoch) > 0 || last.Number >= s.position.Segment && last.Init.Epoch == s.epoch {
-		return false // relayed alternates can arrive first
+		return false
 	}
 	same := s.main.segmentByNumber(last.Number)
 	if same == nil || same.Init.Epoch != last.Init.Epoch || w.Ended && last.Init.Epoch != s.epoch {

@@ -15,11 +15,12 @@ import (
 const FillerDuration = TargetDuration
 
 const (
-	// minBreakDuration is the shortest absence that gets fillers. A quicker reconnect fits in a
-	// player's buffer.
+	// minBreakDuration is the shortest absence of the encoder for which fillers are listed. A
+	// player's buffer covers a shorter absence.
 	minBreakDuration = 4 * time.Second
-	// listingDelay is how long the end of an interrupted run and each filler wait to be listed. By
-	// then, other nodes know of the interruption, or of the encoder's return.
+	// listingDelay is how long a node waits before it lists a filler or the last group before a
+	// break. The delay gives the other nodes time to learn of the interruption, or of the encoder's
+	// return.
 	listingDelay = time.Second
 	// maxBreaks is how many breaks a stream remembers.
 	maxBreaks = 256
@@ -28,8 +29,8 @@ const (
 // Breaks is an immutable description of a stream's breaks at one moment. A break is a period during
 // a broadcast in which the encoder is disconnected. The zero value has no breaks.
 type Breaks struct {
-	counts     []fillerCount // in order; the first also applies to all earlier segments
-	finalBelow uint64        // groups that end at or below this number cannot grow
+	counts     []fillerCount // sorted by segment; the first entry also applies to all earlier segments
+	finalBelow uint64        // groups that end at or below this segment number cannot grow
 	refillFrom uint64        // the first segment after the latest long break without fillers, or 0; see InsertFillers
 }
 
@@ -41,7 +42,7 @@ type fillerCount struct{ first, total uint64 }
 type breakState struct {
 	Breaks
 	lastChunkAt          time.Time // arrival of the latest chunk
-	stalledAt, resumedAt time.Time // arrivals of the chunks around the latest wait of over a second
+	stalledAt, resumedAt time.Time // arrival of the chunks before and after the latest gap of over a second
 }
 
 // recordArrival notes the arrival of a chunk.
@@ -52,8 +53,9 @@ func (b *breakState) recordArrival(now time.Time) {
 	b.lastChunkAt = now
 }
 
-// silence returns how long the encoder has sent nothing. The padding that ends a run does not
-// count, because it arrives only once a lost connection has timed out.
+// silence returns how long the encoder has sent nothing. When a lost connection times out, the
+// ingest node pads the end of the run with a short burst of chunks. Those chunks do not come from
+// the encoder, so silence ignores them.
 func (b *breakState) silence(now time.Time) time.Duration {
 	if b.lastChunkAt.Sub(b.resumedAt) < time.Second/2 {
 		return now.Sub(b.stalledAt)
@@ -101,9 +103,9 @@ func fillersListedAfter(away time.Duration) uint64 {
 	return uint64(away / FillerDuration)
 }
 
-// FillersSince returns an upper bound on the number of fillers that any node has listed. o holds
-// the counts that were collected from the nodes, and the duration is the time since they were
-// collected. FillersSince is used by an ingest node that has not seen the break itself.
+// FillersSince returns an upper bound on the number of fillers that any node has listed by now. An
+// ingest node uses it if the node has not seen the break itself. The first argument holds the
+// counts that were collected from all nodes, and the second is the time since their collection.
 func FillersSince(o media.Omitted, elapsed time.Duration) uint64 {
 	if o.Away == 0 {
 		return o.Fillers
@@ -123,8 +125,8 @@ func (s *Stream) FillersOnReturn() uint64 {
 	return total + fillersListedAfter(s.breakDuration(now)+listingDelay/2) // other nodes may have listed this many by now
 }
 
-// fillable reports whether fillers can follow the latest segment. They need a silent audio frame
-// and a recent H.264 keyframe.
+// fillable reports whether fillers can follow the latest segment. An audio track must use a codec
+// with a known silent frame, and a video track must be H.264 with a recent keyframe.
 func (s *Stream) fillable() bool {
 	retained := s.main.retained
 	if len(retained) == 0 {
@@ -156,6 +158,7 @@ func (s *Stream) endBreak(runs ...*media.Init) {
 	}
 	now := time.Now()
 	b := s.breaksAt(now)
+	// After a break of listedTargets target durations or more, players have emptied their buffers.
 	drained := len(s.groups) > 0 && !s.ended && s.breaks.silence(now) >= listedTargets*s.groups[len(s.groups)-1].Target
 	for _, i := range runs {
 		b.raiseFillerCount(i.Segment, i.Fillers)
@@ -193,8 +196,8 @@ func (b *Breaks) FillersAfter(number uint64) uint64 {
 	return b.fillersBefore(number+1) - b.fillersBefore(number)
 }
 
-// HasFiller reports whether filler n after a segment may be served. Another node may have listed a
-// few more fillers than this node.
+// HasFiller reports whether the nth filler after the given segment may be served. It accepts a few
+// more fillers than this node has listed, because another node may already have listed them.
 func (b *Breaks) HasFiller(number uint64, n uint32) bool {
 	const ahead = 3
 	listed := b.FillersAfter(number)
@@ -271,7 +274,7 @@ func (b *Breaks) withoutRefill(segments []MergedSegment) []MergedSegment {
 	return segments
 }
 
-// filler returns filler n after m, counting from 1. Its Size is only an estimate.
+// filler returns the nth filler after m, counting from 1. The filler's Size is only an estimate.
 func (m MergedSegment) filler(n uint32) MergedSegment {
 	offset := m.Duration + time.Duration(n-1)*FillerDuration
 	m.Sequence, m.First, m.Count, m.Filler = m.Sequence+uint64(n), m.End()-1, 1, n

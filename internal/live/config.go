@@ -15,13 +15,14 @@ type Config struct {
 	// Floor is the duration that is kept even if it exceeds Bytes, so that a lagging player can
 	// still fetch the segments that were listed.
 	Floor time.Duration `yaml:"floor"`
-	// Listed is the duration that playlists list. It is less than Window, because a segment must
-	// stay available after it leaves the playlist (RFC 8216, section 6.2.2). It is reduced to half
-	// of what is kept if necessary, but not below 12 s.
+	// Listed is the duration of media that playlists list. It is less than Window, because a
+	// segment must stay available after it leaves the playlist (RFC 8216, section 6.2.2). Playlists
+	// list at most half of the media in memory, but that rule never shortens them below 12 s.
 	Listed time.Duration `yaml:"listed"`
 }
 
-// DefaultConfig keeps 60 s or 12 MiB, but at least 20 s, and lists 30 s.
+// DefaultConfig returns a Config that keeps up to 60 s or 12 MiB of media, but at least 20 s.
+// Playlists list 30 s.
 func DefaultConfig() Config {
 	return Config{Window: time.Minute, Bytes: 12 << 20, Floor: 20 * time.Second, Listed: 30 * time.Second}
 }

@@ -5,10 +5,12 @@
 // chunks. The Stream assembles them into parts and segments, and after each change publishes a new
 // immutable Window, which any number of readers may hold. The writer never waits for a reader.
 //
-// A run is the media from one init (media.Init) to the next. An epoch numbers each claim of the
-// stream by an ingest node. A "classic" playlist is one without low-latency parts. An alternate is
-// an additional video quality, such as 360p. A break is a period in which the encoder is
-// disconnected, and a filler is a generated segment that some playlists list during it.
+// A chunk is one video frame or up to 100 ms of audio in CMAF format. An init (media.Init) holds
+// the decoder configuration for the chunks that follow it, and a run is the media from one init to
+// the next. An epoch numbers each claim of the stream by an ingest node. A "classic" playlist is
+// one without low-latency parts. An alternate is an additional video quality, such as 360p. A break
+// is a period in which the encoder is disconnected, and a filler is a generated segment that some
+// playlists list during it.
 //
 // The package starts no goroutines and does not parse chunks. The chunks' numbers determine where
 // segments and the main rendition's parts end. For playlists, see internal/live/m3u8 and relay/hls.

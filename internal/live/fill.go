@@ -24,6 +24,7 @@ func (s *Stream) Fill(id media.RenditionID, epoch media.Epoch, segment uint64, n
 	return ErrNoPart
 }
 
+// fill implements Stream.Fill. Segments and parts are immutable, so it replaces them with copies.
 func (r *rendition) fill(epoch media.Epoch, segment uint64, number uint32, chunks []*media.Chunk) error {
 	i := slices.IndexFunc(r.retained, func(s *media.Segment) bool { return s.Number == segment })
 	old := r.segment

@@ -11,10 +11,12 @@ import (
 
 const (
 	// MaxGroup is the most segments in a Group: about 21 s, which covers x264's default keyframe
-	// interval down to 12 fps. Each further segment before the next keyframe is a group of its own.
+	// interval down to 12 fps. If a group is full before the next keyframe arrives, each further
+	// segment forms a separate group.
 	MaxGroup = 9
 
-	// A group is listed for listedTargets target durations, and kept in memory for keptTargets.
+	// A group stays in the playlist for listedTargets target durations, and in memory for
+	// keptTargets target durations.
 	listedTargets = 4
 	keptTargets   = 7
 )
@@ -26,16 +28,17 @@ type Group struct {
 	Sequence   uint64 // media sequence number in those playlists
 	Epoch      media.Epoch
 	First      uint64 // number of its first segment
-	Count      uint32 // of segments, from 1 to MaxGroup
-	Extensible bool   // see IsExtensible
-	// Target is the target duration that this group and the recent groups need.
+	Count      uint32 // number of segments, from 1 to MaxGroup
+	Extensible bool   // the group may grow until the next keyframe; see IsExtensible
+	// Target is the EXT-X-TARGETDURATION that a playlist needs to list this group and the recent
+	// groups.
 	Target time.Duration
 	// InitEpoch and InitIndex name the earliest init with the same bytes as the group's own init.
 	// Using that name keeps EXT-X-MAP unchanged across a reconnect.
 	InitEpoch media.Epoch
 	InitIndex uint32
-	// Seamless reports that classic playlists omit the discontinuity before the group, and Omitted
-	// counts such discontinuities up to and including it.
+	// Seamless reports that classic playlists omit the discontinuity before this group. Omitted is
+	// the total number of discontinuities omitted so far, including the one before this group.
 	Seamless bool
 	Omitted  uint64
 }
@@ -54,6 +57,8 @@ func IsSeamless(end, start time.Duration) bool {
 // means that video has paused, and players, which buffer only a few seconds, must keep getting the
 // audio.
 func IsExtensible(s *media.Segment, find func(uint64) *media.Segment) bool {
+	// The keyframe interval counts as fixed if each of the last few segments starts with a keyframe
+	// and all of them have the same duration.
 	const regular, tolerance = 3, 50 * time.Millisecond
 	next := s
 	for range regular {
@@ -99,7 +104,7 @@ func (g *Group) Merge(segments []*media.Segment) *media.Segment {
 type MergedSegment struct {
 	Group
 	*media.Segment
-	Filler uint32 // position in the break after segment First, from 1; 0 unless it is a filler
+	Filler uint32 // n for the nth filler after segment First; 0 if it is not a filler
 }
 
 // Retained returns all segments that are in memory, listed or not, oldest first.
@@ -115,10 +120,12 @@ func (w *Window) Retained() []*media.Segment {
 func (w *Window) Merged() []MergedSegment {
 	var all []MergedSegment
 	for i, g := range slices.Backward(w.Groups) {
+		// Skip the groups that this rendition has not reached, and those that may still grow.
 		if g.First > w.Last().Number || !w.Ended && !w.finished && (i == len(w.Groups)-1 || g.End() > w.Last().Number) {
 			continue
 		}
 		s := g.Merge(w.Retained())
+		// Stop at the first missing group, because a playlist must not skip numbers.
 		if n := len(all) - 1; s == nil || n >= 0 && (all[n].Sequence != g.Sequence+1 || all[n].First != g.End()) {
 			break
 		}
@@ -150,7 +157,7 @@ func (w *Window) Classic() []MergedSegment {
 	return all
 }
 
-// InitName returns the epoch and index under which playlists name a segment's init.
+// InitName returns the epoch and index that playlists use in the file name of a segment's init.
 func (w *Window) InitName(s *media.Segment) (media.Epoch, uint32) {
 	for i := range w.Groups {
 		if g := &w.Groups[i]; g.Epoch == s.Init.Epoch && g.First <= s.Number && s.Number < g.End() {
@@ -173,7 +180,8 @@ func (s *Stream) regroup() {
 	}
 }
 
-// addToGroup adds a segment to the last group or starts a new one. It ignores earlier segments.
+// addToGroup adds a segment to the last group or starts a new group. It ignores a segment that
+// precedes the last grouped segment.
 func (s *Stream) addToGroup(segment *media.Segment) {
 	n := len(s.groups) - 1
 	if n < 0 {
@@ -240,7 +248,8 @@ func (s *Stream) adoptGroups(snap *Snapshot) {
 	s.groups = append(own, snap.Groups...)
 }
 
-// retention returns the stream's limits, raised to hold a classic playlist of long groups.
+// retention returns the stream's effective limits. It lowers Window to the hub's current limit, and
+// raises Floor if a classic playlist with long groups needs more media.
 func (s *Stream) retention() Config {
 	cfg := s.cfg
 	if limit := s.root().windowLimit; limit != nil && limit.Load() > 0 {

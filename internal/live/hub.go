@@ -12,7 +12,8 @@ import (
 // Hub holds a node's streams. It is safe for concurrent use.
 type Hub struct {
 	cfg Config
-	// windowLimit is shared with the streams; see LimitWindows.
+	// windowLimit is the time.Duration that LimitWindows has set, or 0. The streams read it through
+	// a pointer.
 	windowLimit atomic.Int64
 
 	mu      sync.RWMutex

@@ -12,8 +12,8 @@ import (
 
 // Limits of a Reader's queue.
 const (
-	// maxReaderLag is how long a chunk may be queued before its bytes are skipped. Viewers of a
-	// relay notice a second, and a healthy link never needs that long.
+	// maxReaderLag is how long a chunk may be queued before its bytes are skipped. Viewers on the
+	// receiving node would notice a delay of one second, and a healthy link is never that slow.
 	maxReaderLag = time.Second
 	// maxReaderBytes limits the memory that a queue retains at high bit rates. It is one second at
 	// 32 Mbit/s.
@@ -49,9 +49,9 @@ type Event struct {
 	Seed *Snapshot // from Seed; replaces all earlier state
 }
 
-// Reader delivers a stream's events in order, to one goroutine. The stream never waits for it. If
-// it falls more than a second behind, it still gets every event, but chunks lose their bytes up to
-// the next keyframe.
+// Reader delivers a stream's events in order, to one goroutine. The stream never waits for it. A
+// Reader that falls more than a second behind still gets every event, but the chunks arrive without
+// their data until the next keyframe.
 type Reader struct {
 	stream *Stream
 
@@ -71,7 +71,7 @@ type queuedEvent struct {
 	omitData bool // deliver the chunk without its bytes
 }
 
-// Ready receives a value when Next may have an event or an error to return.
+// Ready returns a channel that receives a value when Next may have an event or an error to return.
 func (r *Reader) Ready() <-chan struct{} { return r.wake }
 
 // Skips returns how many times the reader has fallen so far behind that bytes were skipped.

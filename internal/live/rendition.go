@@ -20,14 +20,14 @@ type rendition struct {
 	retainedBytes   int              // total size of retained
 	segment         *media.Segment   // the open segment, or nil; replaced instead of modified
 	awaitingSegment bool             // no segment has started since init
-	chunks          []*media.Chunk   // of the open part
-	end             time.Duration    // end of the last closed part under init
+	chunks          []*media.Chunk   // chunks of the open part
+	end             time.Duration    // end time of the last closed part since init
 	dirty           bool             // changed since the last window
 	firstListed     uint64           // number of the first listed segment; never decreases
 	listFrom        uint64           // segments below this number must not be listed; 0 if none
 	window          *Window
 
-	measureFrom uint64 // the first segment that counts for usage
+	measureFrom uint64 // the first segment that the usage method includes in its bit rate
 
 	peakBitRate      int // bit/s
 	bytes            int64
@@ -83,13 +83,16 @@ func (r *rendition) add(c *media.Chunk, newPart bool) {
 	}
 }
 
-// addAudio adds a chunk to an audio-only rendition. Its parts are longer than the main rendition's,
-// because audio is small and the cost is per request. The segment numbers are the same.
+// addAudio adds a chunk to an audio-only rendition. Such a rendition has longer parts than the main
+// rendition, because audio parts are small and most of their cost is the HTTP request. Both
+// renditions use the same segment numbers.
 func (r *rendition) addAudio(c *media.Chunk) {
 	if _, n := r.openPartSpan(); r.hasOpenSegment() && n+c.Length() > r.partTarget {
 		r.endPart()
 	}
 	r.appendChunk(c)
+	// End the part early if another chunk of this length would not fit. HLS requires a part to last
+	// at least 85% of the part target.
 	if _, n := r.openPartSpan(); n >= r.partTarget*85/100 && n+c.Length() > r.partTarget {
 		r.endPart()
 	}
@@ -262,8 +265,9 @@ func (r *rendition) rate() Rate {
 	return Rate{Peak: max(r.peakBitRate, avg), Average: avg}
 }
 
-// floorBytesFactor is the multiple of Config.Bytes up to which Config.Floor is honored: by default,
-// 20 s at 20 Mbit/s. Without it, an encoder whose timestamps barely advance would exhaust memory.
+// floorBytesFactor limits Config.Floor: the floor applies only while the media takes at most
+// floorBytesFactor times Config.Bytes. By default, that is enough for 20 s at 20 Mbit/s. Without
+// this limit, an encoder whose timestamps barely advance would exhaust memory.
 const floorBytesFactor = 4
 
 // openSize returns the size of the open segment, including its open part.
@@ -288,6 +292,8 @@ func (r *rendition) expire(cfg Config) uint64 {
 	n := 0
 	for size := r.retainedBytes; n < len(r.retained); n++ {
 		s := r.retained[n]
+		// Stop once the rest is within both limits, or if dropping s would leave less than the
+		// floor.
 		if length <= cfg.Window && size <= cfg.Bytes || length-s.Duration < cfg.Floor && size <= floorBytesFactor*cfg.Bytes {
 			break
 		}
@@ -382,7 +388,8 @@ func (r *rendition) predictNextPart(all []*media.Segment) (segment uint64, part 
 	}
 	if n := len(all); n > 1 && len(r.chunks) == 0 && r.init != nil && r.video() != nil {
 		before := all[n-2]
-		// less than a frame at 50 fps, more than millisecond rounding
+		// The tolerance is about one frame at 50 fps, and well above the error from rounding
+		// timestamps to milliseconds.
 		const tolerance = 20 * time.Millisecond
 		// The segment before a discontinuity was cut short, so its length means nothing.
 		if s.Independent && before.Independent && !s.Discontinuity && s.Duration > before.Duration-tolerance {

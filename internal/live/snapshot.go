@@ -17,7 +17,8 @@ type Snapshot struct {
 	Init     *media.Init // the current init; nil before the first
 	Chunks   uint64      // the next chunk's number within the epoch
 	Position media.Position
-	// Hold is the segment number below which segments must not be listed, or 0; see Stream.Begin.
+	// Hold is the lowest segment number that may be listed, or 0 if there is no such limit. See
+	// Stream.Begin.
 	Hold        uint64
 	Interrupted bool // the current run has ended
 	Ended       bool
@@ -35,13 +36,14 @@ type RenditionSnapshot struct {
 	Fed           bool          // the current init includes the rendition
 	Fresh         bool          // no segment has started since the current init
 	Discontinuity uint64        // discontinuity sequence number of the current init
-	End           time.Duration // end of the last closed part under the current init
+	End           time.Duration // end time of the last closed part since the current init
 	First         uint64        // number of the first listed segment
-	// Segments holds all segments in memory, with consecutive numbers. Only the last can be
-	// incomplete, and it may then have no parts without being a gap.
+	// Segments holds all segments in memory, with consecutive numbers. Only the last segment can be
+	// incomplete. An incomplete segment may have no parts yet, and does not count as a gap.
 	Segments []*media.Segment
 	Pending  []*media.Chunk // chunks of the open part
-	// Inputs of the bit rates: the peak in bit/s, and the total size and duration of the media.
+	// The bit rates are computed from these fields. Peak is the highest bit rate of a segment, in
+	// bit/s, and Bytes is the total size of the media so far.
 	Peak      int
 	Bytes     int64
 	Listening time.Duration // total duration of the media counted in Bytes
@@ -227,7 +229,7 @@ func (s *Stream) applyEnd(snap *Snapshot) {
 // mergePlan describes how a snapshot is fitted to the segments already listed.
 type mergePlan struct {
 	listFrom uint64 // segments below this number must not be listed; 0 if none
-	shift    uint64 // added to its discontinuity sequence numbers, so that they never decrease
+	shift    uint64 // added to the snapshot's discontinuity sequence numbers, so that they never decrease
 }
 
 // planMerge computes the mergePlan for a snapshot. The boolean argument is true if the snapshot's
@@ -245,6 +247,7 @@ func (s *Stream) planMerge(snap *Snapshot, isNewerEpoch bool) mergePlan {
 	if !isNewerEpoch || next == 0 {
 		return m
 	}
+	// Check whether the new epoch reuses segment numbers that this node has already listed.
 	restarted := snap.Position.Segment < next
 	var first *media.Segment // the first segment of a newer epoch
 	for _, g := range snap.Renditions[0].Segments {
@@ -266,6 +269,8 @@ func (s *Stream) planMerge(snap *Snapshot, isNewerEpoch bool) mergePlan {
 	if first != nil && !restarted {
 		sequence = first.DiscontinuitySequence
 	}
+	// The new epoch starts with a discontinuity, so its discontinuity sequence number must exceed
+	// that of the last listed segment.
 	if begun := snap.Init != nil && snap.Init.Epoch.Compare(s.epoch) > 0; (begun || first != nil || restarted) && sequence <= last.DiscontinuitySequence {
 		m.shift = last.DiscontinuitySequence + 1 - sequence
 	}
@@ -309,7 +314,7 @@ func (s *Stream) adoptSnapshot(snap *Snapshot, plan mergePlan) {
 		}
 		r.discontinuitySeq = o.Discontinuity + plan.shift
 		if len(o.Segments) > 0 && o.First > o.Segments[0].Number {
-			r.firstListed = max(r.firstListed, o.First) // the source has already unlisted the older segments
+			r.firstListed = max(r.firstListed, o.First) // the sending node has already unlisted the older segments
 		}
 		r.listFrom = max(r.listFrom, plan.listFrom)
 		r.peakBitRate, r.bytes, r.measuredDuration = max(r.peakBitRate, o.Peak), max(r.bytes, o.Bytes), max(r.measuredDuration, o.Listening)
@@ -372,11 +377,11 @@ func (r *rendition) mergeSegments(all []*media.Segment) []*media.Segment {
 		out = append(out, local[:all[0].Number-first]...)
 		out[len(out)-1] = completedCopy(out[len(out)-1])
 	}
-	var listed *media.Segment // the last segment that both have
+	var listed *media.Segment // the last segment that is both local and in the snapshot
 	for _, g := range all {
 		if g.Number < first || g.Number >= next {
 			if listed != nil && g.Init.Epoch == listed.Init.Epoch && g.Init.Index == listed.Init.Index {
-				// the source may count from a different base
+				// The sending node may number its discontinuities from a different base.
 				g.DiscontinuitySequence = listed.DiscontinuitySequence
 			}
 			out = append(out, g)
@@ -422,7 +427,7 @@ func (r *rendition) dropConflicting(all []*media.Segment) []*media.Segment {
 
 // consistentSuffix drops the segments before the last inconsistency: a jump in the discontinuity
 // sequence, which a playlist cannot express, or a change of epoch without a discontinuity. Either
-// means that two nodes listed different media under the earlier numbers.
+// inconsistency means that two nodes listed different media under the earlier numbers.
 func consistentSuffix(all []*media.Segment) []*media.Segment {
 	for i := len(all) - 1; i > 0; i-- {
 		count := all[i-1].DiscontinuitySequence

@@ -30,12 +30,12 @@ type Info struct {
 	Ended   bool        // ended and not restarted
 	Updated time.Time   // when the last chunk arrived; zero before the first
 	Rates   map[media.RenditionID]Rate
-	Heights []int // of the active alternates
+	Heights []int // video heights of the active alternates, in pixels
 }
 
 // Rate is the bit rate of a rendition, in bit/s.
 type Rate struct {
-	Peak    int // of any segment since the stream started
+	Peak    int // highest rate of any segment since the stream started
 	Average int // since the stream started
 }
 
@@ -46,7 +46,7 @@ type Stream struct {
 	cfg           Config
 	firstListable uint64 // an earlier Stream listed the segments below this number
 
-	windowLimit *atomic.Int64 // the hub's; nil in an alternate
+	windowLimit *atomic.Int64 // points to Hub.windowLimit; nil in an alternate
 
 	alt *alternate // nil unless the stream is an alternate of another
 
@@ -68,10 +68,10 @@ type Stream struct {
 	frameOrder   frameOrder
 	breaks       breakState
 
-	pins []*atomic.Uint64 // see Retain
+	pins []*atomic.Uint64 // first protected segment number for each active call of Retain
 
 	children []*Stream           // the alternates
-	names    []media.RenditionID // of renditions and children, in order of appearance
+	names    []media.RenditionID // IDs of the renditions and alternates, in order of appearance
 }
 
 func newStream(id media.LiveID, cfg Config, at media.Position) *Stream {
@@ -190,8 +190,9 @@ func (s *Stream) begin(i *media.Init) error {
 		s.epoch, s.nextChunkSeq = i.Epoch, 0
 	}
 	s.endSegment()
-	// After a jump, the part that was open is dropped below. Listing it would wake blocked players
-	// only to send them to a URL that is about to fail.
+	// If the init skips segment numbers, the segments in memory are dropped below, including the
+	// part that was open. Listing that part would wake blocked players only to send them to a URL
+	// that is about to fail.
 	if i.Segment <= s.position.Segment {
 		s.publish()
 	}

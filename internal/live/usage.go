@@ -16,7 +16,8 @@ type Usage struct {
 	// BitRate covers all video qualities, and MainBitRate only the main rendition. Both are in
 	// bit/s.
 	BitRate, MainBitRate int64
-	// Floor is the shortest that the window can be. Long groups raise it above Config.Floor.
+	// Floor is the minimum duration of the window. Long keyframe intervals raise it above
+	// Config.Floor.
 	Floor time.Duration
 }
 

@@ -104,6 +104,7 @@ func (s *Stream) sinceKeyframe(r media.RenditionID) []*media.Chunk {
 	slices.SortFunc(chunks, func(a, b *media.Chunk) int { return cmp.Compare(a.Seq, b.Seq) })
 	chunks = slices.CompactFunc(chunks, func(a, b *media.Chunk) bool { return a.Seq == b.Seq })
 	for i, c := range slices.Backward(chunks) {
+		// The count of chunks shows whether any chunk after the keyframe is missing.
 		if isKey(c) && uint64(len(chunks)-i) == s.nextChunkSeq-c.Seq {
 			return chunks[i:]
 		}
@@ -132,7 +133,7 @@ func startsPlayback(init *media.Init, r media.RenditionID, c *media.Chunk) bool 
 	return video == nil || video.ID == c.Track
 }
 
-// Ready receives a value when Next may have something new to return.
+// Ready returns a channel that receives a value when Next may have something new to return.
 func (v *Viewer) Ready() <-chan struct{} { return v.wake }
 
 // Next returns the next item without blocking; ok is false if there is none. After the last item of

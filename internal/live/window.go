@@ -8,7 +8,7 @@ import (
 )
 
 // TargetDuration is the fixed EXT-X-TARGETDURATION of every stream. Segments are shorter than 2.5
-// s, so they round to at most this (RFC 8216, section 4.3.3.1).
+// s, so their rounded durations never exceed it (RFC 8216, section 4.3.3.1).
 const TargetDuration = 2 * time.Second
 
 // Window is an immutable view of a rendition's segments at one moment. The Changed method signals
@@ -29,7 +29,7 @@ type Window struct {
 	// Groups cover the segments in memory, oldest first. The last one may still grow.
 	Groups []Group
 
-	retained []*media.Segment // all segments in memory, ending with Segments
+	retained []*media.Segment // all segments in memory; Segments is a suffix of this slice
 	finished bool             // a break has ended the last group; see Breaks.FinishLastGroup
 	changed  chan struct{}
 }

@@ -19,11 +19,11 @@ type Address uint64
 // Sign is a viewer heartbeat (a sign of life), which a player sends every HeartbeatInterval.
 type Sign struct {
 	Video    string        // UUID; the caller has checked that the video exists
-	Duration time.Duration // of the video; 0 for a live stream
+	Duration time.Duration // length of the video; 0 for a live stream
 	// Session is the player's session ID. A player without a session ID is identified by its
 	// address.
 	Session  string
-	From     Address
+	From     Address       // hash of the viewer's IP address
 	Position time.Duration // playback position; currentTime in PeerTube's API
 
 	Transport Transport
@@ -62,8 +62,8 @@ func New(cfg Config, reg prometheus.Registerer) *Audience {
 	return a
 }
 
-// Address hashes an IP address for a Sign. An IPv6 address is reduced to its /64, which one viewer
-// may control entirely.
+// Address hashes an IP address for use in a heartbeat (Sign.From). An IPv6 address is reduced to
+// its /64 prefix, because one viewer may control the whole prefix.
 func (a *Audience) Address(ip netip.Addr) Address {
 	ip = ip.Unmap().WithZone("")
 	if ip.Is6() {

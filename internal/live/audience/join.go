@@ -9,11 +9,11 @@ import (
 	"shoal/internal/sys/retry"
 )
 
-// joinedViewers holds the viewers for whom the node generates heartbeats. One goroutine does that
-// for all of them, because a timer each would wake the process far more often.
+// joinedViewers holds the viewers for whom the node generates heartbeats. One goroutine generates
+// all of the heartbeats, because a timer per viewer would wake the process far more often.
 type joinedViewers struct {
 	mu      sync.Mutex          // acquired before Audience.mu
-	since   map[*Sign]time.Time // when each viewer joined
+	since   map[*Sign]time.Time // when each viewer joined, keyed by its heartbeat
 	stop    chan struct{}       // ends the goroutine, which runs while there are viewers
 	stopped chan struct{}
 }
@@ -51,6 +51,8 @@ func (a *Audience) generateHeartbeats(stop <-chan struct{}, stopped chan<- struc
 	}
 }
 
+// leave removes a viewer that Join added. After the last such viewer, it stops the heartbeat
+// goroutine.
 func (a *Audience) leave(heartbeat *Sign) {
 	j := &a.joined
 	j.mu.Lock()

@@ -38,7 +38,9 @@ func (g *addressLimiter) resetIfExpired(at time.Time) {
 	}
 }
 
-// countedSessions remembers, for one to two hours, the sessions whose views have been counted.
+// countedSessions remembers the sessions whose views have been counted. It keeps two generations of
+// sessions and drops the older generation every hour, so a session is remembered for one to two
+// hours.
 type countedSessions struct {
 	current, previous map[uint64]struct{}
 	since             time.Time // start of the current generation

@@ -2,7 +2,7 @@ package audience
 
 import "time"
 
-// viewer is one session of one video.
+// viewer is one player session that is watching one video.
 type viewer struct {
 	key           uint64
 	video         string

@@ -50,9 +50,9 @@ type actor struct {
 	epoch         media.Epoch
 	stream        *live.Stream  // nil before the first encoder
 	broadcastUUID string        // UUID of the current or last broadcast
-	started       time.Time     // of the broadcast
+	started       time.Time     // when the broadcast started
 	recording     Recording     // nil if not recording
-	runLimiter    windowLimiter // counts runs across sessions, so that reconnecting does not reset it
+	runLimiter    windowLimiter // limits discontinuities; kept here so that reconnecting does not reset it
 	timer         *time.Timer   // for the grace period, the duration limit or endedRetention
 	delivered     mediaTally    // media delivered by the sessions that have ended; see Lives.MediaDeficit
 	stopped       bool          // the node is shutting down
@@ -64,9 +64,9 @@ type actor struct {
 	wasShed atomic.Bool // the last source was disconnected for lack of memory
 
 	checkingRollover atomic.Bool // a goroutine is checking for a rollover
-	rolloverRetryAt  time.Time   // earliest time to retry a rollover; owned by the rolling goroutine
+	rolloverRetryAt  time.Time   // earliest time to retry a rollover; owned by that goroutine
 
-	// These are used only in a cluster.
+	// The remaining fields are used only in a cluster.
 	standingIn      bool   // this node holds the broadcast open because its owner is unreachable
 	owner           string // the ID of that unreachable node
 	uncommitted     bool   // the broadcast is not in the register yet
@@ -194,8 +194,8 @@ func (a *actor) publish(ctx context.Context, settings *Live, r Request) (*Sessio
 	a.live, a.stream, a.epoch, a.session = open.Live, stream, epoch, s
 	a.broadcastUUID, a.started = open.Session, open.Start
 	a.uncommitted, a.standingIn, a.takenOver = uncommitted, false, false
-	a.hadNoMedia = from.PartTarget == 0 // set by the first chunk
-	if !r.Fallback {                    // the findings about the encoder stay visible
+	a.hadNoMedia = from.PartTarget == 0 // the stream's first chunk sets the part target
+	if !r.Fallback {                    // a fallback must not clear the encoder's health findings
 		a.vitals.Connected(now, lowerLimit(settings.Limits.BitRate, r.MaxBitRate))
 	}
 	a.setState(Running)
@@ -271,7 +271,8 @@ func (a *actor) openStream(ctx context.Context, at media.Position) (*live.Stream
 	stream := a.lives.Hub.Open(a.id, at)
 	now := stream.Position()
 	if a.lives.cluster() == nil {
-		// A stream that is still in memory has a more exact position than the claim.
+		// If the stream is still in memory, its own position is more exact than the position in the
+		// claim.
 		return stream, now
 	}
 	if at.Segment > now.Segment && at.DiscontinuitySequence > now.DiscontinuitySequence {
@@ -300,7 +301,7 @@ func (a *actor) dropPreviousBroadcast(ctx context.Context, stream *live.Stream, 
 func (a *actor) startRecording(ctx context.Context, o *OpenBroadcast, stream *live.Stream) {
 	a.mu.Lock()
 	running := a.recording != nil
-	limitEpoch(a.recording, math.MaxUint64) // the ingest node ends its recording itself
+	limitEpoch(a.recording, math.MaxUint64) // remove the limit: the ingest node ends its own recording
 	a.mu.Unlock()
 	if running || !o.Live.Record || a.lives.Recorder == nil {
 		return
@@ -361,7 +362,7 @@ func (a *actor) handleUnknownOpen(open *OpenBroadcast, reason error) {
 	var refusal *Refusal
 	switch {
 	case a.stopped, a.state == Running, a.state == Interrupted:
-	case a.lives.cluster() != nil: // the responsible node ends it
+	case a.lives.cluster() != nil: // the node that is responsible for the stream ends the broadcast
 	case open.Session != "":
 		a.awaitEncoder(open)
 	case !errors.As(reason, &refusal):

@@ -8,14 +8,17 @@ import (
 
 // AlternateCutter is a Cutter that creates renditions from additional video tracks.
 type AlternateCutter interface {
+	// Alternate accepts a frame of an additional video track.
 	Alternate(*media.Track, media.Unit)
+	// EndAlternate withdraws a track's rendition.
 	EndAlternate(track uint32)
+	// Misaligned reports whether a track's keyframes do not line up with those of the main track.
 	Misaligned(track uint32) bool
 }
 
-// Alternate accepts a frame of an alternate, an additional video track with a lower quality. These
-// tracks share a separate budget equal to the stream's bit rate limit. A track that exceeds it is
-// withdrawn, and the session continues.
+// Alternate accepts a frame of an alternate, an additional video track with a lower quality. All
+// alternates together have their own bit rate budget, which equals the stream's bit rate limit. A
+// track that exceeds the budget is withdrawn, and the session continues.
 func (s *Session) Alternate(t *media.Track, u media.Unit) {
 	c, ok := s.cutter.(AlternateCutter)
 	switch {

@@ -69,6 +69,7 @@ func (a *actor) extendBreak(reason string) bool {
 		a.pausedAt = time.Now()
 	}
 	remaining := timeout - time.Since(a.since)
+	// If the broadcast was paused after the encoder left, count from the end of the pause instead.
 	if !a.pausedAt.Before(a.since) {
 		remaining = max(timeout, resumeTimeout) - time.Since(a.pausedAt)
 	}

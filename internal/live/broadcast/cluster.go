@@ -18,8 +18,8 @@ type Cluster interface {
 	Alone() bool
 	// Alive reports whether a node is reachable. It is always true for this node.
 	Alive(node string) bool
-	// Media returns the sorted IDs of the reachable media nodes, including this one if it carries
-	// media.
+	// Media returns the sorted IDs of the reachable media nodes, including this node if it is one.
+	// A media node handles streams, unlike a witness, which only votes.
 	Media() []string
 	// Owner returns a stream's owner according to the local state, or the zero value if it was
 	// never claimed.
@@ -41,9 +41,10 @@ type Cluster interface {
 	// Provisional claims a stream without quorum, using an epoch and a position that are higher
 	// than any that this node has seen.
 	Provisional(context.Context, media.LiveID) (media.Epoch, media.Position, error)
-	// Settle commits a claim to replace this node's provisional one. If another node has taken over
-	// the stream in the meantime, Settle returns ErrSuperseded and the provisional epoch becomes
-	// invalid. Other errors are the same as for Take, and the caller can retry after them.
+	// Settle replaces this node's provisional claim with a committed claim. The function argument
+	// is a veto, like Terms.May. If another node has taken over the stream in the meantime, Settle
+	// returns ErrSuperseded and the provisional epoch becomes invalid. Other errors are the same as
+	// for Take, and the caller can retry after them.
 	Settle(context.Context, media.LiveID, func([]Encoder) error) (media.Epoch, media.Position, error)
 	// Tend assigns a shadow (backup node) to a stream that this node owns, unless the stream
 	// already has a reachable shadow. It writes to the replicated state only if the shadow changes.
@@ -52,8 +53,8 @@ type Cluster interface {
 
 // Terms are the conditions of a claim.
 type Terms struct {
-	// Last, if set, must still be the latest claim's epoch. Otherwise the claim fails with
-	// ErrSuperseded.
+	// Last, if set, is the epoch that the caller expects the latest claim to have. If the latest
+	// claim has another epoch, the new claim fails with ErrSuperseded.
 	Last *media.Epoch
 	// May is an optional veto function. It is called before the claim with the stream's encoders on
 	// other nodes, and rejects the claim by returning an error. It may be called more than once.
@@ -81,12 +82,13 @@ var ErrSuperseded = errors.New("another node has taken over the stream")
 // there.
 type RemoteNodeError struct{ Node string }
 
-// Shadows relays the streams that this node shadows, even without viewers; relay/peer implements
-// it.
+// Shadows fetches the streams for which this node is the shadow (backup node), even if they have no
+// viewers here. Package relay/peer implements it.
 type Shadows interface {
 	// Hold relays a stream until Release is called. The stream appears in the hub as soon as it has
 	// media.
 	Hold(media.LiveID)
+	// Release undoes Hold.
 	Release(media.LiveID)
 }
 
@@ -98,9 +100,9 @@ type Joiner interface {
 	Join(ctx context.Context, from, dst string) error
 }
 
-// EpochLimiter is a Recording that can be kept from running into the next broadcast. A backup node
-// needs this limit, because it can receive the next broadcast's media before it learns that the
-// current broadcast has ended.
+// EpochLimiter is a Recording that can be stopped from recording the next broadcast's media. A
+// backup node needs this limit, because it can receive the next broadcast's media before it learns
+// that the current broadcast has ended.
 type EpochLimiter interface {
 	// LimitEpoch defers media of epochs after n until the limit is raised. It must not block.
 	LimitEpoch(n uint64)

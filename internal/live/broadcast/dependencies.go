@@ -39,7 +39,7 @@ type Live struct {
 
 // Limits are enforced while a stream is live.
 type Limits struct {
-	Duration time.Duration // of a broadcast; 0 for no limit
+	Duration time.Duration // maximum length of a broadcast; 0 for no limit
 	BitRate  int64         // in bit/s, averaged over ten seconds; 0 for no limit
 }
 
@@ -66,7 +66,7 @@ type Register interface {
 
 // OpenBroadcast describes an open broadcast.
 type OpenBroadcast struct {
-	Session string // UUID
+	Session string // UUID of the broadcast
 	Live    Live
 	Start   time.Time
 	Ended   bool // Begin was repeated for a broadcast that has since ended
@@ -139,7 +139,8 @@ type Claimer interface {
 	Reached(media.LiveID, media.Position)
 }
 
-// Cutter packages units as chunks; segmenter/cutter implements it.
+// Cutter packages access units (audio and video frames) as CMAF chunks; segmenter/cutter implements
+// it.
 type Cutter interface {
 	Begin(media.Begin) error
 	Unit(media.Unit) error

@@ -5,7 +5,8 @@ import (
 	"shoal/internal/media"
 )
 
-// Encoders returns the requests of the sources that are connected to this node, without their keys.
+// Encoders returns the Request of each source that is connected to this node. The stream keys are
+// left empty.
 func (l *Lives) Encoders() (all []Request) {
 	for _, a := range l.openActors() {
 		if s, _ := a.currentSession(); s != nil {

@@ -70,7 +70,7 @@ func (a *actor) scheduleDurationLimit() {
 	if limit := a.live.Limits.Duration; limit > 0 {
 		remaining := time.Until(a.started.Add(limit))
 		if remaining <= 0 || remaining > limit {
-			remaining = limit // this node's clock or the starting node's is wrong
+			remaining = limit // the clock is wrong here or on the node that started the broadcast
 		}
 		a.scheduleEnd(remaining, reasonDurationLimit)
 	}
@@ -104,7 +104,7 @@ func (a *actor) end(ctx context.Context, reason string) error {
 		return ErrStopping
 	}
 	a.stopTimer()
-	a.session = nil // a hung session can only write to an ended epoch
+	a.session = nil // even if the session hangs, it can only write to an epoch that has ended
 	if a.stream != nil {
 		a.stream.End(a.epoch)
 	}
@@ -121,6 +121,8 @@ func (a *actor) end(ctx context.Context, reason string) error {
 
 	err := a.commitEnd(ctx, session, at)
 	retention := endedRetention
+	// If the encoder was rejected before it sent any media, keep the actor longer, so that the
+	// owner can still see the reason.
 	if a.vitals.RejectionText() != "" && a.neverStarted(&Outcome{}) {
 		retention = rejectionRetention
 	}
@@ -212,7 +214,7 @@ func (a *actor) finishOrRecover(ctx context.Context, session string) (*Recorded,
 	switch {
 	case r != nil:
 		return r.Finish(ctx)
-	case isRecorded && a.lives.Recorder != nil: // the search waits for nodes that are offline
+	case isRecorded && a.lives.Recorder != nil: // only if needed, because Recover waits for offline nodes
 		return a.lives.Recorder.Recover(ctx, session)
 	}
 	return nil, nil

@@ -14,8 +14,8 @@ const keyframeWait = 10 * time.Second
 // claim. It happens at the next keyframe, and the encoder does not notice it.
 type epochSwitch struct {
 	epoch media.Epoch
-	at    media.Position
-	since time.Time
+	at    media.Position // where the new epoch starts
+	since time.Time      // when the switch was requested
 }
 
 // switchEpoch switches to a new epoch and a new cutter. It must run on the encoder's goroutine.

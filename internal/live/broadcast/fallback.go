@@ -14,7 +14,8 @@ const (
 	// may be waiting for a keyframe.
 	stallTimeout = 5 * time.Second
 	startTimeout = 15 * time.Second
-	// presenterStallTimeout lets the fallback start before radio listeners get silence.
+	// presenterStallTimeout replaces stallTimeout for a radio presenter. It is shorter, so that the
+	// fallback starts before listeners hear silence.
 	presenterStallTimeout = 3 * time.Second
 	// fallbackGrace is the minimum time that a fallback is given to start after the source has
 	// left.
@@ -101,8 +102,9 @@ func (a *actor) admitFallback(ctx context.Context) error {
 	return nil
 }
 
-// claimForFallback claims the stream for a fallback. A fallback must never displace an encoder on
-// another node. Without quorum, only the node that already owns the stream may play the fallback.
+// claimForFallback claims the stream for its fallback, the stored video that plays while there is
+// no encoder. A fallback must never displace an encoder on another node. Without quorum, only the
+// node that already owns the stream may play the fallback.
 func (a *actor) claimForFallback(ctx context.Context, c Cluster) (media.Epoch, media.Position, error) {
 	a.mu.Lock()
 	last, standingIn, owner := a.epoch, a.standingIn, a.owner
@@ -114,7 +116,7 @@ func (a *actor) claimForFallback(ctx context.Context, c Cluster) (media.Epoch, m
 	if last.P == 0 { // the last claim was committed, not provisional
 		opts.Last = &last
 	}
-	e, at, err := c.Take(ctx, a.id, opts)
+	e, at, err := c.Take(ctx, a.id, opts) // claim the stream
 	switch {
 	case errors.Is(err, errOwnerAlive), errors.Is(err, ErrSuperseded):
 		err = ErrFallbackNotNeeded

@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	// goLivePollInterval is how often a feed checks for Go live, a pause and a revoked key.
+	// goLivePollInterval is how often a feed checks whether the owner has pressed "Go live", paused
+	// the broadcast or revoked the key.
 	goLivePollInterval = 200 * time.Millisecond
 	// goLiveRetryDelay is the wait after a broadcast could not be opened, for example at a limit.
 	goLiveRetryDelay = 5 * time.Second
@@ -21,9 +22,9 @@ const (
 )
 
 // Feed is one encoder's connection. It forwards media to a Session. If the session belongs to a
-// rehearsal, the feed moves to a session of the public stream at the first keyframe after Go live,
-// without the encoder noticing. While the broadcast is paused, the feed moves back to the
-// rehearsal. A Feed has the same concurrency rules as a Session.
+// rehearsal, the feed moves to a session of the public stream at the first keyframe after the owner
+// presses "Go live", without the encoder noticing. While the broadcast is paused, the feed moves
+// back to the rehearsal. A Feed has the same concurrency rules as a Session.
 type Feed struct {
 	lives   *Lives
 	stream  media.LiveID
@@ -34,7 +35,7 @@ type Feed struct {
 	rehearsing  bool
 	onBreak     bool // the encoder feeds the rehearsal because the broadcast is paused
 	nextPoll    time.Time
-	pendingMove *epochSwitch // when Go live or a pause was first seen; nil if there is none
+	pendingMove *epochSwitch // set while a move waits for a keyframe; only its since field is used
 }
 
 // Connect is like Publish, but returns a Feed, which can move between a stream and its rehearsal.
@@ -143,13 +144,14 @@ func (f *Feed) endedDuringBreak() bool {
 	return f.onBreak && !s.State.IsOpen()
 }
 
-// errWithdrawn stops a feed from moving after Go live or a break was withdrawn.
+// errWithdrawn cancels a feed's move because the owner has withdrawn the "Go live" or the pause
+// that caused it.
 var errWithdrawn = errors.New("the encoder already feeds the right stream")
 
 // checkStillOnAir returns errActorDropped, so that Publish starts over, if the stream went back to
 // rehearsal while the encoder waited for a.transition.
 func (a *actor) checkStillOnAir(ctx context.Context, settings *Live, key string) error {
-	if !settings.Released {
+	if !settings.Released { // only a stream that has left its rehearsal can return to it
 		return nil
 	}
 	current, err := a.lives.Register.ByKey(ctx, key)
@@ -179,7 +181,7 @@ func (f *Feed) Flush(flush func() error) { f.session.Load().Flush(flush) }
 func (f *Feed) Close(d Departure) { f.session.Load().Close(d) }
 
 // Done returns a channel that is closed when the server disconnects the encoder. The channel stays
-// the same across Go live.
+// the same when the feed moves to another session.
 func (f *Feed) Done() <-chan struct{} { return f.session.Load().Done() }
 
 // Name returns the stream's name, for logs.

@@ -19,8 +19,8 @@ import (
 type journalEntry struct {
 	OpenBroadcast
 	Opened  bool        `json:"opened"` // the start is committed to the register
-	Epoch   media.Epoch `json:"epoch"`  // its last epoch on this node
-	Over    bool        `json:"over"`   // it has ended, and Outcome is valid
+	Epoch   media.Epoch `json:"epoch"`  // the broadcast's last epoch on this node
+	Over    bool        `json:"over"`   // the broadcast has ended, and Outcome is valid
 	Outcome Outcome     `json:"outcome"`
 	// Into is set if this broadcast turned out to be part of another broadcast, and holds the other
 	// broadcast's UUID. The only remaining work is then to merge the two recordings.

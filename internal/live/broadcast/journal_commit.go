@@ -44,8 +44,8 @@ func (w *watcher) commitJournalAsync(now time.Time) {
 	})
 }
 
-// commitJournal commits the ended broadcasts in the journal, oldest first. If id is not "", it
-// commits only the broadcasts of that stream.
+// commitJournal writes the ended broadcasts in the journal to the register, oldest first. If id is
+// not "", it commits only the broadcasts of that stream.
 func (l *Lives) commitJournal(ctx context.Context, id media.LiveID) error {
 	if len(l.journal.listEnded(id)) == 0 {
 		return nil
@@ -120,7 +120,7 @@ func (l *Lives) openAndEnd(ctx context.Context, p *journalEntry) (dst string, er
 	var refusal *Refusal
 	if errors.As(err, &refusal) && strings.HasPrefix(refusal.Reason, refusalLimitPrefix) {
 		// The broadcast has already happened, so the limit no longer matters.
-		settings.Free = true
+		settings.Free = true // exempt from the limits on concurrent streams
 		got, err = l.Register.Begin(ctx, &settings, p.Session, p.Start)
 	}
 	switch {
@@ -229,8 +229,8 @@ func (l *Lives) beginWithoutQuorum(ctx context.Context, settings *Live, session 
 func (a *actor) resumeUncommitted(p *journalEntry) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	// This node must claim the stream before it ends the broadcast, just as when it stands in for a
-	// lost owner.
+	// This node must claim the stream before it ends the broadcast, just as it must when it holds a
+	// broadcast open for an unreachable owner.
 	a.standingIn, a.owner, a.epoch = a.lives.cluster() != nil, "", media.Epoch{N: p.Epoch.N}
 	a.uncommitted = true
 	a.awaitEncoder(&p.OpenBroadcast)
@@ -261,7 +261,7 @@ func (a *actor) journalEnd(o Outcome) error {
 }
 
 // journalForMerge journals an uncommitted broadcast as ended, so that its recording is merged into
-// that of the broadcast on another node. The caller must hold a.transition.
+// the recording of the broadcast that continues on another node. The caller must hold a.transition.
 func (a *actor) journalForMerge(ctx context.Context) {
 	a.mu.Lock()
 	session, at := a.broadcastUUID, a.since

@@ -6,9 +6,9 @@ const (
 	// bitRateWindow is the period over which the bit rate is averaged, because keyframes and scene
 	// changes cause bursts.
 	bitRateWindow = 10 * time.Second
-	// maxRuns limits a stream's discontinuities per runsWindow, not counting the starts of
-	// sessions, because each creates a recording file. Pauses cause at most two per second, but
-	// jumping timestamps can cause one per frame.
+	// maxRuns limits a stream's discontinuities per runsWindow, because each discontinuity creates
+	// a recording file. The start of a session does not count. Pauses cause at most two
+	// discontinuities per second, but jumping timestamps can cause one per frame.
 	maxRuns, runsWindow = 150, time.Minute
 )
 

@@ -30,7 +30,7 @@ type Options struct {
 	// HasFallback reports whether a stream has a fallback, which keeps its broadcast open. May be nil.
 	HasFallback func(media.LiveID) bool
 	// BreakTimeout returns how long a stream's broadcast stays open without an encoder, even after
-	// a clean stop. With 0, only Config.Grace applies. May be nil.
+	// a clean stop. If it returns 0, only Config.Grace applies. May be nil.
 	BreakTimeout func(context.Context, media.LiveID) (time.Duration, error)
 	// Rollovers splits long recordings into replays. May be nil.
 	Rollovers Rollovers
@@ -56,7 +56,7 @@ type Options struct {
 	// it returns false, no fillers are inserted during breaks, because nodes would number the
 	// following segments differently. A nil CanFill counts as true.
 	CanFill func() bool
-	// Shadows relays the streams that this node shadows. May be nil.
+	// Shadows fetches the streams for which this node is the shadow (backup node). May be nil.
 	Shadows Shadows
 	// InUse reports whether another component feeds or needs a stream. If so, the stream stays in
 	// the hub after its actor is dropped. May be nil.
@@ -86,7 +86,8 @@ type Lives struct {
 	commitLock chan struct{} // lock for committing journaled broadcasts
 	mergeLock  chan struct{} // lock for merging recordings
 
-	// workCtx is canceled when Close stops waiting. Uncommitted ends are left for the next start.
+	// workCtx is canceled when Close stops waiting. Ends of broadcasts that are still uncommitted
+	// at that point are committed after the next restart.
 	workCtx    context.Context
 	cancelWork context.CancelFunc
 	background sync.WaitGroup // background goroutines and pending timers
@@ -127,7 +128,7 @@ func (l *Lives) Recover(ctx context.Context) error {
 			if p.Over {
 				continue
 			}
-			// the start was committed before the journal was updated
+			// The start was committed, but the process stopped before it updated the journal.
 			if err := l.journal.drop(p.Session); err != nil {
 				return err
 			}
@@ -159,7 +160,7 @@ func (l *Lives) Recover(ctx context.Context) error {
 		if !ok {
 			return ErrStopping
 		}
-		if a.isOpen() { // the stream has another open broadcast, so this one is a part of it
+		if a.isOpen() { // another broadcast is open, so the journaled broadcast is merged into it
 			p.Over, p.Outcome.At = true, time.Now()
 			if p.Outcome.Recorded, err = l.recoverRecording(ctx, p.Session); err != nil {
 				return err

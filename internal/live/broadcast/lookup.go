@@ -31,7 +31,7 @@ func (l *Lives) Get(id media.LiveID) (Status, bool) {
 		}
 	}
 	if a == nil {
-		// Until the end is committed, the register still has the stream on the air.
+		// The register lists the stream as live until the end is committed, so check the journal.
 		if p, ok := l.pendingEnd(id); ok && p.Live.Permanent {
 			return Status{Live: p.Live, State: Ended, Since: p.Outcome.At, Session: p.Session, Started: p.Start, Info: live.Info{Live: id}}, true
 		}
@@ -178,8 +178,8 @@ func (l *Lives) responsibleNode(ctx context.Context, id media.LiveID) string {
 	return ""
 }
 
-// Seen returns a stream's latest epoch and the position at which it would continue, which other
-// nodes need before they claim the stream. It returns false if the stream is not in the hub.
+// Seen returns a stream's latest epoch and the position at which it would continue. Other nodes
+// need both before they claim the stream. It returns false if the stream is not in the hub.
 func (l *Lives) Seen(id media.LiveID) (media.Epoch, media.Position, bool) {
 	s, ok := l.Hub.Stream(id)
 	if !ok {

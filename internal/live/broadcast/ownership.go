@@ -52,6 +52,7 @@ func (a *actor) claim(ctx context.Context, settings *Live, fallback bool) (media
 		}
 		return nil
 	}
+	// Take makes the claim. It calls veto first, with the stream's encoders on other nodes.
 	e, at, err := c.Take(ctx, a.id, Terms{May: veto})
 	if errors.Is(err, ErrKeyInUse) {
 		// As in displaceEncoder, the other encoder may be about to disconnect.
@@ -107,7 +108,7 @@ func (a *actor) checkMayEnd(ctx context.Context, reason string) error {
 		last, _, err = c.Take(ctx, a.id, Terms{Last: &last, May: requireNoEncoders})
 	}
 	if uncommitted && reason == reasonEndedByUser && errors.Is(err, state.ErrNoQuorum) {
-		return nil // it began here before a restart, and no other node knows of it
+		return nil // the broadcast began here before a restart, and no other node knows of it
 	}
 	if err != nil {
 		a.mu.Lock()
@@ -250,7 +251,7 @@ func (a *actor) switchBroadcast(ctx context.Context, o *OpenBroadcast, previousU
 		a.stopRecording(ctx) // an ended broadcast's recording is already finished
 	}
 	a.mu.Lock()
-	neverCommitted := a.uncommitted && !ended // it may have been committed and ended without this node noticing
+	neverCommitted := a.uncommitted && !ended // an ended broadcast was committed, even if this node did not notice
 	part := journalEntry{OpenBroadcast: OpenBroadcast{Session: previousUUID, Live: a.live, Start: a.started}, Epoch: a.epoch, Over: true, Into: o.Session}
 	a.mu.Unlock()
 	if neverCommitted {
@@ -306,7 +307,7 @@ func (a *actor) handOver(ctx context.Context, s *Session) {
 		s.evict(ctx, time.Second)
 	}
 	a.mu.Lock()
-	// false if a new encoder has claimed the stream here since
+	// A new encoder may have claimed the stream on this node since relinquish ran.
 	stillTakenOver := a.takenOver && !a.dropped && !a.stopped
 	uncommitted := a.uncommitted
 	a.mu.Unlock()

@@ -11,15 +11,16 @@
 // is the UUID of a broadcast, as in the catalog. Identifiers call a stream a "live".
 //
 // Each stream has an actor, which holds its state, from its first encoder until some time after the
-// broadcast ends. After a restart, a broadcast that was left open also gets one. When a broadcast
-// ends, a goroutine finishes the recording and updates the register.
+// broadcast ends. After a restart, a broadcast that was left open also gets an actor. When a
+// broadcast ends, a goroutine finishes the recording and updates the register.
 //
 // In a cluster, the node with the latest claim owns the stream. Run watches the claims. It
 // disconnects an encoder whose stream another node has claimed, and shadows the streams that are
 // assigned to this node. If an owner is lost, the shadow waits for the encoder and ends the
 // broadcast if the encoder does not return. Without a reachable shadow, the reachable node with the
-// lowest ID does this. Handing a stream over, committing a provisional claim, reopening a broadcast
-// and completing a recording each run on their own goroutine. Close waits for all goroutines.
+// lowest ID takes that role. Handing a stream over, committing a provisional claim, reopening a
+// broadcast and completing a recording each run on their own goroutine. Close waits for all
+// goroutines.
 //
 // A broadcast that starts or ends without quorum is journaled in a file until it can be committed,
 // possibly after a restart. If the stream was live on another node at the same time, or is live
@@ -44,7 +45,7 @@ type Request struct {
 	// has lost its source, and any encoder replaces it.
 	Fallback bool
 
-	previous *Session // the same encoder's rehearsal or paused broadcast, which the new session continues
+	previous *Session // set when a Feed moves: the encoder's session before the move
 }
 
 // Reasons for rejecting a Request. Their text is safe to show to the sender.

@@ -18,8 +18,8 @@ import (
 // A rollover ends one replay of a long broadcast and starts the next. It splits the recording at a
 // keyframe that is still in memory:
 //
-//  1. A second recording starts at that segment, under NextSession.
-//  2. Once it has written the segment, the first is finished and truncated there.
+//  1. A second recording starts at that segment, under the UUID that NextSession returns.
+//  2. Once that segment is written, the first recording is finished and truncated before it.
 //  3. One write to the register ends the first session and opens the next.
 //
 // Every segment is on disk at every moment, and the stream itself is not touched. Until step 3
@@ -36,21 +36,22 @@ const (
 
 // RolloverPolicy says when a recording rolls over. The zero value means never.
 type RolloverPolicy struct {
-	Length   time.Duration
+	Length   time.Duration // rolls over at this duration
 	MaxBytes int64 // rolls over early at this size; 0 for no limit
 }
 
-// Split is a recording that has been cut off and continues in NextSession(Session).
+// Split describes a recording that a rollover has ended. The broadcast continues under the UUID
+// NextSession(Session).
 type Split struct {
 	Session  string
 	Segment  uint64 // first media sequence number of the next session
 	At       time.Time
-	Recorded Recorded // of Session
+	Recorded Recorded // the recording of Session, up to the split
 }
 
 // Rollovers is the part of the register that rolls sessions over. It is safe for concurrent use.
 type Rollovers interface {
-	// Policy is called for every segment.
+	// Policy returns a stream's rollover policy. It is called for every segment.
 	Policy(context.Context, media.LiveID) (RolloverPolicy, error)
 	// RollOver ends a session, creates its replay and returns the next session. It is idempotent.
 	RollOver(context.Context, *Live, *Split) (OpenBroadcast, error)
@@ -71,7 +72,7 @@ func NextSession(session string) string {
 
 // splitRecording is a recording whose rollover has not been committed yet.
 type splitRecording struct {
-	Recording // of the next session
+	Recording // the recording of the next session
 	split     Split
 	recorder  Recorder
 }
@@ -130,6 +131,7 @@ func (a *actor) rollOverIfDue(ctx context.Context) error {
 	}
 	defer a.unlockTransition()
 	a.mu.Lock()
+	// Roll over only a running broadcast whose start and claim are both committed.
 	settled := a.recording == r && a.state == Running && !a.stopped && !a.takenOver && !a.uncommitted && a.epoch.P == 0
 	a.mu.Unlock()
 	if !settled || a.isPaused() { // a pause refers to the session UUID, so a rollover would cancel the pause
@@ -269,9 +271,9 @@ func (a *actor) adoptRollover(ctx context.Context) {
 	}
 }
 
-// finishBeforeNext finishes a shadow's previous recording, and returns the segment at which to
-// start recording o. After a rollover, it truncates the previous recording at the same segment as
-// the ingest node.
+// finishBeforeNext finishes the previous recording of a shadow (backup node), and returns the
+// segment at which to start recording the given broadcast. After a rollover, it truncates the
+// previous recording at the same segment as the ingest node.
 func (l *Lives) finishBeforeNext(ctx context.Context, shadow *shadowState, o *OpenBroadcast, stream *live.Stream) (from uint64) {
 	r, ok := shadow.recording.(Truncater)
 	if !ok || shadow.session != o.Previous || shadow.stream != stream {

@@ -52,15 +52,15 @@ type Session struct {
 	stream           *live.Stream
 	cutter           Cutter
 	epoch            media.Epoch
-	request          Request // without the key
+	request          Request // with its Key cleared
 	key              string
 	presenter        string // the presenter who logged in with key, if any
 	program          string // see Lives.SetProgram; guarded by the actor's mutex
 	planned          bool   // see Lives.SetProgram; guarded by the actor's mutex
 	delivered        mediaTally
 	bitRateLimiter   windowLimiter
-	alternateLimiter windowLimiter // of the alternate video tracks together
-	nextSegment      uint64        // number of the segment after the last chunk's
+	alternateLimiter windowLimiter // limits the total bit rate of the alternate video tracks
+	nextSegment      uint64        // the last chunk's segment number plus one
 	omitted          media.Omitted // filler counts that the claim collected from all nodes
 	claimedAt        time.Time     // when the claim began
 	closed           bool          // Close has been called
@@ -202,8 +202,8 @@ func (s *Session) silence() time.Duration {
 // disconnect closes Done, which tells the protocol's server to drop the encoder.
 func (s *Session) disconnect() { s.expelOnce.Do(func() { close(s.done) }) }
 
-// evict expels the encoder and gives it up to d to flush its last media. Later media is dropped,
-// because the caller is about to end the stream or pass it to another encoder.
+// evict disconnects the encoder and gives it up to d to flush its last media. Later media is
+// dropped, because the caller is about to end the stream or pass it to another encoder.
 func (s *Session) evict(ctx context.Context, d time.Duration) {
 	s.disconnect()
 	s.wait(ctx, d)
@@ -233,12 +233,14 @@ func (o output) Begin(i *media.Init) error {
 	if o.resumed || i.Index > 0 {
 		reuseInit(i, o.stream.Info().Init)
 	}
+	// Compute how many filler segments precede this run. The number must not be lower than the
+	// number that any node has listed.
 	own := o.stream.Position().Omitted
 	canFill := o.actor.lives.CanFill
 	i.Fillers, i.CountsFillers = max(o.omitted.Fillers, own.Fillers), canFill == nil || canFill()
 	if o.resumed && i.Index == 0 {
 		i.Fillers = max(i.Fillers, o.stream.FillersOnReturn())
-		if own.Away == 0 {
+		if own.Away == 0 { // this node has not seen the break itself
 			i.Fillers = max(i.Fillers, live.FillersSince(o.omitted, time.Since(o.claimedAt)))
 		}
 	}

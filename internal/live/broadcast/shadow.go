@@ -8,13 +8,14 @@ import (
 	"shoal/internal/media"
 )
 
-// shadowState is another node's stream that this node shadows.
+// shadowState tracks another node's stream for which this node is the shadow (backup node).
 type shadowState struct {
 	session   string
 	stream    *live.Stream
 	recording Recording // nil until there is something to record
 
-	// These track fetching the media from before this node became the shadow.
+	// The remaining fields track the backfill, which fetches the media that the owner recorded
+	// before this node became the shadow.
 	firstSegment uint64 // the first segment recorded here
 	backfilled   bool   // nothing more needs to be fetched
 	backfilling  bool   // a fetch is running
@@ -64,7 +65,7 @@ func (l *Lives) shadowStream(ctx context.Context, o *OpenBroadcast, owner string
 	limitEpoch(r, epoch)
 	l.mu.Lock()
 	shadow.session, shadow.stream, shadow.recording = o.Session, stream, r
-	// a rewind-only recording does not need its start
+	// A recording that is only for rewind (Keep > 0) needs no backfill.
 	shadow.firstSegment, shadow.backfilled, shadow.lastAttempt = from, o.Live.Keep > 0, time.Time{}
 	l.mu.Unlock()
 }
@@ -185,8 +186,8 @@ func (l *Lives) finishShadow(ctx context.Context, shadow *shadowState) {
 	}
 }
 
-// dropActorKeepStream removes an actor. Its stream stays for a while, because local viewers
-// continue to watch it as relayed from the new owner.
+// dropActorKeepStream removes an actor. The stream stays in the hub for a while, because local
+// viewers continue to watch it while it is relayed from the new owner.
 func (l *Lives) dropActorKeepStream(a *actor) {
 	l.mu.Lock()
 	if l.actors[a.id] == a {
@@ -215,7 +216,7 @@ func (l *Lives) sweepOrphans() {
 			ended = append(ended, id)
 			continue
 		}
-		delete(l.orphans, id) // in use again; its new user removes it
+		delete(l.orphans, id) // in use again; its new actor or shadow will remove it
 	}
 	l.mu.Unlock()
 	for _, id := range ended {

@@ -13,7 +13,7 @@ type Status struct {
 	State     State
 	Since     time.Time // when State last changed
 	Session   string    // UUID of the current or last broadcast
-	Started   time.Time // of that broadcast
+	Started   time.Time // when that broadcast started
 	Encoder   string    // the connected encoder's name
 	Protocol  string    // the connected encoder's protocol
 	Info      live.Info
@@ -22,7 +22,8 @@ type Status struct {
 	Node      string // the owner; "" without a cluster
 	Shadow    string // the node that takes over if the owner is lost; "" if none
 
-	// Fallback reports that the stream is Running without an encoder, on its fallback.
+	// Fallback reports that the stream is Running but is playing its fallback video, because it has
+	// no encoder.
 	Fallback bool
 	// SourceName is the name of the connected presenter or of the program that the fallback is
 	// playing. It may be empty.

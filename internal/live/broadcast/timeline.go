@@ -23,8 +23,9 @@ func (s *Session) Flush(flush func() error) {
 	s.flushing = false
 }
 
-// timelineEnd returns the time at which a stream's buffered media ends, or 0 if it has none. For
-// unpadded video, that includes the presentation of reordered frames.
+// timelineEnd returns the time at which a stream's buffered media ends, or 0 if it has none. If the
+// video was not padded at its end (see bframes.IsPadded), the result is at least the presentation
+// end of the last reordered frame.
 func timelineEnd(stream *live.Stream) time.Duration {
 	w := stream.Window(media.Main)
 	if w == nil || len(w.Segments) == 0 {

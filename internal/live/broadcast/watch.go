@@ -70,6 +70,7 @@ func (w *watcher) poll(ctx context.Context, c Cluster, now time.Time) time.Durat
 		if due {
 			w.lastCheck = now
 		}
+		// Log only the first of several consecutive failures.
 		if err := w.checkAll(ctx, c, actors, due); err != nil != w.failing && ctx.Err() == nil {
 			if w.failing = err != nil; w.failing {
 				w.Log.Error("failed to monitor streams on other nodes; retrying", "error", err)

@@ -10,7 +10,8 @@ import (
 
 const uplinkSetting = "uplink"
 
-// Uplink is the uplink budget of each node that has no budget in its configuration file.
+// Uplink is the instance-wide setting for a node's upload bandwidth budget. It applies to each node
+// that has no budget in its configuration file.
 type Uplink struct {
 	BitRate int64 `json:"bitRate" rule:"required,min=100000,max=1000000000000" doc:"In bit/s."`
 }

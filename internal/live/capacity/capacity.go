@@ -20,8 +20,8 @@ import (
 
 const (
 	sampleInterval = time.Second
-	// The node is full when the live heap and stacks reach fullPercent of the memory budget. That
-	// leaves the garbage collector, whose limit is 90%, just enough room to work.
+	// The node is full when the reachable heap and the stacks reach fullPercent of the memory
+	// budget. That leaves the garbage collector, whose limit is 90%, just enough room to work.
 	fullPercent = 80
 )
 
@@ -94,7 +94,8 @@ func (l *Limiter) Run(ctx context.Context) error {
 	return nil
 }
 
-// sample measures the node's usage, and then sheds streams and adjusts the windows to fit.
+// sample measures the node's usage, and then disconnects encoders and adjusts the windows to fit
+// the memory budget.
 func (l *Limiter) sample(ctx context.Context) {
 	used, uplink, streams := l.o.InUse(), l.o.Uplink(ctx), l.measureHub()
 	l.shedStreamsOverBudget(streams)
@@ -134,7 +135,8 @@ func (l *Limiter) Fits(bitRate int64) bool {
 	return l.exhaustedBudget(bitRate) == ""
 }
 
-// AdmitViewer reports whether there is room for a new viewer who needs bitRate bit/s, and reserves it.
+// AdmitViewer reports whether there is room for a new viewer with the given bit rate in bit/s. If
+// so, it reserves that bandwidth.
 func (l *Limiter) AdmitViewer(bitRate int64) bool {
 	l.mu.Lock()
 	budget := l.exhaustedBudget(bitRate)

@@ -8,21 +8,22 @@ import (
 	"time"
 )
 
-// WHEP and WebTransport cost several times the CPU of a WebSocket viewer. Their share cannot be
+// WHEP and WebTransport cost several times the CPU of a WebSocket viewer. Their CPU use cannot be
 // measured separately, so the load of the whole process is used instead. Loads are fractions of all
 // cores.
 const (
-	// spareLoad is the load up to which these transports are offered to players that could use a
-	// cheaper one.
+	// spareLoad is the load up to which these transports are offered to players that could also use
+	// a cheaper transport.
 	spareLoad = 0.25
-	// spareSessions per core, counting at least two cores, are admitted at any load. Such a small
-	// number of sessions cannot cause a high load.
+	// spareSessions is the number of sessions per core that are admitted at any load. A machine
+	// with one core counts as having two. Such a small number of sessions cannot cause a high load.
 	spareSessions = 2
-	// rampSessions per core are admitted per sample on an idle node, and fewer as the load rises. A
-	// burst of viewers would otherwise be admitted before the load reflected it.
+	// rampSessions is the number of new sessions per core that an idle node admits between two
+	// samples. The number falls as the load rises. A burst of viewers would otherwise be admitted
+	// before the load reflected it.
 	rampSessions = 4
-	// A client without an alternative is refused only if both the load and the number of sessions
-	// reach these limits.
+	// A client that cannot use a cheaper transport is refused only if both the load and the number
+	// of sessions reach these limits.
 	overload, overloadSessions = 0.75, 32
 )
 
@@ -49,7 +50,8 @@ func processCPU() time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// sample updates the load from the process's total CPU time, and resets the room for new sessions.
+// sample updates the load from the process's total CPU time, and recomputes how many new sessions
+// may start.
 func (b *cpuBudget) sample(used time.Duration, now time.Time) {
 	if !b.sampledAt.IsZero() && now.After(b.sampledAt) {
 		load := float64(used-b.cpuTime) / float64(now.Sub(b.sampledAt)) / float64(b.cores)

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// recheckInterval limits the collections that are forced while the node is full.
+// recheckInterval is the minimum time between forced garbage collections while the node is full.
 const recheckInterval = 5 * time.Second
 
 // processMemory measures what the garbage collector cannot free. The resident size would include
@@ -18,7 +18,8 @@ type processMemory struct {
 
 func (p *processMemory) inUse() int64 {
 	used := liveBytes()
-	// The figure dates from the last collection, and a node that refuses everyone rarely collects.
+	// The value was measured at the last garbage collection, and a node that refuses all new
+	// viewers rarely collects. Force a collection, so that the node notices when it has room again.
 	if used >= p.threshold && time.Since(p.lastGC) >= recheckInterval {
 		runtime.GC()
 		p.lastGC, used = time.Now(), liveBytes()

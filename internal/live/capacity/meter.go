@@ -14,7 +14,7 @@ const meterSamples = 10
 type rateMeter struct {
 	rate     int64
 	samples  [meterSamples + 1]sample // newest first
-	reserved [meterSamples + 1]int64  // by age in samples
+	reserved [meterSamples + 1]int64  // reserved bit rates, indexed by their age in samples
 }
 
 type sample struct {

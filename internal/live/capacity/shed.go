@@ -11,15 +11,16 @@ import (
 )
 
 const (
-	// A stream is admitted with an estimated bit rate. For its first trialPeriod it must fit in
-	// streamsPercent at its measured rate. After that it may grow to establishedPercent, because
-	// bit rates vary.
+	// A stream is admitted with an estimated bit rate. During its first trialPeriod, it is
+	// disconnected ("shed") if its measured rate takes the streams beyond streamsPercent of the
+	// memory budget. After that the threshold is establishedPercent, because bit rates vary.
 	trialPeriod        = 30 * time.Second
 	establishedPercent = 75
 	// shedRateTTL is how long the rate of a shed stream is used when its encoder reconnects. After
-	// that it is measured again, in case it was lowered.
+	// that the rate is measured again, in case the user has lowered it.
 	shedRateTTL = time.Minute
-	// endedGrace is how long viewers have to finish an ended stream when memory is short.
+	// endedGrace is how long viewers are given to finish watching an ended stream when memory is
+	// short.
 	endedGrace = 10 * time.Second
 )
 

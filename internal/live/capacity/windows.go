@@ -11,12 +11,12 @@ import (
 )
 
 const (
-	// Windows are shortened to fit in windowsPercent of the budget. A stream is refused if even the
-	// shortest windows would need more than streamsPercent.
+	// Windows are shortened to fit in windowsPercent of the memory budget. A stream is refused if
+	// even the shortest windows would need more than streamsPercent.
 	windowsPercent, streamsPercent = 50, 66
-	// windowStep is the most that a window shrinks each time usage is measured, so that a segment stays
-	// available for a while after it has left the playlist. It does not apply once the buffers exceed
-	// streamsPercent.
+	// windowStep is the most that a window shrinks each time usage is measured, so that a segment
+	// stays available for a while after it has left the playlist. This limit does not apply once
+	// the buffers exceed streamsPercent of the budget.
 	windowStep = time.Second
 	// startTimeout is how long memory stays reserved for an admitted stream that has not started yet.
 	startTimeout = 10 * time.Second
@@ -63,7 +63,7 @@ func (l *Limiter) streamSize(u live.Usage, window time.Duration) int64 {
 	cfg := l.o.Window
 	untilByteLimit := float64(cfg.Bytes) * 8 / float64(u.MainBitRate)
 	seconds := max(cmp.Or(u.Floor, cfg.Floor).Seconds(), min(window.Seconds(), untilByteLimit))
-	return int64(float64(u.BitRate) / 8 * (seconds + live.TargetDuration.Seconds())) // and the open segment
+	return int64(float64(u.BitRate) / 8 * (seconds + live.TargetDuration.Seconds())) // plus the open segment
 }
 
 // fitWindow returns the longest window at which the streams fit in windowsPercent of the budget,
@@ -91,7 +91,8 @@ func (l *Limiter) AdmitStream(id media.LiveID) bool {
 	return ok
 }
 
-// reserveStream reports whether a new stream fits, and if so counts it until it is in the hub.
+// reserveStream reports whether a new stream fits, and if so reserves memory for it until it
+// appears in the hub.
 func (l *Limiter) reserveStream(id media.LiveID, all hubUsage) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -19,6 +19,7 @@ const (
 	minSeconds     = 5
 )
 
+// setting is a stream's dead air setting, as the API accepts it and as it is stored.
 type setting struct {
 	Seconds int64 `json:"seconds" rule:"min=0,max=3600" doc:"How long dead air must last to be reported, at least 5. 0 turns detection off."`
 	Always  bool  `json:"always" doc:"The stream should always be on the air, so having no broadcast is dead air too."`
@@ -54,8 +55,8 @@ type Selector struct {
 	configs map[media.LiveID]setting
 }
 
-// List returns this node's broadcasts that are audio-only or have a setting. The leader adds the
-// streams that should be on the air and have no broadcast anywhere.
+// List returns this node's broadcasts that are audio-only or have a setting. On the Raft leader, it
+// also returns the streams that should always be on the air but have no broadcast on any node.
 func (m *Selector) List(ctx context.Context) (all []Stream, err error) {
 	if err := m.refresh(ctx); err != nil {
 		return nil, err

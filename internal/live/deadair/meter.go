@@ -20,7 +20,7 @@ const (
 	// mixer, and below quiet music.
 	silenceThreshold = 104
 
-	// Both channels are kept, because a downmix could cancel them out.
+	// Both channels are kept, because a downmix could make them cancel each other out.
 	sampleRate, channels = 16000, 2
 	blockDuration        = 100 * time.Millisecond
 	blockBytes           = 2 * channels * sampleRate / int(time.Second/blockDuration)

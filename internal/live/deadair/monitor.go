@@ -78,7 +78,7 @@ type streamState struct {
 	silentSince time.Time // zero unless the last sample was silent
 	silentFor   time.Duration
 	nextSample  time.Time
-	reason      Reason    // being reported
+	reason      Reason    // the dead air that is being reported, or ""
 	nextNotify  time.Time // zero once the owner has been notified
 	failed      bool      // the last measurement failed
 }

@@ -18,7 +18,7 @@ type Clip struct {
 	Head []Tag
 	// Frames holds the frames in file order. The earliest is at time 0.
 	Frames []Tag
-	// Duration is the length of one loop, which is the length of the longest track, rounded to
+	// Duration is the length of one loop. It equals the length of the longest track, rounded to
 	// milliseconds. Shorter tracks have a gap at the loop point.
 	Duration time.Duration
 }
@@ -168,7 +168,8 @@ func metadataTrack(key string) Type {
 	return 0
 }
 
-// Once yields the clip's head and then its frames, each due at its timestamp.
+// Once yields the clip's headers and then its frames. Each frame's send time (Packet.Due) is its
+// timestamp.
 func (c *Clip) Once() iter.Seq[Packet] { return c.play(1) }
 
 // Loop is like Once but repeats the frames forever, advancing their timestamps by the clip's

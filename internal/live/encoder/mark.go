@@ -24,7 +24,7 @@ var errNAL = errors.New("NAL unit length exceeds the tag size")
 func (m *marker) mark(t Tag, now time.Time) (Tag, error) {
 	switch {
 	case t.isH264() && t.IsHeader():
-		const lengthSizeAt = 5 + 4 // in the avcC, after the tag's own header
+		const lengthSizeAt = 5 + 4 // the tag's 5-byte header, plus the field's offset in the avcC
 		if len(t.Data) > lengthSizeAt {
 			m.lengthSize = int(t.Data[lengthSizeAt]&3) + 1
 		}

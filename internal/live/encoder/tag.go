@@ -32,7 +32,7 @@ type Packet struct {
 const (
 	codecH264 = 7  // low nibble of a video tag's first byte
 	codecAAC  = 10 // high nibble of an audio tag's first byte
-	exAudio   = 9  // likewise; marks Enhanced RTMP
+	exAudio   = 9  // high nibble of an audio tag's first byte; marks Enhanced RTMP
 	frameKey  = 1  // high nibble of a video tag's first byte
 	exHeader  = 8  // a bit in that nibble; marks Enhanced RTMP, with a FourCC codec
 )

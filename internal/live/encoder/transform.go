@@ -46,8 +46,8 @@ func stateless(change func(*Packet) bool) Transform {
 	return stateful(func() func(*Packet) bool { return change })
 }
 
-// StartAt adds ms to all timestamps. They are sent modulo 2^32, so 1<<32 - 5000 wraps around after
-// five seconds.
+// StartAt adds ms to all timestamps. Timestamps are sent modulo 2^32, so an offset of 1<<32 - 5000
+// makes them wrap around after five seconds.
 func StartAt(ms int64) Transform {
 	return stateless(func(p *Packet) bool {
 		p.Time += ms
@@ -71,7 +71,8 @@ func Drop(t Type, in Interval) Transform {
 	return stateless(func(p *Packet) bool { return p.Type != t || !p.IsFrame() || !in.Contains(p.Due) })
 }
 
-// Late withholds a track, including its sequence header, until d. The metadata still announces it.
+// Late makes a track start only at time d. It drops the track's earlier frames and delays its
+// sequence header. The metadata still announces the track.
 func Late(t Type, d time.Duration) Transform {
 	return func(src iter.Seq[Packet]) iter.Seq[Packet] {
 		return func(yield func(Packet) bool) {

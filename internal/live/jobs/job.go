@@ -57,7 +57,8 @@ type failure struct {
 
 func (f failure) Unwrap() error { return f.error }
 
-// Fail attaches a reason such as "unauthorized" to a job's error. The studio translates reasons.
+// Fail attaches a reason such as "unauthorized" to a job's error. The web UI shows each reason as a
+// translated message.
 func Fail(reason string, err error) error { return failure{err, reason} }
 
 // WithReason is like Fail, but looks up the reason in a map from reasons to sentinel errors. It
@@ -80,7 +81,7 @@ func Reason(err error) string {
 	return f.reason
 }
 
-// Job is passed to Spec.Run.
+// Job is one running job. It is passed to Spec.Run, which uses it to report its status.
 type Job struct {
 	Stream media.LiveID
 	Key    string // the stream key

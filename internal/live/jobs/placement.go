@@ -15,8 +15,9 @@ import (
 const (
 	// failoverDelay is how long a node must be unavailable before the leader moves its jobs.
 	failoverDelay = 3 * time.Second
-	// quorumTimeout is how long a node without quorum keeps running movable jobs. It outlasts a
-	// leader election, and bounds the time for which a partitioned node duplicates a job.
+	// quorumTimeout is how long a node without quorum keeps running its onAnyNode jobs. It is
+	// longer than a leader election, and bounds the time for which a partitioned node duplicates a
+	// job.
 	quorumTimeout = 10 * time.Second
 )
 
@@ -78,7 +79,8 @@ func (s *Supervisor) reassignments(plans []plan) (moves []reassignment) {
 
 // assign proposes the reassignments through Raft.
 func (s *Supervisor) assign(ctx context.Context, moves []reassignment) {
-	// The pause lets the result reach the plans, so that an assignment is proposed only once.
+	// The final pause gives Run time to see the new assignments, so that an assignment is proposed
+	// only once.
 	pause := 2 * reconcileInterval
 	for _, m := range moves {
 		if err := s.store.Assign(ctx, m.Entry, m.targetNode); err != nil {

@@ -1,4 +1,5 @@
-// Package jobs runs background work for each stream that has a setting, on one node of the cluster.
+// Package jobs runs per-stream background work, such as pulling from a camera. A per-stream setting
+// turns each job on, and the job runs on one node of the cluster.
 //
 // Every node runs a Supervisor, which starts the jobs that are placed on that node, retries them
 // with backoff and restarts them when their setting or the stream key changes.
@@ -21,7 +22,7 @@ const reconcileInterval = 250 * time.Millisecond
 
 // Spec describes the jobs for one setting, whose stored type is T.
 type Spec[T any] struct {
-	Name string // of the setting
+	Name string // name of the setting
 	// By default a job runs on any one node, and moves if that node fails or is drained. With
 	// OnIngestNode, it runs only during a broadcast (including the reconnect grace period), on the
 	// stream's ingest node. If the Node function is set, the job runs only on the node whose ID the
@@ -31,13 +32,15 @@ type Spec[T any] struct {
 	// Split, if set, divides a setting into named parts. Each part is a separate job, which restarts
 	// only when that part changes. An empty result means that nothing runs.
 	Split func(T) map[string]T
-	// Run works until ctx ends or it fails, and is then called again. Its error is logged and shown
-	// to the stream's owner, so it must not contain secrets.
+	// Run does the job's work until ctx ends or the work fails. If it returns before ctx ends, it
+	// is called again after a delay. Its error is logged and shown to the stream's owner, so it
+	// must not contain secrets.
 	Run func(ctx context.Context, job *Job, setting T) error
 }
 
 // Cluster is this node's view of the cluster.
 type Cluster interface {
+	// Self returns this node's ID.
 	Self() string
 	// Leads reports whether this node is the Raft leader.
 	Leads() bool
@@ -49,6 +52,7 @@ type Cluster interface {
 	IngestNode(media.LiveID) string
 	// NodeName returns a node's display name.
 	NodeName(id string) string
+	// Open connects to a service on another node.
 	Open(ctx context.Context, node, service string) (net.Conn, error)
 }
 
@@ -77,7 +81,7 @@ type jobID struct {
 type plan struct {
 	streamconfig.Entry
 	placement placement
-	pinned    string // for onNamedNode
+	pinned    string // the node's ID if placement is onNamedNode
 	parts     map[string]part
 }
 
@@ -182,7 +186,7 @@ func (s *Supervisor) reconcile(ctx context.Context, wg *sync.WaitGroup, plans []
 		streamconfig.Entry
 	}
 	wanted := map[jobID]placed{}
-	continues := map[jobID]bool{} // on any node
+	continues := map[jobID]bool{} // whether the job is placed on some node, not necessarily this node
 	for _, p := range plans {
 		node := s.nodeOf(p)
 		local := node == s.cluster.Self() && (p.placement != onAnyNode || time.Since(s.lastQuorum) < quorumTimeout)

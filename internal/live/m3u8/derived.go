@@ -15,8 +15,8 @@ const (
 	tsHeaderSize = 2 * 188
 )
 
-// UsesTS reports whether classic and replay playlists list media with these codecs as MPEG-TS. That is
-// the case for MP3 alone, which Chromium's Media Source Extensions reject in MP4.
+// UsesTS reports whether classic and replay playlists list media with these codecs as MPEG-TS. They
+// do so for MP3 without video, because Chromium's Media Source Extensions reject it in MP4.
 func UsesTS(r media.RenditionID, codecs string) bool {
 	return r == media.Main && codecs == "mp4a.40.34"
 }

@@ -4,6 +4,6 @@
 // token can be added to every URI.
 //
 // Playlists are appended to the caller's slice, with no other allocation and no I/O. Package
-// relay/hls serves them. Comments refer to draft-pantos-hls-rfc8216bis, revision 22, as "the
-// draft".
+// relay/hls serves them. A "classic" playlist is a live media playlist without low-latency parts.
+// Comments refer to draft-pantos-hls-rfc8216bis, revision 22, as "the draft".
 package m3u8

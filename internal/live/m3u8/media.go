@@ -16,8 +16,8 @@ const (
 	HoldBack = 3 * live.TargetDuration
 	// SkipUntil is six target durations, the minimum allowed (the draft, section 4.4.3.8).
 	SkipUntil = 6 * live.TargetDuration
-	// PartListingSpan is how far from the playlist's end parts are listed (the draft, section
-	// 6.2.2).
+	// PartListingSpan is the distance from the playlist's end within which parts are listed (the
+	// draft, section 6.2.2).
 	PartListingSpan = 3 * live.TargetDuration
 )
 
@@ -144,8 +144,8 @@ func (m *MediaPlaylist) append(dst []byte, skip int) []byte {
 // merged from keyframe to keyframe. It appends nothing and returns false if there is no segment to
 // list yet.
 //
-// A segment is listed only once the next segment has a part. PeerTube's players look up its hash,
-// possibly on another node, which must have it by then.
+// A segment is listed only once the next segment has a part. PeerTube's players may look up the
+// segment's hash on another node, and the delay ensures that the other node has the segment.
 //
 // The playlist has no fillers, because they end in a discontinuity, at which VLC 3 stops.
 func AppendClassic(dst []byte, w *live.Window) ([]byte, bool) {
@@ -174,8 +174,8 @@ func appendSequences(dst []byte, first *media.Segment) []byte {
 func appendSequenceTags(dst []byte, number, discontinuities uint64, discontinuity bool) []byte {
 	dst = append(dst, "#EXT-X-MEDIA-SEQUENCE:"...)
 	dst = strconv.AppendUint(dst, number, 10)
-	// The tag counts only discontinuities that are no longer listed, which excludes the first
-	// segment's own.
+	// The tag counts only discontinuities that are no longer listed. A discontinuity directly
+	// before the first segment is still listed.
 	removed := discontinuities
 	if discontinuity && removed > 0 {
 		removed--
@@ -186,8 +186,8 @@ func appendSequenceTags(dst []byte, number, discontinuities uint64, discontinuit
 }
 
 // firstWithParts returns the index of the first segment that ends within PartListingSpan of the
-// playlist's end. A segment's parts are listed all or not at all, because players number them by
-// counting.
+// playlist's end. A segment's parts are either all listed or all omitted, because players number
+// them by counting.
 func firstWithParts(w *live.Window) int {
 	i := len(w.Segments)
 	for after := time.Duration(0); i > 0 && after < PartListingSpan; i-- {

@@ -32,7 +32,8 @@ const (
 	streamInf        = "#EXT-X-STREAM-INF:"
 )
 
-// append appends the variant's entry, on the given pathway if that has an ID.
+// append appends the variant's entry. If the given pathway has an ID, the entry is marked as
+// belonging to that pathway.
 func (v *Variant) append(dst []byte, pathway *Pathway) []byte {
 	dst = append(append(dst, streamInf...), "BANDWIDTH="...)
 	// Never write zero, because some players divide by the bandwidth.

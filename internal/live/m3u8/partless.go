@@ -8,9 +8,10 @@ import (
 	"shoal/internal/media"
 )
 
-// RewindQuery makes the classic playlists and the hash list cover the rewind window, and fill
-// breaks. Unlike a new file name, a query also works on nodes of older releases, and on mirrors,
-// which drop it.
+// RewindQuery is a query parameter that extends the classic playlists and the list of segment
+// hashes over the rewind (DVR) window. It also makes them list filler segments while the encoder is
+// absent. Unlike a new file name, a query also works on nodes that run older releases and on
+// mirrors, because both ignore it.
 const RewindQuery = "rewind=1"
 
 // MaxRewind limits the window that RewindQuery covers, because every player that uses it loads the

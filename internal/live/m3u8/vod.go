@@ -21,18 +21,19 @@ type File struct {
 	SameInit bool
 	// Continues reports that the media continues from the previous file without a break.
 	Continues bool
-	// TS reports that each segment is an MPEG-TS file of its own. URI is then the part of their
-	// names before the segment's number, and Suffix follows their extension.
+	// TS reports that each segment is a separate MPEG-TS file. A segment's name then consists of
+	// URI, the segment's number, ".ts" and Suffix.
 	TS     bool
 	Suffix string
 }
 
-// PeerTube's mirroring copies only the URIs that end in ".m3u8" or ".mp4", and its players probe a
-// segment's content. ffmpeg, however, refuses MPEG-TS with the extension of MP4, so the suffix is
-// opt-in.
+// PeerTube's mirroring copies only the URIs that end in ".m3u8" or ".mp4", so MPEG-TS segments need
+// an extra ".mp4" suffix to be mirrored. PeerTube's players accept that, because they probe a
+// segment's content. ffmpeg refuses MPEG-TS with that extension, so the suffix is added only on
+// request.
 const (
 	// MirrorQuery makes a replay's playlists and hash list add MirrorSuffix to the names of MPEG-TS
-	// segments. Its value makes a playlist's URI still end in ".m3u8".
+	// segments. The parameter's value is chosen so that a playlist's URI still ends in ".m3u8".
 	MirrorQuery  = "mirror=.m3u8"
 	MirrorSuffix = extension
 )
@@ -53,7 +54,7 @@ type FileSegment struct {
 	Number       uint64
 	Offset, Size int64 // a Size of 0 is a gap
 	Duration     time.Duration
-	Date         time.Time // of its start
+	Date         time.Time // wall-clock time of the segment's start
 	// Discontinuity is set if the segment does not continue the previous one.
 	Discontinuity bool
 	Independent   bool // starts with a keyframe

@@ -14,7 +14,8 @@ import (
 // Service is the name of the node-to-node service. Each connection carries one JSON update.
 const Service = "titles"
 
-// resendInterval is how soon a node that restarted or missed an update catches up.
+// resendInterval is how often the ingest node resends each history, so that a node that restarted
+// or missed an update catches up.
 const resendInterval = 10 * time.Second
 
 var service = rpc.Service{Name: Service, Timeout: 2 * time.Second, MaxSize: 64 << 10}
@@ -68,8 +69,8 @@ func (s *Store) sweep() (updates []update) {
 	return updates
 }
 
-// distribute sends each new title to its stream's ingest node. If that is this node, it applies the
-// title and sends the stream's history to all peers.
+// distribute sends each new title to its stream's ingest node. If this node is the ingest node,
+// distribute applies the title and sends the stream's history to all peers.
 func (s *Store) distribute(ctx context.Context, updates []update) {
 	var sending sync.WaitGroup
 	defer sending.Wait()

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// MaxLength is where titles are truncated, in characters.
+	// MaxLength is the maximum length of a title in characters. Longer titles are truncated.
 	MaxLength = 250
 	// maxRecent is how many titles a stream keeps.
 	maxRecent = 10
@@ -44,7 +44,8 @@ type Options struct {
 	Self string // this node's ID
 	// Owner returns the ingest node of a stream, and whether the stream is live.
 	Owner func(media.LiveID) (node string, live bool)
-	// Paused reports whether a stream is on a break, during which its source feeds its rehearsal.
+	// Paused reports whether a stream is paused. During a pause, the source feeds the stream's
+	// rehearsal (its private preview) instead.
 	Paused func(media.LiveID) bool
 	// Peers returns the other nodes that are online.
 	Peers func() []string
@@ -62,7 +63,7 @@ type Store struct {
 
 	mu      sync.Mutex
 	streams map[media.LiveID]history
-	pending []update // for Run
+	pending []update // updates that Run has not distributed yet
 }
 
 // New returns an empty store. Titles take effect only while Run is running.
@@ -132,7 +133,8 @@ func (h history) withCurrent(text string) history {
 	return h
 }
 
-// withNextVersion raises the version. Using the clock keeps it ahead after this node restarts.
+// withNextVersion raises the version. The version follows the clock, so that it keeps increasing
+// after this node restarts.
 func (h history) withNextVersion() history {
 	h.Version = max(h.Version+1, time.Now().UnixNano())
 	return h

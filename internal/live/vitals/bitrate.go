@@ -3,8 +3,8 @@ package vitals
 import "slices"
 
 const (
-	// limitSpan is the number of seconds over which the bit rate is compared with the limit, as in
-	// ingest.
+	// limitSpan is the number of seconds over which the bit rate is compared with the limit. Ingest
+	// enforces the limit over the same period.
 	limitSpan = 10
 	// A rate of earlyExcess times the limit is reported after only earlySpan seconds, so that the
 	// warning appears before the encoder is disconnected.
@@ -26,9 +26,9 @@ const (
 	lateMillis = 1000
 )
 
-// rate returns the bit rate of the last n seconds, including the open one, in bit/s. It divides by
-// the elapsed time or the media time, whichever is longer, so that a burst after a stall does not
-// look like a high rate.
+// rate returns the bit rate of the last n seconds, including the current second, in bit/s. It
+// divides by the elapsed time or the media time, whichever is longer, so that a burst after a stall
+// does not look like a high rate.
 func (s *secondRing) rate(n, start int64) float64 {
 	time := float64(n)
 	if from, ok := s.mediaTime(s.last-n, start); ok {
@@ -39,7 +39,7 @@ func (s *secondRing) rate(n, start int64) float64 {
 }
 
 // mediaTime returns the media time at the end of second n, in milliseconds from an arbitrary
-// origin. It does not advance while nothing arrives, and is unknown before the run began.
+// origin. Media time does not advance while nothing arrives, and is unknown before the run began.
 func (s *secondRing) mediaTime(n, start int64) (ms int64, ok bool) {
 	for ; n >= start && n > s.last-chartSpan; n-- {
 		if lead := s.at(n).leadMillis; lead != noLead {
@@ -55,8 +55,8 @@ type collapseDetector struct {
 	since int64   // the second in which it collapsed
 }
 
-// update reports whether the bit rate has collapsed as of the open second, and returns the current
-// and usual rates. The last argument is the first whole second since the encoder connected.
+// update reports whether the bit rate has collapsed as of the current second, and returns the
+// current and usual rates. The last argument is the first whole second since the encoder connected.
 func (d *collapseDetector) update(s *secondRing, first int64) (low bool, actual, usual float64) {
 	actual = float64(s.sum(collapseSpan).bytes) * 8 / collapseSpan
 	if d.usual > 0 {

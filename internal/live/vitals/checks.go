@@ -3,9 +3,9 @@ package vitals
 import "time"
 
 const (
-	// Missing frames are reported at 1 % of the last 10 s if they are spread over at least three
-	// seconds, and always at 10 %. A change of frame rate can look like up to 5 % missing over two
-	// seconds.
+	// Missing frames are reported if they make up 1 % of the last 10 s and are spread over at least
+	// three seconds, or if they make up 10 %. The spread is required because a change of frame rate
+	// can look like up to 5 % of frames missing over two seconds.
 	missingRatio, missingSeconds, severeMissingRatio = 0.01, 3, 0.10
 	// The frame rate is variable if more than a fifth of the frame intervals are irregular.
 	irregularRatio = 0.2
@@ -19,8 +19,8 @@ const (
 	// maxReorderMillis is the acceptable reordering delay in milliseconds. x264's default of three
 	// B-frames in a pyramid takes 208 ms at 24 fps.
 	maxReorderMillis = 250
-	// silentFrameBytes is the mean audio frame size, in bytes, below which any encoder's output is
-	// silence.
+	// silentFrameBytes is a threshold for the mean size of audio frames, in bytes. With any
+	// encoder, only silence produces smaller frames.
 	silentFrameBytes = 16
 )
 
@@ -29,6 +29,7 @@ func (m *Monitor) evaluateSecond() {
 	s := &m.seconds
 	longest := m.timing.toDuration(m.timing.longest)
 	if m.timing.countIrregular(s.current()) {
+		// The frame rate has changed, so the counts of the last few seconds are wrong.
 		for n := max(0, s.last-4); n <= s.last; n++ {
 			x := s.at(n)
 			x.missingFrames, x.irregular, x.nonMultiple = 0, 0, 0
@@ -98,6 +99,7 @@ func (m *Monitor) checkTracks() {
 	audible := t.audio - t.silent
 	video, audio := r.video.ID != 0, r.audio.ID != 0
 
+	// The value of the NoVideo finding is 0 for an audio-only encoder, and 1 otherwise.
 	expected := 1.0
 	if r.open && !video && !r.videoExpected {
 		expected = 0
@@ -108,8 +110,11 @@ func (m *Monitor) checkTracks() {
 	m.evaluate(audioUnreadable, badAudio)
 	announced := m.format.announced
 	radio := announced.Audio && !announced.Video
+	// Do not report missing video if another finding explains it.
 	explained := badVideo || m.conditions[frameRateLow].active || radio && !r.open
 	m.evaluate(noVideo, !explained && (!r.open || t.frames == 0 && t.audio > 0), expected)
+	// Audio counts as absent if at least three quarters of it is silence that ingest inserted, or
+	// if video arrives without an audio track.
 	quiet := r.open && (audio && t.frames+t.audio > 0 && t.silent >= 3*audible || !audio && t.frames > 0)
 	mismatch := announced.Mismatch.Format != ""
 	missing := announced.Audio && !audio && (quiet || radio && !r.open)
@@ -125,6 +130,7 @@ func (m *Monitor) checkClock() {
 		return // keep the previous findings
 	}
 	report := func(i ruleIndex, ms, ratio float64) {
+		// Halve the thresholds while the finding is active, so that it does not flicker.
 		minimum := 1.0
 		if m.conditions[i].active {
 			minimum = 0.5

@@ -1,8 +1,9 @@
 package vitals
 
 const (
-	// Drift is measured over minDriftSpan to driftSpan seconds, by comparing driftEdge seconds each
-	// at the start, the middle and the end.
+	// Drift is measured over a period of minDriftSpan to driftSpan seconds. The measurement
+	// compares three windows of driftEdge seconds: at the start, in the middle and at the end of
+	// the period.
 	driftSpan, minDriftSpan, driftEdge = 60, 30, 10
 	// warmupSeconds is the number of seconds ignored at the start of a run, when encoders send
 	// buffered media.
@@ -12,9 +13,9 @@ const (
 	driftPercent, driftMillis = 1.0, 500
 )
 
-// drift compares media time with elapsed time, up to the open second, for a run that started in the
-// given second. It returns the difference in milliseconds and in percent, positive if media time is
-// ahead. ok is false if there is too little data.
+// drift compares media time with elapsed time, up to the current second, for a run that started in
+// the given second. It returns the difference in milliseconds and in percent, positive if media
+// time is ahead. ok is false if there is too little data.
 func (s *secondRing) drift(start int64) (ms, percent float64, ok bool) {
 	n := min(s.last-start-warmupSeconds+1, driftSpan)
 	if n < minDriftSpan {
@@ -27,7 +28,7 @@ func (s *secondRing) drift(start int64) (ms, percent float64, ok bool) {
 	}
 	all, first := float64(tail)-float64(head), float64(middle)-float64(head)
 	// Real drift is spread over both halves. A step, such as a pause or a change in network delay,
-	// falls into only one.
+	// falls into only one half.
 	if ratio := first / all; all == 0 || ratio < 0.25 || ratio > 0.75 {
 		return 0, 0, true
 	}

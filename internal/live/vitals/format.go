@@ -9,7 +9,8 @@ import (
 const (
 	// openGOPSpan is how long an open GOP is reported. Encoders mix open and closed GOPs.
 	openGOPSpan = time.Minute
-	// sparseInterval is the time between frames that counts as less than 1 fps, allowing for jitter.
+	// sparseInterval is the time between frames above which the frame rate counts as less than 1
+	// fps. It includes a margin for jitter.
 	sparseInterval = 1300 * time.Millisecond
 )
 
@@ -33,7 +34,7 @@ type Announcement struct {
 // value means that there is none.
 type Mismatch struct {
 	Format      string // the announced codec
-	PayloadType int    // of the RTP packets
+	PayloadType int    // payload type of the RTP packets
 }
 
 // Announced records the encoder's latest announcement.

@@ -22,15 +22,15 @@ const (
 type frameTiming struct {
 	timescale   int64
 	hasPrevious bool  // the run has a previous frame
-	dts         int64 // its decode time
+	dts         int64 // decode time of the previous frame
 
 	intervals      [256]uint32 // ring of frame intervals, in ticks
 	count          int         // intervals so far
-	pending        int         // intervals in the open second
+	pending        int         // intervals in the current second
 	medianInterval uint32      // 0 if not yet known
 
 	sinceKeyframe        int64 // media time since the last keyframe, in ticks
-	longest              int64 // the maximum of sinceKeyframe in the open second
+	longest              int64 // the maximum of sinceKeyframe in the current second
 	hasKeyframe          bool  // the run has had a keyframe, so the next interval is valid
 	started              bool  // a frame has arrived since the encoder connected
 	keyframeIntervals    [6]keyframeInterval
@@ -60,7 +60,8 @@ func (t *frameTiming) add(dts int64, independent bool, at int64) {
 	}
 	t.hasPrevious, t.dts = true, dts
 	if !t.started && !independent {
-		// Package normalize has already waited this long for a keyframe.
+		// Package ingest/normalize has already waited for noKeyframeTimeout before it passed on
+		// this first frame, which is not a keyframe.
 		t.sinceKeyframe = int64(noKeyframeTimeout/time.Second) * t.timescale
 	}
 	t.started = true

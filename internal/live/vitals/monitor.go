@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// noKeyframeTimeout is the time without a keyframe that is reported, because viewers cannot
-	// join.
+	// noKeyframeTimeout is how long a stream may go without a keyframe before that is reported. New
+	// viewers cannot start playback without a keyframe.
 	noKeyframeTimeout = 4 * time.Second
 	// quietSpan is the number of seconds without data after which a track counts as missing.
 	quietSpan = 5
@@ -47,7 +47,7 @@ type Monitor struct {
 // runState is the state of the current run: the frames since the last media.Begin, which have the
 // same tracks and continuous timestamps.
 type runState struct {
-	startSecond int64         // the second in which it started
+	startSecond int64         // the second in which the run started
 	at          time.Duration // when its first unit arrived
 	started     bool          // a unit has arrived
 	open        bool          // a run is in progress
@@ -59,7 +59,7 @@ type runState struct {
 	silence       []byte      // the silent audio frame that ingest inserts
 
 	recovering  bool  // the last keyframe was not an IDR frame
-	recoveryPTS int64 // its presentation time
+	recoveryPTS int64 // presentation time of that keyframe
 }
 
 // New returns a Monitor for a stream that has had no encoder yet.
@@ -147,7 +147,7 @@ func (m *Monitor) Unit(u *media.Unit, at time.Time) {
 		return
 	}
 	m.advance(at)
-	if u.Repeat { // not from the encoder, whose video has paused
+	if u.Repeat { // the server repeated a frame because the encoder's video has paused
 		r.late, m.timing.hasPrevious, m.timing.hasKeyframe = true, false, false
 		return
 	}
@@ -195,8 +195,8 @@ func (m *Monitor) recordLead(dts int64, timescale uint32, s *secondStats) {
 	s.leadMillis = max(s.leadMillis, int32(min(max(ms, noLead+1), 1<<31-1)))
 }
 
-// advance closes the seconds that have ended. It ignores a time earlier than the last, which
-// concurrent callers can cause.
+// advance closes the seconds that have ended. Concurrent callers can supply times out of order, so
+// it ignores a time that is earlier than m.now.
 func (m *Monitor) advance(at time.Time) {
 	m.now = max(m.now, at.Sub(m.base))
 	now := int64(m.now / time.Second)

@@ -5,7 +5,7 @@ import "time"
 // Codes of findings that explain why the server rejected an encoder.
 const (
 	RejectedVideoCodec  = "rejected_video_codec" // Format names the codec, if it is known
-	RejectedAudioCodec  = "rejected_audio_codec" // likewise
+	RejectedAudioCodec  = "rejected_audio_codec" // Format names the codec, if it is known
 	RejectedVideoConfig = "rejected_video_config"
 	RejectedAudioConfig = "rejected_audio_config"
 	RejectedMultitrack  = "rejected_multitrack"

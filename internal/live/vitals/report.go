@@ -10,24 +10,25 @@ import (
 type Sample struct {
 	At          time.Time // the start of the second
 	BitRate     int       // in bit/s, excluding protocol overhead
-	Frames      int       // of video
+	Frames      int       // video frames
 	Keys        int       // keyframes
 	AudioFrames int       // excluding inserted silence
-	Missing     int       // video frames missing, judged by the intervals of the others
+	Missing     int       // missing video frames, estimated from the frame intervals
 }
 
 // Report describes a stream's health.
 type Report struct {
 	Connected bool      // an encoder is connected
 	Findings  []Finding // sorted by severity, worst first, then by Since
-	History   []Problem `json:",omitempty"` // of this broadcast, one per code; must not be modified
-	// one per second for up to 5 min, oldest first, with or without an encoder
+	History   []Problem `json:",omitempty"` // this broadcast's problems, one per code; must not be modified
+	// Samples has one entry per second for up to 5 min, oldest first. It includes the seconds in
+	// which no encoder was connected.
 	Samples   []Sample
 	BitRate   int     // in bit/s, averaged over the last 5 s
 	Limit     int     // in bit/s; 0 for no limit
 	FrameRate float64 // frames per second; 0 if unknown
-	// the last keyframe interval, or the time since the last keyframe if that is longer; 0 if
-	// unknown
+	// KeyInterval is the last keyframe interval, or the time since the last keyframe if that is
+	// longer. It is 0 if unknown.
 	KeyInterval time.Duration
 }
 

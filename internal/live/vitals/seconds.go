@@ -5,21 +5,21 @@ import "math"
 // chartSpan is the number of seconds kept for charts: 5 min.
 const chartSpan = 300
 
-// noLead is the lead of a second in which nothing arrived.
+// noLead is the value of secondStats.leadMillis for a second in which nothing arrived.
 const noLead = math.MinInt32
 
 // secondStats holds the counts for the media that arrived in one second.
 type secondStats struct {
 	bytes uint32
-	// leadMillis is the most that media time was ahead of the time elapsed since the run started,
-	// in milliseconds. Network delay can only reduce it, so its maximum over several seconds
-	// reflects the encoder's clock.
+	// leadMillis is the maximum lead in this second, in milliseconds. The lead is how far media
+	// time is ahead of the real time since the run started. Network delay can only reduce the lead,
+	// so its maximum over several seconds reflects the encoder's clock.
 	leadMillis    int32
-	frames        uint16 // of video
+	frames        uint16 // video frames
 	keyframes     uint16
 	audioFrames   uint16 // audio frames, including silence
 	silentFrames  uint16 // silent frames that ingest inserted
-	missingFrames uint16 // video frames missing, judged by the intervals of the others
+	missingFrames uint16 // missing video frames, estimated from the frame intervals
 	irregular     uint16 // frame intervals that differ from the usual one
 	nonMultiple   uint16 // irregular intervals that are not multiples of the usual one
 	reorderMillis uint16 // maximum of PTS minus DTS, in milliseconds
@@ -29,7 +29,7 @@ type secondStats struct {
 // secondRing is a ring of the most recent seconds.
 type secondRing struct {
 	ring [chartSpan + 1]secondStats
-	last int64 // number of the open second
+	last int64 // number of the current second, which is still being counted
 }
 
 func (s *secondRing) current() *secondStats { return &s.ring[s.last%int64(len(s.ring))] }
@@ -40,10 +40,10 @@ func (s *secondRing) advance() {
 	*s.current() = secondStats{leadMillis: noLead}
 }
 
-// at returns second n, which must be the open one or one of the chartSpan seconds before it.
+// at returns second n, which must be the current second or one of the chartSpan seconds before it.
 func (s *secondRing) at(n int64) *secondStats { return &s.ring[n%int64(len(s.ring))] }
 
-// sum totals the last n seconds, including the open one.
+// sum totals the last n seconds, including the current second.
 func (s *secondRing) sum(n int64) (t totals) {
 	for i := s.last - n + 1; i <= s.last; i++ {
 		if i < 0 {

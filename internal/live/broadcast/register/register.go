@@ -32,7 +32,7 @@ type Catalog interface {
 	Continuation(ctx context.Context, session string) (catalog.Continuation, error)
 }
 
-// Shows reports which recordings belong to scheduled shows.
+// Shows reports which recordings belong to scheduled radio shows.
 type Shows interface {
 	// Recording reports whether a stream is recording a show. The second result is true if the
 	// recording must roll over now, because a show has started or ended.
@@ -159,8 +159,8 @@ func (r *Register) Begin(ctx context.Context, l *broadcast.Live, session string,
 	return r.withContinuation(ctx, toOpen(&s, *l, &settings))
 }
 
-// toOpen converts a session to a broadcast.OpenBroadcast. Whether there is a replay was decided
-// when the session started, whatever the current settings say.
+// toOpen converts a session to a broadcast.OpenBroadcast. The decision to save a replay was made
+// when the session started, so later changes to the settings do not affect it.
 func toOpen(s *catalog.Session, l broadcast.Live, settings *catalog.Settings) broadcast.OpenBroadcast {
 	l.Record, l.Keep = true, 0
 	if !s.SaveReplay {
@@ -194,8 +194,10 @@ func (r *Register) End(ctx context.Context, session string, o broadcast.Outcome)
 	if replay != nil && r.OnReplay != nil {
 		r.OnReplay(replay.UUID)
 	}
+	// Discard a recording that produced no replay. If it could not be read at all, keep it for
+	// inspection instead.
 	if replay == nil && (o.Recorded != nil || o.Error == "") {
-		r.discard(session) // an unreadable recording is kept for inspection
+		r.discard(session)
 	}
 	return nil
 }

@@ -21,7 +21,8 @@ type RehearsalCatalog interface {
 }
 
 // Rehearsals is a Register that presents a stream's rehearsal as a separate, unrecorded stream (see
-// catalog.RehearsalID). Claims, relaying and failover then work for it as for any broadcast.
+// catalog.RehearsalID). A rehearsal is the private preview before the owner presses "Go live".
+// Because it is a separate stream, claims, relaying and failover work as they do for any broadcast.
 type Rehearsals struct {
 	*Register
 	Catalog RehearsalCatalog

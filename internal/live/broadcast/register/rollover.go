@@ -63,15 +63,16 @@ func (r *Rollovers) Policy(ctx context.Context, id media.LiveID) (p broadcast.Ro
 	}
 	switch {
 	case over:
-		p.Length = time.Second
+		p.Length = time.Second // roll over as soon as possible
 	case show:
 		p.Length = maxShowLength
-	case p.Length > 0:
+	case p.Length > 0: // the stream has its own setting
 	case v.Live.Permanent:
 		p.Length = DefaultRollover
 	default:
 		p.Length = DefaultOneOffRollover
-		// An event stays in one piece for as long as it fits. Published is the broadcast's start.
+		// Keep a one-off event in one replay for as long as it fits in the total size limit for
+		// replays. v.Published is the time at which the broadcast started.
 		if time.Since(r.Register.monotonicTime(v.Published)) < DefaultOneOffRollover {
 			p.MaxBytes = max(settings.Replays.MaxBytes, 0)
 		}

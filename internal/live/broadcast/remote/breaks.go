@@ -24,6 +24,8 @@ type breakCache struct {
 	entries map[string]breakEntry
 }
 
+// breakEntry is one cached request to an ingest node. The first call of interrupted sends the
+// request, and all calls share its result.
 type breakEntry struct {
 	fetchedAt   time.Time
 	interrupted func() bool

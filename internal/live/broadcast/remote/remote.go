@@ -1,8 +1,8 @@
 // Package remote controls broadcasts on any node of a cluster.
 //
-// A request is one line: "end UUID", "end-interrupted UUID", "expel UUID" or "empty", which waits
-// for the node to drain. The reply is one line: "done", "none" if the stream was not live, or an
-// error message. The reply to "health UUID" is JSON instead.
+// A request is one line: "end UUID", "end-interrupted UUID", "expel UUID" or "empty". The last of
+// these waits for the node to drain. The reply is one line: "done", "none" if the stream was not
+// live, or an error message. The reply to "health UUID" is JSON instead.
 package remote
 
 import (
@@ -74,9 +74,9 @@ func (ctl *Controller) End(ctx context.Context, id media.LiveID) error {
 	return ctl.forwardIfRemote(ctx, "end", id, ctl.Lives.End(ctx, id))
 }
 
-// EndInterrupted ends a stream's broadcast unless its encoder is connected, which only the ingest
-// node knows for certain. A fallback does not count as an encoder. It returns nil if there is
-// nothing to end.
+// EndInterrupted ends a stream's broadcast unless its encoder is connected. Only the ingest node
+// knows that for certain, so the request goes there first. A fallback does not count as an encoder.
+// It returns nil if there is nothing to end.
 func (ctl *Controller) EndInterrupted(ctx context.Context, id media.LiveID) error {
 	if s, _ := ctl.Get(id); s.Node != "" && s.Node != ctl.o.Self {
 		if ctl.forwardIfRemote(ctx, "end-interrupted", id, broadcast.RemoteNodeError{Node: s.Node}) == nil {

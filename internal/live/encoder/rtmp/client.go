@@ -29,7 +29,7 @@ type Client struct {
 	closeSoon atomic.Bool
 	closing   sync.Once
 	done      chan struct{} // closed when reading from the server has ended
-	err       error         // why; set before done is closed
+	err       error         // why reading ended; set before done is closed
 }
 
 // Dial connects to a server and starts publishing. The error wraps ErrURL, ErrProtocol, a *Refused
@@ -225,7 +225,7 @@ func (c *Client) nextCommand() (name string, transaction float64, values []any, 
 }
 
 // receive returns the next message, and responds to pings (section 7.1.7). It sends no
-// acknowledgements, because servers send a publisher far less than one window.
+// acknowledgements, because servers send a publisher far less data than one acknowledgement window.
 func (c *Client) receive() (message, error) {
 	m, err := c.in.next()
 	if err != nil {
@@ -292,7 +292,7 @@ func (c *Client) write(m message) error {
 // closeTimeout is the I/O timeout while the client is closing.
 const closeTimeout = time.Second
 
-// PrepareClose limits the current Send and all later ones to one second each, in preparation for
+// PrepareClose limits the current Send and all later calls to one second each, in preparation for
 // closing. Unlike the other methods, it can be called from any goroutine.
 func (c *Client) PrepareClose() {
 	c.closeSoon.Store(true)

@@ -47,8 +47,8 @@ type writer struct {
 	last        map[byte]*lastHeader
 }
 
-// lastHeader is the header of a chunk stream's previous message, whose unchanged fields a
-// compressed header omits.
+// lastHeader is the header of a chunk stream's previous message. A compressed header omits the
+// fields that have not changed since that message.
 type lastHeader struct {
 	message
 	size  int

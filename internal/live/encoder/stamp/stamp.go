@@ -25,8 +25,8 @@ const (
 const tag = "shoal-sent-at-us"
 
 const (
-	timeLen = 9 // groups of 7 bits: 63 bits
-	seqLen  = 5 // 35 bits
+	timeLen = 9 // bytes for the send time, with 7 bits in each: 63 bits
+	seqLen  = 5 // bytes for the sequence number: 35 bits
 )
 
 // Len is the number of bytes in a mark.
@@ -36,7 +36,7 @@ const Len = len(tag) + 1 + timeLen + seqLen
 type Mark struct {
 	Kind Kind
 	Sent time.Time // to the microsecond, on the sender's wall clock
-	Seq  uint32    // the frame's number among those of its kind, from 0
+	Seq  uint32    // the frame's number, from 0; audio and video count separately
 }
 
 // Append appends the bytes of the mark to b.
