@@ -2,19 +2,20 @@ package media
 
 import "time"
 
-// Begin starts a run: a stretch of units with the same codec parameters and one clock, which starts
-// at zero. A run begins at the start of a session and after each discontinuity.
+// Begin describes the start of a run. A run is a sequence of units (frames) with the same codec
+// parameters and continuous timestamps that start at zero. A run begins at the start of a session
+// and after each discontinuity.
 type Begin struct {
 	Tracks []Track
 	// VideoExpected reports that the encoder announced video, even if its parameters have not
 	// arrived yet. It determines the part target of a new stream.
 	VideoExpected bool
 	Reason        string // why a run begins: "start", "clock", "late", "parameters", "track"; for logs and metrics
-	// NotBefore is the earliest decode time of the run's chunks. It continues the timeline of an
-	// earlier epoch.
+	// NotBefore is the earliest decode time of the run's chunks. It lets the run continue the
+	// timeline of an earlier epoch.
 	NotBefore time.Duration
-	// Origin is the run's time zero on the encoder's clock. Frames of alternate video tracks keep
-	// that clock, because they may arrive after their run has ended.
+	// Origin is the run's time zero on the encoder's clock. The frames of additional video tracks
+	// keep the encoder's timestamps, because they may arrive after their run has ended.
 	Origin time.Duration
 }
 
@@ -25,19 +26,20 @@ type Position struct {
 	// DiscontinuitySequence is the number of discontinuities so far.
 	DiscontinuitySequence uint64
 	PartTarget            time.Duration // part target of the main rendition; constant for a stream, 0 until set
-	// AudioPartTarget is the same for the audio-only rendition.
+	// AudioPartTarget is the part target of the audio-only rendition.
 	AudioPartTarget time.Duration
 	Omitted         Omitted
 }
 
 // Omitted counts the segments and discontinuities that classic (not low-latency) HLS playlists have
-// left out. The counts are how far the sequence numbers of those playlists lag behind the stream's.
-// It is not persisted, because starting again from zero only makes those numbers skip ahead.
+// left out. The sequence numbers of those playlists are lower than the stream's own numbers by
+// these counts. The counts are not persisted, because starting again from zero only makes those
+// numbers skip ahead.
 type Omitted struct {
 	Segments        uint64 `json:"segments,omitempty"`        // segments that were merged into the previous segment
 	Discontinuities uint64 `json:"discontinuities,omitempty"` // discontinuities where the media continued seamlessly
 	// Fillers counts the filler segments that those playlists have added during breaks; see
-	// Init.Fillers. Losing it would make the media sequence number decrease.
+	// Init.Fillers. Losing this count would make the media sequence number decrease.
 	Fillers uint64 `json:"fillers,omitempty"`
 	// Away is how long the encoder has been disconnected. It is set only during a break that gets
 	// filler segments.

@@ -7,7 +7,8 @@ import (
 
 // Chunk is the smallest piece of a stream: one moof+mdat of one track, holding one video frame or
 // 60-100 ms of audio. It is immutable, and all outputs serve the same bytes. A part or segment can
-// also end without a marked chunk; the next chunk's numbers then show it.
+// end even if its last chunk does not have EndsPart or EndsSegment set. The Segment and Part
+// numbers of the next chunk then show the boundary.
 type Chunk struct {
 	Live  LiveID
 	Epoch Epoch

@@ -35,7 +35,7 @@ func NewLiveID() LiveID { return LiveID(uuid.NewString()) }
 // Epoch is a fencing token that orders the ownership claims on a stream. A claim is settled once
 // the cluster has committed it, and provisional if a node made it without quorum. Only
 // cluster/session creates epochs. All segmented media carries its epoch, and a receiver that has
-// seen a higher epoch drops media with a lower one.
+// seen a higher epoch drops media with a lower epoch.
 type Epoch struct {
 	N    uint64 // N is the number of settled claims so far.
 	P    uint32 // P is the number of provisional claims since then; 0 when settled.

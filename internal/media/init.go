@@ -11,10 +11,11 @@ type RenditionID string
 // The renditions of a stream with one video and one audio track.
 const (
 	Main      RenditionID = "main"  // the first video and the first audio track, muxed
-	AudioOnly RenditionID = "audio" // the audio track alone, over the same chunks
+	AudioOnly RenditionID = "audio" // the audio track alone; it shares its chunks with Main
 )
 
-// ReasonFallback is the Reason of every Init of a stream's fallback.
+// ReasonFallback is the Reason of every Init of a stream's fallback, the stored video that plays
+// while there is no encoder.
 const ReasonFallback = "fallback"
 
 // Init describes a run of chunks that share a decoder configuration. There is one Init at the start
@@ -27,8 +28,8 @@ type Init struct {
 	Tracks []Track
 	// Alternates are the renditions other than Main and AudioOnly. They share Main's segment
 	// boundaries and, if they have video, its part boundaries. A live.Stream keeps each alternate
-	// in a child stream with an Init of its own, so the Init of Main lists none and older nodes can
-	// relay it.
+	// in a child stream with a separate Init. The Init of Main therefore lists no alternates, and
+	// older nodes can relay it.
 	Alternates []Rendition
 	// PartTarget and AudioPartTarget are the PART-TARGET of the main and audio-only renditions. A
 	// stream's first Init fixes them.
@@ -47,13 +48,13 @@ type Init struct {
 	// CountsFillers is false if an older release segmented the run. No fillers may follow it then,
 	// because the nodes could not agree on their number.
 	CountsFillers bool
-	// Date is the wall-clock time of Start, from the arrival of the first unit, and the base of
-	// EXT-X-PROGRAM-DATE-TIME.
+	// Date is the wall-clock time of Start, taken from the arrival of the first unit.
+	// EXT-X-PROGRAM-DATE-TIME is computed from it.
 	Date time.Time
 	// Start is the decode time that corresponds to Date, on the epoch's clock.
 	Start time.Duration
 
-	// Data holds ftyp+moov per rendition. Immutable.
+	// Data holds each rendition's init segment (the ftyp and moov boxes). It is immutable.
 	Data map[RenditionID][]byte
 }
 

@@ -26,8 +26,8 @@ type Segment struct {
 	Number        uint64 // media sequence number
 	Init          *Init
 	Discontinuity bool // preceded by EXT-X-DISCONTINUITY
-	// DiscontinuitySequence is the number of discontinuities since the stream began, including the
-	// one before this segment.
+	// DiscontinuitySequence is the number of discontinuities since the stream began, including a
+	// discontinuity directly before this segment.
 	DiscontinuitySequence uint64
 	Date                  time.Time     // EXT-X-PROGRAM-DATE-TIME
 	Start                 time.Duration // decode time, on the epoch's clock
@@ -48,7 +48,7 @@ type digest struct {
 	known bool
 	sum   [sha256.Size]byte
 
-	merged sync.Map // *digest of each merged segment that ends here, by its first segment's number
+	merged sync.Map // results of Merge that end with this segment: first segment's number to *digest
 }
 
 // Finish marks the segment complete. It must be called before the segment is published.

@@ -49,7 +49,7 @@ func (h *Handler) customize(r *http.Request, head string) customization {
 		c.Brand = h.brand(r.Context())
 	}
 	if c.Logo != "" {
-		c.origin, _ = h.origin(r) // without it, previews have no image
+		c.origin, _ = h.origin(r) // if the origin is unknown, link previews have no image
 	}
 	var paths []string
 	if h.stylesheets != nil {
@@ -124,7 +124,7 @@ func (c *customization) homeLink() string {
 	}
 	class := "brand own with-logo"
 	if c.LogoWidth > 2*c.LogoHeight {
-		class += " wordmark" // it most likely contains the name
+		class += " wordmark" // a wide logo most likely contains the name
 	}
 	return htmlLine(`<a class="%s" href="/"><img class="logo %s" src="%s" width="%s" height="%s" alt=""><span>%s</span></a>`,
 		class, c.LogoPlate, c.Logo, fmt.Sprint(c.LogoWidth), fmt.Sprint(c.LogoHeight), c.Name)

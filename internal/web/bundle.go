@@ -29,9 +29,9 @@ type bundle struct {
 // file is one embedded file, gzip-compressed.
 type file struct {
 	fsys        fs.FS
-	name        string // in fsys
+	name        string // path in fsys
 	contentType string // Content-Type
-	size        int64  // compressed
+	size        int64  // compressed size in bytes
 	etag        string
 }
 
@@ -111,8 +111,8 @@ func openFile(fsys fs.FS, name string, buf []byte) (*file, error) {
 	return &file{fsys: fsys, name: name, contentType: kind, size: size, etag: etag}, nil
 }
 
-// send writes the file, compressed if the client accepts gzip, as all browsers do, and decompressed
-// otherwise.
+// send writes the file as the response. The file stays compressed if the client accepts gzip, as
+// all browsers do. Otherwise send decompresses it.
 func (f *file) send(w http.ResponseWriter, r *http.Request, status int) error {
 	src, err := f.fsys.Open(f.name)
 	if err != nil {

@@ -14,13 +14,15 @@ import (
 
 // DescribeWith sets the function that supplies a page's metadata for clients that run no scripts.
 // The function returns HTML elements for the page's head, title first, or "" to keep the default.
-// It must escape user content and be as cheap as Pages. Call DescribeWith before the first request.
+// It must escape user content. It is called for every request of such a page, so it must be cheap.
+// Call DescribeWith before the first request.
 func (h *Handler) DescribeWith(head func(r *http.Request, kind Kind, ref string) string) {
 	h.describeHead = head
 }
 
-// sendCustomized sends a page with c applied. The ETag depends on the page and on c. It also
-// depends on the Content-Security-Policy, because a browser keeps its old policy after a 304.
+// sendCustomized sends a page with the customization c applied. The ETag depends on the page and on
+// c. It also depends on the Content-Security-Policy, because a browser keeps its old policy after a
+// 304.
 func (h *Handler) sendCustomized(w http.ResponseWriter, r *http.Request, f *file, c customization, status int) {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%s %#v %s", f.etag, c, w.Header().Get("Content-Security-Policy")))
 	etag := `W/"` + hex.EncodeToString(sum[:12]) + `"`
@@ -68,8 +70,8 @@ func (f *file) decompress() ([]byte, error) {
 	return io.ReadAll(unpacked)
 }
 
-// compressPage compresses a page statelessly. Pages have only a few kilobytes, so better
-// compression is not worth its memory.
+// compressPage compresses a page with gzip's stateless mode, which needs little memory. Pages have
+// only a few kilobytes, so better compression is not worth the extra memory.
 func compressPage(page []byte) []byte {
 	var b bytes.Buffer
 	z, _ := gzip.NewWriterLevel(&b, gzip.StatelessCompression) // the level is valid

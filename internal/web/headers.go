@@ -34,19 +34,19 @@ func contentSecurityPolicy(origins []string, sockets ...string) string {
 // response and must not do I/O. Call AllowMediaFrom before the first request.
 func (h *Handler) AllowMediaFrom(urls func() []string) { h.mediaOrigins = urls }
 
-// AllowServers lets a page's player use the nodes that the function returns for its request, over
-// any transport. It must be called before the first request.
+// AllowServers lets a page's player connect to other nodes over any transport. The function returns
+// those nodes' URLs for the page's request. It must be called before the first request.
 func (h *Handler) AllowServers(urls func(*http.Request) []string) { h.servers = urls }
 
 // AllowMediaOf lets a remote video's page, and no other, load media from the origins of the
-// returned URLs. The function returns no URLs for a local video, and must be as cheap as Pages.
-// Call AllowMediaOf before the first request.
+// returned URLs. The function must return no URLs for a local video. It is called for every request
+// of a video's page, so it must be cheap. Call AllowMediaOf before the first request.
 func (h *Handler) AllowMediaOf(urls func(ctx context.Context, ref string) []string) {
 	h.remoteOrigins = urls
 }
 
-// AllowWebTransport lets pages connect to the origin that the function returns for their request,
-// unless that is "". It must be called before the first request.
+// AllowWebTransport lets pages connect to the origin that the function returns for the page's
+// request. An empty result allows nothing. It must be called before the first request.
 func (h *Handler) AllowWebTransport(origin func(*http.Request) string) { h.webTransport = origin }
 
 // policy returns the Content-Security-Policy for a request. It also allows media from the origins

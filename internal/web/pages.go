@@ -53,7 +53,8 @@ func (h *Handler) servePage(w http.ResponseWriter, r *http.Request, name string,
 	head := w.Header()
 	if status == http.StatusOK {
 		head.Set("ETag", f.etag)
-		// After a 304, a browser keeps a policy that may lack the cluster's current nodes.
+		// Do not send a 304 in a cluster. The browser would keep its old Content-Security-Policy,
+		// which may lack the current nodes.
 		if etagMatches(r.Header.Get("If-None-Match"), f.etag) && len(h.serverURLs(r)) == 0 {
 			head.Add("Vary", "Accept-Encoding")
 			w.WriteHeader(http.StatusNotModified)

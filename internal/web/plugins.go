@@ -22,7 +22,7 @@ import (
 const pluginDir = "dist/plugins"
 
 // AllowsTheme reports whether the page at a path may load a theme. The admin, login and setup pages
-// never load one, so that an administrator can always remove a broken theme.
+// never load a theme, so that an administrator can always remove a broken theme.
 func AllowsTheme(path string) bool {
 	section, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
 	return !slices.Contains([]string{"admin", "login", "setup", "welcome"}, section)

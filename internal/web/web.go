@@ -26,7 +26,8 @@ const (
 	Account Kind = "account" // by name
 )
 
-// Pages tells the handler which pages exist. It is called once per request and must be cheap.
+// Pages tells the handler which videos, channels and accounts exist. Its method is called once per
+// request and must be cheap.
 type Pages interface {
 	// Exists reports whether the object exists, regardless of permissions. The page itself reports
 	// denied access.

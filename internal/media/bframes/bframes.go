@@ -1,4 +1,5 @@
-// Package bframes finds the final presentation time of video with B-frames.
+// Package bframes helps to find the time at which video with B-frames ends. Such video is
+// reordered, so its presentation ends later than its decoding.
 package bframes
 
 import (
@@ -9,8 +10,9 @@ import (
 	"shoal/internal/media"
 )
 
-// IsPadded reports whether a run of video in this codec is padded with repeated frames until decoding
-// and presentation end together. If not, the next run must start after the last presentation time.
+// IsPadded reports whether ingest pads the end of a run in this codec. Padding repeats the last
+// frame until the decode time has caught up with the presentation time. If the codec is not padded,
+// the next run must start after the last presentation time.
 func IsPadded(c media.Codec) bool {
 	_, ok := c.SampleEntry().(*codecs.H264)
 	return ok
@@ -21,8 +23,8 @@ func IsPadded(c media.Codec) bool {
 func FrameOffset(chunk []byte) int64 {
 	const (
 		boxHeader  = 8
-		trunSize   = boxHeader + 20 // a trun box with one size and one offset; it ends the moof
-		trunOffset = 0x000800       // ISO/IEC 14496-12, section 8.8.8
+		trunSize   = boxHeader + 20 // a trun box with one size and one offset, at the end of the moof
+		trunOffset = 0x000800       // flag: composition offsets are present (ISO/IEC 14496-12, section 8.8.8)
 	)
 	if len(chunk) < boxHeader {
 		return 0

@@ -60,7 +60,8 @@ func Clean(text []byte) ([]byte, error) {
 	return vtt, nil
 }
 
-// convert returns the usable cues, if any, and the first problem.
+// convert returns the usable cues as WebVTT, or nil if there are none. It also returns the first
+// error, so both results can be non-nil.
 func convert(text []byte, lang string) ([]byte, error) {
 	if len(text) > MaxText {
 		return nil, errTooLarge

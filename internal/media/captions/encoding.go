@@ -25,7 +25,8 @@ func legacyEncodings(lang string) []encoding.Encoding {
 	case "pl", "hu", "ro", "sq":
 		return []encoding.Encoding{charmap.Windows1250, charmap.ISO8859_2}
 	case "cs", "sk", "sl", "hr", "bs":
-		// The š and ž of Windows-1250 are invalid in ISO 8859-2, but not the other way round.
+		// Try ISO 8859-2 first. The bytes for š and ž in Windows-1250 are invalid in ISO 8859-2, so
+		// that mistake is detected. The opposite mistake would not be detected.
 		return []encoding.Encoding{charmap.ISO8859_2, charmap.Windows1250}
 	case "sr":
 		return []encoding.Encoding{charmap.Windows1251, charmap.ISO8859_2, charmap.Windows1250}
@@ -80,9 +81,11 @@ func wideEncoding(b []byte) encoding.Encoding {
 var (
 	lineEndings = strings.NewReplacer("\r\r\n", "\n", "\r\n", "\n", "\r", "\n", "\ufeff", "")
 
-	// undecodable matches the result of bytes that have no meaning in an encoding.
+	// undecodable matches the characters that a decoder produces for bytes that are invalid in its
+	// encoding.
 	undecodable = regexp.MustCompile(`[\x{80}-\x{9f}\x{fffd}\p{Co}]`)
-	// mojibake matches what is rare in real text and common in wrongly decoded text.
+	// mojibake matches character sequences that are rare in real text and common in wrongly decoded
+	// text.
 	mojibake = regexp.MustCompile(strings.Join([]string{
 		`[^\P{Ll}ßµ][^\P{Lu}A-Z]`, // a non-ASCII capital inside a word
 		`[^\P{Latin}A-Za-z]{5}`,   // a run of accented letters
@@ -120,6 +123,7 @@ func decodeLines(b []byte, lang string) ([]string, error) {
 			best, fewest = decoded, garbledLines
 		}
 	}
+	// Reject the result if more than a tenth of the non-ASCII lines look garbled.
 	if fewest*10 > nonASCII {
 		return best, lineError(firstInvalid, "unrecognized text encoding; check the selected language, or save the file as UTF-8")
 	}
@@ -153,7 +157,7 @@ func decodeLegacy(enc encoding.Encoding, lines []string, preferUTF8 bool) (decod
 	return decoded, garbledLines, true
 }
 
-// decodeStrayBytes keeps the valid UTF-8 of a line, and decodes each other byte as enc.
+// decodeStrayBytes keeps the valid UTF-8 of a line, and decodes every remaining byte with enc.
 func decodeStrayBytes(enc encoding.Encoding, line string) string {
 	var out strings.Builder
 	for line != "" {

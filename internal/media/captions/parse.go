@@ -8,6 +8,7 @@ import (
 	"time"
 )
 
+// cue is one caption: its time range, its WebVTT position settings and its lines of text.
 type cue struct {
 	start, end time.Duration
 	settings   []string
@@ -25,7 +26,8 @@ var (
 	// looksLikeTiming distinguishes a timing line, valid or not, from text such as "10:30 ->
 	// 11:00".
 	looksLikeTiming = regexp.MustCompile(`^\S*\d[:.,]\d\S*\s*-->\s*(?:\S*\d:|$)|^[-\d ]+:[\d ]+[:.,].*[-–—] ?>|-->\s*\d+:\d+[:.,]\d`)
-	// strayTiming is a timing line without an arrow, if it does not directly follow a cue's text.
+	// strayTiming matches a line that starts with a timestamp. Unless such a line is part of a
+	// cue's text, parse treats it as a timing line whose arrow is missing.
 	strayTiming = regexp.MustCompile(`^\d+:\d+[:.,]\d`)
 	// cueSetting positions a cue (section 4.4).
 	cueSetting    = regexp.MustCompile(`^(?:line|position|size|align|vertical):[a-z0-9.,%-]{1,30}$`)
@@ -35,7 +37,7 @@ var (
 
 const badTiming = "expected a start and end time, such as 00:00:01,000 --> 00:00:02,500"
 
-// parse returns the valid cues that have text, and an error for the first invalid one.
+// parse returns the valid cues that have text, and an error for the first invalid cue.
 func parse(lines []string) (cues []*cue, err error) {
 	var (
 		current   *cue // nil before the first cue and after an invalid one
@@ -74,6 +76,8 @@ func parse(lines []string) (cues []*cue, err error) {
 		case inComment:
 		case vtt && startsBlock && timingDistance(lines[i:]) == 1: // a cue identifier
 		case cueNumber.MatchString(line) && (startsBlock || numbered):
+			// A line of digits is a SubRip cue number if a timing line follows. Otherwise it may be
+			// text.
 			switch distance := timingDistance(lines[i:]); {
 			case distance == 1 || distance > 1 && startsBlock:
 				numbered = true
@@ -95,8 +99,8 @@ func isTiming(line string) bool {
 	return strings.Contains(line, ">") && looksLikeTiming.MatchString(line)
 }
 
-// timingDistance returns the index of the first non-blank line after lines[0] if that is a timing
-// line, and 0 otherwise.
+// timingDistance returns the index of the first non-blank line after lines[0] if that line is a
+// timing line. Otherwise it returns 0.
 func timingDistance(lines []string) int {
 	for i := 1; i < len(lines); i++ {
 		if line := strings.TrimSpace(lines[i]); isTiming(line) {

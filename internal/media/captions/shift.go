@@ -17,7 +17,7 @@ func Shift(vtt []byte, offset, end time.Duration) []byte {
 }
 
 // Remap applies f to every cue time of a file produced by Convert. The function must be
-// non-decreasing. It drops the cues that are left without a duration.
+// non-decreasing. Remap drops the cues whose duration becomes zero.
 func Remap(vtt []byte, f func(time.Duration) time.Duration) []byte {
 	out := bytes.NewBufferString("WEBVTT\n")
 	for block := range strings.SplitSeq(string(vtt), "\n\n") {

@@ -73,7 +73,7 @@ func ParseAAC(asc []byte) (*AAC, error) {
 func (c *AAC) readExtension(asc []byte) {
 	pos := 5 + 4 + 4 + 1 + 1 + 1 // type, rate, channels, frame length, core coder, extension flag
 	if len(asc) > 1 && (asc[0]&7)<<1|asc[1]>>7 == 15 {
-		pos += 24
+		pos += 24 // rate index 15 is followed by an explicit sample rate
 	}
 	if c.asc.DependsOnCoreCoder {
 		pos += 14
@@ -99,7 +99,7 @@ func (c *AAC) readExtension(asc []byte) {
 		return
 	}
 	c.asc.ExtensionType, c.asc.ExtensionSampleRate = mpeg4audio.ObjectTypeSBR, rate
-	if read(11) == 0x548 && read(1) == 1 {
+	if read(11) == 0x548 && read(1) == 1 { // sync extension for PS, then psPresentFlag
 		c.asc.ExtensionType = mpeg4audio.ObjectTypePS
 	}
 }
@@ -122,8 +122,9 @@ func (c *AAC) RFC6381() string {
 	return fmt.Sprintf("mp4a.40.%d", c.asc.Type)
 }
 
-// Config returns a re-encoded AudioSpecificConfig, which signals SBR and PS at the front (explicit
-// signaling) however the encoder signaled them.
+// Config returns a re-encoded AudioSpecificConfig, which always uses explicit signaling for
+// spectral band replication (SBR) and parametric stereo (PS), regardless of how the encoder
+// signaled them.
 func (c *AAC) Config() []byte { return c.config }
 
 // SampleEntry implements media.Codec.

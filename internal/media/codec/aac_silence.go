@@ -47,9 +47,10 @@ func silentAACFrame(channelConfig uint8) []byte {
 	return w.bytes
 }
 
+// bitWriter builds a byte slice bit by bit, starting with each byte's highest bit.
 type bitWriter struct {
 	bytes []byte
-	used  int // bits of the last byte
+	used  int // number of bits used in the last byte
 }
 
 // put writes the n lowest bits of v, the highest first.

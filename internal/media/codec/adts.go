@@ -12,8 +12,8 @@ func IsADTS(data []byte) bool {
 }
 
 // ADTSParameters returns the parameters in the ADTS header at the start of data. If the header
-// agrees with the current parameters, it returns those instead, because ADTS cannot signal SBR or
-// PS. The current parameters may be nil.
+// agrees with the current parameters, it returns the current parameters instead, because ADTS
+// cannot signal the HE-AAC extensions (SBR and PS). The current parameters may be nil.
 func ADTSParameters(data []byte, current *AAC) (*AAC, error) {
 	if !IsADTS(data) {
 		return nil, fmt.Errorf("%w: missing ADTS header", ErrAACUnit)

@@ -70,6 +70,8 @@ func newAV1(header []byte) (*AV1, error) {
 	if c.info.SeqProfile > 2 || c.Width() > maxSide || c.Height() > maxSide {
 		return nil, fmt.Errorf("%w: profile %d at %dx%d", ErrAV1Config, c.info.SeqProfile, c.Width(), c.Height())
 	}
+	// Build the av1C record: four bytes of profile, level and flags, followed by the sequence
+	// header.
 	color, flags := &c.info.ColorConfig, byte(0)
 	for _, set := range []bool{c.info.SeqTier[0], color.HighBitDepth, color.TwelveBit, color.MonoChrome, color.SubsamplingX, color.SubsamplingY} {
 		if flags <<= 1; set {
@@ -96,8 +98,8 @@ func (c *AV1) RFC6381() string {
 // Config returns the av1C record, with the sequence header.
 func (c *AV1) Config() []byte { return c.config }
 
-// SampleEntry returns a simplified sequence header that mediacommon can parse. Decoders need the one
-// in Config.
+// SampleEntry returns a simplified sequence header that mediacommon can parse. Decoders need the
+// original sequence header, which Config returns.
 func (c *AV1) SampleEntry() codecs.Codec { return &c.entry }
 
 // FrameTicks returns 0. Few encoders declare a frame rate in the sequence header.

@@ -22,8 +22,9 @@ const (
 	obuHasSize      = 2
 )
 
-// obu is an open bitstream unit. mediacommon's reader copies every unit and rejects the extension
-// header, which encoders with temporal layers write.
+// obu is an open bitstream unit (OBU), the basic element of an AV1 stream. This package parses OBUs
+// itself, because mediacommon's reader copies every unit and rejects the extension header. Encoders
+// with temporal layers write that header.
 type obu struct{ header, payload []byte }
 
 func (o obu) kind() byte { return o.header[0] >> 3 }

@@ -3,8 +3,8 @@ package codec
 import "github.com/bluenviron/mediacommon/v2/pkg/bits"
 
 // withoutAV1Timing returns a sequence header without its timing, decoder model and display delay
-// (AV1 specification, section 5.5.1). mediacommon rejects the last two, and SVT-AV1 writes a display
-// delay by default. A truncated header stays truncated.
+// (AV1 specification, section 5.5.1). The mediacommon parser rejects a decoder model and a display
+// delay, and SVT-AV1 writes a display delay by default. A truncated header stays truncated.
 func withoutAV1Timing(header []byte) []byte {
 	var w bitWriter
 	pos, end := 0, 8*len(header)
@@ -15,6 +15,7 @@ func withoutAV1Timing(header []byte) []byte {
 		}
 		return int(v)
 	}
+	// Unlike read, keep also copies the field to the result.
 	keep := func(n int) int {
 		v := read(n)
 		w.put(uint32(v), n)

@@ -16,8 +16,8 @@ import (
 
 const (
 	// maxParameterSets limits the total bytes of parameter sets, which are kept per stream and
-	// written to every init segment. Real ones have tens of bytes, and the syntax allows about 2 KB
-	// each.
+	// written to every init segment. Real parameter sets have tens of bytes, and the syntax allows
+	// about 2 KB each.
 	maxParameterSets = 64 << 10
 	// maxSPS and maxPPS are the counts that an avcC record can hold.
 	maxSPS, maxPPS = 31, 255
@@ -54,7 +54,7 @@ var _ media.Codec = (*H264)(nil)
 // ParseH264 parses an AVCDecoderConfigurationRecord (ISO/IEC 14496-15, section 5.3.3.1), the
 // payload of an FLV AVC sequence header. It copies the parameter sets and ignores anything after
 // them. The record may declare NAL length prefixes of 1, 2 or 4 bytes, but Access requires 4, so
-// the demuxer must convert the others. Errors wrap ErrH264Config.
+// the demuxer must convert shorter prefixes. Errors wrap ErrH264Config.
 func ParseH264(avcC []byte) (*H264, error) {
 	if len(avcC) < 6 {
 		return nil, fmt.Errorf("%w: avcC record too short (%d bytes)", ErrH264Config, len(avcC))
@@ -77,7 +77,7 @@ func ParseH264(avcC []byte) (*H264, error) {
 }
 
 // H264FromParameterSets builds an H264 from copies of SPS and PPS NAL units without length prefixes
-// or start codes. The init segment uses the first of each. Errors wrap ErrH264Config.
+// or start codes. The init segment uses the first SPS and the first PPS. Errors wrap ErrH264Config.
 func H264FromParameterSets(sps, pps [][]byte) (*H264, error) {
 	if len(sps) == 0 || len(pps) == 0 {
 		return nil, fmt.Errorf("%w: missing SPS or PPS", ErrH264Config)
@@ -177,8 +177,8 @@ func (c *H264) RFC6381() string { return fmt.Sprintf("avc1.%x", c.sps[0][1:4]) }
 // parameters give equal records.
 func (c *H264) Config() []byte { return c.config }
 
-// SampleEntry implements media.Codec. The entry holds only the first SPS and PPS; see Access for
-// the others.
+// SampleEntry implements media.Codec. The entry holds only the first SPS and PPS; Access explains
+// how further parameter sets reach the decoder.
 func (c *H264) SampleEntry() codecs.Codec { return &c.entry }
 
 // FrameTicks returns the frame duration that the sequence parameter set declares (VUI timing). It

@@ -43,7 +43,7 @@ func aspectRatio(idc uint8, sarWidth, sarHeight uint16, codedWidth int) (width, 
 	return width, height
 }
 
-// DisplayWidth returns the width in square pixels that goes with Height.
+// DisplayWidth returns the displayed width in square pixels. The displayed height equals Height.
 func (c *H264) DisplayWidth() int {
 	w, h := c.SampleAspectRatio()
 	return (c.width*w + h/2) / h

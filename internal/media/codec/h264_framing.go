@@ -21,8 +21,9 @@ type H264Framer struct {
 	sps, pps [][]byte
 }
 
-// framing remembers how a stream delimits its NAL units. A length of 256 to 511 looks like a start
-// code, so an ambiguous access unit is assumed to have the same framing as earlier access units.
+// framing remembers how a stream delimits its NAL units. A 4-byte length prefix of 256 to 511 looks
+// like an Annex B start code, so an ambiguous access unit is assumed to have the same framing as
+// earlier access units.
 type framing struct{ sawAnnexB, sawLengths bool }
 
 func isH264NAL(nal []byte) bool { return nal[0]&0x80 == 0 && nalType(nal) != 0 }
@@ -31,6 +32,8 @@ func isH264NAL(nal []byte) bool { return nal[0]&0x80 == 0 && nalType(nal) != 0 }
 // returns the input unchanged if it is already well-formed or cannot be repaired.
 func (f *H264Framer) Reframe(data []byte) []byte { return f.reframe(data, isH264NAL) }
 
+// reframe implements Reframe for both H.264 and H.265. The function argument reports whether a byte
+// slice starts with a valid NAL unit header.
 func (f *framing) reframe(data []byte, isNAL func([]byte) bool) []byte {
 	valid, nested := checkLengths(data)
 	switch {
@@ -43,6 +46,7 @@ func (f *framing) reframe(data []byte, isNAL func([]byte) bool) []byte {
 			return out
 		}
 	}
+	// The only case left to repair is Annex B data inside a length-prefixed unit.
 	if !valid || !nested {
 		return data
 	}
@@ -58,7 +62,8 @@ func (f *framing) reframe(data []byte, isNAL func([]byte) bool) []byte {
 }
 
 // Parameters collects the parameter sets of a reframed access unit, for a stream that has no
-// sequence header. It returns nil until it has seen a usable SPS and PPS, which may arrive apart.
+// sequence header. It returns nil until it has seen a usable SPS and PPS, which may arrive in
+// different access units.
 func (f *H264Framer) Parameters(data []byte) *H264 {
 	var found h264Sets
 	for nal := range nalUnits(data) {
@@ -106,8 +111,8 @@ func nalUnits(data []byte) iter.Seq[[]byte] {
 	}
 }
 
-// appendAnnexB splits data at its start codes; the first is optional. It reports false if a piece
-// is not a NAL unit.
+// appendAnnexB splits data at its start codes and appends each piece to dst with a length prefix.
+// The first start code is optional. It reports false if a piece is not a NAL unit.
 func appendAnnexB(dst, data []byte, isNAL func([]byte) bool) ([]byte, bool) {
 	if bytes.HasSuffix(data, startCode) {
 		return nil, false

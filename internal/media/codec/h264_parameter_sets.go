@@ -5,17 +5,18 @@ import "fmt"
 // h264Sets holds the new parameter sets found in an access unit.
 type h264Sets struct{ sps, pps [][]byte }
 
-// withNewSets returns the parameters that apply from an access unit with new parameter sets.
+// withNewSets returns the updated parameters for an access unit that contains new parameter sets.
 //
 // A new SPS starts a new coded video sequence. Only the SPSs in this unit are kept, and the first
 // of them goes into the init segment. Earlier PPSs are kept if they refer to one of those SPSs. A
-// unit with only new PPSs replaces or adds them by ID.
+// unit with only new PPSs replaces the earlier PPSs that have the same IDs, and adds the rest.
 func (c *H264) withNewSets(data []byte, changed h264Sets) (*H264, error) {
 	sps := c.sps
 	if len(changed.sps) > 0 {
 		sps = inBandSPS(data)
 	}
-	// Keep the order, so that switching parameters and back restores the original record.
+	// Keep the order, so that the avcC record is the same again if the encoder returns to its
+	// earlier parameters.
 	var pps [][]byte
 	for _, p := range c.pps {
 		id, refers, _ := ppsIDs(p)
@@ -37,7 +38,8 @@ func (c *H264) withNewSets(data []byte, changed h264Sets) (*H264, error) {
 	return H264FromParameterSets(sps, pps)
 }
 
-// inBandSPS returns the distinct SPSs, in order, of an access unit that Access has validated.
+// inBandSPS returns the distinct SPSs of an access unit, in order. Access must have validated the
+// unit.
 func inBandSPS(data []byte) (sps [][]byte) {
 	for pos := 0; pos < len(data); {
 		nal, end, err := nalAt(data, pos)

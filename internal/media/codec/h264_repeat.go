@@ -14,7 +14,7 @@ type H264Repeater struct {
 	frameNum uint32 // frame_num of the last reference frame in decoding order
 
 	sourceNum, sourceOrder uint32 // frame_num and order count of the last reference frame in presentation order
-	order                  uint32 // highest pic_order_cnt_lsb, modulo its range
+	order                  uint32 // highest pic_order_cnt_lsb so far, allowing for wraparound
 
 	frame []byte // cached result of Frame
 }
@@ -57,6 +57,8 @@ func (r *H264Repeater) readSliceHeader(c *H264, nal []byte) bool {
 	if sps.PicOrderCntType == 0 {
 		order = in.u(orderBits)
 	}
+	// follows reports whether this frame is presented after the frame with the given order count.
+	// The count wraps around, so the test uses the top bit of the difference.
 	follows := func(other uint32) bool { return r.codec != c || (order-other)>>(orderBits-1)&1 == 0 }
 	if follows(r.order) {
 		r.order = order
@@ -115,7 +117,8 @@ func (r *H264Repeater) writeSliceHeader(w *syntaxWriter, pps ppsFields) {
 	w.u(1, 1) // num_ref_idx_active_override_flag
 	w.ue(0)   // num_ref_idx_l0_active_minus1
 
-	// With a B-pyramid the default reference is not the last frame shown, so name the right one.
+	// With a B-pyramid the default reference is not the last frame shown, so select the reference
+	// frame explicitly.
 	w.u(1, 1) // ref_pic_list_modification_flag_l0
 	w.ue(0)   // modification_of_pic_nums_idc: subtract
 	w.ue((r.frameNum - r.sourceNum) % (1 << frameNumBits))

@@ -38,7 +38,7 @@ func (r *syntaxReader) se() int {
 type syntaxWriter struct {
 	data    []byte
 	pending byte
-	used    int // bits of pending
+	used    int // number of bits used in pending
 }
 
 // u writes the low n bits of v.
@@ -59,7 +59,7 @@ func (w *syntaxWriter) ue(v uint32) { w.u(uint32(2*bits.Len32(v+1)-1), v+1) }
 
 func (w *syntaxWriter) se(v int) { w.ue(uint32(max(2*v-1, -2*v))) }
 
-// align fills the current byte with a bit.
+// align pads the current byte with copies of the given bit.
 func (w *syntaxWriter) align(bit uint32) {
 	for w.used > 0 {
 		w.u(1, bit)

@@ -17,7 +17,8 @@ import (
 
 const (
 	hvcCHeaderSize = 23
-	// maxH265Sets is the number of PPS identifiers. The other types have fewer.
+	// maxH265Sets limits the parameter sets of each type. It is the number of possible PPS
+	// identifiers. The VPS and the SPS have fewer identifiers.
 	maxH265Sets = 64
 	// maxSide bounds the width and height of H.265 and AV1 video, in pixels.
 	maxSide = 16 * maxMacroblocks
@@ -32,8 +33,8 @@ var (
 // h265Sets holds the VPS, SPS and PPS NAL units, in that order.
 type h265Sets [3][][]byte
 
-// add records nal if it is a new parameter set of the base layer. It keeps one more than the
-// limit, so that newH265 can reject the excess.
+// add records nal if it is a new parameter set of the base layer. It keeps one set more than
+// maxH265Sets allows, so that newH265 can reject the excess.
 func (s *h265Sets) add(nal []byte) {
 	if t := h265Type(nal); t >= h265.NALUType_VPS_NUT && t <= h265.NALUType_PPS_NUT && h265BaseLayer(nal) {
 		if list := &s[t-h265.NALUType_VPS_NUT]; len(*list) <= maxH265Sets && !containsSet(*list, nal) {
@@ -133,7 +134,7 @@ func (c *H265) encodeHVCC() []byte {
 		v, _ := sps.next()
 		b = append(b, v)
 	}
-	layers := (c.info.MaxSubLayersMinus1+1)&7<<3 | 3 // and NAL unit lengths of 4 bytes
+	layers := (c.info.MaxSubLayersMinus1+1)&7<<3 | 3 // numTemporalLayers, and NAL unit lengths of 4 bytes
 	if c.info.TemporalIDNestingFlag {
 		layers |= 4
 	}
@@ -204,7 +205,7 @@ func (c *H265) SampleAspectRatio() (width, height int) {
 	return aspectRatio(vui.AspectRatioIdc, vui.SarWidth, vui.SarHeight, c.Width())
 }
 
-// DisplayWidth returns the width in square pixels that goes with Height.
+// DisplayWidth returns the displayed width in square pixels. The displayed height equals Height.
 func (c *H265) DisplayWidth() int {
 	w, h := c.SampleAspectRatio()
 	return (c.Width()*w + h/2) / h

@@ -19,7 +19,8 @@ func (f *H265Framer) Reframe(data []byte) []byte { return f.reframe(data, isH265
 // isH265NAL checks forbidden_zero_bit and nuh_temporal_id_plus1.
 func isH265NAL(nal []byte) bool { return len(nal) >= 2 && nal[0]&0x80 == 0 && nal[1]&7 != 0 }
 
-// h265Type returns the type of a NAL unit, or that of filler data if it has no header.
+// h265Type returns the type of a NAL unit, or the filler data type if the unit is too short to have
+// a header.
 func h265Type(nal []byte) h265.NALUType {
 	if len(nal) < 2 {
 		return h265.NALUType_FD_NUT
@@ -29,16 +30,16 @@ func h265Type(nal []byte) h265.NALUType {
 
 func h265BaseLayer(nal []byte) bool { return nal[0]&1 == 0 && nal[1]>>3 == 0 }
 
-// inH265Sample excludes parameter sets, which an hvc1 sample must not contain, and delimiters,
-// end markers and filler.
+// inH265Sample reports whether a NAL unit belongs in a sample. It excludes parameter sets, which an
+// hvc1 sample must not contain, as well as delimiters, end markers and filler data.
 func inH265Sample(nal []byte) bool {
 	t := h265Type(nal)
 	return t < h265.NALUType_VPS_NUT || t > h265.NALUType_FD_NUT
 }
 
-// Access reads NAL units with 4-byte lengths. A CRA picture is a recovery point, not a keyframe,
-// because the leading pictures after it refer to earlier pictures. The error wraps ErrH265Unit or
-// ErrH265Config.
+// Access reads NAL units with 4-byte lengths. A clean random access (CRA) picture is a recovery
+// point, not a keyframe, because the leading pictures after it refer to earlier pictures. The error
+// wraps ErrH265Unit or ErrH265Config.
 func (c *H265) Access(data []byte) (media.Access, error) {
 	var (
 		a          media.Access

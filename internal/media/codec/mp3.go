@@ -60,7 +60,7 @@ func NewMP3(frame []byte) (*MP3, error) {
 	if err != nil {
 		return nil, err
 	}
-	// No CRC, a low bit rate, and no other flags.
+	// Build a canonical header with the same format, no CRC, a low bit rate and no other flags.
 	header := []byte{0xff, frame[1] | 1, 4<<4 | frame[2]&0x0c, 0}
 	if h.channels == 1 {
 		header[3] = 0xc0
@@ -68,7 +68,7 @@ func NewMP3(frame []byte) (*MP3, error) {
 	if h, err = parseMP3Header(header); err != nil {
 		return nil, err
 	}
-	// Side information of zeros describes granules without any spectral data.
+	// A frame that is all zeros after its header has no spectral data, so it decodes to silence.
 	silence := make([]byte, h.size)
 	copy(silence, header)
 	return &MP3{entry: codecs.MPEG1Audio{SampleRate: h.rate, ChannelCount: h.channels}, samples: h.samples, silence: silence}, nil

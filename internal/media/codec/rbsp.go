@@ -1,7 +1,7 @@
 package codec
 
-// rbspReader reads the payload of a NAL unit byte by byte or bit by bit, without the emulation
-// prevention bytes (ITU-T H.264, section 7.4.1), in place and without allocating.
+// rbspReader reads the raw byte sequence payload (RBSP) of a NAL unit, byte by byte or bit by bit.
+// It skips the emulation prevention bytes (ITU-T H.264, section 7.4.1) and does not allocate.
 type rbspReader struct {
 	data  []byte
 	zeros int  // consecutive zero bytes just before data
@@ -9,7 +9,7 @@ type rbspReader struct {
 	left  int  // bits of cur not yet taken
 }
 
-// next is the next byte, false at the end.
+// next returns the next byte, or false at the end of the data.
 func (r *rbspReader) next() (byte, bool) {
 	if r.zeros >= 2 && len(r.data) > 0 && r.data[0] == 3 {
 		r.data, r.zeros = r.data[1:], 0
@@ -27,7 +27,7 @@ func (r *rbspReader) next() (byte, bool) {
 	return b, true
 }
 
-// bit is the next bit, false at the end.
+// bit returns the next bit, or false at the end of the data.
 func (r *rbspReader) bit() (uint32, bool) {
 	if r.left == 0 {
 		b, ok := r.next()
@@ -41,7 +41,8 @@ func (r *rbspReader) bit() (uint32, bool) {
 }
 
 // ue reads an unsigned Exp-Golomb code (ITU-T H.264, section 9.1). It returns false if the code is
-// truncated or has more than 16 leading zeros. The largest valid ID, 255, needs 8.
+// truncated or has more than 16 leading zeros. The largest valid parameter set ID, 255, needs only
+// 8.
 func (r *rbspReader) ue() (uint32, bool) {
 	zeros := 0
 	for {

@@ -5,7 +5,8 @@ import "math"
 // gainStep is the unit of an MP3's global_gain in dB: a factor of 2^(1/4).
 const gainStep = 1.505
 
-// A granule's side information for one channel has granuleBits, and global_gain at gainOffset.
+// A granule is half of an MPEG-1 Layer III frame. Its side information for one channel is
+// granuleBits long, and has the global_gain field at bit offset gainOffset.
 const granuleBits, gainOffset = 59, 21
 
 // sideInfo returns the side information of a whole MPEG-1 Layer III frame (ISO/IEC 11172-3, section
@@ -32,8 +33,8 @@ var (
 
 func hasCRC(frame []byte) bool { return frame[1]&1 == 0 }
 
-// Amplify changes the volume of an MP3 frame in place by about db decibels, without decoding it.
-// It leaves anything but a whole MPEG-1 Layer III frame alone.
+// Amplify changes the volume of an MP3 frame in place by about db decibels, without decoding it. It
+// does nothing unless the data is a whole MPEG-1 Layer III frame.
 func Amplify(frame []byte, db float64) {
 	steps := int(math.Round(db / gainStep))
 	side, granules := sideInfo(frame)

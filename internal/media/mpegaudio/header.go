@@ -19,7 +19,7 @@ const (
 // Format holds the parameters that stay the same throughout a stream.
 type Format struct {
 	Codec      Codec
-	SampleRate int // Hz; for HE-AAC, that of the AAC-LC core
+	SampleRate int // Hz; for HE-AAC, the sample rate of the AAC-LC core
 	Channels   int // for AAC, the channel configuration
 }
 

@@ -16,8 +16,8 @@ var (
 // MinPeak returns a lower bound, in dBFS, for the loudest low frequency of an MP3 frame, without
 // decoding it. The bound holds if the encoder chose no larger Huffman table than it needed. It
 // reads only the side information (ISO/IEC 11172-3, sections 2.4.1.7 and 2.4.3.4), and assumes the
-// largest scale factors that this allows. It returns -Inf if it cannot tell, as for anything but a
-// whole MPEG-1 Layer III frame.
+// largest scale factors that the side information allows. It returns -Inf if it cannot compute a
+// bound, for example if the data is not a whole MPEG-1 Layer III frame.
 func MinPeak(frame []byte) float64 {
 	const unityGain, lastLowBand = 210, 10
 	side, granules := sideInfo(frame)
@@ -29,7 +29,7 @@ func MinPeak(frame []byte) float64 {
 			return pair >> (16 - at%8 - bits) & (1<<bits - 1)
 		}
 		bigValues, gain, compress, shortBlocks := field(12, 9), field(gainOffset, 8), field(29, 4), field(33, 1)
-		table, lastBand, coarseScale := field(34, 5), field(49, 4), field(57, 1) // of region 0
+		table, lastBand, coarseScale := field(34, 5), field(49, 4), field(57, 1) // the table and last band are those of region 0
 		if bigValues == 0 || shortBlocks == 1 || lastBand > lastLowBand {
 			continue
 		}

@@ -10,9 +10,10 @@ import (
 const (
 	// confirmations is how many further frame headers must follow before a sync word is accepted.
 	confirmations = 2
-	// maxJunk is the most bytes between two frames, not counting ID3v2 tags.
+	// maxJunk is the maximum number of bytes to skip between two frames, not counting ID3v2 tags.
 	maxJunk = 1 << 20
-	// bufferSize holds the confirmations at the largest frame size, 8,191 bytes.
+	// bufferSize is large enough to check those headers even at the largest frame size, 8,191
+	// bytes.
 	bufferSize = 32 << 10
 
 	id3HeaderSize = 10

@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-// maxPacketSize is where packets are truncated. Only comment headers with cover art reach it.
+// maxPacketSize is the size in bytes at which packets are truncated. Only comment headers with
+// cover art reach it.
 const maxPacketSize = 1 << 20
 
 // Assembler joins the pages of one logical stream into packets. The zero value is ready for use.
@@ -51,7 +52,7 @@ func Comment(header []byte, field string) string {
 		header = header[end:]
 		return s, true
 	}
-	if _, ok := next(); !ok || len(header) < 4 { // the vendor
+	if _, ok := next(); !ok || len(header) < 4 { // skip the vendor string
 		return ""
 	}
 	count := binary.LittleEndian.Uint32(header)

@@ -1,5 +1,5 @@
 // Package ogg reads and writes the pages of a live Ogg stream (RFC 3533). Unlike file readers, it
-// resynchronizes after damage and leaves chained streams to the caller.
+// resynchronizes after damage and leaves the handling of chained streams to the caller.
 package ogg
 
 import (
@@ -29,7 +29,7 @@ const (
 	maxJunk = 1 << 20
 )
 
-// ErrNoPages is returned once the damaged data in the input exceeds the valid pages by a megabyte.
+// ErrNoPages is returned once the input has contained a megabyte more damaged data than valid data.
 var ErrNoPages = errors.New("no valid Ogg pages found")
 
 // Page is a whole page with a valid checksum.
@@ -99,7 +99,7 @@ func (r *Reader) Next() (Page, error) {
 			return p, err
 		}
 		r.junk += 1 + len(p)
-		_, _ = r.in.Discard(1) // it is buffered
+		_, _ = r.in.Discard(1) // cannot fail, because the byte is buffered
 	}
 	return nil, ErrNoPages
 }

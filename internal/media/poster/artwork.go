@@ -15,8 +15,8 @@ const ArtworkSize = 1400
 // maxArtworkBytes keeps artwork small enough for podcast directories and the replicated state.
 const maxArtworkBytes = 300_000
 
-// Artwork returns the middle of a JPEG or PNG image as a square JPEG. Its limits and errors are those
-// of FromImage.
+// Artwork crops an image to its central square and returns that as a JPEG. Its limits and errors
+// are those of FromImage.
 func Artwork(r io.Reader) ([]byte, error) {
 	return withImage(r, func(src image.Image) ([]byte, error) {
 		dst := image.NewRGBA(image.Rect(0, 0, ArtworkSize, ArtworkSize))
@@ -28,10 +28,11 @@ func Artwork(r io.Reader) ([]byte, error) {
 	})
 }
 
-// ArtworkCard draws artwork that shows a name, or its initials if the font lacks its script.
+// ArtworkCard draws placeholder artwork that shows a name. If the font lacks the name's script, it
+// shows initials instead.
 func ArtworkCard(name string) ([]byte, error) { return ArtworkCardWithAccent(colorAccent, name) }
 
-// ArtworkCardWithAccent is like ArtworkCard with another accent colour, as for CardWithAccent.
+// ArtworkCardWithAccent is like ArtworkCard, but uses the given accent colour, which must be light.
 func ArtworkCardWithAccent(accent color.RGBA, name string) ([]byte, error) {
 	const points, maxLines, inset = 150, 6, 120
 	fonts, err := loadFonts()

@@ -70,10 +70,10 @@ type card struct {
 	image  *image.RGBA
 }
 
-// drawGradient fills dst with a dark gradient that suits the accent colour tint.
+// drawGradient fills dst with a dark gradient that suits the given accent colour.
 func drawGradient(dst *image.RGBA, tint color.RGBA) {
 	top, bottom := colorRaised, colorBackground
-	if tint != colorAccent { // a branded site
+	if tint != colorAccent { // the instance has chosen its own accent colour
 		top, bottom = mixColors(color.RGBA{0x20, 0x20, 0x20, 0xff}, tint, 0.12), mixColors(color.RGBA{}, tint, 0.1)
 	}
 	size := dst.Bounds().Size()
@@ -101,7 +101,7 @@ func (c *card) drawBackground(seed string) {
 	draw.Draw(c.image, image.Rect(0, 0, 10, PreviewHeight), image.NewUniform(c.accent), image.Point{}, draw.Src)
 }
 
-// drawTitle draws name in the largest size that fits, truncating it if none does.
+// drawTitle draws name in the largest size that fits, and truncates it if no size fits.
 func (c *card) drawTitle(name string) error {
 	for i, size := range titleSizes {
 		face, err := c.fonts.face(c.fonts.bold, size.points)

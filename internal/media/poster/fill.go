@@ -16,13 +16,13 @@ type Fit struct {
 	MaxBytes      int // maximum file size in bytes
 }
 
-// jpegQualities are tried in order until the file is small enough. The last one suffices even for
-// noise.
+// jpegQualities are tried in order until the file is small enough. The lowest quality is enough
+// even for an image of random noise.
 var jpegQualities = []int{jpegQuality, 60, 40, 20, 5, 1}
 
 // Fill scales and center-crops an image to one JPEG per Fit. Transparent areas become white,
 // because most logos are designed for a white background. Each result is derived from the previous
-// one, so the largest must come first. Formats, limits and errors are those of FromImage.
+// result, so the largest Fit must come first. Formats, limits and errors are those of FromImage.
 func Fill(r io.Reader, fits ...Fit) ([][]byte, error) {
 	return withImage(r, func(src image.Image) (all [][]byte, err error) {
 		all = make([][]byte, len(fits))

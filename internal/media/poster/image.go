@@ -22,9 +22,9 @@ const (
 	MaxPixels = 8_000_000
 	// minSide is the minimum width and height. Anything smaller is a tracking pixel or a mistake.
 	minSide = 16
-	// maxScans limits the scans of a JPEG, each of which takes only 24 bytes but can cost 7 ms to
-	// decode. Encoders write about ten, and a video that a phone appends to a photo can look like a
-	// hundred more.
+	// maxScans limits the scans of a JPEG. A scan can take as few as 24 bytes but cost 7 ms to
+	// decode. Encoders write about ten scans. Some phones append a video to a photo, and its bytes
+	// can look like a hundred more scans.
 	maxScans = 300
 )
 

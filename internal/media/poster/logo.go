@@ -35,6 +35,7 @@ func ReadLogo(r io.Reader) (*image.NRGBA, error) {
 	})
 }
 
+// visibleBounds returns the bounding box of the pixels that are not nearly transparent.
 func visibleBounds(src image.Image) (visible image.Rectangle) {
 	all := src.Bounds()
 	if o, ok := src.(interface{ Opaque() bool }); ok && o.Opaque() {

@@ -18,9 +18,9 @@ var ErrNoDecoder = errors.New("ffmpeg is not installed on this node")
 
 // Limits of ffmpeg.
 const (
-	// decodeTimeout limits ffmpeg's elapsed time. A board needs about a second of CPU time, mostly
-	// for start-up, but ffmpeg has low priority and gets only a few percent of a busy core.
-	// ffmpegLimits bounds its CPU time.
+	// decodeTimeout limits ffmpeg's elapsed time. A single-board computer needs about a second of
+	// CPU time, mostly for start-up, but ffmpeg has low priority and gets only a few percent of a
+	// busy core. ffmpegLimits bounds its CPU time.
 	decodeTimeout = 3 * time.Minute
 	// maxSegmentBytes limits the input in bytes. A 2.5 s segment exceeds it only above 100 Mbit/s.
 	maxSegmentBytes = 32 << 20

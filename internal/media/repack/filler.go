@@ -14,20 +14,21 @@ import (
 )
 
 // stillFrameDuration is the duration of a repeated frame. A decoder holds back several frames, so
-// one keyframe per segment would stall it.
+// it would stall if a segment held only a single keyframe.
 const stillFrameDuration = 100 * time.Millisecond
 
 // ErrNoKeyframe means that there is no frame to show during a break.
 var ErrNoKeyframe = errors.New("no keyframe precedes the break")
 
 // Filler builds the segments that keep players going during a break, when a broadcast has no
-// source. They continue a rendition with a still frame and silence, under the same init segment and
-// on the same timeline. It is immutable.
+// source. The segments continue a rendition with a still frame and silence, under the same init
+// segment and on the same timeline. A Filler is immutable.
 type Filler struct {
 	start  time.Duration
 	tracks []fillerTrack
 }
 
+// fillerTrack holds the data from which one track of a filler segment is generated.
 type fillerTrack struct {
 	media.Track
 	keyframe, repeat []byte // repeat is nil if the frame cannot be repeated
@@ -51,8 +52,8 @@ func NewFiller(tracks []media.Track, keySegment, lastSegment []byte, end time.Du
 	return f, nil
 }
 
-// findStill takes the track's first frame in a segment as the still, and reports whether there is
-// one.
+// findStill stores the track's first frame in a segment as the still frame. It returns false if the
+// segment has no frame of the track.
 func (t *fillerTrack) findStill(segment []byte) bool {
 	for chunk := range media.Chunks(segment) {
 		if chunk.Track != t.ID {
@@ -71,7 +72,8 @@ func (t *fillerTrack) findStill(segment []byte) bool {
 	return false
 }
 
-// findAudioEnd moves t.end to the end of the last audio frame, if that is within a second.
+// findAudioEnd moves t.end to the end of the last audio frame, unless that would move it by a
+// second or more.
 func (t *fillerTrack) findAudioEnd(segment []byte) {
 	var last media.Sample
 	for chunk := range media.Chunks(segment) {

@@ -14,16 +14,16 @@ const (
 	audioPID   = 0x100
 	clockRate  = 90000
 
-	// pesTarget is the payload size at which a PES packet ends, in bytes. Each one wastes half a
-	// transport packet on average.
+	// pesTarget is the payload size at which a PES packet ends, in bytes. Each PES packet wastes
+	// half a transport packet on average.
 	pesTarget = 4 << 10
 )
 
 // MPEGTS converts a segment with one MP3 track to MPEG-TS. sampleRate is also the track's timescale.
 // The result starts with the program tables, in two packets.
 //
-// Continuity counters start at 0 in every segment, which each PID's first packet announces with
-// discontinuity_indicator. A segment therefore does not depend on the earlier ones.
+// Continuity counters start at 0 in every segment, and each PID's first packet announces the
+// restart with discontinuity_indicator. A segment therefore does not depend on earlier segments.
 func MPEGTS(segment []byte, sampleRate uint32) []byte {
 	streamType := byte(0x03) // MPEG-1 audio
 	if sampleRate < 32000 {
@@ -60,9 +60,10 @@ func MPEGTS(segment []byte, sampleRate uint32) []byte {
 	return w.out
 }
 
+// tsWriter appends transport stream packets to out.
 type tsWriter struct {
 	out     []byte
-	packets int // on audioPID
+	packets int // number of packets written on audioPID, for the continuity counter
 }
 
 // Flags of the adaptation field (section 2.4.3.4).

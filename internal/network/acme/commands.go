@@ -27,7 +27,7 @@ CREATE TABLE acme_lock (
 	reg.Add(putFile{}, removeFile{}, acquireLock{}, releaseLock{})
 }
 
-// putFile stores a file.
+// putFile is the Raft command that stores one of certmagic's files.
 type putFile struct {
 	Key     string `json:"key"`
 	Content []byte `json:"content"`

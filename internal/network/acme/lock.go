@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// leaseDuration is how long a dead node's lock blocks the others.
+	// leaseDuration is how long a dead node's lock blocks the other nodes.
 	leaseDuration = time.Minute
 	renewInterval = leaseDuration / 3
 	pollInterval  = time.Second
@@ -121,9 +121,9 @@ func (l *locker) remove(name string) *heldLock {
 }
 
 // awaitRelease waits for another owner to release a lock. It polls the local state, so that waiting
-// adds nothing to the Raft log. If the lock is not renewed for a whole lease, awaitRelease breaks
-// it. The stored expiry time is not trusted, because it may come from a wrong clock or from an
-// older version of Shoal.
+// adds nothing to the Raft log. If the lock is not renewed for a whole lease, awaitRelease releases
+// it on the owner's behalf. The stored expiry time is not trusted, because it may come from a wrong
+// clock or from an older version of Shoal.
 func (l *locker) awaitRelease(ctx context.Context, name string) {
 	var owner string
 	var expires, previous int64
@@ -138,7 +138,7 @@ func (l *locker) awaitRelease(ctx context.Context, name string) {
 			return
 		}
 	}
-	_, _ = l.proposer.Propose(ctx, releaseLock{name, owner}) // Lock retries
+	_, _ = l.proposer.Propose(ctx, releaseLock{name, owner}) // after a failure, Lock calls awaitRelease again
 }
 
 // renew extends a lease until ctx ends. It returns errLockLost if another node holds the lock, or

@@ -42,7 +42,7 @@ type Manager struct {
 	certConfig *certmagic.Config
 	issuer     *certmagic.ACMEIssuer
 
-	lastFailure atomic.Pointer[error] // of the last attempt to obtain a certificate
+	lastFailure atomic.Pointer[error] // the error of the last failed attempt to obtain a certificate
 }
 
 // New returns a manager, which makes no requests until Run. The state machine behind p must have
@@ -78,8 +78,8 @@ func New(cfg Config, p state.Proposer, r state.Reader, log *slog.Logger) (*Manag
 	})
 	m.issuer = certmagic.NewACMEIssuer(m.certConfig, certmagic.ACMEIssuer{
 		CA: cfg.Directory, Email: cfg.Email, Agreed: true, TrustedRoots: roots, Logger: zlog,
-		// The node already listens on these ports. certmagic finds them in use and leaves the
-		// challenges to Challenges and TLS.
+		// The node already listens on these ports. certmagic finds them in use and opens no
+		// listeners of its own. The Challenges and TLS methods answer the challenges instead.
 		AltHTTPPort: cfg.HTTPPort, AltTLSALPNPort: cfg.HTTPSPort,
 	})
 	m.certConfig.Issuers = []certmagic.Issuer{m.issuer}
@@ -123,9 +123,9 @@ func (m *Manager) obtainWithRetry(ctx context.Context, host string) {
 }
 
 // obtain puts a current certificate into the cache. Despite their names, certmagic's Async methods
-// block; unlike the Sync ones, they never prompt on the terminal.
+// block; unlike the Sync methods, they never prompt on the terminal.
 func (m *Manager) obtain(ctx context.Context, host string) error {
-	if err := m.certConfig.ObtainCertAsync(ctx, host); err != nil { // does nothing if one is stored
+	if err := m.certConfig.ObtainCertAsync(ctx, host); err != nil { // does nothing if a certificate is stored
 		return err
 	}
 	old, err := m.certConfig.CacheManagedCertificate(ctx, host)
@@ -184,8 +184,8 @@ func (m *Manager) HasCertificate(name string) bool {
 	return slices.ContainsFunc(m.cache.AllMatchingCertificates(name), func(c certmagic.Certificate) bool { return !c.Expired() })
 }
 
-// Challenges answers http-01 challenges (RFC 8555, section 8.3) for any node's order, and passes
-// other requests to h.
+// Challenges answers http-01 challenges (RFC 8555, section 8.3) for a certificate that any node has
+// requested, and passes other requests to h.
 func (m *Manager) Challenges(h http.Handler) http.Handler { return m.issuer.HTTPChallengeHandler(h) }
 
 // Close stops the manager's goroutines.

@@ -24,7 +24,7 @@ type Node interface {
 	// Promote makes a node a voter.
 	Promote(ctx context.Context, node string) error
 	// PromoteAlone makes this node the only voter in a new generation of the cluster, and restarts
-	// it. It is for a standby whose voter is permanently lost.
+	// it. It is for a non-voting node after the cluster's voter has been permanently lost.
 	PromoteAlone(context.Context) error
 	// Remove permanently removes a node from the cluster.
 	Remove(ctx context.Context, node string) error
@@ -43,8 +43,8 @@ type Node interface {
 // TokenRequest holds the parameters of a new join token.
 type TokenRequest struct {
 	Role string        `json:"role"` // "media" or "witness"
-	TTL  time.Duration `json:"ttl"`  // nanoseconds, 0 for an hour
-	Uses int           `json:"uses"` // 0 for 1
+	TTL  time.Duration `json:"ttl"`  // in nanoseconds; 0 means one hour
+	Uses int           `json:"uses"` // how many nodes may join with it; 0 means 1
 }
 
 // Token is a join token.
@@ -66,7 +66,7 @@ type Join struct {
 type Pairing struct {
 	Code      string    `json:"code"`
 	Expires   time.Time `json:"expires"`
-	Addresses []string  `json:"addresses"` // the node's own, as host:port
+	Addresses []string  `json:"addresses"` // the offering node's addresses, as host:port
 }
 
 // Add is a request to add a node that has a pairing code.
@@ -86,7 +86,7 @@ type Revoke struct {
 
 // Revoked is the result of a revocation.
 type Revoked struct {
-	Pending   bool            `json:"pending"` // the node is still working on it
+	Pending   bool            `json:"pending"` // the revocation is still in progress
 	Removed   []string        `json:"removed"` // names of the removed nodes
 	Kept      []string        `json:"kept"`    // names of the remaining nodes
 	Checklist []ChecklistItem `json:"checklist"`
@@ -110,7 +110,7 @@ type Status struct {
 	Leader     string   `json:"leader"` // "" while there is none
 	Quorum     bool     `json:"quorum"`
 	Term       uint64   `json:"term"`
-	Applied    uint64   `json:"applied"`
+	Applied    uint64   `json:"applied"` // index of the last applied Raft log entry
 	Hash       string   `json:"hash,omitempty"` // checksum of the state, if requested
 	Generation uint64   `json:"generation"`
 	Commands   int      `json:"commands"` // active command set version

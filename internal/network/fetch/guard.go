@@ -55,9 +55,10 @@ func interfaceAddrs() []net.Addr {
 	return all
 }
 
-// isOnLink reports whether an IPv6 address is on one of this host's networks. Home devices have
-// public IPv6 addresses and rely on the router's firewall, which does not protect them from this
-// host. A neighbor that also has a public IPv4 address can still be reached at that address.
+// isOnLink reports whether an IPv6 address is on one of this host's networks. Such addresses are
+// refused because home devices have public IPv6 addresses and rely on the router's firewall, which
+// does not protect them from this host. A server on the same network that also has a public IPv4
+// address can still be reached at that address.
 func isOnLink(ip netip.Addr, ownAddrs []net.Addr) bool {
 	return slices.ContainsFunc(ownAddrs, func(a net.Addr) bool {
 		n, ok := a.(*net.IPNet)

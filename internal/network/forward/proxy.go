@@ -175,7 +175,7 @@ func (s *stream) roundTrip(r *http.Request) (*http.Response, error) {
 		return nil, fmt.Errorf("read response: %w", err)
 	}
 	head.N = 1<<63 - 1
-	_ = s.SetDeadline(time.Time{}) // see Read
+	_ = s.SetDeadline(time.Time{}) // from here on, responseBody.Read sets the deadline
 	resp.Body = &responseBody{resp.Body, s}
 	return resp, nil
 }
@@ -199,7 +199,8 @@ type responseBody struct {
 }
 
 func (b *responseBody) Read(p []byte) (int, error) {
-	// This fails if the peer has closed the stream, but data may remain to be read.
+	// Ignore the error. Setting the deadline fails if the peer has closed the stream, but data may
+	// remain to be read.
 	_ = b.s.SetReadDeadline(time.Now().Add(stallTimeout))
 	return b.ReadCloser.Read(p)
 }

@@ -16,7 +16,7 @@ const (
 	// batchTimeout bounds how long bytes are held back if the rest of a response does not follow.
 	// That happens when an HTTP/2 stream is reset or runs out of flow-control credit.
 	batchTimeout = 10 * time.Millisecond
-	// recordOverhead is room for what TLS adds to the records of one batch.
+	// recordOverhead is the number of bytes reserved for the TLS overhead of one batch.
 	recordOverhead = 512
 )
 
@@ -34,7 +34,8 @@ func (l batchListener) Accept() (net.Conn, error) {
 }
 
 // batchConn sits below TLS and merges the records of a response into one write. Otherwise each
-// record costs a system call and a pass through the TCP stack, far more than its encryption.
+// record costs a system call and a pass through the TCP stack, which take far more time than
+// encrypting the record.
 //
 // An HTTP/2 response ends after its handler has returned, so the handler cannot flush. Instead, the
 // handler announces the response's size by calling expect. The count affects only when bytes are

@@ -15,8 +15,8 @@ const (
 	// TLS overhead of an LL-HLS part. A batchConn therefore reaches its expected byte count only
 	// with that last frame, and sends the whole response in one write.
 	tailSize = 4000
-	// maxBufferedBodies bounds the buffers that stalled readers can hold. Further bodies are
-	// written piece by piece.
+	// maxBufferedBodies bounds the buffers that stalled readers can hold. Beyond this limit, bodies
+	// are written without a buffer.
 	maxBufferedBodies = 128
 	// paceTimeout limits pacing: a response that has waited this long in yieldToActive proceeds
 	// without yielding.
@@ -61,10 +61,11 @@ func WriteBody(w http.ResponseWriter, r *http.Request, bufs net.Buffers) (int64,
 	return int64(sent), nil
 }
 
-// yieldToActive lets the responses in progress finish before another one starts. All viewers
-// request a part at once, and HTTP/2 switches goroutines for every frame. Without pacing, hundreds
-// of responses advance in turn, and their buffers evict each other from the CPU cache. A response
-// that waits for its client is not runnable, so it does not delay other responses.
+// yieldToActive paces responses: it lets those in progress finish before another response starts.
+// All viewers request a part at once, and HTTP/2 switches goroutines for every frame. Without
+// pacing, hundreds of responses advance in turn, and their buffers evict each other from the CPU
+// cache. A response that waits for its client is not runnable, so it does not delay other
+// responses.
 func yieldToActive() {
 	arrived := time.Now()
 	yieldMu.Lock()

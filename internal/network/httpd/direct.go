@@ -9,9 +9,10 @@ import (
 // net/http, which would roughly double the cost of such a request.
 //
 // A Server's fast path reads each request head (the request line and header fields), and passes a
-// plain GET or HEAD under Options.DirectPrefix to the Direct. For any other request, or anything
-// unusual in the head, it permanently hands the connection to net/http along with all bytes read.
-// The fast path thus never answers a request that it does not fully understand.
+// simple GET or HEAD request to the Direct if the path starts with Options.DirectPrefix. For any
+// other request, or anything unusual in the head, it permanently hands the connection to net/http
+// along with all bytes read. The fast path thus never answers a request that it does not fully
+// understand.
 type Direct interface {
 	// AnswerDirect writes the response to r. It runs in the connection's goroutine and may block,
 	// but only briefly, because it is not notified if the client disconnects. If it returns false,
@@ -35,7 +36,8 @@ type Raw struct {
 	// Fields holds the header lines, each ending in CRLF. It must include Content-Length. The
 	// Server adds Date, Connection and X-Content-Type-Options.
 	Fields []byte
-	// Body holds the content's buffers in order, for HEAD as well as GET. They are not modified.
+	// Body holds the content's buffers in order. It is set for HEAD as well as GET, and the Server
+	// omits it for HEAD. The Server does not modify the buffers.
 	Body net.Buffers
 	// Size is the length of Body in bytes.
 	Size int64

@@ -45,7 +45,7 @@ type fastPath struct {
 type directRoute struct {
 	Direct
 	prefix   string
-	counters [600]atomic.Pointer[prometheus.Counter] // by status, for GET
+	counters [600]atomic.Pointer[prometheus.Counter] // cached request counters for GET, indexed by status code
 }
 
 func newFastPath(ctx context.Context, o Options, m *middleware) *fastPath {
@@ -116,7 +116,7 @@ func (f *fastPath) remove(c *fastConn) {
 	delete(f.conns, c)
 }
 
-// stop closes idle connections. Busy ones close after their current response.
+// stop closes idle connections. Busy connections close after their current response.
 func (f *fastPath) stop() {
 	f.mu.Lock()
 	f.stopping = true
@@ -194,7 +194,7 @@ type fastConn struct {
 	header   []byte   // the response header; header, bufs and raw are reused
 	bufs     [][]byte // header and body
 	raw      Raw
-	route    *directRoute // of the current request
+	route    *directRoute // the route of the current request
 
 	readDeadlineSetAt, writeDeadlineSetAt time.Time
 }

@@ -13,7 +13,7 @@ import (
 type FileRange struct {
 	file        *os.File
 	start, size int64
-	pos         int64 // read position relative to from; never negative
+	pos         int64 // read position relative to start; never negative
 }
 
 // NewFileRange returns the range of f with the given offset and size in bytes, and seeks to its

@@ -102,8 +102,8 @@ func parseHead(b []byte, prefix string) (r plainRequest, plain bool) {
 
 // headLength returns the length of the request head at the start of b, including its empty line, or
 // 0 if it is incomplete. The second argument is the number of bytes that an earlier call has
-// scanned. A bare line feed also ends a line, because net/http accepts it, although the fast path
-// does not.
+// scanned. A bare line feed also ends a line, because net/http accepts that form. parseHead then
+// rejects such a request, so that it goes to net/http.
 func headLength(b []byte, scanned int) int {
 	for i := max(0, scanned-2); ; i++ {
 		n := bytes.IndexByte(b[i:], '\n')

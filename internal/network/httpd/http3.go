@@ -109,8 +109,8 @@ func (s *http3Server) remove(c *quicConn) {
 	delete(s.conns, c)
 }
 
-// shutdown rejects new connections and drains the existing ones. If ctx ends first, it closes them
-// and returns ctx's error.
+// shutdown rejects new connections and drains the existing connections. If ctx ends first, it
+// closes them and returns ctx's error.
 func (s *http3Server) shutdown(ctx context.Context) error {
 	s.mu.Lock()
 	s.stopped = true
@@ -189,9 +189,9 @@ func (c *quicConn) drain(ctx context.Context) error {
 	return c.http.Shutdown(ctx)
 }
 
-// beginRequest counts a request. It returns false if too many are running, which means that the
-// client is canceling (RFC 9114, section 4.1.1) and replacing requests faster than their handlers
-// return.
+// beginRequest counts a request. It returns false if too many requests are running. That happens
+// when a client cancels requests (RFC 9114, section 4.1.1) and sends new requests faster than the
+// handlers return.
 func (c *quicConn) beginRequest() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -247,7 +247,7 @@ func detectBody(w http.ResponseWriter, r *http.Request, timeout time.Duration) e
 	return nil
 }
 
-// restoredBody is a request body with the bytes that detectBody read put back.
+// restoredBody is a request body that starts again with the byte that detectBody has read.
 type restoredBody struct {
 	io.Reader
 	io.Closer

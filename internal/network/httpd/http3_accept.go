@@ -11,8 +11,8 @@ import (
 	"shoal/internal/network/listen"
 )
 
-// Limits on viewers' HTTP/3 connections. They leave room on the shared socket for joining nodes and
-// those behind NAT. Rejected viewers stay on TCP.
+// Limits on viewers' HTTP/3 connections. The UDP socket is shared with the cluster, so the limits
+// leave room for nodes that are joining or are behind NAT. Rejected viewers stay on TCP.
 const (
 	maxHTTP3Conns      = 256
 	maxHTTP3PerAddress = 96
@@ -41,7 +41,7 @@ func (a *HTTP3Acceptor) ConfigForClient(*tls.ClientHelloInfo) (*tls.Config, erro
 
 // Serve serves a connection that was accepted with ConfigForClient.
 func (a *HTTP3Acceptor) Serve(conn *quic.Conn) {
-	release, ok := a.limiter.Take(conn.RemoteAddr())
+	release, ok := a.limiter.Take(conn.RemoteAddr()) // reserve a connection slot
 	if !ok {
 		RefuseQUIC(conn)
 		return
@@ -50,7 +50,8 @@ func (a *HTTP3Acceptor) Serve(conn *quic.Conn) {
 	a.server.Load().ServeQUIC(conn)
 }
 
-// Run accepts connections until ctx ends. The Server is responsible for closing the accepted ones.
+// Run accepts connections until ctx ends. The Server is responsible for closing the accepted
+// connections.
 func (a *HTTP3Acceptor) Run(ctx context.Context, s *Server, c *tls.Config) error {
 	a.server.Store(s)
 	a.tls.Store(HTTP3TLS(c))

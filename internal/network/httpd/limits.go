@@ -17,11 +17,13 @@ const (
 
 // ConnectionLimits returns two limits that apply to each of a node's HTTP listeners. The first is
 // the maximum number of connections. It is the configured value, reduced if there are too few file
-// descriptors. The second is the number of idle connections that one client may keep. It is as many
-// as fit in an eighth of the memory budget, but at least 1024.
+// descriptors. The second is the number of idle connections that one client may keep. It is the
+// number of connections that fit in an eighth of the memory budget, divided among the listeners,
+// but at least 1024.
 func ConnectionLimits(configured, listenerCount int, memoryBytes int64, log *slog.Logger) (limit, maxIdlePerClient int) {
 	limit = configured
-	// Without descriptors, the listener could not accept the connection that evicts an idle one.
+	// An idle connection is evicted only after a new connection has been accepted, so the process
+	// must never run out of descriptors.
 	var files syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files) == nil {
 		allowed := int(min(files.Cur, 1<<30))

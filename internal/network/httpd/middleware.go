@@ -98,7 +98,8 @@ func (m *middleware) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if h := w.Header(); r.Method == http.MethodHead && r.ProtoMajor == 3 && rw.bodyBytes == 0 && len(h["Content-Length"]) == 0 {
 		h["Content-Length"] = nil // otherwise http3 reports an unknown length as 0
 	}
-	// A response without a body is written after this returns. A hijacked connection has no timeout.
+	// A response without a body is written after this returns. Extend the deadline for that write,
+	// unless the connection was hijacked, which sets the timeout to 0.
 	if rw.timeout > 0 {
 		rw.extendDeadline()
 	}

@@ -24,9 +24,9 @@ type response struct {
 
 	// Owned by the handler's goroutine.
 	status        int       // 0 until the response starts
-	bodyBytes     int64     // of the body, before transfer coding
+	bodyBytes     int64     // size of the body so far, before transfer coding
 	deadlineSetAt time.Time // when the write deadline was last set
-	cause         error     // given to WriteError
+	cause         error     // the error that was passed to WriteError
 
 	shouldAbort func() bool // see AbortWhen; may be nil
 }
@@ -92,8 +92,8 @@ func (w *response) Write(p []byte) (int, error) {
 	}
 }
 
-// ReadFrom sends an *os.File or a FileRange with sendfile where net/http supports it. Deadlines are
-// as for Write.
+// ReadFrom sends an *os.File or a FileRange with sendfile where net/http supports it. It extends
+// the write deadline in the same way as Write.
 func (w *response) ReadFrom(r io.Reader) (done int64, err error) {
 	limit, ok := r.(*io.LimitedReader) // from io.CopyN
 	if !ok {
@@ -117,7 +117,8 @@ func (w *response) ReadFrom(r io.Reader) (done int64, err error) {
 		w.status = http.StatusOK
 	}
 	for done < remaining {
-		// nested limits would hide the file from sendfile
+		// Wrap the file directly, because net/http does not use sendfile through two nested
+		// LimitedReaders.
 		next := &io.LimitedReader{R: file, N: min(writeChunkSize, remaining-done)}
 		want := next.N
 		w.beginChunk()
@@ -158,8 +159,8 @@ func (w *response) Flush() { _ = w.FlushError() }
 func (w *response) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 // extendDeadline extends the write deadline to timeout from now. Setting a deadline takes a lock,
-// so it skips the update if there was one within the last timeout/8. Writers without deadlines, as
-// in tests, are left alone.
+// so it skips the update if the deadline was set within the last timeout/8. Writers without
+// deadlines, as in tests, are left alone.
 func (w *response) extendDeadline() {
 	now := time.Now()
 	if now.Sub(w.deadlineSetAt) < w.timeout/8 {

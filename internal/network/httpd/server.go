@@ -55,8 +55,9 @@ type Options struct {
 	// the last untrusted address in X-Forwarded-For.
 	Proxies []netip.Prefix
 
-	// Direct, if set, answers plain requests for paths that begin with DirectPrefix on listeners
-	// without TLS. The Handler must answer them too: over TLS, and whenever a request is not plain.
+	// Direct, if set, answers simple GET and HEAD requests on listeners without TLS, for paths that
+	// begin with DirectPrefix. Handler must serve the same paths, because it receives them over TLS
+	// and whenever the fast path declines a request.
 	Direct       Direct
 	DirectPrefix string
 	// MoreDirect holds further handlers like Direct, by path prefix. The prefixes must not overlap.
@@ -156,9 +157,10 @@ func serveResult(err error, ln net.Listener) error {
 }
 
 // Shutdown stops accepting connections, notifies blocking handlers (see Stopping) and waits for
-// running requests. It cancels and then disconnects those that take too long, which is not an
-// error, because a download can last for hours. If ctx ends first, it disconnects them and returns
-// ctx's error. Idle HTTP/3 clients get up to a second to close their connections.
+// running requests. It cancels and then disconnects the requests that take too long. That is not an
+// error, because a download can last for hours. If ctx ends first, Shutdown disconnects all
+// requests and returns ctx's error. Idle HTTP/3 clients get up to a second to close their
+// connections.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.stop()
 	s.closeUnusedConns()
@@ -184,11 +186,11 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	return errors.Join(fmt.Errorf("wait for HTTP requests to finish: %w", err), s.http.Close())
 }
 
-// trackConnState records the connections that have not sent a request yet. Browsers open some in
-// advance, and net/http's Shutdown would wait five seconds for them.
+// trackConnState records the connections that have not sent a request yet. Browsers open
+// connections in advance, and net/http's Shutdown would wait five seconds for them.
 func (s *Server) trackConnState(c net.Conn, state http.ConnState) {
 	if state == http.StateHijacked {
-		activityOf(c).AddBusy(1) // WebSockets and radio listeners have their own limits
+		activityOf(c).AddBusy(1) // never evict it: WebSockets and radio listeners have their own limits
 	}
 	s.mu.Lock()
 	drop := state == http.StateNew && s.stopping

@@ -126,7 +126,8 @@ func (n altNames) coveredBy(leaf *x509.Certificate) bool {
 	return true
 }
 
-// nameConstraints returns the name constraints of a CA for hosts.
+// nameConstraints returns the domains and networks that the local CA may certify: all local ones,
+// plus the given hosts.
 func nameConstraints(hosts []string) (dns []string, ips []*net.IPNet) {
 	dns = slices.Clone(localDomains)
 	nets := slices.Clone(localNetworks)

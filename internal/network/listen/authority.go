@@ -22,7 +22,8 @@ import (
 )
 
 const (
-	// browsers reject more than 825 days, even from a user-installed CA
+	// leafLifetime is the validity period of the node's certificate. Browsers reject more than 825
+	// days, even from a user-installed CA.
 	leafLifetime = 180 * 24 * time.Hour
 	clockSkew    = time.Hour // how far the clock of a viewer's device may be behind
 )
@@ -31,8 +32,8 @@ const (
 // devices must trust.
 const AuthorityFile = "tls/ca.pem"
 
-// The CA's validity period. caNotBefore is also the earliest time assumed on a board without a
-// clock.
+// The CA's validity period. caNotBefore is also the earliest time assumed on a machine without a
+// hardware clock.
 var (
 	caNotBefore = time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC)
 	caExpiry    = caNotBefore.AddDate(20, 0, 0)
@@ -105,7 +106,7 @@ func (a *localCA) withStaleCheck(leaf *tls.Certificate, ca *x509.Certificate, sh
 	}}
 }
 
-// isReplaced reports whether the cluster now has another CA, as after the theft of a node.
+// isReplaced reports whether the cluster now has another CA, for example because a node was stolen.
 func (a *localCA) isReplaced(ca *x509.Certificate) bool {
 	current, shared, err := a.loadCA()
 	return err == nil && shared && !current.Leaf.Equal(ca)
@@ -120,8 +121,8 @@ func (a *localCA) isUsable(leaf *x509.Certificate, wanted altNames) bool {
 	return wanted.coveredBy(leaf) && a.clampedNow().Before(half) && !premature
 }
 
-// loadStored returns the certificate on disk, or nil if it is missing or unsuitable. Issuing
-// another is cheap.
+// loadStored returns the certificate on disk, or nil if it is missing or unsuitable. The cause does
+// not matter, because issuing a new certificate is cheap.
 func (a *localCA) loadStored(ca *x509.Certificate, wanted altNames) *tls.Certificate {
 	leaf, err := tls.LoadX509KeyPair(a.path("server.pem"), a.path("server-key.pem"))
 	if err != nil || leaf.Leaf.CheckSignatureFrom(ca) != nil || !a.isUsable(leaf.Leaf, wanted) {
@@ -130,9 +131,9 @@ func (a *localCA) loadStored(ca *x509.Certificate, wanted altNames) *tls.Certifi
 	return &leaf
 }
 
-// loadCA returns the CA for the configured hosts. Each set of hosts has its own CA, because of
-// the name constraints. If the cluster cannot agree on one yet, it returns a temporary, unshared
-// CA: a browser warning is better than a node that does not start.
+// loadCA returns the CA for the configured hosts. Each set of hosts has its own CA, because of the
+// name constraints. If the cluster cannot agree on a CA yet, loadCA returns a temporary, unshared
+// CA, because a browser warning is better than a node that does not start.
 func (a *localCA) loadCA() (_ *tls.Certificate, shared bool, _ error) {
 	created, err := a.createCA()
 	if err != nil {

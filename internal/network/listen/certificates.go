@@ -25,7 +25,7 @@ type certCache struct {
 	log  *slog.Logger
 
 	current   atomic.Pointer[loadedCert]
-	lastCheck atomic.Int64 // last check in Unix nanoseconds; the goroutine that advances it checks
+	lastCheck atomic.Int64 // in Unix nanoseconds; the goroutine that updates it performs the check
 }
 
 func newCertCache(load func() (*loadedCert, error), now func() time.Time, log *slog.Logger) (*certCache, error) {
@@ -40,7 +40,7 @@ func newCertCache(load func() (*loadedCert, error), now func() time.Time, log *s
 }
 
 // get implements tls.Config.GetCertificate. One handshake per reloadInterval checks for a new
-// certificate, and the others do not wait for it.
+// certificate, and other handshakes do not wait for that check.
 func (c *certCache) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	current := c.current.Load()
 	now, last := c.now().UnixNano(), c.lastCheck.Load()

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// ParseFloatingIP parses an address that a cluster can share on its local network. It ignores a
-// prefix length, which users of keepalived often add.
+// ParseFloatingIP parses a floating IP: an address that a cluster's nodes share on their local
+// network. It ignores a prefix length, which users of keepalived often add.
 func ParseFloatingIP(text string) (netip.Addr, error) {
 	text = strings.TrimSpace(text)
 	addr, err := netip.ParseAddr(strings.TrimSuffix(strings.TrimPrefix(text, "["), "]"))
@@ -25,7 +25,8 @@ func ParseFloatingIP(text string) (netip.Addr, error) {
 }
 
 // ParseLocalName returns the mDNS name of a floating IP in lower case, with the suffix ".local". An
-// empty text gives the default, shoal-cluster.local, which differs from a board's default name.
+// empty text gives the default, shoal-cluster.local, which differs from the default host name of an
+// appliance.
 func ParseLocalName(text string) (string, error) {
 	text = cmp.Or(strings.ToLower(strings.TrimSpace(text)), "shoal-cluster")
 	label := strings.TrimSuffix(strings.TrimSuffix(text, "."), ".local")

@@ -8,8 +8,9 @@ import (
 )
 
 // Hosts returns the addresses at which other devices can reach this machine: the source address of
-// the default route, then other IPv4 addresses, then IPv6. It omits loopback addresses, and
-// link-local ones, which need the viewer's interface name. The result is empty without a network.
+// the default route, then other IPv4 addresses, then IPv6. It omits loopback addresses. It also
+// omits link-local addresses, because they work only with the name of the viewer's network
+// interface. The result is empty if the machine has no network.
 func Hosts() []string {
 	addrs, err := OwnAddrs()
 	if err != nil {

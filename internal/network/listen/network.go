@@ -2,7 +2,8 @@ package listen
 
 import "net/netip"
 
-// IPv6 prefix lengths that identify a client: one machine may have a whole /64, and one site a /48.
+// MachineBits and SiteBits are the IPv6 prefix lengths that identify a client. One machine may have
+// a whole /64, and one site a /48.
 const MachineBits, SiteBits = 64, 48
 
 // Network returns the prefix that counts as one client: a whole IPv4 address, or the first ipv6Bits

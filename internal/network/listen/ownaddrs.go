@@ -6,8 +6,9 @@ import (
 	"slices"
 )
 
-// OwnAddrs is like net.InterfaceAddrs, but omits addresses that must not be advertised as this
-// machine's: those of interfaces without a carrier, and deprecated ones such as a floating IP.
+// OwnAddrs is like net.InterfaceAddrs, but omits the addresses that this machine must not
+// advertise. These are the addresses of interfaces without a carrier, and addresses that are
+// flagged as deprecated, such as the cluster's floating IP.
 func OwnAddrs() ([]net.Addr, error) {
 	all, err := net.InterfaceAddrs()
 	if err != nil {

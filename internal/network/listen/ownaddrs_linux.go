@@ -7,7 +7,8 @@ import (
 	"syscall"
 )
 
-// unusableAddrs returns the addresses that OwnAddrs omits. Package net hides address flags.
+// unusableAddrs returns the addresses that OwnAddrs omits. It reads them through netlink, because
+// package net does not expose address flags.
 func unusableAddrs() map[netip.Addr]bool {
 	interfaces, _ := net.Interfaces()
 	down := map[int]bool{}
@@ -21,7 +22,7 @@ func unusableAddrs() map[netip.Addr]bool {
 		if m.Header.Type != syscall.RTM_NEWADDR || len(m.Data) < syscall.SizeofIfAddrmsg {
 			continue
 		}
-		flags, index := m.Data[2], int(binary.NativeEndian.Uint32(m.Data[4:])) // of struct ifaddrmsg
+		flags, index := m.Data[2], int(binary.NativeEndian.Uint32(m.Data[4:])) // fields of struct ifaddrmsg
 		if flags&syscall.IFA_F_DEPRECATED == 0 && !down[index] {
 			continue
 		}

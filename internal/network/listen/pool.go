@@ -14,8 +14,8 @@ import (
 // checks and administrators still get through.
 const lightClientConns, reserveDivisor = 8, 100
 
-// requestGrace is how long a connection may be idle before its first or next request without being
-// evicted, if its client has few idle connections.
+// requestGrace is how long an idle connection is protected from eviction while it waits for its
+// first or next request. The protection applies only if its client has few idle connections.
 const requestGrace = time.Second
 
 // pool counts a listener's connections and chooses which to close when there is no room. It picks
@@ -40,7 +40,7 @@ type client struct {
 	network   netip.Prefix
 	conns     list.List // of *conn; idle ones are in the order of their last activity
 	idleCount int
-	index     int // in byIdle
+	index     int // position in pool.byIdle
 }
 
 // add registers c, and reports whether there is room. If an idle connection was evicted to make
@@ -90,8 +90,9 @@ func (cl *client) canEvict() bool {
 	return cl.idleCount > lightClientConns || cl.idleCount > 0 && time.Since(cl.longestIdle().lastActive) >= requestGrace
 }
 
-// longestIdle returns the connection that has been idle longest. The client must have an idle one.
-// Busy connections move to the back of the list, so that the next search skips them.
+// longestIdle returns the connection that has been idle longest. The client must have at least one
+// idle connection. Busy connections move to the back of the list, so that the next search skips
+// them.
 func (cl *client) longestIdle() *conn {
 	for {
 		c := cl.conns.Front().Value.(*conn)
@@ -147,7 +148,7 @@ func (p *pool) countIdle(cl *client, delta int) {
 	heap.Fix(&p.byIdle, cl.index)
 }
 
-// clientHeap has the client with the most idle connections first.
+// clientHeap is a heap.Interface that puts the client with the most idle connections first.
 type clientHeap []*client
 
 func (h clientHeap) Len() int           { return len(h) }

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 )
 
-// portsFile passes the listeners' ports from a node that restarts to its successor.
+// portsFile passes the listeners' ports from a node that is restarting to the restarted node.
 const portsFile = "restart-ports.json"
 
 // SavePorts stores the listeners' ports in the data directory, for TakePorts.
@@ -29,7 +29,7 @@ func SavePorts(dataDir string, listeners map[string]net.Addr) error {
 func TakePorts(dataDir string) (ports map[string]uint16) {
 	path := filepath.Join(dataDir, portsFile)
 	if text, err := os.ReadFile(path); err == nil {
-		_, _ = json.Unmarshal(text, &ports), os.Remove(path) // they are only a preference
+		_, _ = json.Unmarshal(text, &ports), os.Remove(path) // errors do not matter, because the ports are only a preference
 	}
 	return ports
 }

@@ -15,21 +15,22 @@ import (
 const maxReplyRoutes = 4096
 
 // ReplyConn is a UDP socket that sends to each peer from the address that the peer last contacted.
-// On a wildcard socket the kernel would choose by route, and clients of a secondary address, such
-// as a floating IP, would drop the replies.
+// On a wildcard socket the kernel would choose the source address by route, and clients of a
+// secondary address, such as a floating IP, would drop the replies.
 //
-// Only one goroutine may read, with ReadFromUDPAddrPort. Any may write.
+// Only one goroutine may read, with ReadFromUDPAddrPort. Any goroutine may write.
 type ReplyConn struct {
 	*net.UDPConn
 	oob [128]byte
 
 	mu sync.RWMutex
-	// The control message (IP_PKTINFO) that selects the source address, by peer. When current is
-	// full, it replaces previous, so silent peers expire.
+	// These tables map each peer to the control message (IP_PKTINFO) that selects the source
+	// address. When current is full, it replaces previous, so silent peers expire.
 	current, previous map[netip.AddrPort][]byte
 }
 
-// NewReplyConn wraps udp. Without packet information, the kernel chooses the source address.
+// NewReplyConn wraps udp. If the socket cannot report packet information (IP_PKTINFO), the kernel
+// chooses the source address as usual.
 func NewReplyConn(udp *net.UDPConn) *ReplyConn {
 	if HostOf(udp.LocalAddr()).IsUnspecified() && ipv6.NewPacketConn(udp).SetControlMessage(ipv6.FlagDst, true) != nil {
 		_ = ipv4.NewPacketConn(udp).SetControlMessage(ipv4.FlagDst, true)
@@ -43,11 +44,11 @@ func (c *ReplyConn) ReadFromUDPAddrPort(b []byte) (int, netip.AddrPort, error) {
 	if err != nil || oobn == 0 {
 		return n, from, err
 	}
-	// Without the interface index, replies follow the routing table as usual.
+	// Clear the interface index, so that replies follow the routing table as usual.
 	if info := c.oob[syscall.CmsgLen(0):]; from.Addr().Is4() {
-		clear(info[:4]) // of struct in_pktinfo
+		clear(info[:4]) // ipi_ifindex in struct in_pktinfo
 	} else {
-		clear(info[16:20]) // of struct in6_pktinfo
+		clear(info[16:20]) // ipi6_ifindex in struct in6_pktinfo
 	}
 	// Only this goroutine changes the table, so it reads it without the lock.
 	if peer := unmapped(from); !bytes.Equal(c.current[peer], c.oob[:oobn]) {

@@ -109,10 +109,10 @@ func (l *TCP) Accept() (net.Conn, error) {
 	}
 }
 
-// EvictIdle makes the listener close an idle connection to make room for a new one. This happens
-// when the listener is at its limit, or when the connecting client already has perClient idle
-// connections. The server must report requests with its connections' AddBusy method. EvictIdle must
-// be called before Accept.
+// EvictIdle makes the listener close an idle connection to make room for a new connection. This
+// happens when the listener is at its limit, or when the connecting client already has perClient
+// idle connections. The server must report requests with its connections' AddBusy method. EvictIdle
+// must be called before Accept.
 func (l *TCP) EvictIdle(perClient int) { l.pool.maxIdlePerClient = perClient }
 
 // Close stops listening. Accepted connections stay open.

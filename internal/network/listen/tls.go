@@ -18,9 +18,10 @@ type TLSConfig struct {
 	Cert    string `yaml:"cert"`     // file: certificate chain in PEM, leaf first
 	Key     string `yaml:"key"`      // file: the leaf's private key in PEM
 	LocalCA bool   `yaml:"local_ca"` // issue certificates from the instance's own CA
-	// the node's names, for local_ca or acme; local_ca also allows IP addresses
+	// Hosts lists the node's names, for local_ca or acme. With local_ca, it may also list IP
+	// addresses.
 	Hosts []string `yaml:"hosts"`
-	// use a public CA, which must reach the hosts on ports 80 and 443
+	// ACME selects a public CA, which must be able to reach the hosts on ports 80 and 443.
 	ACME bool `yaml:"acme"`
 	// Directory is the ACME directory URL (RFC 8555, section 7.1.1); "" means Let's Encrypt.
 	Directory string `yaml:"acme_directory"`

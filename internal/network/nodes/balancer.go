@@ -19,8 +19,9 @@ const (
 	// load by at least loadMargin.
 	overloadThreshold = 0.9
 	loadMargin        = 0.5
-	// When viewers of an overloaded node ask for a node, one in shedOneIn is moved. Load is a
-	// one-minute average, so moving every viewer would overshoot, and they would all move back.
+	// Of the assignment requests from viewers of an overloaded node, one in shedOneIn moves its
+	// viewer. Load is a one-minute average, so moving every viewer would overshoot, and they would
+	// all move back.
 	shedOneIn = 4
 
 	// A swarm is the group of viewers on one node who share a stream peer to peer. swarmSize is the
@@ -43,7 +44,7 @@ type Balancer struct {
 // them.
 type arrivals struct {
 	assigned []time.Time // not reported yet, oldest first
-	reported int
+	reported int // the viewer count that the node last reported
 }
 
 // Assignment describes a viewer who needs a node.
@@ -57,8 +58,8 @@ type Assignment struct {
 	Holders []string
 	// Current is the ID of the node that the viewer already uses, or "".
 	Current string
-	// Swarm is the UUID of the stream that the viewer shares with others, or "". Only viewers of
-	// the same node can share, so such viewers are kept together.
+	// Swarm is the UUID of the stream that the viewer shares peer to peer, or "". Only viewers of
+	// the same node can share a stream, so such viewers are kept together.
 	Swarm string
 }
 
@@ -66,7 +67,7 @@ type Assignment struct {
 // "" if none is online. A current viewer stays unless its node is draining or overloaded.
 //
 // A peer-to-peer viewer is instead assigned to the largest swarm that has room. Such a viewer
-// leaves its current swarm if that whole swarm would fit into the larger one.
+// leaves its current swarm if that whole swarm would fit into the larger swarm.
 func (b *Balancer) Assign(a Assignment) string {
 	routes := slices.DeleteFunc(slices.Clone(a.Routes), func(route Route) bool { return !route.Alive })
 	if len(routes) == 0 {
@@ -74,7 +75,7 @@ func (b *Balancer) Assign(a Assignment) string {
 	}
 	leastLoad := slices.MinFunc(routes, func(x, y Route) int { return cmp.Compare(x.Load, y.Load) }).Load
 	overloaded := func(route Route) bool { return route.Load >= overloadThreshold && route.Load >= leastLoad+loadMargin }
-	// penalty has one bit for each drawback, with the most serious as the highest.
+	// penalty sets one bit for each drawback of a route. More serious drawbacks use higher bits.
 	penalty := func(route Route) (p int) {
 		for _, bad := range []bool{route.Full, route.Draining, overloaded(route), !slices.Contains(a.Holders, route.Node), route.Site != a.Site} {
 			if p *= 2; bad {
@@ -116,7 +117,8 @@ func (b *Balancer) Assign(a Assignment) string {
 }
 
 // swarmOrder numbers the nodes whose swarms have room, with the highest number for the largest
-// swarm. Ties are broken by hashing, so that all nodes agree before any has reported a viewer.
+// swarm. Ties are broken by hashing, so that all nodes agree even before any node has reported a
+// viewer.
 func swarmOrder(stream string, routes []Route, freeSlots map[string]int) map[string]int {
 	if stream == "" {
 		return nil

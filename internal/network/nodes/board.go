@@ -25,7 +25,7 @@ type Member struct {
 	ID, Name  string
 	Role      string   // Media or Witness
 	Addresses []string // where other nodes reach it, host:port
-	Site      string   // its local network; "" if unknown
+	Site      string   // name of its local network; "" if unknown
 	URL       string   // base URL for viewers; "" if it has none
 	RTMP      []string // where encoders reach it: host:port or rtmp://host:port
 	Version   string   // software version that it last registered
@@ -81,12 +81,12 @@ type Link struct {
 type Network interface {
 	// SetSoft publishes this node's status (its soft state).
 	SetSoft([]byte)
-	// Soft returns a node's latest status, or nil, and when the node was last heard from.
+	// Soft returns a node's latest status, or nil, and the time of the last contact with the node.
 	Soft(node string) ([]byte, time.Time)
 	Alive(node string) bool
 }
 
-// Options configures a Board. A standalone node needs none of the fields that may be nil.
+// Options configures a Board. A standalone node can omit all fields that are marked "may be nil".
 type Options struct {
 	Self    string // this node's ID
 	Name    string // display name, until the replicated state has one
@@ -94,7 +94,7 @@ type Options struct {
 	URL     string // base URL for viewers, until the replicated state has one
 	// Ports where this node listens; 0 for none.
 	RTMPPort, HTTPPort, HTTPSPort uint16
-	HTTPAddr                      netip.Addr // see SoftState
+	HTTPAddr                      netip.Addr // the address that HTTP is bound to; zero for all addresses
 	Started                       time.Time
 
 	// Disk reports the space for recordings. low means that recording is suspended. May be nil.
@@ -103,10 +103,11 @@ type Options struct {
 	Full func() bool
 	// Viewers returns this node's viewer count. May be nil.
 	Viewers func() int
-	// Bandwidth returns the Uplink and Ingest of this node's Connectivity. May be nil.
+	// Bandwidth returns this node's uplink budget and the total bit rate that it ingests, both in
+	// bit/s (see Connectivity). May be nil.
 	Bandwidth func() (uplink, ingest int64)
 
-	// Members lists the nodes of the cluster, this one among them. May be nil.
+	// Members lists the nodes of the cluster, including this node. May be nil.
 	Members func(context.Context) ([]Member, error)
 	Network Network       // may be nil
 	Quorum  func() Quorum // may be nil
@@ -132,7 +133,7 @@ type Board struct {
 	now    func() time.Time
 
 	local         atomic.Pointer[SoftState]
-	members       atomic.Pointer[[]Member] // as last read
+	members       atomic.Pointer[[]Member] // the member list that was last read
 	remoteViewers atomic.Pointer[viewerCounts]
 	rates         rates
 	parsed        statusCache
@@ -168,7 +169,7 @@ func (b *Board) refresh(ctx context.Context) {
 	own := b.sampleLocal()
 	b.local.Store(&own)
 	if b.o.Network != nil {
-		b.o.Network.SetSoft(own.Append(nil))
+		b.o.Network.SetSoft(own.Append(nil)) // publish the encoded status
 	}
 	if b.o.Links != nil {
 		b.rates.sample(b.o.Links(), b.now())
@@ -210,7 +211,7 @@ func (b *Board) sampleLocal() SoftState {
 		s.Viewers = b.o.Viewers()
 	}
 	if b.Told != nil {
-		s.Told = b.Told()
+		s.Told = b.Told() // viewer counts from remote instances
 	}
 	return s
 }

@@ -23,14 +23,15 @@ func (d Delivery) plus(o Delivery) Delivery {
 	}
 }
 
-// Delivery adds the other nodes' figures for a stream to this node's. It does no I/O.
+// Delivery returns a stream's counts for the whole cluster, given the counts on this node. It does
+// no I/O.
 func (b *Board) Delivery(video string, local Delivery) Delivery {
 	return local.plus((*b.remoteViewers.Load())[video].delivery)
 }
 
-// fields returns the counts that an encoded SoftState carries under a field number. They are spread
-// over two fields, because older releases expect a fixed number of counts in each entry of the
-// first field.
+// fields returns pointers to the counts that are encoded under the given field number of a
+// SoftState. The counts are split between fieldDelivery and fieldPlayers, because older releases
+// expect a fixed number of counts in each entry of fieldDelivery.
 func (d *Delivery) fields(field uint64) []*int {
 	if field == fieldPlayers {
 		return []*int{&d.Icecast, &d.RTSP}

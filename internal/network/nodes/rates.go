@@ -10,8 +10,8 @@ const rateWindow = 4 * time.Second
 
 // rate is a link's recent throughput.
 type rate struct {
-	olderAt, newerAt                 time.Time // of the two samples that are kept
-	sent, received                   [2]int64
+	olderAt, newerAt                 time.Time // times of the two samples that are kept
+	sent, received                   [2]int64  // byte counts of those samples, older first
 	sentPerSecond, receivedPerSecond float64 // bytes per second
 }
 
@@ -21,7 +21,8 @@ type rates struct {
 	byNode map[string]*rate
 }
 
-// sample updates all rates from the links' counters and removes those of vanished links.
+// sample updates all rates from the links' counters and removes the rates of links that no longer
+// exist.
 func (r *rates) sample(links []Link, at time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -44,8 +45,8 @@ func (r *rates) sample(links []Link, at time.Time) {
 	}
 }
 
-// sample measures from the older of two earlier samples, so that a rate covers at least half of
-// rateWindow once that has passed.
+// sample updates the rate by comparing the link's counters with the older of two earlier samples.
+// Except at the start, a rate therefore covers at least half of rateWindow.
 func (r *rate) sample(l *Link, at time.Time) {
 	if l.SentBytes < r.sent[0] || l.ReceivedBytes < r.received[0] { // the counters were reset
 		*r = rate{olderAt: at, newerAt: at, sent: [2]int64{l.SentBytes, l.SentBytes}, received: [2]int64{l.ReceivedBytes, l.ReceivedBytes}}

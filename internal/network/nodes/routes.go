@@ -16,18 +16,18 @@ type Route struct {
 	RTMP []string // rtmp://host:port, the best first
 	// Alive means that the node is reachable. Draining means that clients should leave the node.
 	Alive, Draining bool
-	Load            float64 // see SoftState; 0 if it is not known
+	Load            float64 // one-minute load average per CPU; 0 if unknown
 	Full            bool    // it refuses new viewers
 	Short           string  // a short, unique prefix of Node
 
 	HTTP           []netip.AddrPort // IPv4 addresses on which it serves HTTP
-	Viewers, Cores int              // see SoftState
+	Viewers, Cores int              // its viewer count and number of CPUs
 	OtherVersion   bool             // it runs a different version than this node
-	Held           []HeldStream     // see SoftState; must not be modified
+	Held           []HeldStream     // the streams in its memory; must not be modified
 }
 
-// heldStream returns the node's figures for a stream, which are zero if it does not hold the
-// stream.
+// heldStream returns the node's figures for a stream, or the zero value if the node does not have
+// the stream in memory.
 func (w *Route) heldStream(id string) HeldStream {
 	if i := slices.IndexFunc(w.Held, func(h HeldStream) bool { return h.Live == id }); i >= 0 {
 		return w.Held[i]

@@ -16,7 +16,7 @@ type Picture struct {
 	Commands   int    // active command set version
 	Nodes      []Node // sorted by ID
 	Links      []LinkStats
-	Lives      []Live // sorted by ID
+	Lives      []Live // the live streams, sorted by ID
 }
 
 // Node is the status of one cluster member.

@@ -17,9 +17,9 @@ import (
 // MaxSoft is the maximum size of an encoded SoftState in bytes. Heartbeats carry it.
 const MaxSoft = 8 << 10
 
-// MaxHeld limits the streams in a SoftState. Owned streams have priority, then those with the most
-// viewers. An entry takes at most 22 bytes plus 3 for its source, which leaves room in MaxSoft for
-// the other fields.
+// MaxHeld limits the streams in a SoftState. The streams that the node ingests have priority,
+// followed by the streams with the most viewers. An entry takes at most 22 bytes plus 3 for its
+// upstream node, which leaves room in MaxSoft for the other fields.
 const MaxHeld = 300
 
 // maxSources limits the upstream nodes in a SoftState. A node is unlikely to have more.
@@ -45,7 +45,8 @@ type SoftState struct {
 	Version     string
 	// Ports where the node listens; 0 for none.
 	RTMPPort, HTTPPort, HTTPSPort uint16
-	// HTTPAddr is the address that HTTP is bound to; the zero Addr for all of them.
+	// HTTPAddr is the address that HTTP is bound to; it is the zero Addr if HTTP listens on all
+	// addresses.
 	HTTPAddr netip.Addr
 	// Viewers is this node's viewer count over all streams and replays.
 	Viewers int
@@ -76,9 +77,10 @@ type HeldStream struct {
 type Told struct {
 	Video   string // its UUID, in the canonical form
 	Viewers int
-	// Until is the expiry time of a total reported by the video's origin instance, which includes
-	// the viewers here. The total with the later expiry time is the newer one. Counts with a zero
-	// Until are summed, because each node receives reports about different viewers.
+	// Until is set if Viewers is a total from the video's origin instance, and is the time at which
+	// that total expires. Such a total already includes the viewers on this instance. Of two
+	// totals, the one that expires later is newer. Counts with a zero Until are summed instead,
+	// because each node receives reports about different viewers.
 	Until time.Time
 }
 
@@ -92,7 +94,7 @@ const (
 	fieldCores       = 2
 	fieldTemperature = 3  // tenths of a degree above -273
 	fieldMemory      = 4  // free, total, in MiB
-	fieldDisk        = 5  // likewise
+	fieldDisk        = 5  // free, total, in MiB
 	fieldDiskLow     = 6  // present if true
 	fieldHTTPAddr    = 20 // 4 or 16 bytes
 	fieldFull        = 24 // present if true
@@ -105,7 +107,7 @@ const (
 	fieldSources       = 12
 	fieldRemoteViewers = 13 // per video: UUID, viewers, Unix seconds or 0
 	fieldDelivery      = 15 // per stream: index in fieldHeld, then the fields of Delivery; 14 is retired
-	fieldPlayers       = 16 // likewise, for Icecast and RTSP
+	fieldPlayers       = 16 // like fieldDelivery, for Icecast and RTSP
 	fieldConnectivity  = 30 // uplink, ingest, count, then per neighbor: key, 2 × RTT steps + 1 if behind NAT
 )
 
@@ -118,10 +120,10 @@ const (
 	// Limits on decoded values.
 	maxCores   = 4096
 	maxLoad    = 10_000  // hundredths
-	maxTenths  = 10_000  // of a degree above absolute zero
+	maxTenths  = 10_000  // tenths of a degree above absolute zero
 	maxMiB     = 1 << 40 // an exbibyte
 	maxViewers = 1 << 30 // also fits into an int of 32 bits
-	maxSeconds = 1 << 36 // of a Unix time: the year 4147
+	maxSeconds = 1 << 36 // Unix time in the year 4147
 )
 
 // Append appends the encoding of s, at most MaxSoft bytes, to dst. Values are rounded, so that
@@ -203,7 +205,8 @@ func (f *encoder) space(number uint64, s Space) {
 	f.numbers(number, clamp(float64(s.Free/mib), maxMiB), clamp(float64(s.Total/mib), maxMiB))
 }
 
-// held writes up to MaxHeld streams by priority. It omits those with an invalid UUID.
+// held writes the streams in the node's memory, and returns those that it wrote. It keeps the
+// MaxHeld streams with the highest priority, and omits streams with an invalid UUID.
 func (f *encoder) held(all []HeldStream) (written []HeldStream) {
 	all = slices.DeleteFunc(slices.Clone(all), func(h HeldStream) bool { _, ok := parseUUID(h.Live); return !ok })
 	if len(all) > MaxHeld {
@@ -249,8 +252,8 @@ func (f *encoder) sources(all []HeldStream) {
 	}
 }
 
-// maxRemoteCountSize is the maximum size of a Told entry, and remoteCountHeaderSize is the size of
-// the field's header. Both are in bytes.
+// maxRemoteCountSize is the maximum size of an encoded remote viewer count, and
+// remoteCountHeaderSize is the size of the field's header. Both are in bytes.
 const maxRemoteCountSize, remoteCountHeaderSize = 16 + 5 + 6, 1 + 2
 
 // remoteViewers writes the remote viewer counts that fit in the available bytes, largest first.

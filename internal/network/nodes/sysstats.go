@@ -15,7 +15,7 @@ import (
 // systemStats reads system statistics from /proc and /sys. Missing values are not errors, because
 // containers and desktops lack many of them.
 type systemStats struct {
-	root  fs.FS // of the machine: os.DirFS("/")
+	root  fs.FS // the machine's file system: os.DirFS("/")
 	cores int
 }
 
@@ -76,7 +76,7 @@ func (g systemStats) temperature() float64 {
 		if err != nil || n <= -50_000 || n >= 200_000 {
 			continue
 		}
-		if t := float64(n) / 1000; !(t <= hottest) {
+		if t := float64(n) / 1000; !(t <= hottest) { // also true while hottest is NaN
 			hottest = t
 		}
 	}

@@ -12,7 +12,7 @@ const (
 	rttStep    = 5 * time.Millisecond
 	ingestStep = 500_000 // bit/s
 
-	keyLength    = 8 // of the ID prefix that names a neighbor
+	keyLength    = 8 // length of the ID prefix that identifies a neighbor
 	maxNeighbors = 64
 	maxRTTSteps  = 2000
 	maxBitRate   = 1 << 40
@@ -29,7 +29,7 @@ type Connectivity struct {
 // Neighbor is a working link to another media node.
 type Neighbor struct {
 	Key string        // a prefix of the node's ID
-	RTT time.Duration // the shortest seen, which excludes queueing
+	RTT time.Duration // the shortest round-trip time seen, which excludes queueing delay
 	// BehindNAT reports that the node is on a private network, and the reporting node is outside
 	// it.
 	BehindNAT bool
@@ -51,7 +51,7 @@ func (c *Connectivity) Neighbor(id string) (Neighbor, bool) {
 type Vertex struct {
 	ID, Site string
 	Draining bool
-	// Connectivity is nil unless the node is reachable from this one and has reported.
+	// Connectivity is nil unless the node is reachable from this node and has reported its status.
 	*Connectivity
 }
 
@@ -107,6 +107,8 @@ func behindNAT(announced []string, sourceAddr string, ownAddrs []string) bool {
 		return false
 	}
 	source := remote.Addr().Unmap().WithZone("")
+	// The peer's address is translated if its packets come from an address that it has not
+	// announced.
 	private, translated := false, true
 	for _, text := range announced {
 		a, err := netip.ParseAddrPort(text)

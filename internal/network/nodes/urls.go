@@ -11,7 +11,8 @@ import (
 	"strings"
 )
 
-// scope is how far an address is routed.
+// scope is the range within which an address is reachable: this machine, a local network or the
+// Internet.
 type scope uint8
 
 const (
@@ -54,7 +55,7 @@ func scopeOfHost(host string) scope {
 }
 
 // Viewer describes where on the network the sender of a request is. That determines which node
-// addresses it can reach and may be given.
+// addresses the sender can reach, and which addresses may be revealed to it.
 type Viewer struct {
 	scope         scope
 	proxied       bool
@@ -87,8 +88,8 @@ func ViewerOf(r *http.Request) Viewer {
 	return v
 }
 
-// onLink reports whether an IPv6 client is in the /64 of the address that it connected to. Local
-// networks use global IPv6 addresses.
+// onLink reports whether an IPv6 client is in the /64 of the address that it connected to. The
+// check is needed because devices on a local network use global IPv6 addresses.
 func onLink(r *http.Request, from netip.Addr) bool {
 	local, ok := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr)
 	return ok && from.Is6() && netip.PrefixFrom(from, 64).Contains(local.AddrPort().Addr())
@@ -124,7 +125,8 @@ func (v Viewer) URL(route *Route) string {
 	return "http://" + strings.TrimSuffix(best.String(), ":80")
 }
 
-// distance is smaller for an IPv4 address that shares a longer prefix with the viewer's.
+// distance ranks IPv4 addresses. The result is smaller for an address that shares a longer prefix
+// with v.preferredAddr.
 func (v Viewer) distance(ip netip.Addr) uint32 {
 	if !v.preferredAddr.Is4() {
 		return 0

@@ -30,7 +30,7 @@ func (b *Board) sumViewers() {
 				t[h.Live] = e
 			}
 		}
-		for _, count := range s.Told {
+		for _, count := range s.Told { // counts from remote instances
 			t.add(count)
 		}
 	}

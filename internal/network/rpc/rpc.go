@@ -2,7 +2,7 @@
 // call has a stream of its own, and each message is a line of JSON.
 //
 // Nodes of different releases call each other, so a service's messages may gain fields but must not
-// otherwise change. Package rpctest checks their bytes.
+// otherwise change. Package rpctest checks the encoded messages for such changes.
 package rpc
 
 import (
@@ -34,7 +34,8 @@ type Service struct {
 	MaxSize int
 	// Streaming applies Timeout to each read and write, so that a transfer fails only if it stalls.
 	Streaming bool
-	// NoNewline omits the newline after JSON, for a service that was released without one.
+	// NoNewline omits the newline after each message. It is for a service whose released wire
+	// format has no newline.
 	NoNewline bool
 }
 

@@ -29,13 +29,15 @@ import (
 )
 
 const (
-	// socketBuffer holds a keyframe for many viewers. The kernel may grant less.
+	// socketBuffer is the UDP buffer size, large enough to queue a keyframe for many viewers. The
+	// kernel may grant less.
 	socketBuffer = 4 << 20
 	// tcpWriteBuffer bounds the bytes queued for an ICE-TCP client. Further packets are dropped.
 	tcpWriteBuffer = 1 << 20
 	// tcpBindTimeout is how long a TCP client has to identify its session. Close waits for it.
 	tcpBindTimeout = 3 * time.Second
-	// Clients refresh consent about every 5 s (RFC 7675). A connection fails after both timeouts.
+	// Clients refresh consent about every 5 s (RFC 7675). A silent connection counts as
+	// disconnected after the first timeout, and fails once the second timeout has also passed.
 	disconnectedTimeout, failedTimeout = 8 * time.Second, 7 * time.Second
 	keepAliveInterval                  = 2 * time.Second
 	// dtlsRetransmitInterval lets a handshake survive a lost packet before the player gives up.
@@ -52,7 +54,8 @@ type Endpoint struct {
 	settings pion.SettingEngine
 }
 
-// New serves on two sockets, which must have the same address, until Close is called.
+// New returns an Endpoint that serves on the two sockets until Close is called. The sockets must
+// have the same address.
 func New(udp *net.UDPConn, tcp net.Listener, cfg Config, reg prometheus.Registerer) *Endpoint {
 	_ = udp.SetReadBuffer(socketBuffer)
 	_ = udp.SetWriteBuffer(socketBuffer)
@@ -174,8 +177,9 @@ func (e *Endpoint) publicCandidates(ctx context.Context) (all []sdp.Attribute) {
 // Close closes both sockets.
 func (e *Endpoint) Close() error { return errors.Join(e.udp.Close(), e.tcp.Close()) }
 
-// udpMux lists the machine's addresses for each connection. pion lists them once, which misses a
-// network that comes up after the node has started.
+// udpMux is a pion UDP multiplexer that looks up the machine's addresses again for each connection.
+// pion's default looks them up only once, and so misses a network that comes up after the node has
+// started.
 type udpMux struct {
 	*ice.UDPMuxDefault
 	local *net.UDPAddr

@@ -30,7 +30,8 @@ type stunConn struct {
 	answered, limited prometheus.Counter
 }
 
-// pion reads through this interface, not through ReadFrom.
+// pion reads packets through this interface instead of calling ReadFrom, so stunConn must implement
+// it.
 var _ ice.AddrPortReaderWriter = (*stunConn)(nil)
 
 func newSTUNConn(udp *listen.ReplyConn, reg prometheus.Registerer) *stunConn {
@@ -67,15 +68,16 @@ func (c *stunConn) WriteToAddrPort(b []byte, to netip.AddrPort) (int, error) {
 	return c.WriteToUDPAddrPort(b, to)
 }
 
-// allow limits by IPv4 address or IPv6 /64.
+// allow reports whether a response to ip is within the rate limit. The limit applies per IPv4
+// address or IPv6 /64.
 func (c *stunConn) allow(ip netip.Addr, now time.Time) bool {
 	ip = ip.Unmap()
 	source, _ := ip.Prefix(min(ip.BitLen(), 64))
 	return c.limiters[maphash.Comparable(c.seed, source)%stunLimiters].AllowN(now, 1)
 }
 
-// bindingResponse returns nil unless packet is a binding request without a username. Requests with
-// a username are ICE connectivity checks.
+// bindingResponse returns the response to a STUN binding request without a username, and nil for
+// any other packet. Requests with a username are ICE connectivity checks.
 func bindingResponse(packet []byte, from netip.AddrPort) []byte {
 	if !stun.IsMessage(packet) {
 		return nil
