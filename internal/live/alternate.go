@@ -90,8 +90,9 @@ func (s *Stream) Alternate(id media.RenditionID) *Stream {
 	return s.activeChild(id)
 }
 
-// BeginAlternate starts or continues the alternate that i describes. i.Alternates must have exactly
-// one entry. The main rendition must already have segment i.Segment.
+// BeginAlternate starts or continues the alternate that the given init describes. The init's
+// Alternates must have exactly one entry, and the main rendition must already have the init's first
+// segment.
 func (s *Stream) BeginAlternate(i *media.Init) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -34,7 +34,7 @@ type rendition struct {
 	measuredDuration time.Duration // total duration of the media counted in bytes
 }
 
-// begin makes i the current init.
+// begin sets the rendition's current init.
 func (r *rendition) begin(i *media.Init, discontinuitySeq uint64) {
 	r.init, r.discontinuitySeq, r.awaitingSegment, r.end = i, discontinuitySeq, true, i.Start
 }
@@ -91,8 +91,8 @@ func (r *rendition) addAudio(c *media.Chunk) {
 		r.endPart()
 	}
 	r.appendChunk(c)
-	// End the part early if another chunk of this length would not fit. HLS requires a part to last
-	// at least 85% of the part target.
+	// End the part now if another chunk of this length would not fit, provided that the part has
+	// reached 85% of the part target, the minimum that HLS allows.
 	if _, n := r.openPartSpan(); n >= r.partTarget*85/100 && n+c.Length() > r.partTarget {
 		r.endPart()
 	}

@@ -35,7 +35,7 @@ type Feed struct {
 	rehearsing  bool
 	onBreak     bool // the encoder feeds the rehearsal because the broadcast is paused
 	nextPoll    time.Time
-	pendingMove *epochSwitch // set while a move waits for a keyframe; only its since field is used
+	pendingMove *epochSwitch // set while a move waits for a keyframe; only its time is used
 }
 
 // Connect is like Publish, but returns a Feed, which can move between a stream and its rehearsal.

@@ -109,8 +109,8 @@ func (l *Lives) commitEntry(ctx context.Context, p *journalEntry) (dst string, e
 }
 
 // openAndEnd commits the start and end of a broadcast that the register does not have. If another
-// broadcast of the stream is open or overlaps with p, openAndEnd commits nothing and returns the
-// other broadcast's UUID.
+// broadcast of the stream is open or overlaps with the journaled broadcast, openAndEnd commits
+// nothing and returns the other broadcast's UUID.
 func (l *Lives) openAndEnd(ctx context.Context, p *journalEntry) (dst string, err error) {
 	if dst, err = l.findMergeTarget(ctx, p); dst != "" || err != nil {
 		return dst, err
@@ -148,8 +148,8 @@ const (
 	refusalBlocked     = "blocked"
 )
 
-// findMergeTarget returns the UUID of the broadcast into which p must be merged, or "" if there is
-// none.
+// findMergeTarget returns the UUID of the broadcast into which a journaled broadcast must be
+// merged, or "" if there is none.
 func (l *Lives) findMergeTarget(ctx context.Context, p *journalEntry) (string, error) {
 	open, err := l.Register.ListOpen(ctx)
 	if err != nil {
@@ -190,8 +190,8 @@ func (l *Lives) pendingEnd(id media.LiveID) (last journalEntry, ok bool) {
 	return last, ok
 }
 
-// mergeRecording merges a broadcast's recording into the recording of p.Into, and removes the entry
-// p from the journal.
+// mergeRecording merges a journaled broadcast's recording into the recording that the entry's Into
+// field names. It then removes the entry from the journal.
 func (l *Lives) mergeRecording(ctx context.Context, p *journalEntry) error {
 	if j, ok := l.Recorder.(Joiner); ok {
 		if err := j.Join(ctx, p.Session, p.Into); err != nil {

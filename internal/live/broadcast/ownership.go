@@ -235,9 +235,9 @@ func (a *actor) commitOpen(ctx context.Context) error {
 }
 
 // switchBroadcast moves the stream from the current broadcast, whose UUID is the last argument, to
-// the broadcast o. If o has ended, it opens a new broadcast instead. If the current broadcast was
-// never committed, its recording is merged later, so that new media does not have to wait for the
-// merge. The caller must hold a.transition.
+// the target broadcast. If the target has ended, it opens a new broadcast instead. If the current
+// broadcast was never committed, its recording is merged later, so that new media does not have to
+// wait for the merge. The caller must hold a.transition.
 func (a *actor) switchBroadcast(ctx context.Context, o *OpenBroadcast, previousUUID string) error {
 	ended := o.Ended
 	if ended {

@@ -11,8 +11,8 @@ import (
 // RedirectToHTTPS returns a handler that redirects plain HTTP requests to HTTPS if they are for the
 // host of the base URL, such as https://live.example.org. It passes all other requests to the given
 // handler. Requests from a proxy are never redirected, because the proxy may terminate TLS. If the
-// ready function is not nil, the handler redirects only while that function reports a certificate
-// for the host.
+// function argument is not nil, the handler redirects only while that function reports a
+// certificate for the host.
 func RedirectToHTTPS(base string, ready func(name string) bool, pages http.Handler) http.Handler {
 	u, err := url.Parse(base)
 	if err != nil || u.Scheme != "https" {

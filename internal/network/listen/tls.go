@@ -67,7 +67,7 @@ func (c TLSConfig) Enabled() bool { return c.LocalCA || c.ACME || c.Cert != "" }
 
 // ServerTLS returns a listener configuration for TLS 1.2 or later that prefers HTTP/2. Certificate
 // files are reloaded when they change. Local CA certificates are reissued at half their lifetime or
-// when the machine's addresses change. The data argument is the node's data directory. The Shared
+// when the machine's addresses change. The first argument is the node's data directory. The Shared
 // function is used only for the local CA. For ACME, use internal/network/acme instead.
 func (c TLSConfig) ServerTLS(data string, shared Shared, log *slog.Logger) (*tls.Config, error) {
 	return c.ServerTLSWithAliases(data, shared, nil, log)
