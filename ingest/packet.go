@@ -41,12 +41,13 @@ type Packet struct {
 	Data []byte
 	// Arrival is when the packet's last byte was received.
 	Arrival time.Time
-	// Delay is how far the source's audio was ahead of this frame when its conversion finished.
+	// Delay is the latency that audio conversion has added: how far the converter's input was ahead
+	// of this frame when the frame was emitted. It is 0 for media that was not converted.
 	Delay time.Duration
 }
 
 // Millis returns the decode time and the presentation offset in milliseconds, whichever clock the
-// packet uses. With Timescale 0 the time is Time, which wraps.
+// packet uses. If Timescale is 0, the decode time is the Time field, which wraps around.
 func (p *Packet) Millis() (dts int64, offset int32) {
 	if p.Timescale == 0 {
 		return int64(p.Time), p.Offset

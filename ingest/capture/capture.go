@@ -30,8 +30,8 @@ const (
 	// stallTimeout is how long a track may deliver nothing.
 	stallTimeout = 15 * time.Second
 	// maxClockStep is the largest jump of the system time that capture tolerates without
-	// restarting. ffmpeg stamps audio with that clock, and a board without a battery sets it some
-	// time after booting.
+	// restarting. ffmpeg timestamps audio with the system time, and that time jumps when a board
+	// without a battery-backed clock sets it after booting.
 	maxClockStep = 500 * time.Millisecond
 )
 
@@ -154,6 +154,7 @@ type captureRun struct {
 	lastPacket map[media.Kind]time.Time // when each track last delivered a packet
 }
 
+// loop publishes ffmpeg's output until ffmpeg exits, a device fails or the session ends.
 func (r *captureRun) loop(ctx context.Context, tags <-chan encoder.Tag, exited <-chan error) (err error) {
 	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()
@@ -177,8 +178,11 @@ func (r *captureRun) loop(ctx context.Context, tags <-chan encoder.Tag, exited <
 	return err
 }
 
+// publish forwards one FLV tag to the session. It opens the session at the first packet.
 func (r *captureRun) publish(ctx context.Context, t encoder.Tag) error {
 	now := time.Now()
+	// Round(0) strips the monotonic reading, so step is how far the system time has jumped since
+	// ffmpeg started.
 	if step := now.Round(0).Sub(r.origin.Round(0)) - now.Sub(r.origin); step.Abs() > maxClockStep {
 		return errClockStep
 	}

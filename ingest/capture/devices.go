@@ -38,7 +38,8 @@ type Devices struct {
 // portSeparator precedes the port in an ID.
 const portSeparator = " @ "
 
-// newDevice names a device. input distinguishes the inputs of one device.
+// newDevice returns a Device with its name, model and port set. The input argument is the index of
+// one of several inputs on the same hardware.
 func newDevice(name, serial, port string, input int) Device {
 	d := Device{Name: cmp.Or(name, "Unnamed device"), port: port}
 	if input > 0 {

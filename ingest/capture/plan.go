@@ -32,8 +32,9 @@ func (p commandPlan) deviceFiles() (files []string) {
 
 func (p commandPlan) mode() cameraMode { return bestMode(p.video.modes, p.Height, p.FrameRate) }
 
-// inputArgs returns the input options. Both devices are stamped with the system time, which keeps
-// them in sync although they start at different moments and have their own clocks.
+// inputArgs returns the input options. Audio and video are both timestamped with the system time.
+// This keeps them in sync, although the devices start at different moments and have their own
+// clocks.
 func (p commandPlan) inputArgs(origin time.Time) (args []string) {
 	common := strings.Fields(fmt.Sprintf("-probesize 32 -analyzeduration 0 -itsoffset -%d", origin.Unix()-1))
 	if p.video != nil {

@@ -6,7 +6,8 @@ import (
 )
 
 const (
-	// maxJitter is how far a timestamp may be from the sample count before samples are added or cut.
+	// maxJitter is how far a timestamp may differ from the time that the sample count implies.
+	// Beyond it, samples are added or cut.
 	maxJitter = 15 * time.Millisecond
 	// maxCorrection is the longest gap or overlap that is corrected in the samples. A longer gap or
 	// overlap is passed on as a jump in the timestamps. Package normalize fills such a gap without
@@ -37,7 +38,8 @@ func newClock(in Input) sampleClock {
 	return sampleClock{rate: int64(in.SampleRate), silence: bytes.Repeat(silentSamples[in.Format], in.Channels)}
 }
 
-// align returns a copy of samples, padded or cut at the start so that they land at pts.
+// align returns a copy of samples, padded or cut at the start so that they play at pts. It returns
+// nil if the samples must be dropped.
 func (c *sampleClock) align(pts int64, samples []byte) []byte {
 	size := int64(len(c.silence))
 	if size == 0 || len(c.anchors) >= maxAnchors {
@@ -72,7 +74,7 @@ func (c *sampleClock) recordFrame(pts, count int64) bool {
 	return true
 }
 
-// gap returns how much later than expected the next sample is.
+// gap returns how many samples later than expected pts is. The result is negative if pts is early.
 func (c *sampleClock) gap(pts int64) int64 {
 	if len(c.anchors) == 0 {
 		return 0

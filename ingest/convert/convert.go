@@ -29,8 +29,8 @@ import (
 )
 
 const (
-	// OutputRate is the sample rate of the AAC output in Hz, and the timescale of its packets. At
-	// G.711's own rate a frame would last 128 ms.
+	// OutputRate is the sample rate of the AAC output in Hz, and the timescale of its packets. The
+	// input rate is not kept, because at G.711's 8 kHz an AAC frame would last 128 ms.
 	OutputRate = 48000
 
 	frameSamples = mpeg4audio.SamplesPerAccessUnit
@@ -133,13 +133,15 @@ func (s *Stream) startFFmpeg() {
 	}()
 }
 
-// restart replaces an ffmpeg that has exited, or returns its error.
+// restart starts a new ffmpeg process after the previous one has exited. If ffmpeg should not be
+// restarted, restart returns the exit error.
 func (s *Stream) restart() error {
 	if !s.restarts.ShouldRestart(s.ctx) {
 		return s.exitError()
 	}
 	if len(s.clock.anchors) > 0 {
-		// The lost samples were counted, so the next timestamp must anchor the output again.
+		// The clock has counted samples that the old process never converted. Reset it, so that the
+		// next timestamp anchors the output again.
 		s.clock.anchors, s.clock.writtenSamples, s.position = nil, 0, 0
 	}
 	s.startFFmpeg()
@@ -185,8 +187,8 @@ func (s *Stream) readFrames(r io.Reader) error {
 	return frames.Err()
 }
 
-// Write converts the next bytes of a stream without timestamps, whose output starts at time 0. It
-// blocks while ffmpeg is behind.
+// Write converts the next bytes of an input that has no timestamps. The output starts at time 0.
+// Write blocks while ffmpeg is behind.
 func (s *Stream) Write(p []byte) (int, error) {
 	if err := s.emitReady(); err != nil {
 		return 0, err
@@ -279,7 +281,8 @@ func (s *Stream) emitReady() error {
 		return io.ErrClosedPipe
 	}
 	if s.codec != nil {
-		// Declared ahead of ffmpeg's first output, so that the broadcast starts with an audio track.
+		// Declare the codec before ffmpeg's first output, so that the broadcast starts with an
+		// audio track.
 		s.send(ingest.Packet{Codec: s.codec}, 0)
 		s.codec = nil
 	}

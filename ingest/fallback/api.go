@@ -15,7 +15,7 @@ import (
 // SettingName is the name of the per-stream setting.
 const SettingName = "fallback"
 
-// choice is the setting as the API reads and shows it.
+// choice is the fallback setting as it appears in API requests and replies.
 type choice struct {
 	Video          string `json:"video" rule:"line,max=100" doc:"UUID of an upload or replay. Set either this or playlist."`
 	Playlist       string `json:"playlist" rule:"line,max=100" doc:"UUID of a playlist."`
@@ -65,7 +65,8 @@ func Configured(settings *streamconfig.Store) func(media.LiveID) bool {
 	}
 }
 
-// run is the fallback job. It stands by while the stream has a schedule.
+// run is the fallback job. It plays nothing while the stream has a schedule, because the schedule's
+// job then plays the fallback.
 func (o Options) run(ctx context.Context, job *jobs.Job, s Setting) error {
 	scheduled := func() bool { return o.Scheduled != nil && o.Scheduled(ctx, job.Stream) }
 	needed := o.Needed

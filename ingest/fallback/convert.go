@@ -38,7 +38,8 @@ var (
 
 type fragments = iter.Seq2[recording.Fragment, error]
 
-// audioFormat holds the parameters that must not change within an audio file, or players stop.
+// audioFormat holds the parameters that must not change within an audio file, because players stop
+// at such a change.
 type audioFormat struct {
 	encoder        string // ffmpeg's name and options; empty without audio
 	rate, channels int
@@ -89,7 +90,8 @@ func convertAudio(ctx context.Context, box *sandbox.Sandbox, in fragments, want 
 				f, err, ok = next()
 				continue
 			}
-			// The feeder leaves the first fragment of the next run in f.
+			// Convert one run. The feeder goroutine passes the run's fragments to ffmpeg. When it
+			// returns, f holds the first fragment of the next run.
 			running, cancel := context.WithCancel(ctx)
 			input := make(chan []byte, 1)
 			input <- f.Init

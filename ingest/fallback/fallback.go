@@ -40,19 +40,20 @@ type Player struct {
 	Publish ingest.Open // opens the ingest session
 	// Fragments reads a rendition of a recording.
 	Fragments func(ctx context.Context, session string, id media.RenditionID) iter.Seq2[recording.Fragment, error]
-	// Needed reports whether the broadcast is open and nothing feeds it.
+	// Needed reports whether the broadcast is open and has no source.
 	Needed func() bool
 	// Init returns the broadcast's latest init segment, or nil if it is unknown.
 	Init    func() []byte
 	Sandbox *sandbox.Sandbox
-	// OnPlay is called when a video starts, and OnIdle when the fallback stands by.
+	// OnPlay is called when a video starts, and OnIdle is called when the Player starts waiting to
+	// be needed.
 	OnPlay func(title string)
 	OnIdle func()
 
 	// The other fields are optional.
 
-	// Programs replaces Setting. It returns the current program first. The remaining programs are
-	// fallbacks, for use if the earlier ones have no playable videos.
+	// Programs, if set, is used instead of Setting. It returns the current program first. The
+	// remaining programs are fallbacks, for use if the earlier ones have no playable videos.
 	Programs func(context.Context) ([]Program, error)
 	// OnProgram is called after OnPlay, with the program's name and any recent problem.
 	OnProgram func(name, title string, problem error)
@@ -90,7 +91,7 @@ func (p *Player) Run(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// playSession plays items in one session until it ends.
+// playSession plays one video after another into a single ingest session, until the session ends.
 func (p *Player) playSession(ctx context.Context) error {
 	out := &sender{deficit: p.Deficit, open: func() (ingest.Session, error) {
 		return p.Publish(ctx, broadcast.Request{Key: p.Key, Protocol: Protocol, Fallback: true})
@@ -158,9 +159,12 @@ func (p *Player) readFragments(ctx context.Context, item *item, rendition media.
 				if item.stop > 0 && position >= item.stop {
 					return
 				}
+				// Skip segments until the range has begun and a segment starts with a keyframe.
 				if position += f.Duration; !started && (position <= item.start || !f.Independent) {
 					continue
 				}
+				// The first segment is always marked as the start of a run, so that the caller
+				// reads its init segment.
 				if f.StartsRun, started = f.StartsRun || !started, true; !yield(f, nil) {
 					return
 				}

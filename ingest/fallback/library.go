@@ -14,7 +14,7 @@ import (
 	"shoal/internal/media"
 )
 
-// maxItems is how many videos of a playlist are played.
+// maxItems is the maximum number of a playlist's videos that are played.
 const maxItems = 1000
 
 // Errors of Library.Choose.
@@ -59,7 +59,7 @@ type entry struct {
 	start, stop time.Duration
 }
 
-// item is an entry with its video.
+// item is an entry together with the video that it refers to.
 type item struct {
 	entry
 	index int // in its playlist
@@ -79,6 +79,7 @@ func (l Library) ChooseForStation(ctx context.Context, stream *catalog.Video, us
 	return l.choose(ctx, stream, user, Setting{Video: video, Playlist: playlist}, consent, true)
 }
 
+// choose implements Choose and ChooseForStation.
 func (l Library) choose(ctx context.Context, stream *catalog.Video, user int64, s Setting, consent, isStation bool) (Setting, error) {
 	entries, ownPlaylist, err := l.resolve(ctx, stream, &s)
 	if err != nil {
@@ -114,8 +115,8 @@ func (l Library) choose(ctx context.Context, stream *catalog.Video, user int64, 
 	return s, nil
 }
 
-// resolve lists the setting's videos, and reports whether they are a playlist of the stream's owner.
-// It replaces the setting's reference with the UUID.
+// resolve lists the setting's videos, and reports whether they come from a playlist that belongs to
+// the stream's owner. It also replaces the video or playlist reference in s with its UUID.
 func (l Library) resolve(ctx context.Context, stream *catalog.Video, s *Setting) (all []entry, ownPlaylist bool, err error) {
 	if s.Video+s.Playlist == "" {
 		return nil, false, ErrNotFound

@@ -11,25 +11,28 @@ import (
 )
 
 const (
-	// checkInterval is how often a playing video is checked against the programs and its privacy.
+	// checkInterval is how often the Player checks that the playing video is still scheduled and
+	// that its privacy still allows it to be broadcast.
 	checkInterval = 250 * time.Millisecond
 	// maxOverrun is how long a video may continue after its program has ended.
 	maxOverrun = 5 * time.Minute
-	// quickAttempts is how many unreadable videos in a row make the next program take over.
+	// quickAttempts is the number of consecutive unreadable videos after which the Player tries the
+	// next program.
 	quickAttempts = 3
 	// problemLifetime is how long a problem is reported, so that the owner still sees a problem
 	// that occurred overnight.
 	problemLifetime = 24 * time.Hour
 )
 
-// Problems that a Player works around. They are wrapped with a name.
+// Problems that a Player reports without stopping. They are wrapped with the name of the program or
+// video.
 var (
 	ErrEmptyProgram = errors.New("its playlist has nothing that can be played")
 	ErrUnreadable   = errors.New("cannot be read and was skipped")
 )
 
-// errNoPrograms ends a session whose Player has no programs, because the schedule's Player plays the
-// stream.
+// errNoPrograms ends the session of a Player that has no programs. That happens when the stream has
+// a schedule, which another Player plays.
 var errNoPrograms = errors.New("the stream is played by its schedule")
 
 // Program is a video or playlist to play.
@@ -127,8 +130,8 @@ func (p *Player) playNext(ctx context.Context, out *sender) error {
 	return errors.Join(ErrNothingToPlay, cause)
 }
 
-// cursorKey returns a program's key in p.nextItem. Each airing of a show starts with its first
-// item.
+// cursorKey returns a program's key in p.nextItem. All shows share one key. Its position is reset
+// when a new airing begins, so that each airing starts with its first item.
 func (p *Player) cursorKey(program *Program) string {
 	const show = "show"
 	if program.Show == "" {
@@ -140,8 +143,10 @@ func (p *Player) cursorKey(program *Program) string {
 	return show
 }
 
-// interrupter returns a function that reports whether an item must stop. The argument named first
-// is the program that was scheduled when the item started.
+// interrupter returns a function that reports whether the playing item must stop. That is the case
+// when its program is no longer listed, a show starts or ends, its program has overrun by
+// maxOverrun, or the video is no longer allowed. The first Program argument is the program that was
+// scheduled when the item started, and the second is the program that contains the item.
 func (p *Player) interrupter(ctx context.Context, first Program, program *Program, item *item) func() bool {
 	var checkedAt time.Time
 	lastScheduledAt := time.Now() // when that program was last seen to be the scheduled one

@@ -148,8 +148,9 @@ func (s *sender) sendChunk(t track, dts int64, samples []*fmp4.Sample) error {
 	return nil
 }
 
-// wait sleeps until a time on the session's clock is due. If the sender is further behind than its
-// lag limit, wait moves the clock instead of catching up.
+// wait sleeps until the session's clock reaches the given time. If the sender is further behind
+// than its lag limit, wait shifts the clock so that the sender catches up by no more than that
+// limit.
 func (s *sender) wait(ctx context.Context, until time.Duration) error {
 	delay := time.Until(s.startTime.Add(until))
 	limit := maxLag
@@ -178,7 +179,7 @@ func (s *sender) close() {
 	}
 }
 
-// ticks converts a duration to the nearest tick, without overflowing after days.
+// ticks converts a duration to the nearest tick, and does not overflow for durations of many days.
 func ticks(d time.Duration, timescale uint32) int64 {
 	rate := int64(timescale)
 	return int64(d/time.Second)*rate + (int64(d%time.Second)*rate+int64(time.Second)/2)/int64(time.Second)

@@ -28,14 +28,14 @@ var errOpenGOP = errors.New("video has open GOPs or intra refresh")
 // with a corrupt frame, and that is no reason to transcode hours of video.
 const maxCorruptFrames = 5
 
-// maxVideoGap is how long audio may continue after the last video frame. Players stop less than a
-// second before such an end.
+// maxVideoGap is how long audio may continue after the last video frame. After a gap of up to this
+// length, players stop less than a second before the end of the file.
 const maxVideoGap = 3 * time.Second
 
 // Play feeds an FLV file to a normalizer as fast as it can be read, with the arrival times of a
-// live stream, and calls onProgress with each timestamp. An uneven file is still read to its end,
-// so that the *UnevenError can report its duration. Video with open GOPs or corrupt frames is an
-// error too, so that the caller can transcode it.
+// live stream, and calls onProgress with each timestamp. If the file is uneven (see UnevenError),
+// Play still reads it to the end, so that the error can report the file's duration. Video with open
+// GOPs or corrupt frames is an error too, so that the caller can transcode it.
 func Play(ctx context.Context, file io.Reader, onProgress func(time.Duration), normalizer *normalize.Normalizer) error {
 	var parser flv.Parser
 	var video media.Codec

@@ -10,8 +10,8 @@ import (
 	"shoal/internal/media/codec"
 )
 
-// Parser reads the tags of one encoder, in order. The zero value is ready. It is used by one
-// goroutine.
+// Parser reads the tags of one encoder, in order. The zero value is ready to use. A Parser is not
+// safe for concurrent use.
 type Parser struct {
 	video, audio trackList
 	tags         []tag // reused for each message
@@ -94,6 +94,8 @@ func firstPrimary(packets []ingest.Packet, err error) (ingest.Packet, bool, erro
 	return ingest.Packet{}, false, err
 }
 
+// appendVideo appends the packets for one video tag of this track. Each packet starts as a copy of
+// p.
 func (s *track) appendVideo(packets []ingest.Packet, p ingest.Packet, t tag) (_ []ingest.Packet, err error) {
 	switch t.kind {
 	case exSequenceStart:
@@ -134,6 +136,7 @@ func (s *track) appendVideo(packets []ingest.Packet, p ingest.Packet, t tag) (_ 
 	return packets, malformed("unknown enhanced video packet type")
 }
 
+// appendAudio is like appendVideo for an audio tag.
 func (s *track) appendAudio(packets []ingest.Packet, p ingest.Packet, t tag) ([]ingest.Packet, error) {
 	switch t.kind {
 	case exSequenceStart:
@@ -185,8 +188,8 @@ func inBandCodec(format fourCC, frame []byte) (media.Codec, error) {
 	return nil, nil
 }
 
-// isPlaceholder reports whether a sequence header is empty or all zeros. ffmpeg sends an empty one
-// when it has not seen the stream's parameters yet.
+// isPlaceholder reports whether a sequence header is empty or all zeros. ffmpeg sends an empty
+// header when it has not seen the stream's parameters yet.
 func isPlaceholder(header []byte) bool { return len(bytes.TrimLeft(header, "\x00")) == 0 }
 
 // parseVideoHeader reads a decoder configuration record. Encoders repeat the record, so identical

@@ -1,7 +1,7 @@
 package flv
 
-// tag is one track's share of an audio or video tag. Legacy tags are converted to the packet types
-// and FourCCs of enhanced ones.
+// tag is the part of an audio or video tag that belongs to one track. Legacy tags are converted to
+// the packet types and FourCCs of enhanced tags.
 type tag struct {
 	kind   byte // packet type
 	codec  fourCC
@@ -49,7 +49,8 @@ const (
 )
 
 // skipModEx skips the modifiers before an enhanced packet and returns the type of that packet
-// (E-RTMP, "ModEx"). They refine timestamps to nanoseconds, which we do not use.
+// (E-RTMP, "ModEx"). The modifiers add nanosecond precision to timestamps, which Shoal does not
+// need.
 func skipModEx(kind byte, b []byte) (byte, []byte, error) {
 	for kind == exModEx {
 		if len(b) < 1 {

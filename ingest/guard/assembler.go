@@ -180,9 +180,10 @@ func startsWith(v uint32, b []byte) bool {
 	return v>>shift == got
 }
 
-// beginMessage starts a message. A format 3 chunk after a full header starts a message with the
-// same timestamp. The specification (section 5.3.1.2.4) uses the absolute timestamp as the delta
-// there, but encoders and other servers ignore that rule.
+// beginMessage sets the timestamp of a new message, checks its size and decides whether to buffer
+// it. A format 3 chunk after a full header starts a message with the same timestamp. The
+// specification (section 5.3.1.2.4) uses the absolute timestamp as the delta there, but encoders
+// and other servers ignore that rule.
 func (a *assembler) beginMessage(s *chunkStream, format byte, stamp uint32) error {
 	switch format {
 	case 0:

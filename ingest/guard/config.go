@@ -4,8 +4,8 @@ import "time"
 
 // Config holds the configurable limits of a connection. The other limits are constants.
 type Config struct {
-	// PublishTimeout is the time from New until Accept must be called, including the handshake.
-	// Receiving data does not extend it.
+	// PublishTimeout is the maximum time between New and Accept, including the handshake. Receiving
+	// data does not extend it.
 	PublishTimeout time.Duration
 	// IdleTimeout is how long an accepted encoder may send no media. The timeout is extended while
 	// an incomplete message keeps arriving at minRate or faster.
@@ -17,7 +17,7 @@ type Config struct {
 
 const (
 	// minRate is the minimum rate, in bytes per second, at which an incomplete message holds off
-	// the idle timeout. 128 kbit/s is below any uplink that can carry video.
+	// the idle timeout. 128 kbit/s is slower than any uplink that can carry video.
 	minRate = 16 << 10
 	// goodbyeTimeout is how long a client has to close its connection after it stops publishing.
 	goodbyeTimeout = 5 * time.Second

@@ -86,7 +86,8 @@ func New(conn net.Conn, cfg Config, watcher Watcher) *Conn {
 }
 
 // Read returns the handshake unchanged, and after it only commands. It passes media to the Watcher.
-// Violations that the guard detects are of type *Error. Err returns the same error afterwards.
+// Violations that the guard detects are of type *Error. After Read has failed, Err returns the same
+// error.
 func (c *Conn) Read(p []byte) (int, error) {
 	if c.err != nil {
 		return 0, c.err
@@ -136,6 +137,7 @@ func (c *Conn) readHandshake(p []byte) (int, error) {
 
 // processChunk reads one chunk and handles the message that it completes, if any.
 func (c *Conn) processChunk() error {
+	// Sleep until the next multiple of Tick, to batch socket reads (see Config.Tick).
 	if c.accepted && c.cfg.Tick > 0 && c.in.drained() {
 		time.Sleep(c.cfg.Tick - time.Duration(time.Now().UnixNano())%c.cfg.Tick)
 	}
@@ -171,7 +173,8 @@ func (c *Conn) Goodbye() {
 	}
 }
 
-// Refused reports whether the client was sent a rejection, which Close gives it time to read.
+// Refused reports whether the client was sent a rejection. If so, Close gives the client time to
+// read it.
 func (c *Conn) Refused() bool { return c.discardWrites.Load() }
 
 // Err returns the error that Read failed with, or nil.
@@ -244,7 +247,7 @@ func (c *Conn) timeoutAt() time.Time {
 
 // armDeadline sets the socket's deadline before a read. Before Accept, the deadline is fixed. After
 // Accept, the deadline moves with every message, so armDeadline updates it only when it is off by a
-// second, and translateError rechecks it when it expires.
+// second or more, and translateError rechecks it when it expires.
 func (c *Conn) armDeadline() error {
 	if !c.accepted {
 		return nil

@@ -11,7 +11,8 @@ import (
 const (
 	// The library always uses the default chunk size and writes one chunk per Write call. The guard
 	// can therefore insert its own messages between calls, on chunk streams that the library is not
-	// using: it never uses 5, and uses 2 only while it replies to connect.
+	// using: the library never uses chunk stream 5, and uses chunk stream 2 only while it replies
+	// to connect.
 	protocolChunkStream = 2
 	statusChunkStream   = 5
 

@@ -24,8 +24,8 @@ var (
 	}
 )
 
-// normalizeCharset removes the differences between the spellings of a name: "Windows-1251" is
-// "cp1251".
+// normalizeCharset converts the name of a character set to a canonical spelling. For example,
+// "Windows-1251" becomes "cp1251".
 func normalizeCharset(name string) string {
 	return codePagePrefix.ReplaceAllString(strings.ToLower(notAlphanumeric.ReplaceAllString(name, "")), "cp$2")
 }
@@ -62,8 +62,8 @@ func decodeCharset(s, charset string) string {
 	return decodeText(s)
 }
 
-// decodeText reads s as UTF-8 if it is valid, and otherwise as Latin-1, Icecast's default, with the
-// extensions of Windows.
+// decodeText reads s as UTF-8 if it is valid. Otherwise it reads s as Windows-1252, a superset of
+// Latin-1, which is Icecast's default.
 func decodeText(s string) string {
 	if utf8.ValidString(s) {
 		return s

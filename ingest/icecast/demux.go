@@ -52,7 +52,8 @@ func checkSignature(b []byte) error {
 	return nil
 }
 
-// demuxer turns a source's bytes into packets. Icecast carries no timestamps, so it counts samples.
+// demuxer turns a source's bytes into packets. Icecast carries no timestamps, so the demuxer
+// derives them by counting samples.
 type demuxer struct {
 	emit          func(ingest.Packet) error
 	setTitle      func(string)
@@ -144,7 +145,8 @@ func (d *demuxer) sendFrame(h mpegaudio.Header, frame []byte) (err error) {
 	return d.send(frame, int64(h.Samples))
 }
 
-// declare announces the codec of the frames that follow, and continues the clock at their rate.
+// declare announces the codec of the frames that follow, and rescales the clock to their sample
+// rate.
 func (d *demuxer) declare(c media.Codec, sampleRate int) error {
 	if d.rate != 0 {
 		d.ticks = d.ticks * int64(sampleRate) / d.rate

@@ -39,8 +39,8 @@ type oggChain struct {
 	serial      uint32 // serial number of the current link
 	packets     ogg.Assembler
 	packetCount int64 // packets read from the current link
-	// vorbis converts Vorbis to AAC, and is nil for other links. It lasts across links, because
-	// restarting ffmpeg would leave a gap.
+	// vorbis converts Vorbis to AAC, and is nil for other links. It keeps running from one Vorbis
+	// link to the next, because restarting ffmpeg would leave a gap.
 	vorbis           *convert.Stream
 	commentSignature []byte // signature of the current link's comment header
 	emitErr          error  // first error from emitting the converter's packets
@@ -75,7 +75,7 @@ func (c *oggChain) startLink(ctx context.Context, page ogg.Page) error {
 	case !isOpus && !bytes.HasPrefix(header, vorbisHead):
 		return checkSignature(header)
 	case c.canTranscode():
-		c.startTranscoder(ctx, "ogg") // ffmpeg does not follow every chain
+		c.startTranscoder(ctx, "ogg") // restart for each link: ffmpeg fails on some chains
 	case isOpus:
 		c.stopConverter()
 		parameters, err := codec.ParseOpus(header)
@@ -98,6 +98,8 @@ func (c *oggChain) startLink(ctx context.Context, page ogg.Page) error {
 	return nil
 }
 
+// readPage handles a page of the current link. It sets the title from the comment header, and
+// either sends the Opus packets or passes the page to ffmpeg.
 func (c *oggChain) readPage(page ogg.Page) error {
 	isHeader := c.packetCount < vorbisHeaders
 	for _, packet := range c.packets.Packets(page) {

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// response is a buffered HTTP/1.0 http.ResponseWriter. libshout fails unless it reads a response's
-// header and body as one piece, or can tell the body's length.
+// response is a buffered HTTP/1.0 http.ResponseWriter. Buffering is needed because libshout fails
+// unless a response's header and body arrive together or the body's length is known.
 type response struct {
 	conn     net.Conn
 	header   http.Header
@@ -38,7 +38,7 @@ func (w *response) accept(expectsContinue bool) error {
 	w.sent = true
 	head := "HTTP/1.0 200 OK\r\nServer: Shoal\r\n\r\n"
 	if expectsContinue {
-		// Some sources wait for the first status and some for the second, so Icecast sends both.
+		// Some sources wait for "100 Continue" and others for "200 OK". Icecast sends both, too.
 		head = "HTTP/1.1 100 Continue\r\n\r\n" + head
 	}
 	return w.send([]byte(head))

@@ -36,7 +36,7 @@ const (
 // Options holds the dependencies of a Server. All but Format and Sandbox are required.
 type Options struct {
 	Limiter *limit.Limiter
-	// MaxBitRate is the cap of the Limiter, in bit/s.
+	// MaxBitRate is the bit rate limit in bit/s, as configured in the Limiter.
 	MaxBitRate int
 	Converter  *convert.Converter
 	// Lookup returns the stream that a key belongs to, or broadcast.ErrUnknownKey.

@@ -39,8 +39,9 @@ func (s *Server) serveSource(w *response, r *http.Request, in *bufio.Reader, pee
 		refuse(w, err)
 		return
 	}
-	// Icecast has no way to say that a broadcast is over. A source that closes its connection may be
-	// handing over to the next presenter, so it gets the grace period too.
+	// Icecast has no way to say that a broadcast is over. A source that closes its connection may
+	// be handing over to the next presenter, so the session always closes as Lost. The broadcast
+	// then waits for a reconnect during the grace period.
 	defer session.Close(broadcast.Lost)
 
 	contentType, _, _ := strings.Cut(strings.ToLower(r.Header.Get("Content-Type")), ";")

@@ -19,8 +19,8 @@ const (
 	transcodeQueueLength = 256
 )
 
-// flushTimeout bounds the wait for the end of a source's audio, which delays the fallback. Tests
-// change it.
+// flushTimeout bounds the wait for ffmpeg's remaining output after a source has ended. It is short
+// because the fallback cannot start in the meantime. Tests change it.
 var flushTimeout = time.Second
 
 var transcodeLimits = sandbox.Limits{Memory: 512 << 20, Time: ffmpeg.NoTimeLimit}

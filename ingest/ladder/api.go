@@ -18,7 +18,8 @@ import (
 
 const (
 	settingName = "ladder"
-	// overloadDelay is how long a rung stays dropped, so that players do not keep switching to it.
+	// overloadDelay is how long to wait before restarting a rung (a lower quality) that fell
+	// behind, so that players do not keep switching to it.
 	overloadDelay = 5 * time.Minute
 )
 

@@ -10,7 +10,8 @@ import (
 	"time"
 )
 
-// avoidPeriod is how long a node that failed a rung is the last choice.
+// avoidPeriod is how long a node is chosen only as a last resort after transcoding has failed on
+// it.
 const avoidPeriod = time.Minute
 
 // offer is a node's reply when it is asked to transcode: its load, and the connection on which to
@@ -22,8 +23,8 @@ type offer struct {
 	err  error
 }
 
-// assignWorker starts a rung on the least loaded node that accepts it. A node that is unreachable,
-// full, too old or without ffmpeg makes no offer.
+// assignWorker starts a rung (one transcoded rendition) on the least loaded node that accepts it. A
+// node that is unreachable, full, too old or without ffmpeg makes no offer.
 func (l *Ladder) assignWorker(ctx context.Context, r request) (offer, error) {
 	// Assign one rung at a time, so that the loads include the rungs that were just placed.
 	select {

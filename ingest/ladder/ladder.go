@@ -22,7 +22,7 @@ var (
 	ErrNoWorker   = errors.New("no node can transcode")
 )
 
-// errRestart ends a rung that should start again at once with other parameters.
+// errRestart ends a rung that should restart immediately with new parameters.
 var errRestart = errors.New("the source changed")
 
 // Options configures a Ladder.
@@ -94,7 +94,7 @@ func (l *Ladder) currentRun(stream media.LiveID) (*videoRun, <-chan struct{}) {
 
 // Status receives the state changes of a rung.
 type Status interface {
-	Waiting() // the rung is waiting for source video that is larger than itself
+	Waiting() // there is no source video, or it is no larger than the rung
 	Running()
 }
 

@@ -28,8 +28,8 @@ import (
 // offsets.
 const ptsBias = 1
 
-// rung is one lower quality in progress: a connection to a worker, which receives the source's
-// frames and returns scaled ones.
+// rung is one running transcode to a lower quality. It sends the source's frames to a worker and
+// receives the scaled frames.
 type rung struct {
 	source  *videoRun
 	queue   *frameQueue
@@ -52,7 +52,7 @@ func newRequest(source *videoRun, size int) request {
 		Width: even(t.Width), Height: even(t.Height), BitRate: ffmpeg.BitRate(size, frameRate),
 		Parallel: short >= 720 && frameRate >= 20,
 	}
-	// A rung is of no use unless it is clearly smaller than the source.
+	// A rung is useful only if its bit rate is clearly below the source's.
 	if rate, _ := source.bitRate(); rate > 0 {
 		r.BitRate = min(r.BitRate, max(int(float64(rate)*math.Pow(scale, 1.5)), r.BitRate/4))
 	}
@@ -188,6 +188,8 @@ func (g *rung) watch(ctx context.Context, l rungLimits, size int) error {
 				return err
 			}
 		}
+		// The rung started before the source's bit rate was known. Restart it if the measured rate
+		// calls for a much lower target.
 		if !measured {
 			_, measured = g.source.bitRate()
 			if measured && newRequest(g.source, size).BitRate < g.request.BitRate*2/3 {

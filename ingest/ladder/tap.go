@@ -16,12 +16,13 @@ const (
 	// initialSpan is how long the first frames of a run are kept, so that a rung that starts a
 	// moment after the broadcast covers all of it.
 	initialSpan = 2 * time.Second
-	// bitRateSpan is how much video it takes to know the source's bit rate.
+	// bitRateSpan is how much video is needed to measure the source's bit rate.
 	bitRateSpan = 10 * time.Second
 )
 
-// A Tap copies the normalized video of one session to its rungs and collects their frames. Its
-// exported methods are called from the session's goroutine. Only Close waits for the rungs.
+// A Tap copies the normalized video of one session to its rungs (transcoded renditions) and
+// collects their frames. Its exported methods are called from the session's goroutine. Only Close
+// waits for the rungs.
 type Tap struct {
 	ladder *Ladder
 	stream media.LiveID
@@ -111,7 +112,7 @@ func (t *Tap) Drain(deliver func(ingest.Packet) error) {
 	}
 }
 
-// Close passes on the rungs' last frames, so that their recordings are complete, and ends them.
+// Close ends the rungs. It first delivers their last frames, so that their recordings are complete.
 func (t *Tap) Close(deliver func(ingest.Packet) error) {
 	t.ladder.removeTap(t)
 	t.mu.Lock()

@@ -7,7 +7,8 @@ import (
 	"io"
 )
 
-// Service is the name of the node-to-node service that transcodes one rung.
+// Service is the name of the node-to-node service that transcodes one rung (a lower quality of a
+// stream).
 //
 // A message is a type byte, a 32-bit big-endian length and a body. The worker sends its load. The
 // client either closes the stream or sends a request, which the worker accepts or answers with an

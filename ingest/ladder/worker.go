@@ -33,7 +33,7 @@ const (
 
 var errFull = errors.New("the server is already transcoding as many renditions as it can")
 
-// Worker transcodes rungs for any node of the cluster.
+// Worker transcodes rungs (lower qualities of a stream) for any node of the cluster.
 type Worker struct {
 	sandbox     *sandbox.Sandbox
 	encoders    *ffmpeg.Encoders
@@ -67,7 +67,7 @@ func (w *Worker) Close() {
 func (w *Worker) Running() int { return int(w.running.Load()) }
 
 // load returns the runnable threads per core. Each running rung adds one to the load average,
-// because the load average takes a minute to show them.
+// because the load average takes a minute to reflect a new process.
 func (w *Worker) load() float64 {
 	return (w.loadAverage() + float64(w.Running())) / float64(runtime.NumCPU())
 }
@@ -131,7 +131,8 @@ func (w *Worker) serve(c net.Conn) error {
 }
 
 func (w *Worker) transcode(c net.Conn, r request) error {
-	// The probe's result is for all later rungs, so a client that gives up must not cancel it.
+	// Best probes the encoders and keeps the result for all later rungs. It gets the Worker's
+	// context, so that a client that disconnects cannot cancel the probe.
 	e := w.encoders.Best(w.ctx)
 	if failed := w.hardwareFailedAt.Load(); failed != nil && time.Since(*failed) < hardwareRetryDelay {
 		e = ffmpeg.Software()
@@ -189,8 +190,8 @@ func receiveInput(ctx context.Context, c net.Conn, input chan<- []byte) {
 }
 
 // niceness gives every rung a lower CPU priority than the node itself, and gives large rungs a
-// lower priority than small rungs. When the CPU runs out, the rung that viewers on weak links need
-// is the last to fall behind.
+// lower priority than small rungs. When the CPU runs out, the smallest rung is the last to fall
+// behind. Viewers with slow connections depend on it.
 func niceness(r request) int { return min(min(r.Width, r.Height)/40, 19) }
 
 func ffmpegArgs(r request, e ffmpeg.Encoder) []string {

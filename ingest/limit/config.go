@@ -11,7 +11,8 @@ type Config struct {
 	// MaxConnections limits all connections, whether or not they are publishing.
 	MaxConnections int `yaml:"max_connections"`
 	// MaxPending limits the connections that are not publishing yet. At the limit, a new connection
-	// evicts the oldest one if that is at least a second old.
+	// evicts the oldest pending connection, provided that it has been pending for at least a
+	// second.
 	MaxPending int `yaml:"max_pending"`
 	// MaxPendingPerAddress is the same limit for one IPv4 address or IPv6 /64.
 	MaxPendingPerAddress int `yaml:"max_pending_per_address"`

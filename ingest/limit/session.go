@@ -124,7 +124,8 @@ func (s *Session) Packet(p ingest.Packet) error {
 	return err
 }
 
-// Reject shows the stream's owner why the server disconnects the encoder. Only the first call counts.
+// Reject shows the stream's owner why the server disconnects the encoder. Calls after the first
+// have no effect.
 func (s *Session) Reject(r vitals.Rejection) {
 	if s.rejection != "" {
 		return
@@ -136,7 +137,8 @@ func (s *Session) Reject(r vitals.Rejection) {
 	}
 }
 
-// Close ends the session, as Expelled if it was rejected. Further calls do nothing.
+// Close ends the session. If Reject was called, the reason is broadcast.Expelled (closed by the
+// server) regardless of d. Further calls do nothing.
 func (s *Session) Close(d broadcast.Departure) {
 	if s.closed {
 		return

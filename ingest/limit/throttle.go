@@ -24,7 +24,8 @@ const (
 // ErrPassphrase reports a wrong passphrase, for a protocol that has one besides the stream key.
 var ErrPassphrase = errors.New("incorrect passphrase")
 
-// ErrThrottled wraps the error of a context that ended during the delay for wrong secrets.
+// ErrThrottled means that the context ended while an attempt was being delayed because of earlier
+// wrong secrets. The returned error also wraps the context's error.
 var ErrThrottled = errors.New("too many incorrect stream keys from this address; try again later")
 
 // Verify tests a secret without publishing, by calling the check function. For a wrong secret, that

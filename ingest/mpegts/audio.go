@@ -24,7 +24,8 @@ import (
 
 const (
 	opusRate = 48000
-	// maxAudioFrame is the longest LOAS frame. Other formats have shorter ones.
+	// maxAudioFrame is the size of the largest LOAS frame, in bytes. Frames of the other formats
+	// are smaller.
 	maxAudioFrame = loasHeader + 8191
 	loasHeader    = 3
 	// maxUnreadablePayloads is how many PES payloads in a row may contain no usable frame.
@@ -34,7 +35,8 @@ const (
 	conversionBurst, conversionInterval = 5, 10 * time.Second
 )
 
-// audioFrameInfo describes an audio frame that has a header.
+// audioFrameInfo holds the codec name, size, sample count and sample rate from an audio frame's
+// header.
 type audioFrameInfo struct {
 	name                string
 	size, samples, rate int // LATM has only a size
@@ -68,7 +70,7 @@ func parseFrame(data []byte) (audioFrameInfo, bool) {
 		return audioFrameInfo{"MP3", size, mpeg.SampleCount(), mpeg.SampleRate}, err == nil
 	case enhanced.Unmarshal(data) == nil:
 		f := audioFrameInfo{"E-AC-3", enhanced.FrameSize(), enhanced.NumBlocks() * 256, enhanced.SampleRate()}
-		if enhanced.Strmtyp == 1 || enhanced.Substreamid != 0 { // more channels for the same interval
+		if enhanced.Strmtyp == 1 || enhanced.Substreamid != 0 { // a substream that adds channels, not time
 			f.samples = 0
 		}
 		return f, f.rate > 0
@@ -115,6 +117,7 @@ func (a *audioTrack) write(pts int64, data []byte) error {
 
 // writeFrames handles a payload whose first whole frame has the time pts.
 func (a *audioTrack) writeFrames(pts int64, data []byte) error {
+	// Count the payload as unreadable for now. A usable frame resets the count.
 	if a.unreadableCount++; a.unreadableCount > maxUnreadablePayloads {
 		return reject(vitals.RejectedAudioConfig, errors.New("the audio track has no usable frames"))
 	}
@@ -132,6 +135,7 @@ func (a *audioTrack) writeFrames(pts int64, data []byte) error {
 		if err := a.writeFrame(f, data[:f.size:f.size]); err != nil {
 			return err
 		}
+		// That frame began in the previous payload, so pts applies to the next frame.
 		if data = data[f.size:]; continuesFrame {
 			continuesFrame, a.nextPTS = false, pts
 		}

@@ -64,7 +64,9 @@ func (v *interleaver) writeAudio(p ingest.Packet) {
 		return
 	}
 	v.hasAudioTime, v.audioTime, v.maxLag = true, decodeMillis(p), min(v.maxLag, maxConversionLagMillis)
-	if firstAfterCodecChange && v.videoStarted { // the session switches to a new audio codec at the next keyframe
+	// The session switches to a new audio codec at the next keyframe. The first audio frame with
+	// that codec must therefore be sent before the held video.
+	if firstAfterCodecChange && v.videoStarted {
 		defer v.release()
 	} else {
 		v.release()
@@ -72,7 +74,7 @@ func (v *interleaver) writeAudio(p ingest.Packet) {
 	v.send(p)
 }
 
-// release sends the video that audio has reached.
+// release sends the held video frames that are at most videoLeadMillis ahead of the audio.
 func (v *interleaver) release() {
 	n := 0
 	for ; n < len(v.held) && decodeMillis(v.held[n]) <= v.audioTime+videoLeadMillis; n++ {

@@ -70,6 +70,7 @@ func demultiplex(ctx context.Context, r io.Reader, sink Sink, converter *convert
 	return cmp.Or(err, d.out.err)
 }
 
+// demuxer is the state of one call to Demux.
 type demuxer struct {
 	tables         *programTables
 	program        *program // a copy of the selected program; nil at first
@@ -172,8 +173,9 @@ func (d *demuxer) announce() {
 	d.out.sink.Announce(ingest.Announcement{Video: d.video.stream != nil, Audio: d.audio.stream != nil})
 }
 
-// handlePayload handles the payload of a PES packet. The frames of an unknown track are inspected,
-// and media that cannot be used is rejected rather than silently left out.
+// handlePayload handles the payload of a PES packet. If the program table does not identify the
+// track's codec, handlePayload inspects the payload. It rejects unusable media instead of silently
+// leaving the track out.
 func (d *demuxer) handlePayload(s *pesStream, pts, dts int64, data []byte) error {
 	if s.kind == unknownTrack && s != d.audio.stream {
 		_, framed := parseFrame(data)

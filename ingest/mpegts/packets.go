@@ -19,7 +19,7 @@ const (
 	maxUnfinishedBytes = 4 << 20
 	// maxSkippedBytes is how many bytes may pass without a packet before the input is rejected.
 	maxSkippedBytes = 64 << 10
-	// pesPrefix is the start code, stream ID and length of a PES packet.
+	// pesPrefix is the combined size of a PES packet's start code, stream ID and length field.
 	pesPrefix = 6
 )
 
@@ -71,7 +71,7 @@ func (p packet) split() (adaptation, payload []byte) {
 	return splitAt(p[5:], int(p[4]))
 }
 
-// hasStuffing reports whether an adaptation field is there to fill its packet.
+// hasStuffing reports whether an adaptation field contains stuffing bytes that pad its packet.
 func hasStuffing(field []byte) bool {
 	if len(field) == 0 || field[0] == 0 {
 		return field != nil
@@ -126,7 +126,7 @@ func (d *demuxer) finishPES(s *pesStream, complete bool) (err error) {
 		err = d.handlePayload(s, pts, dts, payload)
 	}
 	d.unfinishedBytes -= len(s.pes)
-	if s.pes = s.pes[:0]; s != d.video.stream { // only video is copied
+	if s.pes = s.pes[:0]; s != d.video.stream { // writeVideo copies its data, but audio keeps the buffer
 		s.pes = nil
 	}
 	return err
@@ -157,9 +157,11 @@ func splitPES(pes []byte) (pts, dts int64, payload []byte, ok bool) {
 // timeline extends 33-bit timestamps to 64 bits. It starts at 0.
 type timeline struct {
 	started        bool
-	last, extended int64 // the previous timestamp, as received and as extended
+	last, extended int64 // the previous timestamp in its 33-bit and 64-bit forms
 }
 
+// extend returns the 64-bit form of the next timestamp. The two shifts sign-extend the 33-bit
+// difference from the previous timestamp.
 func (t *timeline) extend(stamp int64) int64 {
 	if t.started {
 		t.extended += (stamp - t.last) << 31 >> 31

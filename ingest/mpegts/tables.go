@@ -14,11 +14,11 @@ const (
 	// maxRepeats is how often the list of programs may repeat before the demuxer stops waiting for
 	// a missing program map table. Some muxers list programs that they do not send.
 	maxRepeats = 10
-	// Further programs, and further tracks of a program, are ignored.
+	// Programs beyond maxPrograms, and a program's tracks beyond maxTracks, are ignored.
 	maxPrograms, maxTracks = 64, 32
 )
 
-// trackType is what a program's table says about a track.
+// trackType is a track's codec, as declared in the program map table.
 type trackType uint8
 
 const (
@@ -37,12 +37,14 @@ var streamTypes = map[byte]trackType{
 	0x03: framedTrack, 0x04: framedTrack, 0x0f: framedTrack, 0x11: framedTrack, 0x81: framedTrack, 0x87: framedTrack,
 }
 
+// track is an elementary stream in a program map table.
 type track struct {
 	pid      uint16
 	kind     trackType
 	channels int // channel count of Opus
 }
 
+// program is an entry of the program association table, with the tracks from its program map table.
 type program struct {
 	number, pid uint16 // pid is the PID of the program map table
 	described   bool   // its program map table has arrived
@@ -58,7 +60,7 @@ func (p *program) find(kinds ...trackType) track {
 }
 
 // programTables follows the program association table and the program map tables (section 2.4.4).
-// It ignores version numbers, which a restarted source reuses.
+// It ignores version numbers, because a restarted source reuses them.
 type programTables struct {
 	programs []program
 	repeats  int               // how often the unchanged list of programs has arrived
@@ -214,7 +216,8 @@ func splitAt(data []byte, n int) (head, rest []byte) {
 	return data[:n:n], data[n:]
 }
 
-// crc is 0 for an intact section (annex A). Package hash/crc32 has only the reflected form.
+// crc returns the MPEG-2 CRC-32 of data (annex A), which is 0 for an intact section. Package
+// hash/crc32 implements only the bit-reversed variant.
 func crc(data []byte) uint32 {
 	sum := ^uint32(0)
 	for _, b := range data {

@@ -13,7 +13,8 @@ import (
 	"shoal/internal/media/codec"
 )
 
-// keyframeTimeout ends the wait for a keyframe after a loss. Some streams have none.
+// keyframeTimeout ends the wait for a keyframe after a loss. It is needed because some streams have
+// no keyframes.
 const keyframeTimeout = 10 * clockRate
 
 // videoTrack is the state of the selected video stream.
@@ -27,7 +28,7 @@ type videoTrack struct {
 
 func (v *videoTrack) setStream(s *pesStream) {
 	if s != nil && s != v.stream {
-		v.isH265, s.lost = s.kind == h265Track, v.stream != nil // another source needs a keyframe
+		v.isH265, s.lost = s.kind == h265Track, v.stream != nil // after a switch of streams, wait for a keyframe
 	}
 	v.stream = s
 }

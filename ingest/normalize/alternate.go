@@ -10,8 +10,9 @@ import (
 // tracks are ignored.
 const MaxAlternates = 5
 
-// AlternateSink is a Sink that accepts additional video tracks. Their frames belong to no run: times
-// are on the encoder's clock (see media.Begin.Origin). The track pointer changes with the parameters.
+// AlternateSink is a Sink that accepts additional video tracks. Their frames are not part of any
+// run (see Sink), so their timestamps are on the encoder's clock (see media.Begin.Origin). When a
+// track's codec parameters change, Alternate receives a new *media.Track.
 type AlternateSink interface {
 	Alternate(*media.Track, media.Unit)
 	EndAlternate(track uint32)

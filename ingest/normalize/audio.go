@@ -8,10 +8,10 @@ import (
 )
 
 const (
-	// minSilenceThreshold is the minimum lead of video over the end of audio, in ms, at which
-	// silence is inserted.
+	// minSilenceThreshold is the lower bound of audioTrack.silenceThreshold, in ms. Silence is
+	// inserted when video is further ahead of the audio than that threshold.
 	minSilenceThreshold = 200
-	// silenceMarginMillis is added to the observed audio lag, in ms.
+	// silenceMarginMillis is added to the observed audio lag to get the silence threshold.
 	silenceMarginMillis = 100
 	// driftTolerance is how far, in ms, an audio timestamp may deviate from the mean drift without
 	// counting as a gap. It covers the rounding of both the frame's timestamp and the track's
@@ -22,7 +22,7 @@ const (
 	// driftFrames is the time constant over which the drift of audio against the encoder's clock is
 	// averaged.
 	driftFrames = 32
-	// lagWindowMillis is the span of video, in ms, after which silenceThreshold shrinks to the
+	// lagWindowMillis is the interval, in ms of video, at which silenceThreshold is reset from the
 	// observed lag.
 	lagWindowMillis = 10_000
 	// maxConversionDelayMillis is how far conversion may put audio behind video, in ms.
@@ -34,8 +34,8 @@ const (
 // RTMP rounds timestamps to milliseconds, but a 1,024-sample frame at 44.1 kHz lasts 23.22 ms.
 // While input timestamps match the accumulated frame durations within driftTolerance, the
 // accumulated time is used, so that frames are contiguous to the sample. If the mean error exceeds
-// 1.5 ms, which rounding cannot explain, each frame starts one sample earlier or later. That corrects up to
-// 0.1% of drift.
+// 1.5 ms, which rounding cannot explain, each frame starts one sample earlier or later. That
+// corrects up to 0.1% of drift.
 //
 // A timestamp that is suddenly later by more than driftTolerance is a gap, which is preserved. An
 // early frame is placed at the accumulated time, because frames cannot overlap. Up to two frames of
@@ -87,10 +87,12 @@ func (n *Normalizer) handleAudio(s sample) error {
 		return nil
 	}
 	if n.run.audio != s.codec {
+		// The frame has new codec parameters and needs a new run.
 		if a.changePendingSince.IsZero() {
 			a.changePendingSince = s.arrival
 		}
-		// The new run starts at a video frame, or here if there is no video or the wait timed out.
+		// A video frame normally starts that run. Start it now only if there is no video or the
+		// wait has timed out.
 		n.enqueue(&a.held, s)
 		if n.video.started && s.arrival.Sub(a.changePendingSince) < keyframeWait {
 			return nil
@@ -156,8 +158,10 @@ func (n *Normalizer) classifyAudio(s *sample) audioClass {
 	}
 	lateness := v.time - s.time
 	switch {
+	// There is no video, and the timestamp has jumped forward or backward.
 	case !v.started && (ahead > jumpThresholdMillis && a.started || ahead > maxTrackSkewMillis || ahead < back):
 		return audioDiscontinuous
+	// The frame is too far from the video, or it has jumped ahead of the video.
 	case v.started && (lateness > maxTrackSkewMillis || lateness < -maxTrackSkewMillis || ahead > jumpThresholdMillis && lateness < -maxAudioLeadMillis):
 		return audioOffClock
 	case v.started && ahead < back && s.arrival.Sub(v.arrival) > holdTimeout:
@@ -181,15 +185,18 @@ func (n *Normalizer) emitAudio(s *sample) error {
 			return err
 		}
 	}
+	// Choose the decode time. See audioTrack for the rules.
 	dts := a.end
 	switch off := in - a.end; {
 	case !a.started:
 		dts = in
 	case a.inSilence:
 		a.drift = off * driftFrames
+	// The frame is later than drift can explain, so preserve the gap.
 	case (off-max(a.drift/driftFrames, 0))*1000 > driftTolerance*rate:
 		dts, a.drift = in, 0
 	default:
+		// Update the mean drift. If it exceeds 1.5 ms, correct it by one sample.
 		a.drift += off - a.drift/driftFrames
 		if limit := rate * 3 / 2000 * driftFrames; a.drift > limit {
 			dts++

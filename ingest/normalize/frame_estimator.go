@@ -25,8 +25,9 @@ func (e *frameEstimator) add(ms int64) {
 
 // typicalInterval returns the typical interval in milliseconds, or 0 if fewer than three are known.
 // It averages the intervals within 1 ms of the median, because rounding biases the median itself
-// (at 30 fps, the median of 33, 33 and 34 is 1% short). It takes the median from just below the
-// middle, because at a variable frame rate two of three intervals may be pauses.
+// (at 30 fps, the median of 33, 33 and 34 is 1% short). As the median, it uses the element just
+// below the middle of the sorted intervals. That element is less likely to be a pause: with a
+// variable frame rate, two out of three intervals may be pauses.
 func (e *frameEstimator) typicalInterval() float64 {
 	n := min(e.n, intervalHistory)
 	if n < 3 {

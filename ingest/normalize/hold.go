@@ -12,10 +12,10 @@ const holdTimeout = time.Second
 
 // holdAudio queues an audio frame that does not match the video clock.
 //
-// When an encoder's clock jumps, either track may show it first. Video starts a new run on its own
-// (see videoJump), while audio waits here until video has jumped too. If video continues on its old
-// clock, only audio has jumped, and it is shifted to the video clock. If no video arrives, audio
-// starts a new run.
+// When an encoder's clock jumps, the jump may appear on either track first. Video starts a new run
+// on its own (see videoJump), while audio waits here until video has jumped too. If video continues
+// on its old clock, only the audio clock has jumped, so the audio is shifted onto the video clock.
+// If no video arrives, audio starts a new run.
 func (n *Normalizer) holdAudio(s sample) error {
 	a, v := &n.audio, &n.video
 	n.enqueue(&a.held, s)

@@ -9,7 +9,7 @@ import (
 	"shoal/internal/media/codec"
 )
 
-// Track numbers: the first video and the first audio track of an encoder.
+// VideoTrack and AudioTrack are the track IDs of an encoder's first video and first audio track.
 const (
 	VideoTrack uint32 = 1
 	AudioTrack uint32 = 2
@@ -17,9 +17,9 @@ const (
 
 const (
 	// trackWait is how long after the first packet the normalizer waits for the media of an
-	// expected track. A track is expected if it was announced or has codec parameters. The wait
-	// does not put the first HLS part beyond its target of 400 ms, because the media buffered
-	// meanwhile already fills that part.
+	// expected track. A track is expected if it was announced or has codec parameters. The first
+	// HLS part is still ready within its target of 400 ms, because the media that is buffered
+	// during the wait already fills that part.
 	trackWait = 300 * time.Millisecond
 	// keyframeWait is how long the normalizer waits for a random access point. Streams with intra
 	// refresh may have none, and viewers should not wait longer.
@@ -37,7 +37,8 @@ type Sink interface {
 // Config configures a Normalizer. All fields are optional.
 type Config struct {
 	Metrics *Metrics // shared by the normalizers of a node
-	// FillGaps repeats the last frame while video pauses, and pads the tracks where two runs meet.
+	// FillGaps repeats the last frame while video pauses, and pads the tracks to equal length at
+	// the boundary between two runs.
 	FillGaps bool
 	// Resumed means that the first run follows the media of an earlier session.
 	Resumed bool
@@ -93,8 +94,8 @@ func New(sink Sink, cfg Config) *Normalizer {
 	return n
 }
 
-// Announce records the encoder's metadata. It may be called again, which does not change how a
-// running session is segmented.
+// Announce records the encoder's metadata. It may be called more than once. Later calls do not
+// change how a running session is segmented.
 func (n *Normalizer) Announce(a ingest.Announcement) { n.announced = a }
 
 // Packet processes the encoder's next packet. Unusable data is dropped and counted. An error comes
@@ -165,8 +166,8 @@ func (n *Normalizer) unwrapTime(p ingest.Packet) int64 {
 	return n.lastTime
 }
 
-// setCodec activates codec parameters. Repeats have no effect; GStreamer resends them with every tag
-// change.
+// setCodec activates codec parameters. Unchanged parameters have no effect, which matters because
+// GStreamer resends them with every tag change.
 func (n *Normalizer) setCodec(c media.Codec) {
 	switch c.Kind() {
 	case media.Video:

@@ -2,12 +2,13 @@ package normalize
 
 import "time"
 
-// runOverlapMargin is how far a player may overlap two consecutive runs, in ticks, without removing
-// a real frame and the B-frames that depend on it.
+// runOverlapMargin is the extra padding at the end of a run, in ticks. A player may overlap two
+// consecutive runs by this much. It then removes only repeated frames, and not a real frame
+// together with the B-frames that depend on it.
 const runOverlapMargin = 100 * ticksPerMilli
 
-// Flush pads the current run's tracks to one length, so that another run can follow without a hole
-// in either track. Call it when the encoder is lost. It does nothing without Config.FillGaps.
+// Flush pads the current run's tracks to equal length, so that another run can follow without a
+// hole in either track. Call it when the encoder is lost. It does nothing without Config.FillGaps.
 func (n *Normalizer) Flush() error {
 	a, v, g := &n.audio, &n.video, &n.fill
 	if !n.cfg.FillGaps || !v.started {
@@ -16,8 +17,9 @@ func (n *Normalizer) Flush() error {
 	if g.repeater.Frame() == nil {
 		return n.padAudio(max(v.dts, g.lastPTS) + v.duration)
 	}
-	// With B-frames, presentation ends later than decoding. hls.js 1.5 appends the next run to the
-	// decode time and 1.7 to the presentation time, so repeat frames until the two agree.
+	// With B-frames, the last presentation time is later than the last decode time. hls.js 1.5
+	// starts the next run at the end of the decode timeline, whereas 1.7 starts it at the end of
+	// the presentation timeline. Repeat frames until both timelines end together.
 	end, step := v.dts+v.duration, v.repeatDuration()
 	extend := func(to int64) { end += max(0, to-end+step/2) / step * step }
 	if g.reorderDelay > 0 {
@@ -27,7 +29,8 @@ func (n *Normalizer) Flush() error {
 	if a.started && n.run.audio.Silence() != nil {
 		rate := int64(n.run.audioRate)
 		extend(a.end * videoTimescale / rate)
-		// Silence must precede the last frame, or it would get a part of its own and count twice.
+		// Leave room for at least one more video frame after the silence is sent. Otherwise the
+		// silence would get an HLS part of its own, and its duration would be counted twice.
 		extend(v.dts + v.duration + step)
 		missing := min(end*rate/videoTimescale-a.end, maxTrackSkewMillis*rate/1000)
 		if err := n.appendSilence((missing+a.frameTicks/2)/a.frameTicks, v.arrival); err != nil {
@@ -37,8 +40,9 @@ func (n *Normalizer) Flush() error {
 	return n.repeatUntil(n.run.origin+end/ticksPerMilli, v.arrival)
 }
 
-// padAudio extends audio with silence to a time in video ticks. Where video cannot be padded, the
-// next run starts after the last frame's presentation, and browsers would stall at a hole in audio.
+// padAudio extends audio with silence to a time in video ticks. It is used when video frames cannot
+// be repeated. The next run then starts after the last video frame has been presented. If audio
+// ended earlier, browsers would stall at the gap.
 func (n *Normalizer) padAudio(end int64) error {
 	a := &n.audio
 	if !a.started || n.run.audio.Silence() == nil {

@@ -13,12 +13,14 @@ const (
 	// repeatMarginMillis is how far repeated frames stay behind audio, in ms, to leave room for the
 	// next real frame.
 	repeatMarginMillis = 150
-	// maxRepeatDuration keeps a repeated frame shorter than any part, in ticks.
+	// maxRepeatDuration is the longest duration of a repeated frame, in ticks. It is shorter than
+	// any HLS part.
 	maxRepeatDuration = 100 * ticksPerMilli
-	// maxReorder is how many frames a run of B-frames can delay presentation, with a margin.
+	// maxReorder is the longest presentation delay that B-frames can cause, in frames, plus a
+	// margin.
 	maxReorder = 18
-	// burstBackoff is how long no frames are repeated after video turned out to be late rather than
-	// missing.
+	// burstBackoff is how long frame repetition is suspended after an apparent pause turns out to
+	// have been video that arrived late.
 	burstBackoff = time.Minute
 
 	// If the frame before a pause is a keyframe (a still), it is resent every stillInterval so that
@@ -28,7 +30,8 @@ const (
 )
 
 // videoFill is the state for repeating the last frame while video pauses and audio continues.
-// Players stall at the end of either track, and browsers ignore samples that contain no frame.
+// Repetition is needed because players stall at the end of either track. Empty samples would not
+// help, because browsers ignore them. A "real" frame is one that came from the encoder.
 type videoFill struct {
 	repeater codec.H264Repeater
 	still    []byte    // the last real frame, if it is a keyframe
@@ -57,7 +60,8 @@ func (n *Normalizer) replacedByRepeats(s *sample) bool {
 	return n.fill.minPTS > 0 && s.time >= n.fill.realTime && s.time <= n.video.time
 }
 
-// observeVideo records a real frame and returns its presentation time.
+// observeVideo updates the repetition state with a frame from the encoder. It returns the frame's
+// presentation time, adjusted to fit around any repeated frames.
 func (n *Normalizer) observeVideo(s *sample, dts, pts int64) int64 {
 	g := &n.fill
 	c, ok := s.codec.(*codec.H264)
@@ -75,8 +79,9 @@ func (n *Normalizer) observeVideo(s *sample, dts, pts int64) int64 {
 		g.reorderDelay, g.hasReorderDelay = pts-dts, true
 	}
 	if n.audio.started && pts-dts-g.reorderDelay > max(maxReorder*n.video.duration, jumpThresholdMillis*ticksPerMilli) {
-		// With B-frames, the first frames after a pause are decoded before it. Show them now:
-		// hls.js would otherwise stretch their segment over the whole pause.
+		// With B-frames, the first frames after a pause have decode times from before the pause.
+		// Present them right after their decode times. Otherwise hls.js would stretch their segment
+		// over the whole pause.
 		pts = max(dts+g.reorderDelay, g.lastPTS+1)
 	}
 	if s.key && dts == 0 && n.followsRun() {
@@ -84,7 +89,7 @@ func (n *Normalizer) observeVideo(s *sample, dts, pts int64) int64 {
 	}
 	if g.minPTS > 0 {
 		// Frames that an encoder held back during the pause are needed as references. They are
-		// squeezed in after the repeats, a tick apart.
+		// presented right after the repeated frames, one tick apart.
 		sent := (s.time + int64(s.offset) - n.run.origin) * ticksPerMilli
 		if pts = min(pts, max(sent, dts)); pts <= g.minPTS {
 			pts = g.minPTS
@@ -93,6 +98,8 @@ func (n *Normalizer) observeVideo(s *sample, dts, pts int64) int64 {
 	}
 	g.lastPTS = max(g.lastPTS, pts)
 
+	// If frames keep arriving for the time that was assumed to be a pause, the video was only late.
+	// Once it has caught up, suspend repetition for burstBackoff.
 	contiguous := s.time-g.realTime <= jumpThresholdMillis
 	if g.pausing && contiguous && s.time < g.overdueUntil {
 		g.late = true

@@ -6,7 +6,8 @@ import (
 	"shoal/internal/media"
 )
 
-// videoTimescale represents milliseconds and the frame durations of all common rates exactly.
+// videoTimescale is the number of ticks per second for video. At this rate, a millisecond and the
+// frame durations of all common frame rates are whole numbers of ticks.
 const videoTimescale = 90000
 
 // run is a stretch of media with one clock and fixed codec parameters, opened by a media.Begin.

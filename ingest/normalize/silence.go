@@ -7,8 +7,8 @@ import (
 )
 
 // insertSilence inserts silent audio before a video frame that leads audio by more than
-// silenceThreshold, because players stall at the end of either track. It fills only up to
-// silenceThreshold behind video, which leaves room for slightly late audio frames.
+// silenceThreshold, because players stall at the end of either track. The silence ends
+// silenceThreshold before the video frame, which leaves room for slightly late audio frames.
 func (n *Normalizer) insertSilence(s *sample) error {
 	a := &n.audio
 	if n.run.audio == nil || n.run.audio.Silence() == nil {

@@ -7,8 +7,8 @@ import (
 )
 
 // handleBeforeStart handles a sample before the first run. The run starts at the first random
-// access point, or at the first audio frame if there is no video. It waits for the parameters of
-// all expected tracks until at most trackWait after the first packet.
+// access point, or at the first audio frame if there is no video. The start is delayed until all
+// expected tracks have codec parameters, but by no more than trackWait after the first packet.
 func (n *Normalizer) handleBeforeStart(s sample) error {
 	if s.kind == media.Video && n.startQueue.first(media.Video) < 0 && !n.mayStart(&s) {
 		n.drop(media.Video, DropNoKey)

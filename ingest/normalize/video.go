@@ -15,7 +15,8 @@ const (
 	maxTrackSkewMillis = 6500
 	// maxOffsetMillis limits the composition time offset, in ms. No frame reordering needs more.
 	maxOffsetMillis = 10_000
-	// Declared frame rates outside this range are ignored. Encoders declare 0, 1000 and 90000.
+	// Declared frame rates outside this range are ignored. Some encoders declare rates such as 0,
+	// 1000 or 90000.
 	minFrameRate, maxFrameRate = 1, 240
 )
 
@@ -154,7 +155,8 @@ func (n *Normalizer) videoJump(s *sample) string {
 	if n.replacedByRepeats(s) {
 		return ""
 	}
-	// Record the interval even if it looks like a jump: a 1 fps stream is regular.
+	// Record the interval even if it looks like a jump, because such intervals are normal for a
+	// stream at 1 fps.
 	expected := v.time + v.duration/(videoTimescale/1000)
 	if !n.fill.repeated {
 		v.estimator.add(s.time - v.time)

@@ -14,7 +14,7 @@ import (
 	"shoal/internal/media"
 )
 
-// New returns the function with which all of a node's sources open their sessions.
+// New returns the function that opens an ingest session. All sources on a node use it.
 func New(lives *broadcast.Lives, l *ladder.Ladder, m *normalize.Metrics) ingest.Open {
 	return func(ctx context.Context, r broadcast.Request) (ingest.Session, error) {
 		s, err := lives.Connect(ctx, r)

@@ -31,8 +31,8 @@ const (
 	// closeTimeout is how long a camera may take to read the TEARDOWN request.
 	closeTimeout = time.Second
 	maxRedirects = 3
-	// maxSessionTimeoutSeconds is in seconds. Given a huge timeout, the library computes a negative
-	// keep-alive interval.
+	// maxSessionTimeoutSeconds caps the session timeout that a camera announces. With a huge
+	// timeout, the RTSP library would compute a negative keep-alive interval.
 	maxSessionTimeoutSeconds = 3600
 )
 
@@ -125,9 +125,10 @@ func describe(ctx context.Context, dialer dialer, u *url.URL, fingerprint string
 	c := &camera{scheme: u.Scheme, authenticator: authenticator{user: u.User}, abort: abort}
 	host := net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), defaultPorts[u.Scheme]))
 	c.Client = &gortsplib.Client{
-		Scheme: "rtsp", // until it has connected, so that it leaves TLS to cameraConn
+		Scheme: "rtsp", // so that the library leaves TLS to cameraConn; onRequest sets the real scheme
 		Host:   host, UserAgent: "Shoal", ReadTimeout: cameraTimeout, WriteTimeout: cameraTimeout,
-		// Over UDP, the camera could choose where our packets go, past the dialer's address check.
+		// Over UDP, the camera could choose where our packets go, and so bypass the dialer's
+		// address check.
 		Transport: new(gortsplib.TransportTCP),
 		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 			conn, err := dialer.DialContext(ctx, network, address)
@@ -173,8 +174,8 @@ func (c *camera) prepareRequest(r *base.Request) {
 	c.authenticator.authorize(r)
 }
 
-// resend sends the last request again. The library does that only for its first challenge, and
-// never reads the response to a keep-alive.
+// resend repeats the last request to answer a new authentication challenge. The library repeats a
+// request only after the first challenge, and it never reads the response to a keep-alive.
 func (c *camera) resend() {
 	c.prepareRequest(c.request)
 	data, _ := c.request.Marshal() // it has been sent before
@@ -190,6 +191,8 @@ func (c *camera) onResponse(r *base.Response) {
 	}
 	number := r.Header["CSeq"]
 	current := len(number) != 1 || strings.TrimSpace(number[0]) == strconv.Itoa(c.requestCount)
+	// Hide responses to earlier requests and responses that report an expired nonce. The library
+	// ignores a response with the wrong CSeq.
 	if expired := c.authenticator.observe(r); expired || !current {
 		if expired {
 			c.resend()
@@ -281,7 +284,7 @@ func (c *camera) disconnect() {
 	c.Close()
 }
 
-// certificateError reports a certificate that is neither valid nor the one that the setting trusts.
+// certificateError reports a certificate that tlsConfig does not accept.
 type certificateError struct{ fingerprint string }
 
 func (e *certificateError) Error() string {

@@ -22,13 +22,13 @@ var offersQOP = regexp.MustCompile(`(?i)\bqop="?(?:[^"]*,\s*)?auth\s*(?:[",]|$)`
 type authenticator struct {
 	user       *url.Userinfo
 	challenge  *headers.Authenticate // nil unless the camera asked for qop
-	nonceCount int                   // nonce count
+	nonceCount int                   // requests sent with the challenge's nonce
 	fallback   *auth.Sender          // for any other challenge
 	accepted   bool                  // the camera has accepted a request since its last challenge
 }
 
-// observe records the challenge in a response. It reports whether the response refuses credentials
-// that worked before, as happens when a nonce expires.
+// observe records the challenge in a response. It reports whether the camera has rejected
+// credentials that it accepted earlier. That happens when a nonce expires.
 func (d *authenticator) observe(r *base.Response) (expired bool) {
 	if r.StatusCode != base.StatusUnauthorized || d.user == nil {
 		d.accepted = d.fallback != nil

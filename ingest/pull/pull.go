@@ -31,8 +31,9 @@ const Name = "pull"
 type Puller struct {
 	Limiter   *limit.Limiter
 	Converter *convert.Converter
-	// Enabled reports whether a stream still has a camera. Turning it off ends the broadcast at once;
-	// any other stop leaves it open for the next attempt or node.
+	// Enabled reports whether a stream still has a camera. Removing the camera ends the broadcast
+	// at once. If the pull stops for any other reason, the broadcast stays open for the next
+	// attempt or node.
 	Enabled func(media.LiveID) bool
 }
 

@@ -12,7 +12,7 @@ import (
 	"shoal/internal/api"
 )
 
-// Request is a change of a stream's camera.
+// Request is an API request to set or change a stream's camera.
 type Request struct {
 	URL         string `json:"url" rule:"max=2000" doc:"rtsp:// or rtsps:// URL, which may contain credentials. Empty keeps the saved one."`
 	Username    string `json:"username" rule:"max=200" doc:"Overrides the URL's. Saved credentials are kept as long as the host stays the same."`
@@ -26,7 +26,8 @@ type Setting struct {
 	URL      string `json:"url"` // without user information, but its path and query may hold secrets
 	Username string `json:"username,omitempty"`
 	Password string `json:"password,omitempty"`
-	// LiteralPassword is tried if Password fails. In a pasted URL, "%40" may be an escape or not.
+	// LiteralPassword is tried if Password fails. It is the password exactly as entered, because
+	// "%40" in a pasted URL may be either an escape or literal text.
 	LiteralPassword string `json:"literalPassword,omitempty"`
 	Mute            bool   `json:"mute,omitempty"`
 	Fingerprint     string `json:"fingerprint,omitempty"`
@@ -73,7 +74,8 @@ func (r Request) Apply(old *Setting) (s Setting, err error) {
 	} else if s, err = parseURL(text); err != nil {
 		return Setting{}, err
 	}
-	// Saved credentials never follow the URL to another host, which could then read them.
+	// Keep the saved credentials only if the address is unchanged. Another host must never receive
+	// them.
 	if old != nil && s.Username == "" && s.View().Address == old.View().Address {
 		s.Username, s.Password, s.LiteralPassword = old.Username, old.Password, old.LiteralPassword
 	}

@@ -60,7 +60,7 @@ func (b *builtinConn) run() error {
 }
 
 // handshake performs the simple handshake (RTMP 1.0, section 5.2). It does not verify the client's
-// echo, which proves nothing over TCP and which some encoders omit.
+// echo, because the echo proves nothing over TCP and some encoders omit it.
 func (b *builtinConn) handshake() error {
 	var c [1 + handshakeBlockSize]byte
 	if _, err := io.ReadFull(b.rw, c[:]); err != nil {

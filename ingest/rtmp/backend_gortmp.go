@@ -91,6 +91,7 @@ func (w waitingConn) Write(p []byte) (int, error) {
 		w.c.replaced = true
 		_, err := w.ReadWriteCloser.Write(guard.Chunked(commandChunkStream, typeCommand, 0, amf0.Append(nil, connectResult()...)))
 		return len(p), err
+	// Discard the remaining chunks of the library's own reply.
 	case len(p) > 0 && p[0] == continued && w.c.replaced:
 		return len(p), nil
 	case len(p) > 0 && p[0]&63 == commandChunkStream:

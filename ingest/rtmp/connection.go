@@ -171,7 +171,8 @@ func (c *connection) closeSession(d broadcast.Departure, cause error) {
 	}
 }
 
-// refuse sends a rejection to the encoder. Returning the error to the library ends the connection.
+// refuse sends a rejection to the encoder. The caller returns the resulting error to the library,
+// which then ends the connection.
 func (c *connection) refuse(r *refusal) error {
 	c.guard.Refuse(r.code, r.description())
 	c.refusalErr = r

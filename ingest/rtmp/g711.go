@@ -27,7 +27,8 @@ func (c *connection) convertG711(m guard.Message) (bool, error) {
 	}
 	g := &c.g711
 	if in := (convert.Input{Format: law, SampleRate: flv.G711Rate, Channels: channels}); g.stream == nil {
-		// The conversion outlives a shutdown until closeSession has flushed it.
+		// Server shutdown must not cancel the conversion, because closeSession still has to flush
+		// it.
 		stream, err := c.server.Converter.Start(context.WithoutCancel(c.server.ctx), in, c.sendConverted)
 		if err != nil {
 			unsupported := &flv.UnsupportedError{Kind: media.Audio, Codec: "G.711"}
@@ -45,7 +46,8 @@ func (c *connection) convertG711(m guard.Message) (bool, error) {
 	return true, nil
 }
 
-// sendConverted puts an AAC packet on the 32-bit clock of the connection's video.
+// sendConverted passes an AAC packet from the converter to the session. It first converts the
+// timestamp to RTMP's 32-bit millisecond clock, which the connection's video uses.
 func (c *connection) sendConverted(p ingest.Packet) {
 	ms, _ := p.Millis()
 	p.Time, p.Timescale = uint32(ms), 0

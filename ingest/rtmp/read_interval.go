@@ -6,9 +6,10 @@ import (
 	"time"
 )
 
-// readIntervalFor returns the interval at which conn is read, or 0 to read it without pauses. The
-// guard pauses after a short read, but TLS returns one record per read however many have arrived,
-// and ffmpeg puts each chunk in a record of its own.
+// readIntervalFor returns the interval at which conn is read, or 0 to read it without pauses. TLS
+// connections are read without pauses. The guard pauses after every short read, and a TLS read
+// returns only one record even if more have arrived. Because ffmpeg sends each RTMP chunk in its
+// own record, the guard would pause after every chunk.
 func readIntervalFor(conn net.Conn) time.Duration {
 	if _, ok := conn.(*tls.Conn); ok {
 		return 0

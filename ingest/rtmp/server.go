@@ -34,7 +34,7 @@ type Server struct {
 	ctx  context.Context
 	stop context.CancelFunc
 
-	mu      sync.Mutex     // orders the start of Serve and Shutdown
+	mu      sync.Mutex     // keeps Serve from starting after Shutdown
 	running sync.WaitGroup // listeners and connections
 }
 

@@ -22,7 +22,8 @@ import (
 // and their codec. Errors other than a *ParametersError affect only that packet.
 type audioSyntax func(*rtp.Packet) ([][]byte, media.Codec, error)
 
-// audioDepacketizer passes on compressed audio, one frame per packet.
+// audioDepacketizer extracts compressed audio frames from RTP packets, and sends each frame as one
+// ingest packet.
 type audioDepacketizer struct {
 	track  *Track
 	decode audioSyntax

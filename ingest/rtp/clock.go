@@ -11,8 +11,9 @@ const (
 	// A timestamp step counts as a jump of the sender's clock if it exceeds minJump plus twice the
 	// longest recent step. maxJump caps that threshold.
 	minJump, maxJump = 500 * time.Millisecond, 5 * time.Second
-	// After a jump, a packet that is at most jumpJitter late is placed one usual step after the
-	// previous packet.
+	// After a timestamp jump, a packet is normally placed one regular step after the previous
+	// packet. If it arrives more than jumpJitter later than that step implies, its arrival time is
+	// used instead.
 	jumpJitter = 150 * time.Millisecond
 
 	// transitWindow is the minimum time for which a track's lowest transit time is remembered; see
@@ -21,12 +22,13 @@ const (
 	// maxReportError is how far sender reports may disagree with arrival times and still be used.
 	maxReportError = time.Second
 	// startLifetime is how long the timestamps from Track.SetStart substitute for sender reports.
-	// After that, arrival times are better, because they show drift.
+	// After that, arrival times are the better estimate, because they reflect clock drift.
 	startLifetime = 15 * time.Second
-	// Video is moved only if it is further from audio than the precision of the estimate.
+	// Video timestamps are corrected only if their offset from audio exceeds the precision of the
+	// estimate. The estimate comes from either sender reports or arrival times.
 	reportPrecision  = 2 * time.Millisecond
 	arrivalPrecision = 20 * time.Millisecond
-	// Video is moved by at most 1/slewDivisor of each frame's duration.
+	// Each correction of a video timestamp is at most 1/slewDivisor of the frame's duration.
 	slewDivisor = 10
 
 	unknownTime = time.Duration(math.MaxInt64)
@@ -45,7 +47,8 @@ type clock struct {
 	step        int64         // the last positive timestamp difference, in ticks
 	longestStep time.Duration // the longest recent step
 
-	// transit is the lowest arrival time minus media time, in the current and the previous window.
+	// transit holds the lowest transit time (arrival time minus media time) of the current window
+	// and of the previous window.
 	transit [2]time.Duration
 
 	report     *senderReport // a report that arrived before the first packet
@@ -79,9 +82,11 @@ func (c *clock) unwrap(stamp uint32, at, origin time.Time, reordered bool) int64
 	}
 	step, elapsed := int64(int32(stamp-c.stamp)), max(at.Sub(c.lastArrival), 0)
 	d, allowed := media.Ticks(step, c.rate), min(minJump+2*c.longestStep, maxJump)
-	// A sender that skips media to clear a backlog steps ahead too, but its packets are not early.
+	// A sender that skips media to clear a backlog also makes the timestamp step forward. Unlike
+	// after a clock jump, its packets do not arrive earlier than their timestamps predict.
 	early := c.arrivalZero() != unknownTime && at.Sub(origin)-c.mediaTime()-d < c.arrivalZero()-minJump
 	switch {
+	// The sender's clock has jumped backward or forward, so its earlier reports no longer apply.
 	case d < -allowed, d < -minJump && !reordered, d > elapsed+maxJump, d > elapsed+allowed && early:
 		c.hasReport, c.start = false, nil
 		if step = max(c.step, 1); elapsed > media.Ticks(step, c.rate)+jumpJitter {
@@ -116,11 +121,13 @@ func (c *clock) forgetArrivals() { c.transit = [2]time.Duration{unknownTime, unk
 
 func (c *clock) nextWindow() { c.transit = [2]time.Duration{unknownTime, c.transit[0]} }
 
-// arrivalZero is the session's time at media time 0, or unknownTime if the track is silent.
+// arrivalZero estimates from arrival times when media time 0 occurred, relative to the start of the
+// session. It returns unknownTime if no frame has arrived recently.
 func (c *clock) arrivalZero() time.Duration { return min(c.transit[0], c.transit[1]) }
 
-// startZero returns how long after the tracks' common start (see Track.SetStart) media time 0 was.
-// It returns false if that is unknown or older than startLifetime.
+// startZero returns the time from the tracks' common start (see Track.SetStart) to this track's
+// media time 0. It returns false if the common start is unknown or is more than startLifetime in
+// the past.
 func (c *clock) startZero() (time.Duration, bool) {
 	if c.start == nil || c.mediaTime() > startLifetime {
 		return 0, false
@@ -129,7 +136,9 @@ func (c *clock) startZero() (time.Duration, bool) {
 }
 
 // skew estimates how much later media time 0 occurred on clock a than on clock b. Correct sender
-// reports give an exact result, but many cameras send none or fill them from unrelated clocks.
+// reports give an exact result, but many cameras send no reports or fill them from unrelated
+// clocks. skew therefore uses reports or start timestamps only if they roughly agree with the
+// arrival times.
 func skew(a, b *clock) (d, precision time.Duration, ok bool) {
 	if a.arrivalZero() == unknownTime || b.arrivalZero() == unknownTime {
 		return 0, 0, false

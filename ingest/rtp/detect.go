@@ -24,13 +24,15 @@ const (
 	// reported.
 	maxIgnoredPackets = 25
 
-	// A clock rate is corrected if it measures the same, within rateTolerance, in two windows in a row.
+	// A clock rate is corrected only if two consecutive windows measure the same rate, within
+	// rateTolerance.
 	rateWindow    = 2 * time.Second
 	rateTolerance = 0.08
-	// minRateError is the factor by which the declared rate must be wrong. Arrival times cannot tell
-	// 44.1 from 48 kHz.
+	// minRateError is the minimum factor between the declared and the measured rate that leads to a
+	// correction. Arrival times are too imprecise to tell 44.1 kHz from 48 kHz.
 	minRateError = 1.3
-	// minAverageDuration is how long a track without video is measured before any window counts.
+	// minAverageDuration is how long the audio of a session without video must be measured before
+	// its rate can be corrected.
 	minAverageDuration = 6 * time.Second
 )
 
@@ -42,7 +44,7 @@ type detector struct {
 	declared format.Format   // the format that was chosen from the SDP
 	offered  []format.Format // all formats that the SDP lists for the track
 
-	payloadType    uint8     // the one in use
+	payloadType    uint8     // the payload type in use
 	lastMatch      time.Time // when a packet last had that payload type
 	declaredSeen   bool      // a packet has had the declared payload type
 	ignoredPackets int       // packets ignored since lastMatch
@@ -184,12 +186,14 @@ func (t *Track) detectFormat(a receivedPacket) error {
 	p := a.packet.Payload
 	switch t.format.(type) {
 	case *format.H264:
-		// A video parameter set, an aggregation packet or a fragment of the base layer (RFC 7798).
+		// A video parameter set, an aggregation packet or a fragment of the base layer (RFC 7798)
+		// shows that the track is really H.265.
 		if len(p) > 2 && p[1] == 1 && (p[0] == 0x40 || p[0] == 0x60 || p[0] == 0x62) {
 			return t.setFormat(&format.H265{})
 		}
 	case *format.H265:
-		// An SPS, an aggregation packet or a first fragment (RFC 6184). None is a usable H.265 header.
+		// An SPS, an aggregation packet or a first fragment (RFC 6184). None of these H.264 headers
+		// is a usable H.265 header, so the track is really H.264.
 		if kind := p[0] & 0x9f; len(p) > 2 && (kind == 7 || kind == 24 && p[1] == 0 || kind == 28 && p[1] >= 0x80) {
 			return t.setFormat(&format.H264{PacketizationMode: 1})
 		}
@@ -199,7 +203,8 @@ func (t *Track) detectFormat(a receivedPacket) error {
 
 // measureRate corrects a wrongly declared audio clock rate by comparing the timestamps with the
 // arrival times. A burst or a slow link also distorts arrival times, so video must have matched
-// real time in the same window. Without video, the rate must have been wrong from the start.
+// real time in the same window. Without video, measureRate corrects only a rate that has been wrong
+// from the start (see speedAverage).
 func (t *Track) measureRate(at time.Time) error {
 	d, video := t.detector, t.receiver.sync.video
 	elapsed := at.Sub(d.windowStart)

@@ -1,5 +1,6 @@
 // Package rtp turns the RTP packets of one sender into ingest packets. It reorders packets, drops
-// video that a loss has made undecodable, derives decode times and puts the tracks on one clock.
+// video that packet loss has made undecodable, derives decode times and puts the tracks on one
+// clock.
 //
 // It does no network I/O and runs no timers. RTSP, pulled cameras and WHIP use it.
 package rtp
@@ -184,11 +185,11 @@ func (t *Track) WriteRTCP(p rtcp.Packet) {
 	}
 }
 
-// SetStart gives the track's timestamp at an instant that is the same for all tracks, such as RTSP's
-// RTP-Info field. It aligns the tracks until sender reports arrive.
+// SetStart sets the RTP timestamp that this track had at a moment common to all tracks. RTSP's
+// RTP-Info header provides such timestamps. They align the tracks until sender reports arrive.
 func (t *Track) SetStart(timestamp uint32) { t.clock.start = &timestamp }
 
-// drain decodes the packets that are due.
+// drain depacketizes the packets that the reorder buffer is ready to release.
 func (t *Track) drain(now time.Time) error {
 	for {
 		a, lost, ok := t.reorder.pop(now)

@@ -8,9 +8,10 @@ import (
 )
 
 const (
-	// maxReorderedPackets bounds the packets that wait for a missing one.
+	// maxReorderedPackets limits how many packets are buffered while waiting for a missing packet.
 	maxReorderedPackets = 512
-	// A sequence number further in the past than maxMisorder means that the sender restarted.
+	// A sequence number that is maxMisorder or more behind the expected number means that the
+	// sender restarted.
 	maxMisorder = 3000
 	// maxStalePackets consecutive packets with past sequence numbers also mean that the sender
 	// restarted.

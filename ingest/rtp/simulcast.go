@@ -23,8 +23,8 @@ const (
 	undeclared = -1
 )
 
-// layer is one of several encodings of the same video (RFC 8853). The best layer that is being sent
-// is the synchronizer's video track, and the others are additional tracks.
+// layer is one of several encodings of the same video (RFC 8853). The best active layer is the main
+// layer, which is the synchronizer's video track. The other layers are sent as additional tracks.
 type layer struct {
 	track         *Track
 	video         *videoDepacketizer
@@ -60,7 +60,8 @@ func (r *Receiver) AddLayer() (*Track, error) {
 
 func (l *layer) isPaused() bool { return l.absentFor >= pauseTimeout }
 
-// mayStartSoon reports whether the layer's size is unknown, although it may be about to start.
+// mayStartSoon reports whether the layer has not delivered a usable frame yet, but has not been
+// absent long enough to count as paused.
 func (l *layer) mayStartSoon() bool { return l.firstSize == 0 && !l.isPaused() }
 
 func (l *layer) pixels() int {
@@ -73,7 +74,7 @@ func (l *layer) pixels() int {
 	return 0
 }
 
-// observeLayer records the arrival of a frame, even of one that a loss has made undecodable.
+// observeLayer records the arrival of a frame, even if packet loss has made the frame undecodable.
 func (s *synchronizer) observeLayer(l *layer, at time.Time) {
 	if l.isPaused() && l.firstSize > 0 {
 		l.stableAt = at.Add(layerResumeDelay)
@@ -114,6 +115,7 @@ func (s *synchronizer) selectLayer(l *layer, p ingest.Packet) error {
 	switch best := s.bestLayer(p.Arrival); {
 	case !s.released:
 		s.video = best.track
+	// Keep the current main layer.
 	case l != best || l.track == s.video:
 	case l.video.key:
 		s.updateOffset(l.track, media.Ticks(p.DTS, p.Timescale)) // a new layer continues the old one's timeline
@@ -150,8 +152,8 @@ func (s *synchronizer) emitLayer(l *layer, p ingest.Packet) error {
 }
 
 // layerSkew is like skew, for two simulcast layers. Browsers start each layer's timestamps at
-// random. OBS gives all layers the same timestamps, which are then more exact than its sender
-// reports.
+// random. OBS gives all layers the same timestamps. In that case, comparing the timestamps is more
+// exact than using sender reports.
 func layerSkew(a, b *clock) (d, precision time.Duration, ok bool) {
 	d, precision, ok = skew(a, b)
 	if same := media.Ticks(b.ticks+int64(int32(a.stamp-b.stamp))-a.ticks, videoClockRate); ok && (same-d).Abs() <= maxReportError {

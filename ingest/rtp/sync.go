@@ -9,21 +9,21 @@ import (
 )
 
 const (
-	// The first frames are held until both tracks have started and have a sender report. Video has
-	// the longest timeout, because a camera that is already running makes us wait for its next
-	// keyframe.
+	// The first frames are held until both tracks have started and have a sender report. These
+	// timeouts limit that wait. Video has the longest timeout, because the next keyframe of a
+	// camera that is already running can be seconds away.
 	videoTimeout = keyframeTimeout + time.Second
 	audioTimeout = 1500 * time.Millisecond
-	// conversionTimeout replaces audioTimeout while audio arrives, because ffmpeg starts slowly on
-	// a busy board.
+	// conversionTimeout replaces audioTimeout when audio is arriving but has not been converted
+	// yet, because ffmpeg starts slowly on a busy board.
 	conversionTimeout = 5 * time.Second
 	reportTimeout     = 300 * time.Millisecond
 	maxHeldBytes      = 4 << 20
 	maxHeldPackets    = 2048
 	// Held audio that arrived more than maxAudioLead before the first video frame is dropped.
 	maxAudioLead = time.Second
-	// The start waits for converted audio that lags by more than maxConversionLag. Otherwise
-	// silence would take its place.
+	// The session does not start while converted audio lags behind its input by more than
+	// maxConversionLag. Otherwise the missing audio would be replaced with silence.
 	maxConversionLag = 250 * time.Millisecond
 )
 
@@ -44,7 +44,7 @@ type synchronizer struct {
 	held      []ingest.Packet
 	heldBytes int
 	hasVideo  bool // a video frame is held
-	hasAudio  bool // audio is held up to the latest packet, or nearly
+	hasAudio  bool // the held audio is within maxConversionLag of the latest RTP packet
 }
 
 // observe records a frame's arrival time, from which the skew between the tracks is estimated.
@@ -181,8 +181,8 @@ func (s *synchronizer) emit(t *Track, p ingest.Packet) error {
 	return s.sink.Packet(p)
 }
 
-// updateOffset sets a track's offset for the frame with the given decode time. Video follows audio,
-// and the other layers follow the main one.
+// updateOffset sets a track's offset for the frame with the given decode time. Video is aligned to
+// audio, and additional simulcast layers are aligned to the main layer.
 func (s *synchronizer) updateOffset(t *Track, dts time.Duration) {
 	other, measure := s.video, skew
 	if t == s.video {

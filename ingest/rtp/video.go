@@ -15,7 +15,8 @@ const (
 	videoClockRate = 90000
 	// maxFrameSize is the same as for RTMP.
 	maxFrameSize = 4 << 20
-	// keyframeTimeout ends the wait for a keyframe, at the start or after a loss. Some streams have none.
+	// keyframeTimeout ends the wait for a keyframe, at the start or after a loss. It is needed
+	// because some streams have no keyframes.
 	keyframeTimeout = 10 * time.Second
 )
 
@@ -28,7 +29,7 @@ type videoSyntax interface {
 	decode(*rtp.Packet) ([][]byte, error)
 	// inspect classifies a unit that is not empty, and remembers it if it has codec parameters.
 	inspect(unit []byte) (isPicture, key bool)
-	// isContinuationSlice reports whether a picture's unit is a slice other than its first.
+	// isContinuationSlice reports whether a unit is the second or a later slice of its picture.
 	isContinuationSlice(unit []byte) bool
 	// parameters returns the codec and its reorder depth if inspect has seen new parameters.
 	parameters() (c media.Codec, depth int, err error)
@@ -37,9 +38,9 @@ type videoSyntax interface {
 }
 
 // videoDepacketizer assembles frames from packets. A frame ends at the marker bit or, because some
-// cameras never set it, when the timestamp changes. Other cameras set it on every slice. With
-// Track.TrustPackets, the bit therefore ends frames only after a whole keyframe has arrived with no
-// marker between its slices.
+// cameras never set it, when the timestamp changes. Other cameras set the marker bit on every
+// slice. With Track.TrustPackets, the bit therefore ends frames only after a whole keyframe has
+// arrived with no marker between its slices.
 type videoDepacketizer struct {
 	track  *Track
 	syntax videoSyntax
@@ -70,7 +71,8 @@ func (v *videoDepacketizer) write(p *rtp.Packet, pts int64, lost bool, at time.T
 	}
 	v.marked = v.marked && pts == v.pts
 	v.pts, v.lastArrival = pts, at
-	// With the marker set, the library returns units at once and leaves the framing to us.
+	// Set the marker bit temporarily. The library then returns the units immediately instead of
+	// grouping them into frames.
 	marker := p.Marker
 	p.Marker = true
 	units, err := v.syntax.decode(p)
@@ -115,6 +117,8 @@ func (v *videoDepacketizer) add(u []byte, at time.Time) error {
 	return nil
 }
 
+// endFrame sends the current frame and starts an empty one. It drops the frame if the frame is
+// damaged or the track is waiting for a keyframe.
 func (v *videoDepacketizer) endFrame(at time.Time) error {
 	defer func() {
 		clear(v.units)
@@ -129,7 +133,8 @@ func (v *videoDepacketizer) endFrame(at time.Time) error {
 		v.track.requestKeyframe(at)
 		return nil
 	}
-	// Without a keyframe, invalid parameters may come from the SDP, which cameras often get wrong.
+	// Invalid parameters are fatal only at a keyframe. Before one arrives, they may come from the
+	// SDP, which cameras often get wrong.
 	if err := v.declare(at); err != nil && v.key {
 		return err
 	}

@@ -40,7 +40,7 @@ func (p *parameterSets) takeChanged() bool {
 	return ok
 }
 
-// ignoreIncomplete turns the library's request for more packets into an empty result.
+// ignoreIncomplete clears the error if it only means that the library needs more packets.
 func ignoreIncomplete[T any](result T, err, errNeedMore error) (T, error) {
 	if errors.Is(err, errNeedMore) {
 		err = nil
@@ -64,6 +64,7 @@ func splitUnits(units [][]byte) [][]byte {
 	return split
 }
 
+// h264Syntax implements videoSyntax for H.264 (RFC 6184).
 type h264Syntax struct {
 	parameterSets
 	decoder *rtph264.Decoder
@@ -109,6 +110,7 @@ func (s *h264Syntax) parameters() (media.Codec, int, error) {
 
 func (s *h264Syntax) marshal(units [][]byte) ([]byte, error) { return joinWithLengths(units), nil }
 
+// h265Syntax implements videoSyntax for H.265 (RFC 7798).
 type h265Syntax struct {
 	parameterSets
 	decoder *rtph265.Decoder
@@ -156,6 +158,7 @@ func (s *h265Syntax) parameters() (media.Codec, int, error) {
 
 func (s *h265Syntax) marshal(units [][]byte) ([]byte, error) { return joinWithLengths(units), nil }
 
+// av1Syntax implements videoSyntax for AV1.
 type av1Syntax struct {
 	parameterSets
 	decoder *rtpav1.Decoder

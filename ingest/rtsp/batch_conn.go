@@ -13,7 +13,8 @@ const (
 	// frames are read almost as they arrive. Track alignment relies on the arrival times of those
 	// frames.
 	readInterval = 35 * time.Millisecond
-	// batchSize holds one readInterval at 15 Mbit/s. The library would read 4 KiB at a time.
+	// batchSize is enough for the data of one readInterval at 15 Mbit/s. The library would read 4
+	// KiB at a time.
 	batchSize = 64 << 10
 )
 

@@ -160,8 +160,8 @@ func (handler) OnPause(r *gortsplib.ServerHandlerOnPauseCtx) (*base.Response, er
 	return okResponse(), nil
 }
 
-// OnSessionOpen and OnSessionClose let a player set up again on the same connection, as ffmpeg does
-// to fall back from UDP to TCP.
+// OnSessionOpen and OnSessionClose allow a player to start a second session on the same connection.
+// ffmpeg does that to fall back from UDP to TCP.
 func (handler) OnSessionOpen(r *gortsplib.ServerHandlerOnSessionOpenCtx) {
 	r.Session.SetUserData(clientOf(r.Conn))
 }
@@ -188,7 +188,7 @@ func (handler) OnConnClose(r *gortsplib.ServerHandlerOnConnCloseCtx) {
 	}
 }
 
-// Without the next three methods, the library writes to the standard logger.
+// The next three methods exist so that the library does not write to the standard logger.
 func (handler) OnPacketsLost(*gortsplib.ServerHandlerOnPacketsLostCtx)           {}
 func (handler) OnStreamWriteError(*gortsplib.ServerHandlerOnStreamWriteErrorCtx) {}
 func (handler) OnDecodeError(r *gortsplib.ServerHandlerOnDecodeErrorCtx) {

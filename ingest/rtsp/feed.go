@@ -20,8 +20,9 @@ import (
 // ErrNoTracks reports a session description without video or audio.
 var ErrNoTracks = errors.New("the stream has no video or audio track")
 
-// Feed passes the tracks of an RTSP session, published or pulled, to an ingest session. It is safe
-// for concurrent use, because gortsplib calls back from several goroutines.
+// Feed passes the tracks of an RTSP session to an ingest session. Both publishing encoders and
+// pulled cameras use it. It is safe for concurrent use, because gortsplib calls back from several
+// goroutines.
 type Feed struct {
 	session *limit.Session
 	failed  chan struct{}
@@ -32,8 +33,8 @@ type Feed struct {
 	err      error
 }
 
-// NewFeed takes ownership of session. If it fails, it has closed the session and reported the
-// reason to the stream's owner.
+// NewFeed returns a Feed that takes ownership of session. On failure, it reports the reason to the
+// stream's owner and closes the session.
 func NewFeed(ctx context.Context, session *limit.Session, tracks []rtp.Selection, opts rtp.Options) (*Feed, error) {
 	var formats []format.Format
 	for _, t := range tracks {
@@ -51,7 +52,7 @@ func NewFeed(ctx context.Context, session *limit.Session, tracks []rtp.Selection
 	return &Feed{session: session, receiver: receiver, failed: make(chan struct{})}, nil
 }
 
-// WriteRTP takes ownership of a packet of the track with the given index.
+// WriteRTP processes an RTP packet for the track with the given index. It takes ownership of p.
 func (f *Feed) WriteRTP(track int, p *pion.Packet, at time.Time) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -72,7 +73,7 @@ func (f *Feed) WriteRTP(track int, p *pion.Packet, at time.Time) {
 	}
 }
 
-// WriteRTCP takes a control packet of the track with the given index.
+// WriteRTCP processes an RTCP packet for the track with the given index.
 func (f *Feed) WriteRTCP(track int, p rtcp.Packet) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -13,7 +13,7 @@ import (
 // pauseTimeout is how long a player may stay paused before it is disconnected.
 const pauseTimeout = time.Minute
 
-// player is a client that may watch a stream.
+// player is the state of a client that has been admitted to watch a stream.
 type player struct {
 	client   *client
 	path     string
@@ -21,7 +21,7 @@ type player struct {
 
 	mu         sync.Mutex
 	session    *gortsplib.ServerSession // nil unless playing
-	stop       func()                   // ends Run and waits for it
+	stop       func()                   // cancels Playback.Run and waits for it to return
 	pauseTimer *time.Timer              // disconnects the player after pauseTimeout
 	closed     bool
 }
@@ -83,7 +83,7 @@ func (p *player) play(r *gortsplib.ServerHandlerOnPlayCtx) *base.Response {
 	go func() {
 		defer close(done)
 		if _ = p.playback.Run(ctx, r.Session); ctx.Err() == nil {
-			time.AfterFunc(lingerDelay, c.disconnect) // after the last packets have left
+			time.AfterFunc(lingerDelay, c.disconnect) // first allow the last packets to be sent
 		}
 	}()
 	return okResponse()

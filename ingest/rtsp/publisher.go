@@ -42,7 +42,8 @@ type publisher struct {
 	channels   map[int]int // interleaved TCP channel of each track
 }
 
-// announce opens the ingest session, or returns a refusal.
+// announce handles ANNOUNCE by opening the ingest session. It returns a response that refuses the
+// request, or nil on success.
 func (c *client) announce(r *gortsplib.ServerHandlerOnAnnounceCtx) *base.Response {
 	if publisher, player := c.roles(); publisher != nil || player != nil {
 		return statusResponse(base.StatusMethodNotValidInThisState, "")
@@ -133,7 +134,8 @@ func (p *publisher) drain() {
 
 func (p *publisher) stop() { time.AfterFunc(lingerDelay, p.client.disconnect) }
 
-// setUp routes a track's UDP packets, or returns a refusal.
+// setUp handles a publisher's SETUP request. If the track uses UDP, it adds a route for the track's
+// packets. It returns a response that refuses the request, or nil on success.
 func (p *publisher) setUp(r *gortsplib.ServerHandlerOnSetupCtx) *base.Response {
 	target := r.Request.URL.String()
 	track := slices.IndexFunc(p.tracks, func(t rtp.Selection) bool { return matchesControlURL(t.Media, target) })

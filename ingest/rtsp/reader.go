@@ -24,7 +24,8 @@ const (
 // ErrHTTP reports a peer that answers with HTTP.
 var ErrHTTP = errors.New("the response is HTTP instead of RTSP")
 
-// messageStarts has the bytes by which the library recognizes a response or a request.
+// messageStarts lists the two-byte prefixes that the library recognizes as the start of a response
+// or a request.
 var messageStarts = []string{"RT", "AN", "DE", "GE", "OP", "PA", "PL", "RE", "SE", "TE"}
 
 // Reader sits between an RTSP connection and gortsplib. It extracts the interleaved media before
@@ -85,7 +86,8 @@ func (r *Reader) Read(p []byte) (n int, err error) {
 	return n, err
 }
 
-// next reads a frame or a line, or skips a byte that starts neither.
+// next reads one interleaved frame or one line of an RTSP message. If the next byte starts neither,
+// it skips that byte.
 func (r *Reader) next() error {
 	if r.inHeader {
 		return r.readLine()

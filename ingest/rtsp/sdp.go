@@ -48,7 +48,8 @@ func RepairSDP(text []byte) (repaired []byte, err error) {
 	if len(s.MediaDescriptions) > maxMedias {
 		return nil, fmt.Errorf("%w: more than %d tracks", ErrSDP, maxMedias)
 	}
-	// "sendonly" marks an ONVIF back channel, but a stream cannot consist only of back channels.
+	// "sendonly" marks an ONVIF back channel. A stream cannot consist only of back channels, so if
+	// every audio and video track has the attribute, the tracks are mislabeled.
 	mislabeled := !slices.ContainsFunc(s.MediaDescriptions, func(m *psdp.MediaDescription) bool {
 		_, sendOnly := m.Attribute("sendonly")
 		return !sendOnly && m.MediaName.Media != "application"
@@ -71,7 +72,8 @@ func RepairSDP(text []byte) (repaired []byte, err error) {
 	return repaired, nil
 }
 
-// parseSDP reads only the lines that are used. Cameras get the others wrong in many ways.
+// parseSDP reads only the lines that are used. It ignores all other lines, because cameras often
+// send invalid ones.
 func parseSDP(text string) *sdp.SessionDescription {
 	s := &sdp.SessionDescription{SessionName: "-", TimeDescriptions: make([]psdp.TimeDescription, 1), Origin: psdp.Origin{
 		Username: "-", NetworkType: "IN", AddressType: "IP4", UnicastAddress: "127.0.0.1",
@@ -139,12 +141,13 @@ func repairMedia(m *psdp.MediaDescription) error {
 	return nil
 }
 
-// repairFormat completes the first format of a track, and returns its encoding name in lower case.
+// repairFormat fixes the attributes of a track's first format, and returns its encoding name in
+// lower case.
 func repairFormat(m *psdp.MediaDescription) string {
 	payloadType := m.MediaName.Formats[0]
 	rtpmap, fmtp := formatAttribute(m, "rtpmap"), formatAttribute(m, "fmtp")
 	name, clock, _ := strings.Cut(strings.ToLower(rtpmap), "/")
-	set := func(key, value string) { // the library uses the first
+	set := func(key, value string) { // prepend, because the library uses the first match
 		m.Attributes = slices.Insert(m.Attributes, 0, psdp.NewAttribute(key, value))
 	}
 	switch usual, static := staticClocks[payloadType]; {
@@ -158,8 +161,10 @@ func repairFormat(m *psdp.MediaDescription) string {
 	return name
 }
 
-// formatAttribute returns the value of the first format's rtpmap or fmtp attribute. If a dynamic
-// format lacks the attribute, it adopts one whose payload type matches none of the track's formats.
+// formatAttribute returns the value of the first format's rtpmap or fmtp attribute. If that format
+// has a dynamic payload type and lacks the attribute, formatAttribute looks for an attribute whose
+// payload type matches none of the track's formats. It assumes that the number is wrong, and adds a
+// copy to m with the correct number.
 func formatAttribute(m *psdp.MediaDescription, key string) (found string) {
 	formats := m.MediaName.Formats
 	for _, a := range m.Attributes {

@@ -1,8 +1,10 @@
-// Package rtsp is the RTSP server. Encoders publish to rtsp://HOST/live/KEY, and players are handed
-// to an output at rtsp://HOST/play/UUID. Media travels on the RTSP connection or over UDP.
+// Package rtsp is the RTSP server. Encoders publish to rtsp://HOST/live/KEY, and players request
+// rtsp://HOST/play/UUID, which Options.Play serves. Media travels on the RTSP connection or over
+// UDP.
 //
-// gortsplib implements the protocol. A session lasts only as long as its connection, which lets
-// ingest/limit bound both. Package pull shares the parts that receive media.
+// gortsplib implements the protocol. A session lasts only as long as its connection, so the
+// connection limits of ingest/limit also limit the sessions. Package pull reuses this package's
+// code for receiving media.
 package rtsp
 
 import (
@@ -44,7 +46,7 @@ type Options struct {
 	Play func(ctx context.Context, s *gortsplib.Server, r *base.Request, stream, query string, from netip.Addr) (Playback, *base.Response)
 }
 
-// Server serves RTSP on sockets that it closes when it stops.
+// Server serves RTSP on the sockets in its Options. It closes them when it stops.
 type Server struct {
 	opts       Options
 	rtspServer *gortsplib.Server
@@ -61,7 +63,8 @@ func New(o Options) *Server {
 	s.rtspServer = &gortsplib.Server{
 		Handler:     handler{},
 		RTSPAddress: o.Listener.Addr().String(), UDPRTPAddress: o.RTP.LocalAddr().String(), UDPRTCPAddress: o.RTCP.LocalAddr().String(),
-		// The library does not see RTP over UDP. The limiter disconnects idle publishers.
+		// Effectively disable the library's timeout, because the library does not see RTP over UDP
+		// and would consider such publishers idle. The limiter disconnects idle publishers instead.
 		ReadTimeout:   100 * 365 * 24 * time.Hour,
 		MaxPacketSize: maxPacketSize,
 		Listen:        func(string, string) (net.Listener, error) { return listener{o.Listener, s}, nil },

@@ -33,8 +33,9 @@ type udpRoute struct {
 	queue chan datagram
 }
 
-// udpRouter reads the RTP port in place of the library, which holds back 64 packets after each loss.
-// That is seconds of audio. The library would also run every publisher on one goroutine.
+// udpRouter reads the RTP port and routes each packet to its publisher. The library is not used for
+// this, because it holds back 64 packets after each loss, which is seconds of audio. The library
+// would also run every publisher on one goroutine.
 type udpRouter struct {
 	conn *net.UDPConn
 
@@ -42,8 +43,9 @@ type udpRouter struct {
 	routes map[netip.AddrPort]udpRoute
 }
 
-// writeOnly returns a second handle of the socket, whose reads fail. The library sends to players
-// through it, and its read loop ends at the first error.
+// writeOnly returns a second handle to the socket, on which every read fails. The library uses this
+// handle to send to players. The library's read loop exits at the first error, so it does not
+// compete for incoming packets.
 func (u *udpRouter) writeOnly() (net.PacketConn, error) {
 	file, err := u.conn.File()
 	if err != nil {
@@ -79,7 +81,7 @@ func (u *udpRouter) remove(queue chan datagram) {
 	}
 }
 
-// run returns when the socket is closed.
+// run routes incoming packets until the socket is closed.
 func (u *udpRouter) run() {
 	_ = u.conn.SetReadBuffer(udpReadBufferSize) // shoal doctor reports a low system limit
 	buffer := make([]byte, 1<<16)

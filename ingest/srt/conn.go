@@ -22,7 +22,8 @@ const (
 	// peerTimeout is how long an encoder may send nothing, as in libsrt. Peers send a keep-alive
 	// every second.
 	peerTimeout = 5 * time.Second
-	// Key derivation takes milliseconds, so a sender may request it rekeyBurst times, then once a second.
+	// Deriving a key takes milliseconds of CPU time, so key changes are rate limited. A sender may
+	// request rekeyBurst of them at once, and then one per second.
 	rekeyBurst = 8
 	// The payload that a session has not read yet is limited to maxQueuedBatches batches, one per
 	// tick, and to maxQueuedBytes.
@@ -154,7 +155,7 @@ func (c *conn) close(cause error) {
 
 // publish passes the connection's media to its session, and closes the session.
 func (c *conn) publish(session *limit.Session) {
-	// Audio conversion outlives the connection, so that it can finish.
+	// Use a background context, so that audio conversion can finish after the connection ends.
 	err := mpegts.Demux(context.Background(), &payloadReader{conn: c, session: session}, session, c.server.opts.Converter)
 	departure := broadcast.Expelled
 	if rejected, ok := errors.AsType[*mpegts.Error](err); ok {

@@ -19,7 +19,7 @@ const (
 	handshakeMagic   = 0x4a17
 	// srtVersion is the libsrt release whose behavior the server matches.
 	srtVersion = 0x010401
-	// The encoder chooses the latency between these bounds. The lower one leaves time for several
+	// The encoder chooses the latency between these bounds. The lower bound leaves time for several
 	// retransmissions on a typical Internet path.
 	minLatency, maxLatency = 200 * time.Millisecond, 5 * time.Second
 )
@@ -42,7 +42,7 @@ const (
 )
 
 // handshake handles the caller's two requests (section 4.3.1). The server keeps no state until the
-// caller has returned its cookie, which proves its address.
+// caller has echoed the server's cookie, which proves that the caller's address is genuine.
 func (s *Server) handshake(ctx context.Context, p packet.Packet, from route, now time.Time) {
 	defer p.Decommission()
 	hs := &packet.CIFHandshake{}
@@ -58,7 +58,7 @@ func (s *Server) handshake(ctx context.Context, p packet.Packet, from route, now
 		s.socket.send(from, handshakePacket(client.id, hs))
 	case hs.HandshakeType != packet.HSTYPE_CONCLUSION || !s.cookies.Verify(hs.SynCookie, from.remote.String()):
 	case known != nil:
-		if response := known.response.Load(); response != nil { // the first one was lost
+		if response := known.response.Load(); response != nil { // the first response was lost
 			s.socket.send(from, *response)
 		}
 	default:

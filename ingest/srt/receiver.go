@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	// receiveWindow is how many packets may wait for delivery: maxLatency at over 15 Mbit/s.
+	// receiveWindow is how many packets may wait for delivery. It is enough to buffer maxLatency of
+	// a stream at over 15 Mbit/s.
 	receiveWindow     = 8192
 	keepAliveInterval = time.Second
 	// ackInterval is longer than libsrt's, to save CPU. Losses are reported separately and at once.
@@ -34,7 +35,8 @@ type receiver struct {
 	lateLimiter  *rate.Limiter
 	recoverUntil time.Duration // end of the wait for a retransmission
 
-	// The newest packet ties the sender's clock to ours, so drift between them cannot accumulate.
+	// Delivery times are computed relative to the newest packet's timestamp and arrival time, so
+	// drift between the sender's clock and the local clock cannot accumulate.
 	newest          circular.Number
 	newestTimestamp uint32
 	newestArrival   time.Duration
@@ -74,7 +76,8 @@ func newReceiver(first circular.Number, latency time.Duration, send func(packet.
 	return r
 }
 
-// push queues a decrypted data packet, to be delivered one latency after it should have arrived.
+// push queues a decrypted data packet. Its delivery time is its expected arrival time plus the
+// connection's latency.
 func (r *receiver) push(p packet.Packet, now time.Duration) {
 	if r.queue.Stats().PktBuf >= receiveWindow {
 		return

@@ -37,7 +37,8 @@ const (
 	// burstPause replaces readInterval after burstSize datagrams, so that the socket does not
 	// overflow.
 	burstPause, burstSize = 2 * time.Millisecond, 64
-	// maxReads bounds the datagrams between two rounds of delivery.
+	// maxReads limits how many datagrams are read before payload is delivered to the sessions
+	// again.
 	maxReads = 1024
 )
 
@@ -89,7 +90,7 @@ func (s *Server) Run(ctx context.Context) error {
 	}()
 	for ctx.Err() == nil {
 		if len(s.conns) == 0 {
-			_ = s.socket.wait(ctx) // if it cannot wait, such as without a free descriptor, the loop polls
+			_ = s.socket.wait(ctx) // on failure (no free descriptor, for example), the loop polls instead
 		}
 		count := s.receive(ctx)
 		now, pause := time.Now(), readInterval

@@ -23,8 +23,9 @@ const (
 	headerSize       = 16
 )
 
-// socket is a non-blocking UDP socket outside Go's poller, which would wake a thread for every
-// datagram even when nothing waits for it. Only one goroutine may read; any may send.
+// socket is a non-blocking UDP socket that is not registered with Go's network poller. The poller
+// would wake a thread for every datagram, even when no goroutine is waiting to read. Only one
+// goroutine may read, but any goroutine may send.
 type socket struct {
 	fd   int
 	data [maxDatagramSize]byte
@@ -80,7 +81,7 @@ func (s *socket) wait(ctx context.Context) error {
 func (s *socket) read() (datagram []byte, from route, ok bool) {
 	n, oobn, _, addr, err := unix.Recvmsg(s.fd, s.data[:], s.oob[:], 0)
 	if err != nil {
-		return nil, from, false // errors of a UDP socket do not outlast the call
+		return nil, from, false // errors on a UDP socket are transient
 	}
 	switch a := addr.(type) {
 	case *unix.SockaddrInet4:

@@ -59,7 +59,8 @@ func (q exportQuery) period(zone *time.Location) (from, to time.Time, err error)
 	return from, to, nil
 }
 
-// exportPlays streams its reply, because a year of entries would take a board's spare memory.
+// exportPlays writes the play log as CSV. It streams the reply, because a year of entries would use
+// up the free memory of a small board.
 func (s *Service) exportPlays(c *api.Call) error {
 	ctx, id := c.Context(), c.Video.LiveID()
 	var q exportQuery
@@ -100,12 +101,12 @@ func (s *Service) exportPlays(c *api.Call) error {
 	return nil
 }
 
-// spreadsheetFormula matches the start of a formula, also where a spreadsheet that expects
-// semicolons splits a cell.
+// spreadsheetFormula matches the start of a formula, either at the start of a cell or after a
+// semicolon. Spreadsheets that expect semicolons as separators would start a new cell there.
 var spreadsheetFormula = regexp.MustCompile(`(^|;)([\s"]*[=+\-@＝＋－＠])`)
 
-// spreadsheetValue matches the words that an English spreadsheet converts: "True", "May 4" and "3
-// AM".
+// spreadsheetValue matches text that an English-language spreadsheet would convert to a boolean, a
+// date or a time, such as "True", "May 4" and "3 AM".
 var spreadsheetValue = regexp.MustCompile(`(?i)^\s*(true|false|[\d\W]*(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*\W*\d[\d\W]*|` +
 	`\d[\d\W]*((jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*|[ap]m?)|#n/a)\s*$`)
 

@@ -15,12 +15,16 @@ import (
 	"shoal/internal/catalog/stations"
 )
 
+// scheduleForm is the weekly schedule as it appears in API requests and replies.
 type scheduleForm struct {
 	TimeZone       string          `json:"timeZone" rule:"required,line,max=64" doc:"An IANA name such as Europe/Paris."`
 	Slots          []stations.Slot `json:"slots" rule:"max=100" doc:"They must not overlap."`
 	IncludePrivate bool            `json:"includePrivate" doc:"Also broadcast the playlists' videos that are not public, including those added later. Only their owner can set this."`
 }
 
+// saveSchedule validates a schedule and converts it to its stored form. It replaces each playlist
+// reference with the playlist's UUID, and records the owner's consent to broadcast non-public
+// videos.
 func (s *Service) saveSchedule(ctx context.Context, r api.SettingRequest, in scheduleForm, _ *stations.Schedule) (stations.Schedule, error) {
 	schedule := stations.Schedule{TimeZone: in.TimeZone, Slots: in.Slots}
 	invalid := func(index int, field, text string) error {
@@ -71,7 +75,7 @@ func (s *Service) saveSchedule(ctx context.Context, r api.SettingRequest, in sch
 
 // addConsent merges the consent for one playlist into the schedule's consent.
 func addConsent(schedule *stations.Schedule, c *fallback.Consent) {
-	if len(c.Playlists) > 0 { // the playlist covers its private videos, which can be thousands
+	if len(c.Playlists) > 0 { // consent to the playlist covers its private videos, so do not list thousands of them
 		maps.DeleteFunc(c.Videos, func(_ string, p catalog.Privacy) bool { return p == catalog.Private })
 	}
 	if schedule.Consent == nil {

@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// saveInterval is the least time between two writes, which spares the SD card. An entry is
-	// normally saved as soon as the song starts. A power cut loses only entries that were added
+	// saveInterval is the minimum time between two writes, to reduce wear on the SD card. An entry
+	// is normally saved as soon as the song starts. A power cut loses only entries that were added
 	// within this time after the previous write.
 	saveInterval = time.Minute
 	saveTimeout  = 2 * time.Second
@@ -29,8 +29,8 @@ const (
 	queueSize                 = 256
 )
 
-// PlayLog records what the stations on this node play, and lists it in their replays. Its methods
-// do not block, and take effect while Run is running.
+// PlayLog records what the stations on this node play, and adds track lists to the descriptions of
+// their replays. Its exported event methods do not block. They only queue work, which Run performs.
 type PlayLog struct {
 	store   *stations.Store
 	catalog *catalog.Catalog
@@ -69,7 +69,8 @@ func NewPlayLog(store *stations.Store, c *catalog.Catalog, status func(media.Liv
 	}
 }
 
-// Connected logs that a source has connected. It may never send a title.
+// Connected logs that a source has connected, so that the log also lists sources that never send a
+// title.
 func (l *PlayLog) Connected(id media.LiveID) { l.enqueueEvent(id, eventConnected, "") }
 
 // TitleSet logs a title that a source has sent, unless it only repeats the last one.
@@ -108,7 +109,7 @@ func (l *PlayLog) enqueueEvent(id media.LiveID, c playEvent, title string) {
 func (l *PlayLog) enqueue(f func(context.Context)) {
 	select {
 	case l.queue <- f:
-	default: // only a flood of titles fills it, and those are not logged anyway
+	default: // only a flood of titles fills the queue, and the rate limit would drop them anyway
 	}
 }
 

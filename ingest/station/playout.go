@@ -26,7 +26,8 @@ func HasFallback(store *stations.Store) func(media.LiveID) bool {
 func (s *Service) Register(supervisor *jobs.Supervisor) api.Routes {
 	jobs.Register(supervisor, jobs.Spec[stations.Schedule]{
 		Name: stations.ScheduleSetting, OnIngestNode: true,
-		// The job reads the schedule itself, so that saving it does not interrupt a track.
+		// Give the job a constant, empty setting, and let it read the schedule from the store.
+		// Saving the schedule then does not restart the job and interrupt a track.
 		Split: func(schedule stations.Schedule) map[string]stations.Schedule {
 			if !schedule.HasPlaylist() {
 				return nil

@@ -15,7 +15,8 @@ import (
 // Shows.Recording first sees it. A longer recording began before the schedule was saved.
 const maxNewRecordingDuration = time.Minute
 
-// Shows gives each scheduled show a replay of its own. It implements register.Shows.
+// Shows tracks which scheduled show each recording belongs to, so that every show gets its own
+// replay. It implements register.Shows.
 type Shows struct {
 	Store  *stations.Store
 	Status func(media.LiveID) (broadcast.Status, bool)

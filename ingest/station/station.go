@@ -1,6 +1,7 @@
 // Package station runs radio stations. It plays the weekly schedule, admits presenters, cuts and
-// names the replays of shows, and keeps the play log. It builds on fallback playback, track titles
-// and rollover, which splits a long recording into replays.
+// names the replays of shows, and keeps the play log. It builds on three other features: fallback
+// playback (package fallback), track titles, and rollover (the splitting of a long recording into
+// several replays).
 package station
 
 import (
@@ -19,7 +20,7 @@ import (
 // Broadcasts controls the broadcasts on all nodes.
 type Broadcasts interface {
 	Inspect(context.Context, media.LiveID) (broadcast.Status, bool)
-	Expel(media.LiveID)
+	Expel(media.LiveID) // disconnects the stream's source
 }
 
 // Options holds the dependencies of a Service. All are required.
@@ -29,7 +30,8 @@ type Options struct {
 	Lives      *broadcast.Lives
 	Broadcasts Broadcasts
 	PlayLog    *PlayLog
-	// Fallback plays schedules too. New sets its fields Scheduled, OnProgram and Station.
+	// Fallback configures the player for both fallbacks and schedules. New sets its fields
+	// Scheduled, OnProgram and Station.
 	Fallback fallback.Options
 	// Title returns a stream's current title.
 	Title func(media.LiveID) string
@@ -51,13 +53,14 @@ func New(o Options) *Service {
 		return stream.Schedule.HasPlaylist()
 	}
 	f.OnProgram = func(id media.LiveID, name, title string) {
-		// The hours that a schedule leaves free belong to the fallback, and are not dead air.
+		// A program counts as planned if it is a scheduled slot, or if the fallback is filling time
+		// that the schedule leaves free. Neither case is reported as dead air.
 		stream, _ := o.Store.Get(context.Background(), id)
 		o.Lives.SetProgram(id, name, name != "" || stream.Schedule != nil && stream.Schedule.At(o.Now()) == nil)
 		o.PlayLog.trackPlayed(id, title)
 	}
 	f.Station = func(ctx context.Context, id media.LiveID, video int64) (mpegaudio.Format, float64) {
-		gain, _ := o.Store.Gain(ctx, video) // the wrong volume is better than dead air
+		gain, _ := o.Store.Gain(ctx, video) // on an error, play at the original volume
 		return s.Format(ctx, id), gain
 	}
 	return s

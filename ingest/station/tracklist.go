@@ -18,7 +18,7 @@ import (
 const (
 	// maxSearchedEntries is how many of the log's last entries are searched for a replay's titles.
 	maxSearchedEntries = 1000
-	// maxDescriptionBytes, in bytes, stays within what PeerTube accepts.
+	// maxDescriptionBytes keeps a description within the length that PeerTube accepts.
 	maxDescriptionBytes = 10_000
 	// cutMargin is how far a logged position can be from the point where the recording was cut into
 	// replays. It allows for an incomplete segment and the recorder's delay.
@@ -48,6 +48,8 @@ func (l *PlayLog) listTitles(ctx context.Context, video string) error {
 	if err != nil {
 		return err
 	}
+	// If this replay continues an earlier one, it starts with the title that was playing at the
+	// rollover.
 	if link.Previous != "" {
 		start := slices.IndexFunc(plays, func(p stations.Play) bool {
 			return p.Session == session.UUID || p.Session == broadcast.NextSession(session.UUID)
@@ -55,7 +57,7 @@ func (l *PlayLog) listTitles(ctx context.Context, video string) error {
 		if start < 0 {
 			start = len(plays)
 		}
-		if start > 0 { // the previous title was still playing at the rollover
+		if start > 0 {
 			plays[start-1].Session, plays[start-1].Position = session.UUID, 0
 		}
 	}
@@ -65,7 +67,9 @@ func (l *PlayLog) listTitles(ctx context.Context, video string) error {
 		return nil
 	}
 	description := strings.TrimSpace(v.Description + "\n\n" + list)
-	if timeAtLineStart.MatchString(v.Description) { // only the first such lines count as chapters
+	// Only the first block of timestamped lines counts as chapters. If the description already has
+	// such lines, the track list must go before them.
+	if timeAtLineStart.MatchString(v.Description) {
 		description = list + "\n\n" + v.Description
 	}
 	_, err = l.catalog.UpdateVideo(ctx, video, catalog.VideoChange{Description: &description})
@@ -84,8 +88,9 @@ func trackList(plays []stations.Play, length time.Duration, size int) string {
 		}
 		last := len(listed) - 1
 		switch p.Title = cmp.Or(p.Title, p.Name); {
+		// Skip entries that have no title, start at the very end, or are out of order.
 		case p.Title == "", p.Position > length-cutMargin, last >= 0 && p.Position < listed[last].Position:
-		case last >= 0 && p.Position-listed[last].Position < cutMargin: // such as a presenter's first title
+		case last >= 0 && p.Position-listed[last].Position < cutMargin: // nearly simultaneous: keep the later title
 			listed[last].Title = p.Title
 		default:
 			listed = append(listed, p)

@@ -23,8 +23,9 @@ const (
 	nackInterval = 50 * time.Millisecond
 )
 
-// newConnection returns a connection that accepts exactly the given codecs. It requests lost
-// packets, and sends the reports from which a sender estimates the available bandwidth.
+// newConnection returns a connection that accepts exactly the given codecs. The connection requests
+// retransmission of lost packets, and sends the feedback that a sender needs to estimate the
+// available bandwidth.
 func newConnection(endpoint *webrtc.Endpoint, tracks []offeredTrack) (*pion.PeerConnection, error) {
 	codecs := &pion.MediaEngine{}
 	var errs []error

@@ -24,7 +24,7 @@ const (
 	maxLayers = 6
 )
 
-// offer is a valid offer with one codec chosen for each track.
+// offer is a client's validated SDP offer, with one codec chosen for each track.
 type offer struct {
 	description *sdp.SessionDescription
 	tracks      []offeredTrack
@@ -93,7 +93,7 @@ func acceptSimulcast(kind pion.RTPCodecType, m *sdp.MediaDescription) (rids []st
 		m.Attributes = slices.DeleteFunc(m.Attributes, func(a sdp.Attribute) bool { return a.Key == "simulcast" || a.Key == "rid" })
 		return nil, nil
 	}
-	m.WithValueAttribute("msid", "whip video") // pion ignores the layers of a track without one
+	m.WithValueAttribute("msid", "whip video") // pion ignores the layers of a track that has no msid
 	return rids, nil
 }
 

@@ -23,13 +23,13 @@ import (
 	"shoal/internal/network/webrtc"
 )
 
-// Path is the WHIP endpoint. Sessions are below it.
+// Path is the WHIP endpoint. The URL of a session is Path + "/" + its ID.
 const Path = "/whip"
 
 const (
 	maxClientName         = 60
 	maxTerminatedSessions = 256
-	// retryAfterSeconds is sent with 503, in seconds.
+	// retryAfterSeconds is the Retry-After header of a 503 response.
 	retryAfterSeconds = "10"
 )
 
@@ -172,8 +172,9 @@ func (s *Server) removeSession(p *session, terminated bool) {
 	}
 }
 
-// serveSession handles a request for an existing session. It checks no token: only the session's
-// client knows its ID, and the stream key may have been reset since.
+// serveSession handles a request for an existing session. It does not check the bearer token,
+// because only the session's client knows the session ID, and because the stream key may have been
+// reset since the session started.
 func (s *Server) serveSession(w http.ResponseWriter, r *http.Request, id string) error {
 	s.mu.Lock()
 	p, terminated := s.sessions[id], s.terminated.Contains(id)

@@ -22,10 +22,10 @@ import (
 const (
 	// keyframeInterval is how often a keyframe is requested. Browsers send none unless asked.
 	keyframeInterval = 2 * time.Second
-	// deleteTimeout is how long a DELETE may follow the end of the connection. OBS closes the
-	// connection before it sends DELETE.
+	// deleteTimeout is how long the server waits for a DELETE request after the connection has
+	// closed. OBS closes the connection before it sends DELETE.
 	deleteTimeout = 2 * time.Second
-	// bitRateShare is the part of the bit rate limit that a sender is told it may use.
+	// bitRateShare is the fraction of the bit rate limit that is advertised to a sender.
 	bitRateShare   = 0.8
 	inputQueueSize = 256
 )
@@ -261,8 +261,9 @@ func (p *session) write(in trackPacket) (err error) {
 	return t.WriteRTP(in.packet, in.at)
 }
 
-// requestKeyframe asks all layers at once, because renditions need aligned keyframes. It also repeats
-// the bit rate limit, which senders apply on top of their own estimate.
+// requestKeyframe requests a keyframe on all simulcast layers at once, because renditions need
+// aligned keyframes. It also repeats the bit rate limit, which senders apply on top of their own
+// estimate.
 func (p *session) requestKeyframe() {
 	packets := []rtcp.Packet{&rtcp.ReceiverReport{}} // a compound packet must start with a report
 	bitRate := &rtcp.ReceiverEstimatedMaximumBitrate{Bitrate: bitRateShare * float32(p.server.opts.MaxBitRate)}
@@ -278,7 +279,8 @@ func (p *session) requestKeyframe() {
 
 // close releases whatever admit and start have set up.
 func (p *session) close(d broadcast.Departure) {
-	p.server.removeSession(p, d == broadcast.Expelled && p.server.ctx.Err() == nil) // before the client notices
+	// Record the outcome first, so that it is known by the time the client notices the disconnect.
+	p.server.removeSession(p, d == broadcast.Expelled && p.server.ctx.Err() == nil)
 	p.cancel(errLost)
 	if p.receiver != nil {
 		p.receiver.Close()

@@ -174,8 +174,8 @@ func (g *attackGroup) start(ctx context.Context, n *node, count int) (end func()
 	}
 }
 
-// attacker repeats one attackKind. Each attacker has its own loopback address, so that per-address
-// limits do not hold them all back.
+// attacker repeats one attackKind. Each attacker has its own loopback address, so that the node's
+// per-address limits do not throttle the attackers as one client.
 func (g *attackGroup) attacker(ctx context.Context, n *node, i int) {
 	random := rand.New(rand.NewPCG(uint64(i), 0))
 	a := attackKinds[i%len(attackKinds)]

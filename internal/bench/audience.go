@@ -46,8 +46,8 @@ const (
 	timingViewers = 50              // approximate number of viewers that read timestamp marks
 )
 
-// measureViewers runs viewers of a stream and measures for one window. If onBody is not nil, it
-// receives the response bodies of the first viewer.
+// measureViewers runs viewers of a stream and measures them for the duration of the -window flag.
+// If onBody is not nil, it receives the response bodies of the first viewer.
 func (b *bench) measureViewers(ctx context.Context, n *node, l live, viewers int, onBody func(bool, []byte)) (*observation, error) {
 	awaitCtx, cancel := context.WithTimeout(ctx, nodeTimeout)
 	defer cancel()

@@ -44,7 +44,7 @@ func (c *testCluster) measureRejoin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// Keep the leader, and the first node, which admits new ones.
+	// Wipe neither the leader nor the first node, which issues the join tokens.
 	at := len(c.nodes) - 1
 	if at == lead {
 		at--
@@ -154,8 +154,8 @@ func longestPauses(changes []timeSpan, snapshot timeSpan) (during, outside time.
 	return during, outside
 }
 
-// readSnapshotSpans reads from a node's log the completed snapshots that started after the given
-// time.
+// readSnapshotSpans returns the time spans of the completed snapshots in a node's log. It ignores
+// snapshots that started before the given time.
 func readSnapshotSpans(path string, since time.Time) (all []timeSpan, err error) {
 	f, err := os.Open(path)
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 	"shoal/internal/network/control"
 )
 
-// testCluster is a cluster of voters, usually three. Its nodes are unpinned by default, because
-// each would normally have its own machine.
+// testCluster is a cluster of voters, usually three. By default its nodes are not pinned to a CPU,
+// because each would normally have its own machine.
 type testCluster struct {
 	b      *bench
 	nodes  []*node
@@ -24,7 +24,7 @@ type testCluster struct {
 type clusterSpec struct {
 	lives   int // streams of the first node, saved as replays
 	args    []string
-	prepare func(data string) error // the first node's folder; nil for an empty one
+	prepare func(data string) error // fills the first node's data directory; may be nil
 	roles   []string                // roles of the joining nodes: "media", "witness"
 	pinned  bool                    // run all nodes on the servers' CPU
 }
@@ -92,8 +92,8 @@ func (c *testCluster) join(ctx context.Context, n *node, role string) error {
 	return n.awaitListening(ctx, before, time.Minute) // it listens once it has replicated the state
 }
 
-// promoteAll promotes all nodes to voters. Two are promoted together, because a cluster of two
-// voters is rejected.
+// promoteAll promotes all nodes to voters. The cluster promotes two nodes together, because it does
+// not allow exactly two voters.
 func (c *testCluster) promoteAll(ctx context.Context) error {
 	return await(ctx, time.Minute, "all nodes are voters", func(ctx context.Context) error {
 		s, err := c.nodes[0].control().Status(ctx, false)
@@ -192,12 +192,13 @@ func (c *testCluster) clients(ctx context.Context) ([]*client, error) {
 	return all, nil
 }
 
-// rename makes a small write, which a majority has stored when it returns.
+// rename changes the user's display name. It serves as a small write that a majority of nodes has
+// stored by the time rename returns.
 func (c *client) rename(ctx context.Context, name string) error {
 	return c.call(ctx, http.MethodPut, "/api/v1/users/me", map[string]any{"displayName": name}, nil)
 }
 
-// term returns the Raft term, which counts elections. A busy machine can cause spurious ones.
+// term returns the Raft term, which counts elections. A busy machine can cause spurious elections.
 func (c *testCluster) term(ctx context.Context) (int64, error) {
 	s, err := c.nodes[0].control().Status(ctx, false)
 	return int64(s.Term), err

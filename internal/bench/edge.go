@@ -124,7 +124,8 @@ func (b *bench) writeHLS(ctx context.Context, dir string) (stop func(), err erro
 	return stop, nil
 }
 
-// addOrigin allows an origin on all nodes, and returns the nginx lines for it.
+// addOrigin adds an origin server to the cluster's edge setting. It returns the nginx directives
+// that the nodes suggest for that origin.
 func (c *testCluster) addOrigin(ctx context.Context, url string) (lines string, err error) {
 	admins, err := c.clients(ctx)
 	if err != nil {
@@ -156,7 +157,8 @@ func (r edgeResult) String() string {
 	return fmt.Sprintf("%.2f GB in %v of CPU; peak RssAnon %.0f MB", float64(r.bytes)/1e9, r.CPU, mb(r.AnonPeak))
 }
 
-// sampleAll measures processes until stop is called, which returns their total CPU time and highest memory.
+// sampleAll starts measuring the processes. The stop function returns their total CPU time and the
+// highest peak memory of any of them.
 func sampleAll(pids []int) (stop func() proc.Usage) {
 	var samplers []*proc.Sampler
 	for _, pid := range pids {

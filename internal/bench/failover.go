@@ -110,8 +110,10 @@ func (c *testCluster) killIngestNode(ctx context.Context, round int, clip *encod
 	if err != nil {
 		return nil, err
 	}
+	// Kill a follower in even rounds, and the leader in odd rounds (three steps from the leader,
+	// with three nodes).
 	at = (at + 1 + round%2) % len(c.nodes)
-	if round%2 == 1 { // the leader
+	if round%2 == 1 {
 		at = (at + 1) % len(c.nodes)
 	}
 	next := (at + 1) % len(c.nodes)

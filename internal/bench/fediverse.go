@@ -22,7 +22,8 @@ import (
 const (
 	// videosPerHost is the number of videos per remote instance. A node keeps up to 10,000.
 	videosPerHost = 5000
-	// verifyActivities is the number of activities sent to the node, and senders their concurrency.
+	// verifyActivities is the number of activities sent to the node, and senderCount is how many
+	// are sent concurrently.
 	verifyActivities, senderCount = 2000, 8
 	// deliveryTimeout is the timeout for delivering everything to all followers.
 	deliveryTimeout = 15 * time.Minute
@@ -76,7 +77,7 @@ func (b *bench) storeRemoteVideos(ctx context.Context, n *cluster.Node) error {
 	return nil
 }
 
-// remoteVideo returns the ith remote video. Each account has fifty.
+// remoteVideo returns the ith remote video. Each account has fifty videos.
 func remoteVideo(i int) catalog.Video {
 	host := fmt.Sprintf("tube%d.example", i/videosPerHost)
 	at, who, id := "https://"+host, fmt.Sprint("person", i/50), uuid.NewString()
@@ -163,7 +164,7 @@ func (b *bench) notifyLatency(ctx context.Context, n *node, p *peers) error {
 
 // measureVerification measures the CPU cost of receiving signed activities.
 func (b *bench) measureVerification(ctx context.Context, n *node, p *peers) error {
-	// this also caches their keys on the node
+	// Following also makes the node cache the peers' public keys.
 	if err := p.follow(ctx, n, 1, len(p.hosts)); err != nil {
 		return err
 	}

@@ -9,7 +9,8 @@ import (
 )
 
 const (
-	// ingestStreams is the number of streams ingested during the writes: 20 Mbit/s.
+	// ingestStreams is the number of streams ingested during the writes. Together they send 20
+	// Mbit/s.
 	ingestStreams = 8
 	// writePause is the pause between writes.
 	writePause = 50 * time.Millisecond

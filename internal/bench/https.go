@@ -25,7 +25,7 @@ const (
 	// firstViewerDelay is the time from the start of a stream to its first viewer. It keeps
 	// MediaMTX's track detection and the node's thumbnail out of the measurement.
 	firstViewerDelay = 10 * time.Second
-	// A comparison is void if a process uses more than maxLoad of its core, or if the viewers
+	// A comparison is invalid if a process uses more than maxLoad of its core, or if the viewers
 	// receive less than minDelivered of the stream.
 	maxLoad, minDelivered = 0.9, 0.95
 )

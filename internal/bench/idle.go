@@ -123,7 +123,7 @@ func (c *testCluster) activity(ctx context.Context) (a activity, err error) {
 	return a, err
 }
 
-// metric is the sum of a metric's samples.
+// metric fetches the node's metrics and returns the sum of the named metric's samples.
 func (n *node) metric(ctx context.Context, name string) (float64, error) {
 	var text []byte
 	if err := n.client().call(ctx, http.MethodGet, "/metrics", nil, &text); err != nil {

@@ -138,7 +138,7 @@ func (p ingestProtocol) measure(ctx context.Context, b *bench, clip string, serv
 	for i := range b.opt.streams {
 		for _, s := range servers {
 			group.Go(func() error {
-				// The delay spreads the keyframes over their interval.
+				// Stagger the starts, so that the streams' keyframes do not coincide.
 				_ = sleep(ctx, time.Second+time.Duration(i)*time.Second/time.Duration(b.opt.streams))
 				args := []string{"-v", "error", "-nostdin", "-re", "-stream_loop", "-1", "-i", clip, "-c", "copy"}
 				out, err := exec.CommandContext(ctx, "ffmpeg", append(args, p.output(s.addr, streamKey(s.lives[i]))...)...).CombinedOutput()

@@ -84,7 +84,7 @@ func (o *options) register(fs *flag.FlagSet) {
 	fs.IntVar(&o.rounds, "rounds", 5, "number of times that -compare measures each binary; push makes at most 3 rounds")
 }
 
-// bench is one run.
+// bench holds the state of one run of the command.
 type bench struct {
 	opt    options
 	dir    string // temporary directory
@@ -94,7 +94,7 @@ type bench struct {
 	errOut io.Writer
 }
 
-// section is one benchmark.
+// section is one benchmark that the -sections flag can select.
 type section struct {
 	name, description string
 	run               func(*bench, context.Context) error

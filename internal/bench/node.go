@@ -42,14 +42,14 @@ type node struct {
 	lives        []live
 
 	dir    string
-	data   string   // folder
-	log    string   // file
+	data   string   // data directory
+	log    string   // path of the log file
 	args   []string // more flags of "shoal serve"
 	env    []string // more environment variables
-	pinned bool     // to the servers' CPU
+	pinned bool     // runs only on the CPU that -server-cpu names
 	cancel context.CancelFunc
 	done   chan struct{} // closed when the process has ended
-	err    error         // of the process; read it after done
+	err    error         // the process's exit error; valid once done is closed
 	killed bool          // the last process was killed
 }
 
@@ -240,12 +240,12 @@ func (n *node) memoryMB() (anon, rss float64, err error) {
 
 func mb(bytes int64) float64 { return float64(bytes) / 1e6 }
 
-// withStreams is withNode for a node that needs nothing but streams.
+// withStreams is like withNode, for a node with default settings and the given number of streams.
 func (b *bench) withStreams(ctx context.Context, lives int, f func(*node) error) error {
 	return b.withNode(ctx, nodeSpec{lives: lives}, f)
 }
 
-// withNode runs f with a fresh node and ends the node.
+// withNode starts a new node, runs f, and then stops the node.
 func (b *bench) withNode(ctx context.Context, s nodeSpec, f func(*node) error) (err error) {
 	n, err := b.launch(ctx, s)
 	if err != nil {

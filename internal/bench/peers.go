@@ -42,7 +42,7 @@ type peers struct {
 
 // An update is the arrival of a video's Update activity.
 type update struct {
-	delay time.Duration // since the change that it reports
+	delay time.Duration // time from the reported change to the arrival
 	start bool          // it announces a running stream
 }
 
@@ -139,7 +139,7 @@ func (p *peers) receive(text []byte, now time.Time) error {
 		if _, known := p.updates[a.ID]; !known {
 			u := update{delay: now.Sub(v.Updated.Time)}
 			if v.IsLiveBroadcast && v.State == activitypub.StatePublished {
-				u = update{delay: now.Sub(v.Published.Time), start: true} // Updated moves with the thumbnail
+				u = update{delay: now.Sub(v.Published.Time), start: true} // not Updated, which changes with each new thumbnail
 			}
 			p.updates[a.ID] = u
 		}

@@ -148,8 +148,8 @@ type Sampler struct {
 	except []int
 
 	start        time.Time
-	machineStart time.Duration // of the machine, at the beginning
-	selfStart    time.Duration // of this process, at the beginning
+	machineStart time.Duration // the machine's CPU time at the start
+	selfStart    time.Duration // this process's CPU time at the start
 	first        map[int]time.Duration
 
 	mu      sync.Mutex
