@@ -10,14 +10,14 @@ import (
 	"shoal/internal/live/encoder"
 )
 
-// publisher is a running publisher.
+// publisher is a simulated encoder that is sending a clip to a node.
 type publisher struct {
 	cancel context.CancelFunc
 	done   chan struct{}
-	err    error // read it after done
+	err    error // valid once done is closed
 
 	firstKeyframeAt atomic.Int64 // when the first keyframe was sent, nanoseconds since the epoch; 0 if not yet
-	bytes           atomic.Int64 // of frames
+	bytes           atomic.Int64 // payload bytes sent so far
 }
 
 // publish loops the clip, with timestamp marks, to a stream until stop is called.

@@ -37,12 +37,13 @@ const (
 	pushBaseline = "9f09750f"
 )
 
-// pushCase is one way to connect. The scheme field is the node's URL scheme (see viewer.Push). The
-// floor field is the URL scheme of the minimal comparison server (see floorCommand).
+// pushCase is a transport over which push (moq-lite) viewers connect. The scheme field is the
+// node's URL scheme (see viewer.Push). The floor field is the URL scheme of the minimal comparison
+// server (see floorCommand).
 type pushCase struct {
 	name, scheme, floor string
-	env                 []string // of the servers
-	audiences           []int    // unless -viewers is set
+	env                 []string // environment variables for the servers
+	audiences           []int    // viewer counts to measure, unless -viewers is set
 }
 
 var pushCases = []pushCase{
@@ -87,8 +88,8 @@ func (b *bench) push(ctx context.Context) (err error) {
 	return errors.Join(failures...)
 }
 
-// measureCase measures one way to connect with r.viewers viewers, for several rounds, and reports
-// the medians.
+// measureCase measures one transport with r.viewers viewers, for several rounds, and reports the
+// medians.
 func (r *pushRun) measureCase(ctx context.Context, c pushCase) (err error) {
 	if r.clip = r.bench.clip; r.viewers > fullRateViewers {
 		if r.clip, err = r.loadClip(ctx, viewerVideoKbps*fullRateViewers/r.viewers); err != nil {
@@ -163,7 +164,7 @@ func (r *pushRun) measureCase(ctx context.Context, c pushCase) (err error) {
 // pushPeer is a server to compare with the node.
 type pushPeer struct {
 	name    string
-	target  float64                                     // for the ratio; 0 for none
+	target  float64                                     // limit for the CPU ratio of node to peer; 0 for none
 	measure func(context.Context) (*observation, error) // nil if there is no peer
 }
 
@@ -171,7 +172,7 @@ type pushPeer struct {
 // for small WebSocket audiences. It returns the zero pushPeer if there is none.
 func (r *pushRun) peer(ctx context.Context, c pushCase) (pushPeer, error) {
 	if c.floor == "" {
-		if r.opt.bin != "" { // it may not be of this repository
+		if r.opt.bin != "" { // a binary given with -bin may come from another repository
 			return pushPeer{}, nil
 		}
 		old, baseline := *r, *r.bench

@@ -53,8 +53,8 @@ func (b *bench) stateWrites(ctx context.Context) error {
 
 // writeCost counts log entries and disk writes.
 type writeCost struct {
-	entries int64 // of the log
-	bytes   int64 // on one disk
+	entries int64 // Raft log entries
+	bytes   int64 // bytes written to one node's disk
 }
 
 func (c writeCost) String() string { return fmt.Sprintf("%d entries, %d KB", c.entries, c.bytes/1000) }

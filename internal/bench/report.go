@@ -44,7 +44,8 @@ func formatNumber(v float64) string {
 	return strconv.FormatFloat(v, 'f', digits, 64)
 }
 
-// noisyCPUThreshold is the fraction of a core above which other programs distort latencies.
+// noisyCPUThreshold is a fraction of one core. If other programs use more CPU than this, they
+// distort the measured latencies.
 const noisyCPUThreshold = 0.25
 
 // report collects figures.

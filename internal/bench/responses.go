@@ -10,7 +10,7 @@ import (
 // request and the media requests that follow it.
 type responseLog struct {
 	dir   string
-	turns [][]string // names: a playlist and the media that followed it
+	turns [][]string // file names, by turn
 	n     int
 	err   error // first write error
 }
@@ -30,7 +30,7 @@ func (l *responseLog) record(playlist bool, body []byte) {
 		name = fmt.Sprintf("%05d.m3u8", l.n)
 		l.turns = append(l.turns, nil)
 	}
-	if len(l.turns) == 0 { // media whose playlist came before the window
+	if len(l.turns) == 0 { // the playlist for this media was fetched before recording began
 		return
 	}
 	l.n++

@@ -112,7 +112,8 @@ func (n *node) cpuTime() time.Duration {
 	return time.Duration(t.Nano())
 }
 
-// enableIndex stores the settings before the node starts, because a node without them deletes its index.
+// enableIndex turns on the search index in a stopped node's settings. It must run before the node
+// starts, because a node deletes its index if the index is turned off.
 func enableIndex(ctx context.Context, data string, hosts []string) error {
 	settings := search.Settings{Mode: search.ModeIndex, Instances: strings.Join(hosts, "\n"), IntervalHours: 24}
 	return withState(ctx, data, func(ctx context.Context, n *cluster.Node) error {

@@ -19,8 +19,9 @@ import (
 // corpusVersion is part of the cached index's name. Raise it when the corpus changes.
 const corpusVersion = 1
 
-// corpus generates videos whose words follow Zipf's law. The most common of its 300,000 words is
-// in about two thirds of the videos, the 20th in a fifth, and the 200th in one of 40.
+// corpus generates videos whose words follow Zipf's law. The most common of its 300,000 words
+// appears in about two thirds of the videos. The 20th most common appears in a fifth of them, and
+// the 200th in one video out of 40.
 type corpus struct {
 	*rand.Rand
 	ranks *rand.Zipf
@@ -31,7 +32,8 @@ func newCorpus(seed rand.Source) *corpus {
 	return &corpus{r, rand.NewZipf(r, 1.05, 2, 300_000)}
 }
 
-// corpusWord spells a rank in syllables, so that common words are short.
+// corpusWord returns the made-up word with the given frequency rank. It writes the rank in base 70
+// with one syllable per digit, so common words are short.
 func corpusWord(rank int) string {
 	var word []byte
 	for n := rank + 70; n > 0; n /= 70 {
@@ -83,7 +85,8 @@ func (c *corpus) video(host string, n int) *sepia.Video {
 	return v
 }
 
-// cachedIndex returns the directory and the hosts of an index, which it builds on first use.
+// cachedIndex returns the directory of a search index and the hosts that the index covers. It
+// builds the index on first use.
 func (b *bench) cachedIndex(ctx context.Context) (dir string, hosts []string, err error) {
 	for i := 0; i*videosPerHost < b.opt.indexed; i++ {
 		hosts = append(hosts, corpusHost(i))
@@ -111,7 +114,8 @@ func (b *bench) cachedIndex(ctx context.Context) (dir string, hosts []string, er
 	return dir, hosts, os.Rename(partial, dir)
 }
 
-// fillIndex writes through the crawler's own calls, and does not optimize the index afterwards.
+// fillIndex adds generated videos to the index, using the same calls as the crawler. It does not
+// optimize the index afterwards.
 func fillIndex(ctx context.Context, x *index.Index, hosts []string, videos int) error {
 	c := newCorpus(rand.NewPCG(1, 0))
 	for i, host := range hosts {

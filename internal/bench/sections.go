@@ -163,8 +163,8 @@ func (b *bench) fullLoad(ctx context.Context) error {
 const (
 	// publisherCount is the number of concurrent streams in the inputs section.
 	publisherCount = 20
-	// thumbnailDelay is the time until every stream has its thumbnail, which costs as much CPU as
-	// half a minute of ingest.
+	// thumbnailDelay is the time until every stream has its thumbnail. Measurements wait that long,
+	// because creating a thumbnail costs as much CPU as half a minute of ingest.
 	thumbnailDelay = 30 * time.Second
 )
 

@@ -28,8 +28,8 @@ import (
 const (
 	// requestRepetitions is how many times each request is repeated.
 	requestRepetitions = 200
-	// proposerCount is the number of concurrent writers that create the videos. They share an
-	// fsync.
+	// proposerCount is the number of concurrent writers that create the videos. Concurrent writes
+	// share an fsync.
 	proposerCount = 256
 	// rootPassword is the root user's password.
 	rootPassword = "the-password-of-root"
@@ -186,7 +186,7 @@ type client struct{ base, token string }
 
 func (n *node) client() *client { return &client{base: "http://" + n.http} }
 
-// videoPage is the part of a list of videos that the sections need.
+// videoPage holds the fields of the API's video list that the benchmarks need.
 type videoPage struct {
 	Total int
 	Data  []struct{ UUID string }

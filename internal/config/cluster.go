@@ -15,7 +15,7 @@ import (
 type Cluster struct {
 	Listen string `yaml:"listen"` // UDP host:port; "" disables clustering
 	Name   string `yaml:"name"`   // display name; "" for the hostname
-	Site   string `yaml:"site"`   // local network; its nodes share one copy of a remote stream
+	Site   string `yaml:"site"`   // name of the node's LAN; each stream is sent to a site only once
 	Timing string `yaml:"timing"` // lan, wifi or wan
 	// Advertise lists the host:port addresses at which other nodes reach this one. If it is empty,
 	// the machine's addresses are used.
@@ -23,10 +23,11 @@ type Cluster struct {
 	// URL is this node's own base URL for viewers. If it is "", viewers are not steered to this
 	// node.
 	URL string `yaml:"url"`
-	// RTMP is where encoders reach this node itself, host:port; "" for the machine's address.
+	// RTMP is the host:port at which encoders reach this node directly. If it is "", the machine's
+	// address is used.
 	RTMP string `yaml:"rtmp"`
-	// VirtualIP is the cluster's floating IP, or "" to set it in the web UI. VirtualName is its
-	// mDNS name, or "" for the default.
+	// VirtualIP is the cluster's floating IP. If it is "", the IP can be set in the web UI.
+	// VirtualName is the IP's mDNS name, or "" for the default.
 	VirtualIP   string `yaml:"virtual_ip"`
 	VirtualName string `yaml:"virtual_name"`
 }

@@ -22,7 +22,7 @@ import (
 
 // Config is a node's complete configuration. deploy/shoal.yaml explains each key.
 type Config struct {
-	Data  string `yaml:"data"`  // folder; after Load, an absolute path
+	Data  string `yaml:"data"`  // data directory; after Load, an absolute path
 	HTTP  string `yaml:"http"`  // host:port
 	HTTPS string `yaml:"https"` // host:port, "" for off
 	// HTTP3 serves HTTP/3 on the UDP socket of Cluster.Listen or, if that is "", at the HTTPS
@@ -41,8 +41,8 @@ type Config struct {
 	WebTransport string `yaml:"webtransport"`
 	// Icecast is host:port, or "" for off.
 	Icecast string `yaml:"icecast"`
-	// RTSP is host:port, or "" for off. RTP and RTCP use the UDP ports with the same and the next
-	// number.
+	// RTSP is host:port, or "" for off. RTP uses the UDP port with the same number, and RTCP uses
+	// the next UDP port.
 	RTSP string `yaml:"rtsp"`
 	// PublicURL is the instance's public base URL. If it is "", each request's host is used.
 	PublicURL string `yaml:"public_url"`
@@ -74,11 +74,12 @@ type Config struct {
 
 	RTSPPlayback rtsp.Config `yaml:"rtsp_playback"`
 
-	// Demo marks a demo node, whose pages show everyone how to publish to it. No key sets it.
+	// Demo marks a demo node, whose pages show every visitor how to publish to it. It cannot be set
+	// by a flag, an environment variable or the file.
 	Demo bool `yaml:"-"`
 
 	origins      origins
-	installed    map[string]string // by key; see installerComment
+	installed    map[string]string // values that the installer wrote, by key; see installerComment
 	file         string
 	warnings     []string // found while loading
 	hostWithPort string   // "host:443" if public_url explicitly included that port

@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// Federation configures ActivityPub federation. PublicURL is the instance's identity in the
+// Federation configures ActivityPub federation. Config.PublicURL is the instance's identity in the
 // fediverse, and must be an https URL with a hostname.
 type Federation struct {
 	Enabled bool `yaml:"enabled"`

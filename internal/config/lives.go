@@ -20,7 +20,7 @@ const minPasswordLength = 6
 
 var (
 	liveName  = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,62}$`)
-	streamKey = regexp.MustCompile(`^[A-Za-z0-9._~-]{1,128}$`) // unreserved in a URI (RFC 3986, section 2.3): encoders put it into one
+	streamKey = regexp.MustCompile(`^[A-Za-z0-9._~-]{1,128}$`) // keys appear in URLs, so only unreserved characters (RFC 3986, section 2.3)
 )
 
 // Live is a stream declared in the configuration.
@@ -36,9 +36,9 @@ type Live struct {
 // ID returns the stream's UUID. l must be valid and have a UUID; see AssignStreamIDs.
 func (l Live) ID() media.LiveID { return media.LiveID(strings.ToLower(l.UUID)) }
 
-// AssignStreamIDs gives each stream without a UUID one that is derived from its name. The namespace
-// is specific to the instance, so the UUIDs are the same across restarts and nodes but differ
-// between instances. They are computed as in RFC 9562, section 5.5, but marked as version 4, which
+// AssignStreamIDs derives a UUID from the name of each stream that has no UUID. The namespace is
+// specific to the instance, so the UUIDs are the same across restarts and nodes but differ between
+// instances. The UUIDs are computed as in RFC 9562, section 5.5, but marked as version 4, which
 // media.LiveID requires.
 func (c *Config) AssignStreamIDs(namespace uuid.UUID) {
 	for i := range c.Lives {

@@ -23,7 +23,7 @@ func (r *loader) normalize(key, value string) (string, error) {
 	switch {
 	case pathKeys[key]:
 		return r.expandPath(key, value)
-	case key == "s3.prefix": // part of the names of stored objects
+	case key == "s3.prefix": // keep as is, because it is part of the names of stored objects
 		return value, nil
 	case key == "root_password": // a login form accepts spaces, but no line breaks
 		return strings.Trim(value, "\r\n"), nil
@@ -50,6 +50,7 @@ func (r *loader) expandPath(key, path string) (string, error) {
 		return path, nil
 	}
 	_, err := os.Lstat(path)
+	// A permission error inside an existing directory named "~" also counts as an existing path.
 	if _, dirErr := os.Lstat("~"); err == nil || dirErr == nil && errors.Is(err, fs.ErrPermission) {
 		if tilde {
 			r.warnings = append(r.warnings, key+" refers to ./"+path+", which exists in the working directory, and not to the home directory: use an absolute path")
@@ -83,7 +84,8 @@ func asciiHost(address string) (string, error) {
 	return strings.Replace(address, host, ascii, 1), nil
 }
 
-// dropDefaultPort removes :443 or :80 from PublicURL, where it would become part of every handle.
+// dropDefaultPort removes :443 or :80 from PublicURL, because the port would otherwise become part
+// of every fediverse handle (user@host:443).
 func (c *Config) dropDefaultPort() {
 	u, err := url.Parse(c.PublicURL)
 	if err != nil {

@@ -8,10 +8,10 @@ import (
 	"strings"
 )
 
-// installerComment marks the lines of the configuration file in which the installer turned a
-// protocol on. It is a trailing comment, followed by the value that the installer wrote. A key
-// counts as set by the installer for as long as it still has that value. The marker is a comment
-// rather than a key, so that earlier releases can read the file.
+// installerComment is the start of a trailing comment that the installer adds to each line of the
+// configuration file where it enables a protocol. The rest of the comment is the value that the
+// installer wrote. A key counts as set by the installer for as long as it still has that value. The
+// marker is a comment rather than a key, so that earlier releases can read the file.
 const installerComment = "# Admin can change this while it is "
 
 // minSampleKeys distinguishes a copy of the sample file from a file written from scratch. A file
@@ -19,9 +19,10 @@ const installerComment = "# Admin can change this while it is "
 // this.
 const minSampleKeys = 40
 
-// LockedBy returns the flag, environment variable or file line that fixes a key's value. It returns
-// "" if With may set the key. A line locks its key only if the operator wrote it. The installer's
-// lines, and the default values in a copy of the sample file, therefore lock nothing.
+// LockedBy returns the flag, environment variable or file line that locks a key, so that
+// Config.With cannot override its value. It returns "" if the key is not locked. A line locks its
+// key only if the operator wrote it. The installer's lines, and the default values in a copy of the
+// sample file, therefore lock nothing.
 func (c *Config) LockedBy(path string) string {
 	source := c.origins[path]
 	switch _, installed := c.installed[path]; {
@@ -73,8 +74,9 @@ func (r *loader) noteInstalled(path, comment string) {
 	}
 }
 
-// With returns a copy of c with the given values, which are in flag syntax. It skips locked keys
-// (see LockedBy), and records source as the origin of the others. The error is Problems.
+// With returns a copy of c in which the given keys are overridden. The values are in flag syntax.
+// It skips locked keys (see LockedBy), and records the source argument as the origin of the keys
+// that it sets. Any error is of type Problems.
 func (c *Config) With(values map[string]string, source string) (*Config, error) {
 	out := *c
 	out.origins = origins{}

@@ -86,7 +86,7 @@ func (c *Config) checkAddresses(report func(key, format string, args ...any)) {
 			report(a.key, "is %q: must be host:port or :port, with a port from 0 (any free port) to 65535", truncate(a.address))
 			continue
 		}
-		if a.key == "webtransport" { // UDP, so it may have the number of a TCP port
+		if a.key == "webtransport" { // it uses UDP, so it conflicts only with other UDP listeners
 			taken = map[string]string{c.WebRTC: "webrtc", c.Cluster.Listen: "cluster.listen"}
 			if c.HTTP3 && c.Cluster.Listen == "" {
 				taken[c.HTTPS] = "http3"

@@ -32,7 +32,8 @@ func (r *loader) addProblem(source, key, format string, args ...any) {
 }
 
 // setText sets a key from the text of a flag or environment variable. Scalars are taken literally,
-// lists of scalars are comma-separated or YAML, and other lists are YAML.
+// lists of scalars may be comma-separated or written in YAML, and other lists must be written in
+// YAML.
 func (r *loader) setText(k key, text, source string) {
 	r.seen = map[string]bool{}
 	t := k.value.Type()
@@ -111,6 +112,7 @@ func (r *loader) set(n *yaml.Node, v reflect.Value, path string, source func(lin
 	}
 }
 
+// setSection is like set for a YAML mapping and a struct.
 func (r *loader) setSection(n *yaml.Node, v reflect.Value, path string, source func(line int) string) {
 	if n.Kind != yaml.MappingNode {
 		what := "is"
@@ -125,6 +127,7 @@ func (r *loader) setSection(n *yaml.Node, v reflect.Value, path string, source f
 		prefix += "."
 	}
 	fs := fields(v)
+	// Also accept dotted keys such as "log.level" in place of nested sections.
 	for _, k := range keys(v, "") {
 		if strings.Contains(k.path, ".") {
 			fs = append(fs, field{k.path, k.value})
@@ -166,6 +169,7 @@ func suggestKey(word, prefix string, known []string) string {
 	return ""
 }
 
+// setList is like set for a YAML sequence and a slice. It replaces the whole slice.
 func (r *loader) setList(n *yaml.Node, v reflect.Value, path string, source func(line int) string) {
 	if n.Kind != yaml.SequenceNode {
 		r.addProblem(source(n.Line), path, "is a %s: must be a list, such as [%s]", describeNode(n), exampleItem(v.Type().Elem()))

@@ -20,7 +20,7 @@ type Histogram struct {
 	bucket      [buckets]atomic.Int64
 }
 
-// bucketIndex is the bucket of a number of microseconds.
+// bucketIndex returns the index of the bucket for a duration in microseconds.
 func bucketIndex(us int64) int {
 	if us < subBuckets {
 		return int(us)
@@ -29,7 +29,7 @@ func bucketIndex(us int64) int {
 	return min(exponent*subBuckets+int(us>>uint(exponent)), buckets-1)
 }
 
-// bucketMin is the least number of microseconds in a bucket.
+// bucketMin returns the lower bound of a bucket, in microseconds.
 func bucketMin(i int) int64 {
 	if i < 2*subBuckets {
 		return int64(i)
@@ -38,7 +38,7 @@ func bucketMin(i int) int64 {
 	return int64(i-exponent*subBuckets) << uint(exponent)
 }
 
-// Add counts one duration. A negative one counts as zero.
+// Add counts one duration. A negative duration counts as zero.
 func (h *Histogram) Add(d time.Duration) {
 	us := max(d.Microseconds(), 0)
 	h.n.Add(1)

@@ -10,8 +10,9 @@ import (
 )
 
 // RunHTTPS watches over one HTTP/2 connection until ctx ends, as hls.js does. It follows the first
-// variant, and also the audio playlist if there is a separate one. It returns an error if it cannot
-// start. Later failures are counted. If cfg is nil, it uses a plain HTTP connection per playlist.
+// variant, and also the audio playlist if audio has its own playlist. It returns an error if it
+// cannot start. Later failures are counted. If cfg is nil, it uses a plain HTTP connection per
+// playlist.
 func RunHTTPS(ctx context.Context, opt Options, cfg *tls.Config, c *Counters) error {
 	open := func(o Options) (*Viewer, error) { return New(ctx, o, c) }
 	if cfg != nil {

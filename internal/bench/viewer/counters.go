@@ -15,18 +15,18 @@ type Counters struct {
 	enabled atomic.Bool
 
 	Requests      atomic.Int64
-	Bytes         atomic.Int64 // of bodies
+	Bytes         atomic.Int64 // bytes of response bodies
 	PlaylistBytes atomic.Int64 // the playlists' share of Bytes
 	Errors        atomic.Int64 // requests that failed or had a status other than 200
-	Skips         atomic.Int64 // times that a viewer fell out of the window
+	Skips         atomic.Int64 // times that a viewer fell behind the oldest listed segment
 	Stalls        atomic.Int64
-	Stalled       atomic.Int64 // nanoseconds
+	Stalled       atomic.Int64 // total duration of the stalls, in nanoseconds
 
-	// Frame is the time from sending a frame until a viewer with Options.ReadMarks has received its
-	// mark. It measures video, or audio if there is no video.
+	// Frame is the time from sending a frame until a viewer with Options.ReadMarks has received the
+	// timestamp mark embedded in that frame. It measures video, or audio if there is no video.
 	Frame stats.Histogram
-	// Player is the simulated player's latency, including stalls, when a viewer with
-	// Options.ReadMarks ends. It is recorded even after Off.
+	// Player is the simulated player's latency, including stalls. Each viewer with
+	// Options.ReadMarks adds one value when it ends. It is recorded even after Off.
 	Player stats.Histogram
 	// PartFetch and PlaylistFetch are the times of whole requests; the time for a playlist includes
 	// the wait for the next part.

@@ -6,10 +6,11 @@ import (
 	"time"
 )
 
-// part is one thing to download: a partial segment, or a whole one where its parts are not listed.
+// part is one file to download. It is a partial segment, or a whole segment if the playlist does
+// not list that segment's parts.
 type part struct {
 	segment     uint64 // media sequence number
-	number      int    // within the segment; wholeSegment for a whole one
+	number      int    // index within the segment, or wholeSegment
 	uri         string
 	duration    time.Duration
 	independent bool

@@ -45,7 +45,7 @@ type Push struct {
 // sendFunc opens a stream, sends a message, and closes the stream if fin is set.
 type sendFunc func(message []byte, fin bool) error
 
-// Run watches until ctx ends, and returns nil, or until the connection fails.
+// Run watches the stream. It returns nil when ctx ends, or an error if the connection fails first.
 func (p *Push) Run(ctx context.Context) error {
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -68,7 +68,8 @@ func (p *Push) Run(ctx context.Context) error {
 	return fmt.Errorf("watch %s: %w", p.URL, context.Cause(inner))
 }
 
-// subscribe makes the requests of Shoal's player. Each message is shorter than 64 bytes.
+// subscribe sends the same moq-lite requests as Shoal's player. Each message is shorter than 64
+// bytes, so its length fits in a one-byte varint.
 func (p *Push) subscribe(ctx context.Context, send sendFunc, catalog <-chan []byte) error {
 	track := func(id int, name string) error {
 		body := fmt.Sprintf("%c\x09live.hang%c%s\x00\x01\x00\x00\x00", id, len(name), name)

@@ -48,17 +48,17 @@ type Viewer struct {
 	playlistBuf   []byte
 	parts         []part
 	body          []byte
-	arrivals      []arrival // of body
+	arrivals      []arrival // when each piece of body arrived
 
 	last    part // newest part downloaded
 	initURI string
 
 	player    player
-	firstSent time.Time // of the first frame that the player got
+	firstSent time.Time // send time of the first frame that the player received
 	marks     []mark
 }
 
-// arrival records when the bytes before offset end had arrived.
+// arrival records the time by which a response body had been received up to a given offset.
 type arrival struct {
 	end int
 	at  time.Time
@@ -227,8 +227,8 @@ func (v *Viewer) fetchInit(p playlist) error {
 	return nil
 }
 
-// fetchPart downloads a part and updates the statistics. Set the live argument for a newly
-// published part, whose frames' ages then measure the server's latency.
+// fetchPart downloads a part and updates the statistics. The boolean argument is true for a newly
+// published part. Only the frames of such parts count toward the latency statistics.
 func (v *Viewer) fetchPart(q part, live bool) error {
 	if err := v.fetch(q.uri); err != nil {
 		return err

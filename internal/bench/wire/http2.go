@@ -59,7 +59,8 @@ type HTTP2 struct {
 	streams map[uint32]*stream
 }
 
-// stream belongs to the connection's reader until done is closed.
+// stream is the state of one request. Only the connection's reading goroutine may use it until done
+// is closed.
 type stream struct {
 	Response
 	keep, gzip bool

@@ -25,11 +25,11 @@ import (
 // Journal is the output of the helper's journalctl.
 const Journal = "2026-05-01T10:00:00.000000+00:00 shoal kernel: Undervoltage detected!\n"
 
-// Helper is a running helper on a Raspberry Pi with Ethernet and Wi-Fi.
+// Helper is a running shoal-helper on a simulated Raspberry Pi with Ethernet and Wi-Fi.
 type Helper struct {
 	Socket       string
 	Root         string      // stands in for "/"
-	Synchronized atomic.Bool // the state of the clock
+	Synchronized atomic.Bool // whether the clock is reported as synchronized
 	// Stop stops the helper and waits for it. It also runs when the test ends.
 	Stop func()
 
@@ -38,7 +38,7 @@ type Helper struct {
 	commands []string
 }
 
-// Start returns once the helper answers.
+// Start runs a helper until the test ends. It returns once the helper responds to requests.
 func Start(tb testing.TB) *Helper {
 	tb.Helper()
 	root, err := os.MkdirTemp("", "board") // tb.TempDir can exceed the length limit of a socket path
@@ -116,7 +116,7 @@ func (h *Helper) Ran(prefix string) []string {
 	return slices.DeleteFunc(slices.Clone(h.commands), func(c string) bool { return !strings.HasPrefix(c, prefix) })
 }
 
-// Write replaces a file under Root, such as a sensor.
+// Write replaces a file under Root, such as a sensor's file in sysfs.
 func (h *Helper) Write(name, content string) {
 	h.tb.Helper()
 	path := filepath.Join(h.Root, name)

@@ -63,8 +63,10 @@ func start(tb testing.TB, path string, flags []string, options ...chromedp.ExecA
 	return b
 }
 
-// headlessShell prefers the Chromium that has no browser UI to build and draw for each page.
-// Debian's wrapper script in PATH does not exec it, and would leave it running after a crash.
+// headlessShell returns the path of chromium-headless-shell, or of the full Chromium if the shell
+// is not installed. The shell is cheaper, because it draws no browser UI. Debian's wrapper script
+// in PATH is avoided, because it starts the shell as a child and would leave it running after a
+// crash.
 func headlessShell(tb testing.TB) string {
 	tb.Helper()
 	if path, err := exec.LookPath("/usr/lib/chromium/chromium-headless-shell"); err == nil {
@@ -73,7 +75,7 @@ func headlessShell(tb testing.TB) string {
 	return testenv.Program(tb, "chromium")
 }
 
-// Fewer processes use less CPU.
+// lightFlags make Chromium start fewer processes, which uses less CPU.
 var lightFlags = []string{"in-process-gpu", "disable-software-rasterizer", "enable-features=NetworkServiceInProcess2", "disable-audio-output"}
 
 var sharedFlags = []string{

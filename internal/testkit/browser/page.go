@@ -21,7 +21,7 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// Look describes the device and preferences that a page is opened with.
+// Look describes the device and the user preferences that a page emulates.
 type Look struct {
 	Width, Height int    // in CSS pixels; 0 for 1280 by 800
 	Phone         bool   // touch input, two device pixels per CSS pixel
@@ -53,7 +53,7 @@ func (b *Browser) Open(tb testing.TB, look Look) *Page {
 	return p
 }
 
-// Emulate changes the look of a Chromium tab without reloading it.
+// Emulate changes the emulated device and preferences of a Chromium tab without reloading it.
 func (p *Page) Emulate(look Look) {
 	p.tb.Helper()
 	p.do("change the look", look.apply)

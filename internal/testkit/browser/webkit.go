@@ -23,7 +23,7 @@ var webKitScript string
 // gesture. The console goes to the test's output. Only the soak suite installs WebKitGTK.
 func WebKit(tb testing.TB) *Page {
 	tb.Helper()
-	const python = "/usr/bin/python3" // the one that has Debian's modules
+	const python = "/usr/bin/python3" // the interpreter that has Debian's Python modules
 	if exec.Command(python, "-c", `import gi; gi.require_version("WebKit2", "4.1")`).Run() != nil {
 		testenv.Missing(tb, "gir1.2-webkit2-4.1 and python3-gi")
 	}

@@ -30,7 +30,8 @@ func Tool(tb testing.TB, name string) string {
 	return path
 }
 
-// FreeAddress returns an unused loopback address, for programs that need one before they start.
+// FreeAddress returns an unused loopback address, for programs that must be told their address
+// before they start.
 func FreeAddress(tb testing.TB) string {
 	tb.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")

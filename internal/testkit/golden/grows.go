@@ -10,9 +10,10 @@ import (
 	"testing"
 )
 
-// Grows compares a set of lines with a file in the package's testdata that records a compatibility
-// promise. A recorded line that is no longer present fails the test, even with -update. A new line
-// fails the test until -update has recorded it. Order and duplicates do not matter.
+// Grows checks that a set of lines only ever grows. It compares the lines with a file in the
+// package's testdata, which lists things that must stay for compatibility. A recorded line that is
+// no longer present fails the test, even with -update. A new line fails the test until -update has
+// recorded it. Order and duplicates do not matter.
 func Grows(t testing.TB, name string, lines []string) {
 	t.Helper()
 	path := filepath.Join("testdata", name)

@@ -22,7 +22,7 @@ const (
 // checker checks one rendition's playlists against the rules.
 type checker struct {
 	rec       *recorder
-	file      string // of the playlist
+	file      string // file name of the playlist
 	rendition media.RenditionID
 	classic   bool
 }
@@ -138,7 +138,7 @@ func (c *checker) checkNames(s *segment) {
 	if s.complete() {
 		n, ok := m3u8.ParseName(s.uri)
 		want := m3u8.Name{Sort: m3u8.SegmentFile, Rendition: c.rendition, Epoch: epoch, Number: s.number}
-		if c.classic { // it has numbers of its own
+		if c.classic { // a classic playlist numbers its segments separately
 			want = m3u8.SegmentName(c.rendition, epoch, max(n.Number, s.number), n.Part)
 		}
 		if !ok || n != want {
@@ -172,7 +172,7 @@ func (c *checker) checkAdjacent(a, b *segment) {
 		// After a discontinuity, dates may overlap by less than a second (the draft, section
 		// 6.2.1).
 		c.recordViolation(ruleDate, segmentLabel(b), "it begins %v before the end of the one before", end.Sub(b.date))
-	case c.classic: // it omits some discontinuities; compareWith checks its dates
+	case c.classic: // a classic playlist omits some discontinuities; compareWith checks its dates
 	case !b.discontinuity && b.date.Sub(end).Abs() > maxDateDrift:
 		c.recordViolation(ruleDate, segmentLabel(b), "it begins %v beside the end of the one before", b.date.Sub(end))
 	}

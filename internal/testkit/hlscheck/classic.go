@@ -19,11 +19,11 @@ type classicFollower struct {
 	checker
 	url      string
 	latest   *playlist
-	segments map[uint64]segment // all that were listed
+	segments map[uint64]segment // every segment listed so far, by number
 }
 
-// followClassic reloads the classic playlists once a second, faster than players do, until the done
-// channel is closed.
+// followClassic reloads the classic playlists once a second, which is more often than players do,
+// until the done channel is closed.
 func (w *session) followClassic(ctx context.Context, done <-chan struct{}) error {
 	u := w.siblingURL(classicFile)
 	variants, err := w.loadMaster(ctx, u)
@@ -100,7 +100,8 @@ func (c *classicFollower) reload(ctx context.Context, cl *client) error {
 	return nil
 }
 
-// compareWith compares the listed segments with those of the low-latency playlist.
+// compareWith checks that each classic segment matches the low-latency segments that it consists
+// of. The first argument follows the same rendition, and the second follows the main rendition.
 func (c *classicFollower) compareWith(f, main *follower) {
 	byURI := map[string]*fetchedSegment{}
 	for i := range f.fetcher.segments {
@@ -121,7 +122,7 @@ func (c *classicFollower) compareWith(f, main *follower) {
 			want.duration, want.gap = want.duration+next.duration, want.gap && next.gap
 		}
 		if (want.duration - s.duration).Abs() < time.Duration(len(names))*time.Microsecond {
-			want.duration = s.duration // each was truncated
+			want.duration = s.duration // each duration was truncated to microseconds
 		}
 		want.number, want.uri, want.parts = s.number, s.uri, nil
 		// The classic playlist omits a discontinuity if the media continues across it.
@@ -149,8 +150,8 @@ func (s *segment) split() []m3u8.Name {
 	return n.Split()
 }
 
-// hasMergedSegments reports whether a playlist has a merged segment. The target duration of such a
-// playlist follows the keyframe interval.
+// hasMergedSegments reports whether a playlist has a segment that consists of several low-latency
+// segments. The target duration of such a playlist follows the keyframe interval.
 func (p *playlist) hasMergedSegments() bool {
 	return slices.ContainsFunc(p.segments, func(s segment) bool { return len(s.split()) > 1 })
 }

@@ -57,7 +57,8 @@ func renditionOf(file string) media.RenditionID {
 	return media.RenditionID(strings.TrimSuffix(file, ".m3u8"))
 }
 
-// checkRenditionReports checks that rendition reports named parts that existed and were current.
+// checkRenditionReports checks that each EXT-X-RENDITION-REPORT that f received referred to a part
+// that existed and was recent.
 func (w *session) checkRenditionReports(f *follower) {
 	for _, r := range f.reported {
 		i := slices.IndexFunc(w.followers, func(o *follower) bool { return o.file == r.uri })
@@ -66,7 +67,8 @@ func (w *session) checkRenditionReports(f *follower) {
 		}
 		seen := w.followers[i].seen
 		if r.part < 0 {
-			// The report has the last complete segment, and stays current while the next one grows.
+			// A report without a part number names the last complete segment. It remains valid
+			// while the next segment is incomplete.
 			if n := slices.IndexFunc(seen, func(s partSighting) bool { return s.segment > r.segment+1 }); n >= 0 {
 				if late := r.at.Sub(seen[n].at); late > r.partTarget+w.opts.Tolerance && !w.opts.Pauses {
 					w.rec.recordViolation(ruleReport, r.uri, "segment %d was complete %v before", r.segment+1, late)

@@ -17,7 +17,7 @@ type fetcher struct {
 	checker *checker
 	client  *client
 	base    string // URL of the playlist
-	stats   Stats  // of what it fetched
+	stats   Stats  // counts of the fetched files
 	pauses  bool   // see Options.Pauses
 	inits   map[string]*initSegment
 
@@ -27,7 +27,7 @@ type fetcher struct {
 	part            int
 	begun           bool
 	partMissing     bool   // one of its parts could not be fetched
-	bytes           []byte // of its parts so far
+	bytes           []byte // the concatenated parts fetched so far
 	chunks          []chunk
 	nextDTS         map[uint32]uint64 // expected next decode time of each track
 	previousPartEnd time.Duration     // end of the previous part; 0 if it was not seen

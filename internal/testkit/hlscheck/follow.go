@@ -19,7 +19,7 @@ type Options struct {
 	Client *http.Client
 	// For is how long to follow, unless the stream ends first; 0 means a minute.
 	For time.Duration
-	// Stop, if closed, ends the following early. Unlike cancellation, it lets the final checks run.
+	// Closing Stop ends the validation early. Unlike cancellation, it lets the final checks run.
 	Stop <-chan struct{}
 	// Tolerance is how late a response may be; 0 means 50 ms. Raise it on a busy machine.
 	Tolerance time.Duration

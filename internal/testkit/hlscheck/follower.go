@@ -20,12 +20,12 @@ type follower struct {
 	checker
 	opts   *Options
 	client *client
-	url    string // of the playlist
-	others []string
+	url    string // URL of the playlist
+	others []string // playlist URIs of the other renditions
 
 	// Owned by the reloading goroutine until following ends.
 	latest       *playlist // latest version, with deltas merged
-	requestCount int       // count, used to vary the requests
+	requestCount int       // used to alternate delta updates and gzip
 	stats        Stats
 	delays       []time.Duration
 	seen         []partSighting
@@ -35,7 +35,7 @@ type follower struct {
 	fetcher fetcher // owned by the fetching goroutine until following ends
 }
 
-// partSighting is when a part was first known to be listed.
+// partSighting records when a part was first seen in the playlist.
 type partSighting struct {
 	segment uint64
 	part    int
@@ -80,7 +80,7 @@ var errDone = errors.New("the live has ended, or the time is over")
 // run follows until the deadline or the end of the stream. It returns an error if it cannot
 // continue.
 func (f *follower) run(ctx context.Context, deadline time.Time) error {
-	// a minute of parts, so that fetching does not delay reloading
+	// The buffer holds about a minute of parts, so that fetching does not delay reloading.
 	versions := make(chan playlistVersion, 256)
 	var fetching sync.WaitGroup
 	fetching.Go(func() {

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// withoutParts ends the URI of a variant that is listed without its parts.
+// withoutParts is the URI suffix that requests a variant's playlist without partial segments.
 const withoutParts = "?parts=no"
 
 // variant is an EXT-X-STREAM-INF.

@@ -110,7 +110,7 @@ type playlistParser struct {
 	once map[string]bool // single-use tags seen so far
 
 	open       segment // segment being parsed
-	begun      bool    // open has a tag
+	begun      bool    // a tag of the segment being parsed has been read
 	hasExtinf  bool
 	currentMap string
 	discs      uint64

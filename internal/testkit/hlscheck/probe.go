@@ -66,7 +66,8 @@ func (w *session) probe(ctx context.Context) error {
 	return w.probeRollOver(ctx, u, p)
 }
 
-// probeRollOver checks that a part beyond the end of a complete segment means part 0 of the next.
+// probeRollOver checks that a blocking request for a part beyond the end of a complete segment is
+// treated as a request for part 0 of the next segment.
 func (w *session) probeRollOver(ctx context.Context, u string, p *playlist) error {
 	n := len(p.segments) - 1
 	if !p.segments[n].complete() {

@@ -38,7 +38,7 @@ type Stats struct {
 	ShortParts                        int // below 85 % of the target, where that is allowed
 	Independent                       int // parts marked INDEPENDENT
 	Discontinuities                   int
-	HintsTrue, HintsFalse             int
+	HintsTrue, HintsFalse             int // preload hints that were right, and wrong
 	Pauses                            int // blocking requests that timed out (503)
 	// Delay is the response time of blocking reloads.
 	Delay Delay

@@ -36,8 +36,8 @@ func (c *checker) checkUpdate(a, b *playlist) {
 	}
 }
 
-// checkUnchanged checks that a segment is unchanged from one version (s) to the next (t, in
-// playlist b).
+// checkUnchanged checks that a segment is unchanged between two versions of a playlist. The first
+// argument is the earlier version of the segment.
 func (c *checker) checkUnchanged(s, t *segment, b *playlist) {
 	switch {
 	case s.discSeq != t.discSeq || s.discontinuity != t.discontinuity:

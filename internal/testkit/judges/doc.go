@@ -4,6 +4,7 @@
 // returns the parsed result together with the tool's warnings and errors, which this package calls
 // complaints. One known false alarm is ignored; see PlaylistResult.SetAside.
 //
-// The package also provides PeerTube's P2P players as a web page. They are prebuilt bundles, so the
-// directory "none" replaces their declared dependencies.
+// The package also provides PeerTube's P2P players as a web page. The players are prebuilt bundles
+// that need none of their declared dependencies, so the empty package in the directory "none" is
+// installed in place of those dependencies.
 package judges

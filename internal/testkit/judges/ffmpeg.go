@@ -37,8 +37,8 @@ func FFProbe(ctx context.Context, url string) (streams []Stream, complaint strin
 // Decoded counts the frames that ffmpeg decoded.
 type Decoded struct{ Video, Audio int }
 
-// Decode decodes the given number of seconds of a playlist with ffmpeg, and returns any decoder
-// errors as complaint.
+// Decode decodes the given number of seconds of a playlist with ffmpeg, and returns the frame
+// counts and the text of any decoder errors.
 func Decode(ctx context.Context, url string, seconds float64) (d Decoded, complaint string, err error) {
 	// Time may go backward after EXT-X-DISCONTINUITY. By default ffmpeg ignores jumps under 10 s,
 	// and would never finish a stream that restarts every few seconds, so lower the threshold.

@@ -74,13 +74,13 @@ type Track struct {
 type Results struct {
 	HLSParser  []PlaylistResult `json:"hlsParser"`  // of the playlists, in strict mode
 	M3U8Parser []PlaylistResult `json:"m3u8Parser"` // of the playlists
-	MP4Box     []MP4Result      `json:"mp4Box"`     // of the movies
+	MP4Box     []MP4Result      `json:"mp4Box"`     // of the FragmentedMP4 inputs
 }
 
 // ErrNotInstalled reports that the Node.js parsers are not installed.
 var ErrNotInstalled = errors.New("the judges are not installed: run npm ci in internal/testkit/judges (make test does)")
 
-// Parse runs all parsers on playlists and movies in one Node.js process.
+// Parse runs all parsers on the given playlists and MP4 files in one Node.js process.
 func Parse(ctx context.Context, playlists []Playlist, movies []FragmentedMP4) (*Results, error) {
 	dir := sourceDir()
 	if _, err := os.Stat(filepath.Join(dir, "node_modules")); errors.Is(err, fs.ErrNotExist) {

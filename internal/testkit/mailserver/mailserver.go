@@ -22,7 +22,8 @@ const (
 	Password = "open sesame 42"
 )
 
-// Server rejects senders and recipients whose address starts with "unknown".
+// Server is a running SMTP server. It rejects senders and recipients whose address starts with
+// "unknown".
 type Server struct {
 	Port     int
 	Messages chan *mail.Message
@@ -52,7 +53,7 @@ func Start(tb testing.TB, config *tls.Config, implicitTLS bool) *Server {
 type session struct {
 	server   *Server
 	loggedIn bool
-	answers  []string // to LOGIN's prompts
+	answers  []string // the client's answers to LOGIN's prompts
 }
 
 func (*session) Reset()        {}

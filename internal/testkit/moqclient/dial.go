@@ -14,7 +14,7 @@ import (
 )
 
 func (c *Client) dialWebTransport(ctx context.Context, url string) (*http.Response, error) {
-	const window = 128 << 10 // fills soon after Pause
+	const window = 128 << 10 // small, so that Pause soon blocks the server
 	d := webtransport.Transport{
 		ApplicationProtocols: []string{"moq-lite-05"},
 		TLSClientConfig:      &tls.Config{InsecureSkipVerify: true},

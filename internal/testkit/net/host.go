@@ -25,8 +25,8 @@ type Host struct {
 
 	number     int
 	nat        *nat      // guarded by the network's mu; nil without a NAT
-	uplink     direction // shared by all that the host sends; under the network's mu
-	noUDP      bool      // under the network's mu
+	uplink     direction // carries all packets from this host; guarded by the network's mu
+	noUDP      bool      // guarded by the network's mu
 	tun        *os.File
 	nsFile     *os.File // keeps the namespace alive, and is used with setns
 	tasks      chan func()
@@ -108,8 +108,8 @@ func (h *Host) Start(cmd *exec.Cmd) error {
 	return nil
 }
 
-// Do calls f on a thread in the host's namespace. Sockets that f creates on its own goroutine stay
-// in that namespace.
+// Do calls f on a thread in the host's namespace. Sockets that f creates belong to that namespace,
+// unless f creates them on another goroutine.
 func (h *Host) Do(f func()) error {
 	done := make(chan error, 1)
 	onThread(func() {
@@ -142,7 +142,8 @@ func (h *Host) enter() error {
 // Dial connects from the host; address is an IP address with a port.
 func (h *Host) Dial(ctx context.Context, network, address string) (c net.Conn, err error) {
 	if _, perr := netip.ParseAddrPort(address); perr != nil {
-		// A name would be looked up on other threads.
+		// Hostnames are refused, because the resolver would run on other threads, outside the
+		// host's namespace.
 		return nil, fmt.Errorf("dial from %s: %w", h.Name, perr)
 	}
 	if derr := h.Do(func() { c, err = new(net.Dialer).DialContext(ctx, network, address) }); derr != nil {

@@ -21,7 +21,7 @@ import (
 // Each host has the interface eth0, with the addresses 10.98.0.N/24 and fd98::N/64.
 type LAN struct {
 	tb        testing.TB
-	ip        string // path of the program
+	ip        string // path of the ip(8) program
 	bridge    *Host
 	hostCount int
 }

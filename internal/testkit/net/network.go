@@ -53,11 +53,11 @@ func New(tb testing.TB, seed uint64) *Network {
 	return n
 }
 
-// Host adds a machine, with the next address of 10.99.0.0/24. The name is for errors.
+// Host adds a machine, with the next address of 10.99.0.0/24. The name appears in error messages.
 func (n *Network) Host(tb testing.TB, name string) *Host { return n.add(tb, name, false) }
 
-// NAT adds a machine behind its own NAT router, which admits only replies. Others see it at
-// Outside, with translated ports. Only UDP and TCP pass, not ICMP errors.
+// NAT adds a machine behind its own NAT router, which admits only replies. Other hosts see it at
+// Host.Outside, with translated ports. Only UDP and TCP pass, not ICMP errors.
 func (n *Network) NAT(tb testing.TB, name string) *Host { return n.add(tb, name, true) }
 
 func (n *Network) add(tb testing.TB, name string, behindNAT bool) *Host {
@@ -104,7 +104,7 @@ func (n *Network) All(r Rule) {
 	n.each(func(_, _ *Host, d *direction) { d.rule = r })
 }
 
-// LimitUplink limits the bits per second that a host sends to all others together.
+// LimitUplink limits a host's total outgoing bit rate, in bit/s.
 func (n *Network) LimitUplink(h *Host, rate int64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

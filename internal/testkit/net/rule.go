@@ -20,7 +20,7 @@ type Rule struct {
 type Traffic struct {
 	Packets    int64 // sent, including lost ones
 	Bytes      int64 // sent, including IP headers
-	Lost       int64 // to Rule.Loss, a full queue or a cut
+	Lost       int64 // dropped because of Rule.Loss, a full queue or a cut
 	Duplicated int64
 }
 
@@ -41,8 +41,8 @@ func newDirection(seed uint64, from, to int) *direction {
 	return &direction{random: rand.New(rand.NewPCG(seed, uint64(from)<<32|uint64(to)))}
 }
 
-// arrivalTimes returns the zero, one or two arrival times of a packet, given its send time and its
-// size in bytes.
+// arrivalTimes returns when a packet arrives, given its send time and its size in bytes. The result
+// is empty if the packet is lost, and has two elements if it is duplicated.
 func (d *direction) arrivalTimes(now time.Time, size int) (arrivals []time.Time) {
 	// Always draw four numbers, so that changing a rule does not shift the random sequence.
 	lost, duplicated := d.random.Float64() < d.rule.Loss, d.random.Float64() < d.rule.Duplicate

@@ -58,7 +58,7 @@ func (n *Node) Root(ctx context.Context) *Account {
 	return a
 }
 
-// At returns the same session on another node of the cluster.
+// At returns a client that uses the same login to call another node of the cluster.
 func (a *Account) At(n *Node) *Account { return &Account{n, a.token} }
 
 // Anonymous returns an anonymous client.

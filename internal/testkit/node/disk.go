@@ -19,7 +19,7 @@ import (
 
 // Disk is an ext4 file system for a node's data, backed by a sparse file on a loop device.
 type Disk struct {
-	Data string // a folder on it, for Options.Data
+	Data string // a directory on the disk, for Options.Data
 
 	tb     testing.TB
 	root   string // where it is mounted

@@ -21,9 +21,11 @@ import (
 )
 
 const (
-	// startTimeout is the start-up timeout. A benchmark checks the 300 ms target.
+	// startTimeout is the start-up timeout. It is generous, because the 300 ms start-up target is
+	// checked by a benchmark instead.
 	startTimeout = 30 * time.Second
-	// stopTimeout is the shutdown timeout. It allows three components 5 s each, one after another.
+	// stopTimeout is the shutdown timeout. It allows for three components that stop one after
+	// another and may take 5 s each.
 	stopTimeout = 20 * time.Second
 )
 
@@ -234,7 +236,8 @@ func (n *Node) finish() {
 	n.Stop()
 }
 
-// checkNoPanics checks the log for panics, including recovered ones, data races and fatal errors.
+// checkNoPanics checks the log for panics (including recovered panics), data races and fatal
+// errors.
 func (n *Node) checkNoPanics() {
 	n.tb.Helper()
 	text := n.log.String()

@@ -28,7 +28,8 @@ func (n *Node) startProcess() error {
 	return nil
 }
 
-// killOnInterrupt makes Ctrl-C end the nodes too, which are detached from the terminal.
+// killOnInterrupt kills all nodes when the test process is interrupted. The nodes are detached from
+// the terminal, so Ctrl-C does not reach them.
 func killOnInterrupt() (stop func()) {
 	ctx, cancel := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	disarm := context.AfterFunc(ctx, func() {

@@ -10,8 +10,8 @@ import (
 	"shoal/internal/testkit/testenv"
 )
 
-// Edit transforms a source file. source is "" if the file does not exist. Edits are keyed by
-// slash-separated paths in the module, or by absolute paths.
+// Edit transforms a source file. Its source argument is "" if the file does not exist. In the map
+// passed to Variant, each key is a slash-separated path in the module, or an absolute path.
 type Edit func(tb testing.TB, source string) string
 
 // ReplaceOnce returns an Edit that replaces old, which must occur exactly once.

@@ -1,4 +1,5 @@
-// Package searchtest models the lists of a PeerTube instance for tests of the search index.
+// Package searchtest simulates the video, channel and playlist listings of a PeerTube instance for
+// tests of the search index.
 package searchtest
 
 import (
@@ -23,8 +24,8 @@ type Object = map[string]any
 // UUID returns the UUID of item n.
 func UUID(n int) string { return fmt.Sprintf("00000000-0000-4000-8000-%012d", n) }
 
-// Published returns when item n was published: n hours after the start of 1990. That is before the
-// clock of a synctest bubble starts.
+// Published returns when item n was published: n hours after the start of 1990. The date is in the
+// past even under testing/synctest, whose clock starts in 2000.
 func Published(n int) time.Time { return time.Date(1990, 1, 1, n, 0, 0, 0, time.UTC) }
 
 func actor(origin, path, name string) Object {
@@ -68,8 +69,8 @@ type Request struct {
 	At  time.Time
 }
 
-// Origin is an instance. As in PeerTube, a page has at most 100 items, and lists omit tags.
-// While it serves requests, its fields may be used only through Edit.
+// Origin is a simulated PeerTube instance. As in PeerTube, a page has at most 100 items, and lists
+// omit tags. While it serves requests, its fields may be used only through Edit.
 type Origin struct {
 	Videos, Channels, Playlists []Object // in list order
 	Robots                      string   // robots.txt is missing if empty

@@ -108,7 +108,7 @@ func (c *Crowd) Follow(node, actor string) {
 }
 
 // Delivered counts the distinct (inbox, object) pairs that received an activity of the given type,
-// and the duplicate deliveries.
+// and returns that count and the number of duplicate deliveries.
 func (c *Crowd) Delivered(kind string) (subjects, repeats int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -4,7 +4,7 @@
 // of the node. See PeerTube's lib/activitypub and middlewares/activitypub.ts.
 //
 // Like PeerTube, it responds once the signature is verified and then processes activities one at a
-// time. Each activity has a goroutine, which ends with the test at the latest.
+// time. Each activity is processed on its own goroutine, which finishes before the test ends.
 package tube
 
 import (
@@ -42,7 +42,7 @@ const thumbnailPath, jpegMagic = "/film.jpg", "\xff\xd8\xff"
 // requestTimeout is longer than PeerTube's, to allow for a busy machine.
 const requestTimeout = 30 * time.Second
 
-// Heard is a received activity with a valid signature.
+// Heard is an activity that the instance has received, with a valid signature.
 type Heard struct {
 	*activitypub.Activity
 	Inbox string // path
@@ -148,7 +148,8 @@ func (t *Tube) Faults() []string {
 // SignMode selects the way in which a request is signed.
 type SignMode int
 
-// Signature variants: valid, with the wrong key, and with excessive clock skew in either direction.
+// Signing modes. Proper is a valid signature, and Forged uses the wrong key. Late is dated too far
+// in the past, and Early too far in the future.
 const (
 	Proper SignMode = iota
 	Forged
@@ -156,7 +157,8 @@ const (
 	Early
 )
 
-// Signed builds an inbox request signed as an actor of this instance. doc may be a string.
+// Signed builds an inbox request signed as an actor of this instance. The document may be a string
+// or a value to encode.
 func (t *Tube) Signed(inbox, actor string, doc any, how SignMode) *http.Request {
 	t.tb.Helper()
 	key, now := actorstest.Key(), time.Now()
@@ -200,8 +202,8 @@ func (t *Tube) PublishVideo(name string) *activitypub.Video {
 	return t.publish(name, func(*activitypub.VideoFacts) {})
 }
 
-// Live publishes the current state of a permanent stream in the channel. playlist is its path, or
-// "" if the stream is off the air.
+// Live publishes the current state of a permanent stream in the channel. The last argument is the
+// path of the stream's HLS playlist, or "" if the stream is not live.
 func (t *Tube) Live(id, name, playlist string) *activitypub.Video {
 	return t.publish(name, func(f *activitypub.VideoFacts) {
 		f.UUID, f.Seconds, f.HLS, f.Live = id, 0, nil, &activitypub.LiveFacts{Phase: activitypub.Waiting, Permanent: true}

@@ -26,12 +26,12 @@ import (
 	"shoal/firmware/update"
 )
 
-// Board is a board with two slots. Set its fields before Boot, and call its methods from the test's
-// goroutine.
+// Board is a simulated board with two system slots, A and B. Set its fields before Boot, and call
+// its methods from the test's goroutine.
 type Board struct {
-	Socket string // of the helper
+	Socket string // path of the helper's socket
 	Dir    string // the helper's persistent directory
-	// TrialTimeout and TrialSettle default to an hour and zero.
+	// TrialTimeout and TrialSettle are passed to update.Options. They default to an hour and zero.
 	TrialTimeout, TrialSettle time.Duration
 	// Intercept, if set, runs before each command, such as "rauc status mark-good" or "rauc install".
 	// It can block the command or make it fail.
@@ -46,7 +46,8 @@ type Board struct {
 	keyring    string
 	stop       func()
 
-	// RAUC's service, which outlives the helper but not a power cut.
+	// State of the simulated RAUC service, which survives a restart of the helper but not a power
+	// cut.
 	power      context.Context
 	cutPower   context.CancelFunc
 	service    sync.WaitGroup
@@ -143,7 +144,7 @@ func (b *Board) Store(bundle []byte) string {
 	return stored.SHA256
 }
 
-// Install installs a bundle, so that the next boot is its trial.
+// Install installs a bundle, so that the next boot is a trial boot of the new version.
 func (b *Board) Install(bundle []byte) {
 	b.tb.Helper()
 	check(b.tb, b.Client().Install(b.tb.Context(), "test", b.Store(bundle)))

@@ -27,6 +27,9 @@ var (
 	superblock = append(make([]byte, 0x438), 0x53, 0xef) // up to ext4's magic number
 )
 
+// bootState is the boot loader's environment. BOOT_ORDER lists the slots to try. BOOT_A_LEFT and
+// BOOT_B_LEFT hold each slot's remaining boot attempts, where 9 marks a slot that is known to be
+// good.
 type bootState map[string]string
 
 // DamageBootState makes the boot state unreadable, and optionally its copy too.

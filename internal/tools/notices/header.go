@@ -13,7 +13,8 @@ var licenceHeaders = map[string]string{
 	"github.com/benburkert/openpgp": "aes/keywrap/keywrap.go", // BSD-2-Clause; gosrt imports only this package
 }
 
-// headerLicence returns the licence in a module's listed source file, or nothing if none is listed.
+// headerLicence returns the licence comment from the source file that licenceHeaders names for a
+// module. It returns nil if the module is not in licenceHeaders.
 func headerLicence(name, dir string) ([]string, error) {
 	module, _, _ := strings.Cut(name, " ")
 	file, ok := licenceHeaders[module]

@@ -87,7 +87,7 @@ func modules(root string) ([]licensedModule, error) {
 	if err != nil {
 		return nil, fmt.Errorf("list the binary's packages: %w: %s", err, stderr.String())
 	}
-	found := map[string]map[string]bool{} // by module: the folders of its linked packages, and those above them
+	found := map[string]map[string]bool{} // by module: the directories of its linked packages, and their parents
 	dirs := map[string]string{}
 	for dec := json.NewDecoder(bytes.NewReader(out)); ; {
 		var p listedPackage

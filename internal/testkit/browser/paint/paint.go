@@ -136,7 +136,7 @@ type Frame struct {
 	At     time.Time // when it was expected on the screen
 }
 
-// Seen is what a page has painted since Watch.
+// Seen holds the frames that a page has displayed since Watch was called.
 type Seen struct {
 	Frames     []Frame
 	Unreadable int // frames whose number was unreadable
