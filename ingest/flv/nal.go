@@ -7,7 +7,7 @@ import "encoding/binary"
 const maxUnits = 4096
 
 // widenNALLengths converts an access unit's NAL length prefixes from the given size to 4 bytes. It
-// returns b itself if size is 4.
+// returns b itself if the prefixes already have 4 bytes.
 func widenNALLengths(b []byte, size int) ([]byte, error) {
 	if size == 4 {
 		return b, nil

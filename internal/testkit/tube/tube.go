@@ -157,8 +157,8 @@ const (
 	Early
 )
 
-// Signed builds an inbox request signed as an actor of this instance. The document may be a string
-// or a value to encode.
+// Signed builds an inbox request signed as an actor of this instance. A document of type []byte is
+// sent unchanged, and any other value is encoded as JSON.
 func (t *Tube) Signed(inbox, actor string, doc any, how SignMode) *http.Request {
 	t.tb.Helper()
 	key, now := actorstest.Key(), time.Now()
