@@ -27,19 +27,19 @@ import (
 
 // buildIdentity records the instance's domain and sets up signing and actor lookup.
 func (s *Service) buildIdentity(ctx context.Context) (err error) {
-	o := s.o
-	if s.addrs, err = activitypub.NewAddresses(o.BaseURL); err != nil {
+	opts := s.o
+	if s.addrs, err = activitypub.NewAddresses(opts.BaseURL); err != nil {
 		return err
 	}
 	// Other errors mean that there is no quorum, which must not keep the node from starting.
-	if err := s.recordDomain(ctx, o.OnTrial); errors.Is(err, follows.ErrDomain) {
+	if err := s.recordDomain(ctx, opts.OnTrial); errors.Is(err, follows.ErrDomain) {
 		s.suspendedReason = err.Error()
-		o.Log.Error("federation is suspended", "error", err)
+		opts.Log.Error("federation is suspended", "error", err)
 	}
-	clientOptions := fetch.Options{UserAgent: "Shoal/" + o.Version + " (+" + o.BaseURL + ")", Roots: o.Roots, Private: o.Private}
+	clientOptions := fetch.Options{UserAgent: "Shoal/" + opts.Version + " (+" + opts.BaseURL + ")", Roots: opts.Roots, Private: opts.Private}
 	s.client, s.edgeClient = fetch.New(clientOptions), fetch.New(clientOptions)
-	s.rules = activitypub.Rules{Local: len(o.Private) > 0}
-	s.publisher = publish.New(s.addrs, o.Catalog, o.Faces, s.playlists, o.State.Now)
+	s.rules = activitypub.Rules{Local: len(opts.Private) > 0}
+	s.publisher = publish.New(s.addrs, opts.Catalog, opts.Faces, s.playlists, opts.State.Now)
 	s.actors = actors.New(actors.Options{
 		Client: s.client, At: s.addrs, Rules: s.rules, Now: time.Now,
 		Sign: func(r *http.Request) error { return s.publisher.Sign(r, nil, s.addrs.Instance()) },
@@ -50,11 +50,11 @@ func (s *Service) buildIdentity(ctx context.Context) (err error) {
 // recordDomain stores the host of BaseURL as the instance's domain. If the domain is provisional
 // and no follow depends on the recorded domain, it stores nothing. It returns follows.ErrDomain if
 // followers know the instance by another domain.
-func (s *Service) recordDomain(ctx context.Context, onTrial bool) error {
+func (s *Service) recordDomain(ctx context.Context, isProvisional bool) error {
 	ctx, cancel := context.WithTimeout(ctx, setDomainTimeout)
 	defer cancel()
-	if onTrial {
-		if can, err := s.follows.CanChangeDomain(ctx); can || err != nil {
+	if isProvisional {
+		if canChange, err := s.follows.CanChangeDomain(ctx); canChange || err != nil {
 			return err
 		}
 	}
@@ -78,36 +78,36 @@ func (s *Service) ConfirmDomain(ctx context.Context) {
 // entries about mirrors and passes the rest to discussion. Discussion handles entries about
 // comments and passes the rest to the publisher.
 func (s *Service) buildOutbound() (err error) {
-	o, p := s.o, s.publisher
+	opts, publisher := s.o, s.publisher
 	s.discussion = discussion.New(discussion.Options{
-		At: s.addrs, Rules: s.rules, Remarks: s.comments, Videos: o.Catalog, Actors: s.actors,
-		Letters: outbox{s}, Teller: p, Key: p.Key, Now: o.State.Now, Log: o.Log,
+		At: s.addrs, Rules: s.rules, Remarks: s.comments, Videos: opts.Catalog, Actors: s.actors,
+		Letters: outbox{s}, Teller: publisher, Key: publisher.Key, Now: opts.State.Now, Log: opts.Log,
 	})
-	mirrored := mirrors.New(o.State, o.State, o.State.Now)
-	p.ListedSegments = o.ListedSegments
-	p.Copied, p.FileSizes, p.Qualities, p.IsMP3 = mirrored.Wanted, o.FileSizes, o.Qualities, o.IsMP3
+	mirrorStore := mirrors.New(opts.State, opts.State, opts.State.Now)
+	publisher.ListedSegments = opts.ListedSegments
+	publisher.Copied, publisher.FileSizes, publisher.Qualities, publisher.IsMP3 = mirrorStore.Wanted, opts.FileSizes, opts.Qualities, opts.IsMP3
 	s.mirrors = mirrors.NewExchange(mirrors.Options{
-		At: s.addrs, Rules: s.rules, Mirrors: mirrored, Videos: o.Catalog, Actors: s.actors, Teller: s.discussion, Log: o.Log,
-		Publisher: p,
+		At: s.addrs, Rules: s.rules, Mirrors: mirrorStore, Videos: opts.Catalog, Actors: s.actors, Teller: s.discussion, Log: opts.Log,
+		Publisher: publisher,
 	})
 	s.mirrorAnnouncer = mirrors.NewHerald(mirrors.HeraldOptions{
-		At: s.addrs, Mirrors: mirrored, Leader: o.State, Letters: outbox{s}, Key: p.Key, Sane: s.clockIsSet, Log: o.Log,
-		Folder: func(uuid string) string { return s.addrs.Base() + o.EdgePrefix + uuid },
+		At: s.addrs, Mirrors: mirrorStore, Leader: opts.State, Letters: outbox{s}, Key: publisher.Key, Sane: s.clockIsSet, Log: opts.Log,
+		Folder: func(uuid string) string { return s.addrs.Base() + opts.EdgePrefix + uuid },
 	})
 	s.views = views.New(views.Options{
-		At: s.addrs, Videos: o.Catalog, Actors: s.actors, Client: s.client, Sign: p.Sign, Key: p.Key,
-		Add: o.AddViews, Muted: blockChecker(s.moderation), Now: time.Now, Sane: s.clockIsSet, Log: o.Log,
+		At: s.addrs, Videos: opts.Catalog, Actors: s.actors, Client: s.client, Sign: publisher.Sign, Key: publisher.Key,
+		Add: opts.AddViews, Muted: blockChecker(s.moderation), Now: time.Now, Sane: s.clockIsSet, Log: opts.Log,
 	})
 	s.delivery, err = delivery.New(delivery.Options{
-		Proposer: o.State, Facts: o.State, Leader: o.State, Catalog: o.Catalog,
-		Follows: unblockedFollows{s.follows, s.moderation}, Teller: s.mirrors, Client: s.client, Sign: p.Sign,
-		Now: o.State.Now, Sane: s.clockIsSet, Random: rand.Float64, Viewers: o.Viewers, Busy: o.Busy,
-		At: s.addrs, Log: o.Log, Metrics: o.Metrics,
+		Proposer: opts.State, Facts: opts.State, Leader: opts.State, Catalog: opts.Catalog,
+		Follows: unblockedFollows{s.follows, s.moderation}, Teller: s.mirrors, Client: s.client, Sign: publisher.Sign,
+		Now: opts.State.Now, Sane: s.clockIsSet, Random: rand.Float64, Viewers: opts.Viewers, Busy: opts.Busy,
+		At: s.addrs, Log: opts.Log, Metrics: opts.Metrics,
 	})
 	if err != nil {
 		return err
 	}
-	edge, err := o.NewEdge(s.edgeClient, mirrored)
+	edge, err := opts.NewEdge(s.edgeClient, mirrorStore)
 	if err != nil {
 		return err
 	}
@@ -117,31 +117,31 @@ func (s *Service) buildOutbound() (err error) {
 
 // buildInbound builds the parts that receive activities and fetch remote content.
 func (s *Service) buildInbound() {
-	o, sources := s.o, followSources{s.follows, s.subscriptions}
+	opts, sources := s.o, followSources{s.follows, s.subscriptions}
 	s.intake = intake.New(intake.Options{
-		World: s.actors, Shelf: o.Catalog, Follows: sources, Finger: s.actors.Finger, Rounds: s.crawlTargets(o.State),
-		Rules: s.rules, Admits: s.moderation.Admits, Now: time.Now, Log: o.Log,
+		World: s.actors, Shelf: opts.Catalog, Follows: sources, Finger: s.actors.Finger, Rounds: s.crawlTargets(opts.State),
+		Rules: s.rules, Admits: s.moderation.Admits, Now: time.Now, Log: opts.Log,
 		Crawled: func(ctx context.Context, account *activitypub.Actor) error {
 			return s.selections.Backfill(ctx, account)
 		},
 	})
 	s.selections = selections.New(selections.Options{
-		At: s.addrs, Rules: s.rules, World: s.actors, Videos: o.Catalog, Shelf: s.playlists, Log: o.Log,
+		At: s.addrs, Rules: s.rules, World: s.actors, Videos: opts.Catalog, Shelf: s.playlists, Log: opts.Log,
 		Importer: s.intake, Stored: s.playlists.Get, Admits: s.moderation.Admits,
 	})
 	s.flows = flows.New(flows.Options{
 		At: s.addrs, Rules: s.rules, Actors: s.actors, Playlists: s.selections, Follows: sources, Letters: urgentOutbox{outbox{s}},
-		Videos: s.intake, Remarks: s.discussion, Mirrors: s.mirrors, Views: s.views, Names: o.Catalog,
-		Reports: &moderation.Flags{At: s.addrs, Moderation: s.moderation, Facts: o.Catalog, Comments: commentAdapter{s.comments, s.addrs}},
-		Muted:   s.moderation.Muted, Policy: followPolicy(o.Catalog), Now: time.Now, Log: o.Log,
+		Videos: s.intake, Remarks: s.discussion, Mirrors: s.mirrors, Views: s.views, Names: opts.Catalog,
+		Reports: &moderation.Flags{At: s.addrs, Moderation: s.moderation, Facts: opts.Catalog, Comments: commentAdapter{s.comments, s.addrs}},
+		Muted:   s.moderation.Muted, Policy: followPolicy(opts.Catalog), Now: time.Now, Log: opts.Log,
 	})
 	s.interest = interest.New(interest.Options{
-		Subscriptions: s.subscriptions, Follows: s.follows, Flows: s.flows, Leader: o.State,
-		Admits: s.moderation.Admits, Now: o.State.Now, Log: o.Log,
+		Subscriptions: s.subscriptions, Follows: s.follows, Flows: s.flows, Leader: opts.State,
+		Admits: s.moderation.Admits, Now: opts.State.Now, Log: opts.Log,
 	})
 	s.inbox = inbox.New(inbox.Options{
 		Keys: s.actors, Taker: activityHandler{s}, Host: s.addrs.Host(), Muted: blockChecker(s.moderation), Related: s.follows.Related,
-		Now: time.Now, Log: o.Log, Metrics: o.Metrics,
+		Now: time.Now, Log: opts.Log, Metrics: opts.Metrics,
 	})
 }
 

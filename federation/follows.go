@@ -34,12 +34,12 @@ func (f followSources) Follows(ctx context.Context, host string, actors ...strin
 // Actors returns the IDs of a host's followed or subscribed actors, and whether the whole instance
 // is followed. It implements intake.Follows.
 func (f followSources) Actors(ctx context.Context, host string) ([]string, bool, error) {
-	ids, entire, err := f.followStore.Actors(ctx, host)
-	if err != nil || entire {
-		return ids, entire, err
+	ids, followsInstance, err := f.followStore.Actors(ctx, host)
+	if err != nil || followsInstance {
+		return ids, followsInstance, err
 	}
-	all, err := f.subscriptions.Elsewhere(ctx) // all subscribed remote channels
-	for _, c := range all {
+	subscribed, err := f.subscriptions.Elsewhere(ctx) // all subscribed remote channels
+	for _, c := range subscribed {
 		if activitypub.HostOf(c.URL) == host {
 			ids = append(ids, c.URL)
 		}
@@ -62,13 +62,13 @@ func (s *Service) crawlTargets(node delivery.Leader) func(context.Context) ([]st
 	return func(ctx context.Context) (ids []string, err error) {
 		accepted := follows.Accepted
 		for total := 1; node.Leads() && len(ids) < total; {
-			var batch []follows.Follow
-			batch, total, err = s.follows.Following(ctx, follows.Filter{State: &accepted, Start: len(ids), Count: 100, Old: true})
-			if err != nil || len(batch) == 0 {
+			var page []follows.Follow
+			page, total, err = s.follows.Following(ctx, follows.Filter{State: &accepted, Start: len(ids), Count: 100, Old: true})
+			if err != nil || len(page) == 0 {
 				return ids, err
 			}
-			for i := range batch {
-				ids = append(ids, batch[i].Remote.URL)
+			for i := range page {
+				ids = append(ids, page[i].Remote.URL)
 			}
 		}
 		return ids, nil
@@ -78,7 +78,7 @@ func (s *Service) crawlTargets(node delivery.Leader) func(context.Context) ([]st
 // followPolicy returns a function that reads the admin's settings for new followers.
 func followPolicy(c *catalog.Catalog) func(context.Context) (flows.Policy, error) {
 	return func(ctx context.Context) (flows.Policy, error) {
-		s, err := c.Settings(ctx)
-		return flows.Policy{Approve: s.Follows.Approve, FollowBack: s.Follows.Back}, err
+		settings, err := c.Settings(ctx)
+		return flows.Policy{Approve: settings.Follows.Approve, FollowBack: settings.Follows.Back}, err
 	}
 }

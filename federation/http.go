@@ -30,24 +30,24 @@ func (s *Service) Suspended() bool { return s.suspendedReason != "" }
 // Several options have older names. Remarks is the comment store, Stranded is the reason for a
 // suspension, Elsewhere refreshes remote videos, Carried finds the playlist of a mirrored video,
 // and Office is the moderation service.
-func (s *Service) ConfigureAPI(o *rest.Options) {
-	o.Remarks, o.Subscriptions, o.Playlists = s.comments, s.subscriptions, s.playlists
-	o.Notices = notices.New(s.o.State, s.o.State, s.o.State.Now)
-	o.Podcasts = podcasts.New(s.o.State, s.o.State)
+func (s *Service) ConfigureAPI(apiOptions *rest.Options) {
+	apiOptions.Remarks, apiOptions.Subscriptions, apiOptions.Playlists = s.comments, s.subscriptions, s.playlists
+	apiOptions.Notices = notices.New(s.o.State, s.o.State, s.o.State.Now)
+	apiOptions.Podcasts = podcasts.New(s.o.State, s.o.State)
 	comments := commentAdapter{Store: s.comments}
-	o.Moderator = rest.Moderator{
+	apiOptions.Moderator = rest.Moderator{
 		Moderation: s.moderation, Comments: comments,
 		Flags: &moderation.Flags{Moderation: s.moderation, Facts: s.o.Catalog, Comments: comments},
 	}
 	if !s.enabled() {
 		return
 	}
-	o.Remarks, o.Stranded = s.discussion, s.suspendedReason
-	o.Follows, o.Flows, o.Deliveries = s.follows, s.flows, s.delivery
-	o.Elsewhere, o.Finder, o.Assets = s.intake, s.intake, assets.New(s.client)
-	o.Views, o.Mirrors, o.Carried = s.views, s.mirrors.Mirrors, s.edge.Path
-	o.FindPlaylist, o.InboxStats, o.MirrorBytes = s.selections.Find, s.inbox.Stats, s.edge.CachedBytes
-	o.Moderator.Office = &moderation.Office{
+	apiOptions.Remarks, apiOptions.Stranded = s.discussion, s.suspendedReason
+	apiOptions.Follows, apiOptions.Flows, apiOptions.Deliveries = s.follows, s.flows, s.delivery
+	apiOptions.Elsewhere, apiOptions.Finder, apiOptions.Assets = s.intake, s.intake, assets.New(s.client)
+	apiOptions.Views, apiOptions.Mirrors, apiOptions.Carried = s.views, s.mirrors.Mirrors, s.edge.Path
+	apiOptions.FindPlaylist, apiOptions.InboxStats, apiOptions.MirrorBytes = s.selections.Find, s.inbox.Stats, s.edge.CachedBytes
+	apiOptions.Moderator.Office = &moderation.Office{
 		At: s.addrs, Moderation: s.moderation, Follows: s.follows, Flows: s.flows, Videos: s.intake,
 		Shelf: s.o.Catalog, Actors: s.actors, Letters: outbox{s},
 	}

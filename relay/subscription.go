@@ -81,14 +81,14 @@ func (s *Source) Find(ctx context.Context, r Request) (*live.Stream, error) {
 // Admit is like Find, but also reserves capacity for a new viewer. It returns ErrFull if the node
 // has no room. The callback returns the viewer's bit rate in bit/s, or an error if the output
 // cannot serve the stream. If the callback is nil, Admit uses the bit rate of the main quality.
-func (s *Source) Admit(ctx context.Context, r Request, need func(*live.Stream) (int64, error)) (*live.Stream, error) {
+func (s *Source) Admit(ctx context.Context, r Request, bitRateOf func(*live.Stream) (int64, error)) (*live.Stream, error) {
 	stream, err := s.Find(ctx, r)
 	if err != nil {
 		return nil, err
 	}
 	bitRate := BitRate(stream)
-	if need != nil {
-		if bitRate, err = need(stream); err != nil {
+	if bitRateOf != nil {
+		if bitRate, err = bitRateOf(stream); err != nil {
 			return nil, err
 		}
 	}

@@ -6,28 +6,28 @@ type Builder struct{ At Addresses }
 
 // Application builds the instance actor. Its username is InstanceName, regardless of the name in
 // the input.
-func (b Builder) Application(f ActorFacts) *Actor {
-	f.Name = InstanceName
-	return b.actor(TypeApplication, b.At.Instance(), f)
+func (b Builder) Application(input ActorFacts) *Actor {
+	input.Name = InstanceName
+	return b.actor(TypeApplication, b.At.Instance(), input)
 }
 
 // Person builds an account's actor.
-func (b Builder) Person(f ActorFacts) *Actor { return b.actor(TypePerson, b.At.Account(f.Name), f) }
+func (b Builder) Person(input ActorFacts) *Actor { return b.actor(TypePerson, b.At.Account(input.Name), input) }
 
 // Group builds a channel's actor.
-func (b Builder) Group(f ActorFacts) *Actor {
-	a := b.actor(TypeGroup, b.At.Channel(f.Name), f)
+func (b Builder) Group(input ActorFacts) *Actor {
+	a := b.actor(TypeGroup, b.At.Channel(input.Name), input)
 	a.RestrictedToMods = true
-	a.AttributedTo = []Attribution{{Type: TypePerson, ID: b.At.Account(f.Account)}}
+	a.AttributedTo = []Attribution{{Type: TypePerson, ID: b.At.Account(input.Account)}}
 	return a
 }
 
-func (b Builder) actor(kind, id string, f ActorFacts) *Actor {
+func (b Builder) actor(kind, id string, input ActorFacts) *Actor {
 	return &Actor{
 		Context: contextActor, Type: kind, ID: id, Following: Following(id), Followers: Followers(id), Playlists: Playlists(id),
-		Inbox: Inbox(id), Outbox: Outbox(id), PreferredUsername: f.Name, URL: id, Name: f.DisplayName,
-		Endpoints: &Endpoints{SharedInbox: b.At.SharedInbox()}, PublicKey: PublicKey{ID: KeyID(id), Owner: id, PEM: f.PublicKey},
-		Published: toTime(f.Created), Summary: f.Description, Support: omitIfShort(f.Support), Icon: withImageType(f.Avatar), Image: withImageType(f.Banner),
+		Inbox: Inbox(id), Outbox: Outbox(id), PreferredUsername: input.Name, URL: id, Name: input.DisplayName,
+		Endpoints: &Endpoints{SharedInbox: b.At.SharedInbox()}, PublicKey: PublicKey{ID: KeyID(id), Owner: id, PEM: input.PublicKey},
+		Published: toTime(input.Created), Summary: input.Description, Support: omitIfShort(input.Support), Icon: withImageType(input.Avatar), Image: withImageType(input.Banner),
 		Discoverable: kind != TypeApplication, Indexable: kind != TypeApplication,
 	}
 }
@@ -35,9 +35,9 @@ func (b Builder) actor(kind, id string, f ActorFacts) *Actor {
 // withImageType returns a copy of the images with Type set.
 func withImageType(images []Image) []Image {
 	out := make([]Image, 0, len(images))
-	for _, p := range images {
-		p.Type = TypeImage
-		out = append(out, p)
+	for _, image := range images {
+		image.Type = TypeImage
+		out = append(out, image)
 	}
 	return out
 }

@@ -6,17 +6,17 @@ import (
 )
 
 // Comment builds the Note for a comment.
-func (b Builder) Comment(f CommentFacts) *Note {
+func (b Builder) Comment(input CommentFacts) *Note {
 	n := &Note{
-		Context: contextNote, To: append([]string{Public}, f.To...), Cc: append([]string{}, f.Cc...), Type: TypeNote, ID: f.ID,
-		Content: f.Content, InReplyTo: f.InReplyTo, Updated: toTime(f.Updated), Published: toTime(f.Published), URL: f.ID,
-		AttributedTo: f.Account, ReplyApproval: f.Approval, Tag: []Tag{},
+		Context: contextNote, To: append([]string{Public}, input.To...), Cc: append([]string{}, input.Cc...), Type: TypeNote, ID: input.ID,
+		Content: input.Content, InReplyTo: input.InReplyTo, Updated: toTime(input.Updated), Published: toTime(input.Published), URL: input.ID,
+		AttributedTo: input.Account, ReplyApproval: input.Approval, Tag: []Tag{},
 	}
-	if f.Markdown {
+	if input.Markdown {
 		n.MediaType = Markdown
 	}
 	if n.InReplyTo == "" {
-		n.InReplyTo = f.Video
+		n.InReplyTo = input.Video
 	}
 	return n
 }
@@ -24,8 +24,8 @@ func (b Builder) Comment(f CommentFacts) *Note {
 // DeletedComment builds the Tombstone of a deleted comment, using CommentFacts.Updated as the time
 // of deletion. It keeps inReplyTo so that remote instances can still resolve the thread of its
 // replies.
-func (b Builder) DeletedComment(f CommentFacts) *Tombstone {
-	n := b.Comment(f)
+func (b Builder) DeletedComment(input CommentFacts) *Tombstone {
+	n := b.Comment(input)
 	return &Tombstone{
 		Context: contextPlain, Type: TypeTombstone, ID: n.ID, FormerType: n.Type, InReplyTo: n.InReplyTo,
 		Published: n.Published, Updated: n.Updated, Deleted: n.Updated,
@@ -67,34 +67,34 @@ func (b Builder) CacheFile(id, video, folder string, expires time.Time) *CacheFi
 }
 
 // WatchAction builds the statistics of one viewing session, addressed to the video's owner.
-func (b Builder) WatchAction(uuid, video, owner string, from, to time.Time, sections []Section) *WatchAction {
+func (b Builder) WatchAction(uuid, video, owner string, start, end time.Time, sections []Section) *WatchAction {
 	var seconds float64
 	for _, s := range sections {
 		seconds += s.End - s.Start
 	}
 	return &WatchAction{
 		Context: contextWatchAction, To: []string{owner}, Cc: []string{}, ID: b.At.Viewer(uuid), Type: TypeWatchAction,
-		Duration: Seconds(int64(seconds)), StartTime: At(from), EndTime: At(to), Object: video, UUID: uuid, ActionStatus: statusCompleted,
+		Duration: Seconds(int64(seconds)), StartTime: At(start), EndTime: At(end), Object: video, UUID: uuid, ActionStatus: statusCompleted,
 		WatchSections: append([]Section{}, sections...),
 	}
 }
 
 // Playlist builds a playlist object.
-func (b Builder) Playlist(f PlaylistFacts) *Playlist {
-	id := b.At.Playlist(f.UUID)
+func (b Builder) Playlist(input PlaylistFacts) *Playlist {
+	id := b.At.Playlist(input.UUID)
 	p := &Playlist{
-		Context: contextPlaylist, ID: id, Type: TypePlaylist, TotalItems: f.Total, Name: f.Name, Content: omitIfShort(f.Description),
-		MediaType: Markdown, UUID: f.UUID, Published: toTime(f.Published), Updated: toTime(f.Updated), AttributedTo: []Attribution{},
+		Context: contextPlaylist, ID: id, Type: TypePlaylist, TotalItems: input.Total, Name: input.Name, Content: omitIfShort(input.Description),
+		MediaType: Markdown, UUID: input.UUID, Published: toTime(input.Published), Updated: toTime(input.Updated), AttributedTo: []Attribution{},
 	}
-	p.To, p.Cc = audience(f.Unlisted, Followers(b.At.Account(f.Account)))
-	if f.Total > 0 {
+	p.To, p.Cc = audience(input.Unlisted, Followers(b.At.Account(input.Account)))
+	if input.Total > 0 {
 		p.First = pageURL(id, 1)
 	}
-	if f.Channel != "" {
-		p.AttributedTo = []Attribution{{ID: b.At.Channel(f.Channel)}}
+	if input.Channel != "" {
+		p.AttributedTo = []Attribution{{ID: b.At.Channel(input.Channel)}}
 	}
-	if f.Picture != nil {
-		p.Icon = &withImageType([]Image{*f.Picture})[0]
+	if input.Picture != nil {
+		p.Icon = &withImageType([]Image{*input.Picture})[0]
 	}
 	return p
 }

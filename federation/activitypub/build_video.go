@@ -10,55 +10,55 @@ import (
 
 // Video builds the object for a video or live stream. A stream's phase determines its state and
 // whether the HLS playlist is included.
-func (b Builder) Video(f VideoFacts) (*Video, error) {
-	id := b.At.Video(f.UUID)
-	account, channel := b.At.Account(f.Account), b.At.Channel(f.Channel)
-	comments := f.Comments != CommentsOff
+func (b Builder) Video(input VideoFacts) (*Video, error) {
+	id := b.At.Video(input.UUID)
+	account, channel := b.At.Account(input.Account), b.At.Channel(input.Channel)
+	commentsEnabled := input.Comments != CommentsOff
 	v := &Video{
-		Context: contextVideo, Type: TypeVideo, ID: id, Name: padName(f.Name), Duration: Seconds(f.Seconds), UUID: f.UUID, Views: &f.Views,
-		Sensitive: f.Sensitive, State: StatePublished, CommentsEnabled: &comments, CommentsPolicy: f.Comments,
-		DownloadEnabled: &f.Downloads, Published: toTime(f.Published), OriginallyPublishedAt: toTime(f.Originally), Updated: toTime(f.Updated),
-		Category: f.Category, Licence: f.Licence, Language: f.Language, Tag: []Tag{}, MediaType: Markdown, Content: omitIfShort(f.Description),
-		Support: omitIfShort(f.Support), EmbedURL: f.Embed, Audience: channel, SubtitleLanguage: append([]Subtitle{}, f.Captions...), Icon: withImageType(f.Pictures), AspectRatio: f.Aspect,
+		Context: contextVideo, Type: TypeVideo, ID: id, Name: padName(input.Name), Duration: Seconds(input.Seconds), UUID: input.UUID, Views: &input.Views,
+		Sensitive: input.Sensitive, State: StatePublished, CommentsEnabled: &commentsEnabled, CommentsPolicy: input.Comments,
+		DownloadEnabled: &input.Downloads, Published: toTime(input.Published), OriginallyPublishedAt: toTime(input.Originally), Updated: toTime(input.Updated),
+		Category: input.Category, Licence: input.Licence, Language: input.Language, Tag: []Tag{}, MediaType: Markdown, Content: omitIfShort(input.Description),
+		Support: omitIfShort(input.Support), EmbedURL: input.Embed, Audience: channel, SubtitleLanguage: append([]Subtitle{}, input.Captions...), Icon: withImageType(input.Pictures), AspectRatio: input.Aspect,
 		Likes: Likes(id), Dislikes: Dislikes(id), Shares: Announces(id), Comments: Comments(id), HasParts: Chapters(id),
 		AttributedTo: []Attribution{{Type: TypePerson, ID: account}, {Type: TypeGroup, ID: channel}},
 	}
-	v.To, v.Cc = audience(f.Unlisted, Followers(account))
+	v.To, v.Cc = audience(input.Unlisted, Followers(account))
 	for i := range v.Icon {
 		v.Icon[i].MediaType = MediaJPEG
 	}
-	for _, t := range f.Tags {
+	for _, t := range input.Tags {
 		v.Tag = append(v.Tag, Tag{Type: TypeHashtag, Name: t})
 	}
-	if f.Storyboard != nil {
-		v.Preview = []Storyboard{{Type: TypeImage, Rel: []string{relStoryboard}, URL: []TileSheet{*f.Storyboard}}}
+	if input.Storyboard != nil {
+		v.Preview = []Storyboard{{Type: TypeImage, Rel: []string{relStoryboard}, URL: []TileSheet{*input.Storyboard}}}
 	}
-	playable := f.HLS
-	if l := f.Live; l != nil {
-		v.IsLiveBroadcast, v.LiveSaveReplay, v.PermanentLive, v.LatencyMode = true, &l.SaveReplay, &l.Permanent, &l.Latency
-		if l.Rewind > 0 {
-			v.DVRWindow = Seconds(int64(l.Rewind / time.Second))
+	playable := input.HLS
+	if live := input.Live; live != nil {
+		v.IsLiveBroadcast, v.LiveSaveReplay, v.PermanentLive, v.LatencyMode = true, &live.SaveReplay, &live.Permanent, &live.Latency
+		if live.Rewind > 0 {
+			v.DVRWindow = Seconds(int64(live.Rewind / time.Second))
 		}
-		for _, t := range l.Schedules {
+		for _, t := range live.Schedules {
 			v.Schedules = append(v.Schedules, Schedule{toTime(t)})
 		}
-		if v.State = l.state(); v.State != StatePublished {
+		if v.State = live.state(); v.State != StatePublished {
 			playable = nil
 		}
 	}
-	page := f.Page
+	page := input.Page
 	if page == "" {
 		page = id
 	}
 	v.URL = []Link{{Type: TypeLink, MediaType: MediaHTML, Href: page}} // Mastodon needs the page link to come first
 	if playable != nil {
-		hls, err := playable.link(f.UUID)
+		hls, err := playable.link(input.UUID)
 		if err != nil {
-			return nil, fmt.Errorf("build video object %s: %w", f.UUID, err)
+			return nil, fmt.Errorf("build video object %s: %w", input.UUID, err)
 		}
 		v.URL = append(v.URL, hls)
 	}
-	if f.Tracker {
+	if input.Tracker {
 		// Shoal has only a WebSocket tracker. Without this link, PeerTube would assume that there
 		// is an HTTP tracker as well.
 		v.URL = append(v.URL, Link{

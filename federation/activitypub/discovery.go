@@ -86,8 +86,8 @@ func ParseHandle(s string) (name, host string, ok bool) {
 	s = strings.TrimPrefix(strings.TrimPrefix(s, "acct:"), "@")
 	name, host, ok = strings.Cut(s, "@")
 	host = strings.ToLower(host)
-	bare, _, _ := strings.Cut(host, ":")
-	if !ok || len(s) > 400 || !usernamePattern.MatchString(name) || !(Rules{Local: true}).validURL("https://"+host) || bare == "" ||
+	hostname, _, _ := strings.Cut(host, ":")
+	if !ok || len(s) > 400 || !usernamePattern.MatchString(name) || !(Rules{Local: true}).validURL("https://"+host) || hostname == "" ||
 		strings.ContainsAny(host, "/?#") {
 		return "", "", false
 	}

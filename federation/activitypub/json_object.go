@@ -49,21 +49,21 @@ func parse(text []byte) (jsonObject, error) {
 
 // checkLimits enforces MaxDepth and MaxValues before decoding allocates anything.
 func checkLimits(text []byte) error {
-	depth, values, quoted := 0, 0, false
+	depth, values, inString := 0, 0, false
 	for i := 0; i < len(text); i++ {
 		c := text[i]
-		if quoted {
+		if inString {
 			switch c {
 			case '\\':
 				i++
 			case '"':
-				quoted = false
+				inString = false
 			}
 			continue
 		}
 		switch c {
 		case '"':
-			quoted = true
+			inString = true
 		case '{', '[':
 			depth++
 			values++

@@ -69,8 +69,8 @@ func (a Addresses) Place(u string) (Place, bool) {
 	if path == "/inbox" {
 		return Place{Kind: SharedInboxPlace}, true
 	}
-	for _, l := range placePrefixes {
-		rest, ok := strings.CutPrefix(path, l.prefix)
+	for _, candidate := range placePrefixes {
+		rest, ok := strings.CutPrefix(path, candidate.prefix)
 		if !ok {
 			continue
 		}
@@ -83,7 +83,7 @@ func (a Addresses) Place(u string) (Place, bool) {
 				return Place{}, false
 			}
 		}
-		p := Place{Kind: l.kind, Name: parts[0]}
+		p := Place{Kind: candidate.kind, Name: parts[0]}
 		if len(parts) > 1 {
 			p.Below = parts[1:]
 		}

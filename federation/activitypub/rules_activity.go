@@ -1,7 +1,7 @@
 package activitypub
 
 const (
-	maxReport        = 3000 // characters in a report's text
+	maxReportLength        = 3000 // characters in a report's text
 	statusCompleted  = "CompletedActionStatus"
 	interactionWatch = TypeWatchAction // interactionType of a Counter of all viewers
 	interactionView  = "ViewAction"    // interactionType (schema.org) of a Counter that weights a View
@@ -40,11 +40,11 @@ func (r Rules) Activity(a *Activity) error {
 	case TypeView:
 		// A View may have a counter. The counter is either a total number of viewers, which needs
 		// an expiry time, or a positive weight (see Activity.Together).
-		c := a.Result
-		v.require(c == nil || c.Type == typeCounter && (c.InteractionType == interactionWatch && c.Count >= 0 && a.Expires != nil || c.InteractionType == interactionView && c.Count > 0), "result")
+		counter := a.Result
+		v.require(counter == nil || counter.Type == typeCounter && (counter.InteractionType == interactionWatch && counter.Count >= 0 && a.Expires != nil || counter.InteractionType == interactionView && counter.Count > 0), "result")
 	case TypeFlag:
 		v.require(len(a.Object.IDs) > 0, "object")
-		v.require(lengthWithin(a.Content, 0, maxReport), "content") // Mastodon does not require a reason
+		v.require(lengthWithin(a.Content, 0, maxReportLength), "content") // Mastodon does not require a reason
 		v.require((a.StartAt == nil || *a.StartAt >= 0) && (a.EndAt == nil || *a.EndAt >= 0), "startAt or endAt")
 	case TypeApproveReply, TypeRejectReply:
 		v.require(r.validURL(a.InReplyTo), "inReplyTo")

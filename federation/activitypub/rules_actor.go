@@ -7,8 +7,8 @@ import (
 )
 
 const (
-	minSummary = 3
-	maxSummary = 1000
+	minSummaryLength = 3
+	maxSummaryLength = 1000
 )
 
 // usernamePattern matches a valid preferredUsername.
@@ -48,10 +48,10 @@ func (r Rules) Actor(a *Actor, requestedURL string) error {
 	if a.Name = truncate(a.Name, 120); a.Name == "" {
 		a.Name = a.PreferredUsername
 	}
-	if a.Summary = truncate(a.Summary, maxSummary); !lengthWithin(a.Summary, minSummary, maxSummary) {
+	if a.Summary = truncate(a.Summary, maxSummaryLength); !lengthWithin(a.Summary, minSummaryLength, maxSummaryLength) {
 		a.Summary = ""
 	}
-	a.Support = truncate(a.Support, maxSummary)
+	a.Support = truncate(a.Support, maxSummaryLength)
 	a.Icon, a.Image = r.validImages(a.Icon), r.validImages(a.Image)
 	return nil
 }
@@ -60,11 +60,11 @@ func (r Rules) Actor(a *Actor, requestedURL string) error {
 // type and is assumed to be a Person.
 func (r Rules) hasOwner(a *Actor) bool {
 	found := false
-	for _, at := range a.AttributedTo {
-		if !r.validURL(at.ID) {
+	for _, owner := range a.AttributedTo {
+		if !r.validURL(owner.ID) {
 			return false
 		}
-		if (at.Type == TypePerson || at.Type == "") && SameHost(a.ID, at.ID) {
+		if (owner.Type == TypePerson || owner.Type == "") && SameHost(a.ID, owner.ID) {
 			found = true
 		}
 	}
@@ -74,11 +74,11 @@ func (r Rules) hasOwner(a *Actor) bool {
 // validImages returns the images that have a valid URL and a supported or unspecified media type.
 func (r Rules) validImages(images []Image) []Image {
 	var out []Image
-	for _, p := range images {
-		switch p.MediaType {
+	for _, image := range images {
+		switch image.MediaType {
 		case "image/png", "image/gif", "image/webp", "image/jpeg", "image/jpg", "":
-			if r.validURL(p.URL) {
-				out = append(out, p)
+			if r.validURL(image.URL) {
+				out = append(out, image)
 			}
 		}
 	}

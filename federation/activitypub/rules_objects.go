@@ -22,7 +22,7 @@ func (r Rules) Post(o *Note) error {
 func (r Rules) checkNote(o *Note, v *validation) {
 	v.require(o.Type == TypeNote, "type")
 	v.require(r.validURL(o.ID), "id")
-	v.require(lengthWithin(o.Content, 1, maxContent), "content")
+	v.require(lengthWithin(o.Content, 1, maxContentLength), "content")
 	v.require(!o.Published.IsZero(), "published")
 	v.require(r.validOptionalURL(o.URL), "url")
 	v.require(r.validURL(o.AttributedTo) && SameHost(o.ID, o.AttributedTo), "attributedTo")
@@ -74,7 +74,7 @@ func (r Rules) Playlist(o *Playlist, sourceURL string) error {
 	if err := v.err(o); err != nil {
 		return err
 	}
-	o.Content = truncate(o.Content, maxSummary)
+	o.Content = truncate(o.Content, maxSummaryLength)
 	if o.Icon != nil && len(r.validImages([]Image{*o.Icon})) == 0 {
 		o.Icon = nil
 	}

@@ -250,7 +250,7 @@ func TestTidy(t *testing.T) {
 	m := wire(t, "replay")
 	m["state"], m["mediaType"], m["latencyMode"] = 99, "text/plain", 9
 	delete(m, "commentsPolicy")
-	m["content"] = strings.Repeat("x", maxContent+1)
+	m["content"] = strings.Repeat("x", maxContentLength+1)
 	m["tag"] = []any{
 		map[string]any{"type": "Mention", "name": "@x"},
 		map[string]any{"type": "Hashtag", "name": "x"},
@@ -292,7 +292,7 @@ func TestTidy(t *testing.T) {
 	if err := (Rules{}).Video(v, v.ID); err != nil {
 		t.Fatal(err)
 	}
-	if v.State != StatePublished || v.MediaType != Markdown || v.LatencyMode != nil || v.CommentsPolicy != CommentsOn || len(v.Content) != maxContent {
+	if v.State != StatePublished || v.MediaType != Markdown || v.LatencyMode != nil || v.CommentsPolicy != CommentsOn || len(v.Content) != maxContentLength {
 		t.Errorf("defaults: %+v", v)
 	}
 	if len(v.Tag) != maxTags || v.Tag[0].Name != "t1" {

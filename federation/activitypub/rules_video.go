@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	maxContent   = 10_000
+	maxContentLength   = 10_000
 	maxTags      = 5
 	maxSubtitles = 30
 	lastState    = 11 // the highest of PeerTube's video states
@@ -50,8 +50,8 @@ func (r Rules) Video(o *Video, sourceURL string) error {
 // hasChannel reports whether a video is attributed to a Group, or an untyped actor, on its own
 // host.
 func (r Rules) hasChannel(o *Video) bool {
-	return slices.ContainsFunc(o.Owners(), func(at Attribution) bool {
-		return (at.Type == TypeGroup || at.Type == "") && r.validURL(at.ID) && SameHost(o.ID, at.ID)
+	return slices.ContainsFunc(o.Owners(), func(owner Attribution) bool {
+		return (owner.Type == TypeGroup || owner.Type == "") && r.validURL(owner.ID) && SameHost(o.ID, owner.ID)
 	})
 }
 
@@ -70,7 +70,7 @@ func (r Rules) normalize(o *Video) {
 	if o.MediaType != MediaHTML {
 		o.MediaType = Markdown
 	}
-	o.Content, o.Support = truncate(o.Content, maxContent), truncate(o.Support, maxSummary)
+	o.Content, o.Support = truncate(o.Content, maxContentLength), truncate(o.Support, maxSummaryLength)
 	if o.State < 1 || o.State > lastState {
 		o.State = StatePublished
 	}

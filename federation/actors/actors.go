@@ -73,11 +73,11 @@ func (a *Actors) Get(ctx context.Context, id string, refresh bool) (*activitypub
 func (a *Actors) get(ctx context.Context, id string, refresh bool) (actor, error) {
 	id, _, _ = strings.Cut(id, "#")
 	return a.actors.get(ctx, id, refresh, func(ctx context.Context) (actor, int, error) {
-		cached, bytes, err := a.fetch(ctx, id)
+		cached, sizeBytes, err := a.fetch(ctx, id)
 		if err == nil && cached.ID != id { // id was a key's URL
-			a.actors.put(cached.ID, cached, bytes)
+			a.actors.put(cached.ID, cached, sizeBytes)
 		}
-		return cached, bytes, err
+		return cached, sizeBytes, err
 	})
 }
 
@@ -87,7 +87,7 @@ const maxActorSize = 64 << 10
 
 // fetch fetches and validates an actor. It also returns the document's size in bytes.
 func (a *Actors) fetch(ctx context.Context, id string) (actor, int, error) {
-	o, bytes, err := a.fetchObject(ctx, id, maxActorSize)
+	o, sizeBytes, err := a.fetchObject(ctx, id, maxActorSize)
 	if err != nil {
 		return actor{}, 0, err
 	}
@@ -102,7 +102,7 @@ func (a *Actors) fetch(ctx context.Context, id string) (actor, int, error) {
 	if err != nil {
 		return actor{}, 0, fmt.Errorf("%w: %w", ErrRefused, err)
 	}
-	return actor{doc, key}, bytes, nil
+	return actor{doc, key}, sizeBytes, nil
 }
 
 // Key implements httpsig.KeySource. The name argument is an actor's URL, its key's URL or

@@ -35,7 +35,7 @@ type cache[V any] struct {
 	mu       sync.Mutex
 	recent   *simplelru.LRU[string, *entry[V]] // entries with a value
 	failed   *simplelru.LRU[string, *entry[V]] // entries without a value
-	bytes    int                               // total size of the entries in the recent LRU
+	totalBytes    int                               // total size of the entries in the recent LRU
 	inFlight map[string]chan struct{}          // fetches in progress; closed when done
 }
 
@@ -44,7 +44,7 @@ type entry[V any] struct {
 	name        string
 	value       V
 	hasValue    bool
-	bytes       int
+	valueBytes       int
 	storedAt    time.Time // when value was fetched
 	stale       bool      // invalidated
 	attemptedAt time.Time // time of the last fetch
@@ -52,11 +52,11 @@ type entry[V any] struct {
 }
 
 func newCache[V any](now func() time.Time) *cache[V] {
-	m := &cache[V]{now: now, inFlight: map[string]chan struct{}{}}
+	c := &cache[V]{now: now, inFlight: map[string]chan struct{}{}}
 	// NewLRU fails only if the size is not positive.
-	m.recent, _ = simplelru.NewLRU(maxNames, func(_ string, e *entry[V]) { m.bytes -= e.size() })
-	m.failed, _ = simplelru.NewLRU[string, *entry[V]](maxFailed, nil)
-	return m
+	c.recent, _ = simplelru.NewLRU(maxNames, func(_ string, e *entry[V]) { c.totalBytes -= e.size() })
+	c.failed, _ = simplelru.NewLRU[string, *entry[V]](maxFailed, nil)
+	return c
 }
 
 // get returns the cached value for name. On a cache miss it calls fetchFunc, which returns a value
@@ -96,11 +96,11 @@ func (c *cache[V]) fetch(ctx context.Context, name string, done chan struct{}, f
 		defer c.mu.Unlock()
 		delete(c.inFlight, name)
 	}()
-	value, bytes, err := fetchFunc(ctx)
+	value, sizeBytes, err := fetchFunc(ctx)
 	if err == nil || ctx.Err() == nil {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		c.store(name, value, bytes, err)
+		c.store(name, value, sizeBytes, err)
 	}
 }
 
@@ -142,14 +142,14 @@ func (e *entry[V]) minFetchInterval() time.Duration {
 }
 
 // put caches a value that was obtained without a fetch.
-func (c *cache[V]) put(name string, value V, bytes int) {
+func (c *cache[V]) put(name string, value V, sizeBytes int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.store(name, value, bytes, nil)
+	c.store(name, value, sizeBytes, nil)
 }
 
 // store caches a result. A temporary error keeps the previous value. The caller must hold mu.
-func (c *cache[V]) store(name string, value V, bytes int, err error) {
+func (c *cache[V]) store(name string, value V, sizeBytes int, err error) {
 	e := &entry[V]{name: name}
 	if old := c.peek(name); old != nil {
 		c.lruFor(old).Remove(name)
@@ -158,13 +158,13 @@ func (c *cache[V]) store(name string, value V, bytes int, err error) {
 	now := c.now()
 	e.attemptedAt, e.err = now, err
 	if err == nil || !fetch.Temporary(err) {
-		e.value, e.hasValue, e.bytes, e.storedAt, e.stale = value, err == nil, bytes, now, false
+		e.value, e.hasValue, e.valueBytes, e.storedAt, e.stale = value, err == nil, sizeBytes, now, false
 	}
 	c.lruFor(e).Add(name, e)
 	if e.hasValue {
-		c.bytes += e.size()
+		c.totalBytes += e.size()
 	}
-	for c.bytes > maxBytes {
+	for c.totalBytes > maxBytes {
 		c.recent.RemoveOldest()
 	}
 }
@@ -186,7 +186,7 @@ func (c *cache[V]) peek(name string) *entry[V] {
 	return e
 }
 
-func (e *entry[V]) size() int { return e.bytes + entryOverhead + len(e.name) }
+func (e *entry[V]) size() int { return e.valueBytes + entryOverhead + len(e.name) }
 
 // lastKnown returns the cached value for name, however old, unless it was invalidated.
 func (c *cache[V]) lastKnown(name string) (value V, ok bool) {

@@ -16,15 +16,15 @@ func TestBounds(t *testing.T) {
 		_, _ = m.get(t.Context(), strconv.Itoa(i), false, ask)
 		_, _ = m.get(t.Context(), "0", false, func(context.Context) (int, int, error) { t.Error("what is used is forgotten"); return 0, 0, nil })
 	}
-	if m.failed.Len() != 0 || m.bytes > maxBytes || m.recent.Len() < maxBytes/5000 {
-		t.Errorf("%d names, %d failed, %d bytes", m.recent.Len(), m.failed.Len(), m.bytes)
+	if m.failed.Len() != 0 || m.totalBytes > maxBytes || m.recent.Len() < maxBytes/5000 {
+		t.Errorf("%d names, %d failed, %d bytes", m.recent.Len(), m.failed.Len(), m.totalBytes)
 	}
 	sum := 0
 	for _, e := range m.recent.Values() {
 		sum += e.size()
 	}
-	if sum != m.bytes {
-		t.Errorf("%d bytes are counted as %d", sum, m.bytes)
+	if sum != m.totalBytes {
+		t.Errorf("%d bytes are counted as %d", sum, m.totalBytes)
 	}
 	if len(m.inFlight) != 0 {
 		t.Errorf("%d questions are left", len(m.inFlight))

@@ -24,21 +24,21 @@ func (a *Actors) Object(ctx context.Context, id string) (activitypub.Object, err
 // in bytes.
 func (a *Actors) fetchObject(ctx context.Context, id string, limit int64) (activitypub.Object, int, error) {
 	id, _, _ = strings.Cut(id, "#")
-	o, bytes, err := a.fetchDocument(ctx, id, limit)
+	o, sizeBytes, err := a.fetchDocument(ctx, id, limit)
 	if err != nil || o.ObjectID() == id {
-		return o, bytes, err
+		return o, sizeBytes, err
 	}
-	claimed := o.ObjectID()
-	if !activitypub.SameHost(claimed, id) {
-		return nil, 0, fmt.Errorf("%w: %.200s has mismatched id %.200q", ErrRefused, id, claimed)
+	claimedID := o.ObjectID()
+	if !activitypub.SameHost(claimedID, id) {
+		return nil, 0, fmt.Errorf("%w: %.200s has mismatched id %.200q", ErrRefused, id, claimedID)
 	}
-	if o, bytes, err = a.fetchDocument(ctx, claimed, limit); err != nil {
+	if o, sizeBytes, err = a.fetchDocument(ctx, claimedID, limit); err != nil {
 		return nil, 0, err
 	}
-	if o.ObjectID() != claimed {
-		return nil, 0, fmt.Errorf("%w: %.200s has mismatched id %.200q", ErrRefused, claimed, o.ObjectID())
+	if o.ObjectID() != claimedID {
+		return nil, 0, fmt.Errorf("%w: %.200s has mismatched id %.200q", ErrRefused, claimedID, o.ObjectID())
 	}
-	return o, bytes, nil
+	return o, sizeBytes, nil
 }
 
 // doConfirming404 sends a request for an object. A 404 may come from a reverse proxy while the
@@ -68,15 +68,15 @@ func (a *Actors) fetchDocument(ctx context.Context, url string, limit int64) (ac
 	if err != nil {
 		return nil, 0, err
 	}
-	if from := strings.ToLower(resp.URL.Host); from != host {
-		return nil, 0, fmt.Errorf("%w: %.200s redirects to %.200s", ErrRefused, url, from)
+	if finalHost := strings.ToLower(resp.URL.Host); finalHost != host {
+		return nil, 0, fmt.Errorf("%w: %.200s redirects to %.200s", ErrRefused, url, finalHost)
 	}
 	// Check the content type, because a host may also serve files that its users uploaded. Such
 	// files must not be accepted as the host's own objects.
-	switch kind, _, _ := mime.ParseMediaType(resp.Header.Get("Content-Type")); kind {
+	switch contentType, _, _ := mime.ParseMediaType(resp.Header.Get("Content-Type")); contentType {
 	case "application/activity+json", "application/ld+json":
 	default:
-		return nil, 0, fmt.Errorf("%w: %.200s has unexpected content type %.80q", ErrRefused, url, kind)
+		return nil, 0, fmt.Errorf("%w: %.200s has unexpected content type %.80q", ErrRefused, url, contentType)
 	}
 	o, err := activitypub.Decode(resp.Body)
 	if err != nil {

@@ -83,11 +83,11 @@ type Assets struct {
 	client Client
 	slots  chan struct{} // semaphore for all fetches
 	seed   maphash.Seed
-	hosts  [64]chan struct{} // semaphores, indexed by a hash of the host
+	hostSlots  [64]chan struct{} // semaphores, indexed by a hash of the host
 
 	mu    sync.Mutex
 	cache *simplelru.LRU[cacheKey, *cachedFile]
-	bytes int
+	cachedBytes int
 }
 
 // cachedFile is a cache entry for a file or a failed fetch.
@@ -103,9 +103,9 @@ type cachedFile struct {
 func New(c Client) *Assets {
 	a := &Assets{client: c, slots: make(chan struct{}, maxFetches), seed: maphash.MakeSeed()}
 	// The cache is bounded by bytes, not by entries. NewLRU fails only if the size is not positive.
-	a.cache, _ = simplelru.NewLRU(math.MaxInt, func(_ cacheKey, c *cachedFile) { a.bytes -= entryOverhead + len(c.data) })
-	for i := range a.hosts {
-		a.hosts[i] = make(chan struct{}, maxFetchesPerHost)
+	a.cache, _ = simplelru.NewLRU(math.MaxInt, func(_ cacheKey, c *cachedFile) { a.cachedBytes -= entryOverhead + len(c.data) })
+	for i := range a.hostSlots {
+		a.hostSlots[i] = make(chan struct{}, maxFetchesPerHost)
 	}
 	return a
 }
@@ -117,17 +117,17 @@ func (a *Assets) acquire(url string) (release func(), ok bool) {
 	defer timeout.Stop()
 	_, rest, _ := strings.Cut(url, "://")
 	hostPort, _, _ := strings.Cut(rest, "/")
-	host := a.hosts[maphash.String(a.seed, hostPort)%uint64(len(a.hosts))]
+	hostSlots := a.hostSlots[maphash.String(a.seed, hostPort)%uint64(len(a.hostSlots))]
 	select {
-	case host <- struct{}{}:
+	case hostSlots <- struct{}{}:
 	case <-timeout.C:
 		return nil, false
 	}
 	select {
 	case a.slots <- struct{}{}:
-		return func() { <-a.slots; <-host }, true
+		return func() { <-a.slots; <-hostSlots }, true
 	case <-timeout.C:
-		<-host
+		<-hostSlots
 		return nil, false
 	}
 }
@@ -149,63 +149,63 @@ func (a *Assets) get(ctx context.Context, key cacheKey) (data []byte, contentTyp
 	if key.url == "" {
 		return nil, "", ErrNone
 	}
-	c, isFetcher := a.findOrAdd(key)
+	file, isFetcher := a.findOrAdd(key)
 	if isFetcher {
-		a.fetch(context.WithoutCancel(ctx), c) // other callers may be waiting for it
+		a.fetch(context.WithoutCancel(ctx), file) // other callers may be waiting for it
 	}
 	select {
 	case <-ctx.Done():
 		return nil, "", ctx.Err()
-	case <-c.done:
+	case <-file.done:
 	}
-	if c.contentType == "" {
+	if file.contentType == "" {
 		return nil, "", ErrNone
 	}
-	return c.data, c.contentType, nil
+	return file.data, file.contentType, nil
 }
 
 // findOrAdd returns the cache entry for key, creating it if needed. If isFetcher is true, the entry
 // is new and the caller must fetch the file.
-func (a *Assets) findOrAdd(key cacheKey) (c *cachedFile, isFetcher bool) {
+func (a *Assets) findOrAdd(key cacheKey) (file *cachedFile, isFetcher bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if c, ok := a.cache.Get(key); ok {
-		if c.expires.IsZero() || time.Now().Before(c.expires) {
-			return c, false
+	if file, ok := a.cache.Get(key); ok {
+		if file.expires.IsZero() || time.Now().Before(file.expires) {
+			return file, false
 		}
 		a.cache.Remove(key)
 	}
-	c = &cachedFile{cacheKey: key, done: make(chan struct{})}
-	a.cache.Add(key, c)
-	a.bytes += entryOverhead
-	return c, true
+	file = &cachedFile{cacheKey: key, done: make(chan struct{})}
+	a.cache.Add(key, file)
+	a.cachedBytes += entryOverhead
+	return file, true
 }
 
 // fetch downloads and validates a file, stores the result in c and evicts old entries.
-func (a *Assets) fetch(ctx context.Context, c *cachedFile) {
+func (a *Assets) fetch(ctx context.Context, file *cachedFile) {
 	data, contentType, ttl := []byte(nil), "", busyTTL
-	if release, ok := a.acquire(c.url); ok {
+	if release, ok := a.acquire(file.url); ok {
 		defer release()
 		ttl = failureTTL
-		if resp, err := a.client.Do(ctx, fetch.Request{URL: c.url, Accept: c.class.accept, Limit: maxFileSize}); err == nil {
-			if data, contentType = c.class.validate(resp.Body); contentType != "" {
-				ttl = c.class.ttl
+		if resp, err := a.client.Do(ctx, fetch.Request{URL: file.url, Accept: file.class.accept, Limit: maxFileSize}); err == nil {
+			if data, contentType = file.class.validate(resp.Body); contentType != "" {
+				ttl = file.class.ttl
 			}
 		}
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	c.data, c.contentType = data, contentType
+	file.data, file.contentType = data, contentType
 	if ttl > 0 {
-		c.expires = time.Now().Add(ttl)
+		file.expires = time.Now().Add(ttl)
 	}
-	close(c.done)
+	close(file.done)
 	// If the entry was evicted during the fetch, its data does not count toward the cache size.
-	if cached, _ := a.cache.Peek(c.cacheKey); cached != c {
+	if cached, _ := a.cache.Peek(file.cacheKey); cached != file {
 		return
 	}
-	a.bytes += len(data)
-	for a.bytes > maxBytes {
+	a.cachedBytes += len(data)
+	for a.cachedBytes > maxBytes {
 		a.cache.RemoveOldest()
 	}
 }

@@ -93,8 +93,8 @@ func TestBounded(t *testing.T) {
 			for _, c := range p.cache.Values() {
 				size += entryOverhead + len(c.data)
 			}
-			if p.bytes > maxBytes || p.bytes != size {
-				t.Fatalf("counted %d bytes, cached %d", p.bytes, size)
+			if p.cachedBytes > maxBytes || p.cachedBytes != size {
+				t.Fatalf("counted %d bytes, cached %d", p.cachedBytes, size)
 			}
 		}
 		for n := range 40 {
@@ -123,7 +123,7 @@ func TestSlowHost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := New(slow{&host{asked: map[string]int{}, has: map[string]string{"https://fast.example/1": jpeg}}})
 		// One random seed in 64 puts both hosts in the same bucket.
-		bucket := func(host string) uint64 { return maphash.String(p.seed, host) % uint64(len(p.hosts)) }
+		bucket := func(host string) uint64 { return maphash.String(p.seed, host) % uint64(len(p.hostSlots)) }
 		for bucket("slow.example") == bucket("fast.example") {
 			p.seed = maphash.MakeSeed()
 		}

@@ -39,8 +39,8 @@ type Cards struct {
 
 // New returns a Cards. The origin function returns the instance's origin as the client sees it,
 // such as "https://live.example.org".
-func New(f Facts, images Faces, origin func(*http.Request) (string, error)) *Cards {
-	return &Cards{catalog: f, avatars: images, origin: origin}
+func New(store Facts, images Faces, origin func(*http.Request) (string, error)) *Cards {
+	return &Cards{catalog: store, avatars: images, origin: origin}
 }
 
 // isViewable reports whether an anonymous client may see a preview of v. Otherwise even the title
@@ -135,18 +135,18 @@ func (c *Cards) newHead(r *http.Request, name, description, owner string) (*head
 	if err != nil {
 		return nil, false
 	}
-	s, err := c.catalog.Settings(r.Context())
+	settings, err := c.catalog.Settings(r.Context())
 	if err != nil {
 		return nil, false
 	}
 	h := &head{origin: origin, description: summarize(description)}
 	if h.description == "" {
-		h.description = owner + " · " + s.Name
+		h.description = owner + " · " + settings.Name
 	}
-	h.title(name + " · " + s.Name)
+	h.title(name + " · " + settings.Name)
 	h.meta("name", "description", h.description)
 	h.platform()
-	h.meta("property", "og:site_name", s.Name)
+	h.meta("property", "og:site_name", settings.Name)
 	h.meta("property", "og:title", name)
 	h.meta("property", "og:description", h.description)
 	return h, true

@@ -43,10 +43,10 @@ func (h *head) platform() {
 }
 
 // link writes a link element. The title is written only if there is a media type.
-func (h *head) link(rel, kind, title, href string) {
+func (h *head) link(rel, mediaType, title, href string) {
 	h.WriteString(`<link rel="` + rel + `"`)
-	if kind != "" {
-		h.WriteString(` type="` + kind + `" title="` + html.EscapeString(title) + `"`)
+	if mediaType != "" {
+		h.WriteString(` type="` + mediaType + `" title="` + html.EscapeString(title) + `"`)
 	}
 	h.WriteString(` href="` + html.EscapeString(href) + "\">\n")
 }
@@ -82,8 +82,8 @@ func (h *head) player(title, page, embed string) {
 
 // profile writes the elements common to channel and account pages. The page's path is the prefix
 // followed by the name. The feed's URL passes the name in the given query parameter.
-func (h *head) profile(path, name, parameter, title string) {
-	page := h.origin + path + url.PathEscape(name)
+func (h *head) profile(pathPrefix, name, parameter, title string) {
+	page := h.origin + pathPrefix + url.PathEscape(name)
 	h.link("canonical", "", "", page)
 	h.meta("property", "og:type", "profile")
 	h.meta("property", "og:url", page)

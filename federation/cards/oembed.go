@@ -71,24 +71,24 @@ func (c *Cards) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if err != nil {
 			return err
 		}
-		ref, embed := videoRef(origin, q.Get("url")), c.buildOEmbed
+		ref, build := videoRef(origin, q.Get("url")), c.buildOEmbed
 		if playlist := playlistRef(localPath(origin, q.Get("url"))); playlist != "" {
-			ref, embed = playlist, c.playlistOEmbed
+			ref, build = playlist, c.playlistOEmbed
 		}
 		if ref == "" {
 			return errURL
 		}
-		e, err := embed(r, origin, ref)
+		response, err := build(r, origin, ref)
 		if err != nil {
 			return err
 		}
-		e.scaleToFit(maxWidth, maxHeight)
-		text, err := json.Marshal(e)
+		response.scaleToFit(maxWidth, maxHeight)
+		text, err := json.Marshal(response)
 		if err != nil {
 			return err
 		}
 		w.Header().Set("Content-Type", "application/json; charset=utf-8")
-		w.Header().Set("Cache-Control", fmt.Sprint("public, max-age=", e.CacheAge))
+		w.Header().Set("Cache-Control", fmt.Sprint("public, max-age=", response.CacheAge))
 		_, _ = w.Write(text) // fails only if the client has gone
 		return nil
 	}).ServeHTTP(w, r)
@@ -96,11 +96,11 @@ func (c *Cards) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // parseMaxSize parses maxwidth and maxheight. A result of 0 means no limit.
 func parseMaxSize(maxWidth, maxHeight string) (w, h int, err error) {
-	for n, text := range map[*int]string{&w: maxWidth, &h: maxHeight} {
+	for result, text := range map[*int]string{&w: maxWidth, &h: maxHeight} {
 		if text == "" {
 			continue
 		}
-		if *n, err = strconv.Atoi(text); err != nil || *n <= 0 {
+		if *result, err = strconv.Atoi(text); err != nil || *result <= 0 {
 			return 0, 0, errSize
 		}
 	}
@@ -108,8 +108,8 @@ func parseMaxSize(maxWidth, maxHeight string) (w, h int, err error) {
 }
 
 // localPath returns the path of a URL on this instance without a trailing slash, or "".
-func localPath(origin, text string) string {
-	u, err := url.Parse(text)
+func localPath(origin, rawURL string) string {
+	u, err := url.Parse(rawURL)
 	if err != nil || !strings.EqualFold(u.Scheme+"://"+u.Host, origin) || u.User != nil {
 		return ""
 	}
@@ -117,8 +117,8 @@ func localPath(origin, text string) string {
 }
 
 // videoRef returns the video reference in the URL of a local video page, or "".
-func videoRef(origin, text string) string {
-	path := localPath(origin, text)
+func videoRef(origin, rawURL string) string {
+	path := localPath(origin, rawURL)
 	for _, prefix := range []string{"/w/", "/videos/watch/", "/videos/embed/"} {
 		if ref, ok := strings.CutPrefix(path, prefix); ok && !strings.Contains(ref, "/") {
 			return ref
@@ -139,11 +139,11 @@ func (c *Cards) buildOEmbed(r *http.Request, origin, ref string) (*oEmbed, error
 	if !isViewable(&v, ref) {
 		return nil, errHidden
 	}
-	s, err := c.catalog.Settings(r.Context())
+	settings, err := c.catalog.Settings(r.Context())
 	return &oEmbed{
 		Type: "video", Version: "1.0", Width: playerWidth, Height: playerHeight, Title: v.Name,
 		HTML:   origin + links.Embed(&v), // scaleToFit wraps it in an iframe
-		Author: v.Channel.DisplayName, AuthorURL: origin + "/c/" + url.PathEscape(v.Channel.Name), Provider: s.Name, ProviderURL: origin,
+		Author: v.Channel.DisplayName, AuthorURL: origin + "/c/" + url.PathEscape(v.Channel.Name), Provider: settings.Name, ProviderURL: origin,
 		Thumbnail: origin + links.Picture(&v, true), ThumbnailWidth: 850, ThumbnailHeight: 480, CacheAge: 600,
 	}, err
 }

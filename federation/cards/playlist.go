@@ -60,8 +60,8 @@ func (c *Cards) playlistCard(ctx context.Context, ref string) (*playlistCard, er
 		return nil, errNoPlaylist
 	}
 	card := &playlistCard{Playlist: p}
-	first := strconv.FormatInt(p.First, 10)
-	if v, err := c.catalog.Video(ctx, first); err == nil && isViewable(&v, first) {
+	firstVideoID := strconv.FormatInt(p.First, 10)
+	if v, err := c.catalog.Video(ctx, firstVideoID); err == nil && isViewable(&v, firstVideoID) {
 		card.thumbnailPath = links.Picture(&v, true)
 	}
 	if p.Channel != 0 {
@@ -113,10 +113,10 @@ func (c *Cards) playlistOEmbed(r *http.Request, origin, ref string) (*oEmbed, er
 	if err != nil {
 		return nil, err
 	}
-	s, err := c.catalog.Settings(r.Context())
+	settings, err := c.catalog.Settings(r.Context())
 	e := &oEmbed{
 		Type: "video", Version: "1.0", Width: playerWidth, Height: playerHeight, Title: p.Name, HTML: origin + playlistEmbed + p.UUID,
-		Author: p.author, AuthorURL: origin + p.authorPath, Provider: s.Name, ProviderURL: origin, CacheAge: 600,
+		Author: p.author, AuthorURL: origin + p.authorPath, Provider: settings.Name, ProviderURL: origin, CacheAge: 600,
 	}
 	if p.thumbnailPath != "" {
 		e.Thumbnail, e.ThumbnailWidth, e.ThumbnailHeight = origin+p.thumbnailPath, 850, 480

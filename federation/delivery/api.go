@@ -34,23 +34,23 @@ func (r Routes) Operations() []api.Operation {
 const maxListedInboxes = 1000
 
 func (r Routes) getFederation(c *api.Call, _ *api.None, _ *api.None) (shape.Federation, error) {
-	s := shape.Federation{On: r.Federated, Trouble: r.Stranded, Inboxes: []shape.Inbox{}}
-	if s.On {
-		s.Host = c.Origin.Host
+	status := shape.Federation{On: r.Federated, Trouble: r.Stranded, Inboxes: []shape.Inbox{}}
+	if status.On {
+		status.Host = c.Origin.Host
 	}
 	if r.Deliveries == nil {
-		return s, nil
+		return status, nil
 	}
 	all, err := r.Deliveries.Health(c.Context())
 	if err != nil {
-		return s, err
+		return status, err
 	}
-	all = slices.DeleteFunc(slices.Clone(all), func(i Inbox) bool { return i.Failures == 0 })
+	all = slices.DeleteFunc(slices.Clone(all), func(in Inbox) bool { return in.Failures == 0 })
 	slices.SortStableFunc(all, func(x, y Inbox) int { return cmp.Compare(x.Host, y.Host) })
-	for _, i := range all[:min(len(all), maxListedInboxes)] {
-		s.Inboxes = append(s.Inboxes, shape.Inbox{Host: i.Host, Failures: i.Failures, Since: shape.Time(i.Since), Next: shape.Time(i.Next), Error: i.Error})
+	for _, in := range all[:min(len(all), maxListedInboxes)] {
+		status.Inboxes = append(status.Inboxes, shape.Inbox{Host: in.Host, Failures: in.Failures, Since: shape.Time(in.Since), Next: shape.Time(in.Next), Error: in.Error})
 	}
-	return s, nil
+	return status, nil
 }
 
 func (r Routes) postRetry(c *api.Call, _ *api.None, _ *api.None) (api.None, error) {

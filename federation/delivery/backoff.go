@@ -34,50 +34,50 @@ type failureState struct {
 // recordFailure records a failure and schedules the next attempt with exponential backoff. The next
 // attempt is at least minDelay from now. The jitter argument is a random number from 0 to 1.
 // recordFailure reports whether the host or inbox has just become lost.
-func (t *failureState) recordFailure(now time.Time, reason string, minDelay time.Duration, jitter float64) (lost bool) {
-	t.retryRequested, t.lastAttempt, t.retryAfter = false, now, now.Add(minDelay)
-	if t.isExtraAttempt(now) {
-		t.nextAt, t.error, t.dirty = now.Add(max(t.nextAt.Sub(now), minDelay)), reason, true
+func (f *failureState) recordFailure(now time.Time, reason string, minDelay time.Duration, jitter float64) (lost bool) {
+	f.retryRequested, f.lastAttempt, f.retryAfter = false, now, now.Add(minDelay)
+	if f.isExtraAttempt(now) {
+		f.nextAt, f.error, f.dirty = now.Add(max(f.nextAt.Sub(now), minDelay)), reason, true
 		return false
 	}
-	if t.failures == 0 {
-		t.failingSince = now
-	} else if lateness := now.Sub(t.nextAt); lateness > maxLateness && !t.lost {
-		t.failingSince = t.failingSince.Add(lateness) // see maxLateness
+	if f.failures == 0 {
+		f.failingSince = now
+	} else if lateness := now.Sub(f.nextAt); lateness > maxLateness && !f.lost {
+		f.failingSince = f.failingSince.Add(lateness) // see maxLateness
 	}
 	backoff := maxBackoff
-	if t.failures < 13 { // a larger shift exceeds maxBackoff and eventually overflows
-		backoff = minBackoff << t.failures
+	if f.failures < 13 { // a larger shift exceeds maxBackoff and eventually overflows
+		backoff = minBackoff << f.failures
 	}
-	t.failures++
-	wasLost := t.lost
-	if t.lost = now.Sub(t.failingSince) >= lostAfter; t.lost {
+	f.failures++
+	wasLost := f.lost
+	if f.lost = now.Sub(f.failingSince) >= lostAfter; f.lost {
 		backoff = lostRetryInterval
 	}
 	backoff = min(backoff+time.Duration(jitter*float64(backoff)/4), maxBackoff)
-	t.nextAt, t.error, t.dirty = now.Add(max(backoff, minDelay)), reason, true
-	return t.lost && !wasLost
+	f.nextAt, f.error, f.dirty = now.Add(max(backoff, minDelay)), reason, true
+	return f.lost && !wasLost
 }
 
 // isExtraAttempt reports whether an attempt at the given time would precede the scheduled attempt.
-func (t *failureState) isExtraAttempt(now time.Time) bool {
-	return t.failures > 0 && tooEarly(now, t.nextAt)
+func (f *failureState) isExtraAttempt(now time.Time) bool {
+	return f.failures > 0 && tooEarly(now, f.nextAt)
 }
 
 // nextAttempt returns the time of the next attempt, whether that is the scheduled attempt or an
 // extra attempt. The urgent argument is true if a running stream is waiting to be announced.
-func (t *failureState) nextAttempt(urgent bool) time.Time {
-	if t.retryRequested {
+func (f *failureState) nextAttempt(urgent bool) time.Time {
+	if f.retryRequested {
 		return time.Time{}
 	}
-	earliest := t.lastAttempt.Add(maxStreamBackoff)
-	if earliest.Before(t.retryAfter) {
-		earliest = t.retryAfter
+	earliest := f.lastAttempt.Add(maxStreamBackoff)
+	if earliest.Before(f.retryAfter) {
+		earliest = f.retryAfter
 	}
-	if urgent && !t.lost && earliest.Before(t.nextAt) {
+	if urgent && !f.lost && earliest.Before(f.nextAt) {
 		return earliest
 	}
-	return t.nextAt
+	return f.nextAt
 }
 
 // tooEarly reports whether an attempt scheduled for dueAt must still wait. If dueAt is more than
@@ -85,8 +85,8 @@ func (t *failureState) nextAttempt(urgent bool) time.Time {
 func tooEarly(now, dueAt time.Time) bool { return now.Before(dueAt) && dueAt.Sub(now) <= maxBackoff }
 
 // clear resets the failure state after a success.
-func (t *failureState) clear() {
-	if t.failures > 0 {
-		*t = failureState{dirty: true}
+func (f *failureState) clear() {
+	if f.failures > 0 {
+		*f = failureState{dirty: true}
 	}
 }

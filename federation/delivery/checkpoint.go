@@ -19,27 +19,27 @@ func (s *scheduler) takeCheckpoint(now time.Time) checkpoint {
 	cp.Left, s.removedInboxes = s.removedInboxes, nil // the fields are described at the checkpoint type
 	cp.Letters, s.finishedDirect = s.finishedDirect, nil
 	cp.Well, s.recovered = s.recovered, nil
-	more := false
+	hasMore := false
 	for _, h := range s.hosts {
 		urgent := false
 		for _, in := range h.inboxes {
 			urgent = urgent || s.missesStream(in)
 		}
-		more = cp.addFailure(h.name, &h.failure, urgent, now) || more
+		hasMore = cp.addFailure(h.name, &h.failure, urgent, now) || hasMore
 		for _, in := range h.inboxes {
-			more = cp.addFailure(in.url, &in.failure, s.missesStream(in), now) || more
+			hasMore = cp.addFailure(in.url, &in.failure, s.missesStream(in), now) || hasMore
 			switch {
 			case !in.dirty:
 			case len(cp.Seen) >= maxCheckpointEntries:
-				more = true
+				hasMore = true
 			default:
 				in.dirty = false
-				cp.Seen = append(cp.Seen, cursor{in.url, in.seen, in.caughtUpAt})
+				cp.Seen = append(cp.Seen, cursor{in.url, in.seen, in.caughtUpSeq})
 			}
 		}
 	}
 	s.dirtySince = time.Time{}
-	if more {
+	if hasMore {
 		s.dirtySince = now
 	}
 	return cp
@@ -47,26 +47,26 @@ func (s *scheduler) takeCheckpoint(now time.Time) checkpoint {
 
 // addFailure adds the failure state of a host or inbox to the checkpoint if that state has changed.
 // It returns true if the checkpoint has no room for the state.
-func (cp *checkpoint) addFailure(subject string, t *failureState, urgent bool, now time.Time) (full bool) {
+func (cp *checkpoint) addFailure(subject string, failure *failureState, urgent bool, now time.Time) (full bool) {
 	switch {
-	case !t.dirty:
+	case !failure.dirty:
 		return false
 	case len(cp.Failing)+len(cp.Well) >= maxCheckpointEntries:
 		return true
-	case t.failures == 0:
+	case failure.failures == 0:
 		cp.Well = append(cp.Well, subject) // the host or inbox has recovered
 	default:
 		cp.Failing = append(cp.Failing, failureRecord{
-			subject, t.failures, now.Sub(t.failingSince).Milliseconds(), max(t.nextAttempt(urgent).Sub(now), 0).Milliseconds(), t.error,
+			subject, failure.failures, now.Sub(failure.failingSince).Milliseconds(), max(failure.nextAttempt(urgent).Sub(now), 0).Milliseconds(), failure.error,
 		})
 	}
-	t.dirty = false
+	failure.dirty = false
 	return false
 }
 
 // finishCheckpoint records whether cp was committed. If the commit failed, the contents of cp are
 // included in a later checkpoint.
-func (s *scheduler) finishCheckpoint(cp *checkpoint, ok bool, now time.Time) {
+func (s *scheduler) finishCheckpoint(cp *checkpoint, committed bool, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, c := range cp.Seen {
@@ -74,7 +74,7 @@ func (s *scheduler) finishCheckpoint(cp *checkpoint, ok bool, now time.Time) {
 		switch {
 		case in == nil || !in.subscribed:
 			// The inbox has unsubscribed since, and s.removedInboxes deletes its cursor.
-		case !ok:
+		case !committed:
 			in.dirty = true
 		case !in.committed:
 			in.committed = true
@@ -82,7 +82,7 @@ func (s *scheduler) finishCheckpoint(cp *checkpoint, ok bool, now time.Time) {
 			s.enqueueIfDue(in.host, now)
 		}
 	}
-	if ok {
+	if committed {
 		return
 	}
 	for _, url := range cp.Left {
@@ -103,8 +103,8 @@ func (s *scheduler) finishCheckpoint(cp *checkpoint, ok bool, now time.Time) {
 // markUncommitted marks the failure record of a host or inbox as uncommitted, even if it was
 // cleared.
 func (s *scheduler) markUncommitted(subject string) {
-	if t := s.failureOf(subject); t != nil {
-		t.dirty = true
+	if failure := s.failureOf(subject); failure != nil {
+		failure.dirty = true
 	} else {
 		s.recovered = append(s.recovered, subject)
 	}

@@ -115,30 +115,30 @@ type failureRecord struct {
 
 func (checkpoint) Kind() string { return "delivery.outcome.note/1" }
 
-func (n checkpoint) Apply(tx *state.Tx) (any, error) {
-	for _, url := range n.Left {
+func (cp checkpoint) Apply(tx *state.Tx) (any, error) {
+	for _, url := range cp.Left {
 		if _, err := tx.Exec(`DELETE FROM delivery_inbox WHERE url = ?`, url); err != nil {
 			return nil, err
 		}
 	}
-	for _, c := range n.Seen {
+	for _, c := range cp.Seen {
 		if _, err := tx.Exec(`INSERT INTO delivery_inbox (url, seen, even) VALUES (?, ?, ?)
 			ON CONFLICT (url) DO UPDATE SET seen = max(seen, excluded.seen), even = max(even, excluded.even)`, c.URL, c.Seen, c.Even); err != nil {
 			return nil, err
 		}
 	}
-	for _, id := range n.Letters {
+	for _, id := range cp.Letters {
 		if _, err := tx.Exec(`DELETE FROM delivery_letter WHERE id = ?`, id); err != nil {
 			return nil, err
 		}
 	}
 	now := tx.Now().UnixMilli()
-	for _, subject := range n.Well {
+	for _, subject := range cp.Well {
 		if _, err := tx.Exec(`DELETE FROM delivery_trouble WHERE subject = ?`, subject); err != nil {
 			return nil, err
 		}
 	}
-	for _, f := range n.Failing {
+	for _, f := range cp.Failing {
 		if _, err := tx.Exec(`INSERT INTO delivery_trouble (subject, failures, since, next, error) VALUES (?, ?, ?, ?, ?)
 			ON CONFLICT (subject) DO UPDATE SET failures = excluded.failures, since = excluded.since, next = excluded.next, error = excluded.error`,
 			f.Subject, f.Failures, now-f.Lasted, now+f.Wait, f.Error); err != nil {

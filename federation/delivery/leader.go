@@ -58,7 +58,7 @@ type leader struct {
 	renderFailed atomic.Bool // the last message failed to render
 
 	mu                        sync.Mutex
-	workers, unhealthyWorkers int // active workers, and how many of them serve unhealthy hosts
+	workerCount, unhealthyWorkers int // active workers, and how many of them serve unhealthy hosts
 	checkpointing             bool
 	checkpointFailed          bool // the last checkpoint failed
 }
@@ -185,12 +185,12 @@ func (l *leader) startWorkers(ctx context.Context) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for l.workers < l.o.Hosts {
+	for l.workerCount < l.o.Hosts {
 		h, unhealthy := l.scheduler.acquireHost(l.unhealthyWorkers < max(l.o.Hosts/2, 1))
 		if h == nil {
 			return
 		}
-		l.workers++
+		l.workerCount++
 		if unhealthy {
 			l.unhealthyWorkers++
 		}
@@ -198,7 +198,7 @@ func (l *leader) startWorkers(ctx context.Context) {
 			l.deliverToHost(ctx, h)
 			l.mu.Lock()
 			defer l.mu.Unlock()
-			l.workers--
+			l.workerCount--
 			if unhealthy {
 				l.unhealthyWorkers--
 			}
@@ -218,21 +218,21 @@ func (l *leader) wakeUp() {
 func (l *leader) deliverToHost(ctx context.Context, h *host) {
 	defer func() { l.scheduler.releaseHost(h, l.o.Now()) }()
 	for range itemsPerTurn {
-		i, ok := l.scheduler.nextItem(h, l.o.Now())
+		work, ok := l.scheduler.nextItem(h, l.o.Now())
 		if !ok || !l.o.Sane() {
 			return
 		}
-		r := l.deliverItem(ctx, &i)
+		r := l.deliverItem(ctx, &work)
 		if ctx.Err() != nil {
 			return // the outcome is unknown
 		}
-		lost, deleted := l.scheduler.recordResult(h, i, r, l.o.Now())
+		lost, deleted := l.scheduler.recordResult(h, work, r, l.o.Now())
 		if lost {
 			l.o.Log.Info("deliveries to remote instance have failed for a week; retrying daily", "host", h.name, "error", failureText.Replace(r.error))
 		}
 		if deleted {
-			if err := l.removeFollowers(ctx, i.inbox); err != nil && ctx.Err() == nil {
-				l.o.Log.Warn("failed to remove followers of deleted inbox; retrying in a day", "inbox", i.inbox, "error", err)
+			if err := l.removeFollowers(ctx, work.inbox); err != nil && ctx.Err() == nil {
+				l.o.Log.Warn("failed to remove followers of deleted inbox; retrying in a day", "inbox", work.inbox, "error", err)
 			}
 		}
 	}

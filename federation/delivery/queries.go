@@ -37,22 +37,22 @@ func readCursors(ctx context.Context, q state.Querier) (all []cursor, err error)
 
 // readFailures returns the failure records whose next attempt is due by the given time, in Unix
 // milliseconds.
-func readFailures(ctx context.Context, q state.Querier, due int64) (map[string]failureState, error) {
+func readFailures(ctx context.Context, q state.Querier, dueByMillis int64) (map[string]failureState, error) {
 	all := map[string]failureState{}
 	var subject string
 	var since, next int64
-	var t failureState
+	var failure failureState
 	err := scanEach(ctx, q, func() {
-		t.failingSince, t.nextAt = time.UnixMilli(since), time.UnixMilli(next)
-		all[subject] = t
-	}, []any{&subject, &t.failures, &since, &next, &t.error}, `SELECT subject, failures, since, next, error FROM delivery_trouble WHERE next <= ? ORDER BY subject`, due)
+		failure.failingSince, failure.nextAt = time.UnixMilli(since), time.UnixMilli(next)
+		all[subject] = failure
+	}, []any{&subject, &failure.failures, &since, &next, &failure.error}, `SELECT subject, failures, since, next, error FROM delivery_trouble WHERE next <= ? ORDER BY subject`, dueByMillis)
 	return all, err
 }
 
 // readDirect returns the queued direct activities whose ID is greater than the given ID, in order.
 func readDirect(ctx context.Context, q state.Querier, after int64) (all []directActivity, err error) {
-	var l directActivity
-	err = scanEach(ctx, q, func() { all = append(all, l) }, []any{&l.id, &l.inbox}, `SELECT id, inbox FROM delivery_letter WHERE id > ? ORDER BY id`, after)
+	var activity directActivity
+	err = scanEach(ctx, q, func() { all = append(all, activity) }, []any{&activity.id, &activity.inbox}, `SELECT id, inbox FROM delivery_letter WHERE id > ? ORDER BY id`, after)
 	return all, err
 }
 
@@ -103,8 +103,8 @@ func (d *Delivery) Health(ctx context.Context) ([]Inbox, error) {
 		if err != nil {
 			return err
 		}
-		for _, l := range direct {
-			inboxFor(l.inbox).Letters++
+		for _, activity := range direct {
+			inboxFor(activity.inbox).Letters++
 		}
 		failures, err = readFailures(ctx, q, math.MaxInt64)
 		return err
@@ -115,12 +115,12 @@ func (d *Delivery) Health(ctx context.Context) ([]Inbox, error) {
 	now := d.o.Now()
 	all := make([]Inbox, 0, len(found))
 	for _, in := range found {
-		t, failing := failures[in.Host]
+		failure, failing := failures[in.Host]
 		if !failing {
-			t, failing = failures[in.URL]
+			failure, failing = failures[in.URL]
 		}
 		if failing {
-			in.Failures, in.Since, in.Next, in.Error, in.Lost = t.failures, t.failingSince, t.nextAt, failureText.Replace(t.error), now.Sub(t.failingSince) >= lostAfter
+			in.Failures, in.Since, in.Next, in.Error, in.Lost = failure.failures, failure.failingSince, failure.nextAt, failureText.Replace(failure.error), now.Sub(failure.failingSince) >= lostAfter
 		}
 		all = append(all, *in)
 	}

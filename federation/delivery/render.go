@@ -79,8 +79,8 @@ func newRenderer(o Options) *renderer {
 // render returns the messages for a change log entry. If isNewToInbox is true, it returns the
 // messages for an inbox that does not know the subject yet. A failure is cached too, and is retried
 // when the cache entry expires.
-func (r *renderer) render(ctx context.Context, n catalog.News, isNewToInbox bool) ([]publish.Message, error) {
-	key := renderKey{n.Seq, isNewToInbox}
+func (r *renderer) render(ctx context.Context, change catalog.News, isNewToInbox bool) ([]publish.Message, error) {
+	key := renderKey{change.Seq, isNewToInbox}
 	r.mu.Lock()
 	entry := r.cache[key]
 	if entry != nil && time.Since(entry.startedAt) < entry.lifetime {
@@ -96,18 +96,18 @@ func (r *renderer) render(ctx context.Context, n catalog.News, isNewToInbox bool
 
 	// Tell only compares the cursor with the entry's Since, so these two values stand in for all
 	// inboxes.
-	cursor := n.Since
+	cursor := change.Since
 	if isNewToInbox {
 		cursor--
 	}
-	entry.messages, entry.err = r.builder.Tell(ctx, n, cursor)
+	entry.messages, entry.err = r.builder.Tell(ctx, change, cursor)
 	if errors.Is(entry.err, publish.ErrStarting) {
 		entry.err = errNotReady
 		r.mu.Lock()
 		entry.lifetime = pollInterval
 		r.mu.Unlock()
 	} else if entry.err != nil && ctx.Err() == nil {
-		entry.err = r.recordFailure(key, n, entry.err)
+		entry.err = r.recordFailure(key, change, entry.err)
 	}
 	close(entry.ready)
 	return entry.messages, entry.err

@@ -54,17 +54,17 @@ func (d *Delivery) Retry(ctx context.Context, host string) error {
 }
 
 // retry is like Retry, and also reports whether the host or one of its inboxes was in backoff.
-func (d *Delivery) retry(ctx context.Context, host string) (paused bool, err error) {
+func (d *Delivery) retry(ctx context.Context, host string) (inBackoff bool, err error) {
 	err = d.o.Facts.Read(ctx, func(q state.Querier) error {
-		return q.QueryRowContext(ctx, `SELECT EXISTS (SELECT 1 FROM delivery_trouble WHERE `+pausedCondition+`)`, host, d.o.Now().UnixMilli()).Scan(&paused)
+		return q.QueryRowContext(ctx, `SELECT EXISTS (SELECT 1 FROM delivery_trouble WHERE `+pausedCondition+`)`, host, d.o.Now().UnixMilli()).Scan(&inBackoff)
 	})
 	if err != nil {
 		return false, fmt.Errorf("read delivery state: %w", err)
 	}
-	if paused {
+	if inBackoff {
 		_, err = d.o.Proposer.Propose(ctx, retryHost{host})
 	}
-	return paused, err
+	return inBackoff, err
 }
 
 // Contacted calls Retry for a host that has sent an authenticated request. Such a host is probably
@@ -75,8 +75,8 @@ func (d *Delivery) Contacted(ctx context.Context, host string) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, retryTimeout)
 	defer cancel()
-	paused, err := d.retry(ctx, host)
-	if paused {
+	inBackoff, err := d.retry(ctx, host)
+	if inBackoff {
 		d.contacts.Add(host, time.Now())
 	}
 	if err != nil && !errors.Is(err, state.ErrNotYet) {
@@ -92,8 +92,8 @@ func (l *leader) readRetries(ctx context.Context, q state.Querier, now time.Time
 	for subject, stored := range due {
 		// A due record is a retry request only if it has the current failure count and became due
 		// after the last attempt. Any other due record comes from an outdated checkpoint.
-		if t := l.scheduler.failureOf(subject); t != nil && t.failures == stored.failures && stored.nextAt.After(t.lastAttempt) {
-			t.retryRequested = true
+		if failure := l.scheduler.failureOf(subject); failure != nil && failure.failures == stored.failures && stored.nextAt.After(failure.lastAttempt) {
+			failure.retryRequested = true
 		}
 	}
 	return err
@@ -117,19 +117,19 @@ func (l *leader) findStreams(ctx context.Context) error {
 		return nil
 	}
 	l.streamsCheckedAt = time.Now()
-	var waiting []catalog.News
+	var unannounced []catalog.News
 	if after, ok := l.scheduler.oldestFailingCursor(); ok {
 		streams, err := l.runningStreams(ctx)
 		for more := len(streams) > 0; more && err == nil; {
-			const page = 500
+			const pageSize = 500
 			var changes []catalog.News
-			changes, err = l.o.Catalog.News(ctx, after, page)
+			changes, err = l.o.Catalog.News(ctx, after, pageSize)
 			for _, n := range changes {
 				if after = n.Seq; slices.ContainsFunc(streams, func(v catalog.Video) bool { return v.UUID == n.Video }) {
-					waiting = append(waiting, n)
+					unannounced = append(unannounced, n)
 				}
 			}
-			more = len(changes) == page
+			more = len(changes) == pageSize
 		}
 		if err != nil {
 			return fmt.Errorf("find unannounced streams: %w", err)
@@ -137,7 +137,7 @@ func (l *leader) findStreams(ctx context.Context) error {
 	}
 	l.scheduler.mu.Lock()
 	defer l.scheduler.mu.Unlock()
-	l.scheduler.runningStreams = waiting
+	l.scheduler.runningStreams = unannounced
 	return nil
 }
 
@@ -147,8 +147,8 @@ func (s *scheduler) oldestFailingCursor() (seen int64, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, in := range s.inboxes {
-		own, host := &in.failure, &in.host.failure
-		if in.subscribed && own.failures+host.failures > 0 && !own.lost && !host.lost && (!ok || in.seen < seen) {
+		inboxFailure, hostFailure := &in.failure, &in.host.failure
+		if in.subscribed && inboxFailure.failures+hostFailure.failures > 0 && !inboxFailure.lost && !hostFailure.lost && (!ok || in.seen < seen) {
 			seen, ok = in.seen, true
 		}
 	}

@@ -63,9 +63,9 @@ type inbox struct {
 	follows    []string // names of the local actors that it follows
 	subscribed bool     // it receives public changes
 	seen       int64    // its cursor: the last change log entry that it has received
-	// caughtUpAt is the value of seen when the inbox was last fully caught up. The inbox may have
+	// caughtUpSeq is the value of seen when the inbox was last fully caught up. The inbox may have
 	// missed later entries, because a subject moves to the end of the log when it changes.
-	caughtUpAt         int64
+	caughtUpSeq         int64
 	committed          bool    // a cursor is committed, though it may be stale
 	dirty              bool    // the cursor needs to be committed
 	direct             []int64 // IDs of its queued direct activities
@@ -83,7 +83,7 @@ type item struct {
 	follows       []string
 	directID      int64
 	cursor        int64
-	caughtUpAt    int64
+	caughtUpSeq    int64
 	logPosition   int64
 	skipForwarded bool // skip forwarded activities
 }
@@ -99,21 +99,21 @@ func newScheduler(now time.Time, random func() float64) *scheduler {
 func (s *scheduler) load(cursors []cursor, direct []directActivity, failures map[string]failureState, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, l := range direct {
-		s.ensureInbox(l.inbox) // refresh adds the direct activities
+	for _, activity := range direct {
+		s.ensureInbox(activity.inbox) // refresh adds the direct activities
 	}
 	for _, c := range cursors {
 		in := s.ensureInbox(c.URL)
-		in.subscribed, in.committed, in.seen, in.caughtUpAt = true, true, c.Seen, c.Even
+		in.subscribed, in.committed, in.seen, in.caughtUpSeq = true, true, c.Seen, c.Even
 	}
-	for subject, t := range failures {
+	for subject, failure := range failures {
 		// Time past the scheduled attempt does not count as failing, because nothing was tried.
-		t.lost = min(now.Sub(t.failingSince), t.nextAt.Sub(t.failingSince)) >= lostAfter
+		failure.lost = min(now.Sub(failure.failingSince), failure.nextAt.Sub(failure.failingSince)) >= lostAfter
 		switch h, in := s.hosts[subject], s.inboxes[subject]; {
 		case h != nil:
-			h.failure = t
+			h.failure = failure
 		case in != nil:
-			in.failure = t
+			in.failure = failure
 		default:
 			s.recovered = append(s.recovered, subject)
 			s.markDirty(now)
@@ -160,7 +160,7 @@ func (s *scheduler) refresh(audience []follows.Receiver, direct []directActivity
 		in := s.ensureInbox(r.Inbox)
 		in.follows = r.Locals
 		if !in.subscribed {
-			in.subscribed, in.seen, in.caughtUpAt, in.committed, in.dirty = true, logEnd, logEnd, false, true
+			in.subscribed, in.seen, in.caughtUpSeq, in.committed, in.dirty = true, logEnd, logEnd, false, true
 			s.uncommittedInboxes++
 			s.markDirty(now)
 		}
@@ -201,8 +201,8 @@ func (s *scheduler) removeIfUnused(in *inbox, now time.Time) {
 }
 
 // forgetFailure makes the next checkpoint delete the failure record of a removed host or inbox.
-func (s *scheduler) forgetFailure(subject string, t *failureState, now time.Time) {
-	if t.failures > 0 || t.dirty {
+func (s *scheduler) forgetFailure(subject string, failure *failureState, now time.Time) {
+	if failure.failures > 0 || failure.dirty {
 		s.recovered = append(s.recovered, subject)
 		s.markDirty(now)
 	}
@@ -256,18 +256,18 @@ func (s *scheduler) dueInbox(h *host, now time.Time) *inbox {
 	if tooEarly(now, h.pausedUntil) {
 		return nil
 	}
-	var first *inbox
+	var best *inbox
 	for _, in := range h.inboxes {
 		if in.subscribed && !in.committed {
 			return nil
 		}
 		urgent := s.missesStream(in)
-		waits := tooEarly(now, h.failure.nextAttempt(urgent)) || tooEarly(now, in.failure.nextAttempt(urgent))
-		if in.pending(s.logPosition) && !waits && (first == nil || in.lastTurn < first.lastTurn) {
-			first = in
+		inBackoff := tooEarly(now, h.failure.nextAttempt(urgent)) || tooEarly(now, in.failure.nextAttempt(urgent))
+		if in.pending(s.logPosition) && !inBackoff && (best == nil || in.lastTurn < best.lastTurn) {
+			best = in
 		}
 	}
-	return first
+	return best
 }
 
 // acquireHost dequeues a host and marks it busy, or returns nil. Healthy hosts come first, and
@@ -308,94 +308,94 @@ func (s *scheduler) nextItem(h *host, now time.Time) (item, bool) {
 	}
 	s.turns++
 	in.lastTurn = s.turns
-	i := item{inbox: in.url, follows: in.follows, cursor: in.seen, caughtUpAt: in.caughtUpAt, logPosition: s.logPosition, skipForwarded: now.Before(in.skipForwardedUntil)}
+	work := item{inbox: in.url, follows: in.follows, cursor: in.seen, caughtUpSeq: in.caughtUpSeq, logPosition: s.logPosition, skipForwarded: now.Before(in.skipForwardedUntil)}
 	if len(in.direct) > 0 {
-		i.directID = in.direct[0]
+		work.directID = in.direct[0]
 	}
-	return i, true
+	return work, true
 }
 
 // recordResult records the result of a delivery. The lost result is true if the host or inbox has
 // just exceeded lostAfter. The deleted result is true if the inbox answered 410 Gone after an
 // earlier failure. A first 410 is retried a day later, so that one mistaken response does not
 // remove followers.
-func (s *scheduler) recordResult(h *host, i item, r result, now time.Time) (lost, deleted bool) {
+func (s *scheduler) recordResult(h *host, work item, res result, now time.Time) (lost, deleted bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if r.responded {
+	if res.responded {
 		s.recordResponse(now)
 	}
-	if r.elapsed > 0 && !r.forwarded {
-		h.slow = r.elapsed > slowThreshold
+	if res.elapsed > 0 && !res.forwarded {
+		h.slow = res.elapsed > slowThreshold
 	}
-	in := s.inboxes[i.inbox]
+	in := s.inboxes[work.inbox]
 	if in == nil { // unsubscribed during the delivery
 		return false, false
 	}
-	if r.elapsed >= slowThreshold && r.forwarded {
+	if res.elapsed >= slowThreshold && res.forwarded {
 		in.skipForwardedUntil = now.Add(skipForwardedPeriod)
 	}
-	extra := in.failure.isExtraAttempt(now)
-	switch r.outcome {
+	isExtraAttempt := in.failure.isExtraAttempt(now)
+	switch res.outcome {
 	case outcomeDone:
-		if r.responded {
+		if res.responded {
 			s.recordSuccess(&h.failure, now)
 			s.recordSuccess(&in.failure, now)
 		}
-		s.advance(in, i, r, now)
+		s.advance(in, work, res, now)
 	case outcomeGone:
 		s.recordSuccess(&h.failure, now)
-		deleted = !extra && in.failure.failures > 0 && in.failure.error == r.error // the previous failure was a 410 too
-		lost = in.failure.recordFailure(now, r.error, lostRetryInterval, s.random())
+		deleted = !isExtraAttempt && in.failure.failures > 0 && in.failure.error == res.error // the previous failure was a 410 too
+		lost = in.failure.recordFailure(now, res.error, lostRetryInterval, s.random())
 		s.dropDirect(in, now)
 	case outcomeRefused:
 		s.recordSuccess(&h.failure, now)
-		lost = in.failure.recordFailure(now, r.error, r.minRetryDelay, s.random())
-		if !extra {
-			in.refusals[i.refusalIndex()]++
+		lost = in.failure.recordFailure(now, res.error, res.minRetryDelay, s.random())
+		if !isExtraAttempt {
+			in.refusals[work.refusalIndex()]++
 		}
-		if in.refusals[i.refusalIndex()] >= maxRefusals {
-			s.advance(in, i, r, now)
+		if in.refusals[work.refusalIndex()] >= maxRefusals {
+			s.advance(in, work, res, now)
 			in.failure.nextAt = now // the next message may be accepted
 		}
 		if in.failure.lost {
 			s.dropDirect(in, now)
 		}
 	case outcomeUnreachable:
-		lost = h.failure.recordFailure(now, r.error, r.minRetryDelay, s.random())
+		lost = h.failure.recordFailure(now, res.error, res.minRetryDelay, s.random())
 		if h.failure.lost {
 			for _, in := range h.inboxes {
 				s.dropDirect(in, now)
 			}
 		}
 	case outcomeLocalError:
-		h.pausedUntil = now.Add(r.minRetryDelay)
+		h.pausedUntil = now.Add(res.minRetryDelay)
 		return false, false
 	}
 	s.markDirty(now)
 	return lost, deleted
 }
 
-func (s *scheduler) recordSuccess(t *failureState, now time.Time) {
-	if t.failures > 0 {
-		t.clear()
+func (s *scheduler) recordSuccess(failure *failureState, now time.Time) {
+	if failure.failures > 0 {
+		failure.clear()
 		s.markDirty(now)
 	}
 }
 
 // advance moves an inbox past a delivered or skipped item.
-func (s *scheduler) advance(in *inbox, i item, r result, now time.Time) {
-	in.refusals[i.refusalIndex()] = 0
+func (s *scheduler) advance(in *inbox, work item, r result, now time.Time) {
+	in.refusals[work.refusalIndex()] = 0
 	switch {
-	case i.directID > 0:
-		if k := slices.Index(in.direct, i.directID); k >= 0 {
+	case work.directID > 0:
+		if k := slices.Index(in.direct, work.directID); k >= 0 {
 			in.direct = slices.Delete(in.direct, k, k+1)
-			s.finishedDirect = append(s.finishedDirect, i.directID)
+			s.finishedDirect = append(s.finishedDirect, work.directID)
 		}
 	case in.subscribed && r.seen > in.seen:
 		in.seen, in.dirty = r.seen, true
 		if r.caughtUp {
-			in.caughtUpAt = r.seen
+			in.caughtUpSeq = r.seen
 		}
 	}
 	s.markDirty(now)
@@ -413,14 +413,14 @@ func (s *scheduler) dropDirect(in *inbox, now time.Time) {
 // network was probably down. The hosts that began to fail during that period are then retried at
 // once.
 func (s *scheduler) recordResponse(now time.Time) {
-	before := s.lastResponse
+	previousResponse := s.lastResponse
 	s.lastResponse = now
-	if now.Sub(before) < minBackoff {
+	if now.Sub(previousResponse) < minBackoff {
 		return
 	}
 	for _, h := range s.hosts {
-		if t := &h.failure; t.failures > 0 && t.failingSince.After(before) && now.Sub(t.failingSince) >= minBackoff {
-			t.nextAt = now
+		if failure := &h.failure; failure.failures > 0 && failure.failingSince.After(previousResponse) && now.Sub(failure.failingSince) >= minBackoff {
+			failure.nextAt = now
 		}
 	}
 }

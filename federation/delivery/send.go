@@ -57,35 +57,35 @@ type result struct {
 }
 
 // deliverItem delivers one item to its inbox.
-func (l *leader) deliverItem(ctx context.Context, i *item) result {
-	if i.directID > 0 {
-		actor, body, ok, err := l.loadDirect(ctx, i.directID)
+func (l *leader) deliverItem(ctx context.Context, work *item) result {
+	if work.directID > 0 {
+		actor, body, ok, err := l.loadDirect(ctx, work.directID)
 		switch {
 		case err != nil:
 			return l.localFailure(ctx, err)
 		case !ok:
 			return result{} // evicted from the full queue
 		}
-		return l.send(ctx, i.inbox, publish.Message{Actor: actor, Body: body})
+		return l.send(ctx, work.inbox, publish.Message{Actor: actor, Body: body})
 	}
 	// Only the first entry is sent. The second entry shows whether the inbox is then caught up.
-	changes, err := l.o.Catalog.News(ctx, i.cursor, 2)
+	changes, err := l.o.Catalog.News(ctx, work.cursor, 2)
 	if err != nil {
 		return l.localFailure(ctx, err)
 	}
 	if len(changes) == 0 {
-		return result{seen: i.logPosition, caughtUp: true}
+		return result{seen: work.logPosition, caughtUp: true}
 	}
-	all, err := l.messages(ctx, i, changes[0])
+	all, err := l.messages(ctx, work, changes[0])
 	if err != nil {
 		return l.localFailure(ctx, err)
 	}
 	r := result{}
 	for _, m := range all {
 		// Except is set only on a forwarded activity, which is never sent back to its origin host.
-		if followsAny(m.Locals, i.follows) && (m.Except == "" || m.Except != activitypub.HostOf(i.inbox) && !i.skipForwarded) {
+		if followsAny(m.Locals, work.follows) && (m.Except == "" || m.Except != activitypub.HostOf(work.inbox) && !work.skipForwarded) {
 			elapsed := r.elapsed
-			r = l.send(ctx, i.inbox, m)
+			r = l.send(ctx, work.inbox, m)
 			r.elapsed = max(r.elapsed, elapsed)
 		}
 		if r.outcome != outcomeDone {
@@ -102,17 +102,17 @@ func (l *leader) deliverItem(ctx context.Context, i *item) result {
 // of the log before the inbox was served, or a response may have been lost. Unless the inbox
 // certainly knows the subject, it gets both the creation and the later changes, without duplicates.
 // A deletion is always sent.
-func (l *leader) messages(ctx context.Context, i *item, n catalog.News) (all []publish.Message, err error) {
-	if n.Since > i.caughtUpAt && !n.Gone {
+func (l *leader) messages(ctx context.Context, work *item, change catalog.News) (all []publish.Message, err error) {
+	if change.Since > work.caughtUpSeq && !change.Gone {
 		// If the entry's Seq equals its First, the subject has not changed since its first
 		// publication.
-		if all, err = l.renderer.render(ctx, n, true); err != nil || n.Seq == n.First {
+		if all, err = l.renderer.render(ctx, change, true); err != nil || change.Seq == change.First {
 			return all, err
 		}
 	}
-	rest, err := l.renderer.render(ctx, n, false)
+	updates, err := l.renderer.render(ctx, change, false)
 	all = slices.Clip(all) // the slice is shared with the cache
-	for _, m := range rest {
+	for _, m := range updates {
 		if !slices.ContainsFunc(all, func(msg publish.Message) bool { return bytes.Equal(msg.Body, m.Body) }) {
 			all = append(all, m)
 		}
@@ -174,7 +174,7 @@ func (l *leader) send(ctx context.Context, inbox string, m publish.Message) resu
 		return result{outcome: outcomeLocalError}
 	}
 	timedOut := forwarded && errors.Is(err, context.DeadlineExceeded)
-	if sign := (signError{}); errors.As(err, &sign) && !timedOut {
+	if signErr := (signError{}); errors.As(err, &signErr) && !timedOut {
 		return l.localFailure(ctx, err)
 	}
 	l.renderFailed.Store(false)
@@ -183,7 +183,7 @@ func (l *leader) send(ctx context.Context, inbox string, m publish.Message) resu
 		r = result{} // count a failed forward as done; see the doc comment
 	}
 	r.elapsed, r.forwarded = time.Since(start), forwarded
-	l.metrics.seconds.Observe(r.elapsed.Seconds())
+	l.metrics.requestSeconds.Observe(r.elapsed.Seconds())
 	l.metrics.messages.WithLabelValues(outcomeLabel(r.outcome, err)).Inc()
 	return r
 }
@@ -199,9 +199,9 @@ func (l *leader) yieldCPU(ctx context.Context, elapsed time.Duration) {
 }
 
 // outcomeLabel returns the "result" label of shoal_delivery_messages_total.
-func outcomeLabel(f outcomeKind, err error) string {
+func outcomeLabel(outcome outcomeKind, err error) string {
 	switch {
-	case f != outcomeDone:
+	case outcome != outcomeDone:
 		return "failed"
 	case err != nil && !errors.Is(err, fetch.ErrTooLarge):
 		return "refused"
@@ -236,17 +236,17 @@ func classify(err error) result {
 // failureReason returns the short failure reason to store for a request that got no response. The
 // strings are kept in the replicated state, and failureText translates them for display.
 func failureReason(err error) string {
-	var name *net.DNSError
-	var cert *tls.CertificateVerificationError
-	var timeout net.Error
+	var dnsErr *net.DNSError
+	var certErr *tls.CertificateVerificationError
+	var netErr net.Error
 	switch {
-	case errors.As(err, &name) && name.IsNotFound:
+	case errors.As(err, &dnsErr) && dnsErr.IsNotFound:
 		return "the name is not known"
-	case errors.As(err, &name):
+	case errors.As(err, &dnsErr):
 		return "the name cannot be looked up"
-	case errors.As(err, &cert):
+	case errors.As(err, &certErr):
 		return "its certificate is not valid"
-	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded), errors.As(err, &timeout) && timeout.Timeout():
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded), errors.As(err, &netErr) && netErr.Timeout():
 		return "no answer in time"
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return "nobody listens there"

@@ -71,14 +71,14 @@ func (l *leader) sendViewerCounts(ctx context.Context, sent map[string]countedSt
 	var posts []func()
 	for i := range streams {
 		v := &streams[i]
-		n, last := l.o.Viewers(v.UUID), sent[v.UUID]
+		viewers, last := l.o.Viewers(v.UUID), sent[v.UUID]
 		switch {
-		case n == 0: // the next loop sends the zero, if it is needed
+		case viewers == 0: // the next loop sends the zero, if it is needed
 		case time.Since(last.sentAt) < countInterval-countPollInterval/2:
 			current[v.UUID] = last
 		default:
 			current[v.UUID] = countedStream{v.ID, v.Channel.Name, []string{activitypub.InstanceName, v.Channel.Name, v.Channel.Account.Name}, time.Now()}
-			posts = append(posts, l.viewerCountSenders(ctx, v.UUID, current[v.UUID], n)...)
+			posts = append(posts, l.viewerCountSenders(ctx, v.UUID, current[v.UUID], viewers)...)
 		}
 	}
 	for uuid, v := range sent {
@@ -105,14 +105,14 @@ func (l *leader) sendViewerCounts(ctx context.Context, sent map[string]countedSt
 }
 
 // viewerCountSenders returns one function per follower inbox that sends a stream's viewer count.
-func (l *leader) viewerCountSenders(ctx context.Context, uuid string, v countedStream, viewers int) (posts []func()) {
-	inboxes := l.scheduler.followerInboxes(v.follows)
+func (l *leader) viewerCountSenders(ctx context.Context, uuid string, stream countedStream, viewers int) (posts []func()) {
+	inboxes := l.scheduler.followerInboxes(stream.follows)
 	if len(inboxes) == 0 {
 		return nil
 	}
 	instance := l.o.At.Instance()
-	body, err := activitypub.Encode(activitypub.Builder{At: l.o.At}.ViewCounter(l.o.At.Video(uuid), strconv.FormatInt(v.id, 10), uuid, int64(viewers),
-		l.o.Now().Add(countLifetime), activitypub.Public, activitypub.Followers(instance), activitypub.Followers(l.o.At.Channel(v.channel))))
+	body, err := activitypub.Encode(activitypub.Builder{At: l.o.At}.ViewCounter(l.o.At.Video(uuid), strconv.FormatInt(stream.id, 10), uuid, int64(viewers),
+		l.o.Now().Add(countLifetime), activitypub.Public, activitypub.Followers(instance), activitypub.Followers(l.o.At.Channel(stream.channel))))
 	if err != nil {
 		return nil
 	}

@@ -21,26 +21,26 @@ func (d *Discussion) buildNote(ctx context.Context, v *catalog.Video, c *comment
 	}
 	video, owner := d.videoIDs(v)
 	account := d.o.At.Account(c.Author.Name)
-	f := activitypub.CommentFacts{
+	input := activitypub.CommentFacts{
 		ID: d.commentID(c), Account: account, Video: video, Content: c.Text, Markdown: true, Published: c.Created, Updated: c.Updated,
 		To: []string{owner}, Cc: []string{activitypub.Followers(account)}, Approval: c.Approval,
 	}
-	var parent *comments.Comment
+	var remoteParent *comments.Comment
 	if c.ReplyTo != 0 {
-		to, err := d.Comment(ctx, c.ReplyTo)
+		repliedTo, err := d.Comment(ctx, c.ReplyTo)
 		if err != nil {
 			return nil, err
 		}
-		if f.InReplyTo = d.commentID(&to); to.Author.URL != "" {
-			parent = &to
-			f.To = append(f.To, to.Author.URL)
+		if input.InReplyTo = d.commentID(&repliedTo); repliedTo.Author.URL != "" {
+			remoteParent = &repliedTo
+			input.To = append(input.To, repliedTo.Author.URL)
 		}
 	}
-	n := d.build.Comment(f)
-	if parent != nil { // Microblogging software notifies users through mentions.
-		n.Tag = append(n.Tag, activitypub.Tag{Type: activitypub.TypeMention, Name: "@" + parent.Author.Name, Href: parent.Author.URL})
+	note := d.build.Comment(input)
+	if remoteParent != nil { // Microblogging software notifies users through mentions.
+		note.Tag = append(note.Tag, activitypub.Tag{Type: activitypub.TypeMention, Name: "@" + remoteParent.Author.Name, Href: remoteParent.Author.URL})
 	}
-	return n, nil
+	return note, nil
 }
 
 // buildCreate builds the Create for a local account's comment.
@@ -55,12 +55,12 @@ func (d *Discussion) buildCreate(ctx context.Context, v *catalog.Video, c *comme
 // Tell builds the activities for a change log entry about a comment (see delivery.Teller), and
 // delegates all other entries to Options.Teller. A comment that the inbox already knows is sent
 // again, because it has changed.
-func (d *Discussion) Tell(ctx context.Context, n catalog.News, cursor int64) ([]publish.Message, error) {
-	uuid, id, ok := comments.ParseChangeKey(n.Video)
+func (d *Discussion) Tell(ctx context.Context, change catalog.News, cursor int64) ([]publish.Message, error) {
+	uuid, id, ok := comments.ParseChangeKey(change.Video)
 	if !ok {
-		return d.o.Teller.Tell(ctx, n, cursor)
+		return d.o.Teller.Tell(ctx, change, cursor)
 	}
-	m := publish.Message{Locals: []string{activitypub.InstanceName, n.Channel, n.Account}}
+	message := publish.Message{Locals: []string{activitypub.InstanceName, change.Channel, change.Account}}
 	c, err := d.Comment(ctx, id)
 	if errors.Is(err, comments.ErrNotFound) {
 		return nil, nil // the video was deleted, which has its own entry
@@ -70,38 +70,38 @@ func (d *Discussion) Tell(ctx context.Context, n catalog.News, cursor int64) ([]
 	}
 	// Skip the deletion of a comment that the inbox never received, and any comment that is not
 	// visible.
-	if n.Gone && n.Since > cursor || !n.Gone && c.State != comments.Visible {
+	if change.Gone && change.Since > cursor || !change.Gone && c.State != comments.Visible {
 		return nil, nil
 	}
 	v, err := d.o.Videos.Video(ctx, uuid)
-	if err != nil || !n.Gone && v.Privacy != catalog.Public {
+	if err != nil || !change.Gone && v.Privacy != catalog.Public {
 		return nil, catalog.IgnoreNotFound(err) // comments must not reveal a non-public video
 	}
 	var a *activitypub.Activity
 	switch {
-	case n.Gone:
+	case change.Gone:
 		// Mastodon accepts a Delete only from the author. PeerTube also accepts it from the video's
 		// account.
 		author, err := d.FormerAuthor(ctx, id)
 		if err != nil {
 			return nil, err
 		}
-		actor := d.o.At.Account(cmp.Or(author, n.Account))
+		actor := d.o.At.Account(cmp.Or(author, change.Account))
 		a = d.build.Delete(actor, d.commentID(&c), activitypub.Followers(actor))
 	case c.URL != "": // a remote comment, which is forwarded unchanged
-		if m.Body, err = d.Letter(ctx, id); err != nil || m.Body == nil { // the original activity
+		if message.Body, err = d.Letter(ctx, id); err != nil || message.Body == nil { // the original activity
 			return nil, err
 		}
-		m.Actor, m.Except = d.o.At.Instance(), activitypub.HostOf(c.URL)
-		return []publish.Message{m}, nil
+		message.Actor, message.Except = d.o.At.Instance(), activitypub.HostOf(c.URL)
+		return []publish.Message{message}, nil
 	default:
 		if a, err = d.buildCreate(ctx, &v, &c); err != nil {
 			return nil, catalog.IgnoreNotFound(err)
 		}
 	}
-	m.Actor = a.Actor
-	m.Body, err = activitypub.Encode(a)
-	return []publish.Message{m}, err
+	message.Actor = a.Actor
+	message.Body, err = activitypub.Encode(a)
+	return []publish.Message{message}, err
 }
 
 // Object returns a local comment as a *Note, or as a *Tombstone if it was deleted. The arguments
@@ -131,16 +131,16 @@ func (d *Discussion) Object(ctx context.Context, uuid, number string) (activityp
 
 // buildTombstone builds the Tombstone for a deleted local comment.
 func (d *Discussion) buildTombstone(ctx context.Context, v *catalog.Video, c *comments.Comment) (*activitypub.Tombstone, error) {
-	f := activitypub.CommentFacts{ID: d.commentID(c), Published: c.Created, Updated: c.Updated}
-	f.Video, _ = d.videoIDs(v)
+	input := activitypub.CommentFacts{ID: d.commentID(c), Published: c.Created, Updated: c.Updated}
+	input.Video, _ = d.videoIDs(v)
 	if c.ReplyTo != 0 {
 		parent, err := d.Comment(ctx, c.ReplyTo)
 		if err != nil {
 			return nil, err
 		}
-		f.InReplyTo = d.commentID(&parent)
+		input.InReplyTo = d.commentID(&parent)
 	}
-	return d.build.DeletedComment(f), nil
+	return d.build.DeletedComment(input), nil
 }
 
 // Comments returns a page of the comment IDs of a local video, and their total number.

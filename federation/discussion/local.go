@@ -32,8 +32,8 @@ func (d *Discussion) originInbox(ctx context.Context, v *catalog.Video) (string,
 }
 
 // Put stores a local account's comment, like Remarks.Put, and federates it.
-func (d *Discussion) Put(ctx context.Context, n comments.NewComment) (comments.Comment, error) {
-	v, err := d.o.Videos.Video(ctx, n.Video)
+func (d *Discussion) Put(ctx context.Context, newComment comments.NewComment) (comments.Comment, error) {
+	v, err := d.o.Videos.Video(ctx, newComment.Video)
 	if err != nil {
 		return comments.Comment{}, err
 	}
@@ -41,7 +41,7 @@ func (d *Discussion) Put(ctx context.Context, n comments.NewComment) (comments.C
 	if err != nil {
 		return comments.Comment{}, err
 	}
-	c, err := d.Remarks.Put(ctx, n)
+	c, err := d.Remarks.Put(ctx, newComment)
 	if err != nil {
 		return c, err
 	}

@@ -108,14 +108,14 @@ func mayDeliver(v *catalog.Video, sender, actor string) bool {
 
 // handleComment stores a new or edited remote comment.
 func (d *Discussion) handleComment(ctx context.Context, sender string, a *activitypub.Activity) error {
-	n := a.Object.Object.(*activitypub.Note) // checked by Take
-	if n.InReplyTo == "" {
+	note := a.Object.Object.(*activitypub.Note) // checked by Take
+	if note.InReplyTo == "" {
 		return nil // a top-level post
 	}
-	if err := d.o.Rules.Note(n); err != nil {
+	if err := d.o.Rules.Note(note); err != nil {
 		return err
 	}
-	v, replyTo, err := d.resolveTarget(ctx, n.InReplyTo)
+	v, replyTo, err := d.resolveTarget(ctx, note.InReplyTo)
 	if err != nil {
 		return catalog.IgnoreNotFound(err)
 	}
@@ -126,7 +126,7 @@ func (d *Discussion) handleComment(ctx context.Context, sender string, a *activi
 	if err != nil {
 		return ignoreNotFound(err)
 	}
-	text := comments.Sanitize(stripMentions(noteText(n), names))
+	text := comments.Sanitize(stripMentions(noteText(note), names))
 	if text == "" {
 		return nil
 	}
@@ -138,20 +138,20 @@ func (d *Discussion) handleComment(ctx context.Context, sender string, a *activi
 		return nil
 	}
 	c := comments.NewComment{
-		Video: v.UUID, ReplyTo: replyTo, Author: authorOf(actor), Text: text, URL: n.ID, At: n.Published.Time,
+		Video: v.UUID, ReplyTo: replyTo, Author: authorOf(actor), Text: text, URL: note.ID, At: note.Published.Time,
 		Held: v.Remote == nil && v.Comments == activitypub.CommentsApproval,
 	}
 	if v.Remote != nil {
 		c.Origin = v.Remote.Host
 	}
-	existing, err := d.CommentByURL(ctx, n.ID)
+	existing, err := d.CommentByURL(ctx, note.ID)
 	if err != nil && !errors.Is(err, comments.ErrNotFound) {
 		return err
 	}
 	// A comment on a local video is forwarded to followers only if its author signed it. It is
 	// forwarded again when it is edited or carries the approval. Storing the raw activity causes
 	// the forwarding.
-	isNew := err != nil || n.ReplyApproval != "" || existing.Text != text
+	isNew := err != nil || note.ReplyApproval != "" || existing.Text != text
 	if isNew && a.Creator != "" && v.Remote == nil && d.forwardLimiter.allow(activitypub.HostOf(sender), d.o.Now()) == nil {
 		c.Activity = a.Text
 	}
@@ -253,8 +253,8 @@ func (d *Discussion) handleDecision(ctx context.Context, sender string, a *activ
 	if err := d.writeLimiter.allow(activitypub.HostOf(sender), d.o.Now()); err != nil {
 		return err
 	}
-	held := c.State == comments.Held
-	if c, err = d.Remarks.Approve(ctx, c.ID, a.ID); err != nil || !held {
+	wasHeld := c.State == comments.Held
+	if c, err = d.Remarks.Approve(ctx, c.ID, a.ID); err != nil || !wasHeld {
 		return err
 	}
 	// Resend the comment with the approval. Other instances show the forwarded comment only if it

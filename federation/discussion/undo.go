@@ -21,9 +21,9 @@ const reorderWindow = 2 * time.Second
 // would carry over to every later rating. An earlier Undo therefore cancels a rating with a reused
 // ID only if the two activities were plausibly reordered in transit.
 func (d *Discussion) undoableID(ctx context.Context, rating *activitypub.Activity) (string, error) {
-	reused := strings.HasPrefix(rating.ID, rating.Actor+"/likes/") ||
+	isReusedID := strings.HasPrefix(rating.ID, rating.Actor+"/likes/") ||
 		strings.HasPrefix(rating.ID, rating.Actor+"/dislikes/")
-	if !reused {
+	if !isReusedID {
 		return rating.ID, nil
 	}
 	undoneAt, err := d.RetractedAt(ctx, authorByID(rating.Actor), rating.ID)

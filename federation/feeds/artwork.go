@@ -26,8 +26,8 @@ const artworkCacheSize = 16
 
 // artworkOf returns the path of a channel's artwork, and its avatar if it has one.
 func (h *Handler) artworkOf(ctx context.Context, c *catalog.Channel) (path string, avatar avatars.Image, err error) {
-	all, err := h.Faces(ctx) // all avatars and banners
-	avatar = all[avatars.Slot{OwnerType: avatars.Channel, Owner: c.ID, Kind: avatars.Avatar}]
+	images, err := h.Faces(ctx) // all avatars and banners
+	avatar = images[avatars.Slot{OwnerType: avatars.Channel, Owner: c.ID, Kind: avatars.Avatar}]
 	version := avatar.Name
 	if version == "" {
 		shown := []byte(c.DisplayName)

@@ -21,23 +21,23 @@ func writeAtom(f *feed) ([]byte, error) {
 }
 
 // atom returns the video as an Atom entry.
-func (i *item) atom(origin string) xmlElement {
-	n := newElement("entry", "").withChildren(
-		newElement("id", origin+"/videos/watch/"+i.UUID),
-		newElement("title", i.Name),
-		newElement("published", rfc3339(i.published)),
-		newElement("updated", rfc3339(i.Updated)),
-		newElement("link", "", "rel", "alternate", "type", "text/html", "href", i.page),
-		newElement("author", "").withChildren(newElement("name", i.Channel.DisplayName)),
-		newElement("content", `<p><a href="`+i.page+`"><img src="`+i.preview+`" alt=""></a></p>`+paragraphsHTML(i.Description), "type", "html"),
+func (it *item) atom(origin string) xmlElement {
+	entry := newElement("entry", "").withChildren(
+		newElement("id", origin+"/videos/watch/"+it.UUID),
+		newElement("title", it.Name),
+		newElement("published", rfc3339(it.published)),
+		newElement("updated", rfc3339(it.Updated)),
+		newElement("link", "", "rel", "alternate", "type", "text/html", "href", it.page),
+		newElement("author", "").withChildren(newElement("name", it.Channel.DisplayName)),
+		newElement("content", `<p><a href="`+it.page+`"><img src="`+it.preview+`" alt=""></a></p>`+paragraphsHTML(it.Description), "type", "html"),
 	)
-	for _, t := range i.Tags {
-		n = n.withChildren(newElement("category", "", "term", t))
+	for _, t := range it.Tags {
+		entry = entry.withChildren(newElement("category", "", "term", t))
 	}
-	if i.media.url != "" {
-		n = n.withChildren(newElement("link", "", "rel", "enclosure", "type", i.media.contentType, "length", formatPositive(i.media.size), "href", i.media.url))
+	if it.media.url != "" {
+		entry = entry.withChildren(newElement("link", "", "rel", "enclosure", "type", it.media.contentType, "length", formatPositive(it.media.size), "href", it.media.url))
 	}
-	return n
+	return entry
 }
 
 // rfc3339 formats t as RFC 3339.

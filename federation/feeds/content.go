@@ -55,17 +55,17 @@ const (
 
 // load loads a feed's content.
 func (h *Handler) load(ctx context.Context, origin, selfURL string, q query) (*feed, error) {
-	s, err := h.Facts.Settings(ctx)
+	settings, err := h.Facts.Settings(ctx)
 	if err != nil {
 		return nil, err
 	}
 	f := &feed{
-		origin: origin, selfURL: selfURL, pageURL: origin + "/", title: s.Name, description: cmp.Or(s.Short, s.Name), author: s.Name, authorURL: origin + "/",
-		language: cmp.Or(s.Language, "en"), instance: s.Name, version: h.Version,
+		origin: origin, selfURL: selfURL, pageURL: origin + "/", title: settings.Name, description: cmp.Or(settings.Short, settings.Name), author: settings.Name, authorURL: origin + "/",
+		language: cmp.Or(settings.Language, "en"), instance: settings.Name, version: h.Version,
 	}
 	// Use the tagline only if the admin has named the instance.
-	if s.Name != catalog.DefaultSettings().Name {
-		f.description = cmp.Or(branding.Tagline(s), s.Name)
+	if settings.Name != catalog.DefaultSettings().Name {
+		f.description = cmp.Or(branding.Tagline(settings), settings.Name)
 	}
 	filter := q.filter()
 	restrict := h.restrictToOwner
@@ -106,8 +106,8 @@ func (h *Handler) load(ctx context.Context, origin, selfURL string, q query) (*f
 
 // setAvatar uses an account's or channel's avatar, if any, as the feed's image.
 func (h *Handler) setAvatar(ctx context.Context, f *feed, ownerKind avatars.OwnerType, owner int64) error {
-	all, err := h.Faces(ctx) // all avatars and banners
-	if path := links.FaceOf(all, avatars.Slot{OwnerType: ownerKind, Owner: owner, Kind: avatars.Avatar}); path != "" {
+	images, err := h.Faces(ctx) // all avatars and banners
+	if path := links.FaceOf(images, avatars.Slot{OwnerType: ownerKind, Owner: owner, Kind: avatars.Avatar}); path != "" {
 		f.imageURL = f.origin + path
 	}
 	return err
@@ -180,28 +180,28 @@ func findOne[T any](ctx context.Context, name string, id int64, byName func(cont
 }
 
 // setMetadata sets the feed's title, description, page and date.
-func (f *feed) setMetadata(title, text, page string, updated time.Time) {
-	f.title, f.description, f.pageURL, f.updated = title, cmp.Or(text, title), f.origin+page, updated
+func (f *feed) setMetadata(title, description, pagePath string, updated time.Time) {
+	f.title, f.description, f.pageURL, f.updated = title, cmp.Or(description, title), f.origin+pagePath, updated
 }
 
 // newItem converts a video to a feed item.
 func (h *Handler) newItem(origin string, v *catalog.Video) item {
-	i := item{
+	it := item{
 		Video: v, page: origin + links.Page(v), embed: origin + links.Embed(v),
 		thumbnail: origin + links.Picture(v, false), preview: origin + links.Picture(v, true), published: v.Published,
 	}
-	if i.published.IsZero() {
-		i.published = v.Created
+	if it.published.IsZero() {
+		it.published = v.Created
 	}
 	switch {
 	case v.Remote != nil && v.Remote.Playlist != "":
-		i.media = mediaFile{url: v.Remote.Playlist, contentType: typeHLS}
+		it.media = mediaFile{url: v.Remote.Playlist, contentType: typeHLS}
 	case v.Remote != nil:
-		i.media = mediaFile{url: v.Remote.File.URL, contentType: v.Remote.File.MediaType, size: v.Remote.File.Bytes}
+		it.media = mediaFile{url: v.Remote.File.URL, contentType: v.Remote.File.MediaType, size: v.Remote.File.Bytes}
 	case v.IsLive:
-		i.media = mediaFile{url: origin + links.Live(v), contentType: typeHLS}
+		it.media = mediaFile{url: origin + links.Live(v), contentType: typeHLS}
 	case len(v.Recordings) > 0:
-		i.media, i.alternate = h.mediaFiles(origin, v)
+		it.media, it.alternate = h.mediaFiles(origin, v)
 	}
-	return i
+	return it
 }

@@ -51,7 +51,7 @@ func (h *Handler) mediaFiles(origin string, v *catalog.Video) (main, audio media
 
 // medium is the value of podcast:medium.
 func (f *feed) medium() string {
-	if slices.ContainsFunc(f.items, func(i item) bool { return i.media.contentType == typeMP4 }) {
+	if slices.ContainsFunc(f.items, func(it item) bool { return it.media.contentType == typeMP4 }) {
 		return "video"
 	}
 	return "podcast"
@@ -59,11 +59,11 @@ func (f *feed) medium() string {
 
 // category returns the itunes:category element, with any subcategory nested in it.
 func (f *feed) category() xmlElement {
-	n := newElement("itunes:category", "", "text", f.podcast.Category)
+	element := newElement("itunes:category", "", "text", f.podcast.Category)
 	if sub := f.podcast.Subcategory; sub != "" {
-		n = n.withChildren(newElement("itunes:category", "", "text", sub))
+		element = element.withChildren(newElement("itunes:category", "", "text", sub))
 	}
-	return n
+	return element
 }
 
 func (m mediaFile) alternateEnclosure(isDefault string) xmlElement {

@@ -160,16 +160,16 @@ var (
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	httpd.HandlerFunc(func(w http.ResponseWriter, r *http.Request) error {
 		w.Header().Set("Access-Control-Allow-Origin", "*")
-		f, kind, ok := formatOf(r.URL.Path)
-		artwork := strings.HasPrefix(r.URL.Path, artworkPrefix)
-		if !ok && !artwork {
+		encoding, kind, ok := formatOf(r.URL.Path)
+		isArtwork := strings.HasPrefix(r.URL.Path, artworkPrefix)
+		if !ok && !isArtwork {
 			return errNoFeed
 		}
 		if r.Method != http.MethodGet && r.Method != http.MethodHead {
 			w.Header().Set("Allow", "GET, HEAD")
 			return &httpd.Error{Status: http.StatusMethodNotAllowed, Message: "method not allowed: use GET or HEAD"}
 		}
-		if artwork {
+		if isArtwork {
 			return h.serveArtwork(w, r)
 		}
 		origin, err := h.Origin(r)
@@ -188,11 +188,11 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			if err != nil {
 				return httpError(err)
 			}
-			body, err := f.write(feed)
+			body, err := encoding.write(feed)
 			if err != nil {
 				return err
 			}
-			resp = newResponse(body, f.contentType)
+			resp = newResponse(body, encoding.contentType)
 			h.cache.put(index, selfURL, resp)
 		}
 		resp.send(w, r, q.token != "")

@@ -44,24 +44,24 @@ type jsonAttachment struct {
 }
 
 func writeJSON(f *feed) ([]byte, error) {
-	all := jsonFeed{
+	doc := jsonFeed{
 		Version: "https://jsonfeed.org/version/1.1", Title: f.title, HomePage: f.pageURL, Self: f.selfURL, Description: f.description,
 		Language: f.language, Authors: []jsonAuthor{{f.author, f.authorURL}}, Items: []jsonItem{},
 	}
-	for _, i := range f.items {
-		j := jsonItem{
-			ID: f.origin + "/videos/watch/" + i.UUID, URL: i.page, Title: i.Name, Text: i.Description, Image: i.preview,
-			Published: rfc3339(i.published), Modified: rfc3339(i.Updated), Authors: []jsonAuthor{{Name: i.Channel.DisplayName}},
-			Tags: i.Tags, Language: i.Language,
+	for _, it := range f.items {
+		entry := jsonItem{
+			ID: f.origin + "/videos/watch/" + it.UUID, URL: it.page, Title: it.Name, Text: it.Description, Image: it.preview,
+			Published: rfc3339(it.published), Modified: rfc3339(it.Updated), Authors: []jsonAuthor{{Name: it.Channel.DisplayName}},
+			Tags: it.Tags, Language: it.Language,
 		}
-		if i.media.url != "" {
-			j.Attachments = []jsonAttachment{{i.media.url, i.media.contentType, i.media.size, seconds(i.Duration)}}
+		if it.media.url != "" {
+			entry.Attachments = []jsonAttachment{{it.media.url, it.media.contentType, it.media.size, seconds(it.Duration)}}
 		}
-		all.Items = append(all.Items, j)
+		doc.Items = append(doc.Items, entry)
 	}
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
 	e.SetEscapeHTML(false)
-	err := e.Encode(all)
+	err := e.Encode(doc)
 	return b.Bytes(), err
 }

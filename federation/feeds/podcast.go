@@ -41,8 +41,8 @@ func writePodcast(f *feed) ([]byte, error) {
 
 // explicit reports whether any item is marked as sensitive.
 func (f *feed) explicit() bool {
-	for _, i := range f.items {
-		if i.NSFW {
+	for _, it := range f.items {
+		if it.NSFW {
 			return true
 		}
 	}
@@ -55,43 +55,43 @@ var liveStates = map[catalog.VideoState]string{catalog.WaitingForLive: "pending"
 // episode returns the XML element for a podcast entry. A video becomes an item element, and a
 // stream becomes a liveItem element. A stream's replay is a separate item with the page URL as its
 // guid. Each broadcast of a permanent stream is a new liveItem.
-func (i *item) episode(f *feed) xmlElement {
-	n, guid := newElement("item", ""), newElement("guid", i.page)
-	if i.IsLive {
-		start, end := i.published, ""
-		switch i.State {
+func (it *item) episode(f *feed) xmlElement {
+	element, guid := newElement("item", ""), newElement("guid", it.page)
+	if it.IsLive {
+		start, end := it.published, ""
+		switch it.State {
 		case catalog.WaitingForLive:
-			start = i.Updated // the start is unknown, and PeerTube uses this value
+			start = it.Updated // the start is unknown, and PeerTube uses this value
 		case catalog.LiveEnded:
-			end = rfc3339(i.Updated)
+			end = rfc3339(it.Updated)
 		}
-		n = newElement("podcast:liveItem", "", "status", liveStates[i.State], "start", rfc3339(start), "end", end)
-		guid = newElement("guid", i.UUID+"_"+rfc3339(i.published), "isPermaLink", "false")
+		element = newElement("podcast:liveItem", "", "status", liveStates[it.State], "start", rfc3339(start), "end", end)
+		guid = newElement("guid", it.UUID+"_"+rfc3339(it.published), "isPermaLink", "false")
 	}
-	n = n.withChildren(
-		newElement("title", i.Name),
-		newElement("link", i.page),
+	element = element.withChildren(
+		newElement("title", it.Name),
+		newElement("link", it.page),
 		guid,
-		newElement("pubDate", rfc822(i.published)),
+		newElement("pubDate", rfc822(it.published)),
 		newElement("dc:creator", f.author),
 		newElement("podcast:person", f.author, "href", f.authorURL),
-		newElement("itunes:explicit", strconv.FormatBool(i.NSFW)),
-		newElement("podcast:socialInteract", "", "protocol", "activitypub", "uri", f.origin+"/videos/watch/"+i.UUID),
+		newElement("itunes:explicit", strconv.FormatBool(it.NSFW)),
+		newElement("podcast:socialInteract", "", "protocol", "activitypub", "uri", f.origin+"/videos/watch/"+it.UUID),
 	)
-	if text := paragraphsHTML(i.Description); text != "" {
-		n = n.withChildren(newElement("description", text))
+	if text := paragraphsHTML(it.Description); text != "" {
+		element = element.withChildren(newElement("description", text))
 	}
-	if i.Duration > 0 {
-		n = n.withChildren(newElement("itunes:duration", strconv.FormatInt(seconds(i.Duration), 10)))
+	if it.Duration > 0 {
+		element = element.withChildren(newElement("itunes:duration", strconv.FormatInt(seconds(it.Duration), 10)))
 	}
-	if i.IsLive {
-		n = n.withChildren(newElement("podcast:contentLink", i.Name, "href", i.page))
+	if it.IsLive {
+		element = element.withChildren(newElement("podcast:contentLink", it.Name, "href", it.page))
 	}
-	if i.media.url != "" {
-		n = n.withChildren(i.enclosure(), i.media.alternateEnclosure("true"))
+	if it.media.url != "" {
+		element = element.withChildren(it.enclosure(), it.media.alternateEnclosure("true"))
 	}
-	if i.alternate.url != "" {
-		n = n.withChildren(i.alternate.alternateEnclosure("false"))
+	if it.alternate.url != "" {
+		element = element.withChildren(it.alternate.alternateEnclosure("false"))
 	}
-	return n
+	return element
 }

@@ -24,8 +24,8 @@ var errTooLong = &httpd.Error{Status: http.StatusBadRequest, Message: "query par
 
 // parseQuery parses a feed's query. Like PeerTube, it ignores unknown parameters.
 func parseQuery(v url.Values, kind feedKind) (q query, err error) {
-	for _, all := range v {
-		if len(all[0]) > 300 {
+	for _, values := range v {
+		if len(values[0]) > 300 {
 			return q, errTooLong
 		}
 	}
@@ -109,8 +109,8 @@ func (q query) filter() catalog.VideoFilter {
 		f.Locality = map[string]catalog.Locality{"true": catalog.LocalOnly, "false": catalog.RemoteOnly}[q.local]
 	}
 	if q.nsfw != "" {
-		only := q.nsfw == "true"
-		f.NSFW = &only
+		nsfw := q.nsfw == "true"
+		f.NSFW = &nsfw
 	}
 	if q.podcast {
 		f.Count, f.States = maxEpisodes, []catalog.VideoState{catalog.Published, catalog.WaitingForLive, catalog.LiveEnded}

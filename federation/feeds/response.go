@@ -15,25 +15,25 @@ type response struct {
 	contentType, etag string
 }
 
-func newResponse(body []byte, kind string) *response {
+func newResponse(body []byte, contentType string) *response {
 	sum := sha256.Sum256(body)
-	return &response{body, kind, `"` + base64.RawURLEncoding.EncodeToString(sum[:12]) + `"`}
+	return &response{body, contentType, `"` + base64.RawURLEncoding.EncodeToString(sum[:12]) + `"`}
 }
 
 // send writes the feed. The private flag marks a personal feed, which shared caches must not store.
 // Feeds may be cached for a minute, because apps poll often and many of them poll at the top of the
 // hour.
-func (a *response) send(w http.ResponseWriter, r *http.Request, private bool) {
+func (resp *response) send(w http.ResponseWriter, r *http.Request, private bool) {
 	visibility := "public"
 	if private {
 		visibility = "private"
 	}
-	head := w.Header()
-	head.Set("Content-Type", a.contentType)
-	head.Set("Cache-Control", visibility+", max-age=60")
-	head.Set("X-Content-Type-Options", "nosniff")
-	head.Set("Etag", a.etag)
-	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(a.body))
+	header := w.Header()
+	header.Set("Content-Type", resp.contentType)
+	header.Set("Cache-Control", visibility+", max-age=60")
+	header.Set("X-Content-Type-Options", "nosniff")
+	header.Set("Etag", resp.etag)
+	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(resp.body))
 }
 
 // maxCacheBytes is the size of the feed cache in bytes, enough for about fifty feeds.
@@ -53,20 +53,20 @@ func (c *feedCache) get(index uint64, selfURL string) (*response, bool) {
 	if c.index != index {
 		return nil, false
 	}
-	a, ok := c.byURL[selfURL]
-	return a, ok
+	resp, ok := c.byURL[selfURL]
+	return resp, ok
 }
 
 // put caches a feed. It empties the cache first if the index has advanced or the cache is full.
-func (c *feedCache) put(index uint64, selfURL string, a *response) {
+func (c *feedCache) put(index uint64, selfURL string, resp *response) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if index < c.index || len(a.body) > maxCacheBytes {
+	if index < c.index || len(resp.body) > maxCacheBytes {
 		return
 	}
-	if index > c.index || c.byURL == nil || c.size+len(a.body) > maxCacheBytes {
+	if index > c.index || c.byURL == nil || c.size+len(resp.body) > maxCacheBytes {
 		c.index, c.size, c.byURL = index, 0, map[string]*response{}
 	}
-	c.size += len(a.body)
-	c.byURL[selfURL] = a
+	c.size += len(resp.body)
+	c.byURL[selfURL] = resp
 }

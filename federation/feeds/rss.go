@@ -45,50 +45,50 @@ func (f *feed) channelElements() []xmlElement {
 }
 
 // rss returns the video as an RSS item.
-func (i *item) rss() xmlElement {
-	n := newElement("item", "").withChildren(
-		newElement("title", i.Name),
-		newElement("link", i.page),
-		newElement("guid", i.page),
-		newElement("pubDate", rfc822(i.published)),
-		newElement("dc:creator", i.Channel.DisplayName),
+func (it *item) rss() xmlElement {
+	element := newElement("item", "").withChildren(
+		newElement("title", it.Name),
+		newElement("link", it.page),
+		newElement("guid", it.page),
+		newElement("pubDate", rfc822(it.published)),
+		newElement("dc:creator", it.Channel.DisplayName),
 	)
-	if text := paragraphsHTML(i.Description); text != "" {
-		n = n.withChildren(newElement("description", text))
+	if text := paragraphsHTML(it.Description); text != "" {
+		element = element.withChildren(newElement("description", text))
 	}
-	for _, t := range i.Tags {
-		n = n.withChildren(newElement("category", t))
+	for _, t := range it.Tags {
+		element = element.withChildren(newElement("category", t))
 	}
-	if i.media.url != "" {
-		n = n.withChildren(i.enclosure())
+	if it.media.url != "" {
+		element = element.withChildren(it.enclosure())
 	}
 	content := newElement("media:group", "")
-	if i.media.url != "" {
+	if it.media.url != "" {
 		medium := "video"
-		if i.media.contentType == typeM4A {
+		if it.media.contentType == typeM4A {
 			medium = "audio"
 		}
-		content = content.withChildren(newElement("media:content", "", "url", i.media.url, "type", i.media.contentType, "medium", medium, "isDefault", "true",
-			"fileSize", formatPositive(i.media.size), "duration", formatPositive(seconds(i.Duration)), "lang", i.Language))
+		content = content.withChildren(newElement("media:content", "", "url", it.media.url, "type", it.media.contentType, "medium", medium, "isDefault", "true",
+			"fileSize", formatPositive(it.media.size), "duration", formatPositive(seconds(it.Duration)), "lang", it.Language))
 	}
 	rating := "nonadult"
-	if i.NSFW {
+	if it.NSFW {
 		rating = "adult"
 	}
-	return n.withChildren(content.withChildren(
-		newElement("media:title", i.Name, "type", "plain"),
-		newElement("media:description", i.Description, "type", "plain"),
+	return element.withChildren(content.withChildren(
+		newElement("media:title", it.Name, "type", "plain"),
+		newElement("media:description", it.Description, "type", "plain"),
 		newElement("media:rating", rating),
-		newElement("media:thumbnail", "", "url", i.preview, "width", "850", "height", "480"),
-		newElement("media:thumbnail", "", "url", i.thumbnail, "width", "280", "height", "157"),
-		newElement("media:player", "", "url", i.embed),
-		newElement("media:community", "").withChildren(newElement("media:statistics", "", "views", strconv.FormatInt(i.Views, 10))),
+		newElement("media:thumbnail", "", "url", it.preview, "width", "850", "height", "480"),
+		newElement("media:thumbnail", "", "url", it.thumbnail, "width", "280", "height", "157"),
+		newElement("media:player", "", "url", it.embed),
+		newElement("media:community", "").withChildren(newElement("media:statistics", "", "views", strconv.FormatInt(it.Views, 10))),
 	))
 }
 
 // enclosure returns the item's enclosure. An unknown length is 0.
-func (i *item) enclosure() xmlElement {
-	return newElement("enclosure", "", "url", i.media.url, "length", strconv.FormatInt(i.media.size, 10), "type", i.media.contentType)
+func (it *item) enclosure() xmlElement {
+	return newElement("enclosure", "", "url", it.media.url, "length", strconv.FormatInt(it.media.size, 10), "type", it.media.contentType)
 }
 
 func seconds(d time.Duration) int64 { return int64(d.Round(time.Second) / time.Second) }

@@ -19,24 +19,24 @@ type xmlElement struct {
 // newElement returns an element with text and name-value pairs of attributes. Empty attributes are
 // omitted.
 func newElement(name, text string, attrs ...string) xmlElement {
-	n := xmlElement{XMLName: xml.Name{Local: name}, Text: text}
+	e := xmlElement{XMLName: xml.Name{Local: name}, Text: text}
 	for i := 0; i+1 < len(attrs); i += 2 {
 		if attrs[i+1] != "" {
-			n.Attrs = append(n.Attrs, xml.Attr{Name: xml.Name{Local: attrs[i]}, Value: attrs[i+1]})
+			e.Attrs = append(e.Attrs, xml.Attr{Name: xml.Name{Local: attrs[i]}, Value: attrs[i+1]})
 		}
 	}
-	return n
+	return e
 }
 
 // withChildren appends child elements.
-func (n xmlElement) withChildren(nodes ...xmlElement) xmlElement {
-	n.Nodes = append(n.Nodes, nodes...)
-	return n
+func (e xmlElement) withChildren(nodes ...xmlElement) xmlElement {
+	e.Nodes = append(e.Nodes, nodes...)
+	return e
 }
 
 // document encodes n as an XML document.
-func (n xmlElement) document() ([]byte, error) {
-	text, err := xml.Marshal(n)
+func (e xmlElement) document() ([]byte, error) {
+	text, err := xml.Marshal(e)
 	return append([]byte(xml.Header), append(text, '\n')...), err
 }
 

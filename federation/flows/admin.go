@@ -146,8 +146,8 @@ func (f *Flows) sendFollow(ctx context.Context, actor *activitypub.Actor, record
 }
 
 // followActivity builds the Follow activity for an outgoing follow.
-func (f *Flows) followActivity(local string, stored follows.Follow) *activitypub.Activity {
-	return activitypub.Builder{At: f.o.At}.Follow(local, stored.Remote.URL, stored.Activity)
+func (f *Flows) followActivity(localURL string, stored follows.Follow) *activitypub.Activity {
+	return activitypub.Builder{At: f.o.At}.Follow(localURL, stored.Remote.URL, stored.Activity)
 }
 
 // Unfollow ends an outgoing follow, sends the Undo and removes the imported videos.
@@ -156,20 +156,20 @@ func (f *Flows) Unfollow(ctx context.Context, id int64) error {
 	if err != nil {
 		return err
 	}
-	local, err := f.localActorURL(ctx, stored.Local)
-	if err == nil && local != "" {
-		err = f.post(ctx, stored.Remote, activitypub.Builder{At: f.o.At}.Undo(f.followActivity(local, stored)))
+	localURL, err := f.localActorURL(ctx, stored.Local)
+	if err == nil && localURL != "" {
+		err = f.post(ctx, stored.Remote, activitypub.Builder{At: f.o.At}.Undo(f.followActivity(localURL, stored)))
 	}
 	return errors.Join(err, f.removeImported(ctx, &stored.Remote))
 }
 
 // removeImported removes the videos that were imported because this instance followed the given
 // actor.
-func (f *Flows) removeImported(ctx context.Context, r *follows.Actor) error {
-	if r.Type == activitypub.TypeApplication {
-		return f.o.Videos.Forgotten(ctx, r.Host) // remove all of the instance's videos
+func (f *Flows) removeImported(ctx context.Context, remote *follows.Actor) error {
+	if remote.Type == activitypub.TypeApplication {
+		return f.o.Videos.Forgotten(ctx, remote.Host) // remove all of the instance's videos
 	}
-	return f.o.Videos.ForgottenActor(ctx, r.URL)
+	return f.o.Videos.ForgottenActor(ctx, remote.URL)
 }
 
 // Accept accepts a follower and notifies it.
@@ -184,8 +184,8 @@ func (f *Flows) Reject(ctx context.Context, id int64) error {
 
 // decide stores an admin's decision on a follower and sends it. It then follows back if the Policy
 // says so.
-func (f *Flows) decide(ctx context.Context, id int64, s follows.State) error {
-	stored, err := f.o.Follows.Judge(ctx, id, s) // store the decision
+func (f *Flows) decide(ctx context.Context, id int64, decision follows.State) error {
+	stored, err := f.o.Follows.Judge(ctx, id, decision) // store the decision
 	if err != nil {
 		return err
 	}
@@ -201,11 +201,11 @@ func (f *Flows) decide(ctx context.Context, id int64, s follows.State) error {
 // sendDecision sends an Accept or Reject unless the follow is pending. PeerTube accepts these
 // activities only at the follower's own inbox.
 func (f *Flows) sendDecision(ctx context.Context, stored follows.Follow) error {
-	local, err := f.localActorURL(ctx, stored.Local)
-	if err != nil || local == "" {
+	localURL, err := f.localActorURL(ctx, stored.Local)
+	if err != nil || localURL == "" {
 		return err
 	}
-	follow := &activitypub.Activity{Type: activitypub.TypeFollow, ID: stored.Activity, Actor: stored.Remote.URL, Object: activitypub.URL(local)}
+	follow := &activitypub.Activity{Type: activitypub.TypeFollow, ID: stored.Activity, Actor: stored.Remote.URL, Object: activitypub.URL(localURL)}
 	b, id := activitypub.Builder{At: f.o.At}, strconv.FormatInt(stored.ID, 10)
 	switch stored.State {
 	case follows.Accepted:

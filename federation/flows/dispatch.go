@@ -121,11 +121,11 @@ func (f *Flows) handleFollow(ctx context.Context, a *activitypub.Activity) error
 	if err != nil {
 		return err
 	}
-	s := follows.Accepted
+	initialState := follows.Accepted
 	if policy.Approve {
-		s = follows.Pending
+		initialState = follows.Pending
 	}
-	stored, err := f.answerFollow(ctx, a, s)
+	stored, err := f.answerFollow(ctx, a, initialState)
 	if err != nil {
 		return err
 	}
@@ -146,8 +146,8 @@ func (f *Flows) followBack(ctx context.Context, follower follows.Follow) error {
 	if err != nil || remote.Type != activitypub.TypeApplication || remote.PreferredUsername != activitypub.InstanceName {
 		return err
 	}
-	_, existing, err := f.o.Follows.Following(ctx, follows.Filter{Remote: remote.ID, Local: activitypub.InstanceName})
-	if err != nil || existing > 0 {
+	_, existingCount, err := f.o.Follows.Following(ctx, follows.Filter{Remote: remote.ID, Local: activitypub.InstanceName})
+	if err != nil || existingCount > 0 {
 		return err
 	}
 	_, err = f.sendFollow(ctx, remote, f.o.Follows.Follow)
@@ -156,16 +156,16 @@ func (f *Flows) followBack(ctx context.Context, follower follows.Follow) error {
 
 // answerFollow records a follower of a local actor and answers with the resulting state. It
 // returns the zero Follow if there is no such local actor.
-func (f *Flows) answerFollow(ctx context.Context, a *activitypub.Activity, s follows.State) (stored follows.Follow, err error) {
-	local, err := f.localActorName(ctx, a.Object.ID())
-	if err != nil || local == "" {
+func (f *Flows) answerFollow(ctx context.Context, a *activitypub.Activity, requestedState follows.State) (stored follows.Follow, err error) {
+	localName, err := f.localActorName(ctx, a.Object.ID())
+	if err != nil || localName == "" {
 		return stored, err
 	}
 	actor, err := f.o.Actors.Get(ctx, a.Actor, false)
 	if err != nil {
 		return stored, err
 	}
-	if stored, err = f.o.Follows.Followed(ctx, follows.ActorOf(actor), local, a.ID, s); err != nil {
+	if stored, err = f.o.Follows.Followed(ctx, follows.ActorOf(actor), localName, a.ID, requestedState); err != nil {
 		return stored, err
 	}
 	return stored, f.sendDecision(ctx, stored)
@@ -197,11 +197,11 @@ func (f *Flows) handleReject(ctx context.Context, a *activitypub.Activity) error
 	if err := f.o.Follows.Answered(ctx, a.Actor, f.localFollower(a), follows.Rejected); err != nil {
 		return err
 	}
-	all, _, err := f.o.Follows.Following(ctx, follows.Filter{Remote: a.Actor, Count: 1})
-	if err != nil || len(all) == 0 {
+	rejected, _, err := f.o.Follows.Following(ctx, follows.Filter{Remote: a.Actor, Count: 1})
+	if err != nil || len(rejected) == 0 {
 		return err
 	}
-	return f.removeImported(ctx, &all[0].Remote)
+	return f.removeImported(ctx, &rejected[0].Remote)
 }
 
 // localFollower returns the name of the local actor whose Follow an Accept or Reject answers. The

@@ -174,12 +174,12 @@ func (f *Flows) localActorName(ctx context.Context, url string) (string, error) 
 }
 
 // post queues a local actor's activity for the recipient's own inbox.
-func (f *Flows) post(ctx context.Context, to follows.Actor, activity *activitypub.Activity) error {
+func (f *Flows) post(ctx context.Context, recipient follows.Actor, activity *activitypub.Activity) error {
 	body, err := activitypub.Encode(activity)
 	if err != nil {
 		return err
 	}
-	return f.o.Letters.Post(ctx, to.Inbox, activity.Actor, body)
+	return f.o.Letters.Post(ctx, recipient.Inbox, activity.Actor, body)
 }
 
 // isTemporary reports whether err is temporary, so that a retry may succeed.

@@ -74,11 +74,11 @@ func (s setDomain) Apply(tx *state.Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	known, err := state.Value[bool](ctx, tx, "follows", `SELECT EXISTS (SELECT 1 FROM follow)`)
+	hasFollows, err := state.Value[bool](ctx, tx, "follows", `SELECT EXISTS (SELECT 1 FROM follow)`)
 	switch {
 	case err != nil:
 		return nil, err
-	case known && previous != "" && previous != s.Host:
+	case hasFollows && previous != "" && previous != s.Host:
 		return nil, &state.Refusal{Code: ErrDomain.Code, Text: fmt.Sprintf("This instance already federates as %[1]s. Changing its hostname to %[2]s would break its remote videos "+
 			"and followers. Set public_url back to https://%[1]s, or first remove all followers and follows.", previous, s.Host)}
 	}

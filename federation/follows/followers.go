@@ -14,7 +14,7 @@ import (
 // follow stays rejected until an admin accepts it (see Judge) or it is removed (see Unfollowed).
 // Followed returns ErrUndone if the activity's Undo arrived first. It can also return ErrInvalid or
 // ErrFull.
-func (f *Follows) Followed(ctx context.Context, remote Actor, local, activity string, s State) (Follow, error) {
+func (f *Follows) Followed(ctx context.Context, remote Actor, local, activity string, requested State) (Follow, error) {
 	remote, err := remote.normalize()
 	if err != nil {
 		return Follow{}, err
@@ -27,14 +27,14 @@ func (f *Follows) Followed(ctx context.Context, remote Actor, local, activity st
 	if err != nil && !errors.Is(err, ErrNotFound) {
 		return Follow{}, err
 	}
-	if err == nil && existing.Remote == remote && existing.Activity == activity && existing.State == existing.State.afterRequest(s) {
+	if err == nil && existing.Remote == remote && existing.Activity == activity && existing.State == existing.State.afterRequest(requested) {
 		return existing, nil
 	}
-	put, err := state.Do[putFollowerResult](ctx, f.proposer, putFollower{remote.encode(), local, activity, s})
-	if err == nil && put.Undone {
+	result, err := state.Do[putFollowerResult](ctx, f.proposer, putFollower{remote.encode(), local, activity, requested})
+	if err == nil && result.Undone {
 		err = ErrUndone
 	}
-	return put.Follow, err
+	return result.Follow, err
 }
 
 // afterRequest returns the state of a follow after a repeated request.
@@ -78,9 +78,9 @@ type putFollowerResult struct {
 func (p putFollower) Apply(tx *state.Tx) (any, error) {
 	// If this Follow's Undo arrived first, reject the Follow. Delete the remembered Undo too,
 	// because some servers reuse the same ID when the actor follows again.
-	undone, err := tx.Exec(`DELETE FROM follow_undone WHERE activity = ? AND host = ?`, p.Activity, p.Remote.Host)
-	if err != nil || undone > 0 {
-		return putFollowerResult{Undone: undone > 0}, err
+	undoCount, err := tx.Exec(`DELETE FROM follow_undone WHERE activity = ? AND host = ?`, p.Activity, p.Remote.Host)
+	if err != nil || undoCount > 0 {
+		return putFollowerResult{Undone: undoCount > 0}, err
 	}
 	existing, err := queryByActors(context.Background(), tx, p.Remote.URL, p.Local, incoming)
 	switch {
@@ -88,8 +88,8 @@ func (p putFollower) Apply(tx *state.Tx) (any, error) {
 		if err := p.checkLimits(tx); err != nil {
 			return nil, err
 		}
-		created, err := insertFollow(tx, incoming, p.Remote, p.Local, p.Activity, p.State, false)
-		return putFollowerResult{Follow: created}, err
+		stored, err := insertFollow(tx, incoming, p.Remote, p.Local, p.Activity, p.State, false)
+		return putFollowerResult{Follow: stored}, err
 	case err != nil:
 		return nil, err
 	}
@@ -98,8 +98,8 @@ func (p putFollower) Apply(tx *state.Tx) (any, error) {
 		p.Remote.Type, p.Remote.Name, p.Remote.Inbox, p.Remote.Shared, existing.State.afterRequest(p.State), p.Activity, existing.ID); err != nil {
 		return nil, err
 	}
-	created, err := queryByID(tx, existing.ID, incoming)
-	return putFollowerResult{Follow: created}, err
+	stored, err := queryByID(tx, existing.ID, incoming)
+	return putFollowerResult{Follow: stored}, err
 }
 
 // checkLimits returns ErrFull if the follower exceeds a limit. The number of followers from one
@@ -181,8 +181,8 @@ func (u undoFollower) storeEarlyUndo(tx *state.Tx) error {
 
 // Judge accepts or rejects a follower. It returns ErrNotFound if there is no incoming follow with
 // that ID.
-func (f *Follows) Judge(ctx context.Context, id int64, s State) (Follow, error) {
-	return state.Do[Follow](ctx, f.proposer, decideFollower{id, s})
+func (f *Follows) Judge(ctx context.Context, id int64, decision State) (Follow, error) {
+	return state.Do[Follow](ctx, f.proposer, decideFollower{id, decision})
 }
 
 // decideFollower sets a follower's state.

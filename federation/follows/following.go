@@ -68,14 +68,14 @@ func (p putFollowing) Apply(tx *state.Tx) (any, error) {
 
 // Answered records the remote response to an outgoing follow. It returns ErrNotFound if there is no
 // such follow.
-func (f *Follows) Answered(ctx context.Context, remote, local string, s State) error {
+func (f *Follows) Answered(ctx context.Context, remote, local string, answer State) error {
 	// This node may not have applied another node's follow yet, so ErrNotFound is inconclusive
 	// here.
 	existing, err := f.findByActors(ctx, remote, local, outgoing)
-	if err == nil && existing.State == s || err != nil && !errors.Is(err, ErrNotFound) {
+	if err == nil && existing.State == answer || err != nil && !errors.Is(err, ErrNotFound) {
 		return err
 	}
-	_, err = state.Do[Follow](ctx, f.proposer, answerFollowing{remote, local, s})
+	_, err = state.Do[Follow](ctx, f.proposer, answerFollowing{remote, local, answer})
 	return err
 }
 
@@ -119,11 +119,11 @@ func (d dropFollowing) Apply(tx *state.Tx) (any, error) {
 
 // Forget removes all incoming and outgoing follows of a deleted remote actor.
 func (f *Follows) Forget(ctx context.Context, remoteActor string) error {
-	known := false
+	hasFollows := false
 	if err := f.reader.Read(ctx, func(q state.Querier) (err error) {
-		known, err = state.Value[bool](ctx, q, "follows", `SELECT EXISTS (SELECT 1 FROM follow WHERE remote = ?)`, remoteActor)
+		hasFollows, err = state.Value[bool](ctx, q, "follows", `SELECT EXISTS (SELECT 1 FROM follow WHERE remote = ?)`, remoteActor)
 		return err
-	}); err != nil || !known {
+	}); err != nil || !hasFollows {
 		return err
 	}
 	_, err := state.Do[bool](ctx, f.proposer, forgetActor{remoteActor})

@@ -61,11 +61,11 @@ type Actor struct {
 
 // ActorOf extracts the stored fields from an actor document.
 func ActorOf(a *activitypub.Actor) Actor {
-	r := Actor{URL: a.ID, Type: a.Type, Name: a.PreferredUsername, Host: activitypub.HostOf(a.ID), Inbox: a.Inbox}
+	actor := Actor{URL: a.ID, Type: a.Type, Name: a.PreferredUsername, Host: activitypub.HostOf(a.ID), Inbox: a.Inbox}
 	if a.Endpoints != nil {
-		r.SharedInbox = a.Endpoints.SharedInbox
+		actor.SharedInbox = a.Endpoints.SharedInbox
 	}
-	return r
+	return actor
 }
 
 // Handle returns "name@host".

@@ -71,8 +71,8 @@ func (f *Follows) list(ctx context.Context, filter Filter, direction int) (all [
 // where returns the filter's SQL WHERE clause and its arguments.
 func (filter *Filter) where(direction int) (where string, args []any) {
 	conditions, args := []string{"ours = ?"}, []any{direction}
-	add := func(wanted bool, condition string, arg any) {
-		if wanted {
+	add := func(applies bool, condition string, arg any) {
+		if applies {
 			conditions, args = append(conditions, condition), append(args, arg)
 		}
 	}
@@ -128,16 +128,16 @@ func (f *Follows) Related(ctx context.Context, host string) (bool, error) {
 // HowMany returns follower counts. The result maps each local actor's name to its number of
 // accepted followers.
 func (f *Follows) HowMany(ctx context.Context, locals ...string) (map[string]int, error) {
-	all := make(map[string]int, len(locals))
+	counts := make(map[string]int, len(locals))
 	err := f.reader.Read(ctx, func(q state.Querier) (err error) {
-		for _, l := range locals {
-			if all[l], err = state.Value[int](ctx, q, "follows", `SELECT count(*) FROM follow WHERE ours = 0 AND local = ? AND state = ?`, l, Accepted); err != nil {
+		for _, name := range locals {
+			if counts[name], err = state.Value[int](ctx, q, "follows", `SELECT count(*) FROM follow WHERE ours = 0 AND local = ? AND state = ?`, name, Accepted); err != nil {
 				return err
 			}
 		}
 		return nil
 	})
-	return all, err
+	return counts, err
 }
 
 // Stands returns the outgoing follow state for each remote actor ID. It considers both the follow
@@ -145,17 +145,17 @@ func (f *Follows) HowMany(ctx context.Context, locals ...string) (map[string]int
 // is better than Pending, and Pending is better than Rejected. The state is Pending if there is no
 // follow yet.
 func (f *Follows) Stands(ctx context.Context, actors ...string) (map[string]State, error) {
-	all := make(map[string]State, len(actors))
+	states := make(map[string]State, len(actors))
 	err := f.reader.Read(ctx, func(q state.Querier) (err error) {
 		for _, a := range actors {
-			if all[a], err = state.Value[State](ctx, q, "follows", `SELECT coalesce((SELECT state FROM follow WHERE ours = 1 AND host = ?1 AND (remote = ?2 OR type = ?3)
+			if states[a], err = state.Value[State](ctx, q, "follows", `SELECT coalesce((SELECT state FROM follow WHERE ours = 1 AND host = ?1 AND (remote = ?2 OR type = ?3)
 				ORDER BY state <> ?4, state LIMIT 1), ?5)`, activitypub.HostOf(a), a, activitypub.TypeApplication, Accepted, Pending); err != nil {
 				return err
 			}
 		}
 		return nil
 	})
-	return all, err
+	return states, err
 }
 
 // Ours lists all outgoing follows in any state, oldest first.
@@ -192,9 +192,9 @@ func (f *Follows) Audience(ctx context.Context) (all []Receiver, err error) {
 	type row struct{ inbox, host, local string }
 	var rows []row
 	err = f.reader.Read(ctx, func(q state.Querier) (err error) {
-		rows, err = queryMany(ctx, q, func(s scanner) (o row, err error) {
-			err = s.Scan(&o.inbox, &o.host, &o.local)
-			return o, err
+		rows, err = queryMany(ctx, q, func(s scanner) (r row, err error) {
+			err = s.Scan(&r.inbox, &r.host, &r.local)
+			return r, err
 		}, `SELECT DISTINCT via, host, local FROM follow WHERE ours = 0 AND state = ? ORDER BY via, local`, Accepted)
 		return err
 	})
@@ -224,14 +224,14 @@ func queryByID(tx *state.Tx, id int64, direction int) (Follow, error) {
 }
 
 // insertFollow creates a follow.
-func insertFollow(tx *state.Tx, direction int, r actorData, local, activity string, s State, forSubscribers bool) (Follow, error) {
+func insertFollow(tx *state.Tx, direction int, remote actorData, local, activity string, s State, forSubscribers bool) (Follow, error) {
 	id, err := tx.NextID("follow")
 	if err != nil {
 		return Follow{}, err
 	}
 	if _, err := tx.Exec(`INSERT INTO follow (id, ours, remote, type, name, host, inbox, shared, local, activity, previous, state, created, quiet)
 		VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, '', ?, ?, ?)`,
-		id, direction, r.URL, r.Type, r.Name, r.Host, r.Inbox, r.Shared, local, activity, s, tx.Now().UnixMilli(), forSubscribers); err != nil {
+		id, direction, remote.URL, remote.Type, remote.Name, remote.Host, remote.Inbox, remote.Shared, local, activity, s, tx.Now().UnixMilli(), forSubscribers); err != nil {
 		return Follow{}, err
 	}
 	return queryByID(tx, id, direction)

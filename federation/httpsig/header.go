@@ -11,10 +11,10 @@ import (
 const (
 	maxHeaderBytes   = 8 << 10 // bytes of a Signature header, which is 1.5 KB for an 8192-bit key
 	maxParams        = 16
-	maxNames         = 32 // signed headers
+	maxSignedHeaders         = 32 // signed headers
 	maxKeyID         = 2000 // PeerTube's limit on IDs
 	maxSignatureSize = 8192 / 8 // bytes, for an 8192-bit key
-	maxSeconds       = 1 << 40 // bounds created and expires; far in the future, but cannot overflow
+	maxUnixTime       = 1 << 40 // bounds created and expires; far in the future, but cannot overflow
 )
 
 // Header is a Signature header, draft-cavage-http-signatures-12 section 2.1.
@@ -41,7 +41,7 @@ func ParseHeader(s string) (Header, error) {
 	if len(s) > 10 && strings.EqualFold(s[:9], "Signature") && (s[9] == ' ' || s[9] == '\t') {
 		s = strings.TrimSpace(s[10:])
 	}
-	seen := make(map[string]string, 6)
+	params := make(map[string]string, 6)
 	for n := 0; s != ""; n++ {
 		if n == maxParams {
 			return h, fmt.Errorf("%w: more than %d parameters", ErrMalformed, maxParams)
@@ -50,12 +50,12 @@ func ParseHeader(s string) (Header, error) {
 		if err != nil {
 			return h, err
 		}
-		if _, duplicate := seen[name]; duplicate {
+		if _, duplicate := params[name]; duplicate {
 			return h, fmt.Errorf("%w: duplicate parameter %q", ErrMalformed, name)
 		}
-		seen[name], s = value, rest
+		params[name], s = value, rest
 	}
-	return h, h.setParameters(seen)
+	return h, h.setParameters(params)
 }
 
 // cutParameter parses the first name=value pair of a list.
@@ -113,32 +113,32 @@ func unquote(s string) (value, rest string, err error) {
 }
 
 // setParameters sets h from the known parameters.
-func (h *Header) setParameters(p map[string]string) error {
-	h.KeyID = p["keyId"]
+func (h *Header) setParameters(params map[string]string) error {
+	h.KeyID = params["keyId"]
 	if h.KeyID == "" || len(h.KeyID) > maxKeyID {
 		return fmt.Errorf("%w: keyId is missing or longer than %d bytes", ErrMalformed, maxKeyID)
 	}
-	h.Algorithm = strings.ToLower(p["algorithm"])
-	names, given := p["headers"]
+	h.Algorithm = strings.ToLower(params["algorithm"])
+	names, given := params["headers"]
 	if !given {
 		names = "date"
 	}
 	h.Names = strings.Fields(strings.ToLower(names))
-	if len(h.Names) == 0 || len(h.Names) > maxNames {
-		return fmt.Errorf("%w: headers must list 1 to %d names", ErrMalformed, maxNames)
+	if len(h.Names) == 0 || len(h.Names) > maxSignedHeaders {
+		return fmt.Errorf("%w: headers must list 1 to %d names", ErrMalformed, maxSignedHeaders)
 	}
 	for i, name := range h.Names {
-		for _, before := range h.Names[:i] {
-			if name == before {
+		for _, earlier := range h.Names[:i] {
+			if name == earlier {
 				return fmt.Errorf("%w: duplicate header %q", ErrMalformed, name)
 			}
 		}
 	}
 	var err error
-	if h.Value, err = base64.StdEncoding.DecodeString(p["signature"]); err != nil || len(h.Value) == 0 || len(h.Value) > maxSignatureSize {
+	if h.Value, err = base64.StdEncoding.DecodeString(params["signature"]); err != nil || len(h.Value) == 0 || len(h.Value) > maxSignatureSize {
 		return fmt.Errorf("%w: signature must be base64 of at most %d bytes", ErrMalformed, maxSignatureSize)
 	}
-	h.created, h.expires = p["created"], p["expires"]
+	h.created, h.expires = params["created"], params["expires"]
 	if h.Created, err = parseUnixTime(h.created, false); err != nil {
 		return err
 	}
@@ -157,7 +157,7 @@ func parseUnixTime(s string, allowFraction bool) (time.Time, error) {
 		whole = before
 	}
 	n, err := strconv.ParseInt(whole, 10, 64)
-	if err != nil || n < 0 || n > maxSeconds {
+	if err != nil || n < 0 || n > maxUnixTime {
 		return time.Time{}, fmt.Errorf("%w: invalid Unix timestamp %q", ErrMalformed, s)
 	}
 	return time.Unix(n, 0), nil

@@ -84,7 +84,7 @@ func FuzzParseHeader(f *testing.F) {
 			}
 			return
 		}
-		if h.KeyID == "" || len(h.Value) == 0 || len(h.Value) > maxSignatureSize || len(h.Names) == 0 || len(h.Names) > maxNames {
+		if h.KeyID == "" || len(h.Value) == 0 || len(h.Value) > maxSignatureSize || len(h.Names) == 0 || len(h.Names) > maxSignedHeaders {
 			t.Fatalf("%q is taken as %+v", s, h)
 		}
 	})

@@ -65,11 +65,11 @@ func (v *Verifier) Verify(ctx context.Context, r *http.Request, body []byte) (Si
 		return Signer{}, err
 	}
 	if !verifiesAny(key, hashes, h.Value) {
-		old := key
+		cachedKey := key
 		if owner, key, err = v.lookupKey(ctx, name, host, true); err != nil {
 			return Signer{}, err
 		}
-		if key.Equal(old) || !verifiesAny(key, hashes, h.Value) {
+		if key.Equal(cachedKey) || !verifiesAny(key, hashes, h.Value) {
 			return Signer{}, fmt.Errorf("%w: verification failed with key %s", ErrSignature, name)
 		}
 	}
@@ -128,8 +128,8 @@ func (v *Verifier) checkTimestamps(h Header, r *http.Request) error {
 		}
 		return nil
 	}
-	dated := slices.Contains(h.Names, "date")
-	if dated {
+	signsDate := slices.Contains(h.Names, "date")
+	if signsDate {
 		t, err := http.ParseTime(r.Header.Get("Date"))
 		if err != nil {
 			return fmt.Errorf("%w: invalid Date header", ErrMalformed)
@@ -138,20 +138,20 @@ func (v *Verifier) checkTimestamps(h Header, r *http.Request) error {
 			return err
 		}
 	}
-	created := slices.Contains(h.Names, "(created)")
-	if created && h.Created.IsZero() || slices.Contains(h.Names, "(expires)") && h.Expires.IsZero() {
+	signsCreated := slices.Contains(h.Names, "(created)")
+	if signsCreated && h.Created.IsZero() || slices.Contains(h.Names, "(expires)") && h.Expires.IsZero() {
 		return fmt.Errorf("%w: (created) or (expires) is signed but missing", ErrMalformed)
 	}
-	if (created || slices.Contains(h.Names, "(expires)")) && strings.HasPrefix(h.Algorithm, "rsa") {
+	if (signsCreated || slices.Contains(h.Names, "(expires)")) && strings.HasPrefix(h.Algorithm, "rsa") {
 		// Section 2.3 forbids (created) and (expires) with the RSA algorithms.
 		return fmt.Errorf("%w: (created) and (expires) require the hs2019 algorithm", ErrMalformed)
 	}
-	if created {
+	if signsCreated {
 		if err := checkSkew(h.Created); err != nil {
 			return err
 		}
 	}
-	if !dated && !created {
+	if !signsDate && !signsCreated {
 		return fmt.Errorf("%w: the signature covers neither date nor (created)", ErrUnsigned)
 	}
 	if !h.Expires.IsZero() && now.After(h.Expires) {

@@ -47,7 +47,7 @@ func BenchmarkInbox(b *testing.B) {
 			n := 0
 			for b.Loop() {
 				if n%len(requests) == 0 {
-					s.dedup.done = map[uint64]dedupEntry{}
+					s.dedup.processed = map[uint64]dedupEntry{}
 				}
 				s.pass(requestWindow / maxRequests) // an address may send no faster
 				if w := s.send(requests[n%len(requests)]); w.Code != http.StatusNoContent {

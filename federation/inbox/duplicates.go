@@ -18,26 +18,26 @@ const duplicateWindow = time.Minute
 // use.
 type dedupCache struct {
 	mu   sync.Mutex
-	done map[uint64]dedupEntry
+	processed map[uint64]dedupEntry
 }
 
 // dedupEntry is the hash of the last activity processed under a key, with its expiry.
 type dedupEntry struct {
 	hash  uint64
-	until time.Time
+	expires time.Time
 }
 
 func (c *dedupCache) has(key, hash uint64, now time.Time) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	d, ok := c.done[key]
-	return ok && d.hash == hash && now.Before(d.until)
+	entry, ok := c.processed[key]
+	return ok && entry.hash == hash && now.Before(entry.expires)
 }
 
 func (c *dedupCache) add(key, hash uint64, until time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	putBounded(c.done, key, dedupEntry{hash, until})
+	putBounded(c.processed, key, dedupEntry{hash, until})
 }
 
 // subjectID returns the ID of an activity's object. For an Undo it is the object of the undone

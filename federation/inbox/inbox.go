@@ -93,7 +93,7 @@ func New(o Options) *Inbox {
 		keyLocks:     keyed.Semaphore[uint64]{Slots: 1, MaxWaiting: maxWaiting},
 		hostSlots:    keyed.Semaphore[uint64]{Slots: maxActivePerHost, MaxWaiting: maxWaiting},
 		subjectLocks: keyed.Semaphore[uint64]{Slots: 1, MaxWaiting: maxWaiting},
-		dedup:        dedupCache{done: map[uint64]dedupEntry{}},
+		dedup:        dedupCache{processed: map[uint64]dedupEntry{}},
 		activities: obs.Must(o.Metrics).CounterVec("shoal_inbox_activities_total",
 			"Activities received from remote instances, by outcome: taken (accepted), repeated (duplicate), refused (rejected) or later (sender asked to retry).", "outcome"),
 	}
@@ -140,11 +140,11 @@ func refuse(status int, message string, cause error) (string, error) {
 // handle reads, authenticates and processes one request. The outcome result is the request's label
 // in the metrics.
 func (in *Inbox) handle(r *http.Request) (outcome string, _ error) {
-	address := in.addressKey(r)
-	if !in.requestLimiter.Allow(address, in.o.Now()) {
+	addressKey := in.addressKey(r)
+	if !in.requestLimiter.Allow(addressKey, in.o.Now()) {
 		return refuse(http.StatusTooManyRequests, "too many activities from this IP address; retry later", nil)
 	}
-	release, ok := in.bodySlots.acquire(address, maxBodiesPerAddress)
+	release, ok := in.bodySlots.acquire(addressKey, maxBodiesPerAddress)
 	if !ok {
 		return refuse(http.StatusTooManyRequests, "too many concurrent requests from this IP address; retry later", nil)
 	}
@@ -152,7 +152,7 @@ func (in *Inbox) handle(r *http.Request) (outcome string, _ error) {
 	if r.ContentLength < 0 || r.ContentLength > largeBodySize {
 		// Large bodies have their own counters, under the key address+1 for this address and the
 		// key 0 for the total.
-		release, ok := acquireAll(&in.bodySlots, slotKey{address + 1, maxLargePerAddress}, slotKey{0, maxLargeTotal})
+		release, ok := acquireAll(&in.bodySlots, slotKey{addressKey + 1, maxLargePerAddress}, slotKey{0, maxLargeTotal})
 		if !ok {
 			return refuse(http.StatusServiceUnavailable, "too many concurrent large activities; retry later", nil)
 		}
@@ -174,7 +174,7 @@ func (in *Inbox) handle(r *http.Request) (outcome string, _ error) {
 		return outcomeRefused, nil
 	}
 	a.Text = body
-	sender, err := in.authenticate(r, body, a, keyFetcher{in, address, in.networkKey("site", r, listen.SiteBits)})
+	sender, err := in.authenticate(r, body, a, keyFetcher{in, addressKey, in.networkKey("site", r, listen.SiteBits)})
 	if err != nil {
 		return refuse(authStatus(err), publicMessage(err), err)
 	}
@@ -199,8 +199,8 @@ func (in *Inbox) isBlocked(ctx context.Context, a *activitypub.Activity) (bool, 
 func (in *Inbox) process(r *http.Request, body []byte, a *activitypub.Activity, sender string) (outcome string, _ error) {
 	// The key includes the sender, so that a forwarded copy cannot displace the actor's own
 	// delivery.
-	subjectKey, host := in.hash("about", sender, a.Actor, subjectID(a)), in.hash("host", activitypub.HostOf(sender))
-	if now := in.o.Now(); isFollowOrReport(a) && (!in.followLimiter.Allow(in.addressKey(r), now) || !in.followLimiter.Allow(host, now)) {
+	subjectKey, hostKey := in.hash("about", sender, a.Actor, subjectID(a)), in.hash("host", activitypub.HostOf(sender))
+	if now := in.o.Now(); isFollowOrReport(a) && (!in.followLimiter.Allow(in.addressKey(r), now) || !in.followLimiter.Allow(hostKey, now)) {
 		return refuse(http.StatusServiceUnavailable, "too many follows and reports from this instance; retry later", nil)
 	}
 	if isCommentOrRating(a) && !in.commentLimiter.Allow(in.addressKey(r), in.o.Now()) {
@@ -209,7 +209,7 @@ func (in *Inbox) process(r *http.Request, body []byte, a *activitypub.Activity, 
 	for _, queue := range []struct {
 		semaphore *keyed.Semaphore[uint64]
 		key       uint64
-	}{{&in.subjectLocks, subjectKey}, {&in.hostSlots, host}} {
+	}{{&in.subjectLocks, subjectKey}, {&in.hostSlots, hostKey}} {
 		release, err := acquire(r.Context(), queue.semaphore, queue.key)
 		if err != nil {
 			return refuse(http.StatusServiceUnavailable, "too many queued activities from this instance; retry later", err)

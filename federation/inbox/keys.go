@@ -62,13 +62,13 @@ func (f keyFetcher) reserve(ctx context.Context, name string) (release func(), _
 	hostKey, now := f.in.hash("host", host), f.in.o.Now()
 	// The slot with key 0 counts all fetches. Related hosts may use the capacity between
 	// keyFetchesUnrelated and keyFetchesTotal.
-	acquire := func(limit int) (func(), bool) {
+	tryAcquire := func(limit int) (func(), bool) {
 		return acquireAll(&f.in.keyFetches, slotKey{f.address, keyFetchesPerAddress}, slotKey{f.site, keyFetchesPerSite}, slotKey{hostKey, keyFetchesPerHost}, slotKey{0, limit})
 	}
-	release, ok := acquire(keyFetchesUnrelated)
+	release, ok := tryAcquire(keyFetchesUnrelated)
 	if !ok && f.in.o.Related != nil {
 		if related, err := f.in.o.Related(ctx, host); err == nil && related {
-			release, ok = acquire(keyFetchesTotal)
+			release, ok = tryAcquire(keyFetchesTotal)
 		}
 	}
 	if !ok {

@@ -97,17 +97,17 @@ type slotKey struct {
 func acquireAll(table *slotTable, keys ...slotKey) (release func(), ok bool) {
 	var releases []func()
 	release = func() {
-		for _, l := range releases {
-			l()
+		for _, releaseSlot := range releases {
+			releaseSlot()
 		}
 	}
-	for _, p := range keys {
-		l, ok := table.acquire(p.key, p.limit)
+	for _, slot := range keys {
+		releaseSlot, ok := table.acquire(slot.key, slot.limit)
 		if !ok {
 			release()
 			return nil, false
 		}
-		releases = append(releases, l)
+		releases = append(releases, releaseSlot)
 	}
 	return release, true
 }

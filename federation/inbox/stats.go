@@ -40,16 +40,16 @@ func (c *counters) begin() {
 }
 
 // end records the result of an activity that begin has counted.
-func (c *counters) end(kind string, err error) {
-	if !activitypub.IsActivityType(kind) { // the sender must not be able to grow the maps
-		kind = ""
+func (c *counters) end(activityType string, err error) {
+	if !activitypub.IsActivityType(activityType) { // the sender must not be able to grow the maps
+		activityType = ""
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.waiting--
 	if err != nil {
-		c.errors[kind]++
+		c.errors[activityType]++
 	} else {
-		c.successes[kind]++
+		c.successes[activityType]++
 	}
 }

@@ -74,13 +74,13 @@ func (b *writeBuffer) enqueue(ctx context.Context, id string, v *catalog.Video) 
 
 // latest returns the uncommitted version of a video. The video is nil for a pending deletion. The
 // boolean result is false if no change is pending.
-func (b *writeBuffer) latest(id string) (v *catalog.Video, known bool) {
+func (b *writeBuffer) latest(id string) (v *catalog.Video, isPending bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if v, known = b.waiting[id]; !known {
-		v, known = b.writing[id]
+	if v, isPending = b.waiting[id]; !isPending {
+		v, isPending = b.writing[id]
 	}
-	return v, known
+	return v, isPending
 }
 
 // beginWrite starts a write and returns the buffered changes. The caller must call endWrite.
@@ -100,10 +100,10 @@ func (b *writeBuffer) beginWrite() (videos []catalog.Video, deleted []string) {
 }
 
 // endWrite ends a write. If it failed, the changes are buffered again unless they were superseded.
-func (b *writeBuffer) endWrite(written bool) {
+func (b *writeBuffer) endWrite(succeeded bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if !written {
+	if !succeeded {
 		for id, v := range b.writing {
 			if _, newer := b.waiting[id]; !newer {
 				b.waiting[id] = v
@@ -126,15 +126,15 @@ func (b *writeBuffer) discard(ctx context.Context, matches func(id string, v *ca
 			}
 		}
 	}
-	written := b.writeDone
+	writeDone := b.writeDone
 	b.mu.Unlock()
-	if written == nil {
+	if writeDone == nil {
 		return nil
 	}
 	select {
 	case <-ctx.Done():
 		return ctx.Err()
-	case <-written:
+	case <-writeDone:
 		return nil
 	}
 }

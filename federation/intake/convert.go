@@ -29,25 +29,25 @@ func (i *Intake) owners(ctx context.Context, v *activitypub.Video) (channel, acc
 
 // firstActor returns the first attributed actor of the given type. Actors must be fetched, because
 // PeerTube 8 omits the type from attributions.
-func (i *Intake) firstActor(ctx context.Context, video string, all []activitypub.Attribution, kind string) (*activitypub.Actor, error) {
-	var failed error
-	for _, owner := range all[:min(len(all), maxOwners)] {
-		if owner.Type != "" && owner.Type != kind || !activitypub.SameHost(video, owner.ID) {
+func (i *Intake) firstActor(ctx context.Context, video string, attributions []activitypub.Attribution, actorType string) (*activitypub.Actor, error) {
+	var fetchErr error
+	for _, owner := range attributions[:min(len(attributions), maxOwners)] {
+		if owner.Type != "" && owner.Type != actorType || !activitypub.SameHost(video, owner.ID) {
 			continue
 		}
 		a, err := i.o.World.Get(ctx, owner.ID, false)
 		if err != nil {
-			failed = err
+			fetchErr = err
 			continue
 		}
-		if a.Type == kind && activitypub.SameHost(video, a.ID) {
+		if a.Type == actorType && activitypub.SameHost(video, a.ID) {
 			return a, nil
 		}
 	}
-	if failed != nil {
-		return nil, fmt.Errorf("fetch %s of %.200s: %w", kind, video, failed)
+	if fetchErr != nil {
+		return nil, fmt.Errorf("fetch %s of %.200s: %w", actorType, video, fetchErr)
 	}
-	return nil, fmt.Errorf("%w: %.200s has no %s on the same host", ErrRefused, video, kind)
+	return nil, fmt.Errorf("%w: %.200s has no %s on the same host", ErrRefused, video, actorType)
 }
 
 // videoStates maps the PeerTube video states that are imported to catalog states.
@@ -62,49 +62,49 @@ const maxDurationSeconds = 10 * 365 * 24 * 3600
 var languagePattern = regexp.MustCompile(`^[a-zA-Z0-9-]{1,10}$`)
 
 // toCatalogVideo converts a validated Video object to a catalog video.
-func (i *Intake) toCatalogVideo(o *activitypub.Video, channel, account *activitypub.Actor) (catalog.Video, error) {
-	state, ok := videoStates[o.State]
+func (i *Intake) toCatalogVideo(object *activitypub.Video, channel, account *activitypub.Actor) (catalog.Video, error) {
+	state, ok := videoStates[object.State]
 	if !ok {
-		return catalog.Video{}, fmt.Errorf("%w: %.200s is not available for playback", ErrRefused, o.ID)
+		return catalog.Video{}, fmt.Errorf("%w: %.200s is not available for playback", ErrRefused, object.ID)
 	}
-	host := activitypub.HostOf(o.ID)
+	host := activitypub.HostOf(object.ID)
 	v := catalog.Video{
-		UUID: strings.ToLower(o.UUID), Name: o.Name, Description: plainText(o.Content, o.MediaType), Support: o.Support,
-		Category: numericID(o.Category), Licence: numericID(o.Licence), NSFW: o.Sensitive, Comments: o.CommentsPolicy,
-		Download: o.DownloadEnabled == nil || *o.DownloadEnabled, State: state, IsLive: o.IsLiveBroadcast, Duration: parseDuration(o.Duration),
-		Views: *o.Views, Updated: earlierOf(o.Updated.Time, i.o.Now()), Published: earlierOf(o.Published.Time, i.o.Now()), Original: o.OriginallyPublishedAt.Time,
+		UUID: strings.ToLower(object.UUID), Name: object.Name, Description: plainText(object.Content, object.MediaType), Support: object.Support,
+		Category: numericID(object.Category), Licence: numericID(object.Licence), NSFW: object.Sensitive, Comments: object.CommentsPolicy,
+		Download: object.DownloadEnabled == nil || *object.DownloadEnabled, State: state, IsLive: object.IsLiveBroadcast, Duration: parseDuration(object.Duration),
+		Views: *object.Views, Updated: earlierOf(object.Updated.Time, i.o.Now()), Published: earlierOf(object.Published.Time, i.o.Now()), Original: object.OriginallyPublishedAt.Time,
 		Channel: channelOf(channel, host),
 		Remote: &catalog.Remote{
-			URL: o.ID, Host: host, Page: o.Page(), Permanent: o.PermanentLive != nil && *o.PermanentLive, Fetched: i.o.Now(),
+			URL: object.ID, Host: host, Page: object.Page(), Permanent: object.PermanentLive != nil && *object.PermanentLive, Fetched: i.o.Now(),
 		},
 	}
 	v.Channel.Account = accountOf(account, host)
-	if l := o.Language; l != nil && languagePattern.MatchString(l.ID) {
+	if l := object.Language; l != nil && languagePattern.MatchString(l.ID) {
 		v.Language = l.ID
 	}
-	for _, s := range o.Schedules {
+	for _, s := range object.Schedules {
 		v.Remote.Schedules = append(v.Remote.Schedules, s.StartDate.Time)
 	}
-	for _, t := range o.Tag {
+	for _, t := range object.Tag {
 		v.Tags = append(v.Tags, strings.TrimPrefix(t.Name, "#"))
 	}
-	if a := o.AspectRatio; a > 0.01 && a < 100 {
+	if a := object.AspectRatio; a > 0.01 && a < 100 {
 		v.Aspect = int64(math.Round(a * 10000)) // the catalog stores the ratio in units of 1/10,000
 	}
-	if !activitypub.SameHost(v.Remote.Page, o.ID) {
-		v.Remote.Page = o.ID
+	if !activitypub.SameHost(v.Remote.Page, object.ID) {
+		v.Remote.Page = object.ID
 	}
-	if l := o.HLS(); l != nil && i.isSecureURL(l.Href) {
+	if l := object.HLS(); l != nil && i.isSecureURL(l.Href) {
 		v.Remote.Playlist = l.Href
 	} else if !v.IsLive {
-		v.Remote.File = i.selectFile(o.URL)
+		v.Remote.File = i.selectFile(object.URL)
 	}
-	for _, s := range o.SubtitleLanguage {
+	for _, s := range object.SubtitleLanguage {
 		if languagePattern.MatchString(s.ID) && s.URL != "" {
 			v.Remote.Captions = append(v.Remote.Captions, catalog.RemoteCaption{Language: s.ID, URL: s.URL})
 		}
 	}
-	v.Remote.Thumbnail, v.Remote.Preview = thumbnails(o.Icon)
+	v.Remote.Thumbnail, v.Remote.Preview = thumbnails(object.Icon)
 	return v, nil
 }
 
@@ -115,8 +115,8 @@ func (i *Intake) isSecureURL(url string) bool {
 
 // selectFile selects the file to play for a video without HLS, as on instances that do not
 // transcode. A single file cannot adapt to the viewer's bandwidth, so 720p is preferred.
-func (i *Intake) selectFile(all []activitypub.Link) catalog.RemoteFile {
-	files := slices.DeleteFunc(slices.Clone(all), func(l activitypub.Link) bool { return !l.IsFile() || !i.isSecureURL(l.Href) })
+func (i *Intake) selectFile(candidates []activitypub.Link) catalog.RemoteFile {
+	files := slices.DeleteFunc(slices.Clone(candidates), func(l activitypub.Link) bool { return !l.IsFile() || !i.isSecureURL(l.Href) })
 	l := bestFit(files, 720, func(l activitypub.Link) int { return l.Height })
 	return catalog.RemoteFile{URL: l.Href, MediaType: l.MediaType, Width: l.Width, Height: l.Height, Bytes: l.Size}
 }
@@ -148,10 +148,10 @@ func accountOf(a *activitypub.Actor, host string) catalog.Account {
 }
 
 // imageURL returns the URL of the image that best fits width. Many images declare no width.
-func imageURL(all []activitypub.Image, width int) string {
+func imageURL(images []activitypub.Image, width int) string {
 	// Skip GIFs, which package federation/assets does not proxy.
-	usable := slices.DeleteFunc(slices.Clone(all), func(p activitypub.Image) bool { return p.MediaType == "image/gif" })
-	return bestFit(usable, width, func(p activitypub.Image) int { return p.Width }).URL
+	usable := slices.DeleteFunc(slices.Clone(images), func(image activitypub.Image) bool { return image.MediaType == "image/gif" })
+	return bestFit(usable, width, func(image activitypub.Image) int { return image.Width }).URL
 }
 
 // earlierOf returns the earlier of two times. It clamps future dates, which would otherwise keep a
@@ -164,8 +164,8 @@ func earlierOf(a, b time.Time) time.Time {
 }
 
 // thumbnails selects a video's thumbnail for lists and its preview for the player.
-func thumbnails(all []activitypub.Image) (thumbnail, preview string) {
-	return imageURL(all, 280), imageURL(all, 850)
+func thumbnails(images []activitypub.Image) (thumbnail, preview string) {
+	return imageURL(images, 280), imageURL(images, 850)
 }
 
 // numericID returns PeerTube's numeric ID of a category or licence, or 0.

@@ -44,13 +44,13 @@ func (i *Intake) runCrawler(ctx context.Context) {
 // crawlOutbox crawls one actor's outbox and logs the result.
 func (i *Intake) crawlOutbox(ctx context.Context, actor *activitypub.Actor) {
 	seen := map[string]bool{}
-	n, err := i.importOutbox(ctx, actor, seen)
+	videoCount, err := i.importOutbox(ctx, actor, seen)
 	switch {
 	case ctx.Err() != nil:
 	case err != nil:
-		i.o.Log.Warn("failed to fetch all videos of followed instance", "actor", actor.ID, "videos", n, "error", err)
+		i.o.Log.Warn("failed to fetch all videos of followed instance", "actor", actor.ID, "videos", videoCount, "error", err)
 	default:
-		i.o.Log.Info("fetched videos of followed instance", "actor", actor.ID, "videos", n)
+		i.o.Log.Info("fetched videos of followed instance", "actor", actor.ID, "videos", videoCount)
 	}
 	if i.o.Crawled != nil {
 		i.reportAccounts(ctx, seen)
@@ -118,7 +118,7 @@ func (i *Intake) scheduleCrawls(ctx context.Context) {
 
 // importOutbox imports the videos in an actor's outbox, page by page, and returns their number. It
 // records the IDs of the pages and videos in the seen set.
-func (i *Intake) importOutbox(ctx context.Context, actor *activitypub.Actor, seen map[string]bool) (n int, err error) {
+func (i *Intake) importOutbox(ctx context.Context, actor *activitypub.Actor, seen map[string]bool) (videoCount int, err error) {
 	ctx, cancel := context.WithTimeout(ctx, crawlTimeout)
 	defer cancel()
 	host := activitypub.HostOf(actor.ID)
@@ -126,25 +126,25 @@ func (i *Intake) importOutbox(ctx context.Context, actor *activitypub.Actor, see
 		return 0, err
 	}
 	failures := 0
-	next := actor.Outbox
+	nextPage := actor.Outbox
 	for range maxPages {
-		if next == "" || seen[next] || !activitypub.SameHost(actor.ID, next) {
-			return n, nil
+		if nextPage == "" || seen[nextPage] || !activitypub.SameHost(actor.ID, nextPage) {
+			return videoCount, nil
 		}
 		if ok, err := i.o.Follows.Follows(ctx, host, actor.ID); err != nil || !ok {
-			return n, err
+			return videoCount, err
 		}
-		seen[next] = true
-		o, err := i.o.World.Object(ctx, next)
+		seen[nextPage] = true
+		o, err := i.o.World.Object(ctx, nextPage)
 		if err != nil {
-			return n, fmt.Errorf("fetch collection page: %w", err)
+			return videoCount, fmt.Errorf("fetch collection page: %w", err)
 		}
 		page, ok := o.(*activitypub.Collection)
 		if !ok {
-			return n, fmt.Errorf("%w: got type %.40s, expected a collection", ErrRefused, o.ObjectType())
+			return videoCount, fmt.Errorf("%w: got type %.40s, expected a collection", ErrRefused, o.ObjectType())
 		}
-		if next = page.Next; len(page.Items) == 0 && next == "" { // an outbox without items only links to its first page
-			next = page.First
+		if nextPage = page.Next; len(page.Items) == 0 && nextPage == "" { // an outbox without items only links to its first page
+			nextPage = page.First
 		}
 		for _, item := range page.Items {
 			id := videoIDOf(item)
@@ -152,24 +152,24 @@ func (i *Intake) importOutbox(ctx context.Context, actor *activitypub.Actor, see
 				continue
 			}
 			seen[id] = true
-			if n >= maxVideos {
-				return n, nil
+			if videoCount >= maxVideos {
+				return videoCount, nil
 			}
 			// A stored video is refreshed when it is viewed. Streams are refetched, because they
 			// may have ended. Videos that were stored only by a user's lookup (Remote.Found) are
 			// refetched so that they count as followed.
 			if v, err := i.o.Shelf.VideoElsewhere(ctx, id); err == nil && !v.IsLive && !v.Remote.Found {
-				n++
+				videoCount++
 				continue
 			}
 			if err := i.importVideo(ctx, id, false); err == nil {
-				n, failures = n+1, 0
+				videoCount, failures = videoCount+1, 0
 			} else if failures++; failures == maxFailures || ctx.Err() != nil {
-				return n, err
+				return videoCount, err
 			}
 		}
 	}
-	return n, nil
+	return videoCount, nil
 }
 
 // videoIDOf returns the ID of the object that an outbox item announces or creates. It returns "" if

@@ -158,25 +158,25 @@ func (i *Intake) importVideo(ctx context.Context, id string, keepUnfollowed bool
 // acceptVideo validates a video received from sourceURL and adds it to the write buffer. It buffers
 // a deletion instead if the video is not public or is blocked. It also buffers a deletion if the
 // video's owner is not followed, unless keepUnfollowed is set.
-func (i *Intake) acceptVideo(ctx context.Context, sourceURL string, o *activitypub.Video, keepUnfollowed bool) error {
-	if err := i.o.Rules.Video(o, sourceURL); err != nil {
+func (i *Intake) acceptVideo(ctx context.Context, sourceURL string, object *activitypub.Video, keepUnfollowed bool) error {
+	if err := i.o.Rules.Video(object, sourceURL); err != nil {
 		return fmt.Errorf("%w: %w", ErrRefused, err)
 	}
-	if !o.IsPublic() {
-		return i.buffer.drop(ctx, o.ID)
+	if !object.IsPublic() {
+		return i.buffer.drop(ctx, object.ID)
 	}
-	channel, account, err := i.owners(ctx, o)
+	channel, account, err := i.owners(ctx, object)
 	if err != nil {
 		return err
 	}
-	followed, err := i.o.Follows.Follows(ctx, activitypub.HostOf(o.ID), channel.ID, account.ID)
+	followed, err := i.o.Follows.Follows(ctx, activitypub.HostOf(object.ID), channel.ID, account.ID)
 	if err != nil {
 		return err
 	}
 	if !followed && !keepUnfollowed {
-		return i.buffer.drop(ctx, o.ID)
+		return i.buffer.drop(ctx, object.ID)
 	}
-	v, err := i.toCatalogVideo(o, channel, account)
+	v, err := i.toCatalogVideo(object, channel, account)
 	if err != nil {
 		return err
 	}
@@ -184,7 +184,7 @@ func (i *Intake) acceptVideo(ctx context.Context, sourceURL string, o *activityp
 	if ok, err := i.admits(ctx, v.Remote.Host, v.Channel.Account.Name, v.Channel.Name); err != nil {
 		return err
 	} else if !ok {
-		return i.buffer.drop(ctx, o.ID)
+		return i.buffer.drop(ctx, object.ID)
 	}
 	return i.buffer.put(ctx, v)
 }
@@ -195,11 +195,11 @@ func (i *Intake) Updated(ctx context.Context, signer string, v *activitypub.Vide
 	if !activitypub.SameHost(signer, v.ID) {
 		return fmt.Errorf("%w: %.200s is not on the same host as %.200s", ErrRefused, v.ID, signer)
 	}
-	known, err := i.knownVideo(ctx, v.ID)
+	existing, err := i.knownVideo(ctx, v.ID)
 	if err != nil {
 		return err
 	}
-	if known == nil {
+	if existing == nil {
 		actors := []string{signer}
 		for _, a := range v.Owners() {
 			if activitypub.SameHost(signer, a.ID) && len(actors) < 8 {
@@ -210,12 +210,12 @@ func (i *Intake) Updated(ctx context.Context, signer string, v *activitypub.Vide
 			return err
 		}
 	}
-	return i.acceptVideo(ctx, signer, v, known != nil && known.Remote.Found)
+	return i.acceptVideo(ctx, signer, v, existing != nil && existing.Remote.Found)
 }
 
 // knownVideo returns a buffered or stored video, or nil if there is none.
 func (i *Intake) knownVideo(ctx context.Context, id string) (*catalog.Video, error) {
-	if v, known := i.buffer.latest(id); known {
+	if v, isPending := i.buffer.latest(id); isPending {
 		return v, nil
 	}
 	v, err := i.o.Shelf.VideoElsewhere(ctx, id)
@@ -234,10 +234,10 @@ func (i *Intake) Renamed(ctx context.Context, actor *activitypub.Actor) error {
 	if err != nil {
 		return err
 	}
-	if newer, known := i.buffer.latest(v.Remote.URL); known && newer == nil {
+	if buffered, isPending := i.buffer.latest(v.Remote.URL); isPending && buffered == nil {
 		return nil // a later import updates the profile
-	} else if known {
-		v = *newer
+	} else if isPending {
+		v = *buffered
 	}
 	switch account := v.Channel.Account; actor.ID {
 	case account.URL:

@@ -34,35 +34,35 @@ func (i *Intake) withLookupSlot(ctx context.Context, f func(context.Context) err
 
 // FindVideo imports a public video by its page URL or ID on a user's request, even if its owner is
 // not followed. It returns the video's UUID, or ErrRefused if there is no acceptable video.
-func (i *Intake) FindVideo(ctx context.Context, address string) (uuid string, err error) {
-	if v, err := i.o.Shelf.VideoElsewhere(ctx, address); err == nil {
+func (i *Intake) FindVideo(ctx context.Context, videoURL string) (uuid string, err error) {
+	if v, err := i.o.Shelf.VideoElsewhere(ctx, videoURL); err == nil {
 		return v.UUID, nil
 	}
 	err = i.withLookupSlot(ctx, func(ctx context.Context) error {
-		uuid, err = i.fetchForUser(ctx, address)
+		uuid, err = i.fetchForUser(ctx, videoURL)
 		return err
 	})
 	return uuid, err
 }
 
 // fetchForUser fetches a video for a user and commits it immediately, bypassing the write buffer.
-func (i *Intake) fetchForUser(ctx context.Context, address string) (uuid string, err error) {
-	if err := i.checkAllowed(ctx, activitypub.HostOf(address)); err != nil {
+func (i *Intake) fetchForUser(ctx context.Context, videoURL string) (uuid string, err error) {
+	if err := i.checkAllowed(ctx, activitypub.HostOf(videoURL)); err != nil {
 		return "", err
 	}
-	o, err := i.o.World.Object(ctx, address)
+	o, err := i.o.World.Object(ctx, videoURL)
 	if err != nil {
-		return "", fmt.Errorf("fetch video %.200s: %w", address, err)
+		return "", fmt.Errorf("fetch video %.200s: %w", videoURL, err)
 	}
 	video, ok := o.(*activitypub.Video)
 	if !ok {
-		return "", fmt.Errorf("%w: %.200s has type %.40s, expected a video", ErrRefused, address, o.ObjectType())
+		return "", fmt.Errorf("%w: %.200s has type %.40s, expected a video", ErrRefused, videoURL, o.ObjectType())
 	}
-	if err := i.o.Rules.Video(video, address); err != nil {
+	if err := i.o.Rules.Video(video, videoURL); err != nil {
 		return "", fmt.Errorf("%w: %w", ErrRefused, err)
 	}
 	if !video.IsPublic() {
-		return "", fmt.Errorf("%w: %.200s is not public", ErrRefused, address)
+		return "", fmt.Errorf("%w: %.200s is not public", ErrRefused, videoURL)
 	}
 	channel, account, err := i.owners(ctx, video)
 	if err != nil {
@@ -81,7 +81,7 @@ func (i *Intake) fetchForUser(ctx context.Context, address string) (uuid string,
 	}
 	v.Remote.Found = !followed // kept only because a user looked it up
 	if skipped, err := i.o.Shelf.PutElsewhere(ctx, []catalog.Video{v}); err != nil || len(skipped) > 0 {
-		return "", errors.Join(err, fmt.Errorf("%w: %.200s was not stored", ErrRefused, address))
+		return "", errors.Join(err, fmt.Errorf("%w: %.200s was not stored", ErrRefused, videoURL))
 	}
 	return v.UUID, nil
 }
@@ -118,12 +118,12 @@ func (i *Intake) FindChannel(ctx context.Context, text string) (channel *activit
 // importNewest imports a channel's newest videos, skipping videos that are already stored or cannot
 // be imported.
 func (i *Intake) importNewest(ctx context.Context, actor *activitypub.Actor) error {
-	next := actor.Outbox
+	nextPage := actor.Outbox
 	for range 2 { // the outbox, and its first page
-		if next == "" || !activitypub.SameHost(actor.ID, next) {
+		if nextPage == "" || !activitypub.SameHost(actor.ID, nextPage) {
 			return nil
 		}
-		o, err := i.o.World.Object(ctx, next)
+		o, err := i.o.World.Object(ctx, nextPage)
 		if err != nil {
 			return fmt.Errorf("fetch outbox of %.200s: %w", actor.ID, err)
 		}
@@ -146,7 +146,7 @@ func (i *Intake) importNewest(ctx context.Context, actor *activitypub.Actor) err
 		if len(page.Items) > 0 {
 			return nil
 		}
-		next = page.First
+		nextPage = page.First
 	}
 	return nil
 }

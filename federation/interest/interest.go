@@ -112,7 +112,7 @@ func (i *Interest) lead(ctx context.Context) {
 	l := &leader{Interest: i, lastResend: map[int64]time.Time{}, backoffs: map[string]backoff{}}
 	tick := retry.Tick(pollInterval)
 	var lastIndex uint64
-	var next time.Time // when to reconcile even without a change
+	var nextCheck time.Time // when to reconcile even without a change
 	var notBefore time.Time // earliest time of the next pass; see planningDutyDivisor
 	failing := false
 	for {
@@ -122,7 +122,7 @@ func (i *Interest) lead(ctx context.Context) {
 		}
 		// Get the index first, so that the queries see at least this state.
 		start, index := time.Now(), i.o.Leader.Index()
-		if (index != lastIndex || !i.o.Now().Before(next)) && !start.Before(notBefore) {
+		if (index != lastIndex || !i.o.Now().Before(nextCheck)) && !start.Before(notBefore) {
 			planningTime, err := l.reconcile(ctx)
 			if err != nil && !failing && ctx.Err() == nil {
 				i.o.Log.Warn("failed to follow some subscribed channels; retrying", "error", err)
@@ -130,7 +130,7 @@ func (i *Interest) lead(ctx context.Context) {
 			if failing = err != nil; !failing {
 				lastIndex = index
 			}
-			next, notBefore = i.o.Now().Add(minBackoff), time.Now().Add(planningDutyDivisor*planningTime)
+			nextCheck, notBefore = i.o.Now().Add(minBackoff), time.Now().Add(planningDutyDivisor*planningTime)
 		}
 		select {
 		case <-tick:
@@ -174,7 +174,7 @@ func (l *leader) reconcile(ctx context.Context) (planningTime time.Duration, err
 
 // plan compares users' subscriptions with the outgoing follows.
 func (l *leader) plan(ctx context.Context) (p plan, err error) {
-	wanted, err := l.o.Subscriptions.Elsewhere(ctx) // subscribed remote channels
+	subscribed, err := l.o.Subscriptions.Elsewhere(ctx) // subscribed remote channels
 	if err != nil {
 		return p, err
 	}
@@ -182,15 +182,15 @@ func (l *leader) plan(ctx context.Context) (p plan, err error) {
 	if err != nil {
 		return p, err
 	}
-	followedHosts, known := map[string]bool{}, map[string]*follows.Follow{}
+	followedHosts, followsByActor := map[string]bool{}, map[string]*follows.Follow{}
 	for i := range outgoing {
 		f := &outgoing[i]
-		known[f.Remote.URL] = f
+		followsByActor[f.Remote.URL] = f
 		followedHosts[f.Remote.Host] = followedHosts[f.Remote.Host] || f.Remote.Type == activitypub.TypeApplication && f.State == follows.Accepted
 	}
 	now := l.o.Now()
 	p.follow = map[string][]string{}
-	for _, c := range wanted {
+	for _, c := range subscribed {
 		host := activitypub.HostOf(c.URL)
 		if followedHosts[host] {
 			continue
@@ -202,16 +202,16 @@ func (l *leader) plan(ctx context.Context) (p plan, err error) {
 		if !ok {
 			continue
 		}
-		f := known[c.URL]
+		f := followsByActor[c.URL]
 		// This channel's follow is needed. Subscriber follows that remain in the map are ended
 		// below.
-		delete(known, c.URL)
+		delete(followsByActor, c.URL)
 		if (f == nil || l.shouldResend(f, now)) && !l.backingOff(c.URL, now) {
 			p.follow[host] = append(p.follow[host], c.URL)
 		}
 	}
 	for i := range outgoing {
-		if f := &outgoing[i]; f.Quiet && known[f.Remote.URL] != nil {
+		if f := &outgoing[i]; f.Quiet && followsByActor[f.Remote.URL] != nil {
 			p.unfollow = append(p.unfollow, f.ID)
 		}
 	}
@@ -262,7 +262,7 @@ func (l *leader) backOff(ids ...string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, id := range ids {
-		pause := min(max(2*l.backoffs[id].delay, minBackoff), maxBackoff)
-		l.backoffs[id] = backoff{pause, l.o.Now().Add(pause)}
+		delay := min(max(2*l.backoffs[id].delay, minBackoff), maxBackoff)
+		l.backoffs[id] = backoff{delay, l.o.Now().Add(delay)}
 	}
 }

@@ -37,17 +37,17 @@ func canonicalHash(doc map[string]any) (sum [sha256.Size]byte, err error) {
 			err = fmt.Errorf("%w: panic during canonicalization: %v", ErrMalformed, r)
 		}
 	}()
-	known := embeddedContexts()
-	local, ok := doc["@context"]
+	embedded := embeddedContexts()
+	docContext, ok := doc["@context"]
 	if !ok {
 		return sum, fmt.Errorf("%w: missing @context", ErrContext)
 	}
-	active, err := known.parseContext(local)
+	active, err := embedded.parseContext(docContext)
 	if err != nil {
 		return sum, err
 	}
 	// A proof (FEP-8b32), which is signed with the rest, repeats the document's context.
-	if proof, ok := doc["proof"].(map[string]any); ok && reflect.DeepEqual(proof["@context"], local) {
+	if proof, ok := doc["proof"].(map[string]any); ok && reflect.DeepEqual(proof["@context"], docContext) {
 		delete(proof, "@context")
 	}
 	delete(doc, "@context")
@@ -56,7 +56,7 @@ func canonicalHash(doc map[string]any) (sum [sha256.Size]byte, err error) {
 		return sum, err
 	}
 	api := ld.NewJsonLdApi()
-	expanded, err := api.Expand(active, "", doc, known.options, false, nil)
+	expanded, err := api.Expand(active, "", doc, embedded.options, false, nil)
 	if err != nil {
 		return sum, fmt.Errorf("%w: %w", ErrUndefined, err)
 	}
@@ -66,14 +66,14 @@ func canonicalHash(doc map[string]any) (sum [sha256.Size]byte, err error) {
 	if err := checkCovered(expanded, map[string]bool{}); err != nil {
 		return sum, err
 	}
-	set, err := api.ToRDF([]any{expanded}, known.options)
+	dataset, err := api.ToRDF([]any{expanded}, embedded.options)
 	if err != nil {
 		return sum, fmt.Errorf("%w: %w", ErrMalformed, err)
 	}
-	if err := checkComplexity(set); err != nil {
+	if err := checkComplexity(dataset); err != nil {
 		return sum, err
 	}
-	text, err := api.Normalize(set, known.options)
+	text, err := api.Normalize(dataset, embedded.options)
 	if err != nil {
 		return sum, fmt.Errorf("%w: %w", ErrMalformed, err)
 	}
@@ -202,9 +202,9 @@ func isAbsoluteIRI(iri string) bool {
 
 // checkComplexity checks that the statements are cheap to canonicalize. Blank nodes cannot be named
 // here ("_:b" is not an absolute IRI), so they form trees.
-func checkComplexity(set *ld.RDFDataset) error {
+func checkComplexity(dataset *ld.RDFDataset) error {
 	quadsOf := map[string][]*ld.Quad{} // a blank node's statements
-	for _, quads := range set.Graphs {
+	for _, quads := range dataset.Graphs {
 		for _, q := range quads {
 			for _, node := range []ld.Node{q.Subject, q.Object} {
 				if ld.IsBlankNode(node) {
@@ -226,23 +226,23 @@ func checkComplexity(set *ld.RDFDataset) error {
 		shape := strings.Join(lines, "\n")
 		groups[shape] = append(groups[shape], id)
 	}
-	alike := map[string]bool{}
+	indistinguishable := map[string]bool{}
 	for _, ids := range groups {
 		for _, id := range ids {
-			alike[id] = len(ids) > 1
+			indistinguishable[id] = len(ids) > 1
 		}
 	}
-	ambiguous := 0
+	ambiguousCount := 0
 	for id, quads := range quadsOf {
-		if alike[id] && slices.ContainsFunc(quads, func(q *ld.Quad) bool {
+		if indistinguishable[id] && slices.ContainsFunc(quads, func(q *ld.Quad) bool {
 			s, o := q.Subject.GetValue(), q.Object.GetValue()
-			return s != id && alike[s] || o != id && ld.IsBlankNode(q.Object) && alike[o]
+			return s != id && indistinguishable[s] || o != id && ld.IsBlankNode(q.Object) && indistinguishable[o]
 		}) {
-			ambiguous++
+			ambiguousCount++
 		}
 	}
-	if ambiguous > maxAmbiguous {
-		return fmt.Errorf("%w: %d indistinguishable blank nodes", ErrTooLarge, ambiguous)
+	if ambiguousCount > maxAmbiguous {
+		return fmt.Errorf("%w: %d indistinguishable blank nodes", ErrTooLarge, ambiguousCount)
 	}
 	return nil
 }

@@ -108,10 +108,10 @@ func must(err error) {
 }
 
 // parseContext parses a document's @context and checks that known terms keep their meaning.
-func (c *contexts) parseContext(local any) (*ld.Context, error) {
-	list, ok := local.([]any)
+func (c *contexts) parseContext(docContext any) (*ld.Context, error) {
+	list, ok := docContext.([]any)
 	if !ok {
-		list = []any{local}
+		list = []any{docContext}
 	}
 	if len(list) == 0 || len(list) > maxContexts {
 		return nil, fmt.Errorf("%w: %d entries", ErrContext, len(list))
@@ -186,9 +186,9 @@ var reservedSchemes = map[string]bool{
 
 // checkDefinition checks that a definition sets only a term's IRI, value type and container.
 func checkDefinition(term string, definition any) error {
-	bad := func(reason string) error { return fmt.Errorf("%w: %.80q %s", ErrContext, term, reason) }
+	invalid := func(reason string) error { return fmt.Errorf("%w: %.80q %s", ErrContext, term, reason) }
 	if !termPattern.MatchString(strings.TrimPrefix(term, "_")) || reservedSchemes[strings.ToLower(term)] { // Mastodon defines _misskey_quote
-		return bad("is not an allowed term")
+		return invalid("is not an allowed term")
 	}
 	iri := definition
 	if d, ok := definition.(map[string]any); ok {
@@ -199,22 +199,22 @@ func checkDefinition(term string, definition any) error {
 			case "@id":
 			case "@type":
 				if byVocabulary := term == "proofPurpose" && text == "@vocab"; text != "@id" && !byVocabulary && (text == "" || text[0] == '@') {
-					return bad("has an unsupported type")
+					return invalid("has an unsupported type")
 				}
 			case "@container":
 				if text != "@list" && text != "@set" && text != "@language" {
-					return bad("has an unsupported container")
+					return invalid("has an unsupported container")
 				}
 				if _, isKnown := embeddedContexts().termIRIs[term]; isKnown {
-					return bad("has a custom container")
+					return invalid("has a custom container")
 				}
 			default:
-				return bad("has an unsupported definition")
+				return invalid("has an unsupported definition")
 			}
 		}
 	}
 	if text, _ := iri.(string); text == "" || text[0] == '@' {
-		return bad("has no valid IRI mapping")
+		return invalid("has no valid IRI mapping")
 	}
 	return nil
 }

@@ -29,10 +29,10 @@ type Document struct {
 	Expires time.Time // zero for never; the caller must check it
 
 	options string // the canonical statements about the signature
-	value   []byte
+	signature   []byte
 
 	content map[string]any // without the signature; nil once hashed
-	sum     [sha256.Size]byte
+	contentHash     [sha256.Size]byte
 	err     error // canonicalization error
 }
 
@@ -72,7 +72,7 @@ func Read(text []byte) (*Document, error) {
 	if _, _, err := httpsig.KeyName(creator); err != nil || !isAbsoluteIRI(creator) {
 		return nil, fmt.Errorf("%w: invalid signature creator %.100q", ErrMalformed, creator)
 	}
-	if d.value, err = base64.StdEncoding.DecodeString(encoded); err != nil || len(d.value) == 0 || len(d.value) > httpsig.MaxBits/8 {
+	if d.signature, err = base64.StdEncoding.DecodeString(encoded); err != nil || len(d.signature) == 0 || len(d.signature) > httpsig.MaxBits/8 {
 		return nil, fmt.Errorf("%w: signature is not valid base64", ErrMalformed)
 	}
 	d.options = optionsQuads(creator, created, expires)
@@ -87,14 +87,14 @@ func (d *Document) Verify(key *rsa.PublicKey, minBits int) error {
 		return err
 	}
 	if d.content != nil {
-		d.sum, d.err = canonicalHash(d.content)
+		d.contentHash, d.err = canonicalHash(d.content)
 		d.content = nil
 	}
 	if d.err != nil {
 		return d.err
 	}
-	sum := hashToSign(d.options, d.sum)
-	if rsa.VerifyPKCS1v15(key, crypto.SHA256, sum[:], d.value) != nil {
+	sum := hashToSign(d.options, d.contentHash)
+	if rsa.VerifyPKCS1v15(key, crypto.SHA256, sum[:], d.signature) != nil {
 		return ErrSignature
 	}
 	return nil
@@ -156,8 +156,8 @@ func optionsQuads(creator, created, expires string) string {
 
 // hashToSign returns the hash to sign: the SHA-256 of the hex-encoded options and content hashes.
 func hashToSign(options string, content [sha256.Size]byte) [sha256.Size]byte {
-	o := sha256.Sum256([]byte(options))
-	return sha256.Sum256([]byte(hex.EncodeToString(o[:]) + hex.EncodeToString(content[:])))
+	optionsHash := sha256.Sum256([]byte(options))
+	return sha256.Sum256([]byte(hex.EncodeToString(optionsHash[:]) + hex.EncodeToString(content[:])))
 }
 
 // parseObject parses a JSON object of at most MaxSize bytes.

@@ -87,8 +87,8 @@ func Hashes(v *catalog.Video) string {
 }
 
 // Shared reports whether a video's viewers may use P2P. That requires a public or unlisted video.
-func Shared(v *catalog.Video, s *catalog.Settings) bool {
-	return s.Sharing != catalog.SharingOff && (v.Privacy == catalog.Public || v.Privacy == catalog.Unlisted)
+func Shared(v *catalog.Video, settings *catalog.Settings) bool {
+	return settings.Sharing != catalog.SharingOff && (v.Privacy == catalog.Public || v.Privacy == catalog.Unlisted)
 }
 
 // Live returns the path of a stream's classic playlist. The path can be published before the stream
@@ -161,12 +161,12 @@ func Caption(v *catalog.Video, language string) string {
 }
 
 // Face returns the path of an avatar or banner at the given width. Each new image has a new path.
-func Face(f avatars.Image, width int) string {
+func Face(img avatars.Image, width int) string {
 	prefix := Avatars
-	if f.Kind == avatars.Banner {
+	if img.Kind == avatars.Banner {
 		prefix = Banners
 	}
-	return prefix + f.Name + "-" + strconv.Itoa(width) + ".jpg"
+	return prefix + img.Name + "-" + strconv.Itoa(width) + ".jpg"
 }
 
 // FaceOf returns the path of the avatar or banner in the given slot, at its largest size. It

@@ -83,58 +83,58 @@ func (h *Herald) Run(ctx context.Context) error {
 // origins. An offer is committed before it is announced, so that every node can serve it. The
 // announcement is recorded afterwards, because repeating it is harmless.
 func (h *Herald) reconcile(ctx context.Context) (changed bool, err error) {
-	m := h.Mirrors
-	all, err := m.offers(ctx)
+	store := h.Mirrors
+	storedOffers, err := store.offers(ctx)
 	if err != nil {
 		return false, err
 	}
-	want, err := m.wantedOffers(ctx)
+	wanted, err := store.wantedOffers(ctx)
 	if err != nil {
 		return false, err
 	}
-	old := map[string]offer{} // stored offers by URL; those left after the next loop are obsolete
-	for _, o := range all {
-		old[o.URL] = o
+	stored := map[string]offer{} // stored offers by URL; those left after the next loop are obsolete
+	for _, o := range storedOffers {
+		stored[o.URL] = o
 	}
-	var pending, sent writeOffers // committed before and after the announcements, respectively
+	var beforeSending, afterSending writeOffers // committed before and after the announcements, respectively
 	var due []offer
-	for _, o := range want {
+	for _, o := range wanted {
 		if h.At.Owns(o.Playlist) || o.Inbox == "" {
 			continue // never mirror a playlist that points back at this instance
 		}
 		o.URL = h.At.Redundancy(o.Video) + "/" + strconv.FormatInt(o.Since, 10)
-		previous, exists := old[o.URL]
-		delete(old, o.URL)
+		previous, exists := stored[o.URL]
+		delete(stored, o.URL)
 		// Told is the time of the last announcement, or 0 if the offer was never announced.
 		if o.Told = previous.Told; !exists || o != previous {
-			pending.Put = append(pending.Put, o)
+			beforeSending.Put = append(beforeSending.Put, o)
 		}
-		if m.now().Sub(time.UnixMilli(o.Told)) >= renewInterval {
+		if store.now().Sub(time.UnixMilli(o.Told)) >= renewInterval {
 			due = append(due, o)
 		}
 	}
-	for url := range old {
-		sent.Drop = append(sent.Drop, url)
+	for url := range stored {
+		afterSending.Drop = append(afterSending.Drop, url)
 	}
-	if err := m.commitOffers(ctx, pending); err != nil {
+	if err := store.commitOffers(ctx, beforeSending); err != nil {
 		return false, err
 	}
 	var errs []error
 	for _, o := range due {
 		err := h.sendOffer(ctx, o, true)
-		if o.Told = m.now().UnixMilli(); err == nil {
-			sent.Put = append(sent.Put, o)
+		if o.Told = store.now().UnixMilli(); err == nil {
+			afterSending.Put = append(afterSending.Put, o)
 		}
 		errs = append(errs, err)
 	}
-	for _, o := range old {
+	for _, o := range stored {
 		if o.Told != 0 {
 			// A failed Undo is not retried, because the offer expires anyway.
 			errs = append(errs, h.sendOffer(ctx, o, false))
 		}
 	}
-	errs = append(errs, m.commitOffers(ctx, sent))
-	return len(pending.Put)+len(sent.Put)+len(sent.Drop) > 0, errors.Join(errs...)
+	errs = append(errs, store.commitOffers(ctx, afterSending))
+	return len(beforeSending.Put)+len(afterSending.Put)+len(afterSending.Drop) > 0, errors.Join(errs...)
 }
 
 func (m *Mirrors) commitOffers(ctx context.Context, w writeOffers) error {
@@ -154,11 +154,11 @@ func (h *Herald) sendOffer(ctx context.Context, o offer, active bool) error {
 	}
 	now := h.Mirrors.now()
 	build, instance := activitypub.Builder{At: h.At}, h.At.Instance()
-	n := 1
+	offerCount := 1
 	if o.Live {
-		n = offersPerStream
+		offerCount = offersPerStream
 	}
-	for i := range n {
+	for i := range offerCount {
 		file := build.CacheFile(o.URL+"/"+strconv.Itoa(i+1), o.ID, h.Folder(o.Video), now.Add(offerLifetime))
 		a, err := build.Create(instance, file, activitypub.Followers(o.Account))
 		switch {

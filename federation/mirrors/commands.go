@@ -76,11 +76,11 @@ func (p putMirror) Apply(tx *state.Tx) (any, error) {
 }
 
 // errOr returns err if it is not nil, and the refusal otherwise.
-func errOr(r *state.Refusal, err error) error {
+func errOr(refusal *state.Refusal, err error) error {
 	if err != nil {
 		return err
 	}
-	return r
+	return refusal
 }
 
 // storeActivity stores a mirror's activity so that it can be forwarded. Each video has maxPerVideo

@@ -57,12 +57,12 @@ func NewExchange(o Options) *Exchange { return &Exchange{o.Mirrors, o} }
 // the actor that delivered the activity. An activity without effect returns nil, a *state.Refusal
 // or an error that wraps activitypub.ErrRefused.
 func (x *Exchange) Take(ctx context.Context, sender string, a *activitypub.Activity) (handled bool, err error) {
-	file, ok := a.Object.Object.(*activitypub.CacheFile)
+	file, isCacheFile := a.Object.Object.(*activitypub.CacheFile)
 	undone, isNested := a.Object.Object.(*activitypub.Activity)
 	if isNested {
-		file, ok = undone.Object.Object.(*activitypub.CacheFile)
+		file, isCacheFile = undone.Object.Object.(*activitypub.CacheFile)
 	}
-	if !ok {
+	if !isCacheFile {
 		return false, nil
 	}
 	if err := x.o.Rules.Activity(a); err != nil {
@@ -154,10 +154,10 @@ func activityToForward(v *catalog.Video, a *activitypub.Activity) []byte {
 }
 
 // Tell renders a change log entry about a mirror, and delegates all others to Options.Teller.
-func (x *Exchange) Tell(ctx context.Context, n catalog.News, cursor int64) ([]publish.Message, error) {
-	video, slot, ok := parseSubject(n.Video)
+func (x *Exchange) Tell(ctx context.Context, change catalog.News, cursor int64) ([]publish.Message, error) {
+	video, slot, ok := parseSubject(change.Video)
 	if !ok {
-		return x.o.Teller.Tell(ctx, n, cursor)
+		return x.o.Teller.Tell(ctx, change, cursor)
 	}
 	if slot == 0 { // a request to reset remote mirrors; see mp3ResetSQL
 		return x.o.Publisher.DropCopies(ctx, video)
@@ -167,6 +167,6 @@ func (x *Exchange) Tell(ctx context.Context, n catalog.News, cursor int64) ([]pu
 		return nil, err
 	}
 	return []publish.Message{{
-		Actor: x.o.At.Instance(), Locals: []string{activitypub.InstanceName, n.Channel, n.Account}, Body: body, Except: host,
+		Actor: x.o.At.Instance(), Locals: []string{activitypub.InstanceName, change.Channel, change.Account}, Body: body, Except: host,
 	}}, nil
 }

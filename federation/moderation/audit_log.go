@@ -39,9 +39,9 @@ func (addLogEntry) Kind() string { return "moderation.log.note/1" }
 
 // Note appends an entry to the audit log. It ignores the entry's ID and At fields. Entries cannot
 // be changed, and are deleted only when they expire.
-func (m *Moderation) Note(ctx context.Context, d Deed) error {
-	n := addLogEntry{d.Who, d.Deed, sanitize(d.About, maxLine), sanitize(d.Account, maxURL), sanitize(d.Text, maxText)}
-	_, err := state.Newest(ctx, m.proposer, addLogEntryV2(n), n)
+func (m *Moderation) Note(ctx context.Context, entry Deed) error {
+	cmd := addLogEntry{entry.Who, entry.Deed, sanitize(entry.About, maxLine), sanitize(entry.Account, maxURL), sanitize(entry.Text, maxText)}
+	_, err := state.Newest(ctx, m.proposer, addLogEntryV2(cmd), cmd)
 	return err
 }
 

@@ -31,7 +31,7 @@ type Block struct {
 // normalize normalizes the account and host for comparison.
 func (b Block) normalize() Block {
 	b.Account, b.Host = strings.TrimPrefix(strings.TrimSpace(b.Account), "@"), strings.ToLower(strings.TrimSpace(b.Host))
-	if name, host, remote := strings.Cut(b.Account, "@"); remote {
+	if name, host, isRemote := strings.Cut(b.Account, "@"); isRemote {
 		b.Account = name + "@" + strings.ToLower(host)
 	}
 	return b

@@ -79,7 +79,7 @@ func (f *Flags) Reported(ctx context.Context, actor *activitypub.Actor, a *activ
 // bestSubject returns the first reportable object among ids, preferring a video or comment to an
 // account.
 func (f *Flags) bestSubject(ctx context.Context, ids []string) (Subject, error) {
-	account := Subject{}
+	firstAccount := Subject{}
 	for _, id := range ids[:min(len(ids), maxObjects)] {
 		s, err := f.resolveSubject(ctx, id)
 		switch {
@@ -88,14 +88,14 @@ func (f *Flags) bestSubject(ctx context.Context, ids []string) (Subject, error) 
 			return Subject{}, err
 		case s.Kind != OfAccount:
 			return s, nil
-		case account.Kind == 0:
-			account = s
+		case firstAccount.Kind == 0:
+			firstAccount = s
 		}
 	}
-	if account.Kind == 0 {
+	if firstAccount.Kind == 0 {
 		return Subject{}, catalog.ErrNotFound
 	}
-	return account, nil
+	return firstAccount, nil
 }
 
 // resolveSubject resolves an ID to a subject. Users of microblogging software can also report a

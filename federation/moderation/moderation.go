@@ -184,8 +184,8 @@ type filter struct {
 }
 
 // add appends a condition and its arguments. It does nothing if the first argument is false.
-func (f *filter) add(wanted bool, condition string, args ...any) {
-	if wanted {
+func (f *filter) add(applies bool, condition string, args ...any) {
+	if applies {
 		f.where, f.args = append(f.where, condition), append(f.args, args...)
 	}
 }

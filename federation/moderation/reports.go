@@ -103,10 +103,10 @@ func (m *Moderation) Report(ctx context.Context, r Report) (Report, error) {
 			return Report{}, ErrInvalid
 		}
 	}
-	var known []string
+	var knownCategories []string
 	for _, c := range Categories {
 		if slices.Contains(r.Categories, c) {
-			known = append(known, c)
+			knownCategories = append(knownCategories, c)
 		}
 	}
 	origin := r.Host()
@@ -114,7 +114,7 @@ func (m *Moderation) Report(ctx context.Context, r Report) (Report, error) {
 		origin = "@" + r.Reporter
 	}
 	return state.Do[Report](ctx, m.proposer, putReport{
-		Reporter: r.Reporter, Origin: origin, Activity: r.Activity, Text: r.Text, Categories: strings.Join(known, ","), Of: r.About.Kind,
+		Reporter: r.Reporter, Origin: origin, Activity: r.Activity, Text: r.Text, Categories: strings.Join(knownCategories, ","), Of: r.About.Kind,
 		Ref: r.About.Ref, Title: sanitize(r.About.Title, maxLine), Account: r.About.Account, Video: r.About.Video, URL: r.About.URL,
 		Start: max(r.Start, -1), Until: max(r.Until, -1),
 	})
@@ -186,12 +186,12 @@ func (m *Moderation) Judge(ctx context.Context, id int64, s *State, note *string
 	return state.Do[Report](ctx, m.proposer, decideReport{id, s, note})
 }
 
-func (j decideReport) Apply(tx *state.Tx) (any, error) {
+func (cmd decideReport) Apply(tx *state.Tx) (any, error) {
 	if _, err := tx.Exec(`UPDATE moderation_report SET state = coalesce(?, state), note = coalesce(?, note), updated = ? WHERE id = ?`,
-		j.State, j.Note, tx.Now().UnixMilli(), j.ID); err != nil {
+		cmd.State, cmd.Note, tx.Now().UnixMilli(), cmd.ID); err != nil {
 		return nil, err
 	}
-	return reportByID(tx, j.ID)
+	return reportByID(tx, cmd.ID)
 }
 
 // forwardReport marks a report as forwarded.

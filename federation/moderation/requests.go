@@ -100,16 +100,16 @@ func (m *Moderation) Decide(ctx context.Context, id int64, s State, answer strin
 	return state.Do[Request](ctx, m.proposer, decideRequest{id, s, sanitize(answer, maxText)})
 }
 
-func (j decideRequest) Apply(tx *state.Tx) (any, error) {
+func (cmd decideRequest) Apply(tx *state.Tx) (any, error) {
 	if err := tx.Change(ErrNotFound, `UPDATE moderation_request SET state = ?, answer = ?, password = '', updated = ? WHERE id = ? AND state = ?`,
-		j.State, j.Answer, tx.Now().UnixMilli(), j.ID, Pending); err != nil {
+		cmd.State, cmd.Answer, tx.Now().UnixMilli(), cmd.ID, Pending); err != nil {
 		return nil, err
 	}
 	if _, err := tx.Exec(`DELETE FROM moderation_request WHERE id IN (SELECT id FROM moderation_request WHERE state <> ? ORDER BY id DESC LIMIT -1 OFFSET ?)`,
 		Pending, maxDecided); err != nil {
 		return nil, err
 	}
-	return requestByID(tx, j.ID)
+	return requestByID(tx, cmd.ID)
 }
 
 // dropRequest deletes a registration request.

@@ -101,16 +101,16 @@ func (m *Moderation) Admits(ctx context.Context, host string, accounts ...string
 	if err != nil {
 		return false, err
 	}
-	s := State(0) // 0 means that the host has no review state
+	reviewState := State(0) // 0 means that the host has no review state
 	if err := m.reader.Read(ctx, func(q state.Querier) (err error) {
-		s, err = state.Value[State](ctx, q, "moderation data", `SELECT coalesce((SELECT state FROM moderation_host WHERE host = ?), 0)`, host)
+		reviewState, err = state.Value[State](ctx, q, "moderation data", `SELECT coalesce((SELECT state FROM moderation_host WHERE host = ?), 0)`, host)
 		return err
 	}); err != nil {
 		return false, err
 	}
-	if s != 0 || !rules.NewHosts {
+	if reviewState != 0 || !rules.NewHosts {
 		// A pending host is admitted if reviews have been turned off since it was queued.
-		return s == Accepted || s == 0 || !rules.NewHosts && s == Pending, nil
+		return reviewState == Accepted || reviewState == 0 || !rules.NewHosts && reviewState == Pending, nil
 	}
 	_, err = state.Do[bool](ctx, m.proposer, queueHost{host})
 	return false, err
@@ -146,9 +146,9 @@ func (m *Moderation) Admit(ctx context.Context, host string, s State) error {
 	return err
 }
 
-func (j decideHost) Apply(tx *state.Tx) (any, error) {
+func (cmd decideHost) Apply(tx *state.Tx) (any, error) {
 	_, err := tx.Exec(`INSERT INTO moderation_host (host, state, created) VALUES (?, ?, ?) ON CONFLICT (host) DO UPDATE SET state = excluded.state`,
-		j.Host, j.State, tx.Now().UnixMilli())
+		cmd.Host, cmd.State, tx.Now().UnixMilli())
 	return true, err
 }
 

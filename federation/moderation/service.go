@@ -85,11 +85,11 @@ func (o *Office) Block(ctx context.Context, b Block) (Block, error) {
 	if err != nil {
 		return b, err
 	}
-	f := followFilter(&b)
-	if f.Host == "" {
+	filter := followFilter(&b)
+	if filter.Host == "" {
 		return b, nil // a local account
 	}
-	outgoing, _, err := o.Follows.Following(ctx, f)
+	outgoing, _, err := o.Follows.Following(ctx, filter)
 	if err != nil {
 		return b, err
 	}
@@ -97,9 +97,9 @@ func (o *Office) Block(ctx context.Context, b Block) (Block, error) {
 		err = errors.Join(err, o.Flows.Unfollow(ctx, outgoing[i].ID))
 	}
 	for _, s := range []follows.State{follows.Accepted, follows.Pending} {
-		f.State = &s
-		incoming, _, e := o.Follows.Followers(ctx, f)
-		err = errors.Join(err, e)
+		filter.State = &s
+		incoming, _, stepErr := o.Follows.Followers(ctx, filter)
+		err = errors.Join(err, stepErr)
 		for i := range incoming {
 			err = errors.Join(err, o.Flows.Reject(ctx, incoming[i].ID))
 		}
@@ -107,8 +107,8 @@ func (o *Office) Block(ctx context.Context, b Block) (Block, error) {
 	if b.Host != "" {
 		return b, errors.Join(err, o.Videos.Forgotten(ctx, b.Host))
 	}
-	_, e := o.Remove(ctx, b.Account)
-	return b, errors.Join(err, e)
+	_, stepErr := o.Remove(ctx, b.Account)
+	return b, errors.Join(err, stepErr)
 }
 
 // followFilter returns the filter for the follows that a block affects.
@@ -127,11 +127,11 @@ func (o *Office) Unblock(ctx context.Context, b Block) error {
 		return err
 	}
 	b = b.normalize()
-	f, s := followFilter(&b), follows.Rejected
-	f.State = &s
+	filter, s := followFilter(&b), follows.Rejected
+	filter.State = &s
 	for range maxRejects {
-		page, _, err := o.Follows.Followers(ctx, f)
-		if err != nil || len(page) == 0 || f.Host == "" {
+		page, _, err := o.Follows.Followers(ctx, filter)
+		if err != nil || len(page) == 0 || filter.Host == "" {
 			return err
 		}
 		for i := range page {
@@ -144,22 +144,22 @@ func (o *Office) Unblock(ctx context.Context, b Block) error {
 }
 
 // Remove deletes the stored videos of a remote account and returns their number.
-func (o *Office) Remove(ctx context.Context, account string) (n int, err error) {
+func (o *Office) Remove(ctx context.Context, account string) (total int, err error) {
 	for {
 		page, _, err := o.Shelf.Videos(ctx, catalog.VideoFilter{
 			Account: account, Locality: catalog.RemoteOnly, Count: maxRejects,
 			States: []catalog.VideoState{catalog.Published, catalog.WaitingForLive, catalog.LiveEnded},
 		})
 		if err != nil || len(page) == 0 {
-			return n, err
+			return total, err
 		}
 		urls := make([]string, len(page))
 		for i := range page {
 			urls[i] = page[i].Remote.URL
 		}
 		removed, err := o.Shelf.DropElsewhere(ctx, urls...)
-		if n += removed; err != nil {
-			return n, err
+		if total += removed; err != nil {
+			return total, err
 		}
 	}
 }
@@ -174,11 +174,11 @@ func (o *Office) Admit(ctx context.Context, host string, s State) error {
 	}
 	all, _, err := o.Follows.Following(ctx, follows.Filter{Host: host, Count: maxRejects})
 	for i := range all {
-		actor, e := o.Actors.Get(ctx, all[i].Remote.URL, false)
-		if e == nil {
-			e = o.Videos.Followed(ctx, actor) // import the actor's videos
+		actor, stepErr := o.Actors.Get(ctx, all[i].Remote.URL, false)
+		if stepErr == nil {
+			stepErr = o.Videos.Followed(ctx, actor) // import the actor's videos
 		}
-		err = errors.Join(err, e)
+		err = errors.Join(err, stepErr)
 	}
 	return err
 }

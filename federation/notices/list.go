@@ -25,13 +25,13 @@ type Filter struct {
 }
 
 // List returns a page of a user's notifications and the total number of matches.
-func (n *Notices) List(ctx context.Context, user Reader, f Filter) (batch []Notice, total int, err error) {
+func (n *Notices) List(ctx context.Context, user Reader, f Filter) (page []Notice, total int, err error) {
 	all, err := n.listAll(ctx, user)
 	if err != nil {
 		return nil, 0, err
 	}
-	all = slices.DeleteFunc(all, func(o Notice) bool {
-		return f.Read != nil && *f.Read != o.Read || len(f.Kinds) > 0 && !slices.Contains(f.Kinds, o.Kind)
+	all = slices.DeleteFunc(all, func(notice Notice) bool {
+		return f.Read != nil && *f.Read != notice.Read || len(f.Kinds) > 0 && !slices.Contains(f.Kinds, notice.Kind)
 	})
 	if f.Old {
 		slices.Reverse(all)
@@ -62,11 +62,11 @@ func (n *Notices) listAll(ctx context.Context, user Reader) (all []Notice, err e
 }
 
 func queryNotices(ctx context.Context, q state.Querier, query string, args ...any) ([]Notice, error) {
-	return state.List(ctx, q, "notifications", func(r state.Row) (o Notice, err error) {
+	return state.List(ctx, q, "notifications", func(r state.Row) (notice Notice, err error) {
 		var at int64
-		err = r.Scan(&o.ID, &o.Kind, &o.Read, &at, &o.Who, &o.Ref, &o.State, &o.Video, &o.Thread, &o.Name)
-		o.At = time.UnixMilli(at).UTC()
-		return o, err
+		err = r.Scan(&notice.ID, &notice.Kind, &notice.Read, &at, &notice.Who, &notice.Ref, &notice.State, &notice.Video, &notice.Thread, &notice.Name)
+		notice.At = time.UnixMilli(at).UTC()
+		return notice, err
 	}, query, args...)
 }
 

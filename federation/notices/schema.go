@@ -94,7 +94,7 @@ END;
 
 // triggerSpec describes a trigger that creates a notification. Its strings are SQL.
 type triggerSpec struct {
-	name, condition string // the trigger's name and event
+	name, event string // the trigger's name and event
 	kind            Kind
 	ref, actor      string // expressions for Notice.Ref and Notice.Who
 	timestamp       string
@@ -106,7 +106,7 @@ type triggerSpec struct {
 // therefore never date a notification before the user's previous notification or the user's "read
 // all" mark.
 var triggers = func() (all string) {
-	for _, e := range []triggerSpec{
+	for _, spec := range []triggerSpec{
 		{
 			"comment", `INSERT ON remark`, NewComment, `NEW.id`, `NEW.name`, `NEW.created`,
 			`video v JOIN account a ON a.id = v.account_id WHERE v.uuid = NEW.video AND a.name <> NEW.name`,
@@ -167,7 +167,7 @@ var triggers = func() (all string) {
 		},
 		{"host", `INSERT ON moderation_host WHEN NEW.state = 1`, HostWaiting, `0`, `'@' || NEW.host`, `NEW.created`, ``},
 	} {
-		all += e.sql()
+		all += spec.sql()
 	}
 	return all
 }()
@@ -194,19 +194,19 @@ const (
 )
 
 // sql returns the CREATE TRIGGER statement.
-func (e triggerSpec) sql() string {
-	user, at, from, order := `NULL`, e.timestamp, ``, ``
-	if e.recipients != `` {
+func (t triggerSpec) sql() string {
+	user, at, from, order := `NULL`, t.timestamp, ``, ``
+	if t.recipients != `` {
 		user, order = `a.user_id`, `ORDER BY a.id`
-		at = `max(` + e.timestamp + `, coalesce((SELECT at FROM notice WHERE user = a.user_id ORDER BY id DESC LIMIT 1), 0),
+		at = `max(` + t.timestamp + `, coalesce((SELECT at FROM notice WHERE user = a.user_id ORDER BY id DESC LIMIT 1), 0),
 			1 + coalesce((SELECT at FROM notice_reader WHERE user = a.user_id), 0))`
 		from = `
-		FROM ` + e.recipients + ` AND a.user_id IS NOT NULL`
+		FROM ` + t.recipients + ` AND a.user_id IS NOT NULL`
 	}
 	return fmt.Sprintf(`
 CREATE TRIGGER notice_of_%s AFTER %s BEGIN
 	INSERT INTO notice (id, user, kind, ref, who, at)
 		SELECT row_number() OVER (%s) + coalesce((SELECT last FROM counter WHERE series = 'notice'), 0), %s, %d, %s, %s, %s%s;
 END;
-`, e.name, e.condition, order, user, e.kind, e.ref, e.actor, at, from)
+`, t.name, t.event, order, user, t.kind, t.ref, t.actor, at, from)
 }

@@ -34,13 +34,13 @@ type notifyStreamOwner struct {
 
 func (notifyStreamOwner) Kind() string { return "notices.stream.add/1" }
 
-func (d notifyStreamOwner) Apply(tx *state.Tx) (any, error) {
+func (cmd notifyStreamOwner) Apply(tx *state.Tx) (any, error) {
 	_, err := tx.Exec(`INSERT INTO notice (id, user, kind, ref, who, at)
 		SELECT 1 + coalesce((SELECT last FROM counter WHERE series = 'notice'), 0), a.user_id, ?2, v.id, '',
 			max(?3, 1 + coalesce((SELECT at FROM notice_reader WHERE user = a.user_id), 0))
 		FROM video v JOIN account a ON a.id = v.account_id
 		WHERE v.uuid = ?1 AND a.user_id IS NOT NULL
 			AND NOT EXISTS (SELECT 1 FROM notice WHERE user = a.user_id AND kind = ?2 AND ref = v.id AND at BETWEEN ?3 - ?4 AND ?3 + ?4)`,
-		d.Stream, d.Notice, tx.Now().UnixMilli(), streamInterval.Milliseconds())
+		cmd.Stream, cmd.Notice, tx.Now().UnixMilli(), streamInterval.Milliseconds())
 	return nil, err
 }

@@ -15,9 +15,9 @@ const mirrorLimitPercent = 105
 func (p *Publisher) files(v *catalog.Video) []activitypub.FileFacts {
 	main := activitypub.FileFacts{URL: p.absoluteURL(links.File(v))}
 	audio := activitypub.FileFacts{URL: p.absoluteURL(links.AudioFile(v))}
-	var stored int64
+	var recordedBytes int64
 	for _, r := range v.Recordings {
-		stored += links.ShownBytes(v, r)
+		recordedBytes += links.ShownBytes(v, r)
 		if r.Height > main.Height {
 			main.Width, main.Height, main.FPS = r.Width, r.Height, r.Rate
 		}
@@ -26,14 +26,14 @@ func (p *Publisher) files(v *catalog.Video) []activitypub.FileFacts {
 		main.Size, audio.Size = p.FileSizes(v)
 	}
 	if main.Size == 0 {
-		main.Size = stored
+		main.Size = recordedBytes
 	}
 	files := []activitypub.FileFacts{main}
-	listed := main.Size + audio.Size
+	listedBytes := main.Size + audio.Size
 	if p.Qualities != nil {
 		for _, q := range p.Qualities(v) {
 			files = append(files, activitypub.FileFacts{URL: p.absoluteURL(links.File(q.Of(v))), Width: q.Width, Height: q.Height, FPS: q.FPS, Size: q.Size})
-			listed += q.Size
+			listedBytes += q.Size
 		}
 	}
 	if audio.Size > 0 {
@@ -42,7 +42,7 @@ func (p *Publisher) files(v *catalog.Video) []activitypub.FileFacts {
 	// A mirror fetches the recorded files, which have a header for every frame. At low bit rates
 	// these headers exceed PeerTube's tolerance, so the excess is added to the listed size of the
 	// last file.
-	needed := stored*100/mirrorLimitPercent + 1
-	files[len(files)-1].Size += max(0, needed-listed)
+	neededBytes := recordedBytes*100/mirrorLimitPercent + 1
+	files[len(files)-1].Size += max(0, neededBytes-listedBytes)
 	return files
 }

@@ -31,25 +31,25 @@ type Message struct {
 //
 // Tell waits up to 0.5 s for the change to reach all nodes. If no other change is pending, it waits
 // up to 3 s for an actor or playlist to stop changing.
-func (p *Publisher) Tell(ctx context.Context, n catalog.News, cursor int64) ([]Message, error) {
+func (p *Publisher) Tell(ctx context.Context, change catalog.News, cursor int64) ([]Message, error) {
 	// The entry's Video field names its subject, which may also be an actor or a playlist.
-	known := n.Since <= cursor
-	if n.IsActor() {
-		return p.deleteActor(&n)
+	inboxKnowsSubject := change.Since <= cursor
+	if change.IsActor() {
+		return p.deleteActor(&change)
 	}
-	if uuid, ok := strings.CutPrefix(n.Video, playlists.ChangeKeyPrefix); ok {
-		return p.playlistMessages(ctx, &n, uuid, known)
+	if uuid, ok := strings.CutPrefix(change.Video, playlists.ChangeKeyPrefix); ok {
+		return p.playlistMessages(ctx, &change, uuid, inboxKnowsSubject)
 	}
-	if strings.Contains(n.Video, "/") { // the path of an actor whose profile changed
-		return p.updateProfile(ctx, n)
+	if strings.Contains(change.Video, "/") { // the path of an actor whose profile changed
+		return p.updateProfile(ctx, change)
 	}
-	if n.Gone { // deleted, or no longer public
-		if !known {
+	if change.Gone { // deleted, or no longer public
+		if !inboxKnowsSubject {
 			return nil, nil
 		}
-		return p.deleteVideo(ctx, &n)
+		return p.deleteVideo(ctx, &change)
 	}
-	v, err := p.store.Video(ctx, n.Video)
+	v, err := p.store.Video(ctx, change.Video)
 	if isNotFound(err) || err == nil && v.Privacy != catalog.Public {
 		return nil, nil // a later entry withdraws it
 	}
@@ -59,18 +59,18 @@ func (p *Publisher) Tell(ctx context.Context, n catalog.News, cursor int64) ([]M
 	if p.isStarting(ctx, &v) {
 		return nil, ErrStarting
 	}
-	batch := messageBatch{p: p, ctx: ctx, video: &v}
-	replay, err := p.replacesStream(ctx, &v)
+	batch := messageBatch{publisher: p, ctx: ctx, video: &v}
+	replacesStream, err := p.replacesStream(ctx, &v)
 	if err != nil {
 		return nil, err
 	}
 	if err := p.awaitPropagation(ctx, v.Updated); err != nil {
 		return nil, err
 	}
-	if !known || replay {
+	if !inboxKnowsSubject || replacesStream {
 		batch.addAnnounces()
 	}
-	if known {
+	if inboxKnowsSubject {
 		batch.addUpdate()
 	} else {
 		batch.addCreate()
@@ -87,22 +87,22 @@ const propagationDelay = 500 * time.Millisecond
 
 // awaitPropagation waits until a change has had time to reach all nodes. Clocks may differ, so the
 // wait is capped at propagationDelay.
-func (p *Publisher) awaitPropagation(ctx context.Context, changed time.Time) error {
-	return retry.Sleep(ctx, propagationDelay-max(p.now().Sub(changed), 0))
+func (p *Publisher) awaitPropagation(ctx context.Context, changedAt time.Time) error {
+	return retry.Sleep(ctx, propagationDelay-max(p.now().Sub(changedAt), 0))
 }
 
 // deleteVideo builds the Deletes for a video that was deleted or is no longer public, and for its
 // posts.
-func (p *Publisher) deleteVideo(ctx context.Context, n *catalog.News) ([]Message, error) {
-	account, channel := p.At().Account(n.Account), p.At().Channel(n.Channel)
-	batch := messageBatch{p: p}
-	batch.add(p.build.Delete(account, p.At().Video(n.Video), p.followerCollections(n.Account, n.Channel)...), nil, activitypub.InstanceName, n.Channel, n.Account)
-	sessions, err := p.store.WithdrawnBroadcasts(ctx, n.Video)
+func (p *Publisher) deleteVideo(ctx context.Context, change *catalog.News) ([]Message, error) {
+	account, channel := p.At().Account(change.Account), p.At().Channel(change.Channel)
+	batch := messageBatch{publisher: p}
+	batch.add(p.build.Delete(account, p.At().Video(change.Video), p.followerCollections(change.Account, change.Channel)...), nil, activitypub.InstanceName, change.Channel, change.Account)
+	sessions, err := p.store.WithdrawnBroadcasts(ctx, change.Video)
 	if err != nil {
 		return nil, err
 	}
 	for _, s := range sessions {
-		batch.add(p.build.Delete(channel, p.At().Post(n.Video, s), activitypub.Followers(channel)), nil, n.Channel)
+		batch.add(p.build.Delete(channel, p.At().Post(change.Video, s), activitypub.Followers(channel)), nil, change.Channel)
 	}
 	return batch.messages, batch.err
 }
@@ -110,15 +110,15 @@ func (p *Publisher) deleteVideo(ctx context.Context, n *catalog.News) ([]Message
 // deleteActor builds the Delete of an account or channel. The Delete can be signed as the deleted
 // actor, because all local actors share one key. If a new actor has taken the name, nothing is
 // sent.
-func (p *Publisher) deleteActor(n *catalog.News) ([]Message, error) {
-	if !n.Gone {
+func (p *Publisher) deleteActor(change *catalog.News) ([]Message, error) {
+	if !change.Gone {
 		return nil, nil
 	}
-	name, actor := n.Account, p.At().Account(n.Account)
+	name, actor := change.Account, p.At().Account(change.Account)
 	if name == "" {
-		name, actor = n.Channel, p.At().Channel(n.Channel)
+		name, actor = change.Channel, p.At().Channel(change.Channel)
 	}
-	batch := messageBatch{p: p}
+	batch := messageBatch{publisher: p}
 	batch.add(p.build.Delete(actor, actor, activitypub.Followers(p.At().Instance()), activitypub.Followers(actor)), nil, activitypub.InstanceName, name)
 	return batch.messages, batch.err
 }
@@ -131,16 +131,16 @@ func (p *Publisher) replacesStream(ctx context.Context, v *catalog.Video) (bool,
 	if v.IsLive || p.now().Sub(v.Published) > v.Duration+24*time.Hour {
 		return false, nil
 	}
-	s, err := p.store.SessionOf(ctx, v.UUID)
+	session, err := p.store.SessionOf(ctx, v.UUID)
 	if isNotFound(err) {
 		return false, nil
 	}
-	return s.Video == v.UUID, err
+	return session.Video == v.UUID, err
 }
 
 // messageBatch collects the messages for a change log entry. It ignores additions after an error.
 type messageBatch struct {
-	p     *Publisher
+	publisher     *Publisher
 	ctx   context.Context
 	video *catalog.Video
 
@@ -170,9 +170,9 @@ func (b *messageBatch) add(a *activitypub.Activity, err error, locals ...string)
 // its own followers, because other recipients do not know the instance actor.
 func (b *messageBatch) addAnnounces() {
 	channel := b.video.Channel.Name
-	a, err := b.p.Announce(b.video, activitypub.InstanceName)
+	a, err := b.publisher.Announce(b.video, activitypub.InstanceName)
 	b.add(a, err, activitypub.InstanceName)
-	a, err = b.p.Announce(b.video, channel)
+	a, err = b.publisher.Announce(b.video, channel)
 	b.add(a, err, activitypub.InstanceName, channel, b.video.Channel.Account.Name)
 }
 
@@ -182,7 +182,7 @@ func (b *messageBatch) addCreate() {
 	if b.err != nil {
 		return
 	}
-	a, err := b.p.Create(b.ctx, b.video)
+	a, err := b.publisher.Create(b.ctx, b.video)
 	b.add(a, err, b.video.Channel.Account.Name)
 }
 
@@ -191,13 +191,13 @@ func (b *messageBatch) addUpdate() {
 	if b.err != nil {
 		return
 	}
-	o, err := b.p.Video(b.ctx, b.video)
+	o, err := b.publisher.Video(b.ctx, b.video)
 	if err != nil {
 		b.add(nil, err)
 		return
 	}
 	account, channel := b.video.Channel.Account.Name, b.video.Channel.Name
-	a, err := b.p.build.Update(b.p.At().Account(account), o, b.video.Updated)
+	a, err := b.publisher.build.Update(b.publisher.At().Account(account), o, b.video.Updated)
 	b.add(a, err, activitypub.InstanceName, channel, account)
 }
 
@@ -207,7 +207,7 @@ func (b *messageBatch) addLivePost() {
 	if b.err != nil {
 		return
 	}
-	s, err := b.p.store.SessionOf(b.ctx, b.video.UUID)
+	session, err := b.publisher.store.SessionOf(b.ctx, b.video.UUID)
 	if isNotFound(err) {
 		return
 	}
@@ -217,11 +217,11 @@ func (b *messageBatch) addLivePost() {
 	}
 	// A long broadcast is split into several sessions but has only one post, so use the ID of its
 	// first session.
-	continuation, err := b.p.store.Continuation(b.ctx, s.UUID)
+	continuation, err := b.publisher.store.Continuation(b.ctx, session.UUID)
 	if err != nil {
 		b.add(nil, err)
 		return
 	}
-	a, err := b.p.CreatePost(b.ctx, b.video, cmp.Or(continuation.First, s.UUID))
+	a, err := b.publisher.CreatePost(b.ctx, b.video, cmp.Or(continuation.First, session.UUID))
 	b.add(a, err, b.video.Channel.Name)
 }

@@ -21,10 +21,10 @@ func (p *Publisher) DropCopies(ctx context.Context, uuid string) ([]Message, err
 	}
 	// Backdate the first Update. Shoal instances need no reset, and they ignore an Update that is
 	// older than their stored version.
-	bare := v
-	bare.Recordings, bare.Updated = nil, v.Created.Add(-time.Second)
-	batch := messageBatch{p: p, ctx: ctx}
-	for _, batch.video = range []*catalog.Video{&bare, &v} {
+	withoutPlaylist := v
+	withoutPlaylist.Recordings, withoutPlaylist.Updated = nil, v.Created.Add(-time.Second)
+	batch := messageBatch{publisher: p, ctx: ctx}
+	for _, batch.video = range []*catalog.Video{&withoutPlaylist, &v} {
 		batch.addUpdate()
 	}
 	return batch.messages, batch.err

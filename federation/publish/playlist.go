@@ -14,12 +14,12 @@ import (
 // playlistMessages builds the Create, Update or Delete of a public playlist. It waits until the
 // playlist has stopped changing. The boolean argument is true if the receiving inbox already knows
 // the playlist.
-func (p *Publisher) playlistMessages(ctx context.Context, n *catalog.News, uuid string, known bool) ([]Message, error) {
-	account := p.At().Account(n.Account)
-	batch := messageBatch{p: p}
-	if n.Gone {
-		if known {
-			batch.add(p.build.Delete(account, p.At().Playlist(uuid), p.followerCollections(n.Account, n.Channel)...), nil, activitypub.InstanceName, n.Channel, n.Account)
+func (p *Publisher) playlistMessages(ctx context.Context, change *catalog.News, uuid string, inboxKnowsSubject bool) ([]Message, error) {
+	account := p.At().Account(change.Account)
+	batch := messageBatch{publisher: p}
+	if change.Gone {
+		if inboxKnowsSubject {
+			batch.add(p.build.Delete(account, p.At().Playlist(uuid), p.followerCollections(change.Account, change.Channel)...), nil, activitypub.InstanceName, change.Channel, change.Account)
 		}
 		return batch.messages, batch.err
 	}
@@ -27,7 +27,7 @@ func (p *Publisher) playlistMessages(ctx context.Context, n *catalog.News, uuid 
 	if err != nil {
 		return nil, catalog.IgnoreNotFound(mapNotFound(err))
 	}
-	if latest, err := p.debounce(ctx, n, list.Updated); err != nil || !latest {
+	if latest, err := p.debounce(ctx, change, list.Updated); err != nil || !latest {
 		return nil, err
 	}
 	o, err := p.Playlist(ctx, uuid)
@@ -35,10 +35,10 @@ func (p *Publisher) playlistMessages(ctx context.Context, n *catalog.News, uuid 
 		return nil, catalog.IgnoreNotFound(err)
 	}
 	a, err := p.build.Create(account, o)
-	if known {
+	if inboxKnowsSubject {
 		a, err = p.build.Update(account, o, list.Updated)
 	}
-	batch.add(a, err, activitypub.InstanceName, n.Channel, n.Account)
+	batch.add(a, err, activitypub.InstanceName, change.Channel, change.Account)
 	return batch.messages, batch.err
 }
 
@@ -70,7 +70,7 @@ func (p *Publisher) Playlist(ctx context.Context, uuid string) (*activitypub.Pla
 	if err != nil {
 		return nil, err
 	}
-	f := activitypub.PlaylistFacts{
+	input := activitypub.PlaylistFacts{
 		UUID: list.UUID, Name: list.Name, Description: list.Description, Account: account.Name, Unlisted: list.Privacy == catalog.Unlisted,
 		Total: int64(list.Videos), Published: list.Created, Updated: list.Updated,
 	}
@@ -79,12 +79,12 @@ func (p *Publisher) Playlist(ctx context.Context, uuid string) (*activitypub.Pla
 		if err != nil {
 			return nil, err
 		}
-		f.Channel = channel.Name
+		input.Channel = channel.Name
 	}
 	if v, err := p.playlistVideo(ctx, list.First); err == nil && v.Remote == nil {
-		f.Picture = &activitypub.Image{URL: p.absoluteURL(links.Picture(&v, false)), MediaType: "image/jpeg", Width: 280, Height: 157}
+		input.Picture = &activitypub.Image{URL: p.absoluteURL(links.Picture(&v, false)), MediaType: "image/jpeg", Width: 280, Height: 157}
 	}
-	return p.build.Playlist(f), nil
+	return p.build.Playlist(input), nil
 }
 
 // playlistVideo returns a video by numeric ID if it may appear in a federated playlist.

@@ -33,11 +33,11 @@ func (p *Publisher) Post(ctx context.Context, v *catalog.Video, session string) 
 	if v.Privacy != catalog.Public {
 		return nil, catalog.ErrNotFound
 	}
-	s, err := p.store.Session(ctx, session)
+	broadcast, err := p.store.Session(ctx, session)
 	if err != nil {
 		return nil, err
 	}
-	if s.Video != v.UUID {
+	if broadcast.Video != v.UUID {
 		return nil, catalog.ErrNotFound
 	}
 	settings, err := p.store.Settings(ctx)
@@ -49,7 +49,7 @@ func (p *Publisher) Post(ctx context.Context, v *catalog.Video, session string) 
 	for i, t := range v.Tags {
 		tags[i] = strings.Join(strings.Fields(t), "") // a hashtag is one word
 	}
-	note := p.build.LivePost(v.Channel.Name, v.UUID, s.UUID, line, p.absoluteURL(links.Page(v)), s.Start, tags)
+	note := p.build.LivePost(v.Channel.Name, v.UUID, broadcast.UUID, line, p.absoluteURL(links.Page(v)), broadcast.Start, tags)
 	note.Sensitive = v.NSFW
 	return note, nil
 }

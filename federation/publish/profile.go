@@ -20,8 +20,8 @@ const debounceDelay = 3 * time.Second
 // debounce waits until the subject of change log entry n has been unchanged for debounceDelay. If
 // other entries are waiting, it uses the shorter propagationDelay. It reports whether n is still
 // the subject's latest entry. If n has been superseded, the later entry announces the change.
-func (p *Publisher) debounce(ctx context.Context, n *catalog.News, changed time.Time) (latest bool, err error) {
-	age, start := max(p.now().Sub(changed), 0), time.Now()
+func (p *Publisher) debounce(ctx context.Context, n *catalog.News, changedAt time.Time) (latest bool, err error) {
+	age, start := max(p.now().Sub(changedAt), 0), time.Now()
 	for {
 		changes, err := p.store.News(ctx, n.Seq-1, 2)
 		if err != nil || len(changes) == 0 || changes[0].Seq != n.Seq {
@@ -45,24 +45,24 @@ func (p *Publisher) debounce(ctx context.Context, n *catalog.News, changed time.
 // path of the actor's ID instead of a UUID (see internal/catalog/avatars). Followers of the
 // instance also receive the Update, because they store the actor's videos.
 func (p *Publisher) updateProfile(ctx context.Context, n catalog.News) ([]Message, error) {
-	changed, err := p.changedAt(ctx, n)
+	changedAt, err := p.changedAt(ctx, n)
 	if err != nil {
 		return nil, catalog.IgnoreNotFound(err)
 	}
-	if latest, err := p.debounce(ctx, &n, changed); err != nil || !latest {
+	if latest, err := p.debounce(ctx, &n, changedAt); err != nil || !latest {
 		return nil, err
 	}
-	a, err := p.Actor(ctx, n.Video[strings.LastIndexByte(n.Video, '/')+1:])
+	actor, err := p.Actor(ctx, n.Video[strings.LastIndexByte(n.Video, '/')+1:])
 	if err != nil {
 		return nil, catalog.IgnoreNotFound(err)
 	}
-	u, err := p.build.Update(a.ID, a, p.now())
+	update, err := p.build.Update(actor.ID, actor, p.now())
 	if err != nil {
 		return nil, err
 	}
 	// Not every change has a timestamp, so the sequence number gives each entry a stable ID.
-	u.ID = a.ID + "/updates/" + strconv.FormatInt(n.Seq, 10)
-	body, err := activitypub.Encode(u)
+	update.ID = actor.ID + "/updates/" + strconv.FormatInt(n.Seq, 10)
+	body, err := activitypub.Encode(update)
 	if err != nil {
 		return nil, err
 	}
@@ -72,30 +72,30 @@ func (p *Publisher) updateProfile(ctx context.Context, n catalog.News) ([]Messag
 			locals = append(locals, name)
 		}
 	}
-	return []Message{{Actor: a.ID, Locals: locals, Body: body}}, nil
+	return []Message{{Actor: actor.ID, Locals: locals, Body: body}}, nil
 }
 
 // changedAt returns when the profile text or images of the entry's actor last changed. The
 // instance's text has no timestamp, so its changes are sent without delay.
-func (p *Publisher) changedAt(ctx context.Context, n catalog.News) (last time.Time, err error) {
+func (p *Publisher) changedAt(ctx context.Context, change catalog.News) (last time.Time, err error) {
 	slot := avatars.Slot{OwnerType: avatars.Instance}
 	switch {
-	case n.Channel != "":
+	case change.Channel != "":
 		var c catalog.Channel
-		c, err = p.store.Channel(ctx, n.Channel)
+		c, err = p.store.Channel(ctx, change.Channel)
 		slot, last = avatars.Slot{OwnerType: avatars.Channel, Owner: c.ID}, c.Updated
-	case n.Account != "":
+	case change.Account != "":
 		var a catalog.Account
-		a, err = p.store.Account(ctx, n.Account)
+		a, err = p.store.Account(ctx, change.Account)
 		slot, last = avatars.Slot{OwnerType: avatars.Account, Owner: a.ID}, a.Updated
 	}
 	if err != nil {
 		return last, err
 	}
-	all, err := p.avatars.All(ctx)
+	images, err := p.avatars.All(ctx)
 	for _, slot.Kind = range []avatars.Kind{avatars.Avatar, avatars.Banner} {
-		if f, ok := all[slot]; ok && f.Updated.After(last) {
-			last = f.Updated
+		if img, ok := images[slot]; ok && img.Updated.After(last) {
+			last = img.Updated
 		}
 	}
 	return last, err

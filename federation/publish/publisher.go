@@ -107,11 +107,11 @@ func (p *Publisher) instance(ctx context.Context) (*activitypub.Actor, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := activitypub.ActorFacts{DisplayName: settings.Name, Description: settings.Short}
-	if err := p.addKeyAndImages(ctx, &f, avatars.Instance, 0); err != nil {
+	input := activitypub.ActorFacts{DisplayName: settings.Name, Description: settings.Short}
+	if err := p.addKeyAndImages(ctx, &input, avatars.Instance, 0); err != nil {
 		return nil, err
 	}
-	return p.build.Application(f), nil
+	return p.build.Application(input), nil
 }
 
 // Account builds the actor of an account or of the instance, or returns catalog.ErrNotFound.
@@ -126,11 +126,11 @@ func (p *Publisher) Account(ctx context.Context, name string) (*activitypub.Acto
 	if err != nil {
 		return nil, err
 	}
-	f := activitypub.ActorFacts{Name: a.Name, DisplayName: a.DisplayName, Description: a.Description, Created: a.Created}
-	if err := p.addKeyAndImages(ctx, &f, avatars.Account, a.ID); err != nil {
+	input := activitypub.ActorFacts{Name: a.Name, DisplayName: a.DisplayName, Description: a.Description, Created: a.Created}
+	if err := p.addKeyAndImages(ctx, &input, avatars.Account, a.ID); err != nil {
 		return nil, err
 	}
-	return p.build.Person(f), nil
+	return p.build.Person(input), nil
 }
 
 // Channel builds the actor of a channel, or returns catalog.ErrNotFound.
@@ -142,13 +142,13 @@ func (p *Publisher) Channel(ctx context.Context, name string) (*activitypub.Acto
 	if err != nil {
 		return nil, err
 	}
-	f := activitypub.ActorFacts{
+	input := activitypub.ActorFacts{
 		Name: c.Name, DisplayName: c.DisplayName, Description: c.Description, Support: c.Support, Created: c.Created, Account: c.Account.Name,
 	}
-	if err := p.addKeyAndImages(ctx, &f, avatars.Channel, c.ID); err != nil {
+	if err := p.addKeyAndImages(ctx, &input, avatars.Channel, c.ID); err != nil {
 		return nil, err
 	}
-	return p.build.Group(f), nil
+	return p.build.Group(input), nil
 }
 
 // isLocal reports whether a name could belong to a local actor. Remote names include their host.
@@ -174,8 +174,8 @@ func (p *Publisher) images(all map[avatars.Slot]avatars.Image, slot avatars.Slot
 	if !ok {
 		return nil
 	}
-	for _, fit := range slot.Kind.Sizes() {
-		images = append(images, activitypub.Image{URL: p.absoluteURL(links.Face(img, fit.Width)), MediaType: "image/jpeg", Width: fit.Width, Height: fit.Height})
+	for _, size := range slot.Kind.Sizes() {
+		images = append(images, activitypub.Image{URL: p.absoluteURL(links.Face(img, size.Width)), MediaType: "image/jpeg", Width: size.Width, Height: size.Height})
 	}
 	return images
 }

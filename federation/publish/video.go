@@ -22,7 +22,7 @@ func (p *Publisher) Video(ctx context.Context, v *catalog.Video) (*activitypub.V
 	if v.Privacy != catalog.Public && v.Privacy != catalog.Unlisted || v.State == catalog.Processing || v.State == catalog.ProcessingFailed {
 		return nil, catalog.ErrNotFound
 	}
-	f := activitypub.VideoFacts{
+	input := activitypub.VideoFacts{
 		UUID: v.UUID, Account: v.Channel.Account.Name, Channel: v.Channel.Name, Unlisted: v.Privacy == catalog.Unlisted,
 		Name: v.Name, Description: v.Description, Support: v.Support, Tags: v.Tags, Sensitive: v.NSFW, Downloads: v.Download,
 		Comments:  v.Comments,
@@ -38,63 +38,63 @@ func (p *Publisher) Video(ctx context.Context, v *catalog.Video) (*activitypub.V
 	if err != nil {
 		return nil, err
 	}
-	if err := p.addSharing(ctx, v, &settings, &f); err != nil {
+	if err := p.addSharing(ctx, v, &settings, &input); err != nil {
 		return nil, err
 	}
-	if f.Published.IsZero() {
-		f.Published = v.Created
+	if input.Published.IsZero() {
+		input.Published = v.Created
 	}
 	if v.Category != 0 {
-		f.Category = &activitypub.Identifier{ID: strconv.FormatInt(v.Category, 10), Name: shape.Named(shape.Categories, v.Category).Label}
+		input.Category = &activitypub.Identifier{ID: strconv.FormatInt(v.Category, 10), Name: shape.Named(shape.Categories, v.Category).Label}
 	}
 	if v.Licence != 0 {
-		f.Licence = &activitypub.Identifier{ID: strconv.FormatInt(v.Licence, 10), Name: shape.Named(shape.Licences, v.Licence).Label}
+		input.Licence = &activitypub.Identifier{ID: strconv.FormatInt(v.Licence, 10), Name: shape.Named(shape.Licences, v.Licence).Label}
 	}
 	if v.Language != "" {
-		f.Language = &activitypub.Identifier{ID: v.Language, Name: shape.Spoken(v.Language).Label}
+		input.Language = &activitypub.Identifier{ID: v.Language, Name: shape.Spoken(v.Language).Label}
 	}
 	captions, err := p.store.Captions(ctx, v.UUID)
 	if err != nil {
 		return nil, err
 	}
-	f.Captions = p.subtitles(v, captions)
+	input.Captions = p.subtitles(v, captions)
 	if v.IsLive {
-		f.Live = &activitypub.LiveFacts{Phase: phaseOf(v.State), Latency: activitypub.LatencyDefault, Rewind: min(settings.Replays.DVR, m3u8.MaxRewind)}
+		input.Live = &activitypub.LiveFacts{Phase: phaseOf(v.State), Latency: activitypub.LatencyDefault, Rewind: min(settings.Replays.DVR, m3u8.MaxRewind)}
 		if l := v.Live; l != nil {
-			f.Live.Permanent, f.Live.SaveReplay, f.Live.Latency = l.Permanent, l.SaveReplay, int(l.Latency)
+			input.Live.Permanent, input.Live.SaveReplay, input.Live.Latency = l.Permanent, l.SaveReplay, int(l.Latency)
 		}
 		event, err := p.store.Event(ctx, v.UUID)
 		if err != nil {
 			return nil, err
 		}
-		f.Live.Schedules = event.Schedules
+		input.Live.Schedules = event.Schedules
 	} else {
-		f.Seconds = int64(v.Duration.Round(time.Second) / time.Second)
+		input.Seconds = int64(v.Duration.Round(time.Second) / time.Second)
 	}
-	return p.build.Video(f)
+	return p.build.Video(input)
 }
 
 // addSharing adds what players need for rewinding, P2P and mirrors: the playlist's query, the
 // segment hashes, the tracker and the swarm IDs.
-func (p *Publisher) addSharing(ctx context.Context, v *catalog.Video, settings *catalog.Settings, f *activitypub.VideoFacts) (err error) {
-	if f.HLS == nil {
+func (p *Publisher) addSharing(ctx context.Context, v *catalog.Video, settings *catalog.Settings, input *activitypub.VideoFacts) (err error) {
+	if input.HLS == nil {
 		return nil
 	}
 	query := links.FederatedQuery(v)
-	f.HLS.Playlist += query
-	f.Tracker = links.Shared(v, settings) // true if viewers may use P2P
-	listsHashes := f.Tracker
+	input.HLS.Playlist += query
+	input.Tracker = links.Shared(v, settings) // true if viewers may use P2P
+	listsHashes := input.Tracker
 	if !listsHashes && p.Copied != nil {
 		if listsHashes, err = p.Copied(ctx); err != nil { // true if mirroring is allowed
 			return err
 		}
 	}
 	if listsHashes {
-		f.HLS.Hashes = p.absoluteURL(links.Hashes(v)) + query
+		input.HLS.Hashes = p.absoluteURL(links.Hashes(v)) + query
 	}
-	if f.Tracker {
-		for variant := range max(2, len(f.HLS.Files)) { // each resolution, and audio-only
-			f.HLS.Infohashes = append(f.HLS.Infohashes, wire.SwarmOf(f.HLS.Playlist, variant).String())
+	if input.Tracker {
+		for variant := range max(2, len(input.HLS.Files)) { // each resolution, and audio-only
+			input.HLS.Infohashes = append(input.HLS.Infohashes, wire.SwarmOf(input.HLS.Playlist, variant).String())
 		}
 	}
 	return nil

@@ -25,9 +25,9 @@ const Prefix = "/search-index"
 // page.
 var Patterns = []string{Prefix + "/api/", Prefix + "/opensearch.xml"}
 
-// maxBody limits a request body, in bytes. It leaves room for the block lists that PeerTube sends
+// maxBodyBytes limits a request body, in bytes. It leaves room for the block lists that PeerTube sends
 // with each search.
-const maxBody = 256 << 10
+const maxBodyBytes = 256 << 10
 
 // Site is this instance's name and its origin (scheme://host) as a client sees it.
 type Site struct{ Name, Origin string }
@@ -72,7 +72,7 @@ func (s *Service) Handler(site func(*http.Request) (Site, error)) http.Handler {
 func (h handler) search(w http.ResponseWriter, r *http.Request, kind sepia.Kind) error {
 	q, err := readQuery(w, r)
 	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
-		return &httpd.Error{Status: http.StatusRequestEntityTooLarge, Message: fmt.Sprintf("The request body is too large. The limit is %d bytes.", maxBody)}
+		return &httpd.Error{Status: http.StatusRequestEntityTooLarge, Message: fmt.Sprintf("The request body is too large. The limit is %d bytes.", maxBodyBytes)}
 	} else if err != nil {
 		return &httpd.Error{Status: http.StatusBadRequest, Message: "Incorrect request parameters: " + err.Error() + "."}
 	}
@@ -96,7 +96,7 @@ func readQuery(w http.ResponseWriter, r *http.Request) (*sepia.Query, error) {
 	fields, _ := tree.(map[string]any)
 	if r.Method == http.MethodPost && r.ContentLength != 0 {
 		var body map[string]any
-		decoder := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxBody))
+		decoder := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxBodyBytes))
 		decoder.UseNumber()
 		if err := decoder.Decode(&body); err != nil {
 			return nil, fmt.Errorf("the body must be a JSON object: %w", err)
@@ -121,9 +121,9 @@ func readQuery(w http.ResponseWriter, r *http.Request) (*sepia.Query, error) {
 func (h handler) listings(r *http.Request) ([]Listing, error) {
 	reply, err := h.service.call(r.Context(), request{}) // an empty request asks for the status
 	listings := []Listing{}
-	for _, in := range reply.Status.Instances {
-		if in.State != "disallowed" {
-			listings = append(listings, in.Listing)
+	for _, instance := range reply.Status.Instances {
+		if instance.State != "disallowed" {
+			listings = append(listings, instance.Listing)
 		}
 	}
 	return listings, err

@@ -68,7 +68,7 @@ func parseList(text string) (origins map[string]string, err error) {
 	for i, line := range strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n") {
 		line, _, _ = strings.Cut(line, "#")
 		for entry := range strings.FieldsFuncSeq(line, separator) {
-			if u, invalid := parseWebURL(entry); invalid == nil {
+			if u, parseErr := parseWebURL(entry); parseErr == nil {
 				if origins[u.Host] = u.Scheme + "://" + u.Host; len(origins) > maxInstances {
 					return origins, err
 				}
@@ -125,8 +125,8 @@ func decodeList(body []byte) (text string, count, total int, err error) {
 }
 
 // fetchList downloads a list of instances. It skips invalid entries, such as a CSV header.
-func fetchList(ctx context.Context, client crawl.Client, address string) (map[string]string, error) {
-	u, err := url.Parse(address)
+func fetchList(ctx context.Context, client crawl.Client, listURL string) (map[string]string, error) {
+	u, err := url.Parse(listURL)
 	if err != nil {
 		return nil, err
 	}
@@ -141,13 +141,13 @@ func fetchList(ctx context.Context, client crawl.Client, address string) (map[st
 			return nil, err
 		}
 		origins, _ := parseList(text)
-		before := len(all)
+		previousCount := len(all)
 		maps.Copy(all, origins)
 		if len(all) > maxInstances {
 			return nil, fmt.Errorf("the list has more than %d instances", maxInstances)
 		}
 		// Stop after the last page, or if a page added no new hosts.
-		if start += count; start >= total || len(all) == before {
+		if start += count; start >= total || len(all) == previousCount {
 			break
 		}
 		query := u.Query()

@@ -150,7 +150,7 @@ type cachedPlan struct {
 	crawl.Plan
 	settings *Settings
 	list     *downloadedList
-	blocked  []string // blocked hosts
+	blockedHosts  []string // blocked hosts
 }
 
 func (l *localIndex) plan(ctx context.Context) (*crawl.Plan, error) {
@@ -169,10 +169,10 @@ func (l *localIndex) planAndBlocks(ctx context.Context) (*crawl.Plan, []string, 
 		return nil, nil, err
 	}
 	list := l.list.Load()
-	if p := l.lastPlan.Load(); p != nil && p.settings == settings && p.list == list && slices.Equal(p.blocked, hosts) {
+	if p := l.lastPlan.Load(); p != nil && p.settings == settings && p.list == list && slices.Equal(p.blockedHosts, hosts) {
 		return &p.Plan, accounts, nil
 	}
-	p := &cachedPlan{settings: settings, list: list, blocked: hosts, Plan: crawl.Plan{
+	p := &cachedPlan{settings: settings, list: list, blockedHosts: hosts, Plan: crawl.Plan{
 		Origins:  map[string]string{},
 		Interval: time.Duration(settings.IntervalHours) * time.Hour,
 		// The plan is partial until the list has been fetched, so that a mistyped list URL does not

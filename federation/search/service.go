@@ -146,12 +146,12 @@ func (s *Service) Run(ctx context.Context) error {
 		})
 	})
 	defer s.stopLocal()
-	var check <-chan time.Time
+	var recheck <-chan time.Time
 	for {
 		select {
 		case <-changed:
 			s.failure.Store(nil)
-		case <-check:
+		case <-recheck:
 		case <-ctx.Done():
 			return nil
 		}
@@ -159,8 +159,8 @@ func (s *Service) Run(ctx context.Context) error {
 		if err != nil && ctx.Err() == nil {
 			s.recordFailure(err)
 		}
-		if check = nil; mode == ModeIndex || err != nil {
-			check = time.After(checkInterval)
+		if recheck = nil; mode == ModeIndex || err != nil {
+			recheck = time.After(checkInterval)
 		}
 	}
 }

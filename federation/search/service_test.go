@@ -229,7 +229,7 @@ func TestIndexAPI(t *testing.T) {
 				f.Errorf("%s returned %s, want %s", path, got, want)
 			}
 		}
-		for body, want := range map[string]int{"[": 400, "null": 200, `{"nsfw":false}`: 200, `{"search":"` + strings.Repeat("x", maxBody): 413} {
+		for body, want := range map[string]int{"[": 400, "null": 200, `{"nsfw":false}`: 200, `{"search":"` + strings.Repeat("x", maxBodyBytes): 413} {
 			if got := f.request("POST", "/api/v1/search/videos", body).Code; got != want {
 				f.Errorf("%.20s: status %d, want %d", body, got, want)
 			}

@@ -78,18 +78,18 @@ func (l *localIndex) status(ctx context.Context) (Status, error) {
 	}
 	instances := l.crawler.Instances()
 	for _, host := range slices.Sorted(maps.Keys(plan.Origins)) {
-		in := instances[host]
-		n := totals[in.ID]
+		instance := instances[host]
+		counts := totals[instance.ID]
 		entry := InstanceStatus{
-			Listing: Listing{host, n[sepia.Videos], n[sepia.Channels], n[sepia.Playlists], shape.Time(in.Finished)},
-			State:   "indexed", Error: in.Error,
+			Listing: Listing{host, counts[sepia.Videos], counts[sepia.Channels], counts[sepia.Playlists], shape.Time(instance.Finished)},
+			State:   "indexed", Error: instance.Error,
 		}
 		switch {
-		case in.Failures > 0:
-			entry.State, entry.RetryAt = "failing", &in.NotBefore
-		case in.Disallowed:
+		case instance.Failures > 0:
+			entry.State, entry.RetryAt = "failing", &instance.NotBefore
+		case instance.Disallowed:
 			entry.State = "disallowed"
-		case in.Running || in.Finished.IsZero():
+		case instance.Running || instance.Finished.IsZero():
 			entry.State = "crawling"
 		}
 		status.Instances = append(status.Instances, entry)

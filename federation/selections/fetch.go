@@ -27,11 +27,11 @@ func (s *Selections) fetchObject(ctx context.Context, id string) (activitypub.Ob
 // fetchItemIDs returns up to limit item IDs from a collection, following its pages. It starts at
 // the given URL of the collection or of its first page. Pages must be on the same host as the
 // owner's URL.
-func (s *Selections) fetchItemIDs(ctx context.Context, owner, next string, limit int) (ids []string, err error) {
+func (s *Selections) fetchItemIDs(ctx context.Context, ownerURL, pageURL string, limit int) (ids []string, err error) {
 	seen := map[string]bool{}
-	for !seen[next] && activitypub.SameHost(next, owner) && len(seen) < maxPages && len(ids) < limit {
-		seen[next] = true
-		o, err := s.fetchObject(ctx, next)
+	for !seen[pageURL] && activitypub.SameHost(pageURL, ownerURL) && len(seen) < maxPages && len(ids) < limit {
+		seen[pageURL] = true
+		o, err := s.fetchObject(ctx, pageURL)
 		if err != nil {
 			return nil, fmt.Errorf("fetch collection page: %w", err)
 		}
@@ -42,7 +42,7 @@ func (s *Selections) fetchItemIDs(ctx context.Context, owner, next string, limit
 		for _, item := range page.Items[:min(len(page.Items), limit-len(ids))] {
 			ids = append(ids, item.ID)
 		}
-		next = cmp.Or(page.Next, page.First)
+		pageURL = cmp.Or(page.Next, page.First)
 	}
 	return ids, nil
 }

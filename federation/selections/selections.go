@@ -127,23 +127,23 @@ func (s *Selections) Told(ctx context.Context, actor string, p *activitypub.Play
 
 // enqueue schedules a playlist for Run, unless the queue is full.
 func (s *Selections) enqueue(t *fetchTask, delay time.Duration) {
-	p := t.playlist
+	playlist := t.playlist
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now, host, sameHost := time.Now(), activitypub.HostOf(p.ID), 0
+	now, host, queuedForHost := time.Now(), activitypub.HostOf(playlist.ID), 0
 	for id := range s.waiting {
 		if activitypub.HostOf(id) == host {
-			sameHost++
+			queuedForHost++
 		}
 	}
-	if s.waiting[p.ID] == nil && (len(s.waiting) >= maxWaiting || sameHost >= maxWaitingPerHost) {
+	if s.waiting[playlist.ID] == nil && (len(s.waiting) >= maxWaiting || queuedForHost >= maxWaitingPerHost) {
 		return
 	}
 	t.due = now.Add(delay)
-	if earliest := s.nextFetch[p.ID]; earliest.After(t.due) {
+	if earliest := s.nextFetch[playlist.ID]; earliest.After(t.due) {
 		t.due = earliest
 	}
-	s.waiting[p.ID] = t
+	s.waiting[playlist.ID] = t
 	select {
 	case s.queued <- struct{}{}:
 	default:
@@ -227,7 +227,7 @@ func (s *Selections) importPlaylist(ctx context.Context, t *fetchTask) error {
 		defer s.mu.Unlock()
 		delete(s.importing, t)
 	}()
-	p := t.playlist
+	remote := t.playlist
 	// The catalog stores remote accounts and channels only with their videos, so look them up
 	// through a video.
 	accountVideo, err := s.o.Videos.VideoOfElsewhere(ctx, t.account)
@@ -235,9 +235,9 @@ func (s *Selections) importPlaylist(ctx context.Context, t *fetchTask) error {
 		return catalog.IgnoreNotFound(err)
 	}
 	list := playlists.Playlist{
-		URL: p.ID, UUID: p.UUID, Account: accountVideo.Channel.Account.ID, Name: p.Name, Description: p.Content, Created: p.Published.Time, Updated: p.Updated.Time,
+		URL: remote.ID, UUID: remote.UUID, Account: accountVideo.Channel.Account.ID, Name: remote.Name, Description: remote.Content, Created: remote.Published.Time, Updated: remote.Updated.Time,
 	}
-	for _, a := range p.AttributedTo[:min(len(p.AttributedTo), 3)] {
+	for _, a := range remote.AttributedTo[:min(len(remote.AttributedTo), 3)] {
 		if channelVideo, err := s.o.Videos.VideoOfElsewhere(ctx, a.ID); err == nil && channelVideo.Channel.URL == a.ID && channelVideo.Channel.Account.URL == t.account {
 			list.Channel = channelVideo.Channel.ID
 		}
@@ -247,7 +247,7 @@ func (s *Selections) importPlaylist(ctx context.Context, t *fetchTask) error {
 		return err
 	}
 	s.mu.Lock()
-	_, requeued := s.waiting[p.ID] // a newer version was queued meanwhile
+	_, requeued := s.waiting[remote.ID] // a newer version was queued meanwhile
 	s.mu.Unlock()
 	if requeued && !t.importVideos {
 		return nil
@@ -257,7 +257,7 @@ func (s *Selections) importPlaylist(ctx context.Context, t *fetchTask) error {
 	}
 	err = s.o.Shelf.PutElsewhere(ctx, list, videos)
 	if s.wasDeleted(t) { // Gone may have dropped the playlist before the write committed
-		return errors.Join(errDeleted, s.o.Shelf.DropElsewhere(ctx, p.ID))
+		return errors.Join(errDeleted, s.o.Shelf.DropElsewhere(ctx, remote.ID))
 	}
 	return err
 }
@@ -329,13 +329,13 @@ func (s *Selections) findVideo(ctx context.Context, id string) (catalog.Video, e
 	return v, err
 }
 
-// maxDuration is an upper bound on any video's duration, in seconds.
-const maxDuration = 1e8
+// maxDurationSeconds is an upper bound on any video's duration, in seconds.
+const maxDurationSeconds = 1e8
 
 // wholeSeconds truncates an optional offset to whole seconds. It returns nil if the offset is
 // missing or out of range.
 func wholeSeconds(f *float64) *int64 {
-	if f == nil || !(*f >= 0 && *f < maxDuration) {
+	if f == nil || !(*f >= 0 && *f < maxDurationSeconds) {
 		return nil
 	}
 	n := int64(*f)

@@ -14,21 +14,21 @@ import (
 // weight in the Accept header wins. At equal weight, the type that is listed first wins (RFC 9110,
 // section 12.5.1). "*/*" alone means HTML.
 func wantsObject(header http.Header) bool {
-	best, object := 0.0, false
+	bestWeight, prefersObject := 0.0, false
 	for entry := range strings.SplitSeq(strings.Join(header.Values("Accept"), ","), ",") {
-		kind, params, _ := strings.Cut(entry, ";")
+		mediaType, params, _ := strings.Cut(entry, ";")
 		q := weight(params)
-		if q <= best {
+		if q <= bestWeight {
 			continue
 		}
-		switch strings.ToLower(strings.TrimSpace(kind)) {
+		switch strings.ToLower(strings.TrimSpace(mediaType)) {
 		case "application/activity+json", "application/ld+json":
-			best, object = q, true
+			bestWeight, prefersObject = q, true
 		case "text/html", "application/xhtml+xml":
-			best, object = q, false
+			bestWeight, prefersObject = q, false
 		}
 	}
-	return object
+	return prefersObject
 }
 
 // weight returns the q parameter of a media range: 1 if it is absent and 0 if it is invalid.
@@ -49,25 +49,25 @@ func weight(params string) float64 {
 
 // redirect sends a browser to the web page for an object.
 func redirect(w http.ResponseWriter, r *http.Request, p activitypub.Place) error {
-	var to string
+	var target string
 	switch p.Kind {
 	case activitypub.AccountPlace:
-		if to = "/a/" + p.Name; strings.EqualFold(p.Name, activitypub.InstanceName) {
-			to = "/about"
+		if target = "/a/" + p.Name; strings.EqualFold(p.Name, activitypub.InstanceName) {
+			target = "/about"
 		}
 	case activitypub.ChannelPlace:
-		to = "/c/" + p.Name
+		target = "/c/" + p.Name
 	case activitypub.VideoPlace:
 		v := catalog.Video{UUID: strings.ToLower(p.Name)}
-		if to = links.Page(&v); catalog.ShortUUID(v.UUID) == "" {
-			to = "/w/" + p.Name
+		if target = links.Page(&v); catalog.ShortUUID(v.UUID) == "" {
+			target = "/w/" + p.Name
 		}
 	case activitypub.PlaylistPlace:
-		to = "/w/p/" + p.Name
+		target = "/w/p/" + p.Name
 	default:
 		return errNotFound
 	}
 	w.Header().Set("Cache-Control", "no-cache")
-	http.Redirect(w, r, to, http.StatusFound)
+	http.Redirect(w, r, target, http.StatusFound)
 	return nil
 }

@@ -35,13 +35,13 @@ func (h *Handler) commentItems(ctx context.Context, video string, start, count i
 
 // serveRatings serves the number of a video's likes or dislikes.
 func (h *Handler) serveRatings(w http.ResponseWriter, r *http.Request, id, video, kind string) error {
-	all, err := h.Remarks.Tallies(r.Context(), video)
+	tallies, err := h.Remarks.Tallies(r.Context(), video)
 	if err != nil {
 		return err
 	}
-	total := all[video].Likes
+	total := tallies[video].Likes
 	if kind == "dislikes" {
-		total = all[video].Dislikes
+		total = tallies[video].Dislikes
 	}
 	return h.serveTotal(w, r, id, total)
 }

@@ -44,16 +44,16 @@ func (h *Handler) serveNodeInfo(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	n := activitypub.NewNodeInfo(software, h.Version, settings.Name, settings.Short)
-	if n.OpenRegistrations, err = h.Open(r.Context()); err != nil {
+	info := activitypub.NewNodeInfo(software, h.Version, settings.Name, settings.Short)
+	if info.OpenRegistrations, err = h.Open(r.Context()); err != nil {
 		return err
 	}
 	_, comments, err := h.Remarks.Count(r.Context())
 	if err != nil {
 		return err
 	}
-	n.Usage.Users.Total, n.Usage.LocalPosts, n.Usage.LocalComments = int64(stats.Users), int64(stats.Videos), int64(comments)
-	return send(w, r, activitypub.MediaNodeInfo, cacheTenMinutes, n)
+	info.Usage.Users.Total, info.Usage.LocalPosts, info.Usage.LocalComments = int64(stats.Users), int64(stats.Videos), int64(comments)
+	return send(w, r, activitypub.MediaNodeInfo, cacheTenMinutes, info)
 }
 
 // serveWebFinger serves WebFinger for a handle or an actor's URL.
@@ -105,6 +105,6 @@ func (h *Handler) isLocalHost(host string) bool {
 	if host = strings.TrimSuffix(host, defaultPort); host == local {
 		return true
 	}
-	bare, _, _ := strings.Cut(local, ":")
-	return host == bare
+	hostname, _, _ := strings.Cut(local, ":")
+	return host == hostname
 }

@@ -89,7 +89,7 @@ func (h *Handler) serveActor(w http.ResponseWriter, r *http.Request, p activityp
 	if p.Kind == activitypub.ChannelPlace {
 		find = h.Publisher.Channel
 	}
-	a, err := find(r.Context(), p.Name)
+	actor, err := find(r.Context(), p.Name)
 	if errors.Is(err, catalog.ErrNotFound) {
 		return h.serveMissingActor(w, r, p)
 	}
@@ -97,14 +97,14 @@ func (h *Handler) serveActor(w http.ResponseWriter, r *http.Request, p activityp
 		return err
 	}
 	if len(p.Below) == 0 {
-		return sendObject(w, r, a)
+		return sendObject(w, r, actor)
 	}
 	if len(p.Below) > 1 {
 		return errNotFound
 	}
 	switch p.At(0) {
 	case "followers", "following":
-		followers, following, err := h.Follows.Count(r.Context(), a.PreferredUsername)
+		followers, following, err := h.Follows.Count(r.Context(), actor.PreferredUsername)
 		if err != nil {
 			return err
 		}
@@ -112,12 +112,12 @@ func (h *Handler) serveActor(w http.ResponseWriter, r *http.Request, p activityp
 		if p.At(0) == "following" {
 			total = following
 		}
-		return h.serveTotal(w, r, a.ID+"/"+p.At(0), total)
+		return h.serveTotal(w, r, actor.ID+"/"+p.At(0), total)
 	case "outbox":
-		return h.serveOutbox(w, r, a)
+		return h.serveOutbox(w, r, actor)
 	case "playlists":
-		return h.serveCollection(w, r, activitypub.Playlists(a.ID), idItems(func(start, count int) ([]string, int, error) {
-			return h.Publisher.PlaylistsOf(r.Context(), a.PreferredUsername, start, count)
+		return h.serveCollection(w, r, activitypub.Playlists(actor.ID), idItems(func(start, count int) ([]string, int, error) {
+			return h.Publisher.PlaylistsOf(r.Context(), actor.PreferredUsername, start, count)
 		}))
 	case "inbox":
 		w.Header().Set("Allow", "POST")
@@ -146,23 +146,23 @@ func (h *Handler) serveMissingActor(w http.ResponseWriter, r *http.Request, p ac
 // serveOutbox serves an actor's outbox, newest first. The outboxes of the instance and of channels
 // contain Announce activities, and an account's outbox contains Create activities. New followers
 // crawl the outbox.
-func (h *Handler) serveOutbox(w http.ResponseWriter, r *http.Request, a *activitypub.Actor) error {
-	f := catalog.VideoFilter{
+func (h *Handler) serveOutbox(w http.ResponseWriter, r *http.Request, actor *activitypub.Actor) error {
+	filter := catalog.VideoFilter{
 		Privacies: []catalog.Privacy{catalog.Public}, States: []catalog.VideoState{catalog.Published, catalog.WaitingForLive, catalog.LiveEnded},
 		Sort: "-createdAt",
 	}
 	activityOf := func(_ context.Context, v *catalog.Video) (*activitypub.Activity, error) {
-		return h.Publisher.Announce(v, a.PreferredUsername)
+		return h.Publisher.Announce(v, actor.PreferredUsername)
 	}
-	switch a.Type {
+	switch actor.Type {
 	case activitypub.TypePerson:
-		f.Account, activityOf = a.PreferredUsername, h.Publisher.Create
+		filter.Account, activityOf = actor.PreferredUsername, h.Publisher.Create
 	case activitypub.TypeGroup:
-		f.Channel = a.PreferredUsername
+		filter.Channel = actor.PreferredUsername
 	}
-	return h.serveCollection(w, r, a.Outbox, func(start, count int) ([]activitypub.Item, int, error) {
-		f.Start, f.Count = start, count
-		videos, total, err := h.Facts.Videos(r.Context(), f)
+	return h.serveCollection(w, r, actor.Outbox, func(start, count int) ([]activitypub.Item, int, error) {
+		filter.Start, filter.Count = start, count
+		videos, total, err := h.Facts.Videos(r.Context(), filter)
 		if err != nil {
 			return nil, 0, err
 		}
@@ -184,13 +184,13 @@ func (h *Handler) serveVideo(w http.ResponseWriter, r *http.Request, p activityp
 		return h.serveComment(w, r, p)
 	}
 	v, err := h.findVideo(r.Context(), p.Name)
-	var o *activitypub.Video
+	var object *activitypub.Video
 	switch {
 	case err == nil && v.Remote != nil: // its origin serves the object
 		http.Redirect(w, r, v.Remote.URL, http.StatusFound)
 		return nil
 	case err == nil:
-		o, err = h.Publisher.Video(r.Context(), &v) // fails for a video that is not federated
+		object, err = h.Publisher.Video(r.Context(), &v) // fails for a video that is not federated
 	}
 	if errors.Is(err, catalog.ErrNotFound) {
 		return h.serveMissingVideo(w, r, p)
@@ -200,9 +200,9 @@ func (h *Handler) serveVideo(w http.ResponseWriter, r *http.Request, p activityp
 	}
 	switch {
 	case len(p.Below) == 0:
-		return sendObject(w, r, o)
+		return sendObject(w, r, object)
 	case len(p.Below) == 1:
-		return h.serveVideoResource(w, r, &v, o, p.At(0))
+		return h.serveVideoResource(w, r, &v, object, p.At(0))
 	case len(p.Below) == 2 && p.At(0) == "announces":
 		return sendActivity(w, r)(h.Publisher.Announce(&v, p.At(1)))
 	case len(p.Below) == 2 && p.At(0) == "posts":
@@ -218,18 +218,18 @@ func (h *Handler) serveVideo(w http.ResponseWriter, r *http.Request, p activityp
 }
 
 // serveVideoResource serves a video's collections, chapters or Create activity.
-func (h *Handler) serveVideoResource(w http.ResponseWriter, r *http.Request, v *catalog.Video, o *activitypub.Video, resource string) error {
+func (h *Handler) serveVideoResource(w http.ResponseWriter, r *http.Request, v *catalog.Video, object *activitypub.Video, resource string) error {
 	switch resource {
 	case "likes", "dislikes":
-		return h.serveRatings(w, r, o.ID+"/"+resource, v.UUID, resource)
+		return h.serveRatings(w, r, object.ID+"/"+resource, v.UUID, resource)
 	case "comments":
-		return h.serveCollection(w, r, o.Comments, func(start, count int) ([]activitypub.Item, int, error) {
+		return h.serveCollection(w, r, object.Comments, func(start, count int) ([]activitypub.Item, int, error) {
 			return h.commentItems(r.Context(), v.UUID, start, count)
 		})
 	case "chapters":
-		return send(w, r, activitypub.MediaActivity, cacheRevalidate, chaptersOf(v, o.HasParts))
+		return send(w, r, activitypub.MediaActivity, cacheRevalidate, chaptersOf(v, object.HasParts))
 	case "announces":
-		return h.serveCollection(w, r, o.Shares, func(start, count int) ([]activitypub.Item, int, error) {
+		return h.serveCollection(w, r, object.Shares, func(start, count int) ([]activitypub.Item, int, error) {
 			all, err := h.shares(v)
 			from, to := min(start, len(all)), min(start+count, len(all))
 			return all[from:to], len(all), err
@@ -282,11 +282,11 @@ type chapter struct {
 }
 
 func chaptersOf(v *catalog.Video, id string) chapters {
-	all := chapters{ID: id, Parts: []chapter{}}
+	result := chapters{ID: id, Parts: []chapter{}}
 	for _, c := range v.Chapters() {
-		all.Parts = append(all.Parts, chapter{c.Title, int64(c.Start.Seconds()), int64(c.End.Seconds())})
+		result.Parts = append(result.Parts, chapter{c.Title, int64(c.Start.Seconds()), int64(c.End.Seconds())})
 	}
-	return all
+	return result
 }
 
 // findVideo looks up a video by the reference in a URL. A non-public video requires its full or
@@ -330,15 +330,15 @@ func (h *Handler) serveCollection(w http.ResponseWriter, r *http.Request, id str
 		}
 		return sendObject(w, r, h.build.Collection(id, int64(total), total > 0))
 	}
-	n, err := strconv.Atoi(query.Get("page"))
-	if err != nil || n < 1 || n > maxPage {
+	pageNumber, err := strconv.Atoi(query.Get("page"))
+	if err != nil || pageNumber < 1 || pageNumber > maxPage {
 		return errPage
 	}
-	items, total, err := list((n-1)*perPage, perPage)
+	items, total, err := list((pageNumber-1)*perPage, perPage)
 	if err != nil {
 		return err
 	}
-	page := h.build.Page(id, n, int64(total), items, n*perPage < total)
+	page := h.build.Page(id, pageNumber, int64(total), items, pageNumber*perPage < total)
 	if len(items) > 0 {
 		if a, ok := items[0].Object.(*activitypub.Activity); ok {
 			page.Context = a.Context // all items use the same context

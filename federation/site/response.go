@@ -19,20 +19,20 @@ const (
 )
 
 // send responds with doc as JSON.
-func send(w http.ResponseWriter, r *http.Request, contentType, cache string, doc any) error {
+func send(w http.ResponseWriter, r *http.Request, contentType, cacheControl string, doc any) error {
 	text, err := activitypub.Encode(doc)
 	if err != nil {
 		return err
 	}
-	return sendText(w, r, contentType, cache, text)
+	return sendText(w, r, contentType, cacheControl, text)
 }
 
 // sendText responds with an encoded document and its ETag, and handles conditional requests.
-func sendText(w http.ResponseWriter, r *http.Request, contentType, cache string, text []byte) error {
+func sendText(w http.ResponseWriter, r *http.Request, contentType, cacheControl string, text []byte) error {
 	sum := sha256.Sum256(text)
 	header := w.Header()
 	header.Set("Content-Type", contentType)
-	header.Set("Cache-Control", cache)
+	header.Set("Cache-Control", cacheControl)
 	header.Set("X-Content-Type-Options", "nosniff")
 	header.Set("ETag", `"`+base64.RawURLEncoding.EncodeToString(sum[:12])+`"`)
 	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(text))

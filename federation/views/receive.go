@@ -18,11 +18,11 @@ func (v *Views) Heard(ctx context.Context, sender string, a *activitypub.Activit
 	if a.ViewForm() != activitypub.ViewCount && !a.Expires.After(now) {
 		return nil
 	}
-	if p, local := v.o.At.Place(id); local {
-		if p.Kind != activitypub.VideoPlace || len(p.Below) > 0 || sender != a.Actor {
+	if localURL, isLocal := v.o.At.Place(id); isLocal {
+		if localURL.Kind != activitypub.VideoPlace || len(localURL.Below) > 0 || sender != a.Actor {
 			return nil
 		}
-		video, err := v.o.Videos.Video(ctx, p.Name)
+		video, err := v.o.Videos.Video(ctx, localURL.Name)
 		if err != nil || video.Remote != nil || video.Privacy != catalog.Public && video.Privacy != catalog.Unlisted {
 			return catalog.IgnoreNotFound(err)
 		}

@@ -28,7 +28,7 @@ type remoteCounts struct {
 	seed maphash.Seed
 
 	mu        sync.Mutex
-	entries   int
+	entryCount   int
 	hosts     map[string]map[viewerKey]entry // by reporting host
 	totals    map[string]entry               // origins' totals for remote videos, by UUID
 	views     map[string]int64               // views counted this hour, by reporting host
@@ -60,14 +60,14 @@ func (c *remoteCounts) putViewers(host, video, viewID string, n int64, until, no
 	defer c.mu.Unlock()
 	hostEntries := c.hosts[host]
 	if _, known := hostEntries[key]; !known {
-		if c.entries >= maxEntries || len(hostEntries) >= maxEntriesPerHost {
+		if c.entryCount >= maxEntries || len(hostEntries) >= maxEntriesPerHost {
 			return
 		}
 		if hostEntries == nil {
 			hostEntries = map[viewerKey]entry{}
 			c.hosts[host] = hostEntries
 		}
-		c.entries++
+		c.entryCount++
 	}
 	hostEntries[key] = entry{int(min(n, maxPerInstance)), earlierOf(until, now.Add(maxLifetime))}
 }
@@ -108,7 +108,7 @@ func (c *remoteCounts) sweep(now time.Time) {
 		for key, e := range hostEntries {
 			if !e.expires.After(now) {
 				delete(hostEntries, key)
-				c.entries--
+				c.entryCount--
 			}
 		}
 		if len(hostEntries) == 0 {
@@ -134,11 +134,11 @@ func (v *Views) Told() []nodes.Told {
 	remote.sweep(now)
 	totals := maps.Clone(local)
 	for _, hostEntries := range remote.hosts {
-		host := map[string]int{}
+		viewersByVideo := map[string]int{}
 		for key, e := range hostEntries {
-			host[key.video] = min(host[key.video]+e.viewers, maxPerInstance)
+			viewersByVideo[key.video] = min(viewersByVideo[key.video]+e.viewers, maxPerInstance)
 		}
-		for video, n := range host {
+		for video, n := range viewersByVideo {
 			totals[video] += n
 		}
 	}

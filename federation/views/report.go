@@ -49,17 +49,17 @@ type report struct {
 }
 
 // dueSlots returns the slots to send now, given the number of viewers.
-func (r *report) dueSlots(viewers int, now time.Time) (all []int) {
+func (r *report) dueSlots(viewers int, now time.Time) (slots []int) {
 	for i := range min(viewers, numSlots) {
 		if i == len(r.sentAt) {
 			r.sentAt = append(r.sentAt, time.Time{})
 		}
-		since := now.Sub(r.sentAt[i])
-		if since >= renewInterval || i == 0 && r.firstWeight != firstSlotWeight(viewers) && since >= minResendInterval {
-			all = append(all, i)
+		sinceSent := now.Sub(r.sentAt[i])
+		if sinceSent >= renewInterval || i == 0 && r.firstWeight != firstSlotWeight(viewers) && sinceSent >= minResendInterval {
+			slots = append(slots, i)
 		}
 	}
-	return all
+	return slots
 }
 
 // firstSlotWeight returns the number of viewers that the first slot represents.
@@ -91,8 +91,8 @@ func (v *Views) sendReports(ctx context.Context) {
 	remaining := maxVideos
 	for _, video := range slices.SortedFunc(maps.Keys(v.reports), func(a, b string) int { return cmp.Or(-cmp.Compare(viewers[a], viewers[b]), cmp.Compare(a, b)) }) {
 		r, n := v.reports[video], viewers[video]
-		due, viewsDue := r.dueSlots(n, now), r.views > 0 && now.Sub(r.viewsSentAt) >= minResendInterval
-		if len(due) == 0 && !viewsDue {
+		dueSlots, viewsDue := r.dueSlots(n, now), r.views > 0 && now.Sub(r.viewsSentAt) >= minResendInterval
+		if len(dueSlots) == 0 && !viewsDue {
 			if n == 0 && r.views == 0 && (len(r.sentAt) == 0 || now.Sub(r.sentAt[0]) > viewerTTL) { // nothing left to report or renew
 				delete(v.reports, video)
 			}
@@ -108,12 +108,12 @@ func (v *Views) sendReports(ctx context.Context) {
 			}
 			continue
 		}
-		m := hosts[remoteVideo.Remote.Host]
-		if m == nil {
-			m = &hostBatch{inbox: inbox}
-			hosts[remoteVideo.Remote.Host] = m
+		batch := hosts[remoteVideo.Remote.Host]
+		if batch == nil {
+			batch = &hostBatch{inbox: inbox}
+			hosts[remoteVideo.Remote.Host] = batch
 		}
-		m.messages = append(m.messages, v.buildMessages(&remoteVideo, r, n, due, viewsDue, now)...)
+		batch.messages = append(batch.messages, v.buildMessages(&remoteVideo, r, n, dueSlots, viewsDue, now)...)
 	}
 	v.sendBatches(ctx, hosts, now)
 }
@@ -159,25 +159,25 @@ func (v *Views) backOff(host string, err error, now time.Time) {
 }
 
 // buildMessages builds the Views that are due for a video.
-func (v *Views) buildMessages(remoteVideo *catalog.Video, r *report, viewers int, due []int, viewsDue bool, now time.Time) (all []message) {
+func (v *Views) buildMessages(remoteVideo *catalog.Video, r *report, viewers int, dueSlots []int, viewsDue bool, now time.Time) (all []message) {
 	build := activitypub.Builder{At: v.o.At}
-	number, owner := fmt.Sprint(remoteVideo.ID), remoteVideo.Channel.Account.URL
-	for _, i := range due {
+	videoID, owner := fmt.Sprint(remoteVideo.ID), remoteVideo.Channel.Account.URL
+	for _, i := range dueSlots {
 		if !remoteVideo.IsLive { // current viewers are shown only for live streams
 			r.sentAt[i] = now
 			continue
 		}
-		n := 1
-		a := build.ViewViewer(remoteVideo.Remote.URL, number, fmt.Sprintf("%s-%d", r.idPrefix, i+1), now.Add(viewerTTL), owner)
+		weight := 1
+		a := build.ViewViewer(remoteVideo.Remote.URL, videoID, fmt.Sprintf("%s-%d", r.idPrefix, i+1), now.Add(viewerTTL), owner)
 		if i == 0 {
-			if n = firstSlotWeight(viewers); n > 1 {
-				a.Together(int64(n)) // sets the count that this activity represents
+			if weight = firstSlotWeight(viewers); weight > 1 {
+				a.Together(int64(weight)) // sets the count that this activity represents
 			}
 		}
 		all = append(all, message{a, func() {
 			r.sentAt[i] = now
 			if i == 0 {
-				r.firstWeight = n
+				r.firstWeight = weight
 			}
 		}})
 	}
@@ -185,16 +185,16 @@ func (v *Views) buildMessages(remoteVideo *catalog.Video, r *report, viewers int
 		return all
 	}
 	r.viewsSentAt = now
-	count := min(r.views, numSlots)
-	for i := range count {
-		n := int64(1)
-		a := build.ViewCount(remoteVideo.Remote.URL, number, uuid.NewString(), owner)
+	activityCount := min(r.views, numSlots)
+	for i := range activityCount {
+		weight := int64(1)
+		a := build.ViewCount(remoteVideo.Remote.URL, videoID, uuid.NewString(), owner)
 		if i == 0 {
-			if n = r.views - count + 1; n > 1 {
-				a.Together(n) // sets the count that this activity represents
+			if weight = r.views - activityCount + 1; weight > 1 {
+				a.Together(weight) // sets the count that this activity represents
 			}
 		}
-		all = append(all, message{a, func() { r.views -= n }})
+		all = append(all, message{a, func() { r.views -= weight }})
 	}
 	return all
 }
@@ -204,12 +204,12 @@ func (v *Views) sendBatches(ctx context.Context, hosts map[string]*hostBatch, no
 	var tasks sync.WaitGroup
 	var mu sync.Mutex // guards v.backoffUntil
 	slots := make(chan struct{}, maxConcurrentHosts)
-	for host, m := range hosts {
+	for host, batch := range hosts {
 		slots <- struct{}{}
 		tasks.Go(func() {
 			defer func() { <-slots }()
-			for _, msg := range m.messages {
-				if err := v.send(ctx, m.inbox, msg.activity); err != nil {
+			for _, msg := range batch.messages {
+				if err := v.send(ctx, batch.inbox, msg.activity); err != nil {
 					mu.Lock()
 					defer mu.Unlock()
 					v.backOff(host, err, now)

@@ -300,15 +300,15 @@ func TestBounds(t *testing.T) {
 	for i := range maxTotals + 5 {
 		l.setTotal(fmt.Sprint(i), 1, now.Add(time.Hour), now)
 	}
-	if l.entries != maxEntries || len(l.hosts["0"]) != maxEntriesPerHost || len(l.totals) != maxTotals {
-		t.Errorf("%d entries, %d of one, %d counted", l.entries, len(l.hosts["0"]), len(l.totals))
+	if l.entryCount != maxEntries || len(l.hosts["0"]) != maxEntriesPerHost || len(l.totals) != maxTotals {
+		t.Errorf("%d entries, %d of one, %d counted", l.entryCount, len(l.hosts["0"]), len(l.totals))
 	}
 	now = now.Add(maxLifetime)
 	l.sweep(now)
 	l.putViewers("new", live, "1", 1, now.Add(time.Hour), now)
 	l.setTotal("new", 1, now.Add(time.Hour), now)
-	if l.entries != 1 || len(l.hosts) != 1 || len(l.totals) != 1 {
-		t.Errorf("%d entries of %d hosts, %d counted, when all have gone", l.entries, len(l.hosts), len(l.totals))
+	if l.entryCount != 1 || len(l.hosts) != 1 || len(l.totals) != 1 {
+		t.Errorf("%d entries of %d hosts, %d counted, when all have gone", l.entryCount, len(l.hosts), len(l.totals))
 	}
 }
 

@@ -23,7 +23,7 @@ type nodeWatcher struct {
 
 	subscribed bool // some webhook subscribes to NodeLost
 	lost       []string // IDs of the nodes that the replicated state records as lost
-	missing    map[string]time.Time // when each offline node was first seen offline, by ID
+	offlineSince    map[string]time.Time // when each offline node was first seen offline, by ID
 }
 
 // load reads the watcher's part of the replicated state.
@@ -45,23 +45,23 @@ func (w *nodeWatcher) check(ctx context.Context, now time.Time) (err error) {
 		}
 	}
 	var changes []setNodeState
-	missing := map[string]time.Time{}
+	offlineSince := map[string]time.Time{}
 	for _, n := range nodes {
 		if n.Online {
 			continue
 		}
-		since, ok := w.missing[n.ID]
+		since, ok := w.offlineSince[n.ID]
 		if !ok {
 			since = now
 		}
-		missing[n.ID] = since
+		offlineSince[n.ID] = since
 		if now.Sub(since) >= lostTimeout && !slices.Contains(w.lost, n.ID) {
 			changes = append(changes, setNodeState{ID: n.ID, Name: n.Name, Lost: true})
 		}
 	}
-	w.missing = missing
+	w.offlineSince = offlineSince
 	for _, id := range w.lost {
-		if _, ok := missing[id]; !ok {
+		if _, ok := offlineSince[id]; !ok {
 			changes = append(changes, setNodeState{ID: id})
 		}
 	}

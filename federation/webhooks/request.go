@@ -42,7 +42,7 @@ func newClient() *http.Client {
 
 // message is a pending delivery with all that is needed to send it.
 type message struct {
-	id, at, next, version        int64 // times are Unix milliseconds; see the webhook_delivery table
+	id, at, retryAt, version        int64 // times are Unix milliseconds; see the webhook_delivery table
 	attempts                     int
 	event, data                  string
 	webhook, url, secret, origin string
@@ -54,7 +54,7 @@ const messageQuery = `SELECT d.id, d.at, d.next_at, d.version, d.attempts, d.eve
 		(SELECT id FROM webhook_delivery WHERE webhook = w.id AND state = 'pending' ORDER BY next_at, id LIMIT 1)`
 
 func scanMessage(r state.Row) (m message, err error) {
-	err = r.Scan(&m.id, &m.at, &m.next, &m.version, &m.attempts, &m.event, &m.data, &m.webhook, &m.url, &m.secret, &m.origin)
+	err = r.Scan(&m.id, &m.at, &m.retryAt, &m.version, &m.attempts, &m.event, &m.data, &m.webhook, &m.url, &m.secret, &m.origin)
 	return m, err
 }
 

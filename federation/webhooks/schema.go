@@ -68,8 +68,8 @@ var triggers = triggerSQL("started", `AFTER UPDATE OF state ON video WHEN `+onAi
 			`json_object('id', NEW.id, 'title', NEW.title, 'url', '/moderation/reports',
 				'video', CASE NEW.kind WHEN 1 THEN NEW.ref ELSE nullif(NEW.video, '') END)`, ``, ``))
 
-func triggerSQL(name, on, statement string) string {
-	return fmt.Sprintf("CREATE TRIGGER webhook_of_%s %s BEGIN\n\t%s;\nEND;\n", name, on, statement)
+func triggerSQL(name, event, statement string) string {
+	return fmt.Sprintf("CREATE TRIGGER webhook_of_%s %s BEGIN\n\t%s;\nEND;\n", name, event, statement)
 }
 
 // onAirSQL returns the condition that a video row is a local stream that is live now. Privacy 9
@@ -80,11 +80,11 @@ func onAirSQL(row string) string {
 
 // videoDataSQL returns an expression for the JSON payload about a video row. The second argument
 // holds extra arguments for json_object, and starts with a comma.
-func videoDataSQL(row, more string) string {
+func videoDataSQL(row, extraArgs string) string {
 	return fmt.Sprintf(`json_object('uuid', %[1]s.uuid, 'name', %[1]s.name, 'url', '/w/' || %[1]s.uuid,
 		'channel', (SELECT name FROM channel WHERE id = %[1]s.channel_id),
 		'privacy', CASE %[1]s.privacy WHEN 1 THEN 'public' WHEN 2 THEN 'unlisted' WHEN 4 THEN 'internal' WHEN 5 THEN 'password' ELSE 'private' END%[2]s)`,
-		row, more)
+		row, extraArgs)
 }
 
 // lastDeliveryID is an expression for the highest delivery ID used so far, including deleted rows.

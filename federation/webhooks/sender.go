@@ -47,17 +47,17 @@ func (s *Sender) Run(ctx context.Context) error {
 	var (
 		watcher = nodeWatcher{store: s.Store, nodes: s.Nodes}
 		busy    sync.Map  // IDs of the webhooks that have a worker
-		heads   []message // the next delivery of each webhook
+		nextDeliveries   []message // the next delivery of each webhook
 		index   uint64 // the state's log index when the next deliveries were read
 	)
 	for range retry.Every(ctx, pollInterval) {
 		if !s.Cluster.Leads() {
-			clear(watcher.missing)
+			clear(watcher.offlineSince)
 			continue
 		}
 		var err error
 		if current := s.Store.reader.Index(); current != index {
-			if heads, err = query(ctx, s.Store, scanMessage, messageQuery); err == nil {
+			if nextDeliveries, err = query(ctx, s.Store, scanMessage, messageQuery); err == nil {
 				err = watcher.load(ctx)
 			}
 			if err == nil {
@@ -67,7 +67,7 @@ func (s *Sender) Run(ctx context.Context) error {
 		if err := cmp.Or(err, watcher.check(ctx, s.now())); err != nil {
 			s.Log.Debug("failed to check for webhook events", "error", err)
 		}
-		for _, m := range heads {
+		for _, m := range nextDeliveries {
 			if !s.due(m) {
 				continue
 			}
@@ -85,7 +85,7 @@ func (s *Sender) Run(ctx context.Context) error {
 // due reports whether it is time to send m. A retry that is further away than the longest delay is
 // also due, because the clock must have been set back.
 func (s *Sender) due(m message) bool {
-	wait := time.UnixMilli(m.next).Sub(s.now())
+	wait := time.UnixMilli(m.retryAt).Sub(s.now())
 	return wait <= 0 || wait > retryDelays[len(retryDelays)-1]
 }
 
@@ -126,8 +126,8 @@ func (s *Sender) send(ctx context.Context, m message) {
 // not cause the request to be sent again.
 func (s *Sender) record(ctx context.Context, a attempt) {
 	for {
-		limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
-		err := s.Store.propose(limited, a)
+		attemptCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
+		err := s.Store.propose(attemptCtx, a)
 		cancel()
 		if err == nil {
 			return

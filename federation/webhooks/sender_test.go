@@ -156,7 +156,7 @@ func TestNodeWatcher(t *testing.T) {
 	step(false, lostTimeout)
 	expect(NodeLost)
 	index := db.Index()
-	w.missing = nil // a new leader
+	w.offlineSince = nil // a new leader
 	step(false, 0)
 	step(false, time.Hour)
 	if db.Index() != index {

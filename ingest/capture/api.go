@@ -43,26 +43,26 @@ type Service struct {
 }
 
 // Register adds the capture job and returns the setting's routes.
-func (c *Service) Register() api.Routes {
-	jobs.Register(c.Jobs, jobs.Spec[Setting]{Name: Name, Node: func(s Setting) string { return s.Node }, Run: c.run})
+func (svc *Service) Register() api.Routes {
+	jobs.Register(svc.Jobs, jobs.Spec[Setting]{Name: Name, Node: func(s Setting) string { return s.Node }, Run: svc.run})
 	return api.Setting[payload.CaptureSetting, Setting, payload.CaptureSetting]{
-		Name: Name, Summary: "capture devices", AdminOnly: true, Save: c.save,
+		Name: Name, Summary: "capture devices", AdminOnly: true, Save: svc.save,
 		Show: func(s Setting) payload.CaptureSetting {
 			return payload.CaptureSetting{Node: s.Node, Audio: s.Audio, Video: s.Video, Height: int64(s.Height), FrameRate: int64(s.FrameRate)}
 		},
 	}
 }
 
-func (c *Service) run(ctx context.Context, job *jobs.Job, s Setting) error {
+func (svc *Service) run(ctx context.Context, job *jobs.Job, s Setting) error {
 	if job.Status().Reason == "not_connected" {
 		Wait(ctx, s) // polling detects a reconnected device sooner than the job's retries
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var peer *limit.Peer
-	err := c.Capturer.Run(ctx, s, Target{
+	err := svc.Capturer.Run(ctx, s, Target{
 		Open: func(ctx context.Context) (_ ingest.Session, err error) {
-			if peer, err = c.Limiter.Admit(netip.AddrPort{}, func() { cancel(ErrStalled) }); err != nil {
+			if peer, err = svc.Limiter.Admit(netip.AddrPort{}, func() { cancel(ErrStalled) }); err != nil {
 				return nil, err
 			}
 			session, err := peer.Open(ctx, broadcast.Request{Key: job.Key, Encoder: "Shoal capture"})
@@ -74,7 +74,7 @@ func (c *Service) run(ctx context.Context, job *jobs.Job, s Setting) error {
 		},
 		// Turning capture off ends the broadcast. A restart or a new setting continues it.
 		Departure: func() broadcast.Departure {
-			if c.Jobs.Removed(job.Stream, Name) {
+			if svc.Jobs.Removed(job.Stream, Name) {
 				return broadcast.Goodbye
 			}
 			return broadcast.Lost
@@ -91,9 +91,9 @@ func (c *Service) run(ctx context.Context, job *jobs.Job, s Setting) error {
 
 // save accepts devices that are not connected, so that a setting can be edited while they
 // are unplugged.
-func (c *Service) save(_ context.Context, _ api.SettingRequest, in payload.CaptureSetting, _ *Setting) (Setting, error) {
+func (svc *Service) save(_ context.Context, _ api.SettingRequest, in payload.CaptureSetting, _ *Setting) (Setting, error) {
 	s := Setting{
-		Node: cmp.Or(in.Node, c.Self), Audio: in.Audio, Video: in.Video,
+		Node: cmp.Or(in.Node, svc.Self), Audio: in.Audio, Video: in.Video,
 		Height: int(cmp.Or(in.Height, 720)), FrameRate: int(cmp.Or(in.FrameRate, 30)),
 	}
 	switch {
@@ -101,33 +101,33 @@ func (c *Service) save(_ context.Context, _ api.SettingRequest, in payload.Captu
 		return s, api.Invalid("audio", "or video must name a device")
 	case s.Height < 90:
 		return s, api.Invalid("height", "must be at least 90")
-	case !slices.ContainsFunc(c.Nodes(), func(m Node) bool { return m.ID == s.Node }):
+	case !slices.ContainsFunc(svc.Nodes(), func(node Node) bool { return node.ID == s.Node }):
 		return s, api.Invalid("node", "must be the ID of a node that carries media")
 	}
 	return s, nil
 }
 
 // Devices lists the devices of every node.
-func (c *Service) Devices(ctx context.Context) []payload.CaptureNode {
-	nodes := c.Nodes()
+func (svc *Service) Devices(ctx context.Context) []payload.CaptureNode {
+	nodes := svc.Nodes()
 	all := make([]payload.CaptureNode, len(nodes))
 	var wg sync.WaitGroup
-	for i, m := range nodes {
+	for i, node := range nodes {
 		wg.Go(func() {
-			all[i] = c.devicesOf(ctx, m.ID)
-			all[i].ID, all[i].Name = m.ID, m.Name
+			all[i] = svc.devicesOf(ctx, node.ID)
+			all[i].ID, all[i].Name = node.ID, node.Name
 		})
 	}
 	wg.Wait()
 	return all
 }
 
-func (c *Service) devicesOf(ctx context.Context, node string) payload.CaptureNode {
-	if node == c.Self {
+func (svc *Service) devicesOf(ctx context.Context, node string) payload.CaptureNode {
+	if node == svc.Self {
 		return localDevices()
 	}
 	reply := payload.CaptureNode{Audio: []payload.CaptureDevice{}, Video: []payload.CaptureDevice{}, Denied: []string{}}
-	reply.Reachable = devicesService.Call(ctx, c.Open, node, nil, &reply) == nil
+	reply.Reachable = devicesService.Call(ctx, svc.Open, node, nil, &reply) == nil
 	return reply
 }
 
@@ -139,13 +139,13 @@ func ServeDevices(_ string, conn net.Conn) {
 }
 
 func localDevices() payload.CaptureNode {
-	show := func(devices []Device) []payload.CaptureDevice {
-		shown := []payload.CaptureDevice{}
+	toPayload := func(devices []Device) []payload.CaptureDevice {
+		converted := []payload.CaptureDevice{}
 		for _, d := range devices {
-			shown = append(shown, payload.CaptureDevice{ID: d.ID, Name: d.Name})
+			converted = append(converted, payload.CaptureDevice{ID: d.ID, Name: d.Name})
 		}
-		return shown
+		return converted
 	}
 	all := List()
-	return payload.CaptureNode{Reachable: true, Audio: show(all.Audio), Video: show(all.Video), Denied: append([]string{}, all.Denied...)}
+	return payload.CaptureNode{Reachable: true, Audio: toPayload(all.Audio), Video: toPayload(all.Video), Denied: append([]string{}, all.Denied...)}
 }

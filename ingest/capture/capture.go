@@ -93,41 +93,41 @@ func (c *Capturer) Run(ctx context.Context, s Setting, target Target) error {
 	if err != nil {
 		return err
 	}
-	p := commandPlan{Setting: s, audio: audio, video: video, encoder: ffmpeg.Software()}
+	plan := commandPlan{Setting: s, audio: audio, video: video, encoder: ffmpeg.Software()}
 	if video != nil {
-		p.encoder = c.Encoders.Best(ctx)
+		plan.encoder = c.Encoders.Best(ctx)
 	}
-	started, err := c.runFFmpeg(ctx, p, p.inputArgs, target)
+	started, err := c.runFFmpeg(ctx, plan, plan.inputArgs, target)
 	if started || ctx.Err() != nil || errors.Is(err, ffmpeg.ErrNotInstalled) || errors.Is(err, errClockStep) {
 		return err
 	}
-	p.basic, p.encoder = true, ffmpeg.Software()
+	plan.basic, plan.encoder = true, ffmpeg.Software()
 	open := target.Open
 	target.Open = func(ctx context.Context) (ingest.Session, error) {
 		c.Log.Warn("capture works only with basic settings, which need more CPU", "cause", err)
 		return open(ctx)
 	}
-	_, err = c.runFFmpeg(ctx, p, p.inputArgs, target)
+	_, err = c.runFFmpeg(ctx, plan, plan.inputArgs, target)
 	return err
 }
 
 // runFFmpeg runs ffmpeg once. The boolean result is true if ffmpeg produced any media.
-func (c *Capturer) runFFmpeg(ctx context.Context, p commandPlan, inputs func(origin time.Time) []string, target Target) (started bool, err error) {
-	running, stop := context.WithCancel(ctx)
+func (c *Capturer) runFFmpeg(ctx context.Context, plan commandPlan, inputs func(origin time.Time) []string, target Target) (started bool, err error) {
+	runCtx, stop := context.WithCancel(ctx)
 	tags, exited := make(chan encoder.Tag), make(chan error, 1)
-	r := &captureRun{commandPlan: p, target: target, origin: time.Now(), lastPacket: map[media.Kind]time.Time{}}
+	r := &captureRun{commandPlan: plan, target: target, origin: time.Now(), lastPacket: map[media.Kind]time.Time{}}
 	go func() {
 		defer close(exited)
-		exited <- ffmpeg.Run(running, c.Sandbox, ffmpeg.Command{
-			Args:   append(inputs(r.origin), p.outputArgs()...),
-			Limits: sandbox.Limits{Memory: 1 << 30, Time: ffmpeg.NoTimeLimit, Devices: p.deviceFiles()},
+		exited <- ffmpeg.Run(runCtx, c.Sandbox, ffmpeg.Command{
+			Args:   append(inputs(r.origin), plan.outputArgs()...),
+			Limits: sandbox.Limits{Memory: 1 << 30, Time: ffmpeg.NoTimeLimit, Devices: plan.deviceFiles()},
 			Output: func(out io.Reader) error {
 				return encoder.ReadFLV(out, func(t encoder.Tag) error {
 					select {
 					case tags <- t:
 						return nil
-					case <-running.Done():
-						return running.Err()
+					case <-runCtx.Done():
+						return runCtx.Err()
 					}
 				})
 			},
@@ -141,7 +141,7 @@ func (c *Capturer) runFFmpeg(ctx context.Context, p commandPlan, inputs func(ori
 	} else if r.session != nil {
 		r.session.Close(broadcast.Lost)
 	}
-	return len(r.lastPacket) > 0, cmp.Or(p.checkDevices(), err)
+	return len(r.lastPacket) > 0, cmp.Or(plan.checkDevices(), err)
 }
 
 // captureRun is the state of one ffmpeg process.

@@ -112,8 +112,8 @@ func bestMode(modes []cameraMode, height, frameRate int) cameraMode {
 		case "mjpeg":
 			format = 0
 		}
-		smooth := min(rate, 20) // up to 20 fps, frame rate matters more than size
-		return []int{smooth, size, m.width, rate, format}
+		cappedRate := min(rate, 20) // up to 20 fps, frame rate matters more than size
+		return []int{cappedRate, size, m.width, rate, format}
 	}
 	return slices.MaxFunc(modes, func(a, b cameraMode) int { return slices.Compare(rank(a), rank(b)) })
 }

@@ -112,17 +112,17 @@ func describeCamera(path string) (Device, error) {
 		return Device{}, err
 	}
 	defer unix.Close(fd)
-	var c v4l2Capability
-	if err := ioctl(fd, iocRead, 'V', 0, &c); err != nil { // VIDIOC_QUERYCAP
+	var capability v4l2Capability
+	if err := ioctl(fd, iocRead, 'V', 0, &capability); err != nil { // VIDIOC_QUERYCAP
 		return Device{}, err
 	}
-	if c.deviceCaps&(v4l2VideoCapture|v4l2VideoOutput) != v4l2VideoCapture {
+	if capability.deviceCaps&(v4l2VideoCapture|v4l2VideoOutput) != v4l2VideoCapture {
 		return Device{}, errNotCamera // a codec, or a camera's metadata
 	}
-	class := filepath.Join("/sys/class/video4linux", filepath.Base(path))
-	serial, port := serialAndPort(class)
-	input, _ := strconv.Atoi(readText(class + "/index"))
-	d := newDevice(kernelString(c.card[:]), serial, port, input)
+	sysfsDir := filepath.Join("/sys/class/video4linux", filepath.Base(path))
+	serial, port := serialAndPort(sysfsDir)
+	input, _ := strconv.Atoi(readText(sysfsDir + "/index"))
+	d := newDevice(kernelString(capability.card[:]), serial, port, input)
 	d.files = []string{path}
 	for i := range uint32(maxEnumerated) {
 		f := v4l2Format{index: i, bufferType: v4l2VideoCapture}
@@ -175,10 +175,10 @@ func maxFrameRate(fd int, fourCC [4]byte, width, height uint32) (rate int) {
 }
 
 // serialAndPort returns the serial number, if any, and the port of a device in /sys/class.
-func serialAndPort(class string) (serial, port string) {
-	device, err := filepath.EvalSymlinks(class + "/device")
+func serialAndPort(sysfsDir string) (serial, port string) {
+	device, err := filepath.EvalSymlinks(sysfsDir + "/device")
 	if err != nil {
-		return "", filepath.Base(class)
+		return "", filepath.Base(sysfsDir)
 	}
 	// A driver binds to a USB interface. The serial number belongs to its parent.
 	return readText(filepath.Join(filepath.Dir(device), "serial")), filepath.Base(device)

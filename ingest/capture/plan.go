@@ -90,9 +90,9 @@ func (p commandPlan) videoOutputArgs() []string {
 	// Some cameras ignore the requested frame rate, so the filter keeps at most one frame per
 	// interval. The interval is slightly shorter than a frame, so that jitter does not drop frames
 	// from a camera that does use the requested rate.
-	grid := 1.1 * float64(p.FrameRate)
+	intervalsPerSecond := 1.1 * float64(p.FrameRate)
 	filter := fmt.Sprintf("select='isnan(prev_selected_t)+gt(floor(t*%.1f),floor(prev_selected_t*%.1f))',"+
-		"scale=-2:'2*floor(min(ih,%d)/2)':out_range=tv,%s", grid, grid, height, p.encoder.Filter)
+		"scale=-2:'2*floor(min(ih,%d)/2)':out_range=tv,%s", intervalsPerSecond, intervalsPerSecond, height, p.encoder.Filter)
 	return slices.Concat(
 		[]string{"-vf", filter, "-force_key_frames", "expr:gte(t,n_forced*2)"}, p.encoder.Args(ffmpeg.BitRate(height, p.FrameRate)))
 }

@@ -41,11 +41,11 @@ func newClock(in Input) sampleClock {
 // align returns a copy of samples, padded or cut at the start so that they play at pts. It returns
 // nil if the samples must be dropped.
 func (c *sampleClock) align(pts int64, samples []byte) []byte {
-	size := int64(len(c.silence))
-	if size == 0 || len(c.anchors) >= maxAnchors {
+	sampleBytes := int64(len(c.silence))
+	if sampleBytes == 0 || len(c.anchors) >= maxAnchors {
 		return nil
 	}
-	count := int64(len(samples)) / size // a partial sample would shift all later ones
+	count := int64(len(samples)) / sampleBytes // a partial sample would shift all later ones
 	gap := c.gap(pts)
 	var pad, cut int64
 	switch distance := max(gap, -gap); {
@@ -58,7 +58,7 @@ func (c *sampleClock) align(pts int64, samples []byte) []byte {
 		cut = min(-gap, count)
 	}
 	c.writtenSamples += pad + count - cut
-	return append(bytes.Repeat(c.silence, int(pad)), samples[cut*size:count*size]...)
+	return append(bytes.Repeat(c.silence, int(pad)), samples[cut*sampleBytes:count*sampleBytes]...)
 }
 
 // recordFrame records the timestamp and sample count of a compressed frame, which cannot be padded

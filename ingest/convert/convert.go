@@ -35,10 +35,10 @@ const (
 
 	frameSamples = mpeg4audio.SamplesPerAccessUnit
 	// inputQueueLength holds 5 s of 20 ms packets while ffmpeg starts. Raw samples can come in much
-	// shorter packets, so their queue holds up to rawQueueLength packets, limited to queueTime of
+	// shorter packets, so their queue holds up to rawQueueLength packets, limited to rawQueueDuration of
 	// audio.
 	inputQueueLength, rawQueueLength = 256, 2048
-	queueTime                        = 5 * time.Second
+	rawQueueDuration                        = 5 * time.Second
 	// outputQueueLength holds 11 s of frames, more than a source sends between two writes.
 	outputQueueLength = 512
 	// stallTimeout is how long ffmpeg may refuse input. Its first start on a board can take that long.
@@ -81,7 +81,7 @@ type Stream struct {
 	args           []string
 	restarts       ffmpeg.Restarter
 	emit           func(ingest.Packet)
-	codec          media.Codec // nil once it has been declared
+	undeclaredCodec          media.Codec // nil once it has been declared
 	clock          sampleClock
 	position       int64     // index of the next output sample
 	lastInputPTS   int64     // timestamp of the last input, at OutputRate
@@ -115,7 +115,7 @@ func (c *Converter) Start(ctx context.Context, in Input, emit func(ingest.Packet
 	if err != nil {
 		return nil, err
 	}
-	s := &Stream{sandbox: c.sandbox, args: ffmpegArgs(in, channels), emit: emit, codec: aac, clock: newClock(in)}
+	s := &Stream{sandbox: c.sandbox, args: ffmpegArgs(in, channels), emit: emit, undeclaredCodec: aac, clock: newClock(in)}
 	s.ctx, s.cancel = context.WithCancel(ctx)
 	s.startFFmpeg()
 	return s, nil
@@ -214,12 +214,12 @@ func (s *Stream) Write(p []byte) (int, error) {
 // clock. Lost packets become silence, so the output stays on that clock. WriteSamples never blocks,
 // because that would delay the source's video: it drops samples if ffmpeg is seconds behind.
 func (s *Stream) WriteSamples(pts int64, samples []byte) error {
-	length := int64(len(samples) / max(len(s.clock.silence), 1))
+	sampleCount := int64(len(samples) / max(len(s.clock.silence), 1))
 	if gap := s.clock.gap(pts); gap > s.clock.sampleCount(maxJitter) {
-		length += gap // align queues this much silence with the samples
+		sampleCount += gap // align queues this much silence with the samples
 	}
-	packets := s.clock.sampleCount(queueTime) / max(length, 1)
-	return s.enqueue(pts, int(min(max(packets, inputQueueLength), int64(cap(s.input)))), func() []byte { return s.clock.align(pts, samples) })
+	maxPackets := s.clock.sampleCount(rawQueueDuration) / max(sampleCount, 1)
+	return s.enqueue(pts, int(min(max(maxPackets, inputQueueLength), int64(cap(s.input)))), func() []byte { return s.clock.align(pts, samples) })
 }
 
 // WriteFrame is like WriteSamples for one compressed frame, which decodes to the given number of
@@ -235,14 +235,14 @@ func (s *Stream) WriteFrame(pts int64, samples int, frame []byte) error {
 
 // enqueue calls the given function and queues its result for ffmpeg. If the queue has already
 // reached the limit, the input is dropped and the function is not called.
-func (s *Stream) enqueue(pts int64, limit int, next func() []byte) error {
+func (s *Stream) enqueue(pts int64, limit int, prepare func() []byte) error {
 	if s.closed {
 		return io.ErrClosedPipe
 	}
 	s.lastInputPTS = s.clock.toOutput(pts)
 	if len(s.input) < limit {
 		s.queueFullSince = time.Time{}
-		if data := next(); len(data) > 0 {
+		if data := prepare(); len(data) > 0 {
 			s.input <- data
 		}
 	} else if s.queueFullSince.IsZero() {
@@ -262,14 +262,14 @@ func (s *Stream) Close() error {
 	defer s.cancel()
 	defer time.AfterFunc(flushTimeout, s.cancel).Stop()
 	close(s.input)
-	unused := s.codec != nil
-	if unused {
+	neverWritten := s.undeclaredCodec != nil
+	if neverWritten {
 		s.cancel() // do not wait for ffmpeg to start
 	}
 	for frame := range s.output {
 		s.emitFrame(frame)
 	}
-	if s.err != nil && !unused {
+	if s.err != nil && !neverWritten {
 		return s.exitError()
 	}
 	return nil
@@ -280,11 +280,11 @@ func (s *Stream) emitReady() error {
 	if s.closed {
 		return io.ErrClosedPipe
 	}
-	if s.codec != nil {
+	if s.undeclaredCodec != nil {
 		// Declare the codec before ffmpeg's first output, so that the broadcast starts with an
 		// audio track.
-		s.send(ingest.Packet{Codec: s.codec}, 0)
-		s.codec = nil
+		s.send(ingest.Packet{Codec: s.undeclaredCodec}, 0)
+		s.undeclaredCodec = nil
 	}
 	for {
 		select {

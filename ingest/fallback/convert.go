@@ -92,7 +92,7 @@ func convertAudio(ctx context.Context, box *sandbox.Sandbox, in fragments, want 
 			}
 			// Convert one run. The feeder goroutine passes the run's fragments to ffmpeg. When it
 			// returns, f holds the first fragment of the next run.
-			running, cancel := context.WithCancel(ctx)
+			runCtx, cancel := context.WithCancel(ctx)
 			input := make(chan []byte, 1)
 			input <- f.Init
 			var feeder sync.WaitGroup
@@ -102,13 +102,13 @@ func convertAudio(ctx context.Context, box *sandbox.Sandbox, in fragments, want 
 					select {
 					case input <- f.Data:
 						f, err, ok = next()
-					case <-running.Done():
+					case <-runCtx.Done():
 						return
 					}
 				}
 			})
 			stopped := false
-			runErr := ffmpeg.Run(running, box, ffmpeg.Command{
+			runErr := ffmpeg.Run(runCtx, box, ffmpeg.Command{
 				Args: want.ffmpegArgs(gain), Limits: ffmpegLimits, Input: input,
 				Output: func(r io.Reader) error {
 					return readFragments(r, func(f recording.Fragment, _ error) bool {

@@ -80,8 +80,8 @@ func (l Library) ChooseForStation(ctx context.Context, stream *catalog.Video, us
 }
 
 // choose implements Choose and ChooseForStation.
-func (l Library) choose(ctx context.Context, stream *catalog.Video, user int64, s Setting, consent, isStation bool) (Setting, error) {
-	entries, ownPlaylist, err := l.resolve(ctx, stream, &s)
+func (l Library) choose(ctx context.Context, stream *catalog.Video, userID int64, setting Setting, hasConsent, isStation bool) (Setting, error) {
+	entries, ownPlaylist, err := l.resolve(ctx, stream, &setting)
 	if err != nil {
 		return Setting{}, err
 	}
@@ -97,27 +97,27 @@ func (l Library) choose(ctx context.Context, stream *catalog.Video, user int64, 
 			restricted[v.UUID] = v.Privacy
 		}
 	}
-	isOwner := user == stream.Channel.Account.UserID
+	isOwner := userID == stream.Channel.Account.UserID
 	switch {
 	case len(public)+len(restricted) == 0:
 		return Setting{}, ErrNothingToPlay
-	case consent && isOwner && isStation && ownPlaylist:
+	case hasConsent && isOwner && isStation && ownPlaylist:
 		maps.Copy(restricted, public) // list public videos too, so that they stop playing if made private
-		s.Consent = &Consent{restricted, stream.Privacy, stream.Live.ReplayPrivacy, []string{s.Playlist}}
+		setting.Consent = &Consent{restricted, stream.Privacy, stream.Live.ReplayPrivacy, []string{setting.Playlist}}
 	case len(restricted) == 0:
-	case consent && !isOwner:
+	case hasConsent && !isOwner:
 		return Setting{}, ErrNotOwner
-	case consent:
-		s.Consent = &Consent{restricted, stream.Privacy, stream.Live.ReplayPrivacy, nil}
+	case hasConsent:
+		setting.Consent = &Consent{restricted, stream.Privacy, stream.Live.ReplayPrivacy, nil}
 	case len(public) == 0:
 		return Setting{}, ErrConsent
 	}
-	return s, nil
+	return setting, nil
 }
 
 // resolve lists the setting's videos, and reports whether they come from a playlist that belongs to
 // the stream's owner. It also replaces the video or playlist reference in s with its UUID.
-func (l Library) resolve(ctx context.Context, stream *catalog.Video, s *Setting) (all []entry, ownPlaylist bool, err error) {
+func (l Library) resolve(ctx context.Context, stream *catalog.Video, s *Setting) (entries []entry, ownPlaylist bool, err error) {
 	if s.Video+s.Playlist == "" {
 		return nil, false, ErrNotFound
 	}
@@ -143,9 +143,9 @@ func (l Library) resolve(ctx context.Context, stream *catalog.Video, s *Setting)
 	s.Playlist = list.UUID
 	elements, err := l.Playlists.Videos(ctx, list.ID, 0, maxItems)
 	for _, e := range elements {
-		all = append(all, entry{strconv.FormatInt(e.Video, 10), seconds(e.Start), seconds(e.Stop)})
+		entries = append(entries, entry{strconv.FormatInt(e.Video, 10), seconds(e.Start), seconds(e.Stop)})
 	}
-	return all, ownPlaylist, err
+	return entries, ownPlaylist, err
 }
 
 // items yields the videos that a stream may play now. It makes one pass through the playlist,

@@ -69,12 +69,12 @@ func (p *Player) programs(ctx context.Context) ([]Program, error) {
 
 // checkPrograms returns an error unless a program has something to play.
 func (p *Player) checkPrograms(ctx context.Context) error {
-	all, err := p.programs(ctx)
+	programs, err := p.programs(ctx)
 	if errors.Is(err, errNoPrograms) {
-		all = []Program{{Setting: p.Setting}}
+		programs = []Program{{Setting: p.Setting}}
 	}
-	for i := range all {
-		for _, err = range p.Library.items(ctx, p.Stream, &all[i].Setting, 0) {
+	for i := range programs {
+		for _, err = range p.Library.items(ctx, p.Stream, &programs[i].Setting, 0) {
 			if err == nil {
 				return nil
 			}
@@ -87,14 +87,14 @@ func (p *Player) checkPrograms(ctx context.Context) error {
 // again each time. The first pass tries only quickAttempts videos of each program, and the second
 // tries them all.
 func (p *Player) playNext(ctx context.Context, out *sender) error {
-	all, err := p.programs(ctx)
+	programs, err := p.programs(ctx)
 	if err != nil {
 		return err
 	}
 	var cause error
 	for _, attempts := range []int{quickAttempts, maxItems} {
-		for i := range all {
-			program, remaining := &all[i], attempts
+		for i := range programs {
+			program, remaining := &programs[i], attempts
 			cursor := p.cursorKey(program)
 			for item, err := range p.Library.items(ctx, p.Stream, &program.Setting, p.nextItem[cursor]) {
 				if errors.Is(err, ErrNothingToPlay) {
@@ -106,8 +106,8 @@ func (p *Player) playNext(ctx context.Context, out *sender) error {
 					return err
 				}
 				p.nextItem[cursor] = item.index + 1 // an interrupted item is not repeated
-				before := out.end
-				cause = p.play(ctx, program, item, out, p.interrupter(ctx, all[0], program, item))
+				previousEnd := out.end
+				cause = p.play(ctx, program, item, out, p.interrupter(ctx, programs[0], program, item))
 				if out.err != nil {
 					return out.err
 				}
@@ -115,7 +115,7 @@ func (p *Player) playNext(ctx context.Context, out *sender) error {
 				if cause != nil && !interrupted {
 					p.reportProblem(item.video.UUID, fmt.Errorf("%q %w: %w", item.video.Name, ErrUnreadable, cause))
 				}
-				if out.end > before {
+				if out.end > previousEnd {
 					return nil
 				}
 				if interrupted { // nothing was sent, so sleep to avoid a busy loop
@@ -147,7 +147,7 @@ func (p *Player) cursorKey(program *Program) string {
 // when its program is no longer listed, a show starts or ends, its program has overrun by
 // maxOverrun, or the video is no longer allowed. The first Program argument is the program that was
 // scheduled when the item started, and the second is the program that contains the item.
-func (p *Player) interrupter(ctx context.Context, first Program, program *Program, item *item) func() bool {
+func (p *Player) interrupter(ctx context.Context, scheduled Program, program *Program, item *item) func() bool {
 	var checkedAt time.Time
 	lastScheduledAt := time.Now() // when that program was last seen to be the scheduled one
 	return func() bool {
@@ -155,18 +155,18 @@ func (p *Player) interrupter(ctx context.Context, first Program, program *Progra
 			return false
 		}
 		checkedAt = time.Now()
-		all, err := p.programs(ctx)
+		programs, err := p.programs(ctx)
 		if err != nil {
 			return true
 		}
-		if all[0].sourceID() == first.sourceID() {
+		if programs[0].sourceID() == scheduled.sourceID() {
 			lastScheduledAt = checkedAt
 		}
-		i := slices.IndexFunc(all, func(other Program) bool { return other.sourceID() == program.sourceID() })
-		if i < 0 || all[0].Show != first.Show || checkedAt.Sub(lastScheduledAt) >= maxOverrun {
+		i := slices.IndexFunc(programs, func(other Program) bool { return other.sourceID() == program.sourceID() })
+		if i < 0 || programs[0].Show != scheduled.Show || checkedAt.Sub(lastScheduledAt) >= maxOverrun {
 			return true
 		}
-		allowed, _ := p.Library.stillAllowed(ctx, p.Stream, &all[i].Setting, item.video.UUID)
+		allowed, _ := p.Library.stillAllowed(ctx, p.Stream, &programs[i].Setting, item.video.UUID)
 		return !allowed
 	}
 }

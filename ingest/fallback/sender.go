@@ -40,7 +40,7 @@ type sender struct {
 	end       time.Duration  // end time of the media sent so far
 
 	tracks  map[int]track // tracks of the current run
-	rebased bool          // offset is known
+	offsetKnown bool          // offset is known
 	offset  time.Duration // offset from the run's clock to the session's
 }
 
@@ -55,7 +55,7 @@ func (s *sender) begin(initSegment []byte) error {
 	if err := init.Unmarshal(bytes.NewReader(initSegment)); err != nil {
 		return fmt.Errorf("parse init segment: %w", err)
 	}
-	s.tracks, s.rebased = map[int]track{}, false
+	s.tracks, s.offsetKnown = map[int]track{}, false
 	var announcement ingest.Announcement
 	for _, t := range init.Tracks {
 		if s.audioOnly && t.Codec.IsVideo() {
@@ -82,8 +82,8 @@ func (s *sender) begin(initSegment []byte) error {
 		s.session.Announce(announcement)
 	}
 	for _, t := range s.tracks {
-		at := ticks(s.end, t.timescale)
-		s.err = s.session.Packet(ingest.Packet{Kind: t.codec.Kind(), Codec: t.codec, Timescale: t.timescale, DTS: at, PTS: at, Arrival: time.Now()})
+		startTicks := ticks(s.end, t.timescale)
+		s.err = s.session.Packet(ingest.Packet{Kind: t.codec.Kind(), Codec: t.codec, Timescale: t.timescale, DTS: startTicks, PTS: startTicks, Arrival: time.Now()})
 		if s.err != nil {
 			return s.err
 		}
@@ -115,8 +115,8 @@ func (s *sender) send(ctx context.Context, parts fmp4.Parts, interrupted func() 
 				return errStopped
 			}
 			start := media.Ticks(int64(chunk.BaseTime), t.timescale)
-			if !s.rebased { // chunks are stored in order of their start
-				s.rebased, s.offset = true, s.end-start
+			if !s.offsetKnown { // chunks are stored in order of their start
+				s.offsetKnown, s.offset = true, s.end-start
 			}
 			if s.err = s.wait(ctx, start+s.offset); s.err == nil {
 				s.err = s.sendChunk(t, ticks(start+s.offset, t.timescale), chunk.Samples)

@@ -38,7 +38,7 @@ const maxVideoGap = 3 * time.Second
 // GOPs or corrupt frames is an error too, so that the caller can transcode it.
 func Play(ctx context.Context, file io.Reader, onProgress func(time.Duration), normalizer *normalize.Normalizer) error {
 	var parser flv.Parser
-	var video media.Codec
+	var videoCodec media.Codec
 	corruptFrames := 0
 	var videoTime, audioTime time.Duration // last video and audio timestamps
 	start, uneven := time.Now(), false
@@ -46,8 +46,8 @@ func Play(ctx context.Context, file io.Reader, onProgress func(time.Duration), n
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		now := time.Duration(t.Time) * time.Millisecond
-		onProgress(now)
+		timestamp := time.Duration(t.Time) * time.Millisecond
+		onProgress(timestamp)
 		parse := parser.Audio
 		switch t.Type {
 		case encoder.Script:
@@ -58,23 +58,23 @@ func Play(ctx context.Context, file io.Reader, onProgress func(time.Duration), n
 		case encoder.Video:
 			parse = parser.Video
 		}
-		p, ok, err := parse(t.Data, uint32(t.Time), start.Add(now))
+		p, ok, err := parse(t.Data, uint32(t.Time), start.Add(timestamp))
 		if err != nil || !ok {
 			return err
 		}
 		switch {
 		case p.Codec != nil && p.Kind == media.Video:
-			video = p.Codec
+			videoCodec = p.Codec
 		case p.Codec != nil:
 		case p.Kind == media.Video:
-			videoTime = now
-			if err := checkFrame(video, p.Data); err != nil {
+			videoTime = timestamp
+			if err := checkFrame(videoCodec, p.Data); err != nil {
 				if corruptFrames++; corruptFrames > maxCorruptFrames || errors.Is(err, errOpenGOP) {
 					return err
 				}
 			}
 		default:
-			audioTime = now
+			audioTime = timestamp
 		}
 		if uneven {
 			return nil
@@ -95,8 +95,8 @@ func checkFrame(codec media.Codec, frame []byte) error {
 	if codec == nil || len(frame) == 0 {
 		return nil
 	}
-	a, err := codec.Access(frame)
-	if err == nil && a.Recovery && !a.Key {
+	access, err := codec.Access(frame)
+	if err == nil && access.Recovery && !access.Key {
 		return errOpenGOP
 	}
 	return err

@@ -47,7 +47,7 @@ func readAudio(tags []tag, b []byte) ([]tag, error) {
 		}
 		return appendEnhanced(tags, kind, kind == exAudioMultitrack, rest)
 	case soundMP3, soundMP3At8k:
-		return append(tags, tag{kind: exCodedFrames, codec: fourCCMP3, data: b[1:]}), nil
+		return append(tags, tag{packetType: exCodedFrames, codec: fourCCMP3, data: b[1:]}), nil
 	case soundAAC:
 		if len(b) < 2 {
 			return nil, malformed("truncated AAC tag header")
@@ -55,7 +55,7 @@ func readAudio(tags []tag, b []byte) ([]tag, error) {
 		if b[1] > exCodedFrames { // AACPacketType has the values of the first two enhanced packet types
 			return nil, malformed("unknown AAC packet type")
 		}
-		return append(tags, tag{kind: b[1], codec: fourCCAAC, data: b[2:]}), nil
+		return append(tags, tag{packetType: b[1], codec: fourCCAAC, data: b[2:]}), nil
 	default:
 		return nil, &UnsupportedError{media.Audio, cmp.Or(legacyAudioNames[format], "an unknown codec")}
 	}

@@ -28,24 +28,24 @@ func Metadata(body []byte) (ingest.Announcement, bool, error) {
 	if len(values) < 2 || values[0] != "onMetaData" {
 		return ingest.Announcement{}, false, nil
 	}
-	o, ok := values[1].(amf0.Object)
+	properties, ok := values[1].(amf0.Object)
 	if !ok {
 		return ingest.Announcement{}, false, nil
 	}
-	a := ingest.Announcement{
-		Width:        int(numberProperty(o, "width", maxPixels)),
-		Height:       int(numberProperty(o, "height", maxPixels)),
-		FrameRate:    numberProperty(o, "framerate", maxFrameRate),
-		VideoBitrate: int(numberProperty(o, "videodatarate", maxKilobits) * 1000),
-		AudioBitrate: int(numberProperty(o, "audiodatarate", maxKilobits) * 1000),
-		Encoder:      encoderName(o),
+	announcement := ingest.Announcement{
+		Width:        int(numberProperty(properties, "width", maxPixels)),
+		Height:       int(numberProperty(properties, "height", maxPixels)),
+		FrameRate:    numberProperty(properties, "framerate", maxFrameRate),
+		VideoBitrate: int(numberProperty(properties, "videodatarate", maxKilobits) * 1000),
+		AudioBitrate: int(numberProperty(properties, "audiodatarate", maxKilobits) * 1000),
+		Encoder:      encoderName(properties),
 	}
-	if a.FrameRate == 0 {
-		a.FrameRate = numberProperty(o, "fps", maxFrameRate)
+	if announcement.FrameRate == 0 {
+		announcement.FrameRate = numberProperty(properties, "fps", maxFrameRate)
 	}
-	a.Video = namesCodec(o.Get("videocodecid")) || o.Get("hasVideo") == true || a.Width > 0 && a.Height > 0
-	a.Audio = namesCodec(o.Get("audiocodecid")) || o.Get("hasAudio") == true
-	return a, true, nil
+	announcement.Video = namesCodec(properties.Get("videocodecid")) || properties.Get("hasVideo") == true || announcement.Width > 0 && announcement.Height > 0
+	announcement.Audio = namesCodec(properties.Get("audiocodecid")) || properties.Get("hasAudio") == true
+	return announcement, true, nil
 }
 
 // numberProperty returns the named property if it is a number in (0, limit], and 0 otherwise.

@@ -28,7 +28,7 @@ func (p *Parser) AppendVideo(packets []ingest.Packet, body []byte, time uint32, 
 	}
 	defer clear(p.tags)
 	for _, t := range p.tags {
-		if t.kind == exMetadata { // colour information, which the parameter sets repeat
+		if t.packetType == exMetadata { // colour information, which the parameter sets repeat
 			continue
 		}
 		if !t.codec.supported(media.Video) {
@@ -54,7 +54,7 @@ func (p *Parser) AppendAudio(packets []ingest.Packet, body []byte, time uint32, 
 	}
 	defer clear(p.tags)
 	for _, t := range p.tags {
-		if len(p.audio) > 0 && p.audio[0].id != t.track {
+		if len(p.audio) > 0 && p.audio[0].id != t.trackID {
 			continue
 		}
 		if !t.codec.supported(media.Audio) {
@@ -96,22 +96,22 @@ func firstPrimary(packets []ingest.Packet, err error) (ingest.Packet, bool, erro
 
 // appendVideo appends the packets for one video tag of this track. Each packet starts as a copy of
 // p.
-func (s *track) appendVideo(packets []ingest.Packet, p ingest.Packet, t tag) (_ []ingest.Packet, err error) {
-	switch t.kind {
+func (tr *track) appendVideo(packets []ingest.Packet, p ingest.Packet, t tag) (_ []ingest.Packet, err error) {
+	switch t.packetType {
 	case exSequenceStart:
 		switch {
 		case t.codec != fourCCAV1 && codec.HasStartCode(t.data): // bare parameter sets instead of a record
-			return s.appendFrame(packets, p, t.data), nil
+			return tr.appendFrame(packets, p, t.data), nil
 		case isPlaceholder(t.data):
 			return packets, nil
 		}
-		if err := s.parseVideoHeader(t.data); err != nil || s.codec == nil {
+		if err := tr.parseVideoHeader(t.data); err != nil || tr.codec == nil {
 			return packets, err
 		}
-		p.Codec = s.codec
+		p.Codec = tr.codec
 		return append(packets, p), nil
 	case exCodedFrames, exFramesX:
-		if t.kind == exCodedFrames && t.codec != fourCCAV1 {
+		if t.packetType == exCodedFrames && t.codec != fourCCAV1 {
 			if len(t.data) < 3 {
 				return packets, malformed("truncated composition time in enhanced video tag")
 			}
@@ -120,13 +120,13 @@ func (s *track) appendVideo(packets []ingest.Packet, p ingest.Packet, t tag) (_ 
 		if p.Offset = t.offset; len(t.data) == 0 {
 			return packets, nil
 		}
-		if t.data, err = widenNALLengths(t.data, cmp.Or(s.nalLengthSize, 4)); err != nil {
+		if t.data, err = widenNALLengths(t.data, cmp.Or(tr.nalLengthSize, 4)); err != nil {
 			return packets, err
 		}
-		return s.appendFrame(packets, p, t.data), nil
+		return tr.appendFrame(packets, p, t.data), nil
 	case exSequenceEnd:
 		if p.End = p.Track > 0; p.End { // the first track ends with the session
-			s.codec = nil
+			tr.codec = nil
 			packets = append(packets, p)
 		}
 		return packets, nil
@@ -137,22 +137,22 @@ func (s *track) appendVideo(packets []ingest.Packet, p ingest.Packet, t tag) (_ 
 }
 
 // appendAudio is like appendVideo for an audio tag.
-func (s *track) appendAudio(packets []ingest.Packet, p ingest.Packet, t tag) ([]ingest.Packet, error) {
-	switch t.kind {
+func (tr *track) appendAudio(packets []ingest.Packet, p ingest.Packet, t tag) ([]ingest.Packet, error) {
+	switch t.packetType {
 	case exSequenceStart:
 		if isPlaceholder(t.data) || t.codec == fourCCMP3 {
 			return packets, nil
 		}
-		if err := s.parseAudioHeader(t.data); err != nil {
+		if err := tr.parseAudioHeader(t.data); err != nil {
 			return packets, err
 		}
-		p.Codec = s.codec
+		p.Codec = tr.codec
 		return append(packets, p), nil
 	case exCodedFrames:
 		if len(t.data) == 0 {
 			return packets, nil
 		}
-		return s.appendFrame(packets, p, t.data), nil
+		return tr.appendFrame(packets, p, t.data), nil
 	case exSequenceEnd, exMultichannel:
 		return packets, nil
 	}
@@ -162,10 +162,10 @@ func (s *track) appendAudio(packets []ingest.Packet, p ingest.Packet, t tag) ([]
 // appendFrame appends a packet with the frame. If the track has had no sequence header and the
 // frame identifies its codec, a packet that declares the codec goes first. For H.264 and AAC,
 // package normalize does that instead.
-func (s *track) appendFrame(packets []ingest.Packet, p ingest.Packet, data []byte) []ingest.Packet {
-	if s.codec == nil {
-		if c, err := inBandCodec(s.format, data); c != nil && err == nil {
-			s.codec, s.header = c, nil
+func (tr *track) appendFrame(packets []ingest.Packet, p ingest.Packet, data []byte) []ingest.Packet {
+	if tr.codec == nil {
+		if c, err := inBandCodec(tr.format, data); c != nil && err == nil {
+			tr.codec, tr.header = c, nil
 			packets = append(packets, ingest.Packet{Kind: p.Kind, Track: p.Track, Codec: c, Time: p.Time, Arrival: p.Arrival})
 		}
 	}
@@ -195,51 +195,51 @@ func isPlaceholder(header []byte) bool { return len(bytes.TrimLeft(header, "\x00
 // parseVideoHeader reads a decoder configuration record. Encoders repeat the record, so identical
 // bytes keep the existing codec value. A record without parameter sets leaves the track without a
 // codec.
-func (s *track) parseVideoHeader(record []byte) error {
-	if s.codec != nil && bytes.Equal(record, s.header) {
+func (tr *track) parseVideoHeader(record []byte) error {
+	if tr.codec != nil && bytes.Equal(record, tr.header) {
 		return nil
 	}
 	// Offset of lengthSizeMinusOne, which is followed by the number of parameter sets or arrays.
-	at, countMask := 4, byte(31)
-	if s.format == fourCCHEVC {
-		at, countMask = 21, 255
+	lengthSizeOffset, countMask := 4, byte(31)
+	if tr.format == fourCCHEVC {
+		lengthSizeOffset, countMask = 21, 255
 	}
 	clone, empty := bytes.Clone(record), len(record) == 4
-	if s.format != fourCCAV1 {
-		if len(record) <= at {
+	if tr.format != fourCCAV1 {
+		if len(record) <= lengthSizeOffset {
 			return malformed("truncated video sequence header")
 		}
-		s.nalLengthSize = int(record[at]&3) + 1
-		clone[at] |= 3 // length prefixes are always converted to 4 bytes
-		empty = len(record) > at+1 && record[0] == 1 && record[at+1]&countMask == 0
+		tr.nalLengthSize = int(record[lengthSizeOffset]&3) + 1
+		clone[lengthSizeOffset] |= 3 // length prefixes are always converted to 4 bytes
+		empty = len(record) > lengthSizeOffset+1 && record[0] == 1 && record[lengthSizeOffset+1]&countMask == 0
 	}
 	if empty {
-		s.codec = nil
+		tr.codec = nil
 		return nil
 	}
-	format, _ := codec.Lookup(string(s.format[:]))
+	format, _ := codec.Lookup(string(tr.format[:]))
 	c, err := format.Parse(clone)
 	if err != nil {
 		return &ParametersError{media.Video, err}
 	}
-	s.header, s.codec = bytes.Clone(record), c
+	tr.header, tr.codec = bytes.Clone(record), c
 	return nil
 }
 
 // parseAudioHeader reads an AudioSpecificConfig (ISO/IEC 14496-3, section 1.6.2.1) or an Opus header.
-func (s *track) parseAudioHeader(config []byte) error {
-	if s.codec != nil && bytes.Equal(config, s.header) {
+func (tr *track) parseAudioHeader(config []byte) error {
+	if tr.codec != nil && bytes.Equal(config, tr.header) {
 		return nil
 	}
 	clone := bytes.Clone(config)
-	format, _ := codec.Lookup(string(s.format[:]))
+	format, _ := codec.Lookup(string(tr.format[:]))
 	c, err := format.Parse(clone)
-	if s.format == fourCCAAC && codec.IsADTS(clone) {
+	if tr.format == fourCCAAC && codec.IsADTS(clone) {
 		c, err = codec.ADTSParameters(clone, nil)
 	}
 	if err != nil {
 		return &ParametersError{media.Audio, err}
 	}
-	s.header, s.codec = clone, c
+	tr.header, tr.codec = clone, c
 	return nil
 }

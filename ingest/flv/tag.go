@@ -3,9 +3,9 @@ package flv
 // tag is the part of an audio or video tag that belongs to one track. Legacy tags are converted to
 // the packet types and FourCCs of enhanced tags.
 type tag struct {
-	kind   byte // packet type
+	packetType   byte // packet type
 	codec  fourCC
-	track  byte  // the encoder's track ID
+	trackID  byte  // the encoder's track ID
 	offset int32 // composition time offset in milliseconds, if it is not part of data
 	data   []byte
 }

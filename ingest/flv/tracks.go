@@ -18,12 +18,12 @@ const (
 // appendEnhanced splits the body of an enhanced tag into one tag per track (E-RTMP, "Multitrack").
 // The kind argument is the packet type after any modifiers.
 func appendEnhanced(tags []tag, kind byte, multitrack bool, b []byte) (_ []tag, err error) {
-	t, layout := tag{kind: kind}, byte(oneTrack)
+	t, layout := tag{packetType: kind}, byte(oneTrack)
 	if multitrack {
 		if len(b) == 0 || b[0]>>4 > manyTracksManyCodecs {
 			return nil, malformed("invalid multitrack header")
 		}
-		layout, t.kind, b = b[0]>>4, b[0]&0x0f, b[1:]
+		layout, t.packetType, b = b[0]>>4, b[0]&0x0f, b[1:]
 	}
 	for first := true; first || len(b) > 0; first = false {
 		if first || layout == manyTracksManyCodecs {
@@ -35,7 +35,7 @@ func appendEnhanced(tags []tag, kind byte, multitrack bool, b []byte) (_ []tag, 
 			if len(b) == 0 || len(tags) == maxTracks {
 				return nil, malformed("missing track ID or too many tracks in one tag")
 			}
-			t.track, b = b[0], b[1:]
+			t.trackID, b = b[0], b[1:]
 		}
 		size := len(b)
 		if layout != oneTrack {
@@ -70,18 +70,18 @@ type trackList []*track
 // find returns the index and state of a tag's track.
 func (l *trackList) find(kind media.Kind, t tag) (int, *track, error) {
 	index := 0
-	for index < len(*l) && (*l)[index].id != t.track {
+	for index < len(*l) && (*l)[index].id != t.trackID {
 		index++
 	}
 	if index == maxTracks {
 		return 0, nil, &UnsupportedError{kind, multipleTracks}
 	}
 	if index == len(*l) {
-		*l = append(*l, &track{id: t.track})
+		*l = append(*l, &track{id: t.trackID})
 	}
 	state := (*l)[index]
 	if state.format != t.codec {
-		*state = track{id: t.track, format: t.codec}
+		*state = track{id: t.trackID, format: t.codec}
 	}
 	return index, state, nil
 }

@@ -58,12 +58,12 @@ func readVideo(tags []tag, b []byte) ([]tag, error) {
 		return nil, malformed("truncated AVC tag header")
 	}
 	// AVCPacketType has the values of the first three enhanced packet types.
-	if t.kind, t.offset, t.data = b[1], int24(b[2:]), b[5:]; t.kind > exSequenceEnd {
+	if t.packetType, t.offset, t.data = b[1], int24(b[2:]), b[5:]; t.packetType > exSequenceEnd {
 		return nil, malformed("unknown AVC packet type")
 	}
-	switch t.kind {
+	switch t.packetType {
 	case exCodedFrames:
-		t.kind = exFramesX
+		t.packetType = exFramesX
 	case exSequenceEnd:
 		return tags, nil
 	}

@@ -28,13 +28,13 @@ type chunkStream struct {
 	timestamp     uint32 // timestamp of the message, in milliseconds
 	delta         uint32
 	extendedField uint32 // extended timestamp field of the last header
-	extended      bool
+	hasExtendedTimestamp      bool
 	length        int
 	kind          byte   // message type
 	stream        uint32 // message stream ID
 
-	open     bool // a message is being received
-	keep     bool // the message is buffered instead of discarded
+	receiving     bool // a message is being received
+	buffered     bool // the message is buffered instead of discarded
 	received int  // bytes of the message received so far
 	buf      []byte
 }
@@ -59,15 +59,15 @@ func (a *assembler) readChunk() (*chunkStream, error) {
 	if err != nil {
 		return nil, err
 	}
-	format, id, head := b[0]>>6, int(b[0]&0x3f), 1
+	format, id, basicHeaderSize := b[0]>>6, int(b[0]&0x3f), 1
 	if id < 2 {
-		head += id + 1
+		basicHeaderSize += id + 1
 	}
-	size := head + messageHeaderSizes[format]
-	if b, err = a.in.peek(size); err != nil {
+	headerSize := basicHeaderSize + messageHeaderSizes[format]
+	if b, err = a.in.peek(headerSize); err != nil {
 		return nil, err
 	}
-	switch head { // RTMP, section 5.3.1.1
+	switch basicHeaderSize { // RTMP, section 5.3.1.1
 	case 2:
 		id = int(b[1]) + 64
 	case 3:
@@ -77,17 +77,17 @@ func (a *assembler) readChunk() (*chunkStream, error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.open && format != 3 { // a new header aborts the incomplete message
+	if s.receiving && format != 3 { // a new header aborts the incomplete message
 		a.abort(s)
 	}
-	stamp := s.applyHeader(format, b[head:])
-	a.in.discard(size)
-	if s.extended {
+	stamp := s.applyHeader(format, b[basicHeaderSize:])
+	a.in.discard(headerSize)
+	if s.hasExtendedTimestamp {
 		if stamp, err = a.extendedTimestamp(s, format, stamp); err != nil {
 			return nil, err
 		}
 	}
-	if !s.open {
+	if !s.receiving {
 		if err := a.beginMessage(s, format, stamp); err != nil {
 			return nil, err
 		}
@@ -98,8 +98,8 @@ func (a *assembler) readChunk() (*chunkStream, error) {
 	if s.received < s.length {
 		return nil, nil
 	}
-	s.open = false
-	if s.keep {
+	s.receiving = false
+	if s.buffered {
 		a.partialBytes -= s.received
 	}
 	return s, nil
@@ -128,7 +128,7 @@ func (s *chunkStream) applyHeader(format byte, b []byte) uint32 {
 	var stamp uint32
 	if format < 3 {
 		stamp = uint32(b[0])<<16 | uint32(b[1])<<8 | uint32(b[2])
-		s.extended = stamp == extendedMarker
+		s.hasExtendedTimestamp = stamp == extendedMarker
 	}
 	if format < 2 {
 		s.length = int(b[3])<<16 | int(b[4])<<8 | int(b[5])
@@ -201,14 +201,14 @@ func (a *assembler) beginMessage(s *chunkStream, format byte, stamp uint32) erro
 	if s.length > limit {
 		return violation(ReasonMessage, "a message of type %d has %d bytes; the limit is %d", s.kind, s.length, limit)
 	}
-	s.open, s.received = true, 0
-	s.keep = a.shouldBuffer(s.kind, s.stream)
+	s.receiving, s.received = true, 0
+	s.buffered = a.shouldBuffer(s.kind, s.stream)
 	return nil
 }
 
 // readPayload reads n bytes of a message.
 func (a *assembler) readPayload(s *chunkStream, n int) error {
-	if !s.keep {
+	if !s.buffered {
 		s.received += n
 		return a.in.skip(n)
 	}
@@ -253,8 +253,8 @@ func (a *assembler) release(s *chunkStream) []byte {
 
 // abort discards an incomplete message.
 func (a *assembler) abort(s *chunkStream) {
-	s.open = false
-	if s.keep {
+	s.receiving = false
+	if s.buffered {
 		a.partialBytes -= s.received
 	}
 	a.release(s)
@@ -264,7 +264,7 @@ func (a *assembler) abort(s *chunkStream) {
 // abortID discards the incomplete message on a chunk stream, if any (RTMP, section 5.4.2).
 func (a *assembler) abortID(id uint32) {
 	for _, s := range a.streams {
-		if uint32(s.id) == id && s.open {
+		if uint32(s.id) == id && s.receiving {
 			a.abort(s)
 		}
 	}

@@ -49,27 +49,27 @@ func (c *Conn) handleCommand(stream uint32, b []byte) error {
 	if err != nil {
 		return &Error{ReasonAMF, "invalid AMF command", err}
 	}
-	a := arguments(values)
-	name, _ := a.at(0).(string)
+	args := arguments(values)
+	name, _ := args.at(0).(string)
 	switch name {
 	case "connect":
-		o, _ := a.at(2).(amf0.Object)
-		c.queueForLibrary(controlStream, name, a.transaction(), amf0.Object{
+		o, _ := args.at(2).(amf0.Object)
+		c.queueForLibrary(controlStream, name, args.transaction(), amf0.Object{
 			{Name: "app", Value: o.String("app")},
 			{Name: "flashVer", Value: o.String("flashVer")},
 			{Name: "tcUrl", Value: o.String("tcUrl")},
 		})
 	case "createStream":
-		c.queueForLibrary(controlStream, name, a.transaction(), nil)
+		c.queueForLibrary(controlStream, name, args.transaction(), nil)
 	case "releaseStream", "FCPublish", "FCUnpublish":
-		c.queueForLibrary(controlStream, name, a.transaction(), nil, a.text(3))
+		c.queueForLibrary(controlStream, name, args.transaction(), nil, args.text(3))
 	case "publish":
-		return c.handlePublish(stream, a)
+		return c.handlePublish(stream, args)
 	case "deleteStream":
-		c.deleteStream(a)
+		c.deleteStream(args)
 	case "closeStream":
 		if c.publishedStream != 0 {
-			c.queueForLibrary(controlStream, name, a.transaction(), nil)
+			c.queueForLibrary(controlStream, name, args.transaction(), nil)
 		}
 	case "play", "play2":
 		c.sendError(stream, "NetStream.Play.Failed", "RTMP playback is not supported; use HLS")
@@ -83,7 +83,7 @@ func (c *Conn) handleCommand(stream uint32, b []byte) error {
 
 // handlePublish forwards a connection's first publish command and rejects later ones. The library
 // would accept a second publish command, but could not tell the two streams' media apart.
-func (c *Conn) handlePublish(stream uint32, a arguments) error {
+func (c *Conn) handlePublish(stream uint32, args arguments) error {
 	if c.publishedStream != 0 {
 		c.watcher.Dropped(DropPublish)
 		c.sendError(stream, "NetStream.Publish.BadName", "this connection has already published; open a new connection")
@@ -93,20 +93,20 @@ func (c *Conn) handlePublish(stream uint32, a arguments) error {
 		return violation(ReasonCommand, "publish sent on the control stream; send createStream first")
 	}
 	c.publishedStream = stream
-	c.queueForLibrary(stream, "publish", a.transaction(), nil, a.text(3), "live")
+	c.queueForLibrary(stream, "publish", args.transaction(), nil, args.text(3), "live")
 	return nil
 }
 
 // deleteStream forwards the command only for the published stream, because any other ID makes the
 // library fail. A non-numeric ID, as sent by GStreamer's rtmp2sink, means the published stream.
-func (c *Conn) deleteStream(a arguments) {
-	id, isNumber := a.at(3).(float64)
+func (c *Conn) deleteStream(args arguments) {
+	id, isNumber := args.at(3).(float64)
 	if c.publishedStream == 0 || c.deleted || isNumber && id != float64(c.publishedStream) {
 		c.watcher.Dropped(DropCommand)
 		return
 	}
 	c.deleted = true
-	c.queueForLibrary(controlStream, "deleteStream", a.transaction(), nil, float64(c.publishedStream))
+	c.queueForLibrary(controlStream, "deleteStream", args.transaction(), nil, float64(c.publishedStream))
 }
 
 const (
@@ -121,11 +121,11 @@ func (c *Conn) queueForLibrary(stream uint32, values ...any) {
 		c.out = append(c.out, 2, 0, 0, 0, 0, 0, 4, typeSetChunkSize, 0, 0, 0, 0)
 		c.out = binary.BigEndian.AppendUint32(c.out, libraryChunkSize)
 	}
-	head := len(c.out)
+	headerStart := len(c.out)
 	c.out = append(c.out, commandChunkStream, 0, 0, 0, 0, 0, 0, typeCommand)
 	c.out = binary.LittleEndian.AppendUint32(c.out, stream)
-	body := len(c.out)
+	bodyStart := len(c.out)
 	c.out = amf0.Append(c.out, values...)
-	size := len(c.out) - body
-	c.out[head+4], c.out[head+5], c.out[head+6] = byte(size>>16), byte(size>>8), byte(size)
+	size := len(c.out) - bodyStart
+	c.out[headerStart+4], c.out[headerStart+5], c.out[headerStart+6] = byte(size>>16), byte(size>>8), byte(size)
 }

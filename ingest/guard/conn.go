@@ -60,7 +60,7 @@ type Conn struct {
 	accepted        bool
 	cleanStop       bool      // Goodbye was called
 	deleted         bool      // the stream was deleted
-	lastMedia       time.Time // arrival of the last media message
+	lastMediaAt       time.Time // arrival of the last media message
 	deadline        time.Time // as set on the socket
 	err             error
 
@@ -148,7 +148,7 @@ func (c *Conn) processChunk() error {
 	if err != nil || s == nil {
 		return err
 	}
-	if !s.keep {
+	if !s.buffered {
 		c.watcher.Dropped(c.dropReason(s.kind))
 		return nil
 	}
@@ -161,7 +161,7 @@ func (c *Conn) Accept() {
 	c.accepted = true
 	c.chunks.limits = publisherLimits
 	c.in.grow(publisherBufferSize)
-	c.lastMedia = time.Now()
+	c.lastMediaAt = time.Now()
 }
 
 // Goodbye records a clean stop, in which the encoder has unpublished its stream. Further media is
@@ -169,7 +169,7 @@ func (c *Conn) Accept() {
 func (c *Conn) Goodbye() {
 	if !c.cleanStop {
 		c.cleanStop = true
-		c.lastMedia = time.Now()
+		c.lastMediaAt = time.Now()
 	}
 }
 
@@ -217,21 +217,21 @@ func (c *Conn) linger() {
 		return
 	}
 	buf := make([]byte, unauthenticatedBufferSize)
-	for seen := 0; seen < maxLingerBytes; {
+	for drainedBytes := 0; drainedBytes < maxLingerBytes; {
 		n, err := c.conn.Read(buf)
 		if err != nil {
 			return
 		}
-		seen += n
+		drainedBytes += n
 	}
 }
 
 // afterRead is called after each read of the socket.
 func (c *Conn) afterRead(n int) error {
-	if !c.accepted && c.in.total > maxPreambleBytes {
+	if !c.accepted && c.in.totalBytes > maxPreambleBytes {
 		return violation(ReasonPreamble, "received more than %d bytes before publishing started", maxPreambleBytes)
 	}
-	if err := c.watcher.Received(n, c.in.lastRead); err != nil {
+	if err := c.watcher.Received(n, c.in.lastReadAt); err != nil {
 		return err
 	}
 	return c.acknowledge()
@@ -240,9 +240,9 @@ func (c *Conn) afterRead(n int) error {
 // timeoutAt returns the time at which the connection times out.
 func (c *Conn) timeoutAt() time.Time {
 	if c.cleanStop {
-		return c.lastMedia.Add(goodbyeTimeout)
+		return c.lastMediaAt.Add(goodbyeTimeout)
 	}
-	return c.lastMedia.Add(c.cfg.IdleTimeout + time.Duration(c.chunks.partialBytes)*time.Second/minRate)
+	return c.lastMediaAt.Add(c.cfg.IdleTimeout + time.Duration(c.chunks.partialBytes)*time.Second/minRate)
 }
 
 // armDeadline sets the socket's deadline before a read. Before Accept, the deadline is fixed. After

@@ -102,40 +102,40 @@ func (c *Conn) handleMedia(kind Kind, timestamp uint32, b []byte) error {
 		return nil
 	}
 	if kind != Data {
-		c.lastMedia = c.in.lastRead
+		c.lastMediaAt = c.in.lastReadAt
 	}
-	return c.watcher.Media(Message{Kind: kind, Timestamp: timestamp, Payload: b, Arrival: c.in.lastRead})
+	return c.watcher.Media(Message{Kind: kind, Timestamp: timestamp, Payload: b, Arrival: c.in.lastReadAt})
 }
 
 // handleAggregate splits an aggregate message (RTMP, section 7.1.6): a sequence of FLV tags, each
 // followed by its size. The first tag gets the message's timestamp, and the others keep their
 // offsets from it. Each tag is copied, because it may be retained for a long time.
 func (c *Conn) handleAggregate(timestamp uint32, b []byte) error {
-	const head, tail = 11, 4
-	var base uint32
+	const tagHeaderSize, tagTrailerSize = 11, 4
+	var firstStamp uint32
 	for first := true; len(b) > 0; first = false {
-		if len(b) < head {
+		if len(b) < tagHeaderSize {
 			c.watcher.Dropped(DropMalformed)
 			return nil
 		}
 		kind, size := b[0], int(b[1])<<16|int(b[2])<<8|int(b[3])
 		stamp := uint32(b[7])<<24 | uint32(b[4])<<16 | uint32(b[5])<<8 | uint32(b[6])
 		if first {
-			base = stamp
+			firstStamp = stamp
 		}
-		if len(b) < head+size {
+		if len(b) < tagHeaderSize+size {
 			c.watcher.Dropped(DropMalformed)
 			return nil
 		}
 		switch kind {
 		case typeAudio, typeVideo, typeData:
-			if err := c.handleMedia(Kind(kind), timestamp+stamp-base, bytes.Clone(b[head:head+size])); err != nil {
+			if err := c.handleMedia(Kind(kind), timestamp+stamp-firstStamp, bytes.Clone(b[tagHeaderSize:tagHeaderSize+size])); err != nil {
 				return err
 			}
 		default:
 			c.watcher.Dropped(DropType)
 		}
-		b = b[min(len(b), head+size+tail):]
+		b = b[min(len(b), tagHeaderSize+size+tagTrailerSize):]
 	}
 	return nil
 }

@@ -17,8 +17,8 @@ type socketReader struct {
 	r, w int // buf[r:w] is not consumed yet
 
 	full     bool      // the last read filled its buffer, so more data may be waiting
-	total    uint64    // bytes received
-	lastRead time.Time // time of the last read
+	totalBytes    uint64    // bytes received
+	lastReadAt time.Time // time of the last read
 }
 
 // grow enlarges the buffer, keeping its contents.
@@ -41,8 +41,8 @@ func (r *socketReader) receive(p []byte) (int, error) {
 		n, err := r.conn.Read(p)
 		if n > 0 { // any error recurs on the next read
 			r.full = n == len(p)
-			r.total += uint64(n)
-			r.lastRead = time.Now()
+			r.totalBytes += uint64(n)
+			r.lastReadAt = time.Now()
 			return n, r.afterRead(n)
 		}
 		if err != nil {

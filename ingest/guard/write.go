@@ -97,11 +97,11 @@ func (c *Conn) setWindow(size uint32) {
 // servers it does so twice per window, so that the client never waits. Nothing is acknowledged
 // before Accept, when an encoder sends less than any window.
 func (c *Conn) acknowledge() error {
-	if c.window == 0 || !c.accepted || c.in.total-c.ackedBytes < c.window/2 {
+	if c.window == 0 || !c.accepted || c.in.totalBytes-c.ackedBytes < c.window/2 {
 		return nil
 	}
-	c.ackedBytes = c.in.total
-	body := binary.BigEndian.AppendUint32(nil, uint32(c.in.total)) // wraps, as specified
+	c.ackedBytes = c.in.totalBytes
+	body := binary.BigEndian.AppendUint32(nil, uint32(c.in.totalBytes)) // wraps, as specified
 	_, err := c.write(Chunked(protocolChunkStream, typeAck, controlStream, body))
 	return err
 }

@@ -33,14 +33,14 @@ func normalizeCharset(name string) string {
 // lookUpCharset returns the character set with the given name, or nil. Icecast passes the name to
 // iconv, so clients use more spellings than browsers do.
 func lookUpCharset(name string) encoding.Encoding {
-	bare := normalizeCharset(name)
-	for _, label := range []string{name, cmp.Or(multibyteAliases[bare], bare)} {
+	normalized := normalizeCharset(name)
+	for _, label := range []string{name, cmp.Or(multibyteAliases[normalized], normalized)} {
 		if e, err := htmlindex.Get(label); err == nil {
 			return e
 		}
 	}
 	for _, e := range charmap.All {
-		if m, ok := e.(*charmap.Charmap); ok && normalizeCharset(m.String()) == bare {
+		if m, ok := e.(*charmap.Charmap); ok && normalizeCharset(m.String()) == normalized {
 			return e
 		}
 	}

@@ -62,7 +62,7 @@ type demuxer struct {
 	sandbox       *sandbox.Sandbox
 
 	transcoder *transcoder      // nil unless the source is being converted to stationFormat
-	declared   mpegaudio.Format // format of the last frame
+	declaredFormat   mpegaudio.Format // format of the last frame
 	rate       int64            // ticks per second
 	ticks      int64            // time of the next frame
 }
@@ -101,8 +101,8 @@ func (d *demuxer) readFrames(ctx context.Context, frames *mpegaudio.Reader) erro
 		if h.Format != format {
 			format = h.Format
 			d.stopTranscoder()
-			if from := inputFormats[format.Codec]; from != "" && d.canTranscode() && format != d.stationFormat {
-				d.startTranscoder(ctx, from)
+			if inputFormat := inputFormats[format.Codec]; inputFormat != "" && d.canTranscode() && format != d.stationFormat {
+				d.startTranscoder(ctx, inputFormat)
 			}
 		}
 		if d.transcoder != nil {
@@ -124,8 +124,8 @@ var inputFormats = map[mpegaudio.Codec]string{mpegaudio.MP3: "mp3", mpegaudio.AA
 func (d *demuxer) canTranscode() bool { return d.stationFormat.Codec != 0 && ffmpeg.Check() == nil }
 
 func (d *demuxer) sendFrame(h mpegaudio.Header, frame []byte) (err error) {
-	if h.Format != d.declared {
-		d.declared = h.Format
+	if h.Format != d.declaredFormat {
+		d.declaredFormat = h.Format
 		var c media.Codec
 		switch h.Codec {
 		case mpegaudio.MP3:

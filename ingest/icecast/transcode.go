@@ -37,14 +37,14 @@ type transcoder struct {
 }
 
 // startTranscoder replaces any running transcoder with one for the given ffmpeg input format.
-func (d *demuxer) startTranscoder(ctx context.Context, from string) {
+func (d *demuxer) startTranscoder(ctx context.Context, inputFormat string) {
 	d.stopTranscoder()
 	encoder := "libmp3lame -compression_level 7 -id3v2_version 0 -write_xing 0 -f mp3"
 	if d.stationFormat.Codec == mpegaudio.AAC {
 		encoder = "aac -aac_coder fast -f adts"
 	}
 	args := strings.Fields(fmt.Sprintf("-threads 1 -probesize 32 -analyzeduration 0 -f %s -i pipe:0 -map 0:a:0 -filter_threads 1 "+
-		"-af asetpts=N/SR/TB -ar %d -ac %d -b:a 128k -flush_packets 1 -c:a %s pipe:1", from, d.stationFormat.SampleRate, d.stationFormat.Channels, encoder))
+		"-af asetpts=N/SR/TB -ar %d -ac %d -b:a 128k -flush_packets 1 -c:a %s pipe:1", inputFormat, d.stationFormat.SampleRate, d.stationFormat.Channels, encoder))
 	t := &transcoder{input: make(chan []byte, transcodeQueueLength), done: make(chan struct{})}
 	ctx, t.cancel = context.WithCancel(ctx)
 	d.transcoder = t

@@ -35,7 +35,7 @@ type rung struct {
 	queue   *frameQueue
 	conn    net.Conn
 	request request
-	track   int // for ingest.Packet
+	trackID   int // for ingest.Packet
 
 	frameCount atomic.Int64 // frames received from the worker
 	lastPTS    atomic.Int64 // PTS of the last one, on the run's clock
@@ -44,13 +44,13 @@ type rung struct {
 // newRequest returns the encoding parameters for a rung whose shorter side is size pixels.
 func newRequest(source *videoRun, size int) request {
 	t := source.track
-	short := min(t.Width, t.Height)
-	scale := float64(size) / float64(short)
+	shortSide := min(t.Width, t.Height)
+	scale := float64(size) / float64(shortSide)
 	even := func(n int) int { return 2 * int(math.Round(float64(n)*scale/2)) }
 	frameRate := int(cmp.Or(t.FrameRate, 30))
 	r := request{
 		Width: even(t.Width), Height: even(t.Height), BitRate: ffmpeg.BitRate(size, frameRate),
-		Parallel: short >= 720 && frameRate >= 20,
+		Parallel: shortSide >= 720 && frameRate >= 20,
 	}
 	// A rung is useful only if its bit rate is clearly below the source's.
 	if rate, _ := source.bitRate(); rate > 0 {
@@ -63,24 +63,24 @@ func newRequest(source *videoRun, size int) request {
 // returns errRestart.
 func (l *Ladder) transcode(ctx context.Context, source *videoRun, size int, status Status) error {
 	request := newRequest(source, size)
-	g := &rung{source: source, queue: source.subscribe(), request: request, track: 1000 + size}
-	defer source.unsubscribe(g.queue)
+	r := &rung{source: source, queue: source.subscribe(), request: request, trackID: 1000 + size}
+	defer source.unsubscribe(r.queue)
 	worker, err := l.assignWorker(ctx, request)
 	if err != nil {
 		return err
 	}
-	g.conn = worker.conn
+	r.conn = worker.conn
 
-	running, stop := context.WithCancelCause(ctx)
+	runCtx, stop := context.WithCancelCause(ctx)
 	var wg sync.WaitGroup
-	wg.Go(func() { stop(g.receive(running, status)) })
+	wg.Go(func() { stop(r.receive(runCtx, status)) })
 	wg.Go(func() {
-		if err := g.send(running); err != nil {
+		if err := r.send(runCtx); err != nil {
 			stop(err)
 		}
 	})
-	stop(g.watch(running, l.limits, size))
-	_ = g.conn.Close()
+	stop(r.watch(runCtx, l.limits, size))
+	_ = r.conn.Close()
 	wg.Wait()
 	select {
 	case <-source.ending:
@@ -88,10 +88,10 @@ func (l *Ladder) transcode(ctx context.Context, source *videoRun, size int, stat
 	default:
 	}
 	select {
-	case source.tap.output <- ingest.Packet{Kind: media.Video, Track: g.track, End: true}:
+	case source.tap.output <- ingest.Packet{Kind: media.Video, Track: r.trackID, End: true}:
 	default: // the stream drops a rendition that gets no frames
 	}
-	if err = context.Cause(running); !errors.Is(err, errRestart) && ctx.Err() == nil {
+	if err = context.Cause(runCtx); !errors.Is(err, errRestart) && ctx.Err() == nil {
 		l.markFailed(worker.node)
 	}
 	return err
@@ -99,33 +99,33 @@ func (l *Ladder) transcode(ctx context.Context, source *videoRun, size int, stat
 
 // send writes the source's frames to the worker. It ignores write errors, because receive also
 // notices a broken connection and may still read the worker's reason.
-func (g *rung) send(ctx context.Context) error {
-	t := &g.source.track
+func (r *rung) send(ctx context.Context) error {
+	track := &r.source.track
 	type boxes interface{ Marshal(io.WriteSeeker) error }
 	write := func(box boxes) error {
 		var b seekablebuffer.Buffer
 		if err := box.Marshal(&b); err != nil {
 			return err
 		}
-		_ = writeMessage(g.conn, msgInput, b.Bytes())
+		_ = writeMessage(r.conn, msgInput, b.Bytes())
 		return nil
 	}
-	err := write(&fmp4.Init{Tracks: []*fmp4.InitTrack{{ID: 1, TimeScale: t.Timescale, Codec: t.Codec.SampleEntry()}}})
+	err := write(&fmp4.Init{Tracks: []*fmp4.InitTrack{{ID: 1, TimeScale: track.Timescale, Codec: track.Codec.SampleEntry()}}})
 	for sequence := uint32(1); err == nil; sequence++ {
 		select {
-		case u, ok := <-g.queue.units:
+		case u, ok := <-r.queue.units:
 			if !ok {
 				return ErrOverloaded
 			}
 			err = write(&fmp4.Part{SequenceNumber: sequence, Tracks: []*fmp4.PartTrack{{
 				ID: 1, BaseTime: uint64(u.DTS), Samples: []*fmp4.Sample{{
-					Duration: uint32(u.Duration), PTSOffset: int32(u.PTS - u.DTS + ptsBias*int64(t.Timescale)),
+					Duration: uint32(u.Duration), PTSOffset: int32(u.PTS - u.DTS + ptsBias*int64(track.Timescale)),
 					IsNonSyncSample: !u.Independent(), Payload: u.Payload,
 				}},
 			}}})
-		case <-g.source.ending:
-			if len(g.queue.units) == 0 {
-				_ = writeMessage(g.conn, msgInput)
+		case <-r.source.ending:
+			if len(r.queue.units) == 0 {
+				_ = writeMessage(r.conn, msgInput)
 				return nil
 			}
 		case <-ctx.Done():
@@ -136,9 +136,9 @@ func (g *rung) send(ctx context.Context) error {
 }
 
 // receive passes the worker's frames to the session.
-func (g *rung) receive(ctx context.Context, status Status) error {
+func (r *rung) receive(ctx context.Context, status Status) error {
 	var parser flv.Parser
-	in, timescale := bufio.NewReader(g.conn), g.source.track.Timescale
+	in, timescale := bufio.NewReader(r.conn), r.source.track.Timescale
 	for {
 		body, err := readMessage(in, msgFrame)
 		if _, reported := errors.AsType[workerError](err); reported {
@@ -152,16 +152,16 @@ func (g *rung) receive(ctx context.Context, status Status) error {
 		} else if !ok {
 			continue
 		}
-		_, newest := g.source.progress(g.queue)
-		pts := unwrapFLVTime(p.Time-ptsBias*1000, newest*1000/int64(timescale)) * int64(timescale) / 1000
-		p.Track, p.Timescale, p.DTS, p.PTS = g.track, timescale, g.source.origin+pts, g.source.origin+pts
+		_, lastSourceDTS := r.source.progress(r.queue)
+		pts := unwrapFLVTime(p.Time-ptsBias*1000, lastSourceDTS*1000/int64(timescale)) * int64(timescale) / 1000
+		p.Track, p.Timescale, p.DTS, p.PTS = r.trackID, timescale, r.source.origin+pts, r.source.origin+pts
 		if p.Codec == nil {
-			g.lastPTS.Store(pts)
-			if g.frameCount.Add(1) == 1 {
+			r.lastPTS.Store(pts)
+			if r.frameCount.Add(1) == 1 {
 				status.Running()
 			}
 		}
-		g.source.emit(ctx, p)
+		r.source.emit(ctx, p)
 	}
 }
 
@@ -170,29 +170,29 @@ func (g *rung) receive(ctx context.Context, status Status) error {
 func unwrapFLVTime(t uint32, near int64) int64 { return near + int64(int32((t-uint32(near))<<1)>>1) }
 
 // watch monitors the rung, and returns the reason when it must end or restart.
-func (g *rung) watch(ctx context.Context, l rungLimits, size int) error {
+func (r *rung) watch(ctx context.Context, limits rungLimits, size int) error {
 	ticker := time.NewTicker(checkInterval)
 	defer ticker.Stop()
-	_, measured := g.source.bitRate()
-	m := newMonitor(l, time.Now())
+	_, measured := r.source.bitRate()
+	m := newMonitor(limits, time.Now())
 	for {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-g.source.done:
+		case <-r.source.done:
 			return errRestart
 		case now := <-ticker.C:
-			sent, newest := g.source.progress(g.queue)
-			lag := media.Ticks(newest-g.lastPTS.Load(), g.source.track.Timescale)
-			if err := m.check(now, sent, int(g.frameCount.Load()), lag); err != nil {
+			sent, lastSourceDTS := r.source.progress(r.queue)
+			lag := media.Ticks(lastSourceDTS-r.lastPTS.Load(), r.source.track.Timescale)
+			if err := m.check(now, sent, int(r.frameCount.Load()), lag); err != nil {
 				return err
 			}
 		}
 		// The rung started before the source's bit rate was known. Restart it if the measured rate
 		// calls for a much lower target.
 		if !measured {
-			_, measured = g.source.bitRate()
-			if measured && newRequest(g.source, size).BitRate < g.request.BitRate*2/3 {
+			_, measured = r.source.bitRate()
+			if measured && newRequest(r.source, size).BitRate < r.request.BitRate*2/3 {
 				return errRestart
 			}
 		}

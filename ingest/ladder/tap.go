@@ -77,30 +77,30 @@ func (t *Tap) Begin(b media.Begin) {
 func (t *Tap) Unit(u media.Unit) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	r := t.run
-	if r == nil || u.Track != r.track.ID || u.Repeat {
+	run := t.run
+	if run == nil || u.Track != run.track.ID || u.Repeat {
 		return
 	}
-	r.bytes, r.span = r.bytes+int64(len(u.Payload)), media.Ticks(u.DTS, r.track.Timescale)
-	if r.span < initialSpan && len(r.initialUnits) < queueFrames {
-		r.initialUnits = append(r.initialUnits, u)
+	run.bytes, run.span = run.bytes+int64(len(u.Payload)), media.Ticks(u.DTS, run.track.Timescale)
+	if run.span < initialSpan && len(run.initialUnits) < queueFrames {
+		run.initialUnits = append(run.initialUnits, u)
 	} else {
-		r.initialUnits = nil
+		run.initialUnits = nil
 	}
-	r.queues = slices.DeleteFunc(r.queues, func(f *frameQueue) bool { return !f.enqueue(u) })
+	run.queues = slices.DeleteFunc(run.queues, func(q *frameQueue) bool { return !q.enqueue(u) })
 }
 
 // enqueue queues a frame. It returns false if the queue overflowed.
-func (f *frameQueue) enqueue(u media.Unit) bool {
-	if f.started = f.started || u.Independent(); !f.started {
+func (q *frameQueue) enqueue(u media.Unit) bool {
+	if q.started = q.started || u.Independent(); !q.started {
 		return true
 	}
 	select {
-	case f.units <- u:
-		f.frameCount, f.lastDTS = f.frameCount+1, u.DTS
+	case q.units <- u:
+		q.frameCount, q.lastDTS = q.frameCount+1, u.DTS
 		return true
 	default:
-		close(f.units)
+		close(q.units)
 		return false
 	}
 }
@@ -116,18 +116,18 @@ func (t *Tap) Drain(deliver func(ingest.Packet) error) {
 func (t *Tap) Close(deliver func(ingest.Packet) error) {
 	t.ladder.removeTap(t)
 	t.mu.Lock()
-	r := t.run
+	run := t.run
 	t.run = nil
 	var queues []*frameQueue
-	if r != nil {
-		queues = slices.Clone(r.queues)
+	if run != nil {
+		queues = slices.Clone(run.queues)
 	}
 	t.mu.Unlock()
-	if r == nil {
+	if run == nil {
 		return
 	}
-	close(r.ending)
-	defer close(r.done)
+	close(run.ending)
+	defer close(run.done)
 	for timeout := time.After(t.ladder.limits.flushTimeout); len(queues) > 0; {
 		select {
 		case p := <-t.output:
@@ -143,28 +143,28 @@ func (t *Tap) Close(deliver func(ingest.Packet) error) {
 
 // subscribe returns a queue of the run's frames, including the initial ones if they are still kept.
 func (r *videoRun) subscribe() *frameQueue {
-	f := &frameQueue{units: make(chan media.Unit, queueFrames), done: make(chan struct{})}
+	q := &frameQueue{units: make(chan media.Unit, queueFrames), done: make(chan struct{})}
 	r.tap.mu.Lock()
 	defer r.tap.mu.Unlock()
 	for _, u := range r.initialUnits {
-		f.enqueue(u)
+		q.enqueue(u)
 	}
-	r.queues = append(r.queues, f)
-	return f
+	r.queues = append(r.queues, q)
+	return q
 }
 
-func (r *videoRun) unsubscribe(f *frameQueue) {
-	close(f.done)
+func (r *videoRun) unsubscribe(q *frameQueue) {
+	close(q.done)
 	r.tap.mu.Lock()
 	defer r.tap.mu.Unlock()
-	r.queues = slices.DeleteFunc(r.queues, func(other *frameQueue) bool { return other == f })
+	r.queues = slices.DeleteFunc(r.queues, func(other *frameQueue) bool { return other == q })
 }
 
 // progress returns the number of frames that f has queued, and the DTS of the last one.
-func (r *videoRun) progress(f *frameQueue) (frames int, newest int64) {
+func (r *videoRun) progress(q *frameQueue) (frames int, lastDTS int64) {
 	r.tap.mu.Lock()
 	defer r.tap.mu.Unlock()
-	return f.frameCount, f.lastDTS
+	return q.frameCount, q.lastDTS
 }
 
 // bitRate returns the source's mean video bit rate. Until enough video has been measured, it

@@ -133,9 +133,9 @@ func (w *Worker) serve(c net.Conn) error {
 func (w *Worker) transcode(c net.Conn, r request) error {
 	// Best probes the encoders and keeps the result for all later rungs. It gets the Worker's
 	// context, so that a client that disconnects cannot cancel the probe.
-	e := w.encoders.Best(w.ctx)
+	enc := w.encoders.Best(w.ctx)
 	if failed := w.hardwareFailedAt.Load(); failed != nil && time.Since(*failed) < hardwareRetryDelay {
-		e = ffmpeg.Software()
+		enc = ffmpeg.Software()
 	}
 	ctx, cancel := context.WithCancel(w.ctx)
 	input := make(chan []byte)
@@ -147,8 +147,8 @@ func (w *Worker) transcode(c net.Conn, r request) error {
 		reader.Wait()
 	}()
 	err := ffmpeg.Run(ctx, w.sandbox, ffmpeg.Command{
-		Args: ffmpegArgs(r, e), Input: input,
-		Limits: sandbox.Limits{Memory: 1 << 30, Time: ffmpeg.NoTimeLimit, Nice: niceness(r), Devices: e.Devices},
+		Args: ffmpegArgs(r, enc), Input: input,
+		Limits: sandbox.Limits{Memory: 1 << 30, Time: ffmpeg.NoTimeLimit, Nice: niceness(r), Devices: enc.Devices},
 		Output: func(out io.Reader) error {
 			return encoder.ReadFLV(out, func(t encoder.Tag) error {
 				if t.Type != encoder.Video {
@@ -161,7 +161,7 @@ func (w *Worker) transcode(c net.Conn, r request) error {
 			})
 		},
 	})
-	if e.Hardware() && err != nil && ctx.Err() == nil {
+	if enc.Hardware() && err != nil && ctx.Err() == nil {
 		w.hardwareFailedAt.Store(new(time.Now()))
 	}
 	return err
@@ -194,13 +194,13 @@ func receiveInput(ctx context.Context, c net.Conn, input chan<- []byte) {
 // behind. Viewers with slow connections depend on it.
 func niceness(r request) int { return min(min(r.Width, r.Height)/40, 19) }
 
-func ffmpegArgs(r request, e ffmpeg.Encoder) []string {
+func ffmpegArgs(r request, enc ffmpeg.Encoder) []string {
 	threads := 1
 	if r.Parallel {
 		threads = ffmpeg.Threads()
 	}
-	return slices.Concat(e.Global, []string{"-threads", strconv.Itoa(threads)},
+	return slices.Concat(enc.Global, []string{"-threads", strconv.Itoa(threads)},
 		strings.Fields("-probesize 32 -analyzeduration 1 -fpsprobesize 0 -f mp4 -i pipe:0 -copyts -filter_threads 1 -force_key_frames source"),
-		[]string{"-vf", fmt.Sprintf("scale=%d:%d:flags=bilinear:out_range=tv,setsar=1,%s", r.Width, r.Height, e.Filter)},
-		e.Args(r.BitRate), strings.Fields("-flush_packets 1 -f flv -flvflags no_duration_filesize+no_metadata pipe:1"))
+		[]string{"-vf", fmt.Sprintf("scale=%d:%d:flags=bilinear:out_range=tv,setsar=1,%s", r.Width, r.Height, enc.Filter)},
+		enc.Args(r.BitRate), strings.Fields("-flush_packets 1 -f flv -flvflags no_duration_filesize+no_metadata pipe:1"))
 }

@@ -45,9 +45,9 @@ func (p *Peer) Open(ctx context.Context, r broadcast.Request) (*Session, error) 
 	l := p.limiter
 	l.Metrics.Sessions.Inc()
 	s := &Session{
-		Session: inner, limiter: l, meter: NewMeter(l.cfg.MaxBitRate), byteLimiter: NewMeter(l.cfg.MaxBitRate + l.cfg.MaxBitRate/2),
+		Session: inner, limiter: l, packetMeter: NewMeter(l.cfg.MaxBitRate), byteMeter: NewMeter(l.cfg.MaxBitRate + l.cfg.MaxBitRate/2),
 		log:   l.log.With("remote", p.remote, "encoder", r.Encoder),
-		video: l.Metrics.Packets.WithLabelValues("video"), audio: l.Metrics.Packets.WithLabelValues("audio"),
+		videoPackets: l.Metrics.Packets.WithLabelValues("video"), audioPackets: l.Metrics.Packets.WithLabelValues("audio"),
 		idleTimer: time.AfterFunc(l.cfg.IdleTimeout, p.disconnect),
 	}
 	s.log.Info("encoder connected")
@@ -77,19 +77,19 @@ type Session struct {
 
 	limiter *Limiter
 	log     *slog.Logger
-	// meter limits the bit rate of packets, and byteLimiter limits the rate of all received bytes;
+	// packetMeter limits the bit rate of packets, and byteMeter limits the rate of all received bytes;
 	// see Received.
-	meter, byteLimiter *rate.Limiter
+	packetMeter, byteMeter *rate.Limiter
 	idleTimer          *time.Timer
-	video, audio       prometheus.Counter
-	rejection          string // code of the first Reject, or ""
+	videoPackets, audioPackets       prometheus.Counter
+	rejectionCode          string // code of the first Reject, or ""
 	closed             bool
 }
 
 // Received counts bytes as they arrive, including padding and whatever else never becomes a packet.
 // It returns broadcast.ErrBitRate if their rate exceeds 1.5 times the bit rate cap.
 func (s *Session) Received(bytes int) error {
-	if !s.byteLimiter.AllowN(time.Now(), bytes) {
+	if !s.byteMeter.AllowN(time.Now(), bytes) {
 		return broadcast.ErrBitRate
 	}
 	return nil
@@ -101,12 +101,12 @@ func (s *Session) Packet(p ingest.Packet) error {
 	s.idleTimer.Reset(s.limiter.cfg.IdleTimeout)
 	s.limiter.Metrics.Bytes.Add(float64(len(p.Data)))
 	if p.Kind == media.Video {
-		s.video.Inc()
+		s.videoPackets.Inc()
 	} else {
-		s.audio.Inc()
+		s.audioPackets.Inc()
 	}
 	err := broadcast.ErrBitRate
-	if s.meter.AllowN(time.Now(), len(p.Data)) {
+	if s.packetMeter.AllowN(time.Now(), len(p.Data)) {
 		err = s.Session.Packet(p)
 	}
 	switch {
@@ -127,10 +127,10 @@ func (s *Session) Packet(p ingest.Packet) error {
 // Reject shows the stream's owner why the server disconnects the encoder. Calls after the first
 // have no effect.
 func (s *Session) Reject(r vitals.Rejection) {
-	if s.rejection != "" {
+	if s.rejectionCode != "" {
 		return
 	}
-	s.rejection = r.Code
+	s.rejectionCode = r.Code
 	s.limiter.Metrics.Refused.WithLabelValues(strings.TrimPrefix(r.Code, "rejected_")).Inc()
 	if rejecter, ok := s.Session.(ingest.Rejecter); ok {
 		rejecter.Reject(r)
@@ -145,9 +145,9 @@ func (s *Session) Close(d broadcast.Departure) {
 	}
 	s.closed = true
 	s.idleTimer.Stop()
-	if s.rejection != "" {
+	if s.rejectionCode != "" {
 		d = broadcast.Expelled
-		s.log.Warn("encoder disconnected by server", "reason", s.rejection)
+		s.log.Warn("encoder disconnected by server", "reason", s.rejectionCode)
 	} else {
 		s.log.Info("encoder disconnected", "departure", d.String())
 	}

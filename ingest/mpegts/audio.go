@@ -24,10 +24,10 @@ import (
 
 const (
 	opusRate = 48000
-	// maxAudioFrame is the size of the largest LOAS frame, in bytes. Frames of the other formats
+	// maxAudioFrameSize is the size of the largest LOAS frame, in bytes. Frames of the other formats
 	// are smaller.
-	maxAudioFrame = loasHeader + 8191
-	loasHeader    = 3
+	maxAudioFrameSize = loasHeaderSize + 8191
+	loasHeaderSize    = 3
 	// maxUnreadablePayloads is how many PES payloads in a row may contain no usable frame.
 	maxUnreadablePayloads = 100
 	// Each conversion starts a process. After conversionBurst conversions, one more is allowed per
@@ -60,8 +60,8 @@ func parseFrame(data []byte) (audioFrameInfo, bool) {
 		}
 		size := int(data[3]&3)<<11 | int(data[4])<<3 | int(data[5]>>5)
 		return audioFrameInfo{"AAC", size, 1024, c.SampleRate()}, size > 0
-	case len(data) >= loasHeader && data[0] == 0x56 && data[1] >= 0xe0: // ISO/IEC 14496-3, section 1.7.2
-		return audioFrameInfo{name: "LATM", size: loasHeader + int(binary.BigEndian.Uint16(data[1:])&0x1fff)}, true
+	case len(data) >= loasHeaderSize && data[0] == 0x56 && data[1] >= 0xe0: // ISO/IEC 14496-3, section 1.7.2
+		return audioFrameInfo{name: "LATM", size: loasHeaderSize + int(binary.BigEndian.Uint16(data[1:])&0x1fff)}, true
 	case mpeg.Unmarshal(data) == nil:
 		if mpeg.Layer == 2 {
 			return audioFrameInfo{"MP2", mpeg.FrameLen(), mpeg.SampleCount(), mpeg.SampleRate}, true
@@ -95,7 +95,7 @@ type audioTrack struct {
 	codec       media.Codec // last declared to the sink; nil during a conversion
 	input       convert.Input
 	conversion  *convert.Stream
-	conversions *rate.Limiter
+	conversionLimiter *rate.Limiter
 }
 
 func (a *audioTrack) setStream(s *pesStream) {
@@ -128,42 +128,42 @@ func (a *audioTrack) writeFrames(pts int64, data []byte) error {
 		continuesFrame, a.nextPTS = false, pts
 	}
 	for {
-		f, ok := parseFrame(data)
-		if !ok || f.size > len(data) {
+		info, ok := parseFrame(data)
+		if !ok || info.size > len(data) {
 			break
 		}
-		if err := a.writeFrame(f, data[:f.size:f.size]); err != nil {
+		if err := a.writeFrame(info, data[:info.size:info.size]); err != nil {
 			return err
 		}
 		// That frame began in the previous payload, so pts applies to the next frame.
-		if data = data[f.size:]; continuesFrame {
+		if data = data[info.size:]; continuesFrame {
 			continuesFrame, a.nextPTS = false, pts
 		}
 	}
-	if a.partial = data; continuesFrame || len(data) > maxAudioFrame {
+	if a.partial = data; continuesFrame || len(data) > maxAudioFrameSize {
 		a.partial = nil
 	}
 	return a.out.err
 }
 
-func (a *audioTrack) writeFrame(f audioFrameInfo, data []byte) (err error) {
+func (a *audioTrack) writeFrame(info audioFrameInfo, data []byte) (err error) {
 	c := a.codec
 	switch current, _ := c.(*codec.AAC); {
-	case f.name == "LATM":
-		return a.writeLATM(data[loasHeader:])
-	case f.samples == 0:
+	case info.name == "LATM":
+		return a.writeLATM(data[loasHeaderSize:])
+	case info.samples == 0:
 		return nil
-	case f.name == "AAC":
+	case info.name == "AAC":
 		c, err = codec.ADTSParameters(data, current)
-	case f.name == "MP3":
+	case info.name == "MP3":
 		c, err = codec.NewMP3(data)
 	default:
-		return a.convert(f, data)
+		return a.convert(info, data)
 	}
 	if err != nil {
-		return &Error{vitals.Rejection{Code: vitals.RejectedAudioCodec, Format: f.name}, err}
+		return &Error{vitals.Rejection{Code: vitals.RejectedAudioCodec, Format: info.name}, err}
 	}
-	a.send(c, data, int64(f.samples)*clockRate/int64(f.rate))
+	a.send(c, data, int64(info.samples)*clockRate/int64(info.rate))
 	return nil
 }
 
@@ -220,7 +220,7 @@ func (a *audioTrack) send(c media.Codec, data []byte, duration int64) {
 	p := ingest.Packet{Kind: media.Audio, Timescale: clockRate, DTS: a.nextPTS, PTS: a.nextPTS}
 	if a.codec == nil || a.codec.Name() != c.Name() || !bytes.Equal(a.codec.Config(), c.Config()) {
 		a.close()
-		p.Codec, a.out.maxLag = c, maxAudioLagMillis
+		p.Codec, a.out.maxLagMillis = c, maxAudioLagMillis
 		a.out.writeAudio(p)
 	}
 	p.Codec, p.Data = nil, data
@@ -229,24 +229,24 @@ func (a *audioTrack) send(c media.Codec, data []byte, duration int64) {
 }
 
 // convert passes a frame to ffmpeg. It starts a new conversion if the format has changed.
-func (a *audioTrack) convert(f audioFrameInfo, data []byte) (err error) {
-	if in := (convert.Input{Format: ffmpegFormats[f.name], SampleRate: f.rate, Channels: 2}); a.conversion == nil || in != a.input {
-		if a.conversions == nil {
-			a.conversions = rate.NewLimiter(rate.Every(conversionInterval), conversionBurst)
+func (a *audioTrack) convert(info audioFrameInfo, data []byte) (err error) {
+	if in := (convert.Input{Format: ffmpegFormats[info.name], SampleRate: info.rate, Channels: 2}); a.conversion == nil || in != a.input {
+		if a.conversionLimiter == nil {
+			a.conversionLimiter = rate.NewLimiter(rate.Every(conversionInterval), conversionBurst)
 		}
-		if !a.conversions.Allow() {
+		if !a.conversionLimiter.Allow() {
 			return reject(vitals.RejectedTimestamps, errors.New("the audio format changes too often"))
 		}
 		a.close()
-		a.codec, a.input, a.out.maxLag = nil, in, maxStartLagMillis
+		a.codec, a.input, a.out.maxLagMillis = nil, in, maxStartLagMillis
 		if a.conversion, err = a.converter.Start(a.ctx, in, a.out.writeAudio); err != nil {
-			return &Error{vitals.Rejection{Code: vitals.RejectedAudioCodec, Format: f.name}, err}
+			return &Error{vitals.Rejection{Code: vitals.RejectedAudioCodec, Format: info.name}, err}
 		}
 	}
-	if err := a.conversion.WriteFrame(a.nextPTS*int64(f.rate)/clockRate, f.samples, data); err != nil {
+	if err := a.conversion.WriteFrame(a.nextPTS*int64(info.rate)/clockRate, info.samples, data); err != nil {
 		return reject(vitals.RejectedInternal, err)
 	}
-	a.nextPTS, a.unreadableCount = a.nextPTS+int64(f.samples)*clockRate/int64(f.rate), 0
+	a.nextPTS, a.unreadableCount = a.nextPTS+int64(info.samples)*clockRate/int64(info.rate), 0
 	return nil
 }
 

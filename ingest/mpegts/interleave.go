@@ -26,80 +26,80 @@ type interleaver struct {
 	sink          Sink
 	err           error // the first error from the sink
 	expectAudio   bool
-	maxLag        int64 // ms; 0 for maxAudioLagMillis
+	maxLagMillis        int64 // ms; 0 for maxAudioLagMillis
 	codecDeclared bool  // the last audio packet declared a codec
 	videoStarted  bool  // video has been sent
 
 	held         []ingest.Packet
 	heldBytes    int
 	hasAudioTime bool
-	audioTime    int64 // decode time that audio has reached, in ms
+	audioMillis    int64 // decode time that audio has reached, in ms
 }
 
 // setExpectAudio sets whether the program has audio.
-func (v *interleaver) setExpectAudio(audio bool) {
-	v.hasAudioTime = v.hasAudioTime && v.expectAudio
-	v.expectAudio = audio
+func (il *interleaver) setExpectAudio(audio bool) {
+	il.hasAudioTime = il.hasAudioTime && il.expectAudio
+	il.expectAudio = audio
 }
 
-func (v *interleaver) writeVideo(p ingest.Packet) error {
+func (il *interleaver) writeVideo(p ingest.Packet) error {
 	t := decodeMillis(p)
-	if !v.hasAudioTime { // the first frame waits too, so that the broadcast starts with both tracks
-		v.hasAudioTime, v.audioTime = true, t-videoLeadMillis-1
+	if !il.hasAudioTime { // the first frame waits too, so that the broadcast starts with both tracks
+		il.hasAudioTime, il.audioMillis = true, t-videoLeadMillis-1
 	}
-	jumpedBack := len(v.held) > 0 && t < decodeMillis(v.held[len(v.held)-1])
-	stalled := t-v.audioTime > max(v.maxLag, maxAudioLagMillis)
-	v.held, v.heldBytes = append(v.held, p), v.heldBytes+len(p.Data)
-	if !v.expectAudio || stalled || jumpedBack || len(v.held) > maxHeldFrames || v.heldBytes > maxHeldBytes {
-		v.flush()
+	jumpedBack := len(il.held) > 0 && t < decodeMillis(il.held[len(il.held)-1])
+	stalled := t-il.audioMillis > max(il.maxLagMillis, maxAudioLagMillis)
+	il.held, il.heldBytes = append(il.held, p), il.heldBytes+len(p.Data)
+	if !il.expectAudio || stalled || jumpedBack || len(il.held) > maxHeldFrames || il.heldBytes > maxHeldBytes {
+		il.flush()
 	}
-	v.release()
-	return v.err
+	il.release()
+	return il.err
 }
 
-func (v *interleaver) writeAudio(p ingest.Packet) {
-	firstAfterCodecChange := v.codecDeclared
-	if v.codecDeclared = p.Codec != nil; v.codecDeclared {
-		v.send(p)
+func (il *interleaver) writeAudio(p ingest.Packet) {
+	firstAfterCodecChange := il.codecDeclared
+	if il.codecDeclared = p.Codec != nil; il.codecDeclared {
+		il.send(p)
 		return
 	}
-	v.hasAudioTime, v.audioTime, v.maxLag = true, decodeMillis(p), min(v.maxLag, maxConversionLagMillis)
+	il.hasAudioTime, il.audioMillis, il.maxLagMillis = true, decodeMillis(p), min(il.maxLagMillis, maxConversionLagMillis)
 	// The session switches to a new audio codec at the next keyframe. The first audio frame with
 	// that codec must therefore be sent before the held video.
-	if firstAfterCodecChange && v.videoStarted {
-		defer v.release()
+	if firstAfterCodecChange && il.videoStarted {
+		defer il.release()
 	} else {
-		v.release()
+		il.release()
 	}
-	v.send(p)
+	il.send(p)
 }
 
 // release sends the held video frames that are at most videoLeadMillis ahead of the audio.
-func (v *interleaver) release() {
+func (il *interleaver) release() {
 	n := 0
-	for ; n < len(v.held) && decodeMillis(v.held[n]) <= v.audioTime+videoLeadMillis; n++ {
-		v.send(v.held[n])
-		v.heldBytes -= len(v.held[n].Data)
+	for ; n < len(il.held) && decodeMillis(il.held[n]) <= il.audioMillis+videoLeadMillis; n++ {
+		il.send(il.held[n])
+		il.heldBytes -= len(il.held[n].Data)
 	}
-	v.held = slices.Delete(v.held, 0, n)
+	il.held = slices.Delete(il.held, 0, n)
 }
 
 // flush sends all held video without waiting for audio.
-func (v *interleaver) flush() {
-	for _, p := range v.held {
-		v.send(p)
+func (il *interleaver) flush() {
+	for _, p := range il.held {
+		il.send(p)
 	}
-	v.held, v.heldBytes = slices.Delete(v.held, 0, len(v.held)), 0
+	il.held, il.heldBytes = slices.Delete(il.held, 0, len(il.held)), 0
 }
 
-func (v *interleaver) send(p ingest.Packet) {
-	if v.err == nil {
-		p.Arrival, v.videoStarted = time.Now(), v.videoStarted || p.Kind == media.Video && p.Codec == nil
-		v.err = v.sink.Packet(p)
+func (il *interleaver) send(p ingest.Packet) {
+	if il.err == nil {
+		p.Arrival, il.videoStarted = time.Now(), il.videoStarted || p.Kind == media.Video && p.Codec == nil
+		il.err = il.sink.Packet(p)
 	}
 }
 
 func decodeMillis(p ingest.Packet) int64 {
-	t, _ := p.Millis()
-	return t
+	millis, _ := p.Millis()
+	return millis
 }

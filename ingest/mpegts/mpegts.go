@@ -105,11 +105,11 @@ func (d *demuxer) route(p packet) error {
 
 // followTables applies a change of the tables, and passes on the packets that waited for it.
 func (d *demuxer) followTables() (err error) {
-	var current uint16
+	var currentNumber uint16
 	if d.program != nil {
-		current = d.program.number
+		currentNumber = d.program.number
 	}
-	chosen := d.tables.chooseProgram(current)
+	chosen := d.tables.chooseProgram(currentNumber)
 	if d.tablesComplete = chosen != nil; !d.tablesComplete {
 		return nil
 	}

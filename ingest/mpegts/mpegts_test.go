@@ -287,7 +287,7 @@ func FuzzAudio(f *testing.F) {
 		for _, p := range got {
 			size += len(p.Data)
 		}
-		if size > len(first)+len(second) || len(a.partial) > maxAudioFrame {
+		if size > len(first)+len(second) || len(a.partial) > maxAudioFrameSize {
 			t.Fatalf("emitted %d bytes and kept %d", size, len(a.partial))
 		}
 	})

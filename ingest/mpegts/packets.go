@@ -19,34 +19,34 @@ const (
 	maxUnfinishedBytes = 4 << 20
 	// maxSkippedBytes is how many bytes may pass without a packet before the input is rejected.
 	maxSkippedBytes = 64 << 10
-	// pesPrefix is the combined size of a PES packet's start code, stream ID and length field.
-	pesPrefix = 6
+	// pesPrefixSize is the combined size of a PES packet's start code, stream ID and length field.
+	pesPrefixSize = 6
 )
 
 // packetReader finds the packets in a byte stream.
 type packetReader struct {
 	r           *bufio.Reader
-	skipped     int // bytes since five or more packets in a row were in sync
-	consecutive int // packets in a row that were in sync
+	skippedBytes     int // bytes since five or more packets in a row were in sync
+	consecutivePackets int // packets in a row that were in sync
 }
 
 // next returns the next packet that has a payload. It is valid until the next call.
 func (r *packetReader) next() (packet, error) {
-	for r.skipped <= maxSkippedBytes {
+	for r.skippedBytes <= maxSkippedBytes {
 		p, err := r.r.Peek(packetSize)
 		if err != nil {
 			return nil, err
 		}
 		if p[0] != syncByte {
 			_, _ = r.r.Discard(1)
-			r.consecutive, r.skipped = 0, r.skipped+1
+			r.consecutivePackets, r.skippedBytes = 0, r.skippedBytes+1
 			continue
 		}
 		_, _ = r.r.Discard(packetSize)          // the bytes stay valid until the next Peek
-		if r.consecutive++; r.consecutive > 4 { // random data has sync bytes too, but not in a row
-			r.skipped = 0
+		if r.consecutivePackets++; r.consecutivePackets > 4 { // random data has sync bytes too, but not in a row
+			r.skippedBytes = 0
 		} else {
-			r.skipped += packetSize
+			r.skippedBytes += packetSize
 		}
 		if corrupt, hasPayload := p[1]&0x80 != 0, p[3]&0x10 != 0; packet(p).pid() != nullPID && !corrupt && hasPayload {
 			return p, nil
@@ -112,8 +112,8 @@ func (d *demuxer) assemble(s *pesStream, p packet) (err error) {
 	if d.unfinishedBytes += len(payload); d.unfinishedBytes > maxUnfinishedBytes {
 		return reject(vitals.RejectedFrameSize, errors.New("a frame is too large"))
 	}
-	if len(s.pes) >= pesPrefix {
-		if size := pesPrefix + int(binary.BigEndian.Uint16(s.pes[4:])); size > pesPrefix && len(s.pes) >= size {
+	if len(s.pes) >= pesPrefixSize {
+		if size := pesPrefixSize + int(binary.BigEndian.Uint16(s.pes[4:])); size > pesPrefixSize && len(s.pes) >= size {
 			return d.finishPES(s, true)
 		}
 	}
@@ -134,24 +134,24 @@ func (d *demuxer) finishPES(s *pesStream, complete bool) (err error) {
 
 // splitPES returns the timestamps and payload of a PES packet (section 2.4.3.6).
 func splitPES(pes []byte) (pts, dts int64, payload []byte, ok bool) {
-	const fixed, stamp = pesPrefix + 3, 5
-	if len(pes) < fixed || !bytes.HasPrefix(pes, []byte{0, 0, 1}) {
+	const fixedHeaderSize, stampSize = pesPrefixSize + 3, 5
+	if len(pes) < fixedHeaderSize || !bytes.HasPrefix(pes, []byte{0, 0, 1}) {
 		return 0, 0, nil, false
 	}
-	if size := int(binary.BigEndian.Uint16(pes[4:])); size > fixed && len(pes)-pesPrefix-size < packetSize {
-		pes, _ = splitAt(pes, pesPrefix+size) // some muxers fill the last packet's payload
+	if size := int(binary.BigEndian.Uint16(pes[4:])); size > fixedHeaderSize && len(pes)-pesPrefixSize-size < packetSize {
+		pes, _ = splitAt(pes, pesPrefixSize+size) // some muxers fill the last packet's payload
 	}
-	if len(pes) <= fixed+int(pes[8]) || pes[7]&0x80 == 0 || pes[8] < stamp {
+	if len(pes) <= fixedHeaderSize+int(pes[8]) || pes[7]&0x80 == 0 || pes[8] < stampSize {
 		return 0, 0, nil, false
 	}
-	read := func(b []byte) int64 {
+	readStamp := func(b []byte) int64 {
 		return int64(b[0]>>1&7)<<30 | int64(binary.BigEndian.Uint16(b[1:])>>1)<<15 | int64(binary.BigEndian.Uint16(b[3:])>>1)
 	}
-	pts = read(pes[fixed:])
-	if dts = pts; pes[7]&0x40 != 0 && pes[8] >= 2*stamp {
-		dts = read(pes[fixed+stamp:])
+	pts = readStamp(pes[fixedHeaderSize:])
+	if dts = pts; pes[7]&0x40 != 0 && pes[8] >= 2*stampSize {
+		dts = readStamp(pes[fixedHeaderSize+stampSize:])
 	}
-	return pts, dts, pes[fixed+int(pes[8]):], true
+	return pts, dts, pes[fixedHeaderSize+int(pes[8]):], true
 }
 
 // timeline extends 33-bit timestamps to 64 bits. It starts at 0.

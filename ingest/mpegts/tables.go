@@ -9,8 +9,8 @@ import (
 const (
 	patPID             = 0
 	patTable, pmtTable = 0, 2
-	// A section has sectionHeader bytes before its entries, and a CRC after them.
-	sectionHeader, crcSize = 8, 4
+	// A section has sectionHeaderSize bytes before its entries, and a CRC after them.
+	sectionHeaderSize, crcSize = 8, 4
 	// maxRepeats is how often the list of programs may repeat before the demuxer stops waiting for
 	// a missing program map table. Some muxers list programs that they do not send.
 	maxRepeats = 10
@@ -47,7 +47,7 @@ type track struct {
 // program is an entry of the program association table, with the tracks from its program map table.
 type program struct {
 	number, pid uint16 // pid is the PID of the program map table
-	described   bool   // its program map table has arrived
+	hasMapTable   bool   // its program map table has arrived
 	tracks      []track
 }
 
@@ -63,7 +63,7 @@ func (p *program) find(kinds ...trackType) track {
 // It ignores version numbers, because a restarted source reuses them.
 type programTables struct {
 	programs []program
-	repeats  int               // how often the unchanged list of programs has arrived
+	repeatCount  int               // how often the unchanged list of programs has arrived
 	partial  map[uint16][]byte // the incomplete section of each PID that carries a table
 }
 
@@ -108,16 +108,16 @@ func (t *programTables) appendSection(pid uint16, payload []byte) {
 
 func (t *programTables) parseSection(pid uint16, section []byte) {
 	// Use only the intact first section of a table that is marked as current.
-	if len(section) < sectionHeader+crcSize || section[5]&1 == 0 || section[6] != 0 || crc(section) != 0 {
+	if len(section) < sectionHeaderSize+crcSize || section[5]&1 == 0 || section[6] != 0 || crc(section) != 0 {
 		return
 	}
-	entries := section[sectionHeader : len(section)-crcSize]
+	entries := section[sectionHeaderSize : len(section)-crcSize]
 	if pid == patPID && section[0] == patTable {
 		t.readPrograms(entries)
 	}
 	for i, p := range t.programs {
 		if section[0] == pmtTable && p.pid == pid && p.number == binary.BigEndian.Uint16(section[3:]) {
-			t.programs[i].described, t.programs[i].tracks = true, readTracks(entries)
+			t.programs[i].hasMapTable, t.programs[i].tracks = true, readTracks(entries)
 		}
 	}
 }
@@ -130,10 +130,10 @@ func (t *programTables) readPrograms(entries []byte) {
 		}
 	}
 	if slices.EqualFunc(programs, t.programs, func(a, b program) bool { return a.number == b.number && a.pid == b.pid }) {
-		t.repeats = min(t.repeats+1, maxRepeats)
+		t.repeatCount = min(t.repeatCount+1, maxRepeats)
 		return
 	}
-	t.programs, t.repeats, t.partial = programs, 0, map[uint16][]byte{patPID: nil}
+	t.programs, t.repeatCount, t.partial = programs, 0, map[uint16][]byte{patPID: nil}
 	for _, p := range programs {
 		t.partial[p.pid] = nil
 	}
@@ -182,14 +182,14 @@ func (t *track) applyDescriptors(descriptors []byte) {
 // chooseProgram returns the program to use, or nil while tables are missing. It prefers a program
 // with supported video, then one with unsupported video, then one with only audio. In a tie, it
 // keeps the current program or takes the first.
-func (t *programTables) chooseProgram(current uint16) (chosen *program) {
-	best := -1
+func (t *programTables) chooseProgram(currentNumber uint16) (chosen *program) {
+	bestRank := -1
 	for i := range t.programs {
 		p, rank := &t.programs[i], 0
 		switch {
-		case !p.described && t.repeats < maxRepeats:
+		case !p.hasMapTable && t.repeatCount < maxRepeats:
 			return nil
-		case !p.described:
+		case !p.hasMapTable:
 			continue
 		case p.find(h264Track, h265Track).pid != 0:
 			rank = 3
@@ -198,8 +198,8 @@ func (t *programTables) chooseProgram(current uint16) (chosen *program) {
 		case len(p.tracks) > 0:
 			rank = 1
 		}
-		if rank > best || rank == best && p.number == current {
-			chosen, best = p, rank
+		if rank > bestRank || rank == bestRank && p.number == currentNumber {
+			chosen, bestRank = p, rank
 		}
 	}
 	return chosen

@@ -39,30 +39,30 @@ func (n *Normalizer) handleAlternate(p ingest.Packet) {
 	if slot < 0 {
 		return
 	}
-	a, id := &n.alternates[slot], AudioTrack+1+uint32(slot)
+	alt, id := &n.alternates[slot], AudioTrack+1+uint32(slot)
 	if p.End {
-		*a = alternateTrack{}
+		*alt = alternateTrack{}
 		sink.EndAlternate(id)
 		return
 	}
-	a.index = p.Track
+	alt.index = p.Track
 	if p.Codec != nil {
-		a.declare(id, p.Codec)
+		alt.declare(id, p.Codec)
 		return
 	}
-	access, ok := a.parseFrame(id, p.Data)
+	access, ok := alt.parseFrame(id, p.Data)
 	if !ok {
 		return
 	}
-	t, offset := p.Millis()
+	millis, offset := p.Millis()
 	if n.hasPacket {
-		t = n.lastTime + int64(int32(t-n.lastTime)) // see unwrapTime
+		millis = n.lastTime + int64(int32(millis-n.lastTime)) // see unwrapTime
 	}
-	a.estimator.add(t - a.time)
-	a.time = t
-	sink.Alternate(a.track, media.Unit{
-		Track: id, DTS: t * ticksPerMilli, PTS: (t + min(max(int64(offset), -maxOffsetMillis), maxOffsetMillis)) * ticksPerMilli,
-		Duration: a.estimator.predict(a.track.FrameRate, n.announced.FrameRate),
+	alt.estimator.add(millis - alt.time)
+	alt.time = millis
+	sink.Alternate(alt.track, media.Unit{
+		Track: id, DTS: millis * ticksPerMilli, PTS: (millis + min(max(int64(offset), -maxOffsetMillis), maxOffsetMillis)) * ticksPerMilli,
+		Duration: alt.estimator.predict(alt.track.FrameRate, n.announced.FrameRate),
 		Key:      access.Key, Recovery: access.Recovery, Payload: access.Payload, Arrival: p.Arrival,
 	})
 }

@@ -142,33 +142,33 @@ func (n *Normalizer) timestampOffset(s *sample) int64 {
 // video, its clock is the reference, and classifyAudio never returns audioDiscontinuous.
 func (n *Normalizer) classifyAudio(s *sample) audioClass {
 	a, v := &n.audio, &n.video
-	ahead := n.timestampOffset(s)
-	back := int64(-jumpThresholdMillis)
+	aheadMillis := n.timestampOffset(s)
+	minAheadMillis := int64(-jumpThresholdMillis)
 	if a.inSilence || !a.started {
-		back = -maxTrackSkewMillis // audio may resume this far back into silence or an empty track
+		minAheadMillis = -maxTrackSkewMillis // audio may resume this far back into silence or an empty track
 	}
 	// Allow two frames of overlap. Encoders that timestamp frames on arrival jitter this much, and
 	// it averages out.
-	overlap := -2 * max(a.frameTicks, s.samples) * 1000 / int64(n.run.audioRate)
+	overlapLimitMillis := -2 * max(a.frameTicks, s.samples) * 1000 / int64(n.run.audioRate)
 	if a.inSilence {
-		overlap = -a.frameTicks * 500 / int64(n.run.audioRate)
+		overlapLimitMillis = -a.frameTicks * 500 / int64(n.run.audioRate)
 	}
-	if a.started && ahead >= overlap && ahead <= jumpThresholdMillis {
+	if a.started && aheadMillis >= overlapLimitMillis && aheadMillis <= jumpThresholdMillis {
 		return audioNext // regardless of video, which may have stopped
 	}
-	lateness := v.time - s.time
+	behindVideoMillis := v.time - s.time
 	switch {
 	// There is no video, and the timestamp has jumped forward or backward.
-	case !v.started && (ahead > jumpThresholdMillis && a.started || ahead > maxTrackSkewMillis || ahead < back):
+	case !v.started && (aheadMillis > jumpThresholdMillis && a.started || aheadMillis > maxTrackSkewMillis || aheadMillis < minAheadMillis):
 		return audioDiscontinuous
 	// The frame is too far from the video, or it has jumped ahead of the video.
-	case v.started && (lateness > maxTrackSkewMillis || lateness < -maxTrackSkewMillis || ahead > jumpThresholdMillis && lateness < -maxAudioLeadMillis):
+	case v.started && (behindVideoMillis > maxTrackSkewMillis || behindVideoMillis < -maxTrackSkewMillis || aheadMillis > jumpThresholdMillis && behindVideoMillis < -maxAudioLeadMillis):
 		return audioOffClock
-	case v.started && ahead < back && s.arrival.Sub(v.arrival) > holdTimeout:
+	case v.started && aheadMillis < minAheadMillis && s.arrival.Sub(v.arrival) > holdTimeout:
 		return audioOffClock // video has stalled and cannot confirm the jump
 	case s.time < n.run.origin:
 		return audioEarly
-	case ahead < overlap && a.started:
+	case aheadMillis < overlapLimitMillis && a.started:
 		return audioOverlaps
 	}
 	return audioNext
@@ -177,8 +177,8 @@ func (n *Normalizer) classifyAudio(s *sample) audioClass {
 // emitAudio emits a frame that continues the track.
 func (n *Normalizer) emitAudio(s *sample) error {
 	a, rate := &n.audio, int64(n.run.audioRate)
-	in := ((s.time-n.run.origin)*rate + 500) / 1000
-	gap := in - a.end
+	inputTicks := ((s.time-n.run.origin)*rate + 500) / 1000
+	gap := inputTicks - a.end
 	if n.run.audio.Silence() != nil && (gap*1000 >= minSilenceThreshold*rate || a.inSilence && gap >= a.frameTicks/2) {
 		// Round to whole frames. The remainder, at most half a frame, counts as drift.
 		if err := n.appendSilence((gap+a.frameTicks/2)/a.frameTicks, s.arrival); err != nil {
@@ -187,17 +187,17 @@ func (n *Normalizer) emitAudio(s *sample) error {
 	}
 	// Choose the decode time. See audioTrack for the rules.
 	dts := a.end
-	switch off := in - a.end; {
+	switch deviation := inputTicks - a.end; {
 	case !a.started:
-		dts = in
+		dts = inputTicks
 	case a.inSilence:
-		a.drift = off * driftFrames
+		a.drift = deviation * driftFrames
 	// The frame is later than drift can explain, so preserve the gap.
-	case (off-max(a.drift/driftFrames, 0))*1000 > driftTolerance*rate:
-		dts, a.drift = in, 0
+	case (deviation-max(a.drift/driftFrames, 0))*1000 > driftTolerance*rate:
+		dts, a.drift = inputTicks, 0
 	default:
 		// Update the mean drift. If it exceeds 1.5 ms, correct it by one sample.
-		a.drift += off - a.drift/driftFrames
+		a.drift += deviation - a.drift/driftFrames
 		if limit := rate * 3 / 2000 * driftFrames; a.drift > limit {
 			dts++
 			a.drift -= driftFrames

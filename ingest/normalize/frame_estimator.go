@@ -12,14 +12,14 @@ const intervalHistory = 15
 // frameEstimator predicts a frame's duration from the preceding frame intervals.
 type frameEstimator struct {
 	ring [intervalHistory]int32 // milliseconds
-	n    int                    // intervals recorded
+	count    int                    // intervals recorded
 }
 
 // add records an interval in milliseconds. Intervals over 2 s are pauses and are ignored.
 func (e *frameEstimator) add(ms int64) {
 	if ms > 0 && ms <= 2000 {
-		e.ring[e.n%intervalHistory] = int32(ms)
-		e.n++
+		e.ring[e.count%intervalHistory] = int32(ms)
+		e.count++
 	}
 }
 
@@ -29,7 +29,7 @@ func (e *frameEstimator) add(ms int64) {
 // below the middle of the sorted intervals. That element is less likely to be a pause: with a
 // variable frame rate, two out of three intervals may be pauses.
 func (e *frameEstimator) typicalInterval() float64 {
-	n := min(e.n, intervalHistory)
+	n := min(e.count, intervalHistory)
 	if n < 3 {
 		return 0
 	}

@@ -118,7 +118,7 @@ func (n *Normalizer) Packet(p ingest.Packet) error {
 }
 
 // handleAccessUnit handles a packet that holds one access unit in the MP4 sample format.
-func (n *Normalizer) handleAccessUnit(p ingest.Packet, t int64) error {
+func (n *Normalizer) handleAccessUnit(p ingest.Packet, millis int64) error {
 	codec := n.declaredCodec(p.Kind)
 	switch {
 	case p.Kind != media.Video && p.Kind != media.Audio:
@@ -130,24 +130,24 @@ func (n *Normalizer) handleAccessUnit(p ingest.Packet, t int64) error {
 		n.drop(p.Kind, DropEmpty)
 		return nil
 	}
-	a, err := codec.Access(p.Data)
+	access, err := codec.Access(p.Data)
 	if err != nil {
 		n.drop(p.Kind, DropDamaged)
 		return nil
 	}
-	if a.Next != nil {
-		n.setCodec(a.Next)
+	if access.Next != nil {
+		n.setCodec(access.Next)
 		codec = n.declaredCodec(p.Kind)
 	}
-	if len(a.Payload) == 0 {
-		if a.Next == nil {
+	if len(access.Payload) == 0 {
+		if access.Next == nil {
 			n.drop(p.Kind, DropEmpty)
 		}
 		return nil
 	}
 	return n.handleSample(sample{
-		kind: p.Kind, codec: codec, time: t, offset: p.Offset, key: a.Key, recovery: a.Recovery,
-		samples: a.Samples, payload: a.Payload, arrival: p.Arrival, delay: p.Delay,
+		kind: p.Kind, codec: codec, time: millis, offset: p.Offset, key: access.Key, recovery: access.Recovery,
+		samples: access.Samples, payload: access.Payload, arrival: p.Arrival, delay: p.Delay,
 	})
 }
 

@@ -10,22 +10,22 @@ const runOverlapMargin = 100 * ticksPerMilli
 // Flush pads the current run's tracks to equal length, so that another run can follow without a
 // hole in either track. Call it when the encoder is lost. It does nothing without Config.FillGaps.
 func (n *Normalizer) Flush() error {
-	a, v, g := &n.audio, &n.video, &n.fill
+	a, v, fill := &n.audio, &n.video, &n.fill
 	if !n.cfg.FillGaps || !v.started {
 		return nil
 	}
-	if g.repeater.Frame() == nil {
-		return n.padAudio(max(v.dts, g.lastPTS) + v.duration)
+	if fill.repeater.Frame() == nil {
+		return n.padAudio(max(v.dts, fill.lastPTS) + v.duration)
 	}
 	// With B-frames, the last presentation time is later than the last decode time. hls.js 1.5
 	// starts the next run at the end of the decode timeline, whereas 1.7 starts it at the end of
 	// the presentation timeline. Repeat frames until both timelines end together.
 	end, step := v.dts+v.duration, v.repeatDuration()
 	extend := func(to int64) { end += max(0, to-end+step/2) / step * step }
-	if g.reorderDelay > 0 {
-		extend(g.lastPTS + v.duration + runOverlapMargin)
+	if fill.reorderDelay > 0 {
+		extend(fill.lastPTS + v.duration + runOverlapMargin)
 	}
-	g.reorderDelay = 0
+	fill.reorderDelay = 0
 	if a.started && n.run.audio.Silence() != nil {
 		rate := int64(n.run.audioRate)
 		extend(a.end * videoTimescale / rate)

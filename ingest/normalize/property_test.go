@@ -89,12 +89,12 @@ func check(t *testing.T, a *ingest.Announcement, ps []ingest.Packet) *recorder {
 			for _, s := range q.samples {
 				sum += len(s.payload)
 			}
-			if sum != q.bytes || len(q.samples) > queueSamples || len(q.samples) > 1 && q.bytes > queueBytes {
+			if sum != q.bytes || len(q.samples) > maxQueueSamples || len(q.samples) > 1 && q.bytes > maxQueueBytes {
 				t.Fatalf("packet %d: a queue says %d bytes, holds %d samples of %d bytes", i, q.bytes, len(q.samples), sum)
 			}
 		}
 		// A jump that is let pass, filled with silence, and the queue's release.
-		if d := units() - before; d > queueSamples+2*700 {
+		if d := units() - before; d > maxQueueSamples+2*700 {
 			t.Fatalf("packet %d gives %d units", i, d)
 		}
 	}

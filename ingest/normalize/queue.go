@@ -13,16 +13,16 @@ const (
 	startQueueSpan = keyframeWait + trackWait
 	// holdSpan limits held audio to a little more than the maximum skew between tracks.
 	holdSpan = maxTrackSkewMillis*time.Millisecond + time.Second
-	// queueBytes limits a queue's payload. It equals the size of the largest accepted message, and
+	// maxQueueBytes limits a queue's payload. It equals the size of the largest accepted message, and
 	// is ten times what a 10 Mbit/s stream sends during trackWait. It is no larger because twenty
 	// streams may start at once on a small board.
-	queueBytes = 4 << 20
-	// queueSamples limits a queue's length. 7 s of audio at 96 kHz is 650 frames.
-	queueSamples = 2048
+	maxQueueBytes = 4 << 20
+	// maxQueueSamples limits a queue's length. 7 s of audio at 96 kHz is 650 frames.
+	maxQueueSamples = 2048
 )
 
-// queue holds samples in arrival order. It evicts the oldest ones when it exceeds queueBytes or
-// queueSamples, or when their arrival times span more than maxSpan.
+// queue holds samples in arrival order. It evicts the oldest ones when it exceeds maxQueueBytes or
+// maxQueueSamples, or when their arrival times span more than maxSpan.
 type queue struct {
 	maxSpan time.Duration
 	samples []sample
@@ -33,7 +33,7 @@ type queue struct {
 func (q *queue) push(s sample) (video, audio int) {
 	q.samples = append(q.samples, s)
 	q.bytes += len(s.payload)
-	for len(q.samples) > 1 && (q.bytes > queueBytes || len(q.samples) > queueSamples || s.arrival.Sub(q.samples[0].arrival) > q.maxSpan) {
+	for len(q.samples) > 1 && (q.bytes > maxQueueBytes || len(q.samples) > maxQueueSamples || s.arrival.Sub(q.samples[0].arrival) > q.maxSpan) {
 		if q.remove(0).kind == media.Video {
 			video++
 		} else {

@@ -35,7 +35,7 @@ func (n *Normalizer) reframe(p ingest.Packet, t int64) error {
 }
 
 // splitADTS passes on each frame of a packet without its ADTS header.
-func (n *Normalizer) splitADTS(p ingest.Packet, t int64) error {
+func (n *Normalizer) splitADTS(p ingest.Packet, millis int64) error {
 	current, _ := n.audio.codec.(*codec.AAC)
 	c, err := codec.ADTSParameters(p.Data, current)
 	for rest, micros := p.Data, int64(0); err == nil && len(rest) > 0; micros += c.FrameTicks(1e6) {
@@ -43,7 +43,7 @@ func (n *Normalizer) splitADTS(p ingest.Packet, t int64) error {
 			break
 		}
 		n.setCodec(c)
-		if err := n.handleAccessUnit(p, t+(micros+500)/1000); err != nil {
+		if err := n.handleAccessUnit(p, millis+(micros+500)/1000); err != nil {
 			return err
 		}
 	}
@@ -54,7 +54,7 @@ func (n *Normalizer) splitADTS(p ingest.Packet, t int64) error {
 }
 
 // splitMP3 passes on each frame of a packet.
-func (n *Normalizer) splitMP3(p ingest.Packet, t int64) error {
+func (n *Normalizer) splitMP3(p ingest.Packet, millis int64) error {
 	for rest, micros := p.Data, int64(0); len(rest) > 0; micros += n.audio.codec.FrameTicks(1e6) {
 		size, err := codec.MP3FrameSize(rest)
 		if err != nil || size > len(rest) {
@@ -62,7 +62,7 @@ func (n *Normalizer) splitMP3(p ingest.Packet, t int64) error {
 			break
 		}
 		p.Data, rest = rest[:size:size], rest[size:]
-		if err := n.handleAccessUnit(p, t+(micros+500)/1000); err != nil {
+		if err := n.handleAccessUnit(p, millis+(micros+500)/1000); err != nil {
 			return err
 		}
 	}

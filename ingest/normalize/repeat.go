@@ -45,7 +45,7 @@ type videoFill struct {
 	pausing      bool      // video is overdue while audio continues
 	repeated     bool      // frames were inserted since the last real one
 	sparse       bool      // the last real frame ended a filled pause, so another pause is likely
-	late         bool      // real frames have since arrived for the overdue time
+	arrivedLate         bool      // real frames have since arrived for the overdue time
 	backoffUntil time.Time // no frames are repeated before this; see burstBackoff
 
 	// In ticks on the run's clock.
@@ -63,75 +63,75 @@ func (n *Normalizer) replacedByRepeats(s *sample) bool {
 // observeVideo updates the repetition state with a frame from the encoder. It returns the frame's
 // presentation time, adjusted to fit around any repeated frames.
 func (n *Normalizer) observeVideo(s *sample, dts, pts int64) int64 {
-	g := &n.fill
+	fill := &n.fill
 	c, ok := s.codec.(*codec.H264)
 	if !n.cfg.FillGaps || !ok {
-		g.repeater = codec.H264Repeater{} // an earlier run may have been H.264
-		g.lastPTS = max(g.lastPTS, pts)
+		fill.repeater = codec.H264Repeater{} // an earlier run may have been H.264
+		fill.lastPTS = max(fill.lastPTS, pts)
 		return pts
 	}
-	g.repeater.Observe(c, s.payload)
-	g.still = nil
+	fill.repeater.Observe(c, s.payload)
+	fill.still = nil
 	if s.key && len(s.payload) <= maxStillSize {
-		g.still, g.stillAt = s.payload, s.arrival
+		fill.still, fill.stillAt = s.payload, s.arrival
 	}
-	if s.key && (!g.hasReorderDelay || pts-dts < g.reorderDelay) {
-		g.reorderDelay, g.hasReorderDelay = pts-dts, true
+	if s.key && (!fill.hasReorderDelay || pts-dts < fill.reorderDelay) {
+		fill.reorderDelay, fill.hasReorderDelay = pts-dts, true
 	}
-	if n.audio.started && pts-dts-g.reorderDelay > max(maxReorder*n.video.duration, jumpThresholdMillis*ticksPerMilli) {
+	if n.audio.started && pts-dts-fill.reorderDelay > max(maxReorder*n.video.duration, jumpThresholdMillis*ticksPerMilli) {
 		// With B-frames, the first frames after a pause have decode times from before the pause.
 		// Present them right after their decode times. Otherwise hls.js would stretch their segment
 		// over the whole pause.
-		pts = max(dts+g.reorderDelay, g.lastPTS+1)
+		pts = max(dts+fill.reorderDelay, fill.lastPTS+1)
 	}
 	if s.key && dts == 0 && n.followsRun() {
 		pts = 0 // cover the reordering delay, which would be a hole after the previous run
 	}
-	if g.minPTS > 0 {
+	if fill.minPTS > 0 {
 		// Frames that an encoder held back during the pause are needed as references. They are
 		// presented right after the repeated frames, one tick apart.
-		sent := (s.time + int64(s.offset) - n.run.origin) * ticksPerMilli
-		if pts = min(pts, max(sent, dts)); pts <= g.minPTS {
-			pts = g.minPTS
-			g.minPTS++
+		encoderPTS := (s.time + int64(s.offset) - n.run.origin) * ticksPerMilli
+		if pts = min(pts, max(encoderPTS, dts)); pts <= fill.minPTS {
+			pts = fill.minPTS
+			fill.minPTS++
 		}
 	}
-	g.lastPTS = max(g.lastPTS, pts)
+	fill.lastPTS = max(fill.lastPTS, pts)
 
 	// If frames keep arriving for the time that was assumed to be a pause, the video was only late.
 	// Once it has caught up, suspend repetition for burstBackoff.
-	contiguous := s.time-g.realTime <= jumpThresholdMillis
-	if g.pausing && contiguous && s.time < g.overdueUntil {
-		g.late = true
+	contiguous := s.time-fill.realTime <= jumpThresholdMillis
+	if fill.pausing && contiguous && s.time < fill.overdueUntil {
+		fill.arrivedLate = true
 	} else {
-		if g.late && contiguous {
-			g.backoffUntil = s.arrival.Add(burstBackoff)
+		if fill.arrivedLate && contiguous {
+			fill.backoffUntil = s.arrival.Add(burstBackoff)
 		}
-		g.pausing, g.late = false, false
+		fill.pausing, fill.arrivedLate = false, false
 	}
-	g.realTime, g.lag = s.time, 0
+	fill.realTime, fill.lag = s.time, 0
 	if n.audio.started && (contiguous || dts == 0) { // muxers may hold back a still indefinitely
-		g.lag = max(0, n.audio.lastTime-s.time)
+		fill.lag = max(0, n.audio.lastTime-s.time)
 	}
-	g.sparse, g.repeated = g.repeated && !contiguous, false
+	fill.sparse, fill.repeated = fill.repeated && !contiguous, false
 	return pts
 }
 
 // repeatIfVideoPaused repeats the last frame if audio has continued without video for too long.
 func (n *Normalizer) repeatIfVideoPaused(s *sample) error {
-	g, v := &n.fill, &n.video
+	fill, v := &n.fill, &n.video
 	if !n.cfg.FillGaps || !v.started {
 		return nil
 	}
-	now := s.time - g.lag
-	if !g.sparse && !g.repeated && now-g.realTime-v.duration/ticksPerMilli <= jumpThresholdMillis {
+	expectedVideoTime := s.time - fill.lag
+	if !fill.sparse && !fill.repeated && expectedVideoTime-fill.realTime-v.duration/ticksPerMilli <= jumpThresholdMillis {
 		return nil
 	}
-	g.pausing, g.overdueUntil = true, now-repeatMarginMillis
-	if s.arrival.Before(g.backoffUntil) {
+	fill.pausing, fill.overdueUntil = true, expectedVideoTime-repeatMarginMillis
+	if s.arrival.Before(fill.backoffUntil) {
 		return nil
 	}
-	return n.repeatUntil(g.overdueUntil, s.arrival)
+	return n.repeatUntil(fill.overdueUntil, s.arrival)
 }
 
 // resumeVideo fills the rest of a pause before the real frame that ends it.
@@ -149,28 +149,28 @@ func (v *videoTrack) repeatDuration() int64 {
 
 // repeatUntil extends video to a time on the encoder's clock, in milliseconds.
 func (n *Normalizer) repeatUntil(until int64, arrival time.Time) error {
-	g, v := &n.fill, &n.video
-	if gap := until - v.time - v.duration/ticksPerMilli; gap > maxTrackSkewMillis || gap > 2*jumpThresholdMillis && !g.repeated {
+	fill, v := &n.fill, &n.video
+	if gap := until - v.time - v.duration/ticksPerMilli; gap > maxTrackSkewMillis || gap > 2*jumpThresholdMillis && !fill.repeated {
 		return nil // the segmenter has already continued with audio alone
 	}
 	end := (until - n.run.origin) * ticksPerMilli
 	duration := v.repeatDuration()
 	for dts := v.dts + v.duration; dts+duration/2 <= end; dts += duration {
 		u := media.Unit{
-			Track: VideoTrack, DTS: dts, PTS: dts + g.reorderDelay, Duration: duration,
-			Payload: g.repeater.Frame(), Arrival: arrival, Repeat: true,
+			Track: VideoTrack, DTS: dts, PTS: dts + fill.reorderDelay, Duration: duration,
+			Payload: fill.repeater.Frame(), Arrival: arrival, Repeat: true,
 		}
 		if u.Payload == nil {
 			return nil
 		}
-		if u.PTS <= g.lastPTS && g.lastPTS-u.PTS < videoTimescale {
-			u.PTS = g.lastPTS + 1
+		if u.PTS <= fill.lastPTS && fill.lastPTS-u.PTS < videoTimescale {
+			u.PTS = fill.lastPTS + 1
 		}
-		if g.still != nil && g.repeated && arrival.Sub(g.stillAt) >= stillInterval {
-			u.Payload, u.Key, g.stillAt = g.still, true, arrival
+		if fill.still != nil && fill.repeated && arrival.Sub(fill.stillAt) >= stillInterval {
+			u.Payload, u.Key, fill.stillAt = fill.still, true, arrival
 		}
 		v.dts, v.duration, v.time = dts, duration, n.run.origin+dts/ticksPerMilli
-		g.repeated, g.lastPTS, g.minPTS = true, max(g.lastPTS, u.PTS), u.PTS+1
+		fill.repeated, fill.lastPTS, fill.minPTS = true, max(fill.lastPTS, u.PTS), u.PTS+1
 		n.stats.Repeated++
 		n.cfg.Metrics.countUnit(media.Video)
 		if err := n.sink.Unit(u); err != nil {

@@ -15,13 +15,13 @@ func (n *Normalizer) handleBeforeStart(s sample) error {
 		return nil
 	}
 	// If a burst fills the queue, start now, before the keyframe is evicted.
-	full := n.startQueue.bytes+len(s.payload) > queueBytes || len(n.startQueue.samples) >= queueSamples
+	full := n.startQueue.bytes+len(s.payload) > maxQueueBytes || len(n.startQueue.samples) >= maxQueueSamples
 	if !full {
 		n.enqueue(&n.startQueue, s)
 	}
 	timedOut := full || s.arrival.Sub(n.firstArrival) >= trackWait
-	if at := n.startIndex(timedOut, s.arrival); at >= 0 && (timedOut || n.hasAllParameters()) {
-		if err := n.startFirstRun(n.startQueue.remove(at)); err != nil {
+	if index := n.startIndex(timedOut, s.arrival); index >= 0 && (timedOut || n.hasAllParameters()) {
+		if err := n.startFirstRun(n.startQueue.remove(index)); err != nil {
 			return err
 		}
 	}

@@ -131,8 +131,8 @@ func (n *Normalizer) restartOnCodecChange(s *sample) error {
 }
 
 // changeReason returns the reason for a new run caused by an added track or by changed parameters.
-func changeReason(before media.Codec) string {
-	if before == nil {
+func changeReason(previous media.Codec) string {
+	if previous == nil {
 		return "track"
 	}
 	return "parameters"

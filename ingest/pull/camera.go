@@ -96,10 +96,10 @@ func connect(ctx context.Context, dialer dialer, s Setting) (*camera, error) {
 // describeWithRedirects sends DESCRIBE and follows up to maxRedirects redirects. The library would
 // follow any number, and send the password to other hosts.
 func describeWithRedirects(ctx context.Context, dialer dialer, s Setting, password string) (*camera, error) {
-	first := s.url()
+	original := s.url()
 	target := s.url()
 	for range maxRedirects + 1 {
-		if s.Username != "" && target.Hostname() == first.Hostname() {
+		if s.Username != "" && target.Hostname() == original.Hostname() {
 			target.User = url.UserPassword(s.Username, password)
 		}
 		c, err := describe(ctx, dialer, target, s.Fingerprint)
@@ -121,7 +121,7 @@ func describeWithRedirects(ctx context.Context, dialer dialer, s Setting, passwo
 // describe connects to u and sends DESCRIBE. On an error it returns the closed camera too, so that
 // the caller can check for a redirect.
 func describe(ctx context.Context, dialer dialer, u *url.URL, fingerprint string) (*camera, error) {
-	aborted, abort := context.WithCancel(context.Background())
+	abortCtx, abort := context.WithCancel(context.Background())
 	c := &camera{scheme: u.Scheme, authenticator: authenticator{user: u.User}, abort: abort}
 	host := net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), defaultPorts[u.Scheme]))
 	c.Client = &gortsplib.Client{
@@ -137,7 +137,7 @@ func describe(ctx context.Context, dialer dialer, u *url.URL, fingerprint string
 			}
 			// The library neither times out nor interrupts a TLS handshake.
 			_ = conn.SetReadDeadline(time.Now().Add(cameraTimeout))
-			context.AfterFunc(aborted, func() { _ = conn.Close() })
+			context.AfterFunc(abortCtx, func() { _ = conn.Close() })
 			c.conn = newCameraConn(conn, u, fingerprint)
 			return c.conn, nil
 		},
@@ -189,11 +189,11 @@ func (c *camera) onResponse(r *base.Response) {
 	if c.request == nil {
 		return
 	}
-	number := r.Header["CSeq"]
-	current := len(number) != 1 || strings.TrimSpace(number[0]) == strconv.Itoa(c.requestCount)
+	cseq := r.Header["CSeq"]
+	isCurrent := len(cseq) != 1 || strings.TrimSpace(cseq[0]) == strconv.Itoa(c.requestCount)
 	// Hide responses to earlier requests and responses that report an expired nonce. The library
 	// ignores a response with the wrong CSeq.
-	if expired := c.authenticator.observe(r); expired || !current {
+	if expired := c.authenticator.observe(r); expired || !isCurrent {
 		if expired {
 			c.resend()
 		}

@@ -29,22 +29,22 @@ type authenticator struct {
 
 // observe records the challenge in a response. It reports whether the camera has rejected
 // credentials that it accepted earlier. That happens when a nonce expires.
-func (d *authenticator) observe(r *base.Response) (expired bool) {
-	if r.StatusCode != base.StatusUnauthorized || d.user == nil {
-		d.accepted = d.fallback != nil
+func (a *authenticator) observe(r *base.Response) (expired bool) {
+	if r.StatusCode != base.StatusUnauthorized || a.user == nil {
+		a.accepted = a.fallback != nil
 		return false
 	}
-	password, _ := d.user.Password()
-	plain := &auth.Sender{WWWAuth: r.Header["WWW-Authenticate"], User: d.user.Username(), Pass: password}
-	if plain.Initialize() != nil {
+	password, _ := a.user.Password()
+	sender := &auth.Sender{WWWAuth: r.Header["WWW-Authenticate"], User: a.user.Username(), Pass: password}
+	if sender.Initialize() != nil {
 		return false
 	}
-	expired = d.accepted
-	*d = authenticator{user: d.user, fallback: plain}
-	for _, value := range plain.WWWAuth {
+	expired = a.accepted
+	*a = authenticator{user: a.user, fallback: sender}
+	for _, value := range sender.WWWAuth {
 		var h headers.Authenticate
 		if h.Unmarshal(base.HeaderValue{value}) == nil && h.Method == headers.AuthMethodDigest && offersQOP.MatchString(value) {
-			d.challenge = &h
+			a.challenge = &h
 			break // challenges are listed in order of preference
 		}
 	}
@@ -52,16 +52,16 @@ func (d *authenticator) observe(r *base.Response) (expired bool) {
 }
 
 // authorize adds an Authorization header for the latest challenge, if there is one.
-func (d *authenticator) authorize(r *base.Request) {
-	c := d.challenge
-	if c == nil {
-		if d.fallback != nil {
-			d.fallback.AddAuthorization(r)
+func (a *authenticator) authorize(r *base.Request) {
+	challenge := a.challenge
+	if challenge == nil {
+		if a.fallback != nil {
+			a.fallback.AddAuthorization(r)
 		}
 		return
 	}
 	algorithm := "MD5"
-	if c.Algorithm != nil && *c.Algorithm == headers.AuthAlgorithmSHA256 {
+	if challenge.Algorithm != nil && *challenge.Algorithm == headers.AuthAlgorithmSHA256 {
 		algorithm = "SHA-256"
 	}
 	hash := func(parts ...string) string {
@@ -71,14 +71,14 @@ func (d *authenticator) authorize(r *base.Request) {
 		}
 		return fmt.Sprintf("%x", sha256.Sum256(data))
 	}
-	d.nonceCount++
-	password, _ := d.user.Password()
-	uri, count, nonce := r.URL.CloneWithoutCredentials().String(), fmt.Sprintf("%08x", d.nonceCount), rand.Text()
-	response := hash(hash(d.user.Username(), c.Realm, password), c.Nonce, count, nonce, "auth", hash(string(r.Method), uri))
+	a.nonceCount++
+	password, _ := a.user.Password()
+	uri, count, clientNonce := r.URL.CloneWithoutCredentials().String(), fmt.Sprintf("%08x", a.nonceCount), rand.Text()
+	response := hash(hash(a.user.Username(), challenge.Realm, password), challenge.Nonce, count, clientNonce, "auth", hash(string(r.Method), uri))
 	value := fmt.Sprintf(`Digest username="%s", realm="%s", nonce="%s", uri="%s", response="%s", algorithm=%s, qop=auth, nc=%s, cnonce="%s"`,
-		d.user.Username(), c.Realm, c.Nonce, uri, response, algorithm, count, nonce)
-	if c.Opaque != nil {
-		value += `, opaque="` + *c.Opaque + `"`
+		a.user.Username(), challenge.Realm, challenge.Nonce, uri, response, algorithm, count, clientNonce)
+	if challenge.Opaque != nil {
+		value += `, opaque="` + *challenge.Opaque + `"`
 	}
 	r.Header["Authorization"] = base.HeaderValue{value}
 }

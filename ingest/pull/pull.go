@@ -115,7 +115,7 @@ func (a *attempt) run(mute bool) (err error) {
 
 // play sets up the tracks and sends PLAY. The first RTP packet opens the ingest session.
 func (a *attempt) play() error {
-	c := a.camera
+	cam := a.camera
 	offered := a.tracks
 	reports := make([]rtcp.Packet, len(offered)) // sender reports that arrive before any media
 	a.tracks = nil
@@ -124,7 +124,7 @@ func (a *attempt) play() error {
 		// camera refuses it if the track really is a back channel.
 		optional := t.Media.IsBackChannel && len(a.tracks) > 0
 		t.Media.IsBackChannel = false
-		response, err := c.Setup(c.description.BaseURL, t.Media, 0, 0)
+		response, err := cam.Setup(cam.description.BaseURL, t.Media, 0, 0)
 		if optional && statusOf(err) != 0 {
 			continue
 		} else if err != nil {
@@ -132,7 +132,7 @@ func (a *attempt) play() error {
 		}
 		i := len(a.tracks)
 		a.tracks = append(a.tracks, t)
-		c.routeTrack(t.Media, response, func(p *pion.Packet) {
+		cam.routeTrack(t.Media, response, func(p *pion.Packet) {
 			// The broadcast starts with the first packet, so a camera without media never goes live.
 			a.openOnce.Do(func() {
 				if err := a.openSession(reports[:len(a.tracks)]); err != nil {
@@ -150,8 +150,8 @@ func (a *attempt) play() error {
 			}
 		})
 	}
-	c.startDiverting()
-	response, err := c.Play(nil)
+	cam.startDiverting()
+	response, err := cam.Play(nil)
 	if err == nil {
 		_ = a.rtpInfo.Unmarshal(response.Header["RTP-Info"]) // optional
 	}

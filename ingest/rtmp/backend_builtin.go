@@ -18,7 +18,7 @@ type builtinRTMP struct{}
 
 func (builtinRTMP) start(rw io.ReadWriteCloser, h handler) {
 	go func() {
-		_ = (&builtinConn{rw: rw, h: h}).run() // the handler and the guard record the cause
+		_ = (&builtinConn{rw: rw, handler: h}).run() // the handler and the guard record the cause
 		h.onClose()
 		_ = rw.Close()
 	}()
@@ -44,7 +44,7 @@ const (
 // builtinConn is the state of one connection served by builtinRTMP.
 type builtinConn struct {
 	rw          io.ReadWriteCloser
-	h           handler
+	handler           handler
 	streamCount int // message streams created
 }
 
@@ -62,18 +62,18 @@ func (b *builtinConn) run() error {
 // handshake performs the simple handshake (RTMP 1.0, section 5.2). It does not verify the client's
 // echo, because the echo proves nothing over TCP and some encoders omit it.
 func (b *builtinConn) handshake() error {
-	var c [1 + handshakeBlockSize]byte
-	if _, err := io.ReadFull(b.rw, c[:]); err != nil {
+	var c0c1 [1 + handshakeBlockSize]byte
+	if _, err := io.ReadFull(b.rw, c0c1[:]); err != nil {
 		return err
 	}
-	var s [1 + 2*handshakeBlockSize]byte
-	s[0] = 3
-	_, _ = rand.Read(s[1+8 : 1+handshakeBlockSize]) // after four bytes of time and four zeros; never fails
-	copy(s[1+handshakeBlockSize:], c[1:])
-	if _, err := b.rw.Write(s[:]); err != nil {
+	var s0s1s2 [1 + 2*handshakeBlockSize]byte
+	s0s1s2[0] = 3
+	_, _ = rand.Read(s0s1s2[1+8 : 1+handshakeBlockSize]) // after four bytes of time and four zeros; never fails
+	copy(s0s1s2[1+handshakeBlockSize:], c0c1[1:])
+	if _, err := b.rw.Write(s0s1s2[:]); err != nil {
 		return err
 	}
-	_, err := io.ReadFull(b.rw, c[:handshakeBlockSize])
+	_, err := io.ReadFull(b.rw, c0c1[:handshakeBlockSize])
 	return err
 }
 
@@ -101,7 +101,7 @@ func (b *builtinConn) serveCommand() error {
 	switch values[0] {
 	case "connect":
 		o, _ := values[2].(amf0.Object)
-		if err := b.h.connect(o.String("app"), o.String("flashVer")); err != nil {
+		if err := b.handler.connect(o.String("app"), o.String("flashVer")); err != nil {
 			return err
 		}
 		return b.replyConnect()
@@ -115,13 +115,13 @@ func (b *builtinConn) serveCommand() error {
 		if len(values) > 3 {
 			name, _ = values[3].(string)
 		}
-		if err := b.h.publish(name); err != nil {
+		if err := b.handler.publish(name); err != nil {
 			return err
 		}
 		stream := binary.LittleEndian.Uint32(head[8:])
 		return b.sendCommand(stream, "onStatus", 0.0, nil, successInfo("NetStream.Publish.Start", "Publishing."))
 	case "FCUnpublish", "deleteStream", "closeStream":
-		b.h.onUnpublish()
+		b.handler.onUnpublish()
 	}
 	return nil
 }

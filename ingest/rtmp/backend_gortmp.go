@@ -38,7 +38,7 @@ func newGoRTMP(log *slog.Logger) goRTMP {
 }
 
 func (g goRTMP) start(rw io.ReadWriteCloser, h handler) {
-	c := &handlerAdapter{h: h}
+	c := &handlerAdapter{handler: h}
 	cfg := &gortmp.ConnConfig{
 		Handler:                                 c,
 		SkipHandshakeVerification:               true, // the echo proves nothing over TCP, and not all encoders send it
@@ -79,40 +79,40 @@ func (s *singleListener) Addr() net.Addr { return &net.TCPAddr{} }
 // waitingConn is a connection whose Close also waits for the library's writer goroutine.
 type waitingConn struct {
 	io.ReadWriteCloser
-	c *handlerAdapter
+	adapter *handlerAdapter
 }
 
 // Write replaces the library's reply to connect, which has no room for Enhanced RTMP properties.
 // The library writes one chunk per call.
 func (w waitingConn) Write(p []byte) (int, error) {
-	const first, continued = commandChunkStream, 3<<6 | commandChunkStream
+	const firstChunk, continuationChunk = commandChunkStream, 3<<6 | commandChunkStream
 	switch {
-	case len(p) > 0 && p[0] == first && w.c.connecting.CompareAndSwap(true, false):
-		w.c.replaced = true
+	case len(p) > 0 && p[0] == firstChunk && w.adapter.connectReplyDue.CompareAndSwap(true, false):
+		w.adapter.discardingReply = true
 		_, err := w.ReadWriteCloser.Write(guard.Chunked(commandChunkStream, typeCommand, 0, amf0.Append(nil, connectResult()...)))
 		return len(p), err
 	// Discard the remaining chunks of the library's own reply.
-	case len(p) > 0 && p[0] == continued && w.c.replaced:
+	case len(p) > 0 && p[0] == continuationChunk && w.adapter.discardingReply:
 		return len(p), nil
 	case len(p) > 0 && p[0]&63 == commandChunkStream:
-		w.c.replaced = false
+		w.adapter.discardingReply = false
 	}
 	return w.ReadWriteCloser.Write(p)
 }
 
 func (w waitingConn) Close() error {
-	w.c.awaitStop()
+	w.adapter.awaitStop()
 	return w.ReadWriteCloser.Close()
 }
 
 // handlerAdapter adapts a handler to the library.
 type handlerAdapter struct {
 	gortmp.DefaultHandler
-	h    handler
+	handler    handler
 	conn *gortmp.Conn
 
-	connecting atomic.Bool // connect was accepted, and its reply is next
-	replaced   bool        // the library is still writing chunks of that reply
+	connectReplyDue atomic.Bool // connect was accepted, and its reply is next
+	discardingReply   bool        // the library is still writing chunks of that reply
 }
 
 // awaitStop waits for the library's writer goroutine. It cannot block for long: the library has
@@ -129,38 +129,38 @@ func (h *handlerAdapter) OnServe(conn *gortmp.Conn) { h.conn = conn }
 
 // OnConnect is called for connect.
 func (h *handlerAdapter) OnConnect(_ uint32, cmd *message.NetConnectionConnect) error {
-	err := h.h.connect(cmd.Command.App, cmd.Command.FlashVer)
-	h.connecting.Store(err == nil)
+	err := h.handler.connect(cmd.Command.App, cmd.Command.FlashVer)
+	h.connectReplyDue.Store(err == nil)
 	return err
 }
 
 // OnPublish is called for publish.
 func (h *handlerAdapter) OnPublish(_ *gortmp.StreamContext, _ uint32, cmd *message.NetStreamPublish) error {
-	return h.h.publish(cmd.PublishingName)
+	return h.handler.publish(cmd.PublishingName)
 }
 
 // OnFCUnpublish is called for FCUnpublish.
 func (h *handlerAdapter) OnFCUnpublish(uint32, *message.NetStreamFCUnpublish) error {
-	h.h.onUnpublish()
+	h.handler.onUnpublish()
 	return nil
 }
 
 // OnDeleteStream is called for deleteStream.
 func (h *handlerAdapter) OnDeleteStream(uint32, *message.NetStreamDeleteStream) error {
-	h.h.onUnpublish()
+	h.handler.onUnpublish()
 	return nil
 }
 
 // OnUnknownCommandMessage is called for closeStream, which the library decodes but does not handle.
 func (h *handlerAdapter) OnUnknownCommandMessage(_ uint32, cmd *message.CommandMessage) error {
 	if cmd.CommandName == "closeStream" {
-		h.h.onUnpublish()
+		h.handler.onUnpublish()
 	}
 	return nil
 }
 
 // OnClose is called once, before the connection is closed.
-func (h *handlerAdapter) OnClose() { h.h.onClose() }
+func (h *handlerAdapter) OnClose() { h.handler.onClose() }
 
 // logHook passes the library's errors to slog.
 type logHook struct{ log *slog.Logger }

@@ -30,7 +30,7 @@ type connection struct {
 	server     *Server
 	guard      *guard.Conn
 	peer       *limit.Peer
-	detach     func() bool // stops the server's shutdown from aborting the connection
+	stopShutdownHook     func() bool // stops the server's shutdown from aborting the connection
 	acceptedAt time.Time
 
 	app, encoder   string
@@ -59,7 +59,7 @@ func (c *connection) Write(p []byte) (int, error) { return c.guard.Write(p) }
 // Close closes the socket and frees the connection's slot. It is the library's last call.
 func (c *connection) Close() error {
 	err := c.guard.Close()
-	c.detach()
+	c.stopShutdownHook()
 	c.peer.Release()
 	c.server.running.Done()
 	return err

@@ -25,8 +25,8 @@ func (c *connection) convertG711(m guard.Message) (bool, error) {
 	if m.Kind != guard.Audio || law == "" || c.server.Converter == nil {
 		return false, nil
 	}
-	g := &c.g711
-	if in := (convert.Input{Format: law, SampleRate: flv.G711Rate, Channels: channels}); g.stream == nil {
+	conversion := &c.g711
+	if in := (convert.Input{Format: law, SampleRate: flv.G711Rate, Channels: channels}); conversion.stream == nil {
 		// Server shutdown must not cancel the conversion, because closeSession still has to flush
 		// it.
 		stream, err := c.server.Converter.Start(context.WithoutCancel(c.server.ctx), in, c.sendConverted)
@@ -34,13 +34,13 @@ func (c *connection) convertG711(m guard.Message) (bool, error) {
 			unsupported := &flv.UnsupportedError{Kind: media.Audio, Codec: "G.711"}
 			return true, c.refuse(mediaRefusal(errors.Join(unsupported, err)))
 		}
-		*g = g711Conversion{stream: stream, input: in, time: int64(m.Timestamp)}
-	} else if in != g.input {
+		*conversion = g711Conversion{stream: stream, input: in, time: int64(m.Timestamp)}
+	} else if in != conversion.input {
 		return true, c.handleParseError(flv.ErrMalformed)
 	}
-	g.time += int64(int32(m.Timestamp - uint32(g.time)))
+	conversion.time += int64(int32(m.Timestamp - uint32(conversion.time)))
 	c.malformedCount = 0
-	if err := errors.Join(g.stream.WriteSamples(g.time*flv.G711Rate/1000, samples), g.err); err != nil {
+	if err := errors.Join(conversion.stream.WriteSamples(conversion.time*flv.G711Rate/1000, samples), conversion.err); err != nil {
 		return true, c.refuse(packetRefusal(err))
 	}
 	return true, nil

@@ -121,6 +121,6 @@ func (s *Server) accept(conn net.Conn) {
 		return
 	}
 	s.running.Add(1)
-	c.detach = context.AfterFunc(s.ctx, func() { c.guard.Abort(keyRefusal(broadcast.ErrStopping)) })
+	c.stopShutdownHook = context.AfterFunc(s.ctx, func() { c.guard.Abort(keyRefusal(broadcast.ErrStopping)) })
 	s.backend.start(c, c)
 }

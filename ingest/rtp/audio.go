@@ -34,15 +34,15 @@ type audioDepacketizer struct {
 	// arrives. That packet's timestamp shows whether the frame continues.
 	mayFragment bool
 	unmarked    receivedPacket
-	pts         int64 // timestamp of the held packet
+	unmarkedPTS         int64 // timestamp of the held packet
 }
 
 func (a *audioDepacketizer) write(p *rtp.Packet, pts int64, lost bool, at time.Time) error {
-	if err := a.flush(pts != a.pts && !lost); err != nil {
+	if err := a.flush(pts != a.unmarkedPTS && !lost); err != nil {
 		return err
 	}
 	if a.mayFragment && !p.Marker {
-		a.unmarked, a.pts = receivedPacket{p, at}, pts
+		a.unmarked, a.unmarkedPTS = receivedPacket{p, at}, pts
 		return nil
 	}
 	return a.writeFrames(p, pts, at)
@@ -56,7 +56,7 @@ func (a *audioDepacketizer) flush(complete bool) error {
 		return nil
 	}
 	held.packet.Marker = complete
-	return a.writeFrames(held.packet, a.pts, held.at)
+	return a.writeFrames(held.packet, a.unmarkedPTS, held.at)
 }
 
 func (a *audioDepacketizer) writeFrames(p *rtp.Packet, pts int64, at time.Time) error {

@@ -51,12 +51,12 @@ type clock struct {
 	// and of the previous window.
 	transit [2]time.Duration
 
-	report     *senderReport // a report that arrived before the first packet
+	earlyReport     *senderReport // a report that arrived before the first packet
 	hasReport  bool          // reportZero is valid
 	reportZero time.Duration // the sender's wall clock at media time 0
 
-	first uint32  // timestamp at media time 0
-	start *uint32 // timestamp at an instant that is the same for all tracks; nil if unknown
+	firstStamp uint32  // timestamp at media time 0
+	startStamp *uint32 // timestamp at an instant that is the same for all tracks; nil if unknown
 }
 
 type senderReport struct {
@@ -75,25 +75,25 @@ func (c *clock) mediaTime() time.Duration { return media.Ticks(c.ticks, c.rate) 
 // time by the time between arrivals instead. The origin argument is the start of the session.
 func (c *clock) unwrap(stamp uint32, at, origin time.Time, reordered bool) int64 {
 	if !c.started {
-		c.started, c.first, c.stamp, c.lastArrival = true, stamp, stamp, at
-		if c.report != nil {
-			c.setReport(*c.report)
+		c.started, c.firstStamp, c.stamp, c.lastArrival = true, stamp, stamp, at
+		if c.earlyReport != nil {
+			c.setReport(*c.earlyReport)
 		}
 	}
 	step, elapsed := int64(int32(stamp-c.stamp)), max(at.Sub(c.lastArrival), 0)
-	d, allowed := media.Ticks(step, c.rate), min(minJump+2*c.longestStep, maxJump)
+	stepDuration, jumpThreshold := media.Ticks(step, c.rate), min(minJump+2*c.longestStep, maxJump)
 	// A sender that skips media to clear a backlog also makes the timestamp step forward. Unlike
 	// after a clock jump, its packets do not arrive earlier than their timestamps predict.
-	early := c.arrivalZero() != unknownTime && at.Sub(origin)-c.mediaTime()-d < c.arrivalZero()-minJump
+	arrivedEarly := c.arrivalZero() != unknownTime && at.Sub(origin)-c.mediaTime()-stepDuration < c.arrivalZero()-minJump
 	switch {
 	// The sender's clock has jumped backward or forward, so its earlier reports no longer apply.
-	case d < -allowed, d < -minJump && !reordered, d > elapsed+maxJump, d > elapsed+allowed && early:
-		c.hasReport, c.start = false, nil
+	case stepDuration < -jumpThreshold, stepDuration < -minJump && !reordered, stepDuration > elapsed+maxJump, stepDuration > elapsed+jumpThreshold && arrivedEarly:
+		c.hasReport, c.startStamp = false, nil
 		if step = max(c.step, 1); elapsed > media.Ticks(step, c.rate)+jumpJitter {
 			step = toTicks(elapsed, c.rate)
 		}
 	case step > 0:
-		c.step, c.longestStep = step, max(d, c.longestStep-c.longestStep/8)
+		c.step, c.longestStep = step, max(stepDuration, c.longestStep-c.longestStep/8)
 	}
 	c.stamp, c.ticks, c.lastArrival = stamp, c.ticks+step, at
 	return c.ticks
@@ -102,7 +102,7 @@ func (c *clock) unwrap(stamp uint32, at, origin time.Time, reordered bool) int64
 // setReport updates reportZero from an RTCP sender report.
 func (c *clock) setReport(r senderReport) {
 	if !c.started {
-		c.report = &r
+		c.earlyReport = &r
 		return
 	}
 	// NTP time has 32 bits of seconds and 32 of fraction (RFC 3550, section 4).
@@ -129,10 +129,10 @@ func (c *clock) arrivalZero() time.Duration { return min(c.transit[0], c.transit
 // media time 0. It returns false if the common start is unknown or is more than startLifetime in
 // the past.
 func (c *clock) startZero() (time.Duration, bool) {
-	if c.start == nil || c.mediaTime() > startLifetime {
+	if c.startStamp == nil || c.mediaTime() > startLifetime {
 		return 0, false
 	}
-	return media.Ticks(int64(int32(c.first-*c.start)), c.rate), true
+	return media.Ticks(int64(int32(c.firstStamp-*c.startStamp)), c.rate), true
 }
 
 // skew estimates how much later media time 0 occurred on clock a than on clock b. Correct sender

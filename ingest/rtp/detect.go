@@ -45,9 +45,9 @@ type detector struct {
 	offered  []format.Format // all formats that the SDP lists for the track
 
 	payloadType    uint8     // the payload type in use
-	lastMatch      time.Time // when a packet last had that payload type
+	lastMatchAt      time.Time // when a packet last had that payload type
 	declaredSeen   bool      // a packet has had the declared payload type
-	ignoredPackets int       // packets ignored since lastMatch
+	ignoredPackets int       // packets ignored since lastMatchAt
 	ssrc           uint32    // SSRC of the last packet that was admitted
 	sequence       uint16    // sequence number of that packet
 
@@ -62,7 +62,7 @@ type detector struct {
 type speedAverage struct {
 	rate     uint32
 	since    time.Time
-	from     time.Duration // media time at the start of the measurement
+	startMediaTime     time.Duration // media time at the start of the measurement
 	accurate bool          // the clock has kept to real time, so any later deviation is caused by the network
 }
 
@@ -74,11 +74,11 @@ func (a *speedAverage) confirms(c *clock, at time.Time, speed float64) bool {
 		*a = speedAverage{rate: c.rate}
 		return false
 	case a.since.IsZero():
-		a.since, a.from = at, c.mediaTime()
+		a.since, a.startMediaTime = at, c.mediaTime()
 		return false
 	}
 	elapsed := at.Sub(a.since)
-	overall := (c.mediaTime() - a.from).Seconds() / elapsed.Seconds()
+	overall := (c.mediaTime() - a.startMediaTime).Seconds() / elapsed.Seconds()
 	a.accurate = a.accurate || withinTolerance(overall, 1)
 	return !a.accurate && elapsed >= minAverageDuration && withinTolerance(overall, speed)
 }
@@ -96,17 +96,17 @@ func (t *Track) TrustPackets(offered []format.Format) {
 // admit reports whether a packet belongs to the track, and adapts the track to its payload type.
 func (t *Track) admit(p *rtp.Packet, at time.Time) (bool, error) {
 	d := t.detector
-	declared := p.PayloadType == d.declared.PayloadType()
+	isDeclaredType := p.PayloadType == d.declared.PayloadType()
 	if p.PayloadType != d.payloadType {
 		f := d.formatOf(p.PayloadType)
-		if f == nil || len(p.Payload) == 0 || !declared && at.Sub(d.lastMatch) < typeTimeout {
+		if f == nil || len(p.Payload) == 0 || !isDeclaredType && at.Sub(d.lastMatchAt) < typeTimeout {
 			// If the ignored packet shares the track's sequence numbers, keep it as padding, so
 			// that it does not look like a lost packet.
-			shared := !d.lastMatch.IsZero() && p.SSRC == d.ssrc && p.SequenceNumber == d.sequence+1
-			if p.Payload = nil; shared {
+			sharesSequence := !d.lastMatchAt.IsZero() && p.SSRC == d.ssrc && p.SequenceNumber == d.sequence+1
+			if p.Payload = nil; sharesSequence {
 				d.sequence++
 			}
-			return shared, t.countIgnored(p.PayloadType, at)
+			return sharesSequence, t.countIgnored(p.PayloadType, at)
 		}
 		if err := t.setFormat(f); err != nil {
 			return false, err
@@ -118,8 +118,8 @@ func (t *Track) admit(p *rtp.Packet, at time.Time) (bool, error) {
 	if d.ignoredPackets >= maxIgnoredPackets && t.kind == media.Audio {
 		t.receiver.announce(vitals.Mismatch{})
 	}
-	d.payloadType, d.ssrc, d.sequence, d.lastMatch, d.ignoredPackets = p.PayloadType, p.SSRC, p.SequenceNumber, at, 0
-	d.declaredSeen = d.declaredSeen || declared
+	d.payloadType, d.ssrc, d.sequence, d.lastMatchAt, d.ignoredPackets = p.PayloadType, p.SSRC, p.SequenceNumber, at, 0
+	d.declaredSeen = d.declaredSeen || isDeclaredType
 	return true, nil
 }
 
@@ -165,36 +165,36 @@ var staticFormats = map[uint8]format.Format{
 // without audio.
 func (t *Track) countIgnored(payloadType uint8, at time.Time) error {
 	d, r := t.detector, t.receiver
-	if at.Sub(d.lastMatch) < typeTimeout || payloadType == comfortNoiseType {
+	if at.Sub(d.lastMatchAt) < typeTimeout || payloadType == comfortNoiseType {
 		return nil
 	}
 	switch d.ignoredPackets = min(d.ignoredPackets, maxIgnoredPackets) + 1; {
 	case d.ignoredPackets != maxIgnoredPackets:
 	case t.kind == media.Audio && r.sync.video != nil:
 		r.announce(vitals.Mismatch{Format: nameOf(d.declared), PayloadType: int(payloadType)})
-	case d.lastMatch.IsZero():
+	case d.lastMatchAt.IsZero():
 		return &UnsupportedError{t.kind, fmt.Sprintf("RTP payload type %d instead of %s", payloadType, nameOf(d.declared))}
 	}
 	return nil
 }
 
 // detectFormat adapts the track to the video codec or audio clock rate of the next packet.
-func (t *Track) detectFormat(a receivedPacket) error {
+func (t *Track) detectFormat(received receivedPacket) error {
 	if t.kind == media.Audio {
-		return t.measureRate(a.at)
+		return t.measureRate(received.at)
 	}
-	p := a.packet.Payload
+	payload := received.packet.Payload
 	switch t.format.(type) {
 	case *format.H264:
 		// A video parameter set, an aggregation packet or a fragment of the base layer (RFC 7798)
 		// shows that the track is really H.265.
-		if len(p) > 2 && p[1] == 1 && (p[0] == 0x40 || p[0] == 0x60 || p[0] == 0x62) {
+		if len(payload) > 2 && payload[1] == 1 && (payload[0] == 0x40 || payload[0] == 0x60 || payload[0] == 0x62) {
 			return t.setFormat(&format.H265{})
 		}
 	case *format.H265:
 		// An SPS, an aggregation packet or a first fragment (RFC 6184). None of these H.264 headers
 		// is a usable H.265 header, so the track is really H.264.
-		if kind := p[0] & 0x9f; len(p) > 2 && (kind == 7 || kind == 24 && p[1] == 0 || kind == 28 && p[1] >= 0x80) {
+		if kind := payload[0] & 0x9f; len(payload) > 2 && (kind == 7 || kind == 24 && payload[1] == 0 || kind == 28 && payload[1] >= 0x80) {
 			return t.setFormat(&format.H264{PacketizationMode: 1})
 		}
 	}
@@ -218,7 +218,7 @@ func (t *Track) measureRate(at time.Time) error {
 		steady = withinTolerance((video.clock.mediaTime() - d.videoAtStart).Seconds(), elapsed.Seconds())
 		d.videoAtStart = video.clock.mediaTime()
 	}
-	previous := d.suspectedRate
+	previousSuspectedRate := d.suspectedRate
 	d.windowStart, d.audioAtStart, d.suspectedRate = at, t.clock.mediaTime(), 0
 	if !steady || max(speed, 1/speed) < minRateError {
 		return nil
@@ -229,16 +229,16 @@ func (t *Track) measureRate(at time.Time) error {
 			d.suspectedRate = rate
 		}
 	}
-	if d.suspectedRate == 0 || d.suspectedRate != previous {
+	if d.suspectedRate == 0 || d.suspectedRate != previousSuspectedRate {
 		return nil
 	}
 	d.windowStart = time.Time{}
 	switch f := t.format.(type) { // the clock of PCM is its sample rate
 	case *format.G711:
-		return t.setFormat(&format.G711{MULaw: f.MULaw, SampleRate: previous, ChannelCount: f.ChannelCount})
+		return t.setFormat(&format.G711{MULaw: f.MULaw, SampleRate: previousSuspectedRate, ChannelCount: f.ChannelCount})
 	case *format.LPCM:
-		return t.setFormat(&format.LPCM{BitDepth: f.BitDepth, SampleRate: previous, ChannelCount: f.ChannelCount})
+		return t.setFormat(&format.LPCM{BitDepth: f.BitDepth, SampleRate: previousSuspectedRate, ChannelCount: f.ChannelCount})
 	}
-	t.setRate(previous)
+	t.setRate(previousSuspectedRate)
 	return nil
 }

@@ -35,13 +35,13 @@ func (d *dtsExtractor) extract(pts int64) int64 {
 		}
 		d.lastDTS = pts - int64(d.depth+1)*assumedFrameTicks
 	}
-	overtaken := 0
+	reorderedFrames := 0
 	for _, earlier := range d.recent[:min(d.frameCount, maxReorderDepth)] {
 		if earlier > pts {
-			overtaken++
+			reorderedFrames++
 		}
 	}
-	d.depth = max(d.depth, overtaken)
+	d.depth = max(d.depth, reorderedFrames)
 	d.recent[d.frameCount%maxReorderDepth] = pts
 	d.frameCount++
 

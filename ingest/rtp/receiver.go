@@ -187,28 +187,28 @@ func (t *Track) WriteRTCP(p rtcp.Packet) {
 
 // SetStart sets the RTP timestamp that this track had at a moment common to all tracks. RTSP's
 // RTP-Info header provides such timestamps. They align the tracks until sender reports arrive.
-func (t *Track) SetStart(timestamp uint32) { t.clock.start = &timestamp }
+func (t *Track) SetStart(timestamp uint32) { t.clock.startStamp = &timestamp }
 
 // drain depacketizes the packets that the reorder buffer is ready to release.
 func (t *Track) drain(now time.Time) error {
 	for {
-		a, lost, ok := t.reorder.pop(now)
+		received, lost, ok := t.reorder.pop(now)
 		if !ok {
 			return nil
 		}
 		if onLoss := t.receiver.opts.OnLoss; lost > 0 && onLoss != nil {
 			onLoss(lost)
 		}
-		if t.lost = t.lost || lost > 0; len(a.packet.Payload) == 0 {
+		if t.lost = t.lost || lost > 0; len(received.packet.Payload) == 0 {
 			continue // padding
 		}
 		if t.detector != nil {
-			if err := t.detectFormat(a); err != nil {
+			if err := t.detectFormat(received); err != nil {
 				return err
 			}
 		}
-		pts := t.clock.unwrap(a.packet.Timestamp, a.at, t.receiver.sync.start, t.depacketizer.reordered())
-		if err := t.depacketizer.write(a.packet, pts, t.lost, a.at); err != nil {
+		pts := t.clock.unwrap(received.packet.Timestamp, received.at, t.receiver.sync.start, t.depacketizer.reordered())
+		if err := t.depacketizer.write(received.packet, pts, t.lost, received.at); err != nil {
 			return err
 		}
 		if t.lost = false; t.malformedCount > maxMalformed[t.kind] {

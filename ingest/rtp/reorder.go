@@ -34,8 +34,8 @@ type reorderer struct {
 	waiting    []receivedPacket // sorted by sequence number
 }
 
-func (r *reorderer) push(a receivedPacket) {
-	seq := a.packet.SequenceNumber
+func (r *reorderer) push(received receivedPacket) {
+	seq := received.packet.SequenceNumber
 	if !r.started || r.delay == 0 && int16(seq-r.next) < 0 {
 		r.started, r.next = true, seq
 	}
@@ -50,20 +50,20 @@ func (r *reorderer) push(a receivedPacket) {
 		return int(w.packet.SequenceNumber-r.next) - int(ahead)
 	})
 	if !duplicate {
-		r.waiting = slices.Insert(r.waiting, i, a)
+		r.waiting = slices.Insert(r.waiting, i, received)
 	}
 }
 
 // pop returns the next packet that is due, and the number of packets lost before it.
-func (r *reorderer) pop(now time.Time) (a receivedPacket, lost int, ok bool) {
+func (r *reorderer) pop(now time.Time) (received receivedPacket, lost int, ok bool) {
 	if len(r.waiting) == 0 {
 		return receivedPacket{}, 0, false
 	}
-	a = r.waiting[0]
-	lost = int(a.packet.SequenceNumber - r.next)
-	if lost > 0 && len(r.waiting) < maxReorderedPackets && now.Sub(a.at) < r.delay {
+	received = r.waiting[0]
+	lost = int(received.packet.SequenceNumber - r.next)
+	if lost > 0 && len(r.waiting) < maxReorderedPackets && now.Sub(received.at) < r.delay {
 		return receivedPacket{}, 0, false
 	}
-	r.next, r.waiting = a.packet.SequenceNumber+1, slices.Delete(r.waiting, 0, 1)
-	return a, lost, true
+	r.next, r.waiting = received.packet.SequenceNumber+1, slices.Delete(r.waiting, 0, 1)
+	return received, lost, true
 }

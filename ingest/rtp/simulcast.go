@@ -31,7 +31,7 @@ type layer struct {
 	number        int // its ingest.Packet.Track while it is not the main layer
 	declaredTrack int // the ingest.Packet.Track on which its codec was declared, or undeclared
 
-	firstSize int           // size in bytes of its first usable frame, or 0
+	firstFrameBytes int           // size in bytes of its first usable frame, or 0
 	absentFor time.Duration // how long the others have continued since its last frame
 	stableAt  time.Time     // when layerResumeDelay ends
 }
@@ -62,7 +62,7 @@ func (l *layer) isPaused() bool { return l.absentFor >= pauseTimeout }
 
 // mayStartSoon reports whether the layer has not delivered a usable frame yet, but has not been
 // absent long enough to count as paused.
-func (l *layer) mayStartSoon() bool { return l.firstSize == 0 && !l.isPaused() }
+func (l *layer) mayStartSoon() bool { return l.firstFrameBytes == 0 && !l.isPaused() }
 
 func (l *layer) pixels() int {
 	if c, ok := l.video.codec.(interface {
@@ -76,16 +76,16 @@ func (l *layer) pixels() int {
 
 // observeLayer records the arrival of a frame, even if packet loss has made the frame undecodable.
 func (s *synchronizer) observeLayer(l *layer, at time.Time) {
-	if l.isPaused() && l.firstSize > 0 {
+	if l.isPaused() && l.firstFrameBytes > 0 {
 		l.stableAt = at.Add(layerResumeDelay)
 	}
-	if at.After(s.lastFrame) {
+	if at.After(s.lastFrameAt) {
 		for _, other := range s.layers {
-			if !s.lastFrame.IsZero() {
-				other.absentFor += min(at.Sub(s.lastFrame), maxSharedGap)
+			if !s.lastFrameAt.IsZero() {
+				other.absentFor += min(at.Sub(s.lastFrameAt), maxSharedGap)
 			}
 		}
-		s.lastFrame = at
+		s.lastFrameAt = at
 	}
 	l.absentFor = 0
 }
@@ -95,7 +95,7 @@ func (s *synchronizer) observeLayer(l *layer, at time.Time) {
 func (s *synchronizer) bestLayer(at time.Time) *layer {
 	rank := func(l *layer) int {
 		switch {
-		case l.firstSize == 0 || l.isPaused():
+		case l.firstFrameBytes == 0 || l.isPaused():
 			return 0
 		case at.Before(l.stableAt) && l.track != s.video:
 			return 1
@@ -103,7 +103,7 @@ func (s *synchronizer) bestLayer(at time.Time) *layer {
 		return 2
 	}
 	return slices.MaxFunc(s.layers, func(a, b *layer) int {
-		return cmp.Or(rank(a)-rank(b), cmp.Compare(a.pixels(), b.pixels()), a.firstSize-b.firstSize)
+		return cmp.Or(rank(a)-rank(b), cmp.Compare(a.pixels(), b.pixels()), a.firstFrameBytes-b.firstFrameBytes)
 	})
 }
 
@@ -111,13 +111,13 @@ func (s *synchronizer) bestLayer(at time.Time) *layer {
 // that layer is the best and the frame allows a switch. It also ends the additional tracks that no
 // longer get frames.
 func (s *synchronizer) selectLayer(l *layer, p ingest.Packet) error {
-	l.firstSize = cmp.Or(l.firstSize, len(p.Data))
+	l.firstFrameBytes = cmp.Or(l.firstFrameBytes, len(p.Data))
 	switch best := s.bestLayer(p.Arrival); {
 	case !s.released:
 		s.video = best.track
 	// Keep the current main layer.
 	case l != best || l.track == s.video:
-	case l.video.key:
+	case l.video.isKeyframe:
 		s.updateOffset(l.track, media.Ticks(p.DTS, p.Timescale)) // a new layer continues the old one's timeline
 		s.video.layer.declaredTrack, s.video = undeclared, l.track
 	default:
@@ -156,8 +156,8 @@ func (s *synchronizer) emitLayer(l *layer, p ingest.Packet) error {
 // exact than using sender reports.
 func layerSkew(a, b *clock) (d, precision time.Duration, ok bool) {
 	d, precision, ok = skew(a, b)
-	if same := media.Ticks(b.ticks+int64(int32(a.stamp-b.stamp))-a.ticks, videoClockRate); ok && (same-d).Abs() <= maxReportError {
-		return same, 0, true
+	if timestampSkew := media.Ticks(b.ticks+int64(int32(a.stamp-b.stamp))-a.ticks, videoClockRate); ok && (timestampSkew-d).Abs() <= maxReportError {
+		return timestampSkew, 0, true
 	}
 	return d, precision, ok
 }

@@ -36,7 +36,7 @@ type synchronizer struct {
 	video, audio *Track // nil if absent
 
 	layers    []*layer  // empty without simulcast; video is one of them
-	lastFrame time.Time // the latest arrival on any layer
+	lastFrameAt time.Time // the latest arrival on any layer
 
 	start, windowStart time.Time // the first frame's arrival; the start of the transitWindow
 
@@ -100,14 +100,14 @@ func (s *synchronizer) ready(now time.Time) bool {
 	if s.video == nil || s.audio == nil {
 		return true
 	}
-	waited, reported := now.Sub(s.start), s.video.clock.hasReport && s.audio.clock.hasReport
+	waited, hasReports := now.Sub(s.start), s.video.clock.hasReport && s.audio.clock.hasReport
 	if !s.hasVideo {
 		return waited >= videoTimeout
 	}
 	if !s.hasAudio && s.audio.clock.arrivalZero() != unknownTime {
 		return waited >= conversionTimeout
 	}
-	return waited >= audioTimeout || s.hasAudio && (reported || waited >= reportTimeout)
+	return waited >= audioTimeout || s.hasAudio && (hasReports || waited >= reportTimeout)
 }
 
 // release sends the held packets. Parameters and the first video frame go first, so that the
@@ -154,14 +154,14 @@ func (s *synchronizer) interleave(packets []ingest.Packet) []ingest.Packet {
 	if s.video == nil || s.audio == nil {
 		return packets
 	}
-	d, _, _ := skew(&s.video.clock, &s.audio.clock)
+	videoSkew, _, _ := skew(&s.video.clock, &s.audio.clock)
 	video := slices.DeleteFunc(slices.Clone(packets), func(p ingest.Packet) bool { return p.Kind != media.Video })
 	var merged []ingest.Packet
 	for _, p := range packets {
 		if p.Kind == media.Video {
 			continue
 		}
-		for len(video) > 0 && media.Ticks(video[0].DTS, videoClockRate)+d <= media.Ticks(p.DTS, p.Timescale) {
+		for len(video) > 0 && media.Ticks(video[0].DTS, videoClockRate)+videoSkew <= media.Ticks(p.DTS, p.Timescale) {
 			merged, video = append(merged, video[0]), video[1:]
 		}
 		merged = append(merged, p)
@@ -184,27 +184,27 @@ func (s *synchronizer) emit(t *Track, p ingest.Packet) error {
 // updateOffset sets a track's offset for the frame with the given decode time. Video is aligned to
 // audio, and additional simulcast layers are aligned to the main layer.
 func (s *synchronizer) updateOffset(t *Track, dts time.Duration) {
-	other, measure := s.video, skew
+	reference, measure := s.video, skew
 	if t == s.video {
-		other = s.audio
+		reference = s.audio
 	} else if t.layer != nil {
 		measure = layerSkew
 	}
-	first, step := !t.hasOffset, max(dts-t.lastDTS, 0)/slewDivisor
+	isFirstFrame, maxCorrection := !t.hasOffset, max(dts-t.lastDTS, 0)/slewDivisor
 	t.hasOffset, t.lastDTS = true, dts
-	if other == nil || !other.hasOffset {
-		if zero := t.clock.arrivalZero(); first && zero != unknownTime {
+	if reference == nil || !reference.hasOffset {
+		if zero := t.clock.arrivalZero(); isFirstFrame && zero != unknownTime {
 			t.offset = zero
 		}
 		return
 	}
-	d, precision, ok := measure(&t.clock, &other.clock)
-	switch deviation := other.offset + d - t.offset; {
-	case first && !ok:
+	measuredSkew, precision, ok := measure(&t.clock, &reference.clock)
+	switch deviation := reference.offset + measuredSkew - t.offset; {
+	case isFirstFrame && !ok:
 		t.offset = t.clock.arrivalZero()
-	case first:
+	case isFirstFrame:
 		t.offset += deviation
 	case ok && t.kind == media.Video && deviation.Abs() > precision:
-		t.offset += min(max(deviation, -step), step)
+		t.offset += min(max(deviation, -maxCorrection), maxCorrection)
 	}
 }

@@ -51,7 +51,7 @@ type videoDepacketizer struct {
 	pts                      int64
 	units                    [][]byte
 	size                     int
-	hasPicture, key, damaged bool
+	hasPicture, isKeyframe, damaged bool
 	marked                   bool      // a marker has followed a slice with this timestamp
 	lastArrival              time.Time // arrival time of the last packet
 
@@ -113,7 +113,7 @@ func (v *videoDepacketizer) add(u []byte, at time.Time) error {
 			}
 		}
 	}
-	v.units, v.hasPicture, v.key = append(v.units, u), v.hasPicture || isPicture, v.key || key
+	v.units, v.hasPicture, v.isKeyframe = append(v.units, u), v.hasPicture || isPicture, v.isKeyframe || key
 	return nil
 }
 
@@ -122,7 +122,7 @@ func (v *videoDepacketizer) add(u []byte, at time.Time) error {
 func (v *videoDepacketizer) endFrame(at time.Time) error {
 	defer func() {
 		clear(v.units)
-		v.units, v.size, v.hasPicture, v.key, v.damaged = v.units[:0], 0, false, false, false
+		v.units, v.size, v.hasPicture, v.isKeyframe, v.damaged = v.units[:0], 0, false, false, false
 	}()
 	data, err := v.syntax.marshal(v.units)
 	v.damaged = v.damaged || err != nil
@@ -135,7 +135,7 @@ func (v *videoDepacketizer) endFrame(at time.Time) error {
 	}
 	// Invalid parameters are fatal only at a keyframe. Before one arrives, they may come from the
 	// SDP, which cameras often get wrong.
-	if err := v.declare(at); err != nil && v.key {
+	if err := v.declare(at); err != nil && v.isKeyframe {
 		return err
 	}
 	dts := v.dts.extract(v.pts)
@@ -143,7 +143,7 @@ func (v *videoDepacketizer) endFrame(at time.Time) error {
 		v.track.clock.forgetArrivals() // a decode time that is too late would understate the transit time
 	}
 	v.track.observe(dts, v.lastArrival)
-	if v.key || at.Sub(v.awaitingKeySince) >= keyframeTimeout {
+	if v.isKeyframe || at.Sub(v.awaitingKeySince) >= keyframeTimeout {
 		v.awaitingKeySince, v.sawKeyframe = time.Time{}, true
 	}
 	if !v.awaitingKeySince.IsZero() {

@@ -29,7 +29,7 @@ var (
 // client is a connection that publishes or plays one stream.
 type client struct {
 	BatchConn
-	in         *Reader
+	reader         *Reader
 	server     *Server
 	peer       *limit.Peer
 	remote     netip.AddrPort
@@ -47,7 +47,7 @@ type client struct {
 	player    *player
 }
 
-func (c *client) Read(p []byte) (int, error) { return c.in.Read(p) }
+func (c *client) Read(p []byte) (int, error) { return c.reader.Read(p) }
 
 type readerFunc func([]byte) (int, error)
 

@@ -63,12 +63,12 @@ func (p *player) play(r *gortsplib.ServerHandlerOnPlayCtx) *base.Response {
 	c.peer.Release() // players have their own limit, and must not use the encoders' connection slots
 
 	p.mu.Lock()
-	playing := p.session
+	currentSession := p.session
 	p.mu.Unlock()
-	if playing == r.Session {
+	if currentSession == r.Session {
 		return okResponse()
 	}
-	p.pause(playing)
+	p.pause(currentSession)
 
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -103,9 +103,9 @@ func (p *player) pause(s *gortsplib.ServerSession) {
 func (p *player) close() {
 	p.mu.Lock()
 	p.closed = true
-	playing := p.session
+	currentSession := p.session
 	p.mu.Unlock()
-	p.pause(playing)
+	p.pause(currentSession)
 	p.pauseTimer.Stop()
 	p.playback.Close()
 }

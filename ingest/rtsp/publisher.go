@@ -179,7 +179,7 @@ func (p *publisher) startReceiving(s *gortsplib.ServerSession) {
 		onRTP := func(packet *pion.Packet) { p.feed.WriteRTP(i, packet, time.Now()) }
 		onRTCP := func(packet rtcp.Packet) { p.feed.WriteRTCP(i, packet) }
 		if channel, ok := p.channels[i]; ok {
-			p.client.in.Divert(channel, onRTP, onRTCP)
+			p.client.reader.Divert(channel, onRTP, onRTCP)
 		}
 		s.OnPacketRTP(t.Media, t.Format, onRTP)
 		s.OnPacketRTCP(t.Media, onRTCP)

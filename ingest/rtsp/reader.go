@@ -96,12 +96,12 @@ func (r *Reader) next() error {
 	if err != nil {
 		return err
 	}
-	first := !r.started
+	isFirstMessage := !r.started
 	r.started = true
 	switch {
 	case head[0] == '$':
 		return r.readFrame(head[1], int(binary.BigEndian.Uint16(head[2:])))
-	case first && string(head) == "HTTP":
+	case isFirstMessage && string(head) == "HTTP":
 		return ErrHTTP
 	case slices.Contains(messageStarts, string(head[:2])):
 		return r.readLine()

@@ -44,17 +44,17 @@ func RepairSDP(text []byte) (repaired []byte, err error) {
 	if len(text) > maxSDPSize {
 		return nil, fmt.Errorf("%w: larger than 32 KiB", ErrSDP)
 	}
-	s := parseSDP(string(text))
-	if len(s.MediaDescriptions) > maxMedias {
+	session := parseSDP(string(text))
+	if len(session.MediaDescriptions) > maxMedias {
 		return nil, fmt.Errorf("%w: more than %d tracks", ErrSDP, maxMedias)
 	}
 	// "sendonly" marks an ONVIF back channel. A stream cannot consist only of back channels, so if
 	// every audio and video track has the attribute, the tracks are mislabeled.
-	mislabeled := !slices.ContainsFunc(s.MediaDescriptions, func(m *psdp.MediaDescription) bool {
+	mislabeled := !slices.ContainsFunc(session.MediaDescriptions, func(m *psdp.MediaDescription) bool {
 		_, sendOnly := m.Attribute("sendonly")
 		return !sendOnly && m.MediaName.Media != "application"
 	})
-	for _, m := range s.MediaDescriptions {
+	for _, m := range session.MediaDescriptions {
 		if mislabeled {
 			deleteAttribute(m, "sendonly")
 		}
@@ -62,7 +62,7 @@ func RepairSDP(text []byte) (repaired []byte, err error) {
 			return nil, err
 		}
 	}
-	if repaired, err = s.Marshal(); err != nil {
+	if repaired, err = session.Marshal(); err != nil {
 		return nil, ErrSDP
 	}
 	var check sdp.SessionDescription
@@ -75,7 +75,7 @@ func RepairSDP(text []byte) (repaired []byte, err error) {
 // parseSDP reads only the lines that are used. It ignores all other lines, because cameras often
 // send invalid ones.
 func parseSDP(text string) *sdp.SessionDescription {
-	s := &sdp.SessionDescription{SessionName: "-", TimeDescriptions: make([]psdp.TimeDescription, 1), Origin: psdp.Origin{
+	session := &sdp.SessionDescription{SessionName: "-", TimeDescriptions: make([]psdp.TimeDescription, 1), Origin: psdp.Origin{
 		Username: "-", NetworkType: "IN", AddressType: "IP4", UnicastAddress: "127.0.0.1",
 	}}
 	var m *psdp.MediaDescription
@@ -83,18 +83,18 @@ func parseSDP(text string) *sdp.SessionDescription {
 		switch kind, value, _ := strings.Cut(strings.TrimSpace(line), "="); kind {
 		case "m":
 			m = parseMediaLine(value)
-			s.MediaDescriptions = append(s.MediaDescriptions, m)
+			session.MediaDescriptions = append(session.MediaDescriptions, m)
 		case "a":
 			key, value, _ := strings.Cut(value, ":")
 			a := psdp.NewAttribute(key, strings.TrimSpace(value))
 			if m != nil && slices.Contains([]string{"control", "key-mgmt", "rtpmap", "fmtp", "sendonly"}, key) {
 				m.Attributes = append(m.Attributes, a)
 			} else if m == nil && (key == "key-mgmt" || key == "control" && strings.HasPrefix(a.Value, "rtsp")) {
-				s.Attributes = append(s.Attributes, a)
+				session.Attributes = append(session.Attributes, a)
 			}
 		}
 	}
-	return s
+	return session
 }
 
 // parseMediaLine parses the value of an m= line, such as "video 0 RTP/AVP 96 97".
@@ -147,16 +147,16 @@ func repairFormat(m *psdp.MediaDescription) string {
 	payloadType := m.MediaName.Formats[0]
 	rtpmap, fmtp := formatAttribute(m, "rtpmap"), formatAttribute(m, "fmtp")
 	name, clock, _ := strings.Cut(strings.ToLower(rtpmap), "/")
-	set := func(key, value string) { // prepend, because the library uses the first match
+	prepend := func(key, value string) { // prepend, because the library uses the first match
 		m.Attributes = slices.Insert(m.Attributes, 0, psdp.NewAttribute(key, value))
 	}
-	switch usual, static := staticClocks[payloadType]; {
-	case static && clock != "" && strings.TrimSuffix(clock, "/1") != usual && !slices.Contains(m.MediaName.Formats, sparePayloadType):
+	switch staticClock, isStatic := staticClocks[payloadType]; {
+	case isStatic && clock != "" && strings.TrimSuffix(clock, "/1") != staticClock && !slices.Contains(m.MediaName.Formats, sparePayloadType):
 		// The library ignores the rate and channels of a static payload type.
 		m.MediaName.Formats = slices.Insert(m.MediaName.Formats, 0, sparePayloadType)
-		set("rtpmap", sparePayloadType+" "+rtpmap)
+		prepend("rtpmap", sparePayloadType+" "+rtpmap)
 	case name == "mpeg4-generic":
-		set("fmtp", payloadType+" "+aacDefaults(clock, fmtp)+fmtp)
+		prepend("fmtp", payloadType+" "+aacDefaults(clock, fmtp)+fmtp)
 	}
 	return name
 }

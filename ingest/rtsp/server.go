@@ -118,8 +118,8 @@ func (l listener) Accept() (net.Conn, error) {
 			continue
 		}
 		c := &client{BatchConn: BatchConn{Conn: conn}, server: l.server, remote: limit.AddrPort(conn.RemoteAddr())}
-		c.in = NewReader(readerFunc(c.readLimited))
-		c.in.OnMalformed = l.server.countMalformed
+		c.reader = NewReader(readerFunc(c.readLimited))
+		c.reader.OnMalformed = l.server.countMalformed
 		c.ctx, c.disconnect = context.WithCancel(l.server.ctx)
 		context.AfterFunc(c.ctx, func() { _ = conn.Close() })
 		if c.peer, err = l.server.opts.Limiter.Admit(c.remote, c.disconnect); err == nil {

@@ -55,15 +55,15 @@ type conn struct {
 
 	// Owned by the server's loop.
 	receiver    *receiver
-	lastPacket  time.Time
-	rekeys      *rate.Limiter
+	lastPacketAt  time.Time
+	rekeyLimiter      *rate.Limiter
 	wrappedKeys []byte // key material of the last accepted rekey request
 }
 
 func newConn(s *Server, id uint32, client caller, from route, hs *packet.CIFHandshake, now time.Time) *conn {
-	c := &conn{server: s, id: id, caller: client, route: from, start: now, lastPacket: now, payload: make(chan []byte, maxQueuedBatches)}
+	c := &conn{server: s, id: id, caller: client, route: from, start: now, lastPacketAt: now, payload: make(chan []byte, maxQueuedBatches)}
 	c.receiver = newReceiver(hs.InitialPacketSequenceNumber, latencyOf(hs), c.send)
-	c.rekeys = rate.NewLimiter(1, rekeyBurst)
+	c.rekeyLimiter = rate.NewLimiter(1, rekeyBurst)
 	return c
 }
 
@@ -83,7 +83,7 @@ func (c *conn) handle(p packet.Packet, now time.Time) error {
 	if c.response.Load() == nil {
 		return nil
 	}
-	c.lastPacket = now
+	c.lastPacketAt = now
 	h := p.Header()
 	if !h.IsControlPacket {
 		if c.keys == nil || c.keys.EncryptOrDecryptPayload(p.Data(), h.KeyBaseEncryptionFlag, h.PacketSequenceNumber.Val()) == nil {
@@ -110,7 +110,7 @@ func (c *conn) rekey(p packet.Packet, now time.Time) {
 		return
 	}
 	if !bytes.Equal(km.Wrap, c.wrappedKeys) { // senders repeat the request until they get the response
-		if !c.rekeys.AllowN(now, 1) || c.keys.UnmarshalKM(km, c.server.opts.Passphrase) != nil {
+		if !c.rekeyLimiter.AllowN(now, 1) || c.keys.UnmarshalKM(km, c.server.opts.Passphrase) != nil {
 			return
 		}
 		c.wrappedKeys = km.Wrap
@@ -124,9 +124,9 @@ func (c *conn) tick(now time.Time) error {
 	case c.disconnected.Load():
 		return errDisconnected
 	case c.response.Load() == nil:
-		c.lastPacket = now
+		c.lastPacketAt = now
 		return nil
-	case now.Sub(c.lastPacket) > peerTimeout:
+	case now.Sub(c.lastPacketAt) > peerTimeout:
 		return errTimeout
 	}
 	return c.deliver(c.receiver.tick(now.Sub(c.start)))

@@ -51,14 +51,14 @@ func (s *Server) handshake(ctx context.Context, p packet.Packet, from route, now
 	}
 	hs.PeerIP.FromNetIP(from.remote.Addr().AsSlice())
 	client := caller{from.remote, hs.SRTSocketId}
-	switch known := s.callers[client]; {
+	switch existing := s.callers[client]; {
 	case hs.HandshakeType == packet.HSTYPE_INDUCTION:
 		hs.Version, hs.EncryptionField, hs.ExtensionField = handshakeVersion, 0, handshakeMagic
 		hs.SynCookie = s.cookies.Get(from.remote.String())
 		s.socket.send(from, handshakePacket(client.id, hs))
 	case hs.HandshakeType != packet.HSTYPE_CONCLUSION || !s.cookies.Verify(hs.SynCookie, from.remote.String()):
-	case known != nil:
-		if response := known.response.Load(); response != nil { // the first response was lost
+	case existing != nil:
+		if response := existing.response.Load(); response != nil { // the first response was lost
 			s.socket.send(from, *response)
 		}
 	default:
@@ -180,6 +180,6 @@ func (c *conn) reject(hs *packet.CIFHandshake, reason packet.HandshakeType) {
 	c.server.socket.send(c.route, handshakePacket(c.caller.id, hs))
 }
 
-func handshakePacket(to uint32, hs *packet.CIFHandshake) []byte {
-	return encodeControl(packet.PacketHeader{ControlType: packet.CTRLTYPE_HANDSHAKE, DestinationSocketId: to}, hs)
+func handshakePacket(socketID uint32, hs *packet.CIFHandshake) []byte {
+	return encodeControl(packet.PacketHeader{ControlType: packet.CTRLTYPE_HANDSHAKE, DestinationSocketId: socketID}, hs)
 }

@@ -31,33 +31,33 @@ type receiver struct {
 	latency      time.Duration
 	send         func(packet.PacketHeader, packet.CIF)
 	now          time.Duration
-	out          []byte // delivered since the last tick
+	delivered          []byte // delivered since the last tick
 	lateLimiter  *rate.Limiter
 	recoverUntil time.Duration // end of the wait for a retransmission
 
 	// Delivery times are computed relative to the newest packet's timestamp and arrival time, so
 	// drift between the sender's clock and the local clock cannot accumulate.
-	newest          circular.Number
+	newestSequence          circular.Number
 	newestTimestamp uint32
 	newestArrival   time.Duration
 
 	ackNumber         uint32             // number of the last ACK
 	ackTimes          [128]time.Duration // when each ACK was sent, by ackNumber; 0 once answered
-	acked             circular.Number    // sequence number in the last ACK
+	ackedSequence             circular.Number    // sequence number in the last ACK
 	ackConfirmed      bool               // the sender has answered the last ACK
-	lastACK, lastSent time.Duration
+	lastACKAt, lastSentAt time.Duration
 	rtt, rttVariance  time.Duration
 	hasRTT            bool
 }
 
 func newReceiver(first circular.Number, latency time.Duration, send func(packet.PacketHeader, packet.CIF)) *receiver {
 	r := &receiver{
-		latency: latency, newest: first.Dec(), acked: first, ackConfirmed: true,
+		latency: latency, newestSequence: first.Dec(), ackedSequence: first, ackConfirmed: true,
 		lateLimiter: rate.NewLimiter(maxLateRate, maxLateRate),
 		rtt:         100 * time.Millisecond, rttVariance: 50 * time.Millisecond,
 	}
 	r.send = func(h packet.PacketHeader, body packet.CIF) {
-		r.lastSent = r.now
+		r.lastSentAt = r.now
 		send(h, body)
 	}
 	r.queue = live.NewReceiver(live.ReceiveConfig{
@@ -69,7 +69,7 @@ func newReceiver(first circular.Number, latency time.Duration, send func(packet.
 			r.send(packet.PacketHeader{ControlType: packet.CTRLTYPE_NAK}, &packet.CIFNAK{LostPacketSequenceNumber: lost})
 		},
 		OnDeliver: func(p packet.Packet) {
-			r.out = append(r.out, p.Data()...)
+			r.delivered = append(r.delivered, p.Data()...)
 			p.Decommission()
 		},
 	})
@@ -84,8 +84,8 @@ func (r *receiver) push(p packet.Packet, now time.Duration) {
 	}
 	r.now = now
 	h := p.Header()
-	if h.PacketSequenceNumber.Gt(r.newest) {
-		r.newest, r.newestTimestamp, r.newestArrival = h.PacketSequenceNumber, h.Timestamp, now
+	if h.PacketSequenceNumber.Gt(r.newestSequence) {
+		r.newestSequence, r.newestTimestamp, r.newestArrival = h.PacketSequenceNumber, h.Timestamp, now
 	} else if !r.lateLimiter.AllowN(time.Unix(0, 0).Add(now), 1) {
 		return
 	}
@@ -98,10 +98,10 @@ func (r *receiver) push(p packet.Packet, now time.Duration) {
 func (r *receiver) tick(now time.Duration) (payload []byte) {
 	r.now = now
 	r.queue.Tick(microseconds(now))
-	if now-r.lastSent >= keepAliveInterval {
+	if now-r.lastSentAt >= keepAliveInterval {
 		r.send(packet.PacketHeader{ControlType: packet.CTRLTYPE_KEEPALIVE}, nil)
 	}
-	payload, r.out = bytes.Clone(r.out), r.out[:0]
+	payload, r.delivered = bytes.Clone(r.delivered), r.delivered[:0]
 	return payload
 }
 
@@ -111,12 +111,12 @@ func (r *receiver) drain() []byte { return r.tick(r.now + r.latency) }
 // acknowledge sends an ACK for all packets before the given sequence number. It sends nothing if
 // the sender has already confirmed that ACK.
 func (r *receiver) acknowledge(next circular.Number, _ bool) {
-	if next.Equals(r.acked) && r.ackConfirmed || r.now-r.lastACK < ackInterval && r.hasRTT {
+	if next.Equals(r.ackedSequence) && r.ackConfirmed || r.now-r.lastACKAt < ackInterval && r.hasRTT {
 		return
 	}
 	r.ackNumber = r.ackNumber%packet.MAX_SEQUENCENUMBER + 1
 	r.ackTimes[r.ackNumber%uint32(len(r.ackTimes))] = r.now
-	r.acked, r.ackConfirmed, r.lastACK = next, false, r.now
+	r.ackedSequence, r.ackConfirmed, r.lastACKAt = next, false, r.now
 	packets, rate, _ := r.queue.PacketRate()
 	r.send(packet.PacketHeader{ControlType: packet.CTRLTYPE_ACK, TypeSpecific: r.ackNumber}, &packet.CIFACK{
 		LastACKPacketSequenceNumber: next, AvailableBufferSize: receiveWindow,
@@ -127,12 +127,12 @@ func (r *receiver) acknowledge(next circular.Number, _ bool) {
 
 // handleACKACK handles an ACKACK, which measures the round-trip time.
 func (r *receiver) handleACKACK(number uint32, now time.Duration) {
-	sent := &r.ackTimes[number%uint32(len(r.ackTimes))]
-	if r.ackNumber-number >= uint32(len(r.ackTimes)) || *sent == 0 {
+	sentAt := &r.ackTimes[number%uint32(len(r.ackTimes))]
+	if r.ackNumber-number >= uint32(len(r.ackTimes)) || *sentAt == 0 {
 		return
 	}
-	sample := now - *sent
-	*sent = 0
+	sample := now - *sentAt
+	*sentAt = 0
 	r.ackConfirmed = r.ackConfirmed || number == r.ackNumber
 	if !r.hasRTT {
 		r.hasRTT, r.rtt, r.rttVariance = true, sample, sample/2

@@ -36,11 +36,11 @@ func (s *Service) listPresenters(c *api.Call, _, _ *api.None) (presenterList, er
 	return reply, err
 }
 
-func (s *Service) addPresenter(c *api.Call, _ *api.None, b *newPresenter) (presenter, error) {
+func (s *Service) addPresenter(c *api.Call, _ *api.None, body *newPresenter) (presenter, error) {
 	if err := c.CheckConfigure(); err != nil {
 		return presenter{}, err
 	}
-	name := strings.TrimSpace(b.Name)
+	name := strings.TrimSpace(body.Name)
 	if name == "" {
 		return presenter{}, api.Invalid("name", "must not be blank")
 	}
@@ -64,8 +64,8 @@ func (s *Service) deletePresenter(c *api.Call, _, _ *api.None) (api.None, error)
 	if err := s.opts.Store.RemovePresenter(ctx, id, stream.Presenters[i]); err != nil {
 		return api.None{}, err
 	}
-	if on := s.presenterStream(ctx, id, stream.Presenters[i].Name); on != "" {
-		s.opts.Broadcasts.Expel(on)
+	if streamID := s.presenterStream(ctx, id, stream.Presenters[i].Name); streamID != "" {
+		s.opts.Broadcasts.Expel(streamID)
 	}
 	return api.None{}, nil
 }

@@ -43,13 +43,13 @@ func (s *Service) saveSchedule(ctx context.Context, r api.SettingRequest, in sch
 	if e, ok := errors.AsType[*stations.SlotError](schedule.CheckSlots()); ok {
 		return schedule, invalid(e.Index, e.Field, e.Text)
 	}
-	resolved := map[string]string{}
+	playlistUUIDs := map[string]string{}
 	for i := range in.Slots {
 		slot := &in.Slots[i]
 		if slot.Playlist == "" && !slot.Show {
 			return schedule, invalid(i, "playlist", "must be set unless the slot is a show")
 		}
-		if uuid, ok := resolved[slot.Playlist]; ok || slot.Playlist == "" {
+		if uuid, ok := playlistUUIDs[slot.Playlist]; ok || slot.Playlist == "" {
 			slot.Playlist = uuid
 			continue
 		}
@@ -68,7 +68,7 @@ func (s *Service) saveSchedule(ctx context.Context, r api.SettingRequest, in sch
 		case choice.Consent != nil:
 			addConsent(&schedule, choice.Consent)
 		}
-		resolved[slot.Playlist], slot.Playlist = choice.Playlist, choice.Playlist
+		playlistUUIDs[slot.Playlist], slot.Playlist = choice.Playlist, choice.Playlist
 	}
 	return schedule, nil
 }

@@ -101,9 +101,9 @@ func (l *PlayLog) flush(ctx context.Context) {
 	}
 }
 
-func (l *PlayLog) enqueueEvent(id media.LiveID, c playEvent, title string) {
-	seen := time.Now()
-	l.enqueue(func(ctx context.Context) { l.add(ctx, id, c, title, seen) })
+func (l *PlayLog) enqueueEvent(id media.LiveID, event playEvent, title string) {
+	occurredAt := time.Now()
+	l.enqueue(func(ctx context.Context) { l.add(ctx, id, event, title, occurredAt) })
 }
 
 func (l *PlayLog) enqueue(f func(context.Context)) {
@@ -133,33 +133,33 @@ func (l *PlayLog) Run(ctx context.Context, listeners func(video string) int) err
 
 // add logs an event that happened at the given time. It ignores the event if the stream is not a
 // station, if the entry is a duplicate, or if the rate limit is exceeded.
-func (l *PlayLog) add(ctx context.Context, id media.LiveID, c playEvent, title string, occurredAt time.Time) {
+func (l *PlayLog) add(ctx context.Context, id media.LiveID, event playEvent, title string, occurredAt time.Time) {
 	if stream, _ := l.store.Get(ctx, id); stream.Station == nil {
 		delete(l.streams, id)
 		return
 	}
 	status, _ := l.status(id)
-	p := stations.Play{
+	play := stations.Play{
 		At: l.now().Add(-time.Since(occurredAt)), Title: title, Source: sourceOf(&status), Name: status.SourceName,
 		Listeners: l.listeners(string(id)), Session: status.Session, Position: status.Recording.Duration,
 	}
 	// Each track of fallback.Player causes both eventPlayed and eventTitleSet. To avoid duplicates,
 	// accept only eventPlayed while the Player is on the air, and only the other events while a
 	// live source is on the air.
-	if live := p.Source == stations.SourcePresenter || p.Source == stations.SourceEncoder; p.Source == "" || live == (c == eventPlayed) {
+	if isLiveSource := play.Source == stations.SourcePresenter || play.Source == stations.SourceEncoder; play.Source == "" || isLiveSource == (event == eventPlayed) {
 		return
 	}
-	s := l.streams[id]
-	if s == nil {
-		s = &streamLog{limiter: rate.NewLimiter(rate.Every(titleInterval), titleBurst)}
-		l.streams[id] = s
+	entries := l.streams[id]
+	if entries == nil {
+		entries = &streamLog{limiter: rate.NewLimiter(rate.Every(titleInterval), titleBurst)}
+		l.streams[id] = entries
 	}
-	sameSource := p.Source == s.last.Source && p.Name == s.last.Name
-	repeated := c == eventTitleSet && sameSource && p.Title == s.last.Title
-	if repeated || !s.limiter.Allow() {
+	sameSource := play.Source == entries.last.Source && play.Name == entries.last.Name
+	repeated := event == eventTitleSet && sameSource && play.Title == entries.last.Title
+	if repeated || !entries.limiter.Allow() {
 		return
 	}
-	s.last, s.unsaved = p, append(s.unsaved[max(len(s.unsaved)-maxUnsavedEntries+1, 0):], p)
+	entries.last, entries.unsaved = play, append(entries.unsaved[max(len(entries.unsaved)-maxUnsavedEntries+1, 0):], play)
 	if l.saveTimer == nil {
 		l.save(ctx)
 	}

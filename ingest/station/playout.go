@@ -69,9 +69,9 @@ func (l *lineup) programsAt(stream *stations.Stream, now time.Time) ([]fallback.
 	setting := func(slot *stations.Slot) fallback.Setting {
 		return fallback.Setting{Playlist: slot.Playlist, Consent: (*fallback.Consent)(schedule.Consent)}
 	}
-	var all []fallback.Program
+	var programs []fallback.Program
 	if a := schedule.At(now); a != nil && a.Playlist != "" {
-		all = append(all, fallback.Program{Setting: setting(a.Slot), Name: a.Name, Show: a.EpisodeName()})
+		programs = append(programs, fallback.Program{Setting: setting(a.Slot), Name: a.Name, Show: a.EpisodeName()})
 	}
 	var filler fallback.Program // plays nothing if there is no fallback
 	if stream.Fallback != "" {
@@ -79,14 +79,14 @@ func (l *lineup) programsAt(stream *stations.Stream, now time.Time) ([]fallback.
 			return nil, err
 		}
 	}
-	all = append(all, filler)
+	programs = append(programs, filler)
 	listed := map[string]bool{"": true}
 	for i := range schedule.Slots {
 		if slot := &schedule.Slots[i]; !slot.Show && !listed[slot.Playlist] {
 			listed[slot.Playlist] = true
-			all = append(all, fallback.Program{Setting: setting(slot)})
+			programs = append(programs, fallback.Program{Setting: setting(slot)})
 		}
 	}
-	*l = lineup{schedule, minute, all}
-	return all, nil
+	*l = lineup{schedule, minute, programs}
+	return programs, nil
 }

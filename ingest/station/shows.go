@@ -26,23 +26,23 @@ type Shows struct {
 // Recording reports whether a stream is recording a show, and whether a show has started or ended
 // since the recording began. It is first called 30 s into a recording. The recording is therefore
 // assigned to a show even if the presenter started a little early.
-func (s Shows) Recording(ctx context.Context, id media.LiveID) (show, over bool, err error) {
+func (s Shows) Recording(ctx context.Context, id media.LiveID) (isShow, showChanged bool, err error) {
 	stream, err := s.Store.Get(ctx, id)
 	if err != nil || stream.Station == nil && stream.Schedule == nil {
 		return false, false, err
 	}
 	status, _ := s.Status(id)
 	name, known, err := s.Store.Episode(ctx, status.Session)
-	due := stream.Schedule.At(s.Now()).EpisodeName()
+	scheduledName := stream.Schedule.At(s.Now()).EpisodeName()
 	if err == nil && !known && stream.Schedule != nil {
 		if status.Recording.Duration < maxNewRecordingDuration {
-			name = due
+			name = scheduledName
 		}
 		if err = s.Store.SetEpisode(ctx, status.Session, name); errors.Is(err, state.ErrNotYet) {
 			return false, false, nil
 		}
 	}
-	return name != "", name != due, err
+	return name != "", name != scheduledName, err
 }
 
 // ReplayName returns the name of the show that a session has recorded, or "".

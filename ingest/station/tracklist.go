@@ -40,17 +40,17 @@ func (l *PlayLog) listTitles(ctx context.Context, video string) error {
 	if err != nil || len(plays) == 0 {
 		return err
 	}
-	link, err := l.catalog.Continuation(ctx, session.UUID)
+	continuation, err := l.catalog.Continuation(ctx, session.UUID)
 	if err != nil {
 		return err
 	}
-	v, err := l.catalog.Video(ctx, video)
+	replay, err := l.catalog.Video(ctx, video)
 	if err != nil {
 		return err
 	}
 	// If this replay continues an earlier one, it starts with the title that was playing at the
 	// rollover.
-	if link.Previous != "" {
+	if continuation.Previous != "" {
 		start := slices.IndexFunc(plays, func(p stations.Play) bool {
 			return p.Session == session.UUID || p.Session == broadcast.NextSession(session.UUID)
 		})
@@ -62,15 +62,15 @@ func (l *PlayLog) listTitles(ctx context.Context, video string) error {
 		}
 	}
 	plays = slices.DeleteFunc(plays, func(p stations.Play) bool { return p.Session != session.UUID })
-	list := trackList(plays, v.Duration, maxDescriptionBytes-len(v.Description)-len("\n\n"))
+	list := trackList(plays, replay.Duration, maxDescriptionBytes-len(replay.Description)-len("\n\n"))
 	if list == "" {
 		return nil
 	}
-	description := strings.TrimSpace(v.Description + "\n\n" + list)
+	description := strings.TrimSpace(replay.Description + "\n\n" + list)
 	// Only the first block of timestamped lines counts as chapters. If the description already has
 	// such lines, the track list must go before them.
-	if timeAtLineStart.MatchString(v.Description) {
-		description = list + "\n\n" + v.Description
+	if timeAtLineStart.MatchString(replay.Description) {
+		description = list + "\n\n" + replay.Description
 	}
 	_, err = l.catalog.UpdateVideo(ctx, video, catalog.VideoChange{Description: &description})
 	return err
@@ -80,7 +80,7 @@ var timeAtLineStart = regexp.MustCompile(`(?m)^\d{1,2}:\d{2}`)
 
 // trackList returns lines such as "1:02:03 Title" in ascending order. It stops before the result
 // would exceed the given size in bytes.
-func trackList(plays []stations.Play, length time.Duration, size int) string {
+func trackList(plays []stations.Play, duration time.Duration, maxBytes int) string {
 	var listed []stations.Play
 	for _, p := range plays {
 		if p.Position < cutMargin {
@@ -89,7 +89,7 @@ func trackList(plays []stations.Play, length time.Duration, size int) string {
 		last := len(listed) - 1
 		switch p.Title = cmp.Or(p.Title, p.Name); {
 		// Skip entries that have no title, start at the very end, or are out of order.
-		case p.Title == "", p.Position > length-cutMargin, last >= 0 && p.Position < listed[last].Position:
+		case p.Title == "", p.Position > duration-cutMargin, last >= 0 && p.Position < listed[last].Position:
 		case last >= 0 && p.Position-listed[last].Position < cutMargin: // nearly simultaneous: keep the later title
 			listed[last].Title = p.Title
 		default:
@@ -100,7 +100,7 @@ func trackList(plays []stations.Play, length time.Duration, size int) string {
 	for _, p := range listed {
 		seconds := int(p.Position / time.Second)
 		line := fmt.Sprintf("%d:%02d:%02d %s\n", seconds/3600, seconds/60%60, seconds%60, p.Title)
-		if list.Len()+len(line) > size {
+		if list.Len()+len(line) > maxBytes {
 			break
 		}
 		list.WriteString(line)

@@ -72,13 +72,13 @@ func parseOffer(body []byte) (*offer, error) {
 // pion answers with exactly those. It accepts either all layers or none, because OBS gives up if a
 // layer is missing.
 func acceptSimulcast(kind pion.RTPCodecType, m *sdp.MediaDescription) (rids []string, err error) {
-	labeled := false // packets carry the ID of their layer
+	hasRIDExtension := false // packets carry the ID of their layer
 	for _, a := range m.Attributes {
 		fields := strings.Split(a.Value, " ")
 		switch {
 		case len(fields) < 2:
 		case a.Key == "extmap" && fields[1] == sdp.SDESRTPStreamIDURI:
-			labeled = true
+			hasRIDExtension = true
 		case a.Key == "rid" && fields[1] == "send":
 			if fields[0] == "" || slices.Contains(rids, fields[0]) {
 				return nil, httpError(http.StatusBadRequest, "every simulcast layer must have its own rid")
@@ -88,7 +88,7 @@ func acceptSimulcast(kind pion.RTPCodecType, m *sdp.MediaDescription) (rids []st
 			}
 		}
 	}
-	if _, offered := m.Attribute("simulcast"); !offered || !labeled || len(rids) == 0 || kind != pion.RTPCodecTypeVideo {
+	if _, offered := m.Attribute("simulcast"); !offered || !hasRIDExtension || len(rids) == 0 || kind != pion.RTPCodecTypeVideo {
 		// A client whose simulcast is not accepted sends its first layer.
 		m.Attributes = slices.DeleteFunc(m.Attributes, func(a sdp.Attribute) bool { return a.Key == "simulcast" || a.Key == "rid" })
 		return nil, nil
@@ -109,25 +109,25 @@ func chooseCodec(kind pion.RTPCodecType, m *sdp.MediaDescription) (offeredTrack,
 			continue
 		}
 		name, _, _ := strings.Cut(formatAttribute(m, "rtpmap", id), "/")
-		t := offeredTrack{kind: kind, codec: pion.RTPCodecParameters{PayloadType: pion.PayloadType(payloadType)}}
-		c := &t.codec.RTPCodecCapability
-		c.MimeType, c.ClockRate, c.SDPFmtpLine = kind.String()+"/"+name, 90000, formatAttribute(m, "fmtp", id)
-		switch strings.ToLower(c.MimeType) {
+		offered := offeredTrack{kind: kind, codec: pion.RTPCodecParameters{PayloadType: pion.PayloadType(payloadType)}}
+		capability := &offered.codec.RTPCodecCapability
+		capability.MimeType, capability.ClockRate, capability.SDPFmtpLine = kind.String()+"/"+name, 90000, formatAttribute(m, "fmtp", id)
+		switch strings.ToLower(capability.MimeType) {
 		case "video/h264":
-			t.format = &format.H264{PacketizationMode: 1} // also reads mode 0
+			offered.format = &format.H264{PacketizationMode: 1} // also reads mode 0
 		case "video/h265":
-			t.format = &format.H265{}
+			offered.format = &format.H265{}
 		case "video/av1":
-			t.format = &format.AV1{}
+			offered.format = &format.AV1{}
 		case "audio/opus":
-			t.format, c.ClockRate, c.Channels = &format.Opus{ChannelCount: 2}, 48000, 2
+			offered.format, capability.ClockRate, capability.Channels = &format.Opus{ChannelCount: 2}, 48000, 2
 		default:
 			if i == 0 && len(name) <= maxCodecName {
 				rejection.Format = strings.ToValidUTF8(name, "")
 			}
 			continue
 		}
-		return t, nil
+		return offered, nil
 	}
 	return offeredTrack{}, rejection
 }

@@ -118,17 +118,17 @@ func (s *Server) createSession(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	p, err := s.admit(r)
+	sess, err := s.admit(r)
 	if err != nil {
 		return err
 	}
-	answer, err := p.start(r.Context(), broadcast.Request{Key: key, Encoder: clientName(r.UserAgent())}, offer)
+	answer, err := sess.start(r.Context(), broadcast.Request{Key: key, Encoder: clientName(r.UserAgent())}, offer)
 	if err != nil {
-		p.close(broadcast.Lost)
+		sess.close(broadcast.Lost)
 		return err
 	}
-	go p.run()
-	webrtc.WriteAnswer(w, Path+"/"+p.id, answer)
+	go sess.run()
+	webrtc.WriteAnswer(w, Path+"/"+sess.id, answer)
 	return nil
 }
 
@@ -146,29 +146,29 @@ func clientName(userAgent string) string {
 
 // admit registers a session, which the caller must run or close.
 func (s *Server) admit(r *http.Request) (_ *session, err error) {
-	p := newSession(s, rand.Text())
+	sess := newSession(s, rand.Text())
 	remote, _ := netip.ParseAddrPort(r.RemoteAddr)
-	if p.peer, err = s.opts.Limiter.Admit(remote, func() { p.cancel(errLost) }); err != nil {
-		p.cancel(err)
+	if sess.peer, err = s.opts.Limiter.Admit(remote, func() { sess.cancel(errLost) }); err != nil {
+		sess.cancel(err)
 		return nil, httpError(http.StatusServiceUnavailable, err.Error())
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.ctx.Err() != nil {
-		p.peer.Release()
+		sess.peer.Release()
 		return nil, openError(broadcast.ErrStopping)
 	}
-	s.sessions[p.id] = p
+	s.sessions[sess.id] = sess
 	s.running.Add(1)
-	return p, nil
+	return sess, nil
 }
 
-func (s *Server) removeSession(p *session, terminated bool) {
+func (s *Server) removeSession(sess *session, terminated bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.sessions, p.id)
+	delete(s.sessions, sess.id)
 	if terminated {
-		s.terminated.Add(p.id, struct{}{})
+		s.terminated.Add(sess.id, struct{}{})
 	}
 }
 
@@ -177,22 +177,22 @@ func (s *Server) removeSession(p *session, terminated bool) {
 // reset since the session started.
 func (s *Server) serveSession(w http.ResponseWriter, r *http.Request, id string) error {
 	s.mu.Lock()
-	p, terminated := s.sessions[id], s.terminated.Contains(id)
+	sess, terminated := s.sessions[id], s.terminated.Contains(id)
 	s.mu.Unlock()
 	switch {
 	case terminated:
 		return httpError(http.StatusGone, "the server ended this session; the studio shows why")
-	case p == nil:
+	case sess == nil:
 		return httpError(http.StatusNotFound, "session not found")
 	case r.Method == http.MethodDelete:
-		p.markDeleted()
+		sess.markDeleted()
 		select {
-		case <-p.closed:
+		case <-sess.closed:
 		case <-time.After(deleteTimeout):
 		}
 		return nil
 	case r.Method == http.MethodPatch:
-		return webrtc.Patch(w, r, p.pc)
+		return webrtc.Patch(w, r, sess.pc)
 	}
 	w.WriteHeader(http.StatusNoContent)
 	return nil

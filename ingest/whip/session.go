@@ -75,83 +75,83 @@ type trackPacket struct {
 }
 
 func newSession(s *Server, id string) *session {
-	p := &session{server: s, id: id, deleted: make(chan struct{}), closed: make(chan struct{}), tracks: map[trackID]*track{}}
-	p.ctx, p.cancel = context.WithCancelCause(s.ctx)
-	p.markDeleted = sync.OnceFunc(func() {
-		close(p.deleted)
-		p.cancel(errDeleted)
+	sess := &session{server: s, id: id, deleted: make(chan struct{}), closed: make(chan struct{}), tracks: map[trackID]*track{}}
+	sess.ctx, sess.cancel = context.WithCancelCause(s.ctx)
+	sess.markDeleted = sync.OnceFunc(func() {
+		close(sess.deleted)
+		sess.cancel(errDeleted)
 	})
-	return p
+	return sess
 }
 
 // start opens the stream and returns the answer. Its errors are meant for the client.
-func (p *session) start(ctx context.Context, r broadcast.Request, o *offer) (answer []byte, err error) {
-	if p.ingestSession, err = p.peer.Open(ctx, r); err != nil {
+func (sess *session) start(ctx context.Context, r broadcast.Request, o *offer) (answer []byte, err error) {
+	if sess.ingestSession, err = sess.peer.Open(ctx, r); err != nil {
 		return nil, openError(err)
 	}
 	if o.unsupported != nil {
-		p.ingestSession.Reject(*o.unsupported)
+		sess.ingestSession.Reject(*o.unsupported)
 		return nil, httpError(http.StatusUnprocessableEntity, "the offer must include H.264, H.265 or AV1 for video, and Opus for audio")
 	}
-	if answer, err = p.negotiate(ctx, o); err != nil {
+	if answer, err = sess.negotiate(ctx, o); err != nil {
 		return nil, httpError(http.StatusBadRequest, "invalid offer: "+err.Error())
 	}
 	return answer, nil
 }
 
 // negotiate sets up the RTP receiver and the peer connection, and returns the SDP answer.
-func (p *session) negotiate(ctx context.Context, o *offer) (answer []byte, err error) {
+func (sess *session) negotiate(ctx context.Context, o *offer) (answer []byte, err error) {
 	var formats []format.Format
 	for _, t := range o.tracks {
 		formats = append(formats, t.format)
 	}
-	p.receiver, err = rtp.NewReceiver(p.ctx, p.ingestSession, formats, rtp.Options{ReorderDelay: reorderDelay, OnKeyframeNeeded: p.requestKeyframe})
+	sess.receiver, err = rtp.NewReceiver(sess.ctx, sess.ingestSession, formats, rtp.Options{ReorderDelay: reorderDelay, OnKeyframeNeeded: sess.requestKeyframe})
 	if err != nil {
 		return nil, err
 	}
 	for i, t := range o.tracks {
-		if err := p.addTrack(t, p.receiver.Tracks[i]); err != nil {
+		if err := sess.addTrack(t, sess.receiver.Tracks[i]); err != nil {
 			return nil, err
 		}
 	}
-	if p.pc, err = newConnection(p.server.opts.Endpoint, o.tracks); err != nil {
+	if sess.pc, err = newConnection(sess.server.opts.Endpoint, o.tracks); err != nil {
 		return nil, err
 	}
-	p.input = make(chan trackPacket, inputQueueSize)
-	p.pc.OnTrack(p.readTrack)
-	p.pc.OnConnectionStateChange(func(state pion.PeerConnectionState) {
+	sess.input = make(chan trackPacket, inputQueueSize)
+	sess.pc.OnTrack(sess.readTrack)
+	sess.pc.OnConnectionStateChange(func(state pion.PeerConnectionState) {
 		switch state {
 		case pion.PeerConnectionStateDisconnected, pion.PeerConnectionStateFailed:
-			p.cancel(errLost)
+			sess.cancel(errLost)
 		case pion.PeerConnectionStateClosed:
-			p.cancel(errClosed)
+			sess.cancel(errClosed)
 		}
 	})
-	if answer, err = p.server.opts.Endpoint.Answer(ctx, p.pc, o.description); err != nil {
+	if answer, err = sess.server.opts.Endpoint.Answer(ctx, sess.pc, o.description); err != nil {
 		return nil, err
 	}
 	return addPreferences(answer)
 }
 
 // addTrack registers an offered track, or each of its layers.
-func (p *session) addTrack(t offeredTrack, first *rtp.Track) error {
+func (sess *session) addTrack(t offeredTrack, first *rtp.Track) error {
 	if t.rids == nil {
-		p.tracks[trackID{kind: t.kind}] = &track{Track: first}
+		sess.tracks[trackID{kind: t.kind}] = &track{Track: first}
 		return nil
 	}
-	p.tracks[trackID{t.kind, t.rids[0]}] = &track{Track: first}
+	sess.tracks[trackID{t.kind, t.rids[0]}] = &track{Track: first}
 	for _, rid := range t.rids[1:] {
-		layer, err := p.receiver.AddLayer()
+		layer, err := sess.receiver.AddLayer()
 		if err != nil {
 			return err
 		}
-		p.tracks[trackID{t.kind, rid}] = &track{Track: layer}
+		sess.tracks[trackID{t.kind, rid}] = &track{Track: layer}
 	}
 	return nil
 }
 
 // readTrack forwards a track's packets and sender reports until the connection closes.
-func (p *session) readTrack(remote *pion.TrackRemote, receiver *pion.RTPReceiver) {
+func (sess *session) readTrack(remote *pion.TrackRemote, receiver *pion.RTPReceiver) {
 	id, readRTCP := trackID{remote.Kind(), remote.RID()}, receiver.ReadRTCP
 	if id.rid != "" {
 		readRTCP = func() ([]rtcp.Packet, interceptor.Attributes, error) { return receiver.ReadSimulcastRTCP(id.rid) }
@@ -159,8 +159,8 @@ func (p *session) readTrack(remote *pion.TrackRemote, receiver *pion.RTPReceiver
 	forward := func(in trackPacket) {
 		in.track, in.at = id, time.Now()
 		select {
-		case p.input <- in:
-		case <-p.ctx.Done():
+		case sess.input <- in:
+		case <-sess.ctx.Done():
 		}
 	}
 	var reports sync.WaitGroup
@@ -190,60 +190,60 @@ func (p *session) readTrack(remote *pion.TrackRemote, receiver *pion.RTPReceiver
 const maxReadFailures = 100
 
 // run receives media until the connection ends, and then closes the session.
-func (p *session) run() {
-	err := p.receive()
+func (sess *session) run() {
+	err := sess.receive()
 	if errors.Is(err, errClosed) {
 		select {
-		case <-p.deleted:
+		case <-sess.deleted:
 			err = errDeleted
 		case <-time.After(deleteTimeout):
 		}
 	}
 	switch {
 	case errors.Is(err, errDeleted):
-		p.close(broadcast.Goodbye)
+		sess.close(broadcast.Goodbye)
 	case errors.Is(err, errLost), errors.Is(err, errClosed):
-		p.close(broadcast.Lost)
+		sess.close(broadcast.Lost)
 	default:
 		if rejection, ok := rtp.Rejection(err); ok {
-			p.ingestSession.Reject(rejection)
+			sess.ingestSession.Reject(rejection)
 		}
-		p.close(broadcast.Expelled)
+		sess.close(broadcast.Expelled)
 	}
 }
 
 // receive passes media to the stream, and returns why it stopped.
-func (p *session) receive() error {
+func (sess *session) receive() error {
 	ticker := time.NewTicker(keyframeInterval)
 	defer ticker.Stop()
 	for {
 		select {
-		case in := <-p.input:
-			if err := p.write(in); err != nil {
+		case in := <-sess.input:
+			if err := sess.write(in); err != nil {
 				return err
 			}
 		case <-ticker.C:
-			p.requestKeyframe()
-		case <-p.ingestSession.Done():
+			sess.requestKeyframe()
+		case <-sess.ingestSession.Done():
 			return broadcast.ErrExpelled
-		case <-p.ctx.Done():
-			for range len(p.input) {
-				_ = p.write(<-p.input) // the session ends either way
+		case <-sess.ctx.Done():
+			for range len(sess.input) {
+				_ = sess.write(<-sess.input) // the session ends either way
 			}
-			return context.Cause(p.ctx)
+			return context.Cause(sess.ctx)
 		}
 	}
 }
 
 // write passes a packet or report to its track. It ignores packets whose SSRC differs from the SSRC
 // of the track's first packet.
-func (p *session) write(in trackPacket) (err error) {
+func (sess *session) write(in trackPacket) (err error) {
 	defer func() {
 		if v := recover(); v != nil { // a bug in a codec parser must end only this stream, not crash the node
 			err = fmt.Errorf("%w: %v", rtp.ErrMalformed, v)
 		}
 	}()
-	t := p.tracks[in.track]
+	t := sess.tracks[in.track]
 	switch {
 	case t == nil:
 		return nil
@@ -255,7 +255,7 @@ func (p *session) write(in trackPacket) (err error) {
 	case t.ssrc != in.packet.SSRC:
 		return nil
 	}
-	if err := p.ingestSession.Received(in.packet.MarshalSize()); err != nil {
+	if err := sess.ingestSession.Received(in.packet.MarshalSize()); err != nil {
 		return err
 	}
 	return t.WriteRTP(in.packet, in.at)
@@ -264,34 +264,34 @@ func (p *session) write(in trackPacket) (err error) {
 // requestKeyframe requests a keyframe on all simulcast layers at once, because renditions need
 // aligned keyframes. It also repeats the bit rate limit, which senders apply on top of their own
 // estimate.
-func (p *session) requestKeyframe() {
+func (sess *session) requestKeyframe() {
 	packets := []rtcp.Packet{&rtcp.ReceiverReport{}} // a compound packet must start with a report
-	bitRate := &rtcp.ReceiverEstimatedMaximumBitrate{Bitrate: bitRateShare * float32(p.server.opts.MaxBitRate)}
-	for id, t := range p.tracks {
+	bitRate := &rtcp.ReceiverEstimatedMaximumBitrate{Bitrate: bitRateShare * float32(sess.server.opts.MaxBitRate)}
+	for id, t := range sess.tracks {
 		if id.kind == pion.RTPCodecTypeVideo && t.seen {
 			packets, bitRate.SSRCs = append(packets, &rtcp.PictureLossIndication{MediaSSRC: t.ssrc}), append(bitRate.SSRCs, t.ssrc)
 		}
 	}
 	if len(bitRate.SSRCs) > 0 {
-		_ = p.pc.WriteRTCP(append(packets, bitRate)) // a lost request is repeated
+		_ = sess.pc.WriteRTCP(append(packets, bitRate)) // a lost request is repeated
 	}
 }
 
 // close releases whatever admit and start have set up.
-func (p *session) close(d broadcast.Departure) {
+func (sess *session) close(d broadcast.Departure) {
 	// Record the outcome first, so that it is known by the time the client notices the disconnect.
-	p.server.removeSession(p, d == broadcast.Expelled && p.server.ctx.Err() == nil)
-	p.cancel(errLost)
-	if p.receiver != nil {
-		p.receiver.Close()
+	sess.server.removeSession(sess, d == broadcast.Expelled && sess.server.ctx.Err() == nil)
+	sess.cancel(errLost)
+	if sess.receiver != nil {
+		sess.receiver.Close()
 	}
-	if p.ingestSession != nil {
-		p.ingestSession.Close(d)
+	if sess.ingestSession != nil {
+		sess.ingestSession.Close(d)
 	}
-	if p.pc != nil {
-		_ = p.pc.GracefulClose()
+	if sess.pc != nil {
+		_ = sess.pc.GracefulClose()
 	}
-	p.peer.Release()
-	close(p.closed)
-	p.server.running.Done()
+	sess.peer.Release()
+	close(sess.closed)
+	sess.server.running.Done()
 }

@@ -25,7 +25,7 @@ var ImageFields = map[string]bool{"thumbnailfile": true, "previewfile": true, "a
 const MaxParts = 200
 
 // ReadQuery decodes and validates the request's query string into the given struct pointer.
-func (c *Call) ReadQuery(q any) error {
+func (c *Call) ReadQuery(dst any) error {
 	if c.Op.Query == nil {
 		return nil
 	}
@@ -35,7 +35,7 @@ func (c *Call) ReadQuery(q any) error {
 	}
 	tree, err := schema.FromValues(values)
 	if err == nil {
-		err = schema.Decode(tree, q, schema.Mode{Lenient: true, Form: true})
+		err = schema.Decode(tree, dst, schema.Mode{Lenient: true, Form: true})
 	}
 	return DecodeError(err, "query")
 }
@@ -52,7 +52,7 @@ func DecodeError(err error, location string) error {
 
 // readBody decodes and validates the request's body into the given pointer. The caller must call
 // the returned function when it no longer needs the decoded body.
-func (c *Call) readBody(b any) (done func(), err error) {
+func (c *Call) readBody(dst any) (done func(), err error) {
 	done = func() {}
 	if c.Op.Body == nil {
 		return done, nil
@@ -74,7 +74,7 @@ func (c *Call) readBody(b any) (done func(), err error) {
 		}
 		c.setReadDeadline(time.Now().Add(ImageTimeout))
 	}
-	err = c.decodeBody(contentType, params["boundary"], b)
+	err = c.decodeBody(contentType, params["boundary"], dst)
 	if err == nil && hasImages {
 		// net/http cancels the request if the deadline passes while the images are processed.
 		// Clearing the deadline is safe once the whole body has been read.
@@ -105,8 +105,8 @@ func (c *Call) UnsupportedType() error {
 
 // decodeBody reads the body as an image, JSON or a form, according to contentType, validates it,
 // and stores it in the given pointer.
-func (c *Call) decodeBody(contentType, boundary string, b any) error {
-	if image, ok := b.(*ImageBody); ok {
+func (c *Call) decodeBody(contentType, boundary string, dst any) error {
+	if image, ok := dst.(*ImageBody); ok {
 		if !slices.Contains(imageTypes, contentType) {
 			return c.UnsupportedType()
 		}
@@ -139,7 +139,7 @@ func (c *Call) decodeBody(contentType, boundary string, b any) error {
 	if err != nil {
 		return err
 	}
-	return schema.Decode(tree, b, mode)
+	return schema.Decode(tree, dst, mode)
 }
 
 // ReadAtMost reads all of r, or fails if it is longer than limit.

@@ -109,15 +109,15 @@ func (c *Call) Respond(reply any) error {
 	if err := e.Encode(reply); err != nil {
 		return fmt.Errorf("encode %s response: %w", c.Op.ID, err)
 	}
-	cache := "private, no-store"
+	cacheControl := "private, no-store"
 	if c.Request.Method == http.MethodGet || c.Request.Method == http.MethodHead {
 		if c.User == nil && c.Op.Access == Anyone && !c.dependsOnSecret() {
-			if cache = c.Op.Cache; cache == "" {
-				cache = "no-cache"
+			if cacheControl = c.Op.Cache; cacheControl == "" {
+				cacheControl = "no-cache"
 			}
 		}
 	}
-	return c.send(body.Bytes(), cache, "")
+	return c.send(body.Bytes(), cacheControl, "")
 }
 
 // dependsOnSecret reports whether the response may depend on a video's password or token, and so
@@ -128,11 +128,11 @@ func (c *Call) dependsOnSecret() bool {
 
 // send writes a body with the given Cache-Control value. An empty contentType means the operation's
 // ReplyType. A cacheable response gets an ETag, which makes revalidation cheap.
-func (c *Call) send(body []byte, cache, contentType string) error {
+func (c *Call) send(body []byte, cacheControl, contentType string) error {
 	h := c.Writer.Header()
 	h.Set("Content-Type", cmp.Or(contentType, c.Op.ReplyType))
-	h.Set("Cache-Control", cache)
-	if !strings.Contains(cache, "no-store") {
+	h.Set("Cache-Control", cacheControl)
+	if !strings.Contains(cacheControl, "no-store") {
 		h.Add("Vary", "Authorization, Cookie, Host")
 		sum := sha256.Sum256(body)
 		tag := `"` + base64.RawURLEncoding.EncodeToString(sum[:12]) + `"`
@@ -152,8 +152,8 @@ func (c *Call) send(body []byte, cache, contentType string) error {
 
 // etagMatches reports whether an If-None-Match header matches an entity tag (RFC 9110, section
 // 13.1.2).
-func etagMatches(field, tag string) bool {
-	for candidate := range strings.SplitSeq(field, ",") {
+func etagMatches(header, tag string) bool {
+	for candidate := range strings.SplitSeq(header, ",") {
 		candidate = strings.TrimPrefix(strings.TrimSpace(candidate), "W/")
 		if candidate == tag || candidate == "*" {
 			return true

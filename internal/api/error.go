@@ -89,32 +89,32 @@ type ErrorMap struct {
 // Convert converts any error to an Error.
 func (m ErrorMap) Convert(err error) *Error {
 	var (
-		e        *Error
-		field    *FieldError
+		apiErr        *Error
+		fieldErr    *FieldError
 		refusal  *state.Refusal
 		tooLarge *http.MaxBytesError
 		httpErr  *httpd.Error
 		throttle *auth.ErrThrottled
 	)
 	switch {
-	case errors.As(err, &e):
-		return e
-	case errors.As(err, &field):
-		return InvalidFields(schema.FieldErrors{*field}, "body")
+	case errors.As(err, &apiErr):
+		return apiErr
+	case errors.As(err, &fieldErr):
+		return InvalidFields(schema.FieldErrors{*fieldErr}, "body")
 	case errors.As(err, &throttle):
 		return &Error{
 			Status: http.StatusTooManyRequests, Code: CodeTooManyRequests, RetryAfter: throttle.RetryAfter,
 			Detail: "Too many attempts. Try again later.",
 		}
 	case errors.As(err, &refusal):
-		e = CodeErrorf(http.StatusBadRequest, refusal.Code, refusal.Text)
+		apiErr = CodeErrorf(http.StatusBadRequest, refusal.Code, refusal.Text)
 		if s, ok := m.Statuses[refusal.Code]; ok {
-			e.Status = s
+			apiErr.Status = s
 		}
 		if c, ok := m.Codes[refusal.Code]; ok {
-			e.Code = c
+			apiErr.Code = c
 		}
-		return e
+		return apiErr
 	case errors.Is(err, state.ErrUnavailable) && errors.Is(err, state.ErrDiskFull):
 		return &Error{
 			Status: http.StatusServiceUnavailable, Code: CodeUnavailable, RetryAfter: unavailableRetryAfter, Cause: err,
@@ -156,14 +156,14 @@ func (e *Error) Problem() Problem {
 	if e.Code == CodeUnavailable && errors.Is(e.Cause, state.ErrNoQuorum) {
 		p.Reason = codeNoQuorum
 	}
-	for _, m := range e.Fields {
-		if m.Field == "" {
+	for _, fieldErr := range e.Fields {
+		if fieldErr.Field == "" {
 			continue
 		}
 		if p.InvalidParams == nil {
 			p.InvalidParams = map[string]InvalidParam{}
 		}
-		p.InvalidParams[m.Field] = InvalidParam{Msg: m.Text, Path: m.Field, Location: e.Location}
+		p.InvalidParams[fieldErr.Field] = InvalidParam{Msg: fieldErr.Text, Path: fieldErr.Field, Location: e.Location}
 	}
 	return p
 }

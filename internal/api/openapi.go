@@ -73,7 +73,7 @@ var accessNames = map[Access]string{Anyone: "anyone", User: "user", Owner: "owne
 
 // describeOperation returns the OpenAPI Operation Object for an operation.
 func describeOperation(o *Operation, gen *schema.Generator) schema.Object {
-	d := schema.Object{
+	description := schema.Object{
 		"operationId": o.ID,
 		"summary":     o.Summary,
 		"tags":        []any{operationTag(o)},
@@ -81,20 +81,20 @@ func describeOperation(o *Operation, gen *schema.Generator) schema.Object {
 		"x-access":    accessNames[o.Access],
 	}
 	if o.Access != Anyone {
-		d["security"] = []any{schema.Object{"bearer": []any{}}, schema.Object{"cookie": []any{}}, schema.Object{"oauth": []any{}}}
+		description["security"] = []any{schema.Object{"bearer": []any{}}, schema.Object{"cookie": []any{}}, schema.Object{"oauth": []any{}}}
 	}
 	if parameters := describeParameters(o, gen); len(parameters) > 0 {
-		d["parameters"] = parameters
+		description["parameters"] = parameters
 	}
 	if o.Body == nil {
-		return d
+		return description
 	}
 	content := schema.Object{}
 	for _, t := range o.BodyTypes {
 		content[t] = schema.Object{"schema": bodySchema(o, gen)}
 	}
-	d["requestBody"] = schema.Object{"required": true, "content": content}
-	return d
+	description["requestBody"] = schema.Object{"required": true, "content": content}
+	return description
 }
 
 func bodySchema(o *Operation, gen *schema.Generator) schema.Object {
@@ -126,25 +126,25 @@ var wildcard = regexp.MustCompile(`\{(\w+)\}`)
 // describeParameters returns the OpenAPI Parameter Objects for an operation's path, query and
 // headers.
 func describeParameters(o *Operation, gen *schema.Generator) []any {
-	var all []any
+	var parameters []any
 	for _, m := range wildcard.FindAllStringSubmatch(o.Path, -1) {
 		p := schema.Object{"name": m[1], "in": "path", "required": true, "schema": schema.Object{"type": "string"}}
 		if o.Subject != nil && o.Subject.Description != "" && m[1] == "id" {
 			p["description"] = o.Subject.Description
 		}
-		all = append(all, p)
+		parameters = append(parameters, p)
 	}
 	if o.Query != nil {
-		all = append(all, gen.Parameters(o.Query)...)
+		parameters = append(parameters, gen.Parameters(o.Query)...)
 	}
 	if o.Subject == VideoSubject || o.Subject == LiveSubject {
-		all = append(all, schema.Object{
+		parameters = append(parameters, schema.Object{
 			"name": HeaderVideoPassword, "in": "header", "schema": schema.Object{"type": "string"}, "description": "The password of a password-protected video (privacy 5).",
 		}, schema.Object{
 			"name": media.TokenKey, "in": "query", "schema": schema.Object{"type": "string"}, "description": "A media token, used instead of a login or video password.",
 		})
 	}
-	return all
+	return parameters
 }
 
 // describeResponses lists an operation's successful response and its foreseeable errors.
@@ -168,7 +168,7 @@ func describeResponses(o *Operation, gen *schema.Generator) schema.Object {
 	default:
 		success["content"] = schema.Object{o.ReplyType: schema.Object{"schema": gen.Reply(o.Reply)}}
 	}
-	all := schema.Object{strconv.Itoa(o.Status): success}
+	responses := schema.Object{strconv.Itoa(o.Status): success}
 	problem := schema.Object{"$ref": "#/components/responses/Problem"}
 	for _, p := range []struct {
 		status  int
@@ -183,12 +183,12 @@ func describeResponses(o *Operation, gen *schema.Generator) schema.Object {
 		{http.StatusTooManyRequests, o.SkipAuth},
 	} {
 		if p.applies {
-			all[strconv.Itoa(p.status)] = problem
+			responses[strconv.Itoa(p.status)] = problem
 		}
 	}
 	if o.AltStatus != 0 {
-		all[strconv.Itoa(o.AltStatus)] = schema.Object{"description": "The upload is incomplete. Send the next chunk."}
+		responses[strconv.Itoa(o.AltStatus)] = schema.Object{"description": "The upload is incomplete. Send the next chunk."}
 	}
-	all["default"] = problem
-	return all
+	responses["default"] = problem
+	return responses
 }

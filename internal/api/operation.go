@@ -115,7 +115,7 @@ func TypeOf[T any]() reflect.Type {
 }
 
 // Handle completes o with a typed handler. Q, B and R are the types of the query, body and reply.
-func Handle[Q, B, R any](o Operation, f func(*Call, *Q, *B) (R, error)) Operation {
+func Handle[Q, B, R any](o Operation, handler func(*Call, *Q, *B) (R, error)) Operation {
 	o.Query, o.Body, o.Reply = TypeOf[Q](), TypeOf[B](), TypeOf[R]()
 	switch o.Body {
 	case nil:
@@ -144,7 +144,7 @@ func Handle[Q, B, R any](o Operation, f func(*Call, *Q, *B) (R, error)) Operatio
 			return err
 		}
 		defer done()
-		reply, err := f(c, &q, &b)
+		reply, err := handler(c, &q, &b)
 		if err != nil {
 			return err
 		}

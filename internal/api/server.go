@@ -141,14 +141,14 @@ func (s *Server) handler(op *Operation) http.HandlerFunc {
 
 // writeError writes an error response and logs server errors. It logs a 503 only if a change has an
 // unknown outcome. Other 503 errors are routine, or are logged where they arise.
-func (s *Server) writeError(w http.ResponseWriter, r *http.Request, id string, err error) {
+func (s *Server) writeError(w http.ResponseWriter, r *http.Request, operationID string, err error) {
 	apiErr := s.Errors.Convert(err)
 	switch {
 	case apiErr.Status < http.StatusInternalServerError:
 	case apiErr.Status != http.StatusServiceUnavailable:
-		s.Log.ErrorContext(r.Context(), "API request failed", "call", id, "status", apiErr.Status, "error", cmp.Or(apiErr.Cause, err))
+		s.Log.ErrorContext(r.Context(), "API request failed", "call", operationID, "status", apiErr.Status, "error", cmp.Or(apiErr.Cause, err))
 	case apiErr.Code == CodeUnknownOutcome && r.Context().Err() == nil:
-		s.Log.WarnContext(r.Context(), "change was not confirmed", "call", id, "error", err)
+		s.Log.WarnContext(r.Context(), "change was not confirmed", "call", operationID, "error", err)
 	}
 	apiErr.write(w)
 }

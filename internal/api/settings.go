@@ -45,11 +45,11 @@ type SettingRequest struct {
 
 // redactSetting returns the part of a stored setting that replies may contain. The function
 // argument is Setting.Show. If that function is nil, redactSetting returns the whole setting.
-func redactSetting[Stored, Out any](f func(Stored) Out, value Stored) *Out {
-	if f == nil {
+func redactSetting[Stored, Out any](show func(Stored) Out, value Stored) *Out {
+	if show == nil {
 		return any(&value).(*Out)
 	}
-	return new(f(value))
+	return new(show(value))
 }
 
 // settingReply is the reply to GET and PUT: the setting and the state of its background jobs.
@@ -117,18 +117,18 @@ func (s Setting[In, Stored, Out]) put(c *Call, _ *None, in *In) (settingReply[Ou
 	if err != nil {
 		return reply, err
 	}
-	r := SettingRequest{Video: &c.Video, User: c.Caller(), Admin: auth.CanAdminister(c.Caller())}
+	request := SettingRequest{Video: &c.Video, User: c.Caller(), Admin: auth.CanAdminister(c.Caller())}
 	if old != nil && s.KeepsTarget != nil && s.KeepsTarget(*in, *old) {
-		r.Admin = byAdmin
+		request.Admin = byAdmin
 	}
-	stored, err := s.Save(c.Context(), r, *in, old)
+	stored, err := s.Save(c.Context(), request, *in, old)
 	if errors.Is(err, fetch.ErrForbidden) {
 		return reply, CodeErrorf(http.StatusForbidden, CodePrivateAddress, "Only an administrator can use an address on a private network.")
 	} else if err != nil {
 		return reply, err
 	}
 	reply.Value = redactSetting(s.Show, stored)
-	return reply, c.Server.Settings.Set(c.Context(), c.Video.LiveID(), s.Name, stored, r.Admin)
+	return reply, c.Server.Settings.Set(c.Context(), c.Video.LiveID(), s.Name, stored, request.Admin)
 }
 
 // JobStatus is the state of the background work for a stream's setting.

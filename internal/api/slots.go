@@ -31,13 +31,13 @@ func NewSlots(size int, busyMessage string) *Slots {
 
 // Acquire waits until the user gets a slot, and returns a function that releases the slot. It
 // returns a 503 error after 10 seconds.
-func (s *Slots) Acquire(ctx context.Context, user int64) (done func(), err error) {
+func (s *Slots) Acquire(ctx context.Context, userID int64) (done func(), err error) {
 	timeout := time.NewTimer(10 * time.Second)
 	defer timeout.Stop()
 	for {
-		ok, released := s.tryAcquire(user)
+		ok, released := s.tryAcquire(userID)
 		if ok {
-			return func() { s.release(user) }, nil
+			return func() { s.release(userID) }, nil
 		}
 		select {
 		case <-released:
@@ -54,20 +54,20 @@ func (s *Slots) Acquire(ctx context.Context, user int64) (done func(), err error
 
 // tryAcquire acquires a slot for the user without waiting. If it cannot, it returns a channel that
 // is closed when any slot is next released.
-func (s *Slots) tryAcquire(user int64) (ok bool, released <-chan struct{}) {
+func (s *Slots) tryAcquire(userID int64) (ok bool, released <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.heldByUser[user] || len(s.heldByUser) >= s.size {
+	if s.heldByUser[userID] || len(s.heldByUser) >= s.size {
 		return false, s.released
 	}
-	s.heldByUser[user] = true
+	s.heldByUser[userID] = true
 	return true, nil
 }
 
-func (s *Slots) release(user int64) {
+func (s *Slots) release(userID int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.heldByUser, user)
+	delete(s.heldByUser, userID)
 	close(s.released)
 	s.released = make(chan struct{})
 }

@@ -28,20 +28,20 @@ var (
 
 // CheckOwner returns a 403 error if the operation's Access is Owner and the argument says that the
 // caller may not manage the resource in the path.
-func (c *Call) CheckOwner(manages bool) error {
-	if c.Op.Access == Owner && !manages {
+func (c *Call) CheckOwner(mayManage bool) error {
+	if c.Op.Access == Owner && !mayManage {
 		return Errorf(http.StatusForbidden, "You don't have permission to manage another user's content.")
 	}
 	return nil
 }
 
 // loadVideo is the Subject.Load function of videos and live streams.
-func (c *Call) loadVideo(id string, live bool) (err error) {
+func (c *Call) loadVideo(id string, mustBeLive bool) (err error) {
 	c.Video, err = c.Server.Catalog.Video(c.Context(), id)
 	switch {
 	case err != nil:
 		return NotFound(err, "Video not found")
-	case live && !c.Video.IsLive:
+	case mustBeLive && !c.Video.IsLive:
 		return Errorf(http.StatusNotFound, "Live video not found")
 	case c.Op.SkipVideoCheck:
 		return nil

@@ -75,13 +75,13 @@ func (n *features) mountAPI() (*rest.API, error) {
 		n.mux.Handle(prefix, api)
 	}
 	// Forward the requests that concern another node's board, or an upload on another node.
-	boards := machine.Forward(api, n.proxy, n.agent.ID(), n.agent.Knows)
-	n.mux.Handle(appliance.BoardPath, boards)
-	n.mux.Handle(appliance.BoardPath+"/", boards)
-	uploads := n.uploads.ForwardToOwner(api, n.proxy, n.agent.Knows)
+	boardHandler := machine.Forward(api, n.proxy, n.agent.ID(), n.agent.Knows)
+	n.mux.Handle(appliance.BoardPath, boardHandler)
+	n.mux.Handle(appliance.BoardPath+"/", boardHandler)
+	uploadHandler := n.uploads.ForwardToOwner(api, n.proxy, n.agent.Knows)
 	for _, path := range []string{rest.ResumablePath, rest.MakingPath} {
-		n.mux.Handle(path, uploads)
-		n.mux.Handle(path+"/{$}", uploads)
+		n.mux.Handle(path, uploadHandler)
+		n.mux.Handle(path+"/{$}", uploadHandler)
 	}
 	torrents := n.replays.Torrents(vod.TorrentOptions{
 		Origin: api.Origin,
@@ -115,9 +115,9 @@ func (n nodeStatus) Status() rest.NodeStatus {
 func ingestRoutes(board *nodes.Board) func() []rest.Way {
 	return func() []rest.Way {
 		var all []rest.Way
-		for _, w := range board.Routes() {
-			if w.Alive && !w.Draining {
-				all = append(all, rest.Way{Node: w.Node, Name: board.NameOf(w.Node), Self: w.Self, Site: w.Site, URL: w.URL, RTMP: w.RTMP})
+		for _, route := range board.Routes() {
+			if route.Alive && !route.Draining {
+				all = append(all, rest.Way{Node: route.Node, Name: board.NameOf(route.Node), Self: route.Self, Site: route.Site, URL: route.URL, RTMP: route.RTMP})
 			}
 		}
 		return all

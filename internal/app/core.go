@@ -66,14 +66,14 @@ func newCore(cfg *config.Config, o Options) *core {
 
 // lockData creates and locks the data directory, and removes a stale addresses.json. It must
 // precede any other use of the directory, because another node may be running in it.
-func lockData(data string) (unlock func(), err error) {
-	if err := os.MkdirAll(data, 0o700); err != nil {
+func lockData(dataDir string) (unlock func(), err error) {
+	if err := os.MkdirAll(dataDir, 0o700); err != nil {
 		return nil, fmt.Errorf("create data directory: %w; choose another with --data", err)
 	}
-	if unlock, err = session.Lock(data); err != nil {
+	if unlock, err = session.Lock(dataDir); err != nil {
 		return nil, err
 	}
-	if err := listen.RemoveAddresses(data); err != nil {
+	if err := listen.RemoveAddresses(dataDir); err != nil {
 		unlock()
 		return nil, err
 	}

@@ -46,10 +46,10 @@ type database struct {
 // openDatabase opens the replicated state and creates the initial data, such as the root user (see
 // setUpState).
 func openDatabase(ctx context.Context, s *sockets) (_ *database, err error) {
-	n, c := &database{sockets: s}, s.cfg.Cluster
+	n, clusterCfg := &database{sockets: s}, s.cfg.Cluster
 	o := agent.Options{
-		Data: n.cfg.Data, Listen: c.Listen, Timing: cluster.Timing(c.Timing), Registry: commands(n.opts.Version),
-		Name: c.Name, Site: c.Site, URL: c.URL, Advertise: c.Advertise, RTMP: n.rtmpAddresses,
+		Data: n.cfg.Data, Listen: clusterCfg.Listen, Timing: cluster.Timing(clusterCfg.Timing), Registry: commands(n.opts.Version),
+		Name: clusterCfg.Name, Site: clusterCfg.Site, URL: clusterCfg.URL, Advertise: clusterCfg.Advertise, RTMP: n.rtmpAddresses,
 		ShareSocket: n.http.offerHTTP3, Log: n.log, Metrics: n.metrics, Now: n.clock.Now,
 	}
 	if n.helper != nil {

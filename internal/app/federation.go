@@ -15,15 +15,15 @@ import (
 // newFederation builds the service that federates with other instances over ActivityPub. If the
 // node has no federation URL, the service is built with federation turned off.
 func (n *services) newFederation(ctx context.Context) (_ *federation.Service, err error) {
-	files := federation.Downloads{Movies: replica.NewMovies(n.replicas)}
+	downloads := federation.Downloads{Movies: replica.NewMovies(n.replicas)}
 	o := federation.Options{
 		BaseURL: n.cfg.FederationURL(), OnTrial: n.urlOnTrial, Version: n.opts.Version, Private: n.cfg.Federation.Private,
 		State: n.cluster, Catalog: n.catalog, Faces: n.avatars, EarliestTime: n.agent.Now,
 		Busy:    func() bool { return len(n.hub.Streams()) > 0 },
 		Viewers: n.viewerCount, AddViews: n.audience.Add, NewEdge: n.newEdge, EdgePrefix: edge.Prefix,
-		FileSizes:      files.FileSizes,
-		Qualities:      files.Qualities,
-		IsMP3:          files.IsMP3,
+		FileSizes:      downloads.FileSizes,
+		Qualities:      downloads.Qualities,
+		IsMP3:          downloads.IsMP3,
 		NotEpisodes:    n.stations.BetweenShows,
 		ListedSegments: n.listedSegments,
 		Log:            n.log, Metrics: n.metrics,

@@ -72,10 +72,10 @@ func (n *outputs) serveHTTP() {
 	n.mux.Handle("/healthz", http.HandlerFunc(n.health.HandleAlive))
 	n.mux.Handle("/readyz", http.HandlerFunc(n.health.HandleReady))
 	n.mux.Handle("/metrics", httpd.RestrictToNetworks(n.cfg.Metrics.Allow, obs.MetricsHandler(n.metrics, n.log)))
-	s := n.http
-	if s.quic != nil {
-		n.serve(untilCanceled("http3 socket", s.quic.Run))
-	} else if s.h3 != nil {
+	listeners := n.http
+	if listeners.quic != nil {
+		n.serve(untilCanceled("http3 socket", listeners.quic.Run))
+	} else if listeners.h3 != nil {
 		n.addrs["http3"] = n.agent.Addr()
 	}
 	server := httpd.New(httpd.Options{
@@ -88,12 +88,12 @@ func (n *outputs) serveHTTP() {
 		n.hls.Close() // releases blocked playlist requests
 		return server.Shutdown(ctx)
 	}
-	n.serve(actor{"http", func() error { return server.Serve(s.plain) }, shutdown})
-	if s.secure != nil {
-		n.serve(actor{"https", func() error { return server.ServeTLS(s.secure, n.tls) }, shutdown})
+	n.serve(actor{"http", func() error { return server.Serve(listeners.plain) }, shutdown})
+	if listeners.secure != nil {
+		n.serve(actor{"https", func() error { return server.ServeTLS(listeners.secure, n.tls) }, shutdown})
 	}
-	if s.h3 != nil {
-		n.serve(untilCanceled("http3", func(ctx context.Context) error { return s.h3.Run(ctx, server, n.tls) }))
+	if listeners.h3 != nil {
+		n.serve(untilCanceled("http3", func(ctx context.Context) error { return listeners.h3.Run(ctx, server, n.tls) }))
 	}
 	if n.acme != nil {
 		n.serve(untilCanceled("certificates", n.acme.Run))

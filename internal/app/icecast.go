@@ -16,7 +16,7 @@ func listenIcecast(ctx context.Context, n *core) (attachFunc, error) {
 	if n.cfg.Icecast == "" {
 		return nil, nil
 	}
-	l, err := n.listenTCP(ctx, "icecast", n.cfg.Icecast, n.cfg.Radio.MaxListeners+2*n.cfg.Ingest.MaxConnections)
+	listener, err := n.listenTCP(ctx, "icecast", n.cfg.Icecast, n.cfg.Radio.MaxListeners+2*n.cfg.Ingest.MaxConnections)
 	if err != nil {
 		return nil, err
 	}
@@ -26,7 +26,7 @@ func listenIcecast(ctx context.Context, n *core) (attachFunc, error) {
 			rest.Field{Name: "host", Value: "{host}"}, rest.Field{Name: "port", Value: "{port}"}, rest.Field{Name: "mount", Value: "/live"},
 			rest.Field{Name: "user", Value: "source"}, rest.Field{Name: "password", Value: "{key}"},
 			rest.Field{Name: "url", Value: "icecast://source:{key}@{addr}/live"})
-		n.serve(untilCanceled("icecast", func(ctx context.Context) error { return server.Serve(ctx, l) }))
+		n.serve(untilCanceled("icecast", func(ctx context.Context) error { return server.Serve(ctx, listener) }))
 		return nil
 	}, nil
 }
@@ -34,13 +34,13 @@ func listenIcecast(ctx context.Context, n *core) (attachFunc, error) {
 // newIcecastServer returns the server for the Icecast port. If radio playback is off, it answers
 // listeners with 404.
 func (n *site) newIcecastServer(limiter *limit.Limiter) *icecast.Server {
-	listeners := http.NotFoundHandler()
+	radioHandler := http.NotFoundHandler()
 	if n.radio != nil {
-		listeners = n.radio
+		radioHandler = n.radio
 	}
 	return icecast.New(icecast.Options{
 		Limiter: limiter, MaxBitRate: n.cfg.Ingest.MaxBitRate,
-		Converter: n.converter, Lookup: n.station.StreamOf, Listeners: listeners, Log: n.log,
+		Converter: n.converter, Lookup: n.station.StreamOf, Listeners: radioHandler, Log: n.log,
 		Format: n.station.Format, Sandbox: n.sandbox,
 		SetTitle: func(id media.LiveID, title string) bool {
 			n.titles.Set(id, title)

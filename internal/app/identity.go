@@ -14,14 +14,14 @@ import (
 // identity holds the node's public identity: its domain, floating IP and certificates.
 type identity struct {
 	*database
-	ownDomain bool              // public_url is configured, not inherited from the cluster
+	hasOwnDomain bool              // public_url is configured, not inherited from the cluster
 	floating  *floating.Manager // nil on a standalone node
 	tls       *tls.Config       // nil if HTTPS is off
 	acme      *acme.Manager     // nil unless certificates come from ACME
 }
 
 func newIdentity(ctx context.Context, db *database) (_ *identity, err error) {
-	n := &identity{database: db, ownDomain: db.cfg.PublicURL != ""}
+	n := &identity{database: db, hasOwnDomain: db.cfg.PublicURL != ""}
 	if err := n.inheritDomain(ctx); err != nil {
 		return nil, err
 	}
@@ -39,7 +39,7 @@ func newIdentity(ctx context.Context, db *database) (_ *identity, err error) {
 // the instance.
 func (n *identity) inheritDomain(ctx context.Context) error {
 	host, unconfirmed, err := follows.New(n.cluster, n.cluster).Domain(ctx)
-	inherits := !n.ownDomain && host != "" && !unconfirmed && (n.agent.Joined() || n.agent.Several()) // Several: the cluster has other nodes
+	inherits := !n.hasOwnDomain && host != "" && !unconfirmed && (n.agent.Joined() || n.agent.Several()) // Several: the cluster has other nodes
 	if inherits || n.cfg.IsLegacyDomain(host) {
 		n.cfg.PublicURL = "https://" + host
 	}

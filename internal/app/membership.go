@@ -41,8 +41,8 @@ func (n *database) usesSecret(ctx context.Context, item string) bool {
 	}
 	switch item {
 	case admin.ItemRelays:
-		invited, err := pool.HasRelays(ctx, n.siteConfig)
-		return err != nil || invited
+		hasRelays, err := pool.HasRelays(ctx, n.siteConfig)
+		return err != nil || hasRelays
 	case admin.ItemPresenters:
 		found, err := n.stations.HasPresenters(ctx)
 		return err != nil || found

@@ -165,9 +165,9 @@ func (n *outputs) heldStreams() (all []nodes.HeldStream) {
 		if s.Info().Ended {
 			continue
 		}
-		from, isFollowed := following[s.ID()]
+		upstream, isFollowed := following[s.ID()]
 		all = append(all, nodes.HeldStream{
-			Live: string(s.ID()), Owned: !isFollowed, Followed: isFollowed, From: from,
+			Live: string(s.ID()), Owned: !isFollowed, Followed: isFollowed, From: upstream,
 			Viewers: n.audience.Count(string(s.ID()), time.Now()), Delivery: n.delivery(s.ID()),
 		})
 	}

@@ -19,10 +19,10 @@ import (
 // attachRelays sets up relays, which are volunteers' machines outside the cluster that forward
 // public streams. It accepts their connections on the cluster's socket. It also adds the routes
 // that turn an unused node into a relay.
-func (n *services) attachRelays(swarms *mesh.Server) {
+func (n *services) attachRelays(meshServer *mesh.Server) {
 	o := pool.Options{
 		Self: n.agent.ID(), Settings: n.siteConfig, Nodes: n.nodesForRelays, Peers: n.agent.OnlinePeers, Open: n.agent.Open,
-		Streams: n.streamsForRelays, Gate: n.source.Gate, Mesh: swarms, Obstacle: n.relayObstacle, Log: n.log, Metrics: n.metrics,
+		Streams: n.streamsForRelays, Gate: n.source.Gate, Mesh: meshServer, Obstacle: n.relayObstacle, Log: n.log, Metrics: n.metrics,
 	}
 	if !n.agent.Standalone() {
 		o.Port, o.ServeMedia = n.agent.Addr().Port, n.relay.ServeGuest

@@ -13,7 +13,7 @@ import (
 // listenRTMP is the protocol function for RTMP and, if configured, RTMPS.
 func listenRTMP(ctx context.Context, n *core) (attachFunc, error) {
 	// The RTMP server counts and limits connections itself, by address and by state.
-	l, err := n.listenTCP(ctx, "rtmp", n.cfg.RTMP, 2*n.cfg.Ingest.MaxConnections)
+	listener, err := n.listenTCP(ctx, "rtmp", n.cfg.RTMP, 2*n.cfg.Ingest.MaxConnections)
 	if err != nil {
 		return nil, err
 	}
@@ -26,13 +26,13 @@ func listenRTMP(ctx context.Context, n *core) (attachFunc, error) {
 	return func(n *site) error {
 		server := rtmp.New(n.cfg.Ingest, n.publish, n.log, n.metrics)
 		server.Converter = n.converter
-		n.serve(actor{"rtmp", func() error { return server.Serve(l) }, server.Shutdown})
+		n.serve(actor{"rtmp", func() error { return server.Serve(listener) }, server.Shutdown})
 		if secure != nil {
 			n.advertise("rtmps", "rtmps", rest.Field{Name: "server", Value: "rtmps://{addr}/live"}, rest.Field{Name: "key", Value: "{key}"})
-			settings := n.tls.Clone()
+			tlsConfig := n.tls.Clone()
 			// Clear the ALPN list of HTTPS, which would reject clients that offer other protocols.
-			settings.NextProtos = nil
-			n.serve(actor{"rtmps", func() error { return server.Serve(tls.NewListener(secure, settings)) }, server.Shutdown})
+			tlsConfig.NextProtos = nil
+			n.serve(actor{"rtmps", func() error { return server.Serve(tls.NewListener(secure, tlsConfig)) }, server.Shutdown})
 		}
 		return nil
 	}, nil
@@ -43,6 +43,6 @@ func (n *core) rtmpAddresses() []string {
 	if n.cfg.Cluster.RTMP != "" {
 		return []string{n.cfg.Cluster.RTMP}
 	}
-	at := n.Addr("rtmp").(*net.TCPAddr)
-	return listen.Reachable(at.IP, at.Port)
+	addr := n.Addr("rtmp").(*net.TCPAddr)
+	return listen.Reachable(addr.IP, addr.Port)
 }

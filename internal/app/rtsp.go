@@ -22,7 +22,7 @@ func listenRTSP(ctx context.Context, n *core) (attachFunc, error) {
 	if n.cfg.RTSP == "" {
 		return nil, nil
 	}
-	l, err := n.listenTCP(ctx, "rtsp", n.cfg.RTSP, 2*n.cfg.Ingest.MaxConnections+n.cfg.RTSPPlayback.MaxConnections)
+	listener, err := n.listenTCP(ctx, "rtsp", n.cfg.RTSP, 2*n.cfg.Ingest.MaxConnections+n.cfg.RTSPPlayback.MaxConnections)
 	if err != nil {
 		return nil, err
 	}
@@ -34,7 +34,7 @@ func listenRTSP(ctx context.Context, n *core) (attachFunc, error) {
 	return func(n *site) error {
 		output := rtspout.New(n.cfg.RTSPPlayback, &n.source, lookup.Passwords{Library: n.library, Auth: n.auth}.Unlock, n.metrics)
 		server := rtsp.New(rtsp.Options{
-			Listener: l, RTP: rtp, RTCP: rtcp, Converter: n.converter,
+			Listener: listener, RTP: rtp, RTCP: rtcp, Converter: n.converter,
 			Limiter: n.limiter("rtsp"),
 			Play: func(ctx context.Context, s *gortsplib.Server, r *base.Request, stream, query string, from netip.Addr) (rtsp.Playback, *base.Response) {
 				return output.Open(ctx, s, r, relay.Request{Stream: media.LiveID(stream), Query: query, From: from})

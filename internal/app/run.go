@@ -39,7 +39,7 @@ func (n *Node) Run(ctx context.Context) error {
 		return cli.Close(ctx, n.cfg.Data)
 	}})
 	g.add(untilCanceled("restart", n.awaitRestart))
-	if !n.agent.Standalone() && !n.ownDomain {
+	if !n.agent.Standalone() && !n.hasOwnDomain {
 		g.add(untilCanceled("domain", n.restartOnDomainChange))
 	}
 	g.add(untilCanceled("stream ownership", func(ctx context.Context) error { return n.claims.Run(ctx, n.log) }))

@@ -86,8 +86,8 @@ func (n *streams) newStatusBoard() *nodes.Board {
 		o.HTTPAddr = addr
 	}
 	if !n.agent.Standalone() {
-		o.Claim = func(live string) (owner, shadow string, ok bool) {
-			st, ok := n.lives.Get(media.LiveID(live))
+		o.Claim = func(streamID string) (owner, shadow string, ok bool) {
+			st, ok := n.lives.Get(media.LiveID(streamID))
 			return st.Node, st.Shadow, ok && n.agent.Several() // Shadow is the standby node; a single node reports no claims
 		}
 	}
@@ -95,8 +95,8 @@ func (n *streams) newStatusBoard() *nodes.Board {
 }
 
 // viewerCount returns a stream's viewer count over all nodes and remote instances.
-func (n *services) viewerCount(live string) int {
-	return n.statusBoard.Watching(live, n.audience.Count(live, time.Now()))
+func (n *services) viewerCount(streamID string) int {
+	return n.statusBoard.Watching(streamID, n.audience.Count(streamID, time.Now()))
 }
 
 // admin returns the operations of the command line and the admin pages.

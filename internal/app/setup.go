@@ -79,7 +79,7 @@ func (n *database) assignStreamIDs(ctx context.Context) error {
 
 // provision commits a node's configured streams, and converts the streams that were configured on
 // removed nodes into ordinary streams.
-func provision(ctx context.Context, cfg *config.Config, cat *catalog.Catalog, c *cluster.Node) error {
+func provision(ctx context.Context, cfg *config.Config, cat *catalog.Catalog, node *cluster.Node) error {
 	lives := make([]catalog.Declared, len(cfg.Lives))
 	for i, l := range cfg.Lives {
 		lives[i] = catalog.Declared{
@@ -87,12 +87,12 @@ func provision(ctx context.Context, cfg *config.Config, cat *catalog.Catalog, c 
 		}
 	}
 	var nodes []string
-	for _, s := range c.Servers() {
+	for _, s := range node.Servers() {
 		nodes = append(nodes, s.ID)
 	}
 	err := cat.UndeclareOrphans(ctx, nodes)
 	if err == nil {
-		err = cat.Provision(ctx, c.Status().ID, lives)
+		err = cat.Provision(ctx, node.Status().ID, lives)
 	}
 	if err != nil {
 		return fmt.Errorf("set up configured streams: %w", err)

@@ -90,9 +90,9 @@ func newSite(n *features) (*site, error) {
 func nodeURLs(board *nodes.Board) func() []string {
 	return func() []string {
 		var all []string
-		for _, w := range board.Routes() {
-			if w.URL != "" {
-				all = append(all, w.URL)
+		for _, route := range board.Routes() {
+			if route.URL != "" {
+				all = append(all, route.URL)
 			}
 		}
 		return all

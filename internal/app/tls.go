@@ -16,8 +16,8 @@ const certificatesCheck = "certificates"
 
 // setUpTLS loads certificates from files, the instance's own certificate authority or ACME.
 func (n *identity) setUpTLS() (err error) {
-	c := n.cfg.TLS
-	if c.LocalCA {
+	tlsCfg := n.cfg.TLS
+	if tlsCfg.LocalCA {
 		n.mux.Handle("GET /ca.pem", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Content-Type", "application/x-x509-ca-cert") // makes devices offer to trust it
 			http.ServeFile(w, r, filepath.Join(n.cfg.Data, listen.AuthorityFile))
@@ -26,12 +26,12 @@ func (n *identity) setUpTLS() (err error) {
 	switch {
 	case n.cfg.HTTPS == "":
 		return nil
-	case !c.ACME:
-		n.tls, err = c.ServerTLSWithAliases(n.cfg.Data, n.sharedSecret, n.floating.Aliases, n.log)
+	case !tlsCfg.ACME:
+		n.tls, err = tlsCfg.ServerTLSWithAliases(n.cfg.Data, n.sharedSecret, n.floating.Aliases, n.log)
 		return err
 	}
 	n.acme, err = acme.New(acme.Config{
-		Directory: c.Directory, Email: c.Email, Roots: c.Roots, Hosts: c.Hosts,
+		Directory: tlsCfg.Directory, Email: tlsCfg.Email, Roots: tlsCfg.Roots, Hosts: tlsCfg.Hosts,
 		HTTPPort: int(n.port("http")), HTTPSPort: int(n.port("https")),
 	}, n.cluster, n.cluster, n.log)
 	if err != nil {

@@ -61,17 +61,17 @@ func (n *services) runUploads(ctx context.Context) error {
 func packageUpload(hasSpace func() bool) func(context.Context, io.Reader, string, func(time.Duration)) (recording.Summary, error) {
 	return func(ctx context.Context, r io.Reader, dir string, progress func(time.Duration)) (recording.Summary, error) {
 		epoch := media.Epoch{N: 1}
-		tape, err := recorder.NewTape(dir, epoch, recorder.Config{Room: hasSpace})
+		fileRecorder, err := recorder.NewTape(dir, epoch, recorder.Config{Room: hasSpace})
 		if err != nil {
 			return recording.Summary{}, err
 		}
-		c := cutter.New(tape.Live(), epoch, tape.Position(), tape, cutter.DefaultConfig())
-		err = file.Play(ctx, r, progress, normalize.New(c, normalize.Config{}))
+		segmenter := cutter.New(fileRecorder.Live(), epoch, fileRecorder.Position(), fileRecorder, cutter.DefaultConfig())
+		err = file.Play(ctx, r, progress, normalize.New(segmenter, normalize.Config{}))
 		if uneven, ok := errors.AsType[*file.UnevenError](err); ok {
 			err = &uploads.UnevenError{End: uneven.End}
 		}
-		err = errors.Join(err, c.Close())
-		summary, closeErr := tape.Close()
+		err = errors.Join(err, segmenter.Close())
+		summary, closeErr := fileRecorder.Close()
 		if err = errors.Join(err, closeErr); errors.Is(err, recorder.ErrNoRoom) {
 			err = errors.Join(uploads.ErrNoSpace, err)
 		}

@@ -77,12 +77,12 @@ func NewRelay(ctx context.Context, cfg *config.Config, o RelayOptions) (_ *Relay
 
 // serveHTTP serves the relay's status page and its live streams to the local network.
 func (n *Relay) serveHTTP(ctx context.Context, relay *volunteer.Relay, store *volunteer.Store) error {
-	limit, idle := httpd.ConnectionLimits(n.cfg.Listen.MaxConnections, 1, n.cfg.Limits.MemoryBytes(), n.log)
+	limit, idleLimit := httpd.ConnectionLimits(n.cfg.Listen.MaxConnections, 1, n.cfg.Limits.MemoryBytes(), n.log)
 	listener, err := n.listenTCP(ctx, "http", n.cfg.HTTP, limit)
 	if err != nil {
 		return err
 	}
-	listener.EvictIdle(idle)
+	listener.EvictIdle(idleLimit)
 	streams, err := hls.New(relay.Streams, relay, nil, n.cfg.HLS, n.metrics)
 	if err != nil {
 		return err

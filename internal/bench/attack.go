@@ -29,22 +29,22 @@ func (b *bench) attack(ctx context.Context) error {
 		return err
 	}
 	return b.withStreams(ctx, 1, func(n *node) (err error) {
-		in := publish(ctx, n, n.lives[0], clip)
-		defer func() { err = errors.Join(err, in.stop()) }()
+		pub := publish(ctx, n, n.lives[0], clip)
+		defer func() { err = errors.Join(err, pub.stop()) }()
 		baseline, err := b.measureViewers(ctx, n, n.lives[0], probeViewers, nil)
 		if err != nil {
 			return err
 		}
-		m := &attackGroup{}
-		end := m.start(ctx, n, attackerCount)
+		attackers := &attackGroup{}
+		stopAttackers := attackers.start(ctx, n, attackerCount)
 		loaded, err := b.measureViewers(ctx, n, n.lives[0], probeViewers, nil)
-		end()
+		stopAttackers()
 		if err != nil {
 			return err
 		}
 		note := fmt.Sprintf("%d attackers made %d connections and sent %.0f MB; node %.0f %% of a core, other programs %.0f %%",
-			attackerCount, m.connections.Load(), mb(m.bytes.Load()), 100*loaded.server.Cores(), 100*loaded.server.OtherCPU)
-		if m.connections.Load() == 0 {
+			attackerCount, attackers.connections.Load(), mb(attackers.bytes.Load()), 100*loaded.server.Cores(), 100*loaded.server.OtherCPU)
+		if attackers.connections.Load() == 0 {
 			return errors.New("no attacker reached the node")
 		}
 		return b.report.add(

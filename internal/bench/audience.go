@@ -24,18 +24,18 @@ type observation struct {
 }
 
 // cpuPer1000Requests is the server's CPU time in seconds for a thousand requests.
-func (s *observation) cpuPer1000Requests() float64 {
-	return s.server.CPU.Seconds() / (float64(s.counts.Requests.Load()) / 1000)
+func (o *observation) cpuPer1000Requests() float64 {
+	return o.server.CPU.Seconds() / (float64(o.counts.Requests.Load()) / 1000)
 }
 
 // note describes the conditions of the measurement.
-func (s *observation) note() string {
-	wall := s.server.Wall.Seconds()
+func (o *observation) note() string {
+	wall := o.server.Wall.Seconds()
 	text := fmt.Sprintf("%.0f requests/s, %.0f Mbit/s, node %.0f %% of a core, load generator %.0f %%, other programs %.0f %%",
-		float64(s.counts.Requests.Load())/wall, float64(s.counts.Bytes.Load())*8/1e6/wall,
-		100*s.server.Cores(), 100*s.generator.Cores(), 100*s.server.OtherCPU)
-	if n := s.counts.Errors.Load(); n > 0 {
-		text += fmt.Sprintf(", %d errors %v", n, s.counts.Causes())
+		float64(o.counts.Requests.Load())/wall, float64(o.counts.Bytes.Load())*8/1e6/wall,
+		100*o.server.Cores(), 100*o.generator.Cores(), 100*o.server.OtherCPU)
+	if n := o.counts.Errors.Load(); n > 0 {
+		text += fmt.Sprintf(", %d errors %v", n, o.counts.Causes())
 	}
 	return text
 }
@@ -54,18 +54,18 @@ func (b *bench) measureViewers(ctx context.Context, n *node, l live, viewers int
 	if _, err := viewer.Await(awaitCtx, n.http, l.playlist()); err != nil {
 		return nil, err
 	}
-	s := &observation{counts: &viewer.Counters{}}
-	watchCtx, end := context.WithCancel(ctx)
+	result := &observation{counts: &viewer.Counters{}}
+	watchCtx, stopViewers := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	defer end()
+	defer stopViewers()
 	start := time.Now()
 	for i := range viewers {
 		o := viewer.Options{Addr: n.http, Playlist: l.playlist(), Hint: b.opt.hint, ReadMarks: i%max(1, viewers/timingViewers) == 0}
 		if i == 0 {
 			o.OnBody = onBody
 		}
-		v, err := viewer.New(watchCtx, o, s.counts)
+		v, err := viewer.New(watchCtx, o, result.counts)
 		if err != nil {
 			return nil, err
 		}
@@ -78,26 +78,26 @@ func (b *bench) measureViewers(ctx context.Context, n *node, l live, viewers int
 		return nil, err
 	}
 	var err error
-	s.server, s.generator, err = b.measureWindow(ctx, n.pid, s.counts)
+	result.server, result.generator, err = b.measureWindow(ctx, n.pid, result.counts)
 	if err != nil {
 		return nil, err
 	}
-	end()
+	stopViewers()
 	wg.Wait()
-	s.frameLatency, s.playerLatency = s.counts.Frame.Summary(), s.counts.Player.Summary()
-	if s.counts.Requests.Load() == 0 {
+	result.frameLatency, result.playerLatency = result.counts.Frame.Summary(), result.counts.Player.Summary()
+	if result.counts.Requests.Load() == 0 {
 		return nil, errors.New("the viewers made no request")
 	}
-	return s, nil
+	return result, nil
 }
 
 // measureWindow enables the counters for one measurement window, and returns the resource usage of
 // the server and of this process.
 func (b *bench) measureWindow(ctx context.Context, pid int, c *viewer.Counters) (server, load proc.Usage, err error) {
-	own, other := proc.Start(os.Getpid(), pid), proc.Start(pid)
+	loadSampler, serverSampler := proc.Start(os.Getpid(), pid), proc.Start(pid)
 	c.On()
 	err = sleep(ctx, b.opt.window)
-	server, load = other.Stop(), own.Stop()
+	server, load = serverSampler.Stop(), loadSampler.Stop()
 	c.Off()
 	b.report.otherCPU = max(b.report.otherCPU, server.OtherCPU)
 	return server, load, err
@@ -125,8 +125,8 @@ func (b *bench) viewerCount(fallback int) int {
 // withAudience measures viewers of one stream on a new node and passes the result to f.
 func (b *bench) withAudience(ctx context.Context, viewers int, onBody func(bool, []byte), f func(*observation) error) error {
 	return b.withStreams(ctx, 1, func(n *node) (err error) {
-		in := b.publish(ctx, n, n.lives[0])
-		defer func() { err = errors.Join(err, in.stop()) }()
+		pub := b.publish(ctx, n, n.lives[0])
+		defer func() { err = errors.Join(err, pub.stop()) }()
 		s, err := b.measureViewers(ctx, n, n.lives[0], viewers, onBody)
 		if err != nil {
 			return err

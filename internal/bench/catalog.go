@@ -40,16 +40,16 @@ func (c *testCluster) measureRejoin(ctx context.Context) error {
 	if err := c.awaitSameState(ctx); err != nil {
 		return err
 	}
-	lead, err := c.leader(ctx)
+	leaderIndex, err := c.leader(ctx)
 	if err != nil {
 		return err
 	}
 	// Wipe neither the leader nor the first node, which issues the join tokens.
-	at := len(c.nodes) - 1
-	if at == lead {
-		at--
+	wipeIndex := len(c.nodes) - 1
+	if wipeIndex == leaderIndex {
+		wipeIndex--
 	}
-	if err := c.wipe(ctx, at); err != nil {
+	if err := c.wipe(ctx, wipeIndex); err != nil {
 		return err
 	}
 	start, stopOtherCPU := time.Now(), c.b.measureOtherCPU()
@@ -91,43 +91,43 @@ func (c *testCluster) measureSnapshot(ctx context.Context) error {
 		return fmt.Errorf("the node lists %d videos", len(list.Data))
 	}
 	stopOtherCPU, start := c.b.measureOtherCPU(), time.Now()
-	writing, end := context.WithTimeout(ctx, snapshotTimeout)
-	defer end()
+	writeCtx, stopWriters := context.WithTimeout(ctx, snapshotTimeout)
+	defer stopWriters()
 	var (
 		wg   sync.WaitGroup
-		all  [writerCount][]timeSpan
+		writeSpans  [writerCount][]timeSpan
 		errs [writerCount]error
 	)
 	for w := range writerCount {
 		wg.Go(func() {
-			for k := 0; writing.Err() == nil && errs[w] == nil; k++ {
+			for k := 0; writeCtx.Err() == nil && errs[w] == nil; k++ {
 				at := time.Now()
 				errs[w] = admin.call(ctx, http.MethodPut, "/api/v1/videos/"+list.Data[w].UUID, map[string]any{"name": fmt.Sprint("Evening of many ", k)}, nil)
-				all[w] = append(all[w], timeSpan{at, time.Now()})
+				writeSpans[w] = append(writeSpans[w], timeSpan{at, time.Now()})
 			}
 		})
 	}
-	var taken []timeSpan
-	for writing.Err() == nil && len(taken) == 0 {
-		_ = sleep(writing, time.Second)
-		if taken, err = readSnapshotSpans(n.log, start); err != nil {
+	var snapshots []timeSpan
+	for writeCtx.Err() == nil && len(snapshots) == 0 {
+		_ = sleep(writeCtx, time.Second)
+		if snapshots, err = readSnapshotSpans(n.log, start); err != nil {
 			break
 		}
 	}
-	if len(taken) > 0 {
-		_ = sleep(writing, time.Second) // also measure writes after the snapshot
+	if len(snapshots) > 0 {
+		_ = sleep(writeCtx, time.Second) // also measure writes after the snapshot
 	}
-	end()
+	stopWriters()
 	wg.Wait()
 	otherCPU := stopOtherCPU()
 	if err := errors.Join(append(errs[:], err)...); err != nil {
 		return err
 	}
-	if len(taken) == 0 {
+	if len(snapshots) == 0 {
 		return fmt.Errorf("the node took no snapshot within %v", snapshotTimeout)
 	}
-	changes := slices.Concat(all[:]...)
-	during, outside := longestPauses(changes, taken[0])
+	changes := slices.Concat(writeSpans[:]...)
+	during, outside := longestPauses(changes, snapshots[0])
 	return c.b.report.add(
 		figure{
 			"shelf", "write pause during a snapshot, max", during.Seconds() * 1000, "ms", 100,
@@ -156,7 +156,7 @@ func longestPauses(changes []timeSpan, snapshot timeSpan) (during, outside time.
 
 // readSnapshotSpans returns the time spans of the completed snapshots in a node's log. It ignores
 // snapshots that started before the given time.
-func readSnapshotSpans(path string, since time.Time) (all []timeSpan, err error) {
+func readSnapshotSpans(path string, since time.Time) (spans []timeSpan, err error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, fmt.Errorf("read the node's log: %w", err)
@@ -167,8 +167,8 @@ func readSnapshotSpans(path string, since time.Time) (all []timeSpan, err error)
 	lines.Buffer(nil, 1<<20)
 	for lines.Scan() {
 		line := lines.Text()
-		starts := strings.Contains(line, "starting snapshot up to")
-		if !starts && !strings.Contains(line, "snapshot complete up to") {
+		isStart := strings.Contains(line, "starting snapshot up to")
+		if !isStart && !strings.Contains(line, "snapshot complete up to") {
 			continue
 		}
 		_, rest, _ := strings.Cut(line, "time=")
@@ -177,12 +177,12 @@ func readSnapshotSpans(path string, since time.Time) (all []timeSpan, err error)
 		switch {
 		case err != nil:
 			return nil, fmt.Errorf("read the node's log: %w", err)
-		case starts:
+		case isStart:
 			start = at.Add(-snapshotLead)
 		case start.After(since):
 			// log times are truncated to milliseconds
-			all = append(all, timeSpan{start, at.Add(time.Millisecond)})
+			spans = append(spans, timeSpan{start, at.Add(time.Millisecond)})
 		}
 	}
-	return all, lines.Err()
+	return spans, lines.Err()
 }

@@ -22,7 +22,7 @@ type testCluster struct {
 
 // clusterSpec describes a cluster to start.
 type clusterSpec struct {
-	lives   int // streams of the first node, saved as replays
+	streamCount   int // streams of the first node, saved as replays
 	args    []string
 	prepare func(data string) error // fills the first node's data directory; may be nil
 	roles   []string                // roles of the joining nodes: "media", "witness"
@@ -42,12 +42,12 @@ func (b *bench) withCluster(ctx context.Context, s clusterSpec, f func(*testClus
 			}
 		}
 		for _, n := range slices.Backward(c.nodes) {
-			if stopped := n.stop(); err == nil {
-				err = stopped
+			if stopErr := n.stop(); err == nil {
+				err = stopErr
 			}
 		}
 	}()
-	if err := c.add(ctx, nodeSpec{lives: s.lives, prepare: s.prepare, args: s.args}, ""); err != nil {
+	if err := c.add(ctx, nodeSpec{streamCount: s.streamCount, prepare: s.prepare, args: s.args}, ""); err != nil {
 		return err
 	}
 	for _, role := range s.roles {
@@ -116,49 +116,49 @@ func (c *testCluster) promoteAll(ctx context.Context) error {
 }
 
 // await polls the check function until it returns nil or the time limit passes.
-func await(ctx context.Context, limit time.Duration, what string, check func(context.Context) error) error {
+func await(ctx context.Context, limit time.Duration, condition string, check func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	for {
-		last := check(ctx)
-		if last == nil {
+		checkErr := check(ctx)
+		if checkErr == nil {
 			return nil
 		}
 		if err := sleep(ctx, 20*time.Millisecond); err != nil {
-			return fmt.Errorf("wait until %s: %w: %w", what, err, last)
+			return fmt.Errorf("wait until %s: %w: %w", condition, err, checkErr)
 		}
 	}
 }
 
 // leader returns the index of the leader in c.nodes.
-func (c *testCluster) leader(ctx context.Context) (at int, err error) {
+func (c *testCluster) leader(ctx context.Context) (index int, err error) {
 	err = await(ctx, time.Minute, "a leader is elected", func(ctx context.Context) error {
 		for i, n := range c.nodes {
 			if s, err := n.control().Status(ctx, false); err == nil && s.Leader == s.Node {
-				at = i
+				index = i
 				return nil
 			}
 		}
 		return errors.New("no leader")
 	})
-	return at, err
+	return index, err
 }
 
 // awaitSameState waits until all nodes have the same state.
 func (c *testCluster) awaitSameState(ctx context.Context) error {
 	return await(ctx, time.Minute, "the states are equal", func(ctx context.Context) error {
-		var all []control.Status
+		var statuses []control.Status
 		// compare indexes first, because hashing reads the whole state
 		for _, hash := range []bool{false, true} {
-			all = all[:0]
+			statuses = statuses[:0]
 			for _, n := range c.nodes {
 				s, err := n.control().Status(ctx, hash)
 				if err != nil {
 					return err
 				}
-				all = append(all, s)
+				statuses = append(statuses, s)
 			}
-			if err := checkSameState(all); err != nil {
+			if err := checkSameState(statuses); err != nil {
 				return err
 			}
 		}
@@ -167,9 +167,9 @@ func (c *testCluster) awaitSameState(ctx context.Context) error {
 }
 
 // checkSameState returns an error if the nodes' states differ.
-func checkSameState(all []control.Status) error {
-	for _, s := range all {
-		switch first := all[0]; {
+func checkSameState(statuses []control.Status) error {
+	for _, s := range statuses {
+		switch first := statuses[0]; {
 		case s.Error != "":
 			return errors.New(s.Error)
 		case s.Applied != first.Applied || s.Hash != first.Hash:
@@ -183,11 +183,11 @@ func checkSameState(all []control.Status) error {
 func (c *testCluster) clients(ctx context.Context) ([]*client, error) {
 	var all []*client
 	for _, n := range c.nodes {
-		p := n.client()
-		if err := p.logIn(ctx); err != nil {
+		admin := n.client()
+		if err := admin.logIn(ctx); err != nil {
 			return nil, err
 		}
-		all = append(all, p)
+		all = append(all, admin)
 	}
 	return all, nil
 }

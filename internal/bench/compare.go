@@ -110,22 +110,22 @@ func (b *bench) measureRound(ctx context.Context) (figures []figure, err error) 
 		if err != nil {
 			return err
 		}
-		in := b.publish(ctx, n, n.lives[0])
-		defer func() { err = errors.Join(err, in.stop()) }()
-		s, err := b.measureViewers(ctx, n, n.lives[0], viewers, nil)
+		pub := b.publish(ctx, n, n.lives[0])
+		defer func() { err = errors.Join(err, pub.stop()) }()
+		result, err := b.measureViewers(ctx, n, n.lives[0], viewers, nil)
 		if err != nil {
 			return err
 		}
 		// A node that does not serve its viewers would otherwise look cheap.
-		if s.frameLatency.N == 0 || s.counts.Errors.Load() > 0 {
-			return fmt.Errorf("playback failed: %d frames received, %s", s.frameLatency.N, s.note())
+		if result.frameLatency.N == 0 || result.counts.Errors.Load() > 0 {
+			return fmt.Errorf("playback failed: %d frames received, %s", result.frameLatency.N, result.note())
 		}
 		figures = []figure{
-			{Name: fmt.Sprintf("CPU, %d viewers", viewers), Value: 100 * s.server.Cores(), Unit: "% of a core"},
-			{Name: "CPU per 1,000 requests", Value: s.cpuPer1000Requests(), Unit: "s"},
-			{Name: "frame latency, p50", Value: s.frameLatency.P50, Unit: "ms"},
-			{Name: "frame latency, p95", Value: s.frameLatency.P95, Unit: "ms"},
-			{Name: fmt.Sprintf("mean RssAnon, %d viewers", viewers), Value: mb(s.server.AnonMean), Unit: "MB"},
+			{Name: fmt.Sprintf("CPU, %d viewers", viewers), Value: 100 * result.server.Cores(), Unit: "% of a core"},
+			{Name: "CPU per 1,000 requests", Value: result.cpuPer1000Requests(), Unit: "s"},
+			{Name: "frame latency, p50", Value: result.frameLatency.P50, Unit: "ms"},
+			{Name: "frame latency, p95", Value: result.frameLatency.P95, Unit: "ms"},
+			{Name: fmt.Sprintf("mean RssAnon, %d viewers", viewers), Value: mb(result.server.AnonMean), Unit: "MB"},
 			{Name: "RssAnon, idle", Value: idle, Unit: "MB"},
 			{Name: "start-up time", Value: startup, Unit: "ms"},
 		}

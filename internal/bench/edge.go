@@ -48,7 +48,7 @@ func (b *bench) edge(ctx context.Context) error {
 	}
 	defer stop()
 
-	var shoal, other edgeResult
+	var shoal, nginx edgeResult
 	var idle proc.Usage
 	var copies float64
 	err = b.withCluster(ctx, clusterSpec{roles: []string{"media", "media"}, pinned: true}, func(c *testCluster) error {
@@ -73,7 +73,7 @@ func (b *bench) edge(ctx context.Context) error {
 				// Once their viewers have left, the nodes are idle for the rest of the run.
 				_ = sleep(ctx, time.Second)
 				stop := sampleAll(pids)
-				other, err = b.watchHLS(ctx, []string{addr}, []int{pid}, edgeStream)
+				nginx, err = b.watchHLS(ctx, []string{addr}, []int{pid}, edgeStream)
 				idle = stop()
 				return err
 			})
@@ -87,9 +87,9 @@ func (b *bench) edge(ctx context.Context) error {
 	return b.report.add(
 		figure{"edge", "copies of each segment sent by the origin", copies, "times", 1.1, fmt.Sprintf("%d viewers on three nodes", b.viewerCount(500))},
 		figure{"edge", "CPU per GB, three nodes together", shoal.perGB(), "s", 0, shoal.String()},
-		figure{"edge", "CPU per GB, nginx proxy cache", other.perGB(), "s", 0, other.String()},
-		figure{"edge", "ratio of nodes to nginx", shoal.perGB() / other.perGB(), "times", 1.5, "same stream and viewers, one run"},
-		figure{"edge", "the same without the nodes' idle CPU", marginal.perGB() / other.perGB(), "times", 0, fmt.Sprintf("three idle nodes use %.1f %% of a core", 100*idle.Cores())})
+		figure{"edge", "CPU per GB, nginx proxy cache", nginx.perGB(), "s", 0, nginx.String()},
+		figure{"edge", "ratio of nodes to nginx", shoal.perGB() / nginx.perGB(), "times", 1.5, "same stream and viewers, one run"},
+		figure{"edge", "the same without the nodes' idle CPU", marginal.perGB() / nginx.perGB(), "times", 0, fmt.Sprintf("three idle nodes use %.1f %% of a core", 100*idle.Cores())})
 }
 
 // writeHLS runs ffmpeg until stop is called, and returns once it has written a playlist.

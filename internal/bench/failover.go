@@ -26,7 +26,7 @@ func (b *bench) failover(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s := clusterSpec{lives: ingestKills, roles: []string{"media", "media"}}
+	s := clusterSpec{streamCount: ingestKills, roles: []string{"media", "media"}}
 	return b.withCluster(ctx, s, func(c *testCluster) error {
 		clients, err := c.clients(ctx)
 		if err != nil {
@@ -48,11 +48,11 @@ func (b *bench) failover(ctx context.Context) error {
 		}
 		var stalls []float64
 		for i := range ingestKills {
-			all, err := c.killIngestNode(ctx, i, clip)
+			gaps, err := c.killIngestNode(ctx, i, clip)
 			if err != nil {
 				return fmt.Errorf("kill the ingest node: %w", err)
 			}
-			stalls = append(stalls, all...)
+			stalls = append(stalls, gaps...)
 		}
 		return b.report.add(figure{
 			"lost", "ingest node killed: media gap on other nodes, max", slices.Max(stalls), "s", 4,
@@ -106,46 +106,46 @@ func (c *testCluster) restart(ctx context.Context, i int, clients []*client) err
 // killIngestNode kills a stream's ingest node and moves the encoder to another. It returns the
 // longest media gap, in seconds, on each of the two surviving nodes.
 func (c *testCluster) killIngestNode(ctx context.Context, round int, clip *encoder.Clip) (stalls []float64, err error) {
-	at, err := c.leader(ctx)
+	ingestIndex, err := c.leader(ctx)
 	if err != nil {
 		return nil, err
 	}
 	// Kill a follower in even rounds, and the leader in odd rounds (three steps from the leader,
 	// with three nodes).
-	at = (at + 1 + round%2) % len(c.nodes)
+	ingestIndex = (ingestIndex + 1 + round%2) % len(c.nodes)
 	if round%2 == 1 {
-		at = (at + 1) % len(c.nodes)
+		ingestIndex = (ingestIndex + 1) % len(c.nodes)
 	}
-	next := (at + 1) % len(c.nodes)
+	nextIndex := (ingestIndex + 1) % len(c.nodes)
 	l := c.nodes[0].lives[round]
-	first := publish(ctx, c.nodes[at], l, clip)
-	defer func() { _ = first.stop() }() // an error is expected, because its node is killed
+	firstPublisher := publish(ctx, c.nodes[ingestIndex], l, clip)
+	defer func() { _ = firstPublisher.stop() }() // an error is expected, because its node is killed
 	var survivors []*node
 	for i, n := range c.nodes {
-		if i != at {
+		if i != ingestIndex {
 			survivors = append(survivors, n)
 		}
 	}
-	a, err := c.b.observeParts(ctx, l, survivors...)
+	observers, err := c.b.observeParts(ctx, l, survivors...)
 	if err != nil {
 		return nil, err
 	}
-	defer a.end()
+	defer observers.end()
 	if err := sleep(ctx, settleDelay); err != nil {
 		return nil, err
 	}
-	a.reset()
-	if err := c.nodes[at].kill(); err != nil {
+	observers.reset()
+	if err := c.nodes[ingestIndex].kill(); err != nil {
 		return nil, err
 	}
 	if err := sleep(ctx, reconnectDelay); err != nil {
 		return nil, err
 	}
-	second := publish(ctx, c.nodes[next], l, clip)
+	secondPublisher := publish(ctx, c.nodes[nextIndex], l, clip)
 	err = sleep(ctx, 2*settleDelay)
-	for _, o := range a.all {
+	for _, o := range observers.observers {
 		stalls = append(stalls, o.longestGap(time.Now()).Seconds())
 	}
-	a.end()
-	return stalls, errors.Join(err, second.stop(), c.restart(ctx, at, nil))
+	observers.end()
+	return stalls, errors.Join(err, secondPublisher.stop(), c.restart(ctx, ingestIndex, nil))
 }

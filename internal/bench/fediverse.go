@@ -37,7 +37,7 @@ func (b *bench) fediverse(ctx context.Context) error {
 	}
 	defer p.stop()
 	s := nodeSpec{
-		lives:   1 + repetitions,
+		streamCount:   1 + repetitions,
 		prepare: func(data string) error { return withState(ctx, data, b.storeRemoteVideos, catalog.Register) },
 		args:    []string{"--public-url", "https://" + publicHost, "--federation.private", "127.0.0.0/8", "--federation.roots", p.cert},
 	}
@@ -55,22 +55,22 @@ func (b *bench) fediverse(ctx context.Context) error {
 func (b *bench) storeRemoteVideos(ctx context.Context, n *cluster.Node) error {
 	start := time.Now()
 	cat := catalog.New(n, n)
-	all := make([]catalog.Video, b.opt.videos)
-	for i := range all {
-		all[i] = remoteVideo(i)
+	videos := make([]catalog.Video, b.opt.videos)
+	for i := range videos {
+		videos[i] = remoteVideo(i)
 	}
 	// Concurrent writes share an fsync.
-	writing, stop := errgroup.WithContext(ctx)
-	writing.SetLimit(senderCount)
-	for batch := range slices.Chunk(all, 1000) {
-		writing.Go(func() error {
-			if left, err := cat.PutElsewhere(stop, batch); err != nil || len(left) > 0 {
-				return fmt.Errorf("store remote videos (%d rejected): %w", len(left), err)
+	group, groupCtx := errgroup.WithContext(ctx)
+	group.SetLimit(senderCount)
+	for batch := range slices.Chunk(videos, 1000) {
+		group.Go(func() error {
+			if rejected, err := cat.PutElsewhere(groupCtx, batch); err != nil || len(rejected) > 0 {
+				return fmt.Errorf("store remote videos (%d rejected): %w", len(rejected), err)
 			}
 			return nil
 		})
 	}
-	if err := writing.Wait(); err != nil {
+	if err := group.Wait(); err != nil {
 		return err
 	}
 	b.progress("stored %d remote videos in %v", b.opt.videos, time.Since(start).Round(time.Second))
@@ -80,18 +80,18 @@ func (b *bench) storeRemoteVideos(ctx context.Context, n *cluster.Node) error {
 // remoteVideo returns the ith remote video. Each account has fifty videos.
 func remoteVideo(i int) catalog.Video {
 	host := fmt.Sprintf("tube%d.example", i/videosPerHost)
-	at, who, id := "https://"+host, fmt.Sprint("person", i/50), uuid.NewString()
+	baseURL, username, id := "https://"+host, fmt.Sprint("person", i/50), uuid.NewString()
 	published := time.Date(2026, 1, 1, 0, i, 0, 0, time.UTC)
 	return catalog.Video{
 		UUID: id, Name: fmt.Sprintf("Evening %d of the season", i), Description: strings.Repeat("About this evening. ", 10), Tags: []string{"evening"},
 		Comments: activitypub.CommentsOn, Download: true, State: catalog.Published, Duration: time.Hour, Published: published, Updated: published,
 		Channel: catalog.Channel{
-			Name: who + "_channel@" + host, DisplayName: "The channel of " + who, URL: at + "/video-channels/" + who + "_channel",
-			Account: catalog.Account{Name: who + "@" + host, DisplayName: who, URL: at + "/accounts/" + who},
+			Name: username + "_channel@" + host, DisplayName: "The channel of " + username, URL: baseURL + "/video-channels/" + username + "_channel",
+			Account: catalog.Account{Name: username + "@" + host, DisplayName: username, URL: baseURL + "/accounts/" + username},
 		},
 		Remote: &catalog.Remote{
-			URL: at + "/videos/watch/" + id, Host: host, Page: at + "/w/" + id, Playlist: at + "/hls/" + id + "/master.m3u8",
-			Thumbnail: at + "/thumbnails/" + id + ".jpg", Preview: at + "/previews/" + id + ".jpg", Fetched: published,
+			URL: baseURL + "/videos/watch/" + id, Host: host, Page: baseURL + "/w/" + id, Playlist: baseURL + "/hls/" + id + "/master.m3u8",
+			Thumbnail: baseURL + "/thumbnails/" + id + ".jpg", Preview: baseURL + "/previews/" + id + ".jpg", Fetched: published,
 		},
 	}
 }
@@ -129,13 +129,13 @@ func (b *bench) notifyLatency(ctx context.Context, n *node, p *peers) error {
 		return err
 	}
 	for _, l := range n.lives[1:] {
-		what := activitypub.TypeUpdate + " https://" + publicHost + "/videos/watch/" + l.id
-		in := b.publish(ctx, n, l)
-		err := p.awaitDeliveries(ctx, what, 1, time.Minute)
-		if err := errors.Join(err, in.stop()); err != nil {
+		updatePrefix := activitypub.TypeUpdate + " https://" + publicHost + "/videos/watch/" + l.id
+		pub := b.publish(ctx, n, l)
+		err := p.awaitDeliveries(ctx, updatePrefix, 1, time.Minute)
+		if err := errors.Join(err, pub.stop()); err != nil {
 			return err
 		}
-		if err := p.awaitDeliveries(ctx, what, 2, 2*time.Minute); err != nil {
+		if err := p.awaitDeliveries(ctx, updatePrefix, 2, 2*time.Minute); err != nil {
 			return err
 		}
 	}
@@ -143,7 +143,7 @@ func (b *bench) notifyLatency(ctx context.Context, n *node, p *peers) error {
 	defer p.mu.Unlock()
 	var starts, ends []float64
 	for _, u := range p.updates {
-		if ms := u.delay.Seconds() * 1000; u.start {
+		if ms := u.delay.Seconds() * 1000; u.isStart {
 			starts = append(starts, ms)
 		} else {
 			ends = append(ends, ms)
@@ -180,12 +180,12 @@ func (b *bench) measureVerification(ctx context.Context, n *node, p *peers) erro
 		}
 	}
 	s := proc.Start(n.pid)
-	var all errgroup.Group
-	all.SetLimit(senderCount)
+	var senders errgroup.Group
+	senders.SetLimit(senderCount)
 	for _, r := range requests {
-		all.Go(func() error { return postActivity(r) })
+		senders.Go(func() error { return postActivity(r) })
 	}
-	err := all.Wait()
+	err := senders.Wait()
 	u := s.Stop()
 	if err != nil {
 		return err
@@ -199,8 +199,8 @@ func (b *bench) measureVerification(ctx context.Context, n *node, p *peers) erro
 // measureDelivery measures the time to announce many streams to many followers, and its effect on
 // viewers' latency.
 func (b *bench) measureDelivery(ctx context.Context, n *node, p *peers) (err error) {
-	in := b.publish(ctx, n, n.lives[0])
-	defer func() { err = errors.Join(err, in.stop()) }()
+	pub := b.publish(ctx, n, n.lives[0])
+	defer func() { err = errors.Join(err, pub.stop()) }()
 	if err := p.awaitDeliveries(ctx, activitypub.TypeUpdate+" https://"+publicHost+"/videos/watch/"+n.lives[0].id, len(p.hosts), deliveryTimeout); err != nil {
 		return err
 	}
@@ -223,10 +223,10 @@ func (b *bench) measureDelivery(ctx context.Context, n *node, p *peers) (err err
 	if len(me.Channels) == 0 {
 		return errors.New("root has no channel")
 	}
-	lives := max(b.opt.deliveries/len(p.hosts), 1)
-	shares := activitypub.TypeAnnounce + " "
-	before, start := p.delivered(shares), time.Now()
-	for i := range lives {
+	streamCount := max(b.opt.deliveries/len(p.hosts), 1)
+	announcePrefix := activitypub.TypeAnnounce + " "
+	before, start := p.delivered(announcePrefix), time.Now()
+	for i := range streamCount {
 		if err := c.call(ctx, http.MethodPost, "/api/v1/videos/live", map[string]any{"name": fmt.Sprint("Live number ", i), "channelId": me.Channels[0].ID, "privacy": 1}, nil); err != nil {
 			return err
 		}
@@ -235,18 +235,18 @@ func (b *bench) measureDelivery(ctx context.Context, n *node, p *peers) (err err
 	if err != nil {
 		return err
 	}
-	meanwhile := p.delivered(shares) - before
-	if err := p.awaitDeliveries(ctx, shares, before+lives*len(p.hosts), deliveryTimeout); err != nil {
+	deliveredSoFar := p.delivered(announcePrefix) - before
+	if err := p.awaitDeliveries(ctx, announcePrefix, before+streamCount*len(p.hosts), deliveryTimeout); err != nil {
 		return err
 	}
 	elapsed := time.Since(start)
 	return b.report.add(
 		figure{
 			"fediverse", "time to deliver all new streams to all followers", elapsed.Seconds(), "s", 300,
-			fmt.Sprintf("%d deliveries to %d hosts; node %.0f %% of a core, other programs %.0f %%", lives*len(p.hosts), len(p.hosts), 100*loaded.server.Cores(), 100*loaded.server.OtherCPU),
+			fmt.Sprintf("%d deliveries to %d hosts; node %.0f %% of a core, other programs %.0f %%", streamCount*len(p.hosts), len(p.hosts), 100*loaded.server.Cores(), 100*loaded.server.OtherCPU),
 		},
 		figure{
 			"fediverse", "added frame latency during delivery, p95", loaded.frameLatency.P95 - baseline.frameLatency.P95, "ms", 20,
-			fmt.Sprintf("%d viewers; %.0f ms before; %d deliveries by the end of the measurement", probeViewers, baseline.frameLatency.P95, meanwhile),
+			fmt.Sprintf("%d viewers; %.0f ms before; %d deliveries by the end of the measurement", probeViewers, baseline.frameLatency.P95, deliveredSoFar),
 		})
 }

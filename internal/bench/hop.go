@@ -18,7 +18,7 @@ const (
 
 // relayHop measures the latency that relaying adds, and the effect of ingest on write latency.
 func (b *bench) relayHop(ctx context.Context) error {
-	s := clusterSpec{lives: 1 + ingestStreams, roles: []string{"media", "media"}}
+	s := clusterSpec{streamCount: 1 + ingestStreams, roles: []string{"media", "media"}}
 	return b.withCluster(ctx, s, func(c *testCluster) error {
 		if err := c.measureRelayLatency(ctx); err != nil {
 			return err
@@ -30,27 +30,27 @@ func (b *bench) relayHop(ctx context.Context) error {
 // measureRelayLatency compares a stream's latency on its ingest node and on the other nodes.
 func (c *testCluster) measureRelayLatency(ctx context.Context) (err error) {
 	b, l := c.b, c.nodes[0].lives[0]
-	in := b.publish(ctx, c.nodes[0], l)
-	defer func() { err = errors.Join(err, in.stop()) }()
-	a, err := b.observeParts(ctx, l, c.nodes...)
+	pub := b.publish(ctx, c.nodes[0], l)
+	defer func() { err = errors.Join(err, pub.stop()) }()
+	observers, err := b.observeParts(ctx, l, c.nodes...)
 	if err != nil {
 		return err
 	}
-	defer a.end()
+	defer observers.end()
 	if err := sleep(ctx, warmupDelay); err != nil {
 		return err
 	}
-	a.reset()
+	observers.reset()
 	stopOtherCPU := b.measureOtherCPU()
 	err = sleep(ctx, b.opt.window)
 	otherCPU := stopOtherCPU()
 	if err != nil {
 		return err
 	}
-	a.end()
+	observers.end()
 	var lagsMs []float64
-	for _, o := range a.all[1:] {
-		lagsMs = append(lagsMs, o.lagBehind(a.all[0])...)
+	for _, o := range observers.observers[1:] {
+		lagsMs = append(lagsMs, o.lagBehind(observers.observers[0])...)
 	}
 	if len(lagsMs) == 0 {
 		return errors.New("no part was received from two nodes")

@@ -38,7 +38,7 @@ func (b *bench) https(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("create certificate: %w", err)
 	}
-	n, err := b.launch(ctx, nodeSpec{lives: 1, args: []string{"--https", "127.0.0.1:0", "--tls.cert", pemFile, "--tls.key", pemFile}})
+	n, err := b.launch(ctx, nodeSpec{streamCount: 1, args: []string{"--https", "127.0.0.1:0", "--tls.cert", pemFile, "--tls.key", pemFile}})
 	if err != nil {
 		return err
 	}
@@ -56,46 +56,46 @@ func (b *bench) https(ctx context.Context) error {
 	if n, err = b.startMediaMTX(ctx, pemFile); err != nil {
 		return err
 	}
-	other, err := b.watchHTTPS(ctx, n, "/live/"+streamKey(n.lives[0])+"/index.m3u8", client, viewers)
+	mediaMTX, err := b.watchHTTPS(ctx, n, "/live/"+streamKey(n.lives[0])+"/index.m3u8", client, viewers)
 	_ = n.stop() // its exit status does not affect the measurement
 	if err != nil {
 		return fmt.Errorf("measure MediaMTX: %w", err)
 	}
-	if err := b.report.add(other.httpsFigures("MediaMTX", viewers)...); err != nil {
+	if err := b.report.add(mediaMTX.httpsFigures("MediaMTX", viewers)...); err != nil {
 		return err
 	}
-	for _, s := range []*observation{shoal, other} {
+	for _, s := range []*observation{shoal, mediaMTX} {
 		if !s.keptUp(float64(viewers) * b.clipMbit()) {
 			return fmt.Errorf("cannot compare a saturated or failing run; lower -viewers: %s", s.note())
 		}
 	}
 	return b.report.add(figure{
-		"https", "CPU ratio of node to MediaMTX", shoal.server.Cores() / other.server.Cores(), "times", 1.0 / 3,
+		"https", "CPU ratio of node to MediaMTX", shoal.server.Cores() / mediaMTX.server.Cores(), "times", 1.0 / 3,
 		"HTTP/2; same stream, certificate and viewers, one run",
 	})
 }
 
-func (s *observation) httpsFigures(server string, viewers int) []figure {
+func (o *observation) httpsFigures(server string, viewers int) []figure {
 	return []figure{
-		{"https", "CPU, " + server, 100 * s.server.Cores(), "% of a core", 0, fmt.Sprintf("%d viewers, %s", viewers, s.note())},
-		{"https", "frame sent to part received, p95, " + server, s.frameLatency.P95, "ms", 0, s.stallNote()},
-		{"https", "peak RssAnon, " + server, mb(s.server.AnonPeak), "MB", 0, ""},
+		{"https", "CPU, " + server, 100 * o.server.Cores(), "% of a core", 0, fmt.Sprintf("%d viewers, %s", viewers, o.note())},
+		{"https", "frame sent to part received, p95, " + server, o.frameLatency.P95, "ms", 0, o.stallNote()},
+		{"https", "peak RssAnon, " + server, mb(o.server.AnonPeak), "MB", 0, ""},
 	}
 }
 
 // keptUp reports whether the viewers together received the given bit rate, in Mbit/s, without
 // errors and without saturating a CPU core.
-func (s *observation) keptUp(mbit float64) bool {
-	got := float64(s.counts.Bytes.Load()-s.counts.PlaylistBytes.Load()) * 8 / 1e6 / s.server.Wall.Seconds()
-	return got >= minDelivered*mbit && s.counts.Errors.Load() == 0 && max(s.server.Cores(), s.generator.Cores()) <= maxLoad
+func (o *observation) keptUp(mbit float64) bool {
+	got := float64(o.counts.Bytes.Load()-o.counts.PlaylistBytes.Load()) * 8 / 1e6 / o.server.Wall.Seconds()
+	return got >= minDelivered*mbit && o.counts.Errors.Load() == 0 && max(o.server.Cores(), o.generator.Cores()) <= maxLoad
 }
 
 // watchHTTPS publishes to a server and measures it for a window while viewers watch over HTTP/2,
 // or over plain HTTP if client is nil.
-func (b *bench) watchHTTPS(ctx context.Context, n *node, playlist string, client *tls.Config, viewers int) (s *observation, err error) {
-	in := b.publish(ctx, n, n.lives[0])
-	defer func() { err = errors.Join(err, in.stop()) }()
-	s = &observation{counts: &viewer.Counters{}}
+func (b *bench) watchHTTPS(ctx context.Context, n *node, playlist string, client *tls.Config, viewers int) (result *observation, err error) {
+	pub := b.publish(ctx, n, n.lives[0])
+	defer func() { err = errors.Join(err, pub.stop()) }()
+	result = &observation{counts: &viewer.Counters{}}
 	ctx, end := context.WithCancel(ctx)
 	defer end()
 	group, ctx := errgroup.WithContext(ctx)
@@ -105,25 +105,25 @@ func (b *bench) watchHTTPS(ctx context.Context, n *node, playlist string, client
 				return err
 			}
 			o := viewer.Options{Addr: n.https, Playlist: playlist, Hint: b.opt.hint, ReadMarks: i%max(1, viewers/timingViewers) == 0}
-			return viewer.RunHTTPS(ctx, o, client, s.counts)
+			return viewer.RunHTTPS(ctx, o, client, result.counts)
 		})
 	}
 	group.Go(func() error {
 		defer end()
 		err := sleep(ctx, firstViewerDelay+time.Duration(viewers)*time.Second/joinRate+warmupDelay)
 		if err == nil {
-			s.server, s.generator, err = b.measureWindow(ctx, n.pid, s.counts)
+			result.server, result.generator, err = b.measureWindow(ctx, n.pid, result.counts)
 		}
 		return err
 	})
 	if err := group.Wait(); err != nil {
 		return nil, err
 	}
-	if s.counts.Requests.Load() == 0 {
-		return nil, fmt.Errorf("no request succeeded: %v", s.counts.Causes())
+	if result.counts.Requests.Load() == 0 {
+		return nil, fmt.Errorf("no request succeeded: %v", result.counts.Causes())
 	}
-	s.frameLatency = s.counts.Frame.Summary()
-	return s, nil
+	result.frameLatency = result.counts.Frame.Summary()
+	return result, nil
 }
 
 // writeCertificate writes a self-signed certificate for ips and its key to one PEM file, and

@@ -43,17 +43,17 @@ func (b *bench) idle(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		rate := (after.sent - before.sent) / time.Since(start).Seconds() / 1000
+		rate := (after.sentBytes - before.sentBytes) / time.Since(start).Seconds() / 1000
 		note := fmt.Sprintf("in %v; no file changed", b.opt.idle)
-		if after.changed.After(before.changed) {
-			note = fmt.Sprintf("in %v; a file changed after %v", b.opt.idle, after.changed.Sub(start).Round(time.Millisecond))
+		if after.modifiedAt.After(before.modifiedAt) {
+			note = fmt.Sprintf("in %v; a file changed after %v", b.opt.idle, after.modifiedAt.Sub(start).Round(time.Millisecond))
 		}
 		if after.term != before.term {
 			note += fmt.Sprintf("; %d new Raft terms", after.term-before.term)
 		}
 		return b.report.add(
 			figure{"idle", "CPU of the busiest idle node", slices.Max(cpu), "% of a core", 1, formatValues("nodes", cpu)},
-			figure{"idle", "disk writes of three idle nodes", float64(after.written - before.written), "B", zeroTarget, note},
+			figure{"idle", "disk writes of three idle nodes", float64(after.writtenBytes - before.writtenBytes), "B", zeroTarget, note},
 			figure{"idle", "total traffic of three idle nodes", rate, "KB/s", 20, fmt.Sprintf("UDP payload, over %v; other programs %.0f %%", b.opt.idle, 100*otherCPU)})
 	})
 }
@@ -101,9 +101,9 @@ func (c *testCluster) lastModified() (newest time.Time, err error) {
 
 // activity holds the total disk writes and network traffic of all nodes since they started.
 type activity struct {
-	written int64   // bytes, to storage
-	sent    float64 // bytes, to each other
-	changed time.Time
+	writtenBytes int64   // bytes, to storage
+	sentBytes    float64 // bytes, to each other
+	modifiedAt time.Time
 	term    int64
 }
 
@@ -114,10 +114,10 @@ func (c *testCluster) activity(ctx context.Context) (a activity, err error) {
 		if err := errors.Join(diskErr, netErr); err != nil {
 			return a, err
 		}
-		a.written += written
-		a.sent += sent
+		a.writtenBytes += written
+		a.sentBytes += sent
 	}
-	if a.changed, err = c.lastModified(); err == nil {
+	if a.modifiedAt, err = c.lastModified(); err == nil {
 		a.term, err = c.term(ctx)
 	}
 	return a, err
@@ -133,7 +133,7 @@ func (n *node) metric(ctx context.Context, name string) (float64, error) {
 }
 
 // sumSamples sums up the samples of a metric in the text format of Prometheus.
-func sumSamples(text, name string) (all float64, err error) {
+func sumSamples(text, name string) (sum float64, err error) {
 	found := false
 	for line := range strings.Lines(text) {
 		rest, ok := strings.CutPrefix(line, name)
@@ -144,10 +144,10 @@ func sumSamples(text, name string) (all float64, err error) {
 		if line = strings.TrimSpace(line); err != nil {
 			return 0, fmt.Errorf("read the metric %s: %q", name, line)
 		}
-		all, found = all+v, true
+		sum, found = sum+v, true
 	}
 	if !found {
 		return 0, fmt.Errorf("the node has no metric %s", name)
 	}
-	return all, nil
+	return sum, nil
 }

@@ -93,7 +93,7 @@ func (p ingestProtocol) compare(b *bench, ctx context.Context) (err error) {
 }
 
 func (p ingestProtocol) startNode(ctx context.Context, b *bench) (*ingestServer, error) {
-	n, err := b.launch(ctx, nodeSpec{lives: b.opt.streams, args: []string{"--" + p.listener, "127.0.0.1:0"}})
+	n, err := b.launch(ctx, nodeSpec{streamCount: b.opt.streams, args: []string{"--" + p.listener, "127.0.0.1:0"}})
 	if err != nil {
 		return nil, err
 	}

@@ -68,41 +68,41 @@ func (b *bench) withNginx(ctx context.Context, servers func(dir, addr string) (s
 // replayWithNginx measures nginx serving a responseLog, with the same bytes, client count and
 // request rate as the node. As with a live stream, all clients request a playlist and then its
 // media at the same moment.
-func (b *bench) replayWithNginx(ctx context.Context, t *responseLog, clients int, shoal *observation) (s *observation, err error) {
-	if len(t.turns) == 0 {
+func (b *bench) replayWithNginx(ctx context.Context, responses *responseLog, clients int, shoal *observation) (result *observation, err error) {
+	if len(responses.turns) == 0 {
 		return nil, errors.New("no viewer fetched anything: there is nothing for nginx to serve")
 	}
-	perTurn := float64(t.n) / float64(len(t.turns))
+	perTurn := float64(responses.count) / float64(len(responses.turns))
 	rate := float64(shoal.counts.Requests.Load()) / shoal.server.Wall.Seconds() / float64(clients)
-	every := time.Duration(perTurn / rate * float64(time.Second))
+	interval := time.Duration(perTurn / rate * float64(time.Second))
 	static := func(_, addr string) (string, error) {
-		return fmt.Sprintf("server { listen %s; root %s; }", addr, t.dir), nil
+		return fmt.Sprintf("server { listen %s; root %s; }", addr, responses.dir), nil
 	}
 	err = b.withNginx(ctx, static, func(addr string, pid int) error {
-		s = &observation{counts: &viewer.Counters{}}
-		working, end := context.WithCancel(ctx)
+		result = &observation{counts: &viewer.Counters{}}
+		clientCtx, stopClients := context.WithCancel(ctx)
 		var wg sync.WaitGroup
 		defer wg.Wait()
-		defer end()
+		defer stopClients()
 		start := time.Now()
 		for range clients {
-			c, err := wire.New(working, addr)
+			c, err := wire.New(clientCtx, addr)
 			if err != nil {
 				return err
 			}
 			wg.Go(func() {
 				defer c.Close()
-				s.counts.Cycle(working, c, t.turns, start, every)
+				result.counts.Cycle(clientCtx, c, responses.turns, start, interval)
 			})
 		}
 		if err := sleep(ctx, warmupDelay); err != nil {
 			return err
 		}
-		s.server, s.generator, err = b.measureWindow(ctx, pid, s.counts)
+		result.server, result.generator, err = b.measureWindow(ctx, pid, result.counts)
 		return err
 	})
-	if err == nil && (s.counts.Requests.Load() == 0 || s.counts.Errors.Load() > 0) {
-		err = fmt.Errorf("nginx: %d requests succeeded, %d failed: %v", s.counts.Requests.Load(), s.counts.Errors.Load(), s.counts.Causes())
+	if err == nil && (result.counts.Requests.Load() == 0 || result.counts.Errors.Load() > 0) {
+		err = fmt.Errorf("nginx: %d requests succeeded, %d failed: %v", result.counts.Requests.Load(), result.counts.Errors.Load(), result.counts.Causes())
 	}
-	return s, err
+	return result, err
 }

@@ -67,7 +67,7 @@ const nodeTimeout = 20 * time.Second
 
 // nodeSpec describes a node to start.
 type nodeSpec struct {
-	lives    int
+	streamCount    int
 	replay   bool                    // save the streams as replays
 	prepare  func(data string) error // fills the data directory; nil for an empty one
 	args     []string                // more flags of "shoal serve"
@@ -84,7 +84,7 @@ func (b *bench) launch(ctx context.Context, s nodeSpec) (*node, error) {
 	n := &node{dir: dir, data: filepath.Join(dir, "data"), log: filepath.Join(dir, "log"), args: s.args, env: s.env, pinned: !s.unpinned}
 	var config strings.Builder
 	config.WriteString("lives:\n")
-	for i := range s.lives {
+	for i := range s.streamCount {
 		l := live{fmt.Sprintf("bench-%d", i), uuid.NewString()}
 		n.lives = append(n.lives, l)
 		fmt.Fprintf(&config, "  - {name: %s, key: %s, uuid: %s, replay: %v}\n", l.name, streamKey(l), l.id, s.replay)
@@ -161,10 +161,10 @@ func (n *node) exec(cmd *exec.Cmd, b *bench) error {
 // the node's ports accept connections.
 func (n *node) awaitListening(ctx context.Context, before string, limit time.Duration) error {
 	start := time.Now()
-	var at struct{ HTTP, HTTPS, RTMP, Cluster, WebTransport string }
+	var addrs struct{ HTTP, HTTPS, RTMP, Cluster, WebTransport string }
 	for {
-		if text := n.addresses(); text != before && json.Unmarshal([]byte(text), &at) == nil && acceptsTCP(at.HTTP) && acceptsTCP(at.RTMP) {
-			n.http, n.https, n.rtmp, n.cluster, n.webtransport = at.HTTP, at.HTTPS, at.RTMP, at.Cluster, at.WebTransport
+		if text := n.addresses(); text != before && json.Unmarshal([]byte(text), &addrs) == nil && acceptsTCP(addrs.HTTP) && acceptsTCP(addrs.RTMP) {
+			n.http, n.https, n.rtmp, n.cluster, n.webtransport = addrs.HTTP, addrs.HTTPS, addrs.RTMP, addrs.Cluster, addrs.WebTransport
 			return nil
 		}
 		select {
@@ -241,8 +241,8 @@ func (n *node) memoryMB() (anon, rss float64, err error) {
 func mb(bytes int64) float64 { return float64(bytes) / 1e6 }
 
 // withStreams is like withNode, for a node with default settings and the given number of streams.
-func (b *bench) withStreams(ctx context.Context, lives int, f func(*node) error) error {
-	return b.withNode(ctx, nodeSpec{lives: lives}, f)
+func (b *bench) withStreams(ctx context.Context, streamCount int, f func(*node) error) error {
+	return b.withNode(ctx, nodeSpec{streamCount: streamCount}, f)
 }
 
 // withNode starts a new node, runs f, and then stops the node.
@@ -252,9 +252,9 @@ func (b *bench) withNode(ctx context.Context, s nodeSpec, f func(*node) error) (
 		return err
 	}
 	defer func() {
-		stopped := n.stop()
+		stopErr := n.stop()
 		if err == nil {
-			err = stopped
+			err = stopErr
 		} else if ctx.Err() == nil {
 			err = errors.Join(err, n.logTail())
 		}

@@ -12,9 +12,9 @@ import (
 type partObserver struct {
 	mu       sync.Mutex
 	arrivals map[time.Time]time.Time // arrival of each part, by its first frame's send time
-	newest   time.Time               // send time of the newest frame received
-	last     time.Time               // arrival of that frame
-	gap      time.Duration           // longest interval without a new frame
+	newestSentAt   time.Time               // send time of the newest frame received
+	lastArrival     time.Time               // arrival of that frame
+	maxGap      time.Duration           // longest interval without a new frame
 }
 
 // record records a response that the viewer has just received.
@@ -42,13 +42,13 @@ func (o *partObserver) recordMarks(now time.Time, body []byte) {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if !newest.After(o.newest) { // fetched again
+	if !newest.After(o.newestSentAt) { // fetched again
 		return
 	}
-	if !o.last.IsZero() {
-		o.gap = max(o.gap, now.Sub(o.last))
+	if !o.lastArrival.IsZero() {
+		o.maxGap = max(o.maxGap, now.Sub(o.lastArrival))
 	}
-	o.newest, o.last = newest, now
+	o.newestSentAt, o.lastArrival = newest, now
 	if o.arrivals == nil {
 		o.arrivals = map[time.Time]time.Time{}
 	}
@@ -59,7 +59,7 @@ func (o *partObserver) recordMarks(now time.Time, body []byte) {
 func (o *partObserver) reset(now time.Time) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.gap, o.last = 0, now
+	o.maxGap, o.lastArrival = 0, now
 	clear(o.arrivals)
 }
 
@@ -67,7 +67,7 @@ func (o *partObserver) reset(now time.Time) {
 func (o *partObserver) longestGap(now time.Time) time.Duration {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return max(o.gap, now.Sub(o.last))
+	return max(o.maxGap, now.Sub(o.lastArrival))
 }
 
 // lagBehind compares two observers. For each part that both received, it returns how many

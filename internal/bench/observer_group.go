@@ -10,21 +10,21 @@ import (
 
 // observerGroup is a set of viewers of one stream, one per node.
 type observerGroup struct {
-	all []*partObserver
+	observers []*partObserver
 
 	running sync.WaitGroup
 	cancel  context.CancelFunc
 }
 
 // end stops the viewers and waits for them. It is idempotent.
-func (a *observerGroup) end() {
-	a.cancel()
-	a.running.Wait()
+func (g *observerGroup) end() {
+	g.cancel()
+	g.running.Wait()
 }
 
 // reset starts a new measurement.
-func (a *observerGroup) reset() {
-	for _, o := range a.all {
+func (g *observerGroup) reset() {
+	for _, o := range g.observers {
 		o.reset(time.Now())
 	}
 }
@@ -39,17 +39,17 @@ func (b *bench) observeParts(ctx context.Context, l live, nodes ...*node) (*obse
 		}
 	}
 	watchCtx, cancel := context.WithCancel(ctx)
-	a, counts := &observerGroup{cancel: cancel}, &viewer.Counters{}
+	group, counts := &observerGroup{cancel: cancel}, &viewer.Counters{}
 	counts.On()
 	for _, n := range nodes {
 		o := &partObserver{}
 		v, err := viewer.New(watchCtx, viewer.Options{Addr: n.http, Playlist: l.playlist(), OnBody: o.record}, counts)
 		if err != nil {
-			a.end()
+			group.end()
 			return nil, err
 		}
-		a.all = append(a.all, o)
-		a.running.Go(func() { v.Run(watchCtx) })
+		group.observers = append(group.observers, o)
+		group.running.Go(func() { v.Run(watchCtx) })
 	}
-	return a, nil
+	return group, nil
 }

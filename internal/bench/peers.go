@@ -43,7 +43,7 @@ type peers struct {
 // An update is the arrival of a video's Update activity.
 type update struct {
 	delay time.Duration // time from the reported change to the arrival
-	start bool          // it announces a running stream
+	isStart bool          // it announces a running stream
 }
 
 // newPeers starts count peers.
@@ -56,19 +56,19 @@ func newPeers(dir string, count int) (*peers, error) {
 	if p.pem, err = httpsig.MarshalPublicKey(&p.key.PublicKey); err != nil {
 		return nil, err
 	}
-	var all []net.Listener
+	var listeners []net.Listener
 	var ips []net.IP
 	port := "0"
 	for i := range count {
 		l, err := net.Listen("tcp", fmt.Sprintf("127.1.%d.%d:%s", i/250, 1+i%250, port))
 		if err != nil {
-			for _, l := range all {
+			for _, l := range listeners {
 				_ = l.Close()
 			}
 			return nil, fmt.Errorf("start a remote instance: %w", err)
 		}
 		_, port, _ = net.SplitHostPort(l.Addr().String())
-		all, p.hosts = append(all, l), append(p.hosts, l.Addr().String())
+		listeners, p.hosts = append(listeners, l), append(p.hosts, l.Addr().String())
 		ips = append(ips, l.Addr().(*net.TCPAddr).IP)
 	}
 	if _, err := writeCertificate(p.cert, ips...); err != nil {
@@ -81,7 +81,7 @@ func newPeers(dir string, count int) (*peers, error) {
 	p.server = &http.Server{
 		Handler: p, TLSConfig: &tls.Config{Certificates: []tls.Certificate{cert}}, ReadHeaderTimeout: nodeTimeout, ErrorLog: log.New(io.Discard, "", 0),
 	}
-	for _, l := range all {
+	for _, l := range listeners {
 		p.serving.Go(func() { _ = p.server.ServeTLS(l, "", "") })
 	}
 	return p, nil
@@ -95,13 +95,13 @@ func (p *peers) stop() {
 
 // builder returns the activity builder of peer i.
 func (p *peers) builder(i int) (activitypub.Builder, error) {
-	at, err := activitypub.NewAddresses("https://" + p.hosts[i])
-	return activitypub.Builder{At: at}, err
+	addresses, err := activitypub.NewAddresses("https://" + p.hosts[i])
+	return activitypub.Builder{At: addresses}, err
 }
 
 // ServeHTTP serves a peer's actor and inbox.
 func (p *peers) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	at, err := activitypub.NewAddresses("https://" + r.Host)
+	addresses, err := activitypub.NewAddresses("https://" + r.Host)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
@@ -118,7 +118,7 @@ func (p *peers) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusNoContent)
 		return
 	}
-	text, err := activitypub.Encode(activitypub.Builder{At: at}.Application(activitypub.ActorFacts{PublicKey: p.pem}))
+	text, err := activitypub.Encode(activitypub.Builder{At: addresses}.Application(activitypub.ActorFacts{PublicKey: p.pem}))
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
@@ -139,7 +139,7 @@ func (p *peers) receive(text []byte, now time.Time) error {
 		if _, known := p.updates[a.ID]; !known {
 			u := update{delay: now.Sub(v.Updated.Time)}
 			if v.IsLiveBroadcast && v.State == activitypub.StatePublished {
-				u = update{delay: now.Sub(v.Published.Time), start: true} // not Updated, which changes with each new thumbnail
+				u = update{delay: now.Sub(v.Published.Time), isStart: true} // not Updated, which changes with each new thumbnail
 			}
 			p.updates[a.ID] = u
 		}

@@ -27,53 +27,53 @@ func (b *bench) publish(ctx context.Context, n *node, l live) *publisher {
 
 func publish(ctx context.Context, n *node, l live, clip *encoder.Clip) *publisher {
 	ctx, cancel := context.WithCancel(ctx)
-	f := &publisher{cancel: cancel, done: make(chan struct{})}
+	pub := &publisher{cancel: cancel, done: make(chan struct{})}
 	p := &encoder.Publisher{URL: n.publishURL(l), Source: clip.Loop(), Mark: true, Sent: func(p encoder.Packet, at time.Time) {
-		f.bytes.Add(int64(len(p.Data)))
+		pub.bytes.Add(int64(len(p.Data)))
 		if p.IsKeyframe() {
-			f.firstKeyframeAt.CompareAndSwap(0, at.UnixNano())
+			pub.firstKeyframeAt.CompareAndSwap(0, at.UnixNano())
 		}
 	}}
 	go func() {
-		defer close(f.done)
-		f.err = p.Run(ctx)
+		defer close(pub.done)
+		pub.err = p.Run(ctx)
 	}()
-	return f
+	return pub
 }
 
 // stop stops publishing. It returns an error if the publisher had ended early.
-func (f *publisher) stop() error {
+func (p *publisher) stop() error {
 	early := false
 	select {
-	case <-f.done:
+	case <-p.done:
 		early = true
 	default:
 	}
-	f.cancel()
-	<-f.done
-	if early && f.err == nil {
+	p.cancel()
+	<-p.done
+	if early && p.err == nil {
 		return fmt.Errorf("publisher stopped early")
 	}
-	return f.err
+	return p.err
 }
 
 // publishAll publishes streams, spread over nodes. It returns two functions. The first returns the
 // total bytes sent so far, and the second stops publishing.
 func publishAll(ctx context.Context, nodes []*node, lives []live, clip *encoder.Clip) (sent func() int64, stop func() error) {
-	var feeds []*publisher
+	var publishers []*publisher
 	for i, l := range lives {
-		feeds = append(feeds, publish(ctx, nodes[i%len(nodes)], l, clip))
+		publishers = append(publishers, publish(ctx, nodes[i%len(nodes)], l, clip))
 		_ = sleep(ctx, 50*time.Millisecond) // stagger the keyframes
 	}
 	sent = func() (sum int64) {
-		for _, f := range feeds {
-			sum += f.bytes.Load()
+		for _, pub := range publishers {
+			sum += pub.bytes.Load()
 		}
 		return sum
 	}
 	return sent, func() (err error) {
-		for _, f := range feeds {
-			err = errors.Join(err, f.stop())
+		for _, pub := range publishers {
+			err = errors.Join(err, pub.stop())
 		}
 		return err
 	}

@@ -114,12 +114,12 @@ func (r *pushRun) measureCase(ctx context.Context, c pushCase) (err error) {
 		stalls += shoal.counts.Stalls.Load()
 		delivered, load = min(delivered, r.delivered(shoal)), max(load, shoal.generator.Cores())
 		if peer.measure != nil {
-			other, err := peer.measure(ctx)
+			peerResult, err := peer.measure(ctx)
 			if err != nil {
 				return fmt.Errorf("measure %s: %w", peer.name, err)
 			}
-			peerCPU, peerRatios = append(peerCPU, 100*other.server.Cores()), append(peerRatios, shoal.server.Cores()/other.server.Cores())
-			delivered, load = min(delivered, r.delivered(other)), max(load, other.generator.Cores())
+			peerCPU, peerRatios = append(peerCPU, 100*peerResult.server.Cores()), append(peerRatios, shoal.server.Cores()/peerResult.server.Cores())
+			delivered, load = min(delivered, r.delivered(peerResult)), max(load, peerResult.generator.Cores())
 		}
 		if c.floor == "" {
 			continue
@@ -175,12 +175,12 @@ func (r *pushRun) peer(ctx context.Context, c pushCase) (pushPeer, error) {
 		if r.opt.bin != "" { // a binary given with -bin may come from another repository
 			return pushPeer{}, nil
 		}
-		old, baseline := *r, *r.bench
-		old.bench, baseline.opt.baseline = &baseline, pushBaseline
+		baselineRun, baseline := *r, *r.bench
+		baselineRun.bench, baseline.opt.baseline = &baseline, pushBaseline
 		var err error
 		baseline.bin, err = baseline.baselineBinary(ctx)
 		return pushPeer{pushBaseline, 0.5, func(ctx context.Context) (*observation, error) {
-			s, _, err := old.measureNode(ctx, c)
+			s, _, err := baselineRun.measureNode(ctx, c)
 			return s, err
 		}}, err
 	}
@@ -212,15 +212,15 @@ func (r *pushRun) delivered(s *observation) float64 {
 
 // measureNode measures a new node with the run's viewers. It also returns the node's idle usage,
 // measured with the stream but without viewers.
-func (r *pushRun) measureNode(ctx context.Context, c pushCase) (s *observation, idle proc.Usage, err error) {
+func (r *pushRun) measureNode(ctx context.Context, c pushCase) (result *observation, idle proc.Usage, err error) {
 	args := []string{
 		"--https", "127.0.0.1:0", "--tls.cert", r.pemFile, "--tls.key", r.pemFile, "--webtransport", "127.0.0.1:0",
 		"--moq.max-connections", strconv.Itoa(r.viewers),
 		"--live.floor", "12s", "--live.bytes", "1MiB", // the stream's buffer is full before the viewers join
 	}
-	err = r.withNode(ctx, nodeSpec{lives: 1, args: args, env: c.env}, func(n *node) (err error) {
-		in := publish(ctx, n, n.lives[0], r.clip)
-		defer func() { err = errors.Join(err, in.stop()) }()
+	err = r.withNode(ctx, nodeSpec{streamCount: 1, args: args, env: c.env}, func(n *node) (err error) {
+		pub := publish(ctx, n, n.lives[0], r.clip)
+		defer func() { err = errors.Join(err, pub.stop()) }()
 		awaitCtx, cancel := context.WithTimeout(ctx, nodeTimeout)
 		defer cancel()
 		if _, err := viewer.Await(awaitCtx, n.http, n.lives[0].playlist()); err != nil {
@@ -233,10 +233,10 @@ func (r *pushRun) measureNode(ctx context.Context, c pushCase) (s *observation, 
 			return err
 		}
 		addr := map[string]string{"ws": n.http, "wss": n.https, "https": n.webtransport}[c.scheme]
-		s, err = r.watchPush(ctx, n, c.scheme+"://"+addr+"/moq/"+n.lives[0].id)
+		result, err = r.watchPush(ctx, n, c.scheme+"://"+addr+"/moq/"+n.lives[0].id)
 		return err
 	})
-	return s, idle, err
+	return result, idle, err
 }
 
 // measureFloor measures the minimal server (see floorCommand) with the run's viewers.
@@ -261,27 +261,27 @@ func (r *pushRun) measureFloor(ctx context.Context, c pushCase) (*observation, e
 
 // watchPush connects the viewers to url and measures the server for one window.
 func (r *pushRun) watchPush(ctx context.Context, n *node, url string) (*observation, error) {
-	s := &observation{counts: &viewer.Counters{}}
+	result := &observation{counts: &viewer.Counters{}}
 	ctx, end := context.WithCancel(ctx)
 	defer end()
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() (err error) {
 		defer end()
 		for i := range r.viewers {
-			v := &viewer.Push{URL: url, TLS: r.client, ReadMarks: i%max(1, r.viewers/timingViewers) == 0, Counts: s.counts}
+			v := &viewer.Push{URL: url, TLS: r.client, ReadMarks: i%max(1, r.viewers/timingViewers) == 0, Counts: result.counts}
 			group.Go(func() error { return v.Run(ctx) })
 			if err := sleep(ctx, time.Second/joinRate); err != nil {
 				return err
 			}
 		}
 		if err = sleep(ctx, warmupDelay); err == nil {
-			s.server, s.generator, err = r.measureWindow(ctx, n.pid, s.counts)
+			result.server, result.generator, err = r.measureWindow(ctx, n.pid, result.counts)
 		}
 		return err
 	})
 	if err := group.Wait(); err != nil {
 		return nil, err
 	}
-	s.frameLatency = s.counts.Frame.Summary()
-	return s, nil
+	result.frameLatency = result.counts.Frame.Summary()
+	return result, nil
 }

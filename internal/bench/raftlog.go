@@ -24,12 +24,12 @@ func (b *bench) stateWrites(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return b.withCluster(ctx, clusterSpec{lives: 1, roles: []string{"media", "witness"}}, func(c *testCluster) error {
+	return b.withCluster(ctx, clusterSpec{streamCount: 1, roles: []string{"media", "witness"}}, func(c *testCluster) error {
 		termBefore, err := c.term(ctx)
 		if err != nil {
 			return err
 		}
-		l, err := c.measureStreamWrites(ctx, clip)
+		cost, err := c.measureStreamWrites(ctx, clip)
 		if err != nil {
 			return err
 		}
@@ -38,7 +38,7 @@ func (b *bench) stateWrites(ctx context.Context) error {
 			return err
 		}
 		note := fmt.Sprintf("witness node; start: %s; %v of streaming: %s; end: %s; extrapolated to 24 hours",
-			l.begin, b.opt.streamDuration, l.during, l.end)
+			cost.begin, b.opt.streamDuration, cost.during, cost.end)
 		if b.opt.streamDuration < maxReservationGap {
 			note += fmt.Sprintf(", plus one entry every %v", maxReservationGap)
 		}
@@ -46,8 +46,8 @@ func (b *bench) stateWrites(ctx context.Context) error {
 			note += fmt.Sprintf("; %d new Raft terms", termAfter-termBefore)
 		}
 		return b.report.add(
-			figure{"facts", "log and state writes for a 24-hour stream", l.perDay(b.opt.streamDuration) / 1e6, "MB", 8, note},
-			figure{"facts", "log and state writes per entry", l.perEntry() / 1000, "KB", 0, "mean of sequential entries"})
+			figure{"facts", "log and state writes for a 24-hour stream", cost.perDay(b.opt.streamDuration) / 1e6, "MB", 8, note},
+			figure{"facts", "log and state writes per entry", cost.perEntry() / 1000, "KB", 0, "mean of sequential entries"})
 	})
 }
 
@@ -74,16 +74,16 @@ func (c streamCost) perEntry() float64 {
 // perDay extrapolates the bytes written for a 24-hour stream from a stream that ran for the given
 // duration.
 func (c streamCost) perDay(duration time.Duration) float64 {
-	all := float64(c.begin.bytes+c.end.bytes) + float64(c.during.bytes)*day.Seconds()/duration.Seconds()
+	totalBytes := float64(c.begin.bytes+c.end.bytes) + float64(c.during.bytes)*day.Seconds()/duration.Seconds()
 	if duration < maxReservationGap {
-		all += c.perEntry() * day.Seconds() / maxReservationGap.Seconds()
+		totalBytes += c.perEntry() * day.Seconds() / maxReservationGap.Seconds()
 	}
-	return all
+	return totalBytes
 }
 
 // measureStreamWrites starts, runs and ends a stream, and measures each phase.
-func (c *testCluster) measureStreamWrites(ctx context.Context, clip *encoder.Clip) (l streamCost, err error) {
-	var at writeCost
+func (c *testCluster) measureStreamWrites(ctx context.Context, clip *encoder.Clip) (cost streamCost, err error) {
+	var totals writeCost
 	phase := func(d time.Duration) (writeCost, error) {
 		if err := sleep(ctx, d); err != nil {
 			return writeCost{}, err
@@ -93,27 +93,27 @@ func (c *testCluster) measureStreamWrites(ctx context.Context, clip *encoder.Cli
 		if err := errors.Join(diskErr, err); err != nil {
 			return writeCost{}, err
 		}
-		previous := at
-		at = writeCost{int64(s.Applied), written} // the applied index approximates the number of entries
-		return writeCost{at.entries - previous.entries, at.bytes - previous.bytes}, nil
+		previous := totals
+		totals = writeCost{int64(s.Applied), written} // the applied index approximates the number of entries
+		return writeCost{totals.entries - previous.entries, totals.bytes - previous.bytes}, nil
 	}
 	if err := c.awaitIdle(ctx); err != nil {
-		return l, err
+		return cost, err
 	}
 	if _, err := phase(0); err != nil {
-		return l, err
+		return cost, err
 	}
-	in := publish(ctx, c.nodes[0], c.nodes[0].lives[0], clip)
+	pub := publish(ctx, c.nodes[0], c.nodes[0].lives[0], clip)
 	var errs [3]error
-	l.begin, errs[0] = phase(thumbnailDelay)
-	l.during, errs[1] = phase(c.b.opt.streamDuration)
-	stopped := in.stop()
-	l.end, errs[2] = phase(thumbnailDelay)
-	if err := errors.Join(append(errs[:], stopped)...); err != nil {
-		return l, err
+	cost.begin, errs[0] = phase(thumbnailDelay)
+	cost.during, errs[1] = phase(c.b.opt.streamDuration)
+	stopErr := pub.stop()
+	cost.end, errs[2] = phase(thumbnailDelay)
+	if err := errors.Join(append(errs[:], stopErr)...); err != nil {
+		return cost, err
 	}
-	if l.begin.entries == 0 || l.begin.bytes == 0 || l.end.entries == 0 {
-		return l, fmt.Errorf("the stream wrote no replicated state: start %s, end %s", l.begin, l.end)
+	if cost.begin.entries == 0 || cost.begin.bytes == 0 || cost.end.entries == 0 {
+		return cost, fmt.Errorf("the stream wrote no replicated state: start %s, end %s", cost.begin, cost.end)
 	}
-	return l, nil
+	return cost, nil
 }

@@ -11,7 +11,7 @@ import (
 type responseLog struct {
 	dir   string
 	turns [][]string // file names, by turn
-	n     int
+	count     int
 	err   error // first write error
 }
 
@@ -25,15 +25,15 @@ func newResponseLog(parent string) (*responseLog, error) {
 
 // record stores one response body. It is not safe for concurrent use.
 func (l *responseLog) record(playlist bool, body []byte) {
-	name := fmt.Sprintf("%05d.m4s", l.n)
+	name := fmt.Sprintf("%05d.m4s", l.count)
 	if playlist {
-		name = fmt.Sprintf("%05d.m3u8", l.n)
+		name = fmt.Sprintf("%05d.m3u8", l.count)
 		l.turns = append(l.turns, nil)
 	}
 	if len(l.turns) == 0 { // the playlist for this media was fetched before recording began
 		return
 	}
-	l.n++
+	l.count++
 	if err := os.WriteFile(filepath.Join(l.dir, name), body, 0o644); err != nil && l.err == nil {
 		l.err = fmt.Errorf("record response: %w", err)
 	}

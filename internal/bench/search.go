@@ -53,7 +53,7 @@ func (b *bench) searchIndex(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	n, err := b.launch(ctx, nodeSpec{lives: 1, prepare: func(data string) error {
+	n, err := b.launch(ctx, nodeSpec{streamCount: 1, prepare: func(data string) error {
 		return errors.Join(enableIndex(ctx, data, hosts), os.Symlink(dir, filepath.Join(data, "search")))
 	}})
 	if err != nil {
@@ -64,9 +64,9 @@ func (b *bench) searchIndex(ctx context.Context) (err error) {
 	if err := waitForIndex(ctx, c, b.opt.indexed); err != nil {
 		return errors.Join(err, n.logTail())
 	}
-	var all, cpu []float64
+	var allElapsed, cpu []float64
 	var figures []figure
-	var peak float64
+	var peakAnonMB float64
 	words := newCorpus(rand.NewPCG(2, 0))
 	for _, class := range queryClasses {
 		var elapsed []float64
@@ -85,12 +85,12 @@ func (b *bench) searchIndex(ctx context.Context) (err error) {
 		if err != nil {
 			return err
 		}
-		all, peak = append(all, elapsed...), max(peak, anon)
+		allElapsed, peakAnonMB = append(allElapsed, elapsed...), max(peakAnonMB, anon)
 		slices.Sort(elapsed)
 		note := fmt.Sprintf("median %s ms; mean total %d", formatNumber(quantile(elapsed, 0.5)), results/searchesPerClass)
 		figures = append(figures, figure{"search", "p95, " + class.name, quantile(elapsed, 0.95), "ms", 100, note})
 	}
-	slices.Sort(all)
+	slices.Sort(allElapsed)
 	slices.Sort(cpu)
 	file, err := os.Stat(filepath.Join(dir, "index.db"))
 	if err != nil {
@@ -98,9 +98,9 @@ func (b *bench) searchIndex(ctx context.Context) (err error) {
 	}
 	size := fmt.Sprintf("%d videos", b.opt.indexed)
 	return b.report.add(append(figures,
-		figure{"search", "p95, all queries", quantile(all, 0.95), "ms", 100, fmt.Sprintf("%s, over HTTP; slowest %s ms", size, formatNumber(all[len(all)-1]))},
+		figure{"search", "p95, all queries", quantile(allElapsed, 0.95), "ms", 100, fmt.Sprintf("%s, over HTTP; slowest %s ms", size, formatNumber(allElapsed[len(allElapsed)-1]))},
 		figure{"search", "p95 of the node's CPU time", quantile(cpu, 0.95), "ms", 0, "median " + formatNumber(quantile(cpu, 0.5)) + " ms"},
-		figure{"search", "RssAnon", peak, "MB", 150, size + ", highest after each class of queries"},
+		figure{"search", "RssAnon", peakAnonMB, "MB", 150, size + ", highest after each class of queries"},
 		figure{"search", "index file", mb(file.Size()), "MB", 0, size})...)
 }
 
@@ -130,8 +130,8 @@ func waitForIndex(ctx context.Context, c *client, want int) error {
 		return err
 	}
 	videos := 0
-	for _, in := range list.Data {
-		videos += in.Videos
+	for _, listing := range list.Data {
+		videos += listing.Videos
 	}
 	if videos != want {
 		return fmt.Errorf("the index has %d videos, want %d", videos, want)

@@ -104,11 +104,11 @@ func (b *bench) cachedIndex(ctx context.Context) (dir string, hosts []string, er
 	if err := errors.Join(os.RemoveAll(partial), os.RemoveAll(dir)); err != nil {
 		return "", nil, err
 	}
-	x, err := index.Open(ctx, partial)
+	idx, err := index.Open(ctx, partial)
 	if err != nil {
 		return "", nil, err
 	}
-	if err := errors.Join(fillIndex(ctx, x, hosts, b.opt.indexed), x.Close()); err != nil {
+	if err := errors.Join(fillIndex(ctx, idx, hosts, b.opt.indexed), idx.Close()); err != nil {
 		return "", nil, err
 	}
 	return dir, hosts, os.Rename(partial, dir)
@@ -116,10 +116,10 @@ func (b *bench) cachedIndex(ctx context.Context) (dir string, hosts []string, er
 
 // fillIndex adds generated videos to the index, using the same calls as the crawler. It does not
 // optimize the index afterwards.
-func fillIndex(ctx context.Context, x *index.Index, hosts []string, videos int) error {
+func fillIndex(ctx context.Context, idx *index.Index, hosts []string, videos int) error {
 	c := newCorpus(rand.NewPCG(1, 0))
 	for i, host := range hosts {
-		in, err := x.AddInstance(ctx, host)
+		instance, err := idx.AddInstance(ctx, host)
 		if err != nil {
 			return err
 		}
@@ -127,8 +127,8 @@ func fillIndex(ctx context.Context, x *index.Index, hosts []string, videos int) 
 		for n := i * videosPerHost; n < min((i+1)*videosPerHost, videos); n++ {
 			entries = append(entries, index.Entry{Item: c.video(host, n)})
 		}
-		in.Finished, in.NotBefore = time.Now(), time.Now().AddDate(100, 0, 0) // the node must not crawl
-		if err := errors.Join(x.Put(ctx, in.ID, sepia.Videos, 0, entries), x.SaveProgress(ctx, in)); err != nil {
+		instance.Finished, instance.NotBefore = time.Now(), time.Now().AddDate(100, 0, 0) // the node must not crawl
+		if err := errors.Join(idx.Put(ctx, instance.ID, sepia.Videos, 0, entries), idx.SaveProgress(ctx, instance)); err != nil {
 			return err
 		}
 	}

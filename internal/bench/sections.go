@@ -86,13 +86,13 @@ func (b *bench) timeToFirstPart(ctx context.Context) error {
 func (b *bench) firstPart(ctx context.Context, n *node, l live) (ms float64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
 	defer cancel()
-	in := b.publish(ctx, n, l)
-	defer func() { err = errors.Join(err, in.stop()) }()
+	pub := b.publish(ctx, n, l)
+	defer func() { err = errors.Join(err, pub.stop()) }()
 	at, err := viewer.Await(ctx, n.http, l.playlist())
 	if err != nil {
 		return 0, err
 	}
-	return float64(at.UnixNano()-in.firstKeyframeAt.Load()) / 1e6, nil
+	return float64(at.UnixNano()-pub.firstKeyframeAt.Load()) / 1e6, nil
 }
 
 // frameLatency measures frame latency.
@@ -108,9 +108,9 @@ func (b *bench) frameLatency(ctx context.Context) error {
 	})
 }
 
-func (s *observation) stallNote() string {
-	return fmt.Sprintf("%d stalls totalling %v, %d skips", s.counts.Stalls.Load(),
-		time.Duration(s.counts.Stalled.Load()).Round(time.Millisecond), s.counts.Skips.Load())
+func (o *observation) stallNote() string {
+	return fmt.Sprintf("%d stalls totalling %v, %d skips", o.counts.Stalls.Load(),
+		time.Duration(o.counts.Stalled.Load()).Round(time.Millisecond), o.counts.Skips.Load())
 }
 
 // requestCost measures CPU time per request.
@@ -139,14 +139,14 @@ func (b *bench) compareStatic(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	other, err := b.replayWithNginx(ctx, responses, viewers, shoal)
+	nginx, err := b.replayWithNginx(ctx, responses, viewers, shoal)
 	if err != nil {
 		return err
 	}
 	return b.report.add(
 		figure{"static", "CPU per 1,000 requests, node", shoal.cpuPer1000Requests(), "s", 0, fmt.Sprintf("%d viewers, %s", viewers, shoal.note())},
-		figure{"static", "CPU per 1,000 requests, nginx", other.cpuPer1000Requests(), "s", 0, fmt.Sprintf("%d clients, %s", viewers, other.note())},
-		figure{"static", "ratio of node to nginx", shoal.cpuPer1000Requests() / other.cpuPer1000Requests(), "times", 1.5, "same bytes, clients and request rate, one run"})
+		figure{"static", "CPU per 1,000 requests, nginx", nginx.cpuPer1000Requests(), "s", 0, fmt.Sprintf("%d clients, %s", viewers, nginx.note())},
+		figure{"static", "ratio of node to nginx", shoal.cpuPer1000Requests() / nginx.cpuPer1000Requests(), "times", 1.5, "same bytes, clients and request rate, one run"})
 }
 
 // fullLoad measures latency at the target viewer count for one core.
@@ -201,8 +201,8 @@ const windowFillTime = 50 * time.Second
 // memory measures the memory use with one stream.
 func (b *bench) memory(ctx context.Context) error {
 	return b.withStreams(ctx, 1, func(n *node) (err error) {
-		in := b.publish(ctx, n, n.lives[0])
-		defer func() { err = errors.Join(err, in.stop()) }()
+		pub := b.publish(ctx, n, n.lives[0])
+		defer func() { err = errors.Join(err, pub.stop()) }()
 		s := proc.Start(n.pid)
 		err = sleep(ctx, windowFillTime)
 		u := s.Stop()

@@ -37,7 +37,7 @@ const (
 
 // state measures a node with many videos.
 func (b *bench) state(ctx context.Context) error {
-	s := nodeSpec{lives: 1, prepare: func(data string) error { return b.installCatalog(ctx, data) }}
+	s := nodeSpec{streamCount: 1, prepare: func(data string) error { return b.installCatalog(ctx, data) }}
 	return b.withNode(ctx, s, func(n *node) error { return b.measureAPI(ctx, n) })
 }
 
@@ -81,23 +81,23 @@ func (b *bench) installCatalog(ctx context.Context, data string) error {
 func (b *bench) createVideos(ctx context.Context, n *cluster.Node) error {
 	start := time.Now()
 	cat := catalog.New(n, n)
-	au := auth.New(cat, auth.DefaultConfig(), slog.New(slog.DiscardHandler), prometheus.NewRegistry())
-	if _, err := au.EnsureRoot(ctx, rootPassword); err != nil {
+	authenticator := auth.New(cat, auth.DefaultConfig(), slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	if _, err := authenticator.EnsureRoot(ctx, rootPassword); err != nil {
 		return err
 	}
 	channels, _, err := cat.Channels(ctx, catalog.ChannelFilter{Account: "root", Count: 1})
 	if err != nil || len(channels) == 0 {
 		return fmt.Errorf("find root's channel: %w", err)
 	}
-	var all errgroup.Group
-	all.SetLimit(proposerCount)
+	var writers errgroup.Group
+	writers.SetLimit(proposerCount)
 	for i := range b.opt.videos {
 		if ctx.Err() != nil {
 			break
 		}
-		all.Go(func() error { return createVideo(ctx, cat, channels[0].ID, i) })
+		writers.Go(func() error { return createVideo(ctx, cat, channels[0].ID, i) })
 	}
-	if err := all.Wait(); err != nil {
+	if err := writers.Wait(); err != nil {
 		return fmt.Errorf("create %d videos: %w", b.opt.videos, err)
 	}
 	b.progress("created %d videos in %v", b.opt.videos, time.Since(start).Round(time.Second))
@@ -138,17 +138,17 @@ func (b *bench) measureAPI(ctx context.Context, n *node) error {
 	if list.Total < b.opt.videos || len(list.Data) != 20 {
 		return fmt.Errorf("the node lists %d of %d videos", len(list.Data), list.Total)
 	}
-	first, err := timeRequests(func(int) error { return c.call(ctx, http.MethodGet, "/api/v1/videos?count=20", nil, nil) })
+	firstPageMs, err := timeRequests(func(int) error { return c.call(ctx, http.MethodGet, "/api/v1/videos?count=20", nil, nil) })
 	if err != nil {
 		return err
 	}
-	deep, err := timeRequests(func(i int) error {
+	deepPageMs, err := timeRequests(func(i int) error {
 		return c.call(ctx, http.MethodGet, fmt.Sprintf("/api/v1/videos?count=20&start=%d&sort=-publishedAt", 100*i), nil, nil)
 	})
 	if err != nil {
 		return err
 	}
-	write, err := timeRequests(func(i int) error {
+	writeMs, err := timeRequests(func(i int) error {
 		return c.call(ctx, http.MethodPut, "/api/v1/videos/"+list.Data[i%20].UUID, map[string]any{"name": fmt.Sprintf("Evening of many %d", i)}, nil)
 	})
 	if err != nil {
@@ -160,9 +160,9 @@ func (b *bench) measureAPI(ctx context.Context, n *node) error {
 	}
 	note := fmt.Sprintf("%d videos", b.opt.videos)
 	return b.report.add(
-		figure{"state", "list of 20, first page, median", median(first), "ms", 10, note + ", over HTTP"},
-		figure{"state", "list of 20, 200 different pages, median", median(deep), "ms", 10, "offsets from 0 to 20,000"},
-		figure{"state", "write acknowledged, median", median(write), "ms", 15, "over HTTP, on disk"},
+		figure{"state", "list of 20, first page, median", median(firstPageMs), "ms", 10, note + ", over HTTP"},
+		figure{"state", "list of 20, 200 different pages, median", median(deepPageMs), "ms", 10, "offsets from 0 to 20,000"},
+		figure{"state", "write acknowledged, median", median(writeMs), "ms", 15, "over HTTP, on disk"},
 		figure{"state", "start-up time", n.startup.Seconds() * 1000, "ms", 0, note},
 		figure{"state", "RssAnon", anon, "MB", 60, note})
 }
@@ -214,11 +214,11 @@ func (c *client) logIn(ctx context.Context) error {
 // call sends a request. It decodes the response into reply as JSON, unless reply is a *[]byte.
 func (c *client) call(ctx context.Context, method, path string, body, reply any) error {
 	var content io.Reader
-	kind := "application/json"
+	contentType := "application/json"
 	switch v := body.(type) {
 	case nil:
 	case url.Values:
-		content, kind = strings.NewReader(v.Encode()), "application/x-www-form-urlencoded"
+		content, contentType = strings.NewReader(v.Encode()), "application/x-www-form-urlencoded"
 	default:
 		text, err := json.Marshal(v)
 		if err != nil {
@@ -226,15 +226,15 @@ func (c *client) call(ctx context.Context, method, path string, body, reply any)
 		}
 		content = bytes.NewReader(text)
 	}
-	q, err := http.NewRequestWithContext(ctx, method, c.base+path, content)
+	req, err := http.NewRequestWithContext(ctx, method, c.base+path, content)
 	if err != nil {
 		return err
 	}
-	q.Header.Set("Content-Type", kind)
+	req.Header.Set("Content-Type", contentType)
 	if c.token != "" {
-		q.Header.Set("Authorization", "Bearer "+c.token)
+		req.Header.Set("Authorization", "Bearer "+c.token)
 	}
-	res, err := http.DefaultClient.Do(q)
+	res, err := http.DefaultClient.Do(req)
 	if err != nil {
 		return err
 	}

@@ -97,16 +97,16 @@ func (p putCaption) Apply(tx *state.Tx) (any, error) {
 	}
 	// Count the video's other caption languages, and the size of the account's captions. Both
 	// figures exclude the captions that this command replaces.
-	var others, bytes int
+	var others, otherBytes int
 	if err := tx.QueryRow(`SELECT count(*) FILTER (WHERE p.video_id = ?1), COALESCE(SUM(length(p.body)), 0)
 		FROM video v JOIN caption p ON p.video_id = v.id WHERE v.account_id = ?2 AND (p.video_id <> ?1 OR p.language <> ?3)`,
-		v.ID, v.Channel.Account.ID, p.Language).Scan(&others, &bytes); err != nil {
+		v.ID, v.Channel.Account.ID, p.Language).Scan(&others, &otherBytes); err != nil {
 		return nil, fmt.Errorf("check caption usage: %w", err)
 	}
 	switch {
 	case others >= maxCaptions:
 		return nil, invalid("A video can have captions in at most %d languages. Delete one first.", maxCaptions)
-	case bytes+len(p.Body) > maxCaptionBytes:
+	case otherBytes+len(p.Body) > maxCaptionBytes:
 		return nil, invalid("You have reached your storage limit for captions. Delete some captions first.")
 	}
 	if _, err := tx.Exec(`DELETE FROM caption WHERE video_id = ? AND language = ?`, v.ID, p.Language); err != nil {
@@ -135,26 +135,26 @@ func (c *Catalog) DropCaption(ctx context.Context, uuid, language string) error 
 	return err
 }
 
-func (d dropCaption) Apply(tx *state.Tx) (any, error) {
+func (cmd dropCaption) Apply(tx *state.Tx) (any, error) {
 	if err := requireStep(tx, uploadStep); err != nil {
 		return nil, err
 	}
-	v, err := localVideo(tx, d.UUID)
+	v, err := localVideo(tx, cmd.UUID)
 	if err != nil {
 		return nil, err
 	}
-	n, err := tx.Exec(`DELETE FROM caption WHERE video_id = ? AND language = ?`, v.ID, d.Language)
-	return nil, refuseIf(n == 0, ErrNotFound, err)
+	deletedRows, err := tx.Exec(`DELETE FROM caption WHERE video_id = ? AND language = ?`, v.ID, cmd.Language)
+	return nil, refuseIf(deletedRows == 0, ErrNotFound, err)
 }
 
 // Captions lists a video's captions, ordered by language.
 func (c *Catalog) Captions(ctx context.Context, uuid string) ([]Caption, error) {
 	return state.Get(ctx, state.TableReader(c.reader, "caption"), func(q state.Querier) ([]Caption, error) {
-		return list(ctx, q, "captions", func(s scanner) (p Caption, err error) {
+		return list(ctx, q, "captions", func(s scanner) (caption Caption, err error) {
 			var updated int64
-			err = s.Scan(&p.Language, &updated)
-			p.Updated = state.Time(updated)
-			return p, err
+			err = s.Scan(&caption.Language, &updated)
+			caption.Updated = state.Time(updated)
+			return caption, err
 		}, `SELECT p.language, p.updated FROM caption p JOIN video v ON v.id = p.video_id WHERE v.uuid = ? ORDER BY p.language`, uuid)
 	})
 }

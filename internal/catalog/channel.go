@@ -42,14 +42,14 @@ type updateAccount struct {
 func (updateAccount) Kind() string { return "catalog.account.update/1" }
 
 // UpdateAccount updates an account. It can return ErrNotFound, ErrInvalid or ErrRemote.
-func (c *Catalog) UpdateAccount(ctx context.Context, name string, a AccountChange) (Account, error) {
+func (c *Catalog) UpdateAccount(ctx context.Context, name string, change AccountChange) (Account, error) {
 	var check checker
-	check.line("display name", a.DisplayName, 1, maxDisplayName)
-	check.text("description", a.Description, 0, maxDescription)
+	check.line("display name", change.DisplayName, 1, maxDisplayName)
+	check.text("description", change.Description, 0, maxDescription)
 	if err := check.err(); err != nil {
 		return Account{}, err
 	}
-	return state.Do[Account](ctx, c.proposer, updateAccount{name, a.DisplayName, a.Description})
+	return state.Do[Account](ctx, c.proposer, updateAccount{name, change.DisplayName, change.Description})
 }
 
 func (u updateAccount) Apply(tx *state.Tx) (any, error) {
@@ -91,23 +91,23 @@ func (c *Catalog) CreateChannel(ctx context.Context, n NewChannel) (Channel, err
 	return state.Do[Channel](ctx, c.proposer, createChannel{n.AccountID, n.Name, n.DisplayName, n.Description, n.Support})
 }
 
-func (n createChannel) Apply(tx *state.Tx) (any, error) {
+func (cmd createChannel) Apply(tx *state.Tx) (any, error) {
 	var known bool
-	var channels int
+	var channelCount int
 	if err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM account WHERE id = ?1 AND `+localCondition("name")+`), (SELECT count(*) FROM channel WHERE account_id = ?1)`,
-		n.Account).Scan(&known, &channels); err != nil {
+		cmd.Account).Scan(&known, &channelCount); err != nil {
 		return nil, fmt.Errorf("look up account: %w", err)
 	}
 	if !known {
 		return nil, ErrNotFound
 	}
-	if taken, err := nameTaken(tx, n.Name); err != nil || taken {
+	if taken, err := nameTaken(tx, cmd.Name); err != nil || taken {
 		return nil, refuseIf(taken, ErrNameTaken, err)
 	}
-	if channels >= maxChannels {
+	if channelCount >= maxChannels {
 		return nil, ErrLimitChannels
 	}
-	id, err := insertChannel(tx, n)
+	id, err := insertChannel(tx, cmd)
 	if err != nil {
 		return nil, err
 	}
@@ -115,13 +115,13 @@ func (n createChannel) Apply(tx *state.Tx) (any, error) {
 }
 
 // insertChannel inserts a channel. The caller must have checked that its name is free.
-func insertChannel(tx *state.Tx, n createChannel) (id int64, err error) {
+func insertChannel(tx *state.Tx, cmd createChannel) (id int64, err error) {
 	if id, err = tx.NextID("channel"); err != nil {
 		return 0, err
 	}
 	now := tx.Now().UnixMilli()
 	_, err = tx.Exec(`INSERT INTO channel (id, name, display, description, support, account_id, created, updated) VALUES (?, ?, ?, ?, ?, ?, ?, ?)`,
-		id, n.Name, n.Display, n.Description, n.Support, n.Account, now, now)
+		id, cmd.Name, cmd.Display, cmd.Description, cmd.Support, cmd.Account, now, now)
 	return id, err
 }
 
@@ -136,15 +136,15 @@ type updateChannel struct {
 func (updateChannel) Kind() string { return "catalog.channel.update/1" }
 
 // UpdateChannel updates a channel. It can return ErrNotFound, ErrInvalid or ErrRemote.
-func (c *Catalog) UpdateChannel(ctx context.Context, name string, u ChannelChange) (Channel, error) {
+func (c *Catalog) UpdateChannel(ctx context.Context, name string, change ChannelChange) (Channel, error) {
 	var check checker
-	check.line("display name", u.DisplayName, 1, maxDisplayName)
-	check.text("description", u.Description, 0, maxDescription)
-	check.text("support text", u.Support, 0, maxSupport)
+	check.line("display name", change.DisplayName, 1, maxDisplayName)
+	check.text("description", change.Description, 0, maxDescription)
+	check.text("support text", change.Support, 0, maxSupport)
 	if err := check.err(); err != nil {
 		return Channel{}, err
 	}
-	return state.Do[Channel](ctx, c.proposer, updateChannel{name, u.DisplayName, u.Description, u.Support})
+	return state.Do[Channel](ctx, c.proposer, updateChannel{name, change.DisplayName, change.Description, change.Support})
 }
 
 func (u updateChannel) Apply(tx *state.Tx) (any, error) {
@@ -172,11 +172,11 @@ func (c *Catalog) DeleteChannel(ctx context.Context, name string) (Removed, erro
 	return state.Do[Removed](ctx, c.proposer, deleteChannel{name})
 }
 
-func (d deleteChannel) Apply(tx *state.Tx) (any, error) {
-	if isRemote(d.Name) {
+func (cmd deleteChannel) Apply(tx *state.Tx) (any, error) {
+	if isRemote(cmd.Name) {
 		return nil, ErrRemote
 	}
-	ch, err := channelByName(context.Background(), tx, d.Name)
+	ch, err := channelByName(context.Background(), tx, cmd.Name)
 	if err != nil {
 		return nil, err
 	}

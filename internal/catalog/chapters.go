@@ -24,11 +24,11 @@ func (v *Video) Chapters() []Chapter {
 	if v.IsLive {
 		return nil
 	}
-	var all []Chapter
+	var chapters []Chapter
 	for line := range strings.Lines(v.Description) {
 		m := chapterLine.FindStringSubmatch(line)
 		if m == nil {
-			if len(all) > 0 {
+			if len(chapters) > 0 {
 				break
 			}
 			continue
@@ -38,16 +38,16 @@ func (v *Video) Chapters() []Chapter {
 			n, _ := strconv.Atoi(part) // digits, or empty for 0
 			start = start*60 + time.Duration(n)*time.Second
 		}
-		if n := len(all); start >= v.Duration || n > 0 && start <= all[n-1].Start {
+		if n := len(chapters); start >= v.Duration || n > 0 && start <= chapters[n-1].Start {
 			return nil
 		}
-		if n := len(all); n > 0 {
-			all[n-1].End = start
+		if n := len(chapters); n > 0 {
+			chapters[n-1].End = start
 		}
-		all = append(all, Chapter{start, v.Duration, strings.TrimSpace(m[4])})
+		chapters = append(chapters, Chapter{start, v.Duration, strings.TrimSpace(m[4])})
 	}
-	if len(all) < 2 {
+	if len(chapters) < 2 {
 		return nil
 	}
-	return all
+	return chapters
 }

@@ -106,13 +106,13 @@ type replayStatus struct {
 	deleted     bool
 	trimmed     bool
 	restricted  bool // the replay excludes some viewers who may watch the stream
-	edited      bool // the replay's privacy or passwords changed after its creation
+	accessChanged      bool // the replay's privacy or passwords changed after its creation
 }
 
 // withdrawn reports whether the replay was deleted, trimmed or restricted after its creation. A
 // replay that is restricted from the start does not count as withdrawn, because live viewers are
 // still playing its last seconds.
-func (r replayStatus) withdrawn() bool { return r.deleted || r.trimmed || r.restricted && r.edited }
+func (r replayStatus) withdrawn() bool { return r.deleted || r.trimmed || r.restricted && r.accessChanged }
 
 // recentReplays returns the status of the replays of a stream's latest sessions, newest first. It
 // reads enough sessions to cover all the media that a node can have in memory.
@@ -120,24 +120,24 @@ func recentReplays(ctx context.Context, q state.Querier, stream *Video) ([]repla
 	if ok, err := hasContinuations(ctx, q); err != nil || !ok {
 		return nil, err
 	}
-	trimmed := `0`
+	trimmedSQL := `0`
 	if ok, err := state.HasTable(ctx, q, "trim"); err != nil {
 		return nil, err
 	} else if ok {
-		trimmed = `EXISTS (SELECT 1 FROM trim WHERE session = s.uuid AND trim.start_at + trim.end_at > 0)`
+		trimmedSQL = `EXISTS (SELECT 1 FROM trim WHERE session = s.uuid AND trim.start_at + trim.end_at > 0)`
 	}
 	scan := func(s scanner) (r replayStatus, err error) {
 		var privacy Privacy // 0 without a replay
-		err = s.Scan(&r.nextSegment, &r.deleted, &r.trimmed, &privacy, &r.edited)
-		otherPasswords := r.edited && privacy == Protected && stream.Privacy == Protected
-		r.restricted = privacy != 0 && stream.Privacy.MorePublicThan(privacy) || otherPasswords
+		err = s.Scan(&r.nextSegment, &r.deleted, &r.trimmed, &privacy, &r.accessChanged)
+		passwordsChanged := r.accessChanged && privacy == Protected && stream.Privacy == Protected
+		r.restricted = privacy != 0 && stream.Privacy.MorePublicThan(privacy) || passwordsChanged
 		return r, err
 	}
 	// An empty replay column proves a deletion only for a session that rolled over, because the
 	// last session of a broadcast may have produced no replay. deletedReplayTrigger handles
 	// deletion of the last session's replay.
 	return list(ctx, q, "recent replays", scan, `SELECT coalesce(k.segment, 0), s.save_replay AND s.replay = '' AND k.segment IS NOT NULL,
-			`+trimmed+`, coalesce(r.privacy, 0), coalesce(r.access, 0) > 0
+			`+trimmedSQL+`, coalesce(r.privacy, 0), coalesce(r.access, 0) > 0
 		FROM session s LEFT JOIN session_continuation k ON k.previous = s.uuid
 			LEFT JOIN video r ON r.uuid = s.replay AND r.id <> s.video_id
 		WHERE s.id IN (SELECT id FROM session WHERE video_id = ? ORDER BY id DESC LIMIT 128) ORDER BY s.id DESC`, stream.ID)

@@ -193,10 +193,10 @@ func ValidStart(t time.Time) bool { return t.UnixMilli() > 0 && t.UTC().Year() <
 
 // UpdateEvent changes a stream's Event. It returns ErrInvalid, ErrNotFound, or state.ErrNotYet
 // until every node is upgraded.
-func (c *Catalog) UpdateEvent(ctx context.Context, uuid string, e EventChange) error {
-	u, err := e.command(uuid)
+func (c *Catalog) UpdateEvent(ctx context.Context, uuid string, change EventChange) error {
+	cmd, err := change.command(uuid)
 	if err == nil {
-		_, err = c.proposer.Propose(ctx, *u)
+		_, err = c.proposer.Propose(ctx, *cmd)
 	}
 	return err
 }
@@ -210,14 +210,14 @@ func (e *EventChange) command(uuid string) (*updateEvent, error) {
 	if err := e.Validate(); err != nil {
 		return nil, err
 	}
-	u := &updateEvent{UUID: uuid, Rehearsal: e.Rehearsal, Released: e.Released, Absence: e.Absence}
+	cmd := &updateEvent{UUID: uuid, Rehearsal: e.Rehearsal, Released: e.Released, Absence: e.Absence}
 	if e.Schedules != nil {
-		u.SetSchedules = true
+		cmd.SetSchedules = true
 		for _, t := range *e.Schedules {
-			u.Schedules = append(u.Schedules, t.UnixMilli())
+			cmd.Schedules = append(cmd.Schedules, t.UnixMilli())
 		}
 	}
-	return u, nil
+	return cmd, nil
 }
 
 // updateEvent is the Raft command behind UpdateEvent. Schedules holds Unix milliseconds, and is

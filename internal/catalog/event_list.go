@@ -15,19 +15,19 @@ func (l *lister) nextStart() (string, error) {
 }
 
 // applySchedule adds the condition of VideoFilter.OnlyScheduled and the order of ByNextStart.
-func (l *lister) applySchedule(w *conditions) error {
+func (l *lister) applySchedule(extra *conditions) error {
 	if !l.filter.OnlyScheduled && !l.filter.ByNextStart {
 		return nil
 	}
-	next, err := l.nextStart()
+	nextStartExpr, err := l.nextStart()
 	if l.filter.OnlyScheduled {
 		// Read the video's state from its class (see tables), because the class is in the indexes.
 		// SQLite then does not have to read the rows of videos that are not waiting.
-		w.where += fmt.Sprintf(` AND (v.class %% 256 / 4 <> %d OR %s IS NOT NULL)`, WaitingForLive, next)
+		extra.where += fmt.Sprintf(` AND (v.class %% 256 / 4 <> %d OR %s IS NOT NULL)`, WaitingForLive, nextStartExpr)
 	}
 	if l.filter.ByNextStart {
-		w.where += ` AND v.is_live`
-		l.sort, l.direction = videoSort{column: next + ` NULLS LAST, v.id`}, " DESC"
+		extra.where += ` AND v.is_live`
+		l.sort, l.direction = videoSort{column: nextStartExpr + ` NULLS LAST, v.id`}, " DESC"
 	}
 	return err
 }

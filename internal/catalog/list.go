@@ -150,16 +150,16 @@ type class struct {
 // unknown sort key.
 func (c *Catalog) Videos(ctx context.Context, f VideoFilter) (videos []Video, total int, err error) {
 	direction := ""
-	name := f.Sort
-	if name == "" {
-		name = "-publishedAt"
+	sortName := f.Sort
+	if sortName == "" {
+		sortName = "-publishedAt"
 	}
-	if rest, ok := strings.CutPrefix(name, "-"); ok {
-		name, direction = rest, " DESC"
+	if rest, ok := strings.CutPrefix(sortName, "-"); ok {
+		sortName, direction = rest, " DESC"
 	}
-	sortKey, ok := videoSorts[name]
+	sortKey, ok := videoSorts[sortName]
 	if !ok {
-		return nil, 0, invalid("Videos cannot be sorted by %q.", name)
+		return nil, 0, invalid("Videos cannot be sorted by %q.", sortName)
 	}
 	videos, err = state.Get(ctx, c.reader, func(q state.Querier) ([]Video, error) {
 		l := lister{ctx: ctx, q: q, filter: f, sort: sortKey, direction: direction}
@@ -180,7 +180,7 @@ type lister struct {
 	filter    VideoFilter
 	sort      videoSort
 	direction string // "" or " DESC"
-	muted     []int64 // IDs of the accounts to omit
+	mutedAccountIDs     []int64 // IDs of the accounts to omit
 }
 
 // pageIDs returns the video IDs of the requested page, and the total number of matches.
@@ -194,15 +194,15 @@ func (l *lister) pageIDs() ([]int64, int, error) {
 		return nil, 0, err
 	}
 	if listScope.kind == tallyAll {
-		if l.muted, err = l.mutedAccounts(); err != nil {
+		if l.mutedAccountIDs, err = l.mutedAccounts(); err != nil {
 			return nil, 0, err
 		}
 	}
-	if w, ok, err := l.buildConditions(*listScope); err != nil || ok {
+	if extra, ok, err := l.buildConditions(*listScope); err != nil || ok {
 		if err != nil {
 			return nil, 0, err
 		}
-		return l.listMatching(*listScope, classes, w)
+		return l.listMatching(*listScope, classes, extra)
 	}
 	return l.listClasses(*listScope, classes)
 }
@@ -236,15 +236,15 @@ func (l *lister) resolveScope() (listScope *scope, isOwner bool, err error) {
 		from += ` AND a.user_id = ?`
 		args = append(args, f.OwnedBy)
 	}
-	var user int64
+	var ownerUserID int64
 	found, err := list(l.ctx, l.q, "owner of video list", func(r scanner) (s scope, err error) {
-		err = r.Scan(&s.kind, &s.id, &user)
+		err = r.Scan(&s.kind, &s.id, &ownerUserID)
 		return s, err
 	}, columns+from, args...)
 	if err != nil || len(found) == 0 {
 		return nil, false, err
 	}
-	return &found[0], f.OwnedBy != 0 && f.Viewer.LoggedIn && user == f.Viewer.UserID, nil
+	return &found[0], f.OwnedBy != 0 && f.Viewer.LoggedIn && ownerUserID == f.Viewer.UserID, nil
 }
 
 // channelScope returns the scope for VideoFilter.Channels, without the channels of muted accounts.
@@ -276,7 +276,7 @@ func (l *lister) classes(listScope scope, isOwner bool) ([]class, error) {
 	if f.Viewer.LoggedIn {
 		listable = append(listable, Internal)
 	}
-	listsAll := f.Viewer.moderates() || isOwner
+	mayListAll := f.Viewer.moderates() || isOwner
 	privacies := f.Privacies
 	if len(privacies) == 0 {
 		privacies = listable
@@ -297,7 +297,7 @@ func (l *lister) classes(listScope scope, isOwner bool) ([]class, error) {
 	}
 	return slices.DeleteFunc(all, func(c class) bool {
 		// Unpack the class (see tables).
-		privacy, state, isLive, nsfw := Privacy(c.id/256), VideoState(c.id%256/4), c.id&2 != 0, c.id&1 != 0
+		privacy, videoState, isLive, nsfw := Privacy(c.id/256), VideoState(c.id%256/4), c.id&2 != 0, c.id&1 != 0
 		remote := privacy == RemotePublic
 		if remote {
 			privacy = Public // the video is public on its origin instance
@@ -305,7 +305,7 @@ func (l *lister) classes(listScope scope, isOwner bool) ([]class, error) {
 		if remote && f.Locality == LocalOnly || !remote && (f.Locality == RemoteOnly || f.Host != "") {
 			return true
 		}
-		return !slices.Contains(privacies, privacy) || !listsAll && !slices.Contains(listable, privacy) || !slices.Contains(states, state) ||
+		return !slices.Contains(privacies, privacy) || !mayListAll && !slices.Contains(listable, privacy) || !slices.Contains(states, videoState) ||
 			f.IsLive != nil && *f.IsLive != isLive || f.NSFW != nil && *f.NSFW != nsfw
 	}), nil
 }
@@ -331,10 +331,10 @@ func (l *lister) mutedAccounts() ([]int64, error) {
 
 // notMutedCondition returns the SQL condition that omits the videos of muted accounts.
 func (l *lister) notMutedCondition() string {
-	if len(l.muted) == 0 {
+	if len(l.mutedAccountIDs) == 0 {
 		return ""
 	}
-	return ` AND v.account_id NOT IN (` + sqlIntList(l.muted) + `)`
+	return ` AND v.account_id NOT IN (` + sqlIntList(l.mutedAccountIDs) + `)`
 }
 
 // indexScanRatio decides between two query plans. If at least one in indexScanRatio videos matches,
@@ -350,8 +350,8 @@ func (l *lister) listClasses(listScope scope, classes []class) ([]int64, int, er
 	for _, c := range classes {
 		total += int(c.count)
 	}
-	if len(l.muted) > 0 {
-		n, err := queryOne(l.ctx, l.q, "video IDs", state.Column[int], `SELECT COALESCE(SUM(n), 0) FROM tally WHERE kind = ? AND of IN (`+sqlIntList(l.muted)+`)
+	if len(l.mutedAccountIDs) > 0 {
+		n, err := queryOne(l.ctx, l.q, "video IDs", state.Column[int], `SELECT COALESCE(SUM(n), 0) FROM tally WHERE kind = ? AND of IN (`+sqlIntList(l.mutedAccountIDs)+`)
 			AND class IN (`+sqlClassList(classes)+`)`, tallyAccount)
 		if err != nil {
 			return nil, 0, err
@@ -365,8 +365,8 @@ func (l *lister) listClasses(listScope scope, classes []class) ([]int64, int, er
 	condition += l.notMutedCondition()
 	// Choose an index. The scope's own index is ordered by publication date. For any other order,
 	// use the sort key's index if the scope contains a large enough share of all videos.
-	sorted := l.sort == byPublished && listScope.channelIDs == nil
-	if !sorted {
+	indexIsOrdered := l.sort == byPublished && listScope.channelIDs == nil
+	if !indexIsOrdered {
 		allVideos := int64(total)
 		if listScope.kind != tallyAll {
 			var err error
@@ -375,13 +375,13 @@ func (l *lister) listClasses(listScope scope, classes []class) ([]int64, int, er
 			}
 		}
 		if int64(total)*indexScanRatio >= allVideos {
-			index, sorted = l.sort.index, true
+			index, indexIsOrdered = l.sort.index, true
 		}
 	}
 	from := ` FROM video v INDEXED BY ` + index + ` WHERE v.class`
-	page := fmt.Sprintf(` LIMIT %d OFFSET %d`, limit, offset)
-	if !sorted {
-		ids, err := list(l.ctx, l.q, "a list of videos", state.Column[int64], `SELECT v.id`+from+` IN (`+sqlClassList(classes)+`)`+condition+l.order()+page)
+	limitClause := fmt.Sprintf(` LIMIT %d OFFSET %d`, limit, offset)
+	if !indexIsOrdered {
+		ids, err := list(l.ctx, l.q, "a list of videos", state.Column[int64], `SELECT v.id`+from+` IN (`+sqlClassList(classes)+`)`+condition+l.order()+limitClause)
 		return ids, total, err
 	}
 	// SQLite merges the ordered index scans of the classes, and stops at the end of the page.
@@ -393,7 +393,7 @@ func (l *lister) listClasses(listScope scope, classes []class) ([]int64, int, er
 	ids, err := list(l.ctx, l.q, "a list of videos", func(s scanner) (id int64, err error) {
 		err = s.Scan(&id, &sortValue)
 		return id, err
-	}, strings.Join(subqueries, ` UNION ALL `)+` ORDER BY s`+l.sort.collate+l.direction+`, id`+l.direction+page)
+	}, strings.Join(subqueries, ` UNION ALL `)+` ORDER BY s`+l.sort.collate+l.direction+`, id`+l.direction+limitClause)
 	return ids, total, err
 }
 
@@ -428,21 +428,21 @@ func sqlIntList(all []int64) string {
 
 // listMatching returns a page of video IDs and the total, for the videos in the classes that also
 // satisfy the extra conditions.
-func (l *lister) listMatching(listScope scope, classes []class, w conditions) ([]int64, int, error) {
+func (l *lister) listMatching(listScope scope, classes []class, extra conditions) ([]int64, int, error) {
 	limit, offset := Page{l.filter.Start, l.filter.Count}.limits()
-	condition, _ := listScope.condition()
-	condition += l.notMutedCondition()
-	conditions := ` WHERE v.class IN (` + sqlClassList(classes) + `)` + condition + w.where
-	if w.from == "" && listScope.kind == tallyAll && l.sort.index != "" && l.filter.Search == "" && len(l.filter.UUIDs) == 0 {
-		return l.listFiltered(classes, conditions, w.args)
+	scopeCondition, _ := listScope.condition()
+	scopeCondition += l.notMutedCondition()
+	whereClause := ` WHERE v.class IN (` + sqlClassList(classes) + `)` + scopeCondition + extra.where
+	if extra.from == "" && listScope.kind == tallyAll && l.sort.index != "" && l.filter.Search == "" && len(l.filter.UUIDs) == 0 {
+		return l.listFiltered(classes, whereClause, extra.args)
 	}
-	from := ` FROM ` + w.from + `video v` + conditions
+	from := ` FROM ` + extra.from + `video v` + whereClause
 	order := l.order()
-	if w.ranksByName && strings.TrimPrefix(l.filter.Sort, "-") == "match" {
+	if extra.ranksByName && strings.TrimPrefix(l.filter.Sort, "-") == "match" {
 		order = ` ORDER BY found.named DESC, v.published DESC, v.id DESC`
 	}
-	if w.bounded { // with few matches, reading all IDs is cheaper than a window function
-		all, err := list(l.ctx, l.q, "a list of videos", state.Column[int64], `SELECT v.id`+from+order, w.args...)
+	if extra.bounded { // with few matches, reading all IDs is cheaper than a window function
+		all, err := list(l.ctx, l.q, "a list of videos", state.Column[int64], `SELECT v.id`+from+order, extra.args...)
 		return all[min(offset, len(all)):min(offset+limit, len(all))], len(all), err
 	}
 	// Count the matches in the same query, because running the search twice would double the cost.
@@ -450,12 +450,12 @@ func (l *lister) listMatching(listScope scope, classes []class, w conditions) ([
 	found, err := list(l.ctx, l.q, "a list of videos", func(s scanner) (id int64, err error) {
 		err = s.Scan(&id, &total)
 		return id, err
-	}, `SELECT v.id, count(*) OVER ()`+from+order+fmt.Sprintf(` LIMIT %d OFFSET %d`, limit, offset), w.args...)
+	}, `SELECT v.id, count(*) OVER ()`+from+order+fmt.Sprintf(` LIMIT %d OFFSET %d`, limit, offset), extra.args...)
 	if err != nil || len(found) > 0 || offset == 0 {
 		return found, total, err
 	}
 	// The page is past the end of the list, so no row carried the count.
-	total, err = queryOne(l.ctx, l.q, "the number of videos", state.Column[int], `SELECT count(*)`+from, w.args...)
+	total, err = queryOne(l.ctx, l.q, "the number of videos", state.Column[int], `SELECT count(*)`+from, extra.args...)
 	return nil, total, err
 }
 
@@ -463,9 +463,9 @@ func (l *lister) listMatching(listScope scope, classes []class, w conditions) ([
 // conditions can match most videos, and counting them with a window function would sort every
 // match. A separate count query needs no sorting. If many videos match, scanning the sort key's
 // index then fills the page after a few rows.
-func (l *lister) listFiltered(classes []class, conditions string, args []any) ([]int64, int, error) {
+func (l *lister) listFiltered(classes []class, whereClause string, args []any) ([]int64, int, error) {
 	limit, offset := Page{l.filter.Start, l.filter.Count}.limits()
-	total, err := queryOne(l.ctx, l.q, "the number of videos", state.Column[int], `SELECT count(*) FROM video v`+conditions, args...)
+	total, err := queryOne(l.ctx, l.q, "the number of videos", state.Column[int], `SELECT count(*) FROM video v`+whereClause, args...)
 	if err != nil || offset >= total {
 		return nil, total, err
 	}
@@ -477,7 +477,7 @@ func (l *lister) listFiltered(classes []class, conditions string, args []any) ([
 	if int64(total)*indexScanRatio >= videosInClasses {
 		query += ` INDEXED BY ` + l.sort.index
 	}
-	found, err := list(l.ctx, l.q, "a list of videos", state.Column[int64], query+conditions+l.order()+fmt.Sprintf(` LIMIT %d OFFSET %d`, limit, offset), args...)
+	found, err := list(l.ctx, l.q, "a list of videos", state.Column[int64], query+whereClause+l.order()+fmt.Sprintf(` LIMIT %d OFFSET %d`, limit, offset), args...)
 	return found, total, err
 }
 
@@ -509,48 +509,48 @@ func (c *conditions) addSubquery(query string, args ...any) {
 
 // buildConditions builds the conditions that a video's class cannot express. ok is false if there
 // are none.
-func (l *lister) buildConditions(listScope scope) (w conditions, ok bool, err error) {
+func (l *lister) buildConditions(listScope scope) (extra conditions, ok bool, err error) {
 	f := &l.filter
 	if text := strings.TrimSpace(f.Search); text != "" {
-		if err := l.search(&w, listScope, text); err != nil {
-			return w, false, err
+		if err := l.search(&extra, listScope, text); err != nil {
+			return extra, false, err
 		}
 	}
 	if f.Host != "" {
-		w.addSubquery(`SELECT e.video_id AS id FROM elsewhere_video e WHERE e.host = ?`, f.Host)
+		extra.addSubquery(`SELECT e.video_id AS id FROM elsewhere_video e WHERE e.host = ?`, f.Host)
 	}
 	for _, t := range f.AllTags {
-		w.addSubquery(`SELECT t.video_id AS id FROM video_tag t WHERE t.tag = ?`, t)
+		extra.addSubquery(`SELECT t.video_id AS id FROM video_tag t WHERE t.tag = ?`, t)
 	}
 	if len(f.Tags) > 0 {
-		w.addSubquery(`SELECT DISTINCT t.video_id AS id FROM video_tag t WHERE t.tag IN (`+placeholders(len(f.Tags))+`)`, toArgs(f.Tags)...)
+		extra.addSubquery(`SELECT DISTINCT t.video_id AS id FROM video_tag t WHERE t.tag IN (`+placeholders(len(f.Tags))+`)`, toArgs(f.Tags)...)
 	}
 	if len(f.Categories) > 0 {
-		w.where += ` AND v.category <> 0 AND v.category IN (` + placeholders(len(f.Categories)) + `)`
-		w.args = append(w.args, toArgs(f.Categories)...)
+		extra.where += ` AND v.category <> 0 AND v.category IN (` + placeholders(len(f.Categories)) + `)`
+		extra.args = append(extra.args, toArgs(f.Categories)...)
 	}
 	if len(f.Licences) > 0 {
-		w.where += ` AND v.licence IN (` + placeholders(len(f.Licences)) + `)`
-		w.args = append(w.args, toArgs(f.Licences)...)
+		extra.where += ` AND v.licence IN (` + placeholders(len(f.Licences)) + `)`
+		extra.args = append(extra.args, toArgs(f.Licences)...)
 	}
 	if len(f.Languages) > 0 {
-		w.where += ` AND v.language <> '' AND v.language IN (` + placeholders(len(f.Languages)) + `)`
-		w.args = append(w.args, toArgs(f.Languages)...)
+		extra.where += ` AND v.language <> '' AND v.language IN (` + placeholders(len(f.Languages)) + `)`
+		extra.args = append(extra.args, toArgs(f.Languages)...)
 	}
 	if len(f.UUIDs) > 0 {
-		w.where += ` AND v.uuid IN (` + placeholders(len(f.UUIDs)) + `)`
-		w.args = append(w.args, toArgs(f.UUIDs)...)
+		extra.where += ` AND v.uuid IN (` + placeholders(len(f.UUIDs)) + `)`
+		extra.args = append(extra.args, toArgs(f.UUIDs)...)
 	}
 	if len(f.Except) > 0 {
-		w.where += ` AND v.id NOT IN (` + sqlIntList(f.Except) + `)`
+		extra.where += ` AND v.id NOT IN (` + sqlIntList(f.Except) + `)`
 	}
-	if err := l.applySchedule(&w); err != nil {
-		return w, false, err
+	if err := l.applySchedule(&extra); err != nil {
+		return extra, false, err
 	}
-	w.addRange("v.published", state.Millis(f.Published.From), state.Millis(f.Published.Until))
-	w.addRange("v.original", state.Millis(f.Original.From), state.Millis(f.Original.Until))
-	w.addRange("v.duration", int64(f.MinDuration), int64(f.MaxDuration))
-	return w, w.where != "", nil
+	extra.addRange("v.published", state.Millis(f.Published.From), state.Millis(f.Published.Until))
+	extra.addRange("v.original", state.Millis(f.Original.From), state.Millis(f.Original.Until))
+	extra.addRange("v.duration", int64(f.MinDuration), int64(f.MaxDuration))
+	return extra, extra.where != "", nil
 }
 
 // addRange adds an inclusive range condition on a column. A bound of 0 is open.

@@ -148,51 +148,51 @@ func (c *Catalog) CreateLive(ctx context.Context, n NewLive) (Video, error) {
 	return c.proposeCompound(ctx, createLiveV2{create, event, video})
 }
 
-func (n createLive) Apply(tx *state.Tx) (any, error) {
+func (cmd createLive) Apply(tx *state.Tx) (any, error) {
 	ctx := context.Background()
-	channel, err := localChannel(tx, n.Channel)
+	channel, err := localChannel(tx, cmd.Channel)
 	if err != nil {
 		return nil, err
 	}
-	if known, ok, err := n.findExisting(tx); err != nil || ok {
+	if known, ok, err := cmd.findExisting(tx); err != nil || ok {
 		return known, err
 	}
-	if taken, err := keyTaken(tx, n.Key, 0); err != nil || taken {
+	if taken, err := keyTaken(tx, cmd.Key, 0); err != nil || taken {
 		return nil, refuseIf(taken, ErrKeyTaken, err)
 	}
 	if full, err := tooManyWaiting(tx, channel.Account.ID); err != nil || full {
 		return nil, refuseIf(full, ErrLimitWaiting, err)
 	}
-	if n.SaveReplay {
+	if cmd.SaveReplay {
 		if full, err := quotaExhausted(tx, channel.Account.UserID); err != nil || full {
 			return nil, refuseIf(full, ErrQuota, err)
 		}
 	}
 	v := Video{
-		UUID: n.UUID, Name: n.Name, Description: n.Description, Support: n.Support, Category: n.Category, Licence: n.Licence,
-		Language: n.Language, Tags: n.Tags, NSFW: n.NSFW, Privacy: n.Privacy, Comments: n.Comments, Download: n.Download,
+		UUID: cmd.UUID, Name: cmd.Name, Description: cmd.Description, Support: cmd.Support, Category: cmd.Category, Licence: cmd.Licence,
+		Language: cmd.Language, Tags: cmd.Tags, NSFW: cmd.NSFW, Privacy: cmd.Privacy, Comments: cmd.Comments, Download: cmd.Download,
 		Channel: channel,
-		Live:    &Live{n.Key, n.Permanent, n.SaveReplay, n.ReplayPrivacy, n.Latency, n.Takeover, false, n.ReplayPrivacy != FollowStream},
+		Live:    &Live{cmd.Key, cmd.Permanent, cmd.SaveReplay, cmd.ReplayPrivacy, cmd.Latency, cmd.Takeover, false, cmd.ReplayPrivacy != FollowStream},
 	}
 	if err := insertLive(tx, &v); err != nil {
 		return nil, err
 	}
-	if err := writePasswords(tx, v.ID, n.Passwords); err != nil {
+	if err := writePasswords(tx, v.ID, cmd.Passwords); err != nil {
 		return nil, err
 	}
-	return videoByUUID(ctx, tx, n.UUID)
+	return videoByUUID(ctx, tx, cmd.UUID)
 }
 
 // findExisting returns the stream that an earlier attempt of this command created, if any. It
 // returns ErrUUIDTaken if a different local video has the UUID.
-func (n createLive) findExisting(tx *state.Tx) (v Video, ok bool, err error) {
-	v, err = videoByUUID(context.Background(), tx, n.UUID)
+func (cmd createLive) findExisting(tx *state.Tx) (v Video, ok bool, err error) {
+	v, err = videoByUUID(context.Background(), tx, cmd.UUID)
 	switch {
 	case isNotFound(err) || err == nil && v.Privacy == RemotePublic:
 		return Video{}, false, nil
 	case err != nil:
 		return Video{}, false, err
-	case v.Channel.ID != n.Channel || v.Live == nil:
+	case v.Channel.ID != cmd.Channel || v.Live == nil:
 		return Video{}, false, ErrUUIDTaken
 	}
 	return v, true, nil
@@ -265,21 +265,21 @@ func (updateLive) Kind() string { return "catalog.live.update/1" }
 // broadcast (ErrLiveRunning) or for a stream from a configuration file (ErrDeclared). The replay's
 // privacy can change at any time. UpdateLive can also return ErrNotFound, ErrInvalid, or ErrQuota
 // as CreateLive does.
-func (c *Catalog) UpdateLive(ctx context.Context, uuid string, u LiveChange) (Video, error) {
+func (c *Catalog) UpdateLive(ctx context.Context, uuid string, change LiveChange) (Video, error) {
 	var check checker
-	if u.ReplayPrivacy != nil && *u.ReplayPrivacy != FollowStream {
-		check.privacy("replay privacy", u.ReplayPrivacy)
+	if change.ReplayPrivacy != nil && *change.ReplayPrivacy != FollowStream {
+		check.privacy("replay privacy", change.ReplayPrivacy)
 	}
-	check.latency(u.Latency)
-	check.takeover(u.Takeover)
+	check.latency(change.Latency)
+	check.takeover(change.Takeover)
 	if err := check.err(); err != nil {
 		return Video{}, err
 	}
-	event, err := u.Event.command(uuid)
+	event, err := change.Event.command(uuid)
 	if err != nil {
 		return Video{}, err
 	}
-	return c.proposeCompound(ctx, updateLiveV2{updateLive{uuid, u.Permanent, u.SaveReplay, u.ReplayPrivacy, u.Latency, u.Takeover}, event})
+	return c.proposeCompound(ctx, updateLiveV2{updateLive{uuid, change.Permanent, change.SaveReplay, change.ReplayPrivacy, change.Latency, change.Takeover}, event})
 }
 
 func (u updateLive) Apply(tx *state.Tx) (any, error) {

@@ -53,7 +53,7 @@ func (provisionStreams) Kind() string { return "catalog.live.provision/1" }
 // Provision can return ErrInvalid, or ErrKeyTaken if an undeclared stream has one of the keys.
 func (c *Catalog) Provision(ctx context.Context, node string, lives []Declared) error {
 	var check checker
-	want := make([]declaredData, 0, len(lives))
+	configured := make([]declaredData, 0, len(lives))
 	for _, d := range lives {
 		if d.Title == "" {
 			d.Title = d.Name
@@ -67,16 +67,16 @@ func (c *Catalog) Provision(ctx context.Context, node string, lives []Declared) 
 		if d.UUID == "" {
 			check.fail("A stream in the configuration file has no UUID.")
 		}
-		want = append(want, declaredData{check.uuid(d.UUID), d.Name, truncateUTF16(d.Title, maxVideoName), d.Key, d.Permanent, d.SaveReplay})
+		configured = append(configured, declaredData{check.uuid(d.UUID), d.Name, truncateUTF16(d.Title, maxVideoName), d.Key, d.Permanent, d.SaveReplay})
 	}
 	if err := check.err(); err != nil {
 		return err
 	}
-	upToDate, err := state.Get(ctx, c.reader, func(q state.Querier) (bool, error) { return isProvisioned(ctx, q, node, want) })
+	upToDate, err := state.Get(ctx, c.reader, func(q state.Querier) (bool, error) { return isProvisioned(ctx, q, node, configured) })
 	if err != nil || upToDate {
 		return err
 	}
-	_, err = c.proposer.Propose(ctx, provisionStreams{node, want})
+	_, err = c.proposer.Propose(ctx, provisionStreams{node, configured})
 	return err
 }
 
@@ -124,9 +124,9 @@ type declaredState struct {
 // readDeclared returns the stored state of the streams that provisioning a node can affect, keyed
 // by UUID. These are the streams that the node declares now or declared before, and other nodes'
 // declared streams that use a key from the node's configuration.
-func readDeclared(ctx context.Context, q state.Querier, node string, want []declaredData) (map[string]declaredState, error) {
-	uuids, keys := make([]string, len(want)), make([]string, len(want))
-	for i, d := range want {
+func readDeclared(ctx context.Context, q state.Querier, node string, configured []declaredData) (map[string]declaredState, error) {
+	uuids, keys := make([]string, len(configured)), make([]string, len(configured))
+	for i, d := range configured {
 		uuids[i], keys[i] = d.UUID, d.Key
 	}
 	scan := func(r scanner) (s declaredState, err error) {
@@ -156,8 +156,8 @@ func (s declaredState) matches(node string, d declaredData, adminChannel int64) 
 }
 
 // isProvisioned reports whether the streams already match a node's configuration.
-func isProvisioned(ctx context.Context, q state.Querier, node string, want []declaredData) (bool, error) {
-	stored, err := readDeclared(ctx, q, node, want)
+func isProvisioned(ctx context.Context, q state.Querier, node string, configured []declaredData) (bool, error) {
+	stored, err := readDeclared(ctx, q, node, configured)
 	if err != nil {
 		return false, err
 	}
@@ -165,7 +165,7 @@ func isProvisioned(ctx context.Context, q state.Querier, node string, want []dec
 	if err != nil {
 		return false, err
 	}
-	for _, d := range want {
+	for _, d := range configured {
 		if s, ok := stored[d.UUID]; !ok || !s.matches(node, d, adminChannel) {
 			return false, nil
 		}
@@ -205,26 +205,26 @@ func (p provisionStreams) Apply(tx *state.Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, d := range p.Lives {
-		s, ok := stored[d.UUID]
-		if ok && s.matches(p.Node, d, adminChannel) {
+	for _, cmd := range p.Lives {
+		s, ok := stored[cmd.UUID]
+		if ok && s.matches(p.Node, cmd, adminChannel) {
 			continue
 		}
-		if taken, err := keyTaken(tx, d.Key, s.id); err != nil || taken {
+		if taken, err := keyTaken(tx, cmd.Key, s.id); err != nil || taken {
 			return nil, refuseIf(taken, ErrKeyTaken, err)
 		}
-		if _, err := tx.Exec(`UPDATE video SET alias = '' WHERE alias = ? AND alias <> '' AND uuid <> ?`, d.Alias, d.UUID); err != nil {
+		if _, err := tx.Exec(`UPDATE video SET alias = '' WHERE alias = ? AND alias <> '' AND uuid <> ?`, cmd.Alias, cmd.UUID); err != nil {
 			return nil, err
 		}
 		if !ok {
-			err = d.create(tx, adminChannel)
+			err = cmd.create(tx, adminChannel)
 		} else {
-			err = d.update(tx, s, adminChannel)
+			err = cmd.update(tx, s, adminChannel)
 		}
 		if err != nil {
 			return nil, err
 		}
-		if _, err := tx.Exec(`UPDATE live SET declared = ? WHERE video_id = (SELECT id FROM video WHERE uuid = ?)`, p.Node, d.UUID); err != nil {
+		if _, err := tx.Exec(`UPDATE live SET declared = ? WHERE video_id = (SELECT id FROM video WHERE uuid = ?)`, p.Node, cmd.UUID); err != nil {
 			return nil, err
 		}
 	}
@@ -234,14 +234,14 @@ func (p provisionStreams) Apply(tx *state.Tx) (any, error) {
 // clearOldKeys clears the keys that are about to change, so that streams can swap keys. It also
 // clears the keys of streams that are no longer declared, and undeclares them.
 func (p provisionStreams) clearOldKeys(tx *state.Tx, stored map[string]declaredState) error {
-	want := make(map[string]declaredData, len(p.Lives))
+	configured := make(map[string]declaredData, len(p.Lives))
 	for _, d := range p.Lives {
-		want[d.UUID] = d
+		configured[d.UUID] = d
 	}
 	for _, uuid := range slices.Sorted(maps.Keys(stored)) {
 		s := stored[uuid]
-		d, kept := want[uuid]
-		if !s.isLive || kept && s.Key == d.Key {
+		d, stillDeclared := configured[uuid]
+		if !s.isLive || stillDeclared && s.Key == d.Key {
 			continue
 		}
 		if _, err := tx.Exec(`UPDATE live SET key = '', key_hash = NULL, declared = '' WHERE video_id = ?`, s.id); err != nil {

@@ -41,16 +41,16 @@ func (c *Catalog) CorrectRecording(ctx context.Context, r Recording) (changed bo
 	}})
 }
 
-func (n correctRecording) Apply(tx *state.Tx) (any, error) {
-	r := n.Recording
+func (cmd correctRecording) Apply(tx *state.Tx) (any, error) {
+	r := cmd.Recording
 	rows, err := tx.Exec(`UPDATE recording SET duration = ?, bytes = ?, width = ?, height = ?, rate = ?, has_video = ?, has_audio = ?
-		WHERE session = ? AND duration < ?`, r.Duration, r.Bytes, r.Width, r.Height, r.Rate, r.Video, r.Audio, n.Session, r.Duration)
+		WHERE session = ? AND duration < ?`, r.Duration, r.Bytes, r.Width, r.Height, r.Rate, r.Video, r.Audio, cmd.Session, r.Duration)
 	if err != nil || rows == 0 {
 		return false, err
 	}
 	var id, duration int64
 	if err := tx.QueryRow(`SELECT video_id, (SELECT SUM(o.duration) FROM recording o WHERE o.video_id = r.video_id)
-		FROM recording r WHERE session = ?`, n.Session).Scan(&id, &duration); err != nil {
+		FROM recording r WHERE session = ?`, cmd.Session).Scan(&id, &duration); err != nil {
 		return nil, fmt.Errorf("read the video of a recording: %w", err)
 	}
 	v, err := videoBy(context.Background(), tx, `v.id = ?`, id)

@@ -78,32 +78,32 @@ type beginRehearsal struct {
 
 func (beginRehearsal) Kind() string { return "catalog.rehearsal.begin/1" }
 
-func (n beginRehearsal) Apply(tx *state.Tx) (any, error) {
+func (cmd beginRehearsal) Apply(tx *state.Tx) (any, error) {
 	ctx := context.Background()
 	if ok, err := hasEvents(ctx, tx); err != nil || !ok {
 		return nil, refuseIf(!ok, state.ErrNotYet, err)
 	}
-	v, err := liveByUUID(tx, n.Video)
+	v, err := liveByUUID(tx, cmd.Video)
 	if err != nil {
 		return nil, err
 	}
 	if r, err := queryOne(ctx, tx, "rehearsal", scanRehearsal, rehearsalQuery+` WHERE r.video_id = ?`, v.ID); !isNotFound(err) {
 		return r, err
 	}
-	var all, own int
+	var totalRunning, ownerRunning int
 	if err := tx.QueryRow(`SELECT count(*), coalesce(sum(account_id = ?), 0) FROM video WHERE id <> ?
 		AND id IN (SELECT video_id FROM session WHERE end_at = 0 UNION SELECT video_id FROM rehearsal)`,
-		v.Channel.Account.ID, v.ID).Scan(&all, &own); err != nil {
+		v.Channel.Account.ID, v.ID).Scan(&totalRunning, &ownerRunning); err != nil {
 		return nil, fmt.Errorf("count running streams: %w", err)
 	}
 	switch {
-	case n.MaxLives != Unlimited && all >= n.MaxLives:
+	case cmd.MaxLives != Unlimited && totalRunning >= cmd.MaxLives:
 		return nil, ErrLimitLives
-	case n.MaxUser != Unlimited && own >= n.MaxUser:
+	case cmd.MaxUser != Unlimited && ownerRunning >= cmd.MaxUser:
 		return nil, ErrLimitUserLives
 	}
-	_, err = tx.Exec(`INSERT INTO rehearsal VALUES (?, ?, ?)`, v.ID, n.UUID, n.At)
-	return OpenRehearsal{n.UUID, v.UUID, state.Time(n.At)}, err
+	_, err = tx.Exec(`INSERT INTO rehearsal VALUES (?, ?, ?)`, v.ID, cmd.UUID, cmd.At)
+	return OpenRehearsal{cmd.UUID, v.UUID, state.Time(cmd.At)}, err
 }
 
 // EndRehearsal closes a rehearsal if it is open.

@@ -14,16 +14,16 @@ func removeRemote(tx *state.Tx, ids ...int64) error {
 	if len(ids) == 0 {
 		return nil
 	}
-	in := ` WHERE id IN (` + placeholders(len(ids)) + `)`
+	whereClause := ` WHERE id IN (` + placeholders(len(ids)) + `)`
 	type owner struct{ channel, account int64 }
 	owners, err := list(context.Background(), tx, "owners of videos to delete", func(s scanner) (o owner, err error) {
 		err = s.Scan(&o.channel, &o.account)
 		return o, err
-	}, `SELECT DISTINCT channel_id, account_id FROM video`+in+` ORDER BY channel_id, account_id`, toArgs(ids)...)
+	}, `SELECT DISTINCT channel_id, account_id FROM video`+whereClause+` ORDER BY channel_id, account_id`, toArgs(ids)...)
 	if err != nil {
 		return err
 	}
-	if _, err := tx.Exec(`DELETE FROM video`+in, toArgs(ids)...); err != nil {
+	if _, err := tx.Exec(`DELETE FROM video`+whereClause, toArgs(ids)...); err != nil {
 		return err
 	}
 	for _, o := range owners {
@@ -52,9 +52,9 @@ func (dropRemote) Kind() string { return "catalog.elsewhere.drop/1" }
 
 // DropElsewhere deletes the remote videos with the given ActivityPub IDs, and returns how many
 // existed. The caller must check that the deletion is authorized.
-func (c *Catalog) DropElsewhere(ctx context.Context, urls ...string) (n int, err error) {
+func (c *Catalog) DropElsewhere(ctx context.Context, urls ...string) (deleted int, err error) {
 	stored, err := state.Get(ctx, c.reader, func(q state.Querier) (stored []string, err error) {
-		if batch, err := hasRemoteVideos(ctx, q); err != nil || !batch {
+		if hasRemote, err := hasRemoteVideos(ctx, q); err != nil || !hasRemote {
 			return nil, err
 		}
 		for _, u := range urls {
@@ -71,22 +71,22 @@ func (c *Catalog) DropElsewhere(ctx context.Context, urls ...string) (n int, err
 	}
 	for batch := range slices.Chunk(stored, deleteBatchSize) {
 		removed, err := state.Do[int](ctx, c.proposer, dropRemote{batch})
-		if n += removed; err != nil {
-			return n, err
+		if deleted += removed; err != nil {
+			return deleted, err
 		}
 	}
-	return n, nil
+	return deleted, nil
 }
 
-func (d dropRemote) Apply(tx *state.Tx) (any, error) {
+func (cmd dropRemote) Apply(tx *state.Tx) (any, error) {
 	if err := requireStep(tx, remoteStep); err != nil {
 		return nil, err
 	}
-	if len(d.URLs) == 0 {
+	if len(cmd.URLs) == 0 {
 		return 0, nil
 	}
 	ids, err := list(context.Background(), tx, "videos to delete", state.Column[int64],
-		`SELECT video_id FROM elsewhere_video WHERE url IN (`+placeholders(len(d.URLs))+`) ORDER BY video_id`, toArgs(d.URLs)...)
+		`SELECT video_id FROM elsewhere_video WHERE url IN (`+placeholders(len(cmd.URLs))+`) ORDER BY video_id`, toArgs(cmd.URLs)...)
 	if err != nil {
 		return nil, err
 	}
@@ -104,22 +104,22 @@ type pruneRemote struct {
 }
 
 // selectIDs returns the IDs of the videos to delete, oldest first.
-func (f pruneRemote) selectIDs(ctx context.Context, q state.Querier) ([]int64, error) {
+func (cmd pruneRemote) selectIDs(ctx context.Context, q state.Querier) ([]int64, error) {
 	videosOf := func(actors string) string {
 		return `SELECT id FROM video WHERE account_id IN (SELECT account_id FROM elsewhere_account WHERE url IN (` + actors + `))
 			UNION SELECT id FROM video WHERE channel_id IN (SELECT channel_id FROM elsewhere_channel WHERE url IN (` + actors + `))`
 	}
-	except, args := "", []any{f.Host, f.Most}
-	if len(f.But) > 0 {
-		except = ` AND id NOT IN (` + videosOf(placeholders(len(f.But))) + `)`
+	exceptSQL, args := "", []any{cmd.Host, cmd.Most}
+	if len(cmd.But) > 0 {
+		exceptSQL = ` AND id NOT IN (` + videosOf(placeholders(len(cmd.But))) + `)`
 	}
-	query := `SELECT id FROM (SELECT video_id AS id, published FROM elsewhere_video WHERE host = ?) WHERE 1` + except + ` ORDER BY published, id LIMIT ?`
-	if f.Actor != "" {
-		query, args = `SELECT id FROM (`+videosOf("?")+`) WHERE 1`+except+` ORDER BY id LIMIT ?`, []any{f.Actor, f.Actor, f.Most}
+	query := `SELECT id FROM (SELECT video_id AS id, published FROM elsewhere_video WHERE host = ?) WHERE 1` + exceptSQL + ` ORDER BY published, id LIMIT ?`
+	if cmd.Actor != "" {
+		query, args = `SELECT id FROM (`+videosOf("?")+`) WHERE 1`+exceptSQL+` ORDER BY id LIMIT ?`, []any{cmd.Actor, cmd.Actor, cmd.Most}
 	}
 	// The exceptions occur twice in the query, just before the LIMIT argument.
 	last := len(args) - 1
-	args = slices.Concat(args[:last], toArgs(f.But), toArgs(f.But), args[last:])
+	args = slices.Concat(args[:last], toArgs(cmd.But), toArgs(cmd.But), args[last:])
 	return list(ctx, q, "videos to delete", state.Column[int64], query, args...)
 }
 
@@ -140,29 +140,29 @@ func (c *Catalog) ForgetActorElsewhere(ctx context.Context, url string, except .
 
 // prune proposes the command repeatedly until it matches no more videos, and returns how many
 // videos were deleted.
-func (c *Catalog) prune(ctx context.Context, f pruneRemote) (n int, err error) {
+func (c *Catalog) prune(ctx context.Context, cmd pruneRemote) (deleted int, err error) {
 	for {
 		remaining, err := state.Get(ctx, c.reader, func(q state.Querier) ([]int64, error) {
 			if hasRemote, err := hasRemoteVideos(ctx, q); err != nil || !hasRemote {
 				return nil, err
 			}
-			return f.selectIDs(ctx, q)
+			return cmd.selectIDs(ctx, q)
 		})
 		if err != nil || len(remaining) == 0 {
-			return n, err
+			return deleted, err
 		}
-		removed, err := state.Do[int](ctx, c.proposer, f)
-		if n += removed; err != nil {
-			return n, err
+		removed, err := state.Do[int](ctx, c.proposer, cmd)
+		if deleted += removed; err != nil {
+			return deleted, err
 		}
 	}
 }
 
-func (f pruneRemote) Apply(tx *state.Tx) (any, error) {
+func (cmd pruneRemote) Apply(tx *state.Tx) (any, error) {
 	if err := requireStep(tx, remoteStep); err != nil {
 		return nil, err
 	}
-	ids, err := f.selectIDs(context.Background(), tx)
+	ids, err := cmd.selectIDs(context.Background(), tx)
 	if err != nil {
 		return nil, err
 	}

@@ -82,7 +82,7 @@ func Sanitize(text string, limit int, keepNewlines bool) string {
 // encodeRemote sanitizes a remote video and converts it to its encoding in the Raft log.
 func encodeRemote(v *Video) remoteVideoData {
 	r, account := v.Remote, &v.Channel.Account
-	e := remoteVideoData{
+	data := remoteVideoData{
 		URL: r.URL, Host: r.Host, UUID: v.UUID,
 		Account: remoteActorData{
 			Name: account.Name, URL: account.URL, Display: Sanitize(account.DisplayName, maxDisplayName, false),
@@ -100,38 +100,38 @@ func encodeRemote(v *Video) remoteVideoData {
 		Files: r.withinLimits(),
 	}
 	for _, t := range v.Tags {
-		if t = Sanitize(t, maxTag, false); utf16Len(t) >= minTag && !containsFold(e.Tags, t) && len(e.Tags) < maxTags {
-			e.Tags = append(e.Tags, t)
+		if t = Sanitize(t, maxTag, false); utf16Len(t) >= minTag && !containsFold(data.Tags, t) && len(data.Tags) < maxTags {
+			data.Tags = append(data.Tags, t)
 		}
 	}
 	// The thumbnail's version is a hash of its URLs, which change when the image does.
 	hash := fnv.New32a()
 	_, _ = hash.Write([]byte(r.Thumbnail + " " + r.Preview)) // never fails
-	e.Poster = int64(hash.Sum32()) + 1
-	return e
+	data.Poster = int64(hash.Sum32()) + 1
+	return data
 }
 
 // remoteVideo validates a remote video. The video has already been sanitized, so an error indicates
 // a bug in the code that parsed the video.
-func (c *checker) remoteVideo(e *remoteVideoData) {
-	if e.Host == "" || e.URL == "" || e.UUID == "" {
+func (c *checker) remoteVideo(data *remoteVideoData) {
+	if data.Host == "" || data.URL == "" || data.UUID == "" {
 		c.fail("A remote video requires an ID, a host and a UUID.")
 	}
-	e.UUID = c.uuid(e.UUID)
-	for _, a := range []remoteActorData{e.Account, e.Channel} {
-		if name, host, _ := strings.Cut(a.Name, "@"); name == "" || host != e.Host || a.URL == "" || utf16Len(a.Name) > 2*maxReason {
-			c.fail("%q is not a valid account or channel name on %s.", a.Name, e.Host)
+	data.UUID = c.uuid(data.UUID)
+	for _, a := range []remoteActorData{data.Account, data.Channel} {
+		if name, host, _ := strings.Cut(a.Name, "@"); name == "" || host != data.Host || a.URL == "" || utf16Len(a.Name) > 2*maxReason {
+			c.fail("%q is not a valid account or channel name on %s.", a.Name, data.Host)
 		}
 	}
-	if e.State != Published && e.State != WaitingForLive && e.State != LiveEnded {
-		c.fail("Unsupported state %d for a remote video.", e.State)
+	if data.State != Published && data.State != WaitingForLive && data.State != LiveEnded {
+		c.fail("Unsupported state %d for a remote video.", data.State)
 	}
-	c.line("name", &e.Name, 1, maxVideoName)
-	c.number("category", &e.Category)
-	c.number("licence", &e.Licence)
-	c.number("aspect ratio", &e.Aspect)
-	c.language(&e.Language)
-	c.comments(&e.Comments)
+	c.line("name", &data.Name, 1, maxVideoName)
+	c.number("category", &data.Category)
+	c.number("licence", &data.Licence)
+	c.number("aspect ratio", &data.Aspect)
+	c.language(&data.Language)
+	c.comments(&data.Comments)
 }
 
 // putRemote inserts or updates remote videos.
@@ -149,35 +149,35 @@ func (putRemote) Kind() string { return "catalog.elsewhere.put/1" }
 // invalid, if its UUID belongs to another video, or if its host has reached the video limit and all
 // of the host's stored videos are newer.
 func (c *Catalog) PutElsewhere(ctx context.Context, videos []Video) (skipped []string, err error) {
-	all := make([]remoteVideoData, 0, len(videos))
+	pending := make([]remoteVideoData, 0, len(videos))
 	for i := range videos {
-		e := encodeRemote(&videos[i])
+		data := encodeRemote(&videos[i])
 		var check checker
-		if check.remoteVideo(&e); check.err() != nil {
-			skipped = append(skipped, e.URL)
+		if check.remoteVideo(&data); check.err() != nil {
+			skipped = append(skipped, data.URL)
 			continue
 		}
-		all = append(all, e)
+		pending = append(pending, data)
 	}
 	// Keep only the videos that need a write: new videos, changed videos, and videos that were
 	// stored because of a search and have now arrived through a follow.
-	all, err = state.Get(ctx, c.reader, func(q state.Querier) (changed []remoteVideoData, err error) {
-		if batch, err := hasRemoteVideos(ctx, q); err != nil || !batch {
-			return all, err
+	pending, err = state.Get(ctx, c.reader, func(q state.Querier) (changed []remoteVideoData, err error) {
+		if hasRemote, err := hasRemoteVideos(ctx, q); err != nil || !hasRemote {
+			return pending, err
 		}
-		for _, e := range all {
-			v, err := remoteVideoByURL(ctx, q, e.URL)
+		for _, data := range pending {
+			v, err := remoteVideoByURL(ctx, q, data.URL)
 			if err != nil && !isNotFound(err) {
 				return nil, err
 			}
-			wasFound := false
-			if err == nil && !e.Found {
-				if wasFound, err = isFromSearch(ctx, q, v.ID); err != nil {
+			wasFromSearch := false
+			if err == nil && !data.Found {
+				if wasFromSearch, err = isFromSearch(ctx, q, v.ID); err != nil {
 					return nil, err
 				}
 			}
-			if err != nil || wasFound || !e.unchanged(&v) {
-				changed = append(changed, e)
+			if err != nil || wasFromSearch || !data.unchanged(&v) {
+				changed = append(changed, data)
 			}
 		}
 		return changed, nil
@@ -185,12 +185,12 @@ func (c *Catalog) PutElsewhere(ctx context.Context, videos []Video) (skipped []s
 	if err != nil {
 		return nil, err
 	}
-	for batch := range slices.Chunk(all, putBatchSize) {
-		out, err := state.Do[[]string](ctx, c.proposer, putRemote{batch})
+	for batch := range slices.Chunk(pending, putBatchSize) {
+		batchSkipped, err := state.Do[[]string](ctx, c.proposer, putRemote{batch})
 		if err != nil {
 			return skipped, err
 		}
-		skipped = append(skipped, out...)
+		skipped = append(skipped, batchSkipped...)
 	}
 	return skipped, c.putRemoteSchedules(ctx, videos)
 }
@@ -249,7 +249,7 @@ func (d remoteVideoData) put(tx *state.Tx) (ok bool, err error) {
 		}
 	}
 	if stored.ID == 0 {
-		if room, err := d.makeRoom(tx); err != nil || !room {
+		if hasRoom, err := d.makeRoom(tx); err != nil || !hasRoom {
 			return false, err
 		}
 	}
@@ -293,21 +293,21 @@ func (d remoteVideoData) put(tx *state.Tx) (ok bool, err error) {
 // makeRoom reports whether a new video can be stored. If its host is at the limit, makeRoom deletes
 // the host's oldest video, provided that the new video was published later.
 func (d remoteVideoData) makeRoom(tx *state.Tx) (bool, error) {
-	var n, oldest, published int64
-	if err := tx.QueryRow(`SELECT count(*) FROM elsewhere_video WHERE host = ?`, d.Host).Scan(&n); err != nil {
+	var videoCount, oldestID, oldestPublished int64
+	if err := tx.QueryRow(`SELECT count(*) FROM elsewhere_video WHERE host = ?`, d.Host).Scan(&videoCount); err != nil {
 		return false, fmt.Errorf("count the videos of a host: %w", err)
 	}
-	if n < maxRemoteVideos {
+	if videoCount < maxRemoteVideos {
 		return true, nil
 	}
 	if err := tx.QueryRow(`SELECT video_id, published FROM elsewhere_video WHERE host = ? ORDER BY published, video_id LIMIT 1`, d.Host).
-		Scan(&oldest, &published); err != nil {
+		Scan(&oldestID, &oldestPublished); err != nil {
 		return false, fmt.Errorf("find oldest video of host: %w", err)
 	}
-	if published >= d.Published {
+	if oldestPublished >= d.Published {
 		return false, nil
 	}
-	return true, removeRemote(tx, oldest)
+	return true, removeRemote(tx, oldestID)
 }
 
 // put inserts or updates an actor and returns its ID. If accountID is 0, the actor is an account.
@@ -316,16 +316,16 @@ func (a remoteActorData) put(tx *state.Tx, accountID int64) (id int64, err error
 	// The SQL condition tests whether the stored row already has these values. An account has no
 	// support text or parent, but its condition still uses ?3 and ?4, so that both queries take the
 	// same arguments.
-	table, same := "account", `display = ?1 AND description = ?2 AND ?3 = '' AND ?4 = 0`
+	table, unchangedSQL := "account", `display = ?1 AND description = ?2 AND ?3 = '' AND ?4 = 0`
 	if accountID != 0 {
-		table, same = "channel", `display = ?1 AND description = ?2 AND support = ?3 AND account_id = ?4`
+		table, unchangedSQL = "channel", `display = ?1 AND description = ?2 AND support = ?3 AND account_id = ?4`
 	}
 	now := tx.Now().UnixMilli()
 	var unchanged bool
-	found, err := queryOne(context.Background(), tx, "the "+table, func(s scanner) (id int64, err error) {
+	storedID, err := queryOne(context.Background(), tx, "the "+table, func(s scanner) (id int64, err error) {
 		err = s.Scan(&id, &unchanged)
 		return id, err
-	}, `SELECT id, `+same+` FROM `+table+` WHERE name = ?5`, a.Display, a.Description, a.Support, accountID, a.Name)
+	}, `SELECT id, `+unchangedSQL+` FROM `+table+` WHERE name = ?5`, a.Display, a.Description, a.Support, accountID, a.Name)
 	switch {
 	case isNotFound(err):
 		if id, err = tx.NextID(table); err != nil {
@@ -339,12 +339,12 @@ func (a remoteActorData) put(tx *state.Tx, accountID int64) (id int64, err error
 				id, a.Name, a.Display, a.Description, a.Support, accountID, now, now)
 		}
 	case err != nil || unchanged:
-		id = found
+		id = storedID
 	case accountID == 0:
-		id = found
+		id = storedID
 		_, err = tx.Exec(`UPDATE account SET display = ?, description = ?, updated = ? WHERE id = ?`, a.Display, a.Description, now, id)
 	default:
-		id = found
+		id = storedID
 		if _, err = tx.Exec(`UPDATE channel SET display = ?, description = ?, support = ?, account_id = ?, updated = ? WHERE id = ?`,
 			a.Display, a.Description, a.Support, accountID, now, id); err == nil {
 			_, err = tx.Exec(`UPDATE video SET account_id = ?1 WHERE channel_id = ?2 AND account_id <> ?1`, accountID, id)

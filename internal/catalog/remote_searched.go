@@ -47,10 +47,10 @@ func (d *remoteVideoData) markSearchOrigin(tx *state.Tx, id int64, isNew bool) e
 	if _, err := tx.Exec(`INSERT INTO elsewhere_found (video_id) VALUES (?)`, id); err != nil {
 		return err
 	}
-	old, err := list(context.Background(), tx, "expired search results", state.Column[int64],
+	excessIDs, err := list(context.Background(), tx, "expired search results", state.Column[int64],
 		`SELECT video_id FROM elsewhere_found ORDER BY video_id DESC LIMIT -1 OFFSET ?`, maxSearchedVideos)
 	if err != nil {
 		return err
 	}
-	return removeRemote(tx, old...)
+	return removeRemote(tx, excessIDs...)
 }

@@ -17,12 +17,12 @@ type ReplayDate struct {
 // ReplayDates lists all replays. Uploads are not included.
 func (c *Catalog) ReplayDates(ctx context.Context) ([]ReplayDate, error) {
 	return state.Get(ctx, c.reader, func(q state.Querier) ([]ReplayDate, error) {
-		uploads, err := state.HasTable(ctx, q, "upload")
+		hasUploadTable, err := state.HasTable(ctx, q, "upload")
 		if err != nil {
 			return nil, err
 		}
 		query := `SELECT v.uuid, max(r.made), v.published FROM recording r JOIN video v ON v.id = r.video_id`
-		if uploads {
+		if hasUploadTable {
 			query += ` WHERE r.session NOT IN (SELECT session FROM upload)`
 		}
 		return list(ctx, q, "replay dates", func(s scanner) (d ReplayDate, err error) {

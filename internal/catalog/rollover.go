@@ -58,18 +58,18 @@ func continuationOf(ctx context.Context, q state.Querier, session string) (Conti
 	if ok, err := hasContinuations(ctx, q); err != nil || !ok {
 		return Continuation{}, err
 	}
-	scan := func(s scanner) (k Continuation, err error) {
+	scan := func(s scanner) (link Continuation, err error) {
 		var start int64
-		err = s.Scan(&k.Previous, &k.PreviousBytes, &k.First, &start, &k.Segment)
-		k.FirstStart = state.Time(start)
-		return k, err
+		err = s.Scan(&link.Previous, &link.PreviousBytes, &link.First, &start, &link.Segment)
+		link.FirstStart = state.Time(start)
+		return link, err
 	}
-	k, err := queryOne(ctx, q, "previous session", scan,
+	link, err := queryOne(ctx, q, "previous session", scan,
 		`SELECT previous, previous_bytes, first, first_start, segment FROM session_continuation WHERE session = ?`, session)
 	if isNotFound(err) {
 		return Continuation{}, nil
 	}
-	return k, err
+	return link, err
 }
 
 func hasContinuations(ctx context.Context, q state.Querier) (bool, error) {
@@ -116,11 +116,11 @@ func (c *Catalog) RollOver(ctx context.Context, r Rollover) (*Video, error) {
 	if ok, err := c.CanRollOver(ctx); err != nil || !ok {
 		return nil, refuseIf(!ok, state.ErrNotYet, err)
 	}
-	k := r.Recording
+	recording := r.Recording
 	end := endSession{
 		UUID: r.Session, At: r.At.UnixMilli(), Error: truncateUTF16(singleLine(r.Error), maxLongText), ReplayUUID: newUUID(),
 		ReplayName: truncateUTF16(singleLine(r.ReplayName), maxVideoName),
-		Recording:  &recordingData{int64(k.Duration), k.Bytes, k.Width, k.Height, k.Rate, k.HasVideo, k.HasAudio},
+		Recording:  &recordingData{int64(recording.Duration), recording.Bytes, recording.Width, recording.Height, recording.Rate, recording.HasVideo, recording.HasAudio},
 	}
 	return state.Do[*Video](ctx, c.proposer, rollOver{end, r.Next, r.Segment, r.NoReplay})
 }
@@ -133,8 +133,8 @@ func (r rollOver) Apply(tx *state.Tx) (any, error) {
 	}
 	// If the session has already ended, succeed only if this command is a repeat.
 	if !s.End.IsZero() {
-		k, err := continuationOf(ctx, tx, r.Next)
-		if err != nil || k.Previous != s.UUID {
+		link, err := continuationOf(ctx, tx, r.Next)
+		if err != nil || link.Previous != s.UUID {
 			return nil, refuseIf(true, ErrLiveEnded, err)
 		}
 		return r.End.loadReplay(tx, s.Replay)
@@ -174,12 +174,12 @@ func (r rollOver) beginNextSession(tx *state.Tx, v *Video, previous *Session) er
 			saveReplay, reason = false, storedQuotaError
 		}
 	}
-	k, err := continuationOf(context.Background(), tx, previous.UUID)
+	link, err := continuationOf(context.Background(), tx, previous.UUID)
 	if err != nil {
 		return err
 	}
-	if k.First == "" {
-		k.First, k.FirstStart = previous.UUID, previous.Start
+	if link.First == "" {
+		link.First, link.FirstStart = previous.UUID, previous.Start
 	}
 	id, err := tx.NextID("session")
 	if err != nil {
@@ -192,7 +192,7 @@ func (r rollOver) beginNextSession(tx *state.Tx, v *Video, previous *Session) er
 		return fmt.Errorf("open next session: %w", err)
 	}
 	_, err = tx.Exec(`INSERT INTO session_continuation (session, previous, previous_bytes, first, first_start, segment) VALUES (?, ?, ?, ?, ?, ?)`,
-		r.Next, previous.UUID, r.End.Recording.Bytes, k.First, state.Millis(k.FirstStart), int64(r.Segment))
+		r.Next, previous.UUID, r.End.Recording.Bytes, link.First, state.Millis(link.FirstStart), int64(r.Segment))
 	return err
 }
 

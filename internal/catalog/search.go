@@ -73,7 +73,7 @@ const maxSearchMatches = 5000
 // indexFeatures reports whether textTables and foldedTextTables have been applied, in that order.
 // It recognizes each version by the name of its update trigger. During a rolling upgrade, a schema
 // step is not applied until every node supports it.
-func indexFeatures(ctx context.Context, q state.Querier) (full, folded bool, err error) {
+func indexFeatures(ctx context.Context, q state.Querier) (indexesAllFields, isFolded bool, err error) {
 	trigger, err := queryOne(ctx, q, "search index", state.Column[string],
 		`SELECT coalesce(max(name), '') FROM sqlite_schema WHERE name IN ('video_rewritten', 'video_text_update')`)
 	return trigger != "", trigger == "video_text_update", err
@@ -82,38 +82,38 @@ func indexFeatures(ctx context.Context, q state.Querier) (full, folded bool, err
 // search adds the conditions for a search text. Words are matched by prefix in the full-text index.
 // In scripts without spaces, a whole name is indexed as one word, so words in those scripts are
 // matched anywhere in the name with LIKE.
-func (l *lister) search(w *conditions, listScope scope, text string) error {
-	full, folded, err := indexFeatures(l.ctx, l.q)
+func (l *lister) search(extra *conditions, listScope scope, text string) error {
+	indexesAllFields, isFolded, err := indexFeatures(l.ctx, l.q)
 	if err != nil {
 		return err
 	}
 	// Collect one FTS5 expression per word.
-	var match []string
+	var wordExprs []string
 	for _, word := range strings.FieldsFunc(text, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }) {
 		switch {
 		case strings.ContainsFunc(word, isSpacelessScript):
-			w.where += ` AND v.name LIKE ? ESCAPE '\'`
-			w.args = append(w.args, likePattern(word))
+			extra.where += ` AND v.name LIKE ? ESCAPE '\'`
+			extra.args = append(extra.args, likePattern(word))
 		case strings.ContainsFunc(word, func(r rune) bool { return unicode.IsLetter(r) || unicode.IsNumber(r) }):
-			if folded {
+			if isFolded {
 				word = state.SearchFold(word)
 			}
 			prefix, err := matchPrefix(l.ctx, l.q, word)
 			if err != nil {
 				return err
 			}
-			match = append(match, prefix)
+			wordExprs = append(wordExprs, prefix)
 		}
 	}
-	if len(match) == 0 {
-		if w.where == "" {
-			w.where = ` AND 0` // only punctuation
+	if len(wordExprs) == 0 {
+		if extra.where == "" {
+			extra.where = ` AND 0` // only punctuation
 		}
 		return nil
 	}
-	words := strings.Join(match, " AND ")
-	if !full {
-		w.addSubquery(`SELECT rowid AS id FROM video_text WHERE video_text MATCH ?`, words)
+	words := strings.Join(wordExprs, " AND ")
+	if !indexesAllFields {
+		extra.addSubquery(`SELECT rowid AS id FROM video_text WHERE video_text MATCH ?`, words)
 		return nil
 	}
 	ownerFilter := ""
@@ -123,19 +123,19 @@ func (l *lister) search(w *conditions, listScope scope, text string) error {
 	case l.filter.Locality == LocalOnly:
 		ownerFilter = ` AND whose : ours`
 	}
-	newest := ""
+	newestLimit := ""
 	if listScope.kind == tallyAll {
-		newest = fmt.Sprintf(` ORDER BY rowid DESC LIMIT %d`, maxSearchMatches)
-		w.bounded = true
+		newestLimit = fmt.Sprintf(` ORDER BY rowid DESC LIMIT %d`, maxSearchMatches)
+		extra.bounded = true
 	}
 	const find = `FROM video_text WHERE video_text MATCH ?`
 	anyField := `{name tags description} : (` + words + `)` + ownerFilter
 	if strings.TrimPrefix(l.filter.Sort, "-") != "match" {
-		w.addSubquery(`SELECT rowid AS id `+find+newest, anyField)
+		extra.addSubquery(`SELECT rowid AS id `+find+newestLimit, anyField)
 		return nil
 	}
-	w.ranksByName = true
-	w.addSubquery(`SELECT rowid AS id, rowid IN (SELECT rowid `+find+newest+`) AS named `+find+newest, `name : (`+words+`)`+ownerFilter, anyField)
+	extra.ranksByName = true
+	extra.addSubquery(`SELECT rowid AS id, rowid IN (SELECT rowid `+find+newestLimit+`) AS named `+find+newestLimit, `name : (`+words+`)`+ownerFilter, anyField)
 	return nil
 }
 

@@ -28,8 +28,8 @@ func matchPrefix(ctx context.Context, q state.Querier, prefix string) (string, e
 	// Visit the indexed words that start with the prefix, in order. Appending "\x01" to a word
 	// gives the lower bound for the next word.
 	var completions []string
-	for from := prefix; len(completions) <= maxCompletions; {
-		next, err := list(ctx, q, "search terms", state.Column[string], `SELECT term FROM video_term WHERE term >= ? LIMIT 1`, from)
+	for lowerBound := prefix; len(completions) <= maxCompletions; {
+		next, err := list(ctx, q, "search terms", state.Column[string], `SELECT term FROM video_term WHERE term >= ? LIMIT 1`, lowerBound)
 		if err != nil {
 			return "", err
 		}
@@ -39,7 +39,7 @@ func matchPrefix(ctx context.Context, q state.Querier, prefix string) (string, e
 			}
 			return "(" + strings.Join(completions, " OR ") + ")", nil
 		}
-		completions, from = append(completions, `"`+next[0]+`"`), next[0]+"\x01"
+		completions, lowerBound = append(completions, `"`+next[0]+`"`), next[0]+"\x01"
 	}
 	return match, nil
 }

@@ -77,25 +77,25 @@ func (c *Catalog) BeginSession(ctx context.Context, n NewSession) (Session, erro
 	return state.Do[Session](ctx, c.proposer, beginSession{n.UUID, n.Video, n.At.UnixMilli(), n.MaxLives, n.MaxUser, n.NoReplay})
 }
 
-func (n beginSession) Apply(tx *state.Tx) (any, error) {
+func (cmd beginSession) Apply(tx *state.Tx) (any, error) {
 	ctx := context.Background()
-	v, err := liveByUUID(tx, n.Video)
+	v, err := liveByUUID(tx, cmd.Video)
 	if err != nil {
 		return nil, err
 	}
 	// Return the open session, if any. If the command is a repeat, return its session even if the
 	// session has since ended.
-	s, err := sessionBy(ctx, tx, `s.video_id = ? AND (s.end_at = 0 OR s.uuid = ?) ORDER BY s.end_at, s.id LIMIT 1`, v.ID, n.UUID)
+	s, err := sessionBy(ctx, tx, `s.video_id = ? AND (s.end_at = 0 OR s.uuid = ?) ORDER BY s.end_at, s.id LIMIT 1`, v.ID, cmd.UUID)
 	if !isNotFound(err) {
 		return s, err
 	}
 	if v.State == LiveEnded {
 		return nil, ErrLiveEnded
 	}
-	if err := n.checkAllowed(tx, &v); err != nil {
+	if err := cmd.checkAllowed(tx, &v); err != nil {
 		return nil, err
 	}
-	saveReplay, reason := v.Live.SaveReplay && !n.NoReplay, ""
+	saveReplay, reason := v.Live.SaveReplay && !cmd.NoReplay, ""
 	if saveReplay {
 		full, err := quotaExhausted(tx, v.Channel.Account.UserID)
 		if err != nil {
@@ -110,17 +110,17 @@ func (n beginSession) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	if _, err := tx.Exec(`INSERT INTO session (id, uuid, video_id, start_at, end_at, save_replay, replay_privacy, replay, error)
-		SELECT ?, ?, video_id, ?, 0, ?, replay_privacy, '', ? FROM live WHERE video_id = ?`, id, n.UUID, n.At, saveReplay, reason, v.ID); err != nil {
+		SELECT ?, ?, video_id, ?, 0, ?, replay_privacy, '', ? FROM live WHERE video_id = ?`, id, cmd.UUID, cmd.At, saveReplay, reason, v.ID); err != nil {
 		return nil, err
 	}
-	if _, err := tx.Exec(`UPDATE video SET state = ?, published = ?, updated = ? WHERE id = ?`, Published, n.At, tx.Now().UnixMilli(), v.ID); err != nil {
+	if _, err := tx.Exec(`UPDATE video SET state = ?, published = ?, updated = ? WHERE id = ?`, Published, cmd.At, tx.Now().UnixMilli(), v.ID); err != nil {
 		return nil, err
 	}
-	return sessionBy(ctx, tx, `s.uuid = ?`, n.UUID)
+	return sessionBy(ctx, tx, `s.uuid = ?`, cmd.UUID)
 }
 
 // checkAllowed checks that the owner is not blocked and that no stream limit is reached.
-func (n beginSession) checkAllowed(tx *state.Tx, v *Video) error {
+func (cmd beginSession) checkAllowed(tx *state.Tx, v *Video) error {
 	var blocked bool
 	var totalRunning, ownerRunning int
 	if err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM user WHERE id = ?1 AND blocked <> 0), (SELECT count(*) FROM session WHERE end_at = 0),
@@ -131,9 +131,9 @@ func (n beginSession) checkAllowed(tx *state.Tx, v *Video) error {
 	switch {
 	case blocked && !v.Live.Declared: // the configuration file overrides a block
 		return ErrBlocked
-	case n.MaxLives != Unlimited && totalRunning >= n.MaxLives:
+	case cmd.MaxLives != Unlimited && totalRunning >= cmd.MaxLives:
 		return ErrLimitLives
-	case n.MaxUser != Unlimited && ownerRunning >= n.MaxUser:
+	case cmd.MaxUser != Unlimited && ownerRunning >= cmd.MaxUser:
 		return ErrLimitUserLives
 	}
 	return nil
@@ -213,15 +213,15 @@ func (e endSession) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	// Choose the replay's UUID. It stays empty if there is no replay.
-	uuid := ""
+	replayUUID := ""
 	if s.SaveReplay && e.Recording != nil {
-		uuid = v.UUID
+		replayUUID = v.UUID
 		if v.Live.Permanent {
-			uuid = e.ReplayUUID
+			replayUUID = e.ReplayUUID
 		}
 	}
 	if _, err := tx.Exec(`UPDATE session SET end_at = ?, replay = ?, error = CASE WHEN ?3 <> '' THEN ?3 ELSE error END WHERE id = ?4`,
-		max(e.At, 1), uuid, e.Error, s.ID); err != nil {
+		max(e.At, 1), replayUUID, e.Error, s.ID); err != nil {
 		return nil, err
 	}
 	switch {
@@ -229,10 +229,10 @@ func (e endSession) Apply(tx *state.Tx) (any, error) {
 		if err := e.setState(tx, &v, WaitingForLive); err != nil {
 			return nil, err
 		}
-		if uuid != "" {
+		if replayUUID != "" {
 			err = e.createReplay(tx, v, s)
 		}
-	case uuid != "":
+	case replayUUID != "":
 		err = e.convertToReplay(tx, v, s)
 	default:
 		err = e.setState(tx, &v, LiveEnded)
@@ -240,7 +240,7 @@ func (e endSession) Apply(tx *state.Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return e.loadReplay(tx, uuid)
+	return e.loadReplay(tx, replayUUID)
 }
 
 // loadReplay returns the video with a UUID, or nil if uuid is empty.
@@ -282,16 +282,16 @@ func (e endSession) convertToReplay(tx *state.Tx, v Video, s Session) error {
 }
 
 // createReplay creates a replay as a new video, copied from the stream.
-func (e endSession) createReplay(tx *state.Tx, live Video, s Session) error {
-	v := live
+func (e endSession) createReplay(tx *state.Tx, stream Video, s Session) error {
+	v := stream
 	v.ID, v.UUID, v.Alias, v.Views, v.Access, v.Poster = 0, e.ReplayUUID, "", 0, 0, 0
 	v.Created = tx.Now()
 	if v.Name = e.ReplayName; v.Name == "" {
 		date := " - " + s.Start.Format("2006-01-02 15:04") + " UTC"
-		v.Name = truncateUTF16(live.Name, maxVideoName-len(date)) + date
+		v.Name = truncateUTF16(stream.Name, maxVideoName-len(date)) + date
 	}
 	e.publishReplay(tx, &v, s)
-	passwords, err := replayPasswords(tx, &v, live.ID)
+	passwords, err := replayPasswords(tx, &v, stream.ID)
 	if err != nil {
 		return err
 	}

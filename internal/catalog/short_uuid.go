@@ -49,13 +49,13 @@ func ParseShortUUID(text string) (string, error) {
 		if digit < 0 {
 			return "", ErrShortUUID
 		}
-		over, newHigh := bits.Mul64(high, 58)
+		overflow, newHigh := bits.Mul64(high, 58)
 		carry, newLow := bits.Mul64(low, 58)
 		var c uint64
 		newLow, c = bits.Add64(newLow, uint64(digit), 0)
 		carry += c // at most 58
 		newHigh, c = bits.Add64(newHigh, carry, 0)
-		if over+c > 0 {
+		if overflow+c > 0 {
 			return "", ErrShortUUID // more than 128 bits
 		}
 		high, low = newHigh, newLow

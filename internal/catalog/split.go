@@ -35,15 +35,15 @@ func SplitReplay(tx *state.Tx, remaining Recording, parts []ReplayPart) error {
 	if err != nil {
 		return err
 	}
-	var moved int64
+	var movedBytes int64
 	for _, p := range parts {
 		if err := p.create(tx, replay, remaining.Session); err != nil {
 			return fmt.Errorf("create part of replay: %w", err)
 		}
-		moved += p.Recording.Bytes
+		movedBytes += p.Recording.Bytes
 	}
 	if _, err := tx.Exec(`UPDATE recording SET bytes = max(bytes - ?, 0), width = ?, height = ?, rate = ?, has_video = ?, has_audio = ? WHERE session = ?`,
-		moved, remaining.Width, remaining.Height, remaining.Rate, remaining.HasVideo, remaining.HasAudio, remaining.Session); err != nil {
+		movedBytes, remaining.Width, remaining.Height, remaining.Rate, remaining.HasVideo, remaining.HasAudio, remaining.Session); err != nil {
 		return err
 	}
 	_, err = tx.Exec(`UPDATE video SET aspect = ? WHERE id = ?`, remaining.aspect(), replay.ID)

@@ -47,31 +47,31 @@ func (c *Catalog) Issue(ctx context.Context, n NewToken) error {
 	return err
 }
 
-func (n issueToken) Apply(tx *state.Tx) (any, error) {
-	u, err := userByID(context.Background(), tx, n.User)
+func (cmd issueToken) Apply(tx *state.Tx) (any, error) {
+	u, err := userByID(context.Background(), tx, cmd.User)
 	if err != nil {
 		return nil, err
 	}
 	if u.Blocked {
 		return nil, ErrBlocked
 	}
-	return nil, n.insert(tx)
+	return nil, cmd.insert(tx)
 }
 
 // insert stores the login unless it exists, and deletes the user's logins beyond maxTokens. It also
 // deletes some expired logins of any user.
-func (n issueToken) insert(tx *state.Tx) error {
+func (cmd issueToken) insert(tx *state.Tx) error {
 	id, err := tx.NextID("token")
 	if err != nil {
 		return err
 	}
 	now := tx.Now().UnixMilli()
 	if _, err := tx.Exec(`INSERT INTO token (id, user_id, access, refresh, access_expires, refresh_expires, created)
-		VALUES (?, ?, ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING`, id, n.User, n.Access, n.Refresh, n.AccessExpires, n.RefreshExpires, now); err != nil {
+		VALUES (?, ?, ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING`, id, cmd.User, cmd.Access, cmd.Refresh, cmd.AccessExpires, cmd.RefreshExpires, now); err != nil {
 		return err
 	}
 	if _, err := tx.Exec(`DELETE FROM token WHERE id IN
-		(SELECT id FROM token WHERE user_id = ? ORDER BY id DESC LIMIT -1 OFFSET ?)`, n.User, maxTokens); err != nil {
+		(SELECT id FROM token WHERE user_id = ? ORDER BY id DESC LIMIT -1 OFFSET ?)`, cmd.User, maxTokens); err != nil {
 		return err
 	}
 	_, err = tx.Exec(`DELETE FROM token WHERE id IN

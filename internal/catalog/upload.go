@@ -148,31 +148,31 @@ func (c *Catalog) CreateUpload(ctx context.Context, n NewUpload) (Video, error) 
 	return v, err
 }
 
-func (n createUpload) Apply(tx *state.Tx) (any, error) {
+func (cmd createUpload) Apply(tx *state.Tx) (any, error) {
 	if err := requireStep(tx, uploadStep); err != nil {
 		return nil, err
 	}
 	ctx := context.Background()
-	channel, err := localChannel(tx, n.Channel)
+	channel, err := localChannel(tx, cmd.Channel)
 	if err != nil {
 		return nil, err
 	}
-	switch v, err := videoByUUID(ctx, tx, n.UUID); {
+	switch v, err := videoByUUID(ctx, tx, cmd.UUID); {
 	case err == nil && v.Privacy != RemotePublic:
-		if u, err := uploadOf(ctx, tx, v.UUID); err != nil || u.Session != n.Session || v.Channel.ID != n.Channel {
+		if u, err := uploadOf(ctx, tx, v.UUID); err != nil || u.Session != cmd.Session || v.Channel.ID != cmd.Channel {
 			return nil, ErrUUIDTaken
 		}
 		return v, nil // the command is a repeat
 	case err != nil && !isNotFound(err):
 		return nil, err
 	}
-	if full, err := exceedsQuota(ctx, tx, channel.Account.UserID, n.Bytes, tx.Now()); err != nil || full {
+	if full, err := exceedsQuota(ctx, tx, channel.Account.UserID, cmd.Bytes, tx.Now()); err != nil || full {
 		return nil, refuseIf(full, ErrQuota, err)
 	}
 	v := Video{
-		UUID: n.UUID, Name: n.Name, Description: n.Description, Support: n.Support, Category: n.Category, Licence: n.Licence,
-		Language: n.Language, Tags: n.Tags, NSFW: n.NSFW, Privacy: n.Privacy, Comments: n.Comments, Download: n.Download,
-		Channel: channel, State: Processing, Created: tx.Now(), Updated: tx.Now(), Published: tx.Now(), Original: state.Time(n.Original),
+		UUID: cmd.UUID, Name: cmd.Name, Description: cmd.Description, Support: cmd.Support, Category: cmd.Category, Licence: cmd.Licence,
+		Language: cmd.Language, Tags: cmd.Tags, NSFW: cmd.NSFW, Privacy: cmd.Privacy, Comments: cmd.Comments, Download: cmd.Download,
+		Channel: channel, State: Processing, Created: tx.Now(), Updated: tx.Now(), Published: tx.Now(), Original: state.Time(cmd.Original),
 	}
 	if err := writeVideo(tx, &v); err != nil {
 		return nil, err
@@ -180,13 +180,13 @@ func (n createUpload) Apply(tx *state.Tx) (any, error) {
 	if err := writeTags(tx, &v); err != nil {
 		return nil, err
 	}
-	if err := writePasswords(tx, v.ID, n.Passwords); err != nil {
+	if err := writePasswords(tx, v.ID, cmd.Passwords); err != nil {
 		return nil, err
 	}
-	if _, err := tx.Exec(`INSERT INTO upload (video_id, session, node, bytes, made, error) VALUES (?, ?, ?, ?, 0, '')`, v.ID, n.Session, n.Node, n.Bytes); err != nil {
+	if _, err := tx.Exec(`INSERT INTO upload (video_id, session, node, bytes, made, error) VALUES (?, ?, ?, ?, 0, '')`, v.ID, cmd.Session, cmd.Node, cmd.Bytes); err != nil {
 		return nil, err
 	}
-	return videoByUUID(ctx, tx, n.UUID)
+	return videoByUUID(ctx, tx, cmd.UUID)
 }
 
 // exceedsQuota reports whether storing a file of the given size would exceed a user's quota.
@@ -202,12 +202,12 @@ func exceedsQuota(ctx context.Context, q state.Querier, userID, bytes int64, now
 	if ok, err := state.HasTable(ctx, q, "upload"); err != nil {
 		return false, err
 	} else if ok {
-		processing, err := queryOne(ctx, q, "uploads being processed", state.Column[int64], `SELECT COALESCE(SUM(u.bytes), 0) FROM upload u JOIN video v ON v.id = u.video_id
+		processingBytes, err := queryOne(ctx, q, "uploads being processed", state.Column[int64], `SELECT COALESCE(SUM(u.bytes), 0) FROM upload u JOIN video v ON v.id = u.video_id
 			JOIN account a ON a.id = v.account_id WHERE u.made = 0 AND u.error = '' AND a.user_id = ?`, userID)
 		if err != nil {
 			return false, err
 		}
-		bytes += processing
+		bytes += processingBytes
 	}
 	total, today, err := usedBytes(ctx, q, userID, now)
 	return u.Quota != Unlimited && total+bytes > u.Quota || u.DailyQuota != Unlimited && today+bytes > u.DailyQuota, err
@@ -235,23 +235,23 @@ func (c *Catalog) FinishUpload(ctx context.Context, uuid string, r Recording) (V
 	return state.Do[Video](ctx, c.proposer, finishUpload{uuid, r.Session, recordingData{int64(r.Duration), r.Bytes, r.Width, r.Height, r.Rate, r.HasVideo, r.HasAudio}})
 }
 
-func (f finishUpload) Apply(tx *state.Tx) (any, error) {
+func (cmd finishUpload) Apply(tx *state.Tx) (any, error) {
 	if err := requireStep(tx, uploadStep); err != nil {
 		return nil, err
 	}
 	ctx := context.Background()
-	u, err := uploadOf(ctx, tx, f.UUID)
-	if err == nil && f.Session != "" && f.Session != u.Session {
+	u, err := uploadOf(ctx, tx, cmd.UUID)
+	if err == nil && cmd.Session != "" && cmd.Session != u.Session {
 		err = ErrNotFound
 	}
 	if err != nil {
 		return nil, err
 	}
-	v, err := videoByUUID(ctx, tx, f.UUID)
+	v, err := videoByUUID(ctx, tx, cmd.UUID)
 	if err != nil || v.State == Published {
 		return v, err
 	}
-	r, now := f.Recording, tx.Now()
+	r, now := cmd.Recording, tx.Now()
 	v.State, v.Duration, v.Published, v.Updated = Published, time.Duration(r.Duration), now, now
 	if r.Height > 0 {
 		v.Aspect = (int64(r.Width)*10000 + int64(r.Height)/2) / int64(r.Height)
@@ -267,7 +267,7 @@ func (f finishUpload) Apply(tx *state.Tx) (any, error) {
 	if _, err := tx.Exec(`UPDATE upload SET made = ?, error = '' WHERE video_id = ?`, now.UnixMilli(), v.ID); err != nil {
 		return nil, err
 	}
-	return videoByUUID(ctx, tx, f.UUID)
+	return videoByUUID(ctx, tx, cmd.UUID)
 }
 
 // failUpload marks an upload as failed or, if Reason is empty, as being processed again.
@@ -293,25 +293,25 @@ func (c *Catalog) RetryUpload(ctx context.Context, uuid string) error {
 	return err
 }
 
-func (f failUpload) Apply(tx *state.Tx) (any, error) {
+func (cmd failUpload) Apply(tx *state.Tx) (any, error) {
 	if err := requireStep(tx, uploadStep); err != nil {
 		return nil, err
 	}
-	v, err := videoByUUID(context.Background(), tx, f.UUID)
+	v, err := videoByUUID(context.Background(), tx, cmd.UUID)
 	if isNotFound(err) || err == nil && v.State != Processing && v.State != ProcessingFailed {
 		return nil, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	if u, err := uploadOf(context.Background(), tx, f.UUID); err != nil || f.Session != "" && f.Session != u.Session {
+	if u, err := uploadOf(context.Background(), tx, cmd.UUID); err != nil || cmd.Session != "" && cmd.Session != u.Session {
 		return nil, err
 	}
-	if _, err := tx.Exec(`UPDATE upload SET error = ? WHERE video_id = ?`, f.Reason, v.ID); err != nil {
+	if _, err := tx.Exec(`UPDATE upload SET error = ? WHERE video_id = ?`, cmd.Reason, v.ID); err != nil {
 		return nil, err
 	}
 	newState := ProcessingFailed
-	if f.Reason == "" {
+	if cmd.Reason == "" {
 		newState = Processing
 	}
 	_, err = tx.Exec(`UPDATE video SET state = ?, updated = ? WHERE id = ?`, newState, tx.Now().UnixMilli(), v.ID)

@@ -109,20 +109,20 @@ func (c *Catalog) CreateUser(ctx context.Context, n NewUser) (User, error) {
 	return state.Do[User](ctx, c.proposer, createUserV2{user, n.Channel})
 }
 
-func (n createUser) Apply(tx *state.Tx) (any, error) { return n.insert(tx, "") }
+func (cmd createUser) Apply(tx *state.Tx) (any, error) { return cmd.insert(tx, "") }
 
-func (n createUserV2) Apply(tx *state.Tx) (any, error) {
-	if taken, err := nameTaken(tx, n.Channel); err != nil || taken {
+func (cmd createUserV2) Apply(tx *state.Tx) (any, error) {
+	if taken, err := nameTaken(tx, cmd.Channel); err != nil || taken {
 		return nil, refuseIf(taken, ErrNameTaken, err)
 	}
-	return n.User.insert(tx, n.Channel)
+	return cmd.User.insert(tx, cmd.Channel)
 }
 
-func (n createUser) insert(tx *state.Tx, channel string) (any, error) {
-	if taken, err := nameTaken(tx, n.Name); err != nil || taken {
+func (cmd createUser) insert(tx *state.Tx, channel string) (any, error) {
+	if taken, err := nameTaken(tx, cmd.Name); err != nil || taken {
 		return nil, refuseIf(taken, ErrNameTaken, err)
 	}
-	if taken, err := emailTaken(tx, n.Email, 0); err != nil || taken {
+	if taken, err := emailTaken(tx, cmd.Email, 0); err != nil || taken {
 		return nil, refuseIf(taken, ErrEmailTaken, err)
 	}
 	id, err := tx.NextID("user")
@@ -131,10 +131,10 @@ func (n createUser) insert(tx *state.Tx, channel string) (any, error) {
 	}
 	if _, err := tx.Exec(`INSERT INTO user (id, name, email, role, blocked, reason, quota, daily_quota, must_change, password, created)
 		VALUES (?, ?, ?, ?, 0, '', ?, ?, ?, ?, ?)`,
-		id, n.Name, n.Email, n.Role, n.Quota, n.DailyQuota, n.MustChange, n.Password, tx.Now().UnixMilli()); err != nil {
+		id, cmd.Name, cmd.Email, cmd.Role, cmd.Quota, cmd.DailyQuota, cmd.MustChange, cmd.Password, tx.Now().UnixMilli()); err != nil {
 		return nil, err
 	}
-	if _, err := insertAccount(tx, n.Name, n.Display, channel, &id); err != nil {
+	if _, err := insertAccount(tx, cmd.Name, cmd.Display, channel, &id); err != nil {
 		return nil, err
 	}
 	return userByID(context.Background(), tx, id)
@@ -143,14 +143,14 @@ func (n createUser) insert(tx *state.Tx, channel string) (any, error) {
 // insertAccount inserts an account and its first channel, and returns the channel's ID. The user ID
 // is nil for the instance's own account. If channelName is empty or taken, the channel's name is
 // derived from the account's name.
-func insertAccount(tx *state.Tx, name, display, channelName string, user *int64) (channel int64, err error) {
+func insertAccount(tx *state.Tx, name, display, channelName string, userID *int64) (channelID int64, err error) {
 	id, err := tx.NextID("account")
 	if err != nil {
 		return 0, err
 	}
 	now := tx.Now().UnixMilli()
 	if _, err := tx.Exec(`INSERT INTO account (id, name, display, description, user_id, created, updated) VALUES (?, ?, ?, '', ?, ?, ?)`,
-		id, name, display, user, now, now); err != nil {
+		id, name, display, userID, now, now); err != nil {
 		return 0, err
 	}
 	channelName = cmp.Or(channelName, name+"_channel")
@@ -187,12 +187,12 @@ func emailTaken(tx *state.Tx, email string, exceptID int64) (taken bool, err err
 
 // refuseIf converts the result of a check into an error. An error from the check itself takes
 // precedence. Otherwise refuseIf returns the refusal if the check failed, and nil if it passed.
-func refuseIf(failed bool, r *state.Refusal, err error) error {
+func refuseIf(failed bool, refusal *state.Refusal, err error) error {
 	if err != nil {
 		return err
 	}
 	if failed {
-		return r
+		return refusal
 	}
 	return nil
 }
@@ -216,21 +216,21 @@ type updateUser struct {
 func (updateUser) Kind() string { return "catalog.user.update/1" }
 
 // UpdateUser updates a user. It can return ErrNotFound, ErrInvalid, ErrEmailTaken or ErrLastAdmin.
-func (c *Catalog) UpdateUser(ctx context.Context, id int64, u UserChange) (User, error) {
+func (c *Catalog) UpdateUser(ctx context.Context, id int64, change UserChange) (User, error) {
 	var check checker
-	check.email(u.Email)
-	check.role(u.Role)
-	check.line("reason", u.Reason, 0, maxReason)
-	check.quota("quota", u.Quota)
-	check.quota("daily quota", u.DailyQuota)
-	check.line("display name", u.Display, 1, maxDisplayName)
-	check.text("description", u.Description, 0, maxDescription)
+	check.email(change.Email)
+	check.role(change.Role)
+	check.line("reason", change.Reason, 0, maxReason)
+	check.quota("quota", change.Quota)
+	check.quota("daily quota", change.DailyQuota)
+	check.line("display name", change.Display, 1, maxDisplayName)
+	check.text("description", change.Description, 0, maxDescription)
 	if err := check.err(); err != nil {
 		return User{}, err
 	}
 	return state.Do[User](ctx, c.proposer, updateUser{
-		ID: id, Email: u.Email, Role: u.Role, Blocked: u.Blocked, Reason: u.Reason, Quota: u.Quota, DailyQuota: u.DailyQuota,
-		Password: u.PasswordHash, MustChange: u.MustChange, Display: u.Display, Description: u.Description, Keep: u.KeepToken,
+		ID: id, Email: change.Email, Role: change.Role, Blocked: change.Blocked, Reason: change.Reason, Quota: change.Quota, DailyQuota: change.DailyQuota,
+		Password: change.PasswordHash, MustChange: change.MustChange, Display: change.Display, Description: change.Description, Keep: change.KeepToken,
 	})
 }
 
@@ -254,8 +254,8 @@ func (u updateUser) Apply(tx *state.Tx) (any, error) {
 		next.Reason = ""
 	}
 	if next.Role != Admin || next.Blocked {
-		if last, err := isLastAdmin(tx, stored); err != nil || last {
-			return nil, refuseIf(last, ErrLastAdmin, err)
+		if isLast, err := isLastAdmin(tx, stored); err != nil || isLast {
+			return nil, refuseIf(isLast, ErrLastAdmin, err)
 		}
 	}
 	if taken, err := emailTaken(tx, next.Email, u.ID); err != nil || taken {
@@ -289,12 +289,12 @@ func isLastAdmin(tx *state.Tx, u User) (bool, error) {
 	if u.Role != Admin || u.Blocked {
 		return false, nil
 	}
-	var others bool
-	err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM user WHERE role = ? AND blocked = 0 AND id <> ?)`, Admin, u.ID).Scan(&others)
+	var hasOtherAdmins bool
+	err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM user WHERE role = ? AND blocked = 0 AND id <> ?)`, Admin, u.ID).Scan(&hasOtherAdmins)
 	if err != nil {
 		return false, fmt.Errorf("check for other administrators: %w", err)
 	}
-	return !others, nil
+	return !hasOtherAdmins, nil
 }
 
 // deleteUser is the Raft command behind DeleteUser.
@@ -311,19 +311,19 @@ func (c *Catalog) DeleteUser(ctx context.Context, id int64) (Removed, error) {
 	return state.Do[Removed](ctx, c.proposer, deleteUser{id})
 }
 
-func (d deleteUser) Apply(tx *state.Tx) (any, error) {
-	u, err := userByID(context.Background(), tx, d.ID)
+func (cmd deleteUser) Apply(tx *state.Tx) (any, error) {
+	u, err := userByID(context.Background(), tx, cmd.ID)
 	if err != nil {
 		return nil, err
 	}
-	if last, err := isLastAdmin(tx, u); err != nil || last {
-		return nil, refuseIf(last, ErrLastAdmin, err)
+	if isLast, err := isLastAdmin(tx, u); err != nil || isLast {
+		return nil, refuseIf(isLast, ErrLastAdmin, err)
 	}
 	removed, err := listRemoved(tx, "account_id", u.Account.ID)
 	if err != nil {
 		return nil, err
 	}
-	_, err = tx.Exec(`DELETE FROM user WHERE id = ?`, d.ID)
+	_, err = tx.Exec(`DELETE FROM user WHERE id = ?`, cmd.ID)
 	return removed, err
 }
 

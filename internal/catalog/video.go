@@ -58,36 +58,36 @@ func (updateVideo) Kind() string { return "catalog.video.update/1" }
 // UpdateVideo updates a video. Making a stream less public also restricts the privacy of its next
 // replay. UpdateVideo can return ErrNotFound for the video or the channel, ErrInvalid, ErrRemote,
 // or ErrDeclared for renaming a stream from a configuration file.
-func (c *Catalog) UpdateVideo(ctx context.Context, uuid string, u VideoChange) (Video, error) {
+func (c *Catalog) UpdateVideo(ctx context.Context, uuid string, change VideoChange) (Video, error) {
 	var check checker
-	check.line("name", u.Name, minVideoName, maxVideoName)
-	check.text("description", u.Description, 0, maxVideoDescription)
-	check.text("support text", u.Support, 0, maxSupport)
-	check.number("category", u.Category)
-	check.number("licence", u.Licence)
-	check.language(u.Language)
-	check.privacy("privacy", u.Privacy)
-	check.comments(u.Comments)
-	check.number("aspect ratio", u.Aspect)
-	if u.Tags != nil {
-		cleaned := check.tags(*u.Tags)
-		u.Tags = &cleaned
+	check.line("name", change.Name, minVideoName, maxVideoName)
+	check.text("description", change.Description, 0, maxVideoDescription)
+	check.text("support text", change.Support, 0, maxSupport)
+	check.number("category", change.Category)
+	check.number("licence", change.Licence)
+	check.language(change.Language)
+	check.privacy("privacy", change.Privacy)
+	check.comments(change.Comments)
+	check.number("aspect ratio", change.Aspect)
+	if change.Tags != nil {
+		cleaned := check.tags(*change.Tags)
+		change.Tags = &cleaned
 	}
-	if u.PasswordHashes != nil {
-		check.passwords(*u.PasswordHashes)
+	if change.PasswordHashes != nil {
+		check.passwords(*change.PasswordHashes)
 	}
 	if err := check.err(); err != nil {
 		return Video{}, err
 	}
 	var original *int64
-	if u.Original != nil {
-		ms := state.Millis(*u.Original)
+	if change.Original != nil {
+		ms := state.Millis(*change.Original)
 		original = &ms
 	}
 	return c.proposeVideoUpdate(ctx, updateVideo{
-		UUID: uuid, Name: u.Name, Description: u.Description, Support: u.Support, Category: u.Category, Licence: u.Licence,
-		Language: u.Language, Tags: u.Tags, NSFW: u.NSFW, Privacy: u.Privacy, Comments: u.Comments, Download: u.Download,
-		Channel: u.ChannelID, Original: original, Aspect: u.Aspect, Poster: u.Poster, Passwords: u.PasswordHashes,
+		UUID: uuid, Name: change.Name, Description: change.Description, Support: change.Support, Category: change.Category, Licence: change.Licence,
+		Language: change.Language, Tags: change.Tags, NSFW: change.NSFW, Privacy: change.Privacy, Comments: change.Comments, Download: change.Download,
+		Channel: change.ChannelID, Original: original, Aspect: change.Aspect, Poster: change.Poster, Passwords: change.PasswordHashes,
 	})
 }
 
@@ -245,8 +245,8 @@ func (c *Catalog) DeleteVideo(ctx context.Context, uuid string) (recordings []st
 	return state.Do[[]string](ctx, c.proposer, deleteVideo{uuid})
 }
 
-func (d deleteVideo) Apply(tx *state.Tx) (any, error) {
-	v, err := localVideo(tx, d.UUID)
+func (cmd deleteVideo) Apply(tx *state.Tx) (any, error) {
+	v, err := localVideo(tx, cmd.UUID)
 	if err != nil {
 		return nil, err
 	}
@@ -297,15 +297,15 @@ func (c *Catalog) DropRecording(ctx context.Context, videoUUID, reason string) e
 	return err
 }
 
-func (d dropRecording) Apply(tx *state.Tx) (any, error) {
-	v, err := videoByUUID(context.Background(), tx, d.UUID)
+func (cmd dropRecording) Apply(tx *state.Tx) (any, error) {
+	v, err := videoByUUID(context.Background(), tx, cmd.UUID)
 	if isNotFound(err) || v.IsLive || v.Privacy == RemotePublic {
 		return nil, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	return nil, removeVideo(tx, &v, d.Reason)
+	return nil, removeVideo(tx, &v, cmd.Reason)
 }
 
 // addViews is the Raft command behind AddViews.

@@ -80,8 +80,8 @@ func videosByID(ctx context.Context, q state.Querier, ids []int64) ([]Video, err
 	if len(ids) == 0 {
 		return []Video{}, nil
 	}
-	in := ` IN (` + placeholders(len(ids)) + `)`
-	found, err := list(ctx, q, "the videos", scanVideo, `SELECT `+videoColumns+videoTables+` WHERE v.id`+in, toArgs(ids)...)
+	inClause := ` IN (` + placeholders(len(ids)) + `)`
+	found, err := list(ctx, q, "the videos", scanVideo, `SELECT `+videoColumns+videoTables+` WHERE v.id`+inClause, toArgs(ids)...)
 	if err != nil {
 		return nil, err
 	}
@@ -92,12 +92,12 @@ func videosByID(ctx context.Context, q state.Querier, ids []int64) ([]Video, err
 		video int64
 		Recording
 	}
-	scan := func(s scanner) (o videoRecording, err error) {
-		o.Recording, err = scanRecording(scanFunc(func(dst ...any) error { return s.Scan(append([]any{&o.video}, dst...)...) }))
-		return o, err
+	scan := func(s scanner) (row videoRecording, err error) {
+		row.Recording, err = scanRecording(scanFunc(func(dst ...any) error { return s.Scan(append([]any{&row.video}, dst...)...) }))
+		return row, err
 	}
 	recordings, err := list(ctx, q, "the recordings", scan,
-		`SELECT video_id, `+recordingColumns+` FROM recording WHERE video_id`+in+` ORDER BY video_id, position`, toArgs(ids)...)
+		`SELECT video_id, `+recordingColumns+` FROM recording WHERE video_id`+inClause+` ORDER BY video_id, position`, toArgs(ids)...)
 	if err != nil {
 		return nil, err
 	}
@@ -191,21 +191,21 @@ func usedBytes(ctx context.Context, q state.Querier, userID int64, now time.Time
 // Uploads are not replays and are excluded.
 func (c *Catalog) ReplayUsage(ctx context.Context) (bytes int64, oldest []Video, err error) {
 	oldest, err = state.Get(ctx, c.reader, func(q state.Querier) ([]Video, error) {
-		uploads, err := state.HasTable(ctx, q, "upload")
+		hasUploadTable, err := state.HasTable(ctx, q, "upload")
 		if err != nil {
 			return nil, err
 		}
-		query, replay := `SELECT COALESCE(SUM(bytes), 0) FROM recording`, ``
-		if uploads {
+		query, notUploadSQL := `SELECT COALESCE(SUM(bytes), 0) FROM recording`, ``
+		if hasUploadTable {
 			query += ` WHERE session NOT IN (SELECT session FROM upload)`
-			replay = ` AND NOT EXISTS (SELECT 1 FROM upload u WHERE u.session = r.session)`
+			notUploadSQL = ` AND NOT EXISTS (SELECT 1 FROM upload u WHERE u.session = r.session)`
 		}
 		if bytes, err = queryOne(ctx, q, "the size of recordings", state.Column[int64], query); err != nil {
 			return nil, err
 		}
 		// A replay with several recordings has the age of its last recording.
 		ids, err := list(ctx, q, "the oldest replays", state.Column[int64], `SELECT r.video_id FROM recording r
-			WHERE NOT EXISTS (SELECT 1 FROM recording o WHERE o.video_id = r.video_id AND o.position > r.position)`+replay+`
+			WHERE NOT EXISTS (SELECT 1 FROM recording o WHERE o.video_id = r.video_id AND o.position > r.position)`+notUploadSQL+`
 			ORDER BY r.made, r.video_id LIMIT 20`)
 		if err != nil {
 			return nil, err

@@ -26,13 +26,13 @@ func (p Problem) String() string {
 // Problems is an error that lists all problems in a configuration.
 type Problems []Problem
 
-func (m Problems) Error() string {
-	if len(m) == 1 {
-		return "invalid configuration: " + m[0].String()
+func (ps Problems) Error() string {
+	if len(ps) == 1 {
+		return "invalid configuration: " + ps[0].String()
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "invalid configuration (%d errors):", len(m))
-	for _, p := range m {
+	fmt.Fprintf(&b, "invalid configuration (%d errors):", len(ps))
+	for _, p := range ps {
 		b.WriteString("\n  " + p.String())
 	}
 	return b.String()

@@ -52,25 +52,25 @@ func (c *Config) AssignStreamIDs(namespace uuid.UUID) {
 func checkLives(lives []Live, report func(key, format string, args ...any)) {
 	names, keys, ids := map[string]int{}, map[Secret]int{}, map[media.LiveID]int{}
 	for i, l := range lives {
-		at := func(field string) string { return fmt.Sprintf("lives[%d].%s", i, field) }
+		keyPath := func(field string) string { return fmt.Sprintf("lives[%d].%s", i, field) }
 		first, sameName := names[l.Name]
 		if !liveName.MatchString(l.Name) {
-			report(at("name"), "is %q: must be 1 to 63 lowercase letters, digits or hyphens, and cannot start with a hyphen", l.Name)
+			report(keyPath("name"), "is %q: must be 1 to 63 lowercase letters, digits or hyphens, and cannot start with a hyphen", l.Name)
 		} else if sameName {
-			report(at("name"), "is %q, which lives[%d] already uses: names must be unique", l.Name, first)
+			report(keyPath("name"), "is %q, which lives[%d] already uses: names must be unique", l.Name, first)
 		}
 		if !streamKey.MatchString(string(l.Key)) {
-			report(at("key"), "must be 1 to 128 characters long and contain only letters, digits and . _ ~ -")
+			report(keyPath("key"), "must be 1 to 128 characters long and contain only letters, digits and . _ ~ -")
 		} else if first, duplicate := keys[l.Key]; duplicate {
-			report(at("key"), "is already used by lives[%d]: stream keys must be unique", first)
+			report(keyPath("key"), "is already used by lives[%d]: stream keys must be unique", first)
 		}
 		if _, err := media.ParseLiveID(l.UUID); err != nil && l.UUID != "" {
-			report(at("uuid"), "is %q: %v; omit it to generate one", l.UUID, err)
+			report(keyPath("uuid"), "is %q: %v; omit it to generate one", l.UUID, err)
 		} else if first, duplicate := ids[l.ID()]; duplicate && l.UUID != "" && !sameName {
-			report(at("uuid"), "is %s, which lives[%d] already uses: UUIDs must be unique", l.ID(), first)
+			report(keyPath("uuid"), "is %s, which lives[%d] already uses: UUIDs must be unique", l.ID(), first)
 		}
 		if len([]rune(l.Title)) > 200 {
-			report(at("title"), "has %d characters: must have at most 200", len([]rune(l.Title)))
+			report(keyPath("title"), "has %d characters: must have at most 200", len([]rune(l.Title)))
 		}
 		recordFirst(names, l.Name, i)
 		recordFirst(keys, l.Key, i)
@@ -87,11 +87,11 @@ func recordFirst[K comparable](seen map[K]int, k K, i int) {
 
 // Warnings returns messages for the operator about settings that are valid but unwise.
 func (c *Config) Warnings() []string {
-	w := slices.Clone(c.warnings)
+	warnings := slices.Clone(c.warnings)
 	for _, l := range c.Lives {
 		if n := len(l.Key); n < minSafeKeyLength {
-			w = append(w, fmt.Sprintf("the stream key of %q has %d characters and is easy to guess: use at least %d", l.Name, n, minSafeKeyLength))
+			warnings = append(warnings, fmt.Sprintf("the stream key of %q has %d characters and is easy to guess: use at least %d", l.Name, n, minSafeKeyLength))
 		}
 	}
-	return append(w, c.http3Warnings()...)
+	return append(warnings, c.http3Warnings()...)
 }

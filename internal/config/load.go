@@ -31,15 +31,15 @@ const (
 // ErrHelp, Problems or a file error.
 func Load(args, environ []string) (c *Config, rest []string, err error) {
 	env := parseEnv(environ)
-	r := &loader{origins: origins{}, home: env["HOME"]}
+	ld := &loader{origins: origins{}, home: env["HOME"]}
 	c = Default()
-	c.origins = r.origins
+	c.origins = ld.origins
 	byFlag, byEnv := map[string]key{}, map[string]key{}
 	for _, k := range c.keys() {
 		byFlag[k.flag()], byEnv[k.env()] = k, k
 	}
 
-	flags, rest, err := r.parseArgs(args, byFlag)
+	flags, rest, err := ld.parseArgs(args, byFlag)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -50,7 +50,7 @@ func Load(args, environ []string) (c *Config, rest []string, err error) {
 		}
 	}
 	if hasFile {
-		if file, err = r.expandPath(configFlag, file); err != nil {
+		if file, err = ld.expandPath(configFlag, file); err != nil {
 			return nil, nil, fmt.Errorf("read configuration: %w", err)
 		}
 		text, err := readFile(file)
@@ -58,25 +58,25 @@ func Load(args, environ []string) (c *Config, rest []string, err error) {
 			return nil, nil, err
 		}
 		c.file = file
-		r.parseFile(text, filepath.Base(file), c)
+		ld.parseFile(text, filepath.Base(file), c)
 	}
-	r.applyEnv(env, byEnv)
+	ld.applyEnv(env, byEnv)
 	for _, f := range flags {
 		if f.name != configFlag {
-			r.setText(byFlag[f.name], f.value, f.name)
+			ld.setText(byFlag[f.name], f.value, f.name)
 		}
 	}
 	if c.Data == "" {
 		c.Data = defaultData(env)
 	}
-	r.problems = append(r.problems, c.check(r.problems)...)
-	if len(r.problems) > 0 {
-		return nil, nil, r.problems
+	ld.problems = append(ld.problems, c.check(ld.problems)...)
+	if len(ld.problems) > 0 {
+		return nil, nil, ld.problems
 	}
 	if c.Data, err = filepath.Abs(c.Data); err != nil {
 		return nil, nil, fmt.Errorf("resolve data directory: %w", err)
 	}
-	c.warnings, c.installed = r.warnings, r.installed
+	c.warnings, c.installed = ld.warnings, ld.installed
 	c.dropDefaultPort()
 	return c, rest, nil
 }
@@ -102,7 +102,7 @@ type argument struct{ name, value string }
 
 // parseArgs separates flags from other arguments. It accepts --key value, --key=value and, for
 // booleans, a bare --key. A single dash works too, and "--" ends the flags.
-func (r *loader) parseArgs(args []string, known map[string]key) (flags []argument, rest []string, err error) {
+func (ld *loader) parseArgs(args []string, known map[string]key) (flags []argument, rest []string, err error) {
 	for len(args) > 0 {
 		arg := args[0]
 		args = args[1:]
@@ -120,13 +120,13 @@ func (r *loader) parseArgs(args []string, known map[string]key) (flags []argumen
 		k, ok := known[name]
 		switch {
 		case !ok && name != configFlag:
-			r.addProblem("", "", "unknown flag %s%s", truncate(name), didYouMean(name, sortedKeys(known, configFlag)))
+			ld.addProblem("", "", "unknown flag %s%s", truncate(name), didYouMean(name, sortedKeys(known, configFlag)))
 			continue
 		case inline:
 		case ok && k.value.Kind() == reflect.Bool:
 			value = "true"
 		case len(args) == 0 || strings.HasPrefix(args[0], "--"):
-			r.addProblem("", "", "%s requires a value", name)
+			ld.addProblem("", "", "%s requires a value", name)
 			continue
 		default:
 			value, args = args[0], args[1:]
@@ -147,13 +147,13 @@ func parseEnv(environ []string) map[string]string {
 	return env
 }
 
-func (r *loader) applyEnv(env map[string]string, known map[string]key) {
+func (ld *loader) applyEnv(env map[string]string, known map[string]key) {
 	for _, name := range sortedKeys(env) {
 		switch k, ok := known[name]; {
 		case ok:
-			r.setText(k, env[name], name)
+			ld.setText(k, env[name], name)
 		case name != configEnv && strings.HasPrefix(name, "SHOAL_"):
-			r.addProblem("", "", "unknown environment variable %s%s", truncate(name), didYouMean(name, sortedKeys(known, configEnv)))
+			ld.addProblem("", "", "unknown environment variable %s%s", truncate(name), didYouMean(name, sortedKeys(known, configEnv)))
 		}
 	}
 }
@@ -183,9 +183,9 @@ func readFile(name string) ([]byte, error) {
 }
 
 // parseFile applies a YAML file to c. It applies nothing if the file has a syntax error.
-func (r *loader) parseFile(text []byte, name string, c *Config) {
-	at := func(line int) string { return fmt.Sprintf("%s:%d", name, line) }
-	r.seen = map[string]bool{}
+func (ld *loader) parseFile(text []byte, name string, c *Config) {
+	sourceOf := func(line int) string { return fmt.Sprintf("%s:%d", name, line) }
+	ld.seen = map[string]bool{}
 	dec := yaml.NewDecoder(bytes.NewReader(text))
 	var doc, second yaml.Node
 	switch err := dec.Decode(&doc); {
@@ -193,18 +193,18 @@ func (r *loader) parseFile(text []byte, name string, c *Config) {
 		return
 	case err != nil && strings.Contains(err.Error(), "UTF-8"):
 		line := slices.IndexFunc(bytes.Split(text, []byte("\n")), func(b []byte) bool { return !utf8.Valid(b) })
-		r.addProblem(at(line+1), "", "unsupported text encoding: save the file as UTF-8")
+		ld.addProblem(sourceOf(line+1), "", "unsupported text encoding: save the file as UTF-8")
 		return
 	case err != nil:
-		r.addProblem(name, "", "invalid YAML: %v%s", strings.TrimPrefix(err.Error(), "yaml: "), pasteHint(string(text)))
+		ld.addProblem(name, "", "invalid YAML: %v%s", strings.TrimPrefix(err.Error(), "yaml: "), pasteHint(string(text)))
 		return
 	}
 	if err := dec.Decode(&second); !errors.Is(err, io.EOF) {
-		r.addProblem(name, "", "the file must contain only one YAML document")
+		ld.addProblem(name, "", "the file must contain only one YAML document")
 		return
 	}
 	if root := doc.Content[0]; root.Kind != yaml.ScalarNode || root.ShortTag() != "!!null" {
-		r.set(root, reflect.ValueOf(c).Elem(), "", at)
+		ld.set(root, reflect.ValueOf(c).Elem(), "", sourceOf)
 	}
 }
 

@@ -19,10 +19,10 @@ var pathKeys = map[string]bool{
 }
 
 // normalize returns the canonical form of a typed or pasted value.
-func (r *loader) normalize(key, value string) (string, error) {
+func (ld *loader) normalize(key, value string) (string, error) {
 	switch {
 	case pathKeys[key]:
-		return r.expandPath(key, value)
+		return ld.expandPath(key, value)
 	case key == "s3.prefix": // keep as is, because it is part of the names of stored objects
 		return value, nil
 	case key == "root_password": // a login form accepts spaces, but no line breaks
@@ -43,7 +43,7 @@ func (r *loader) normalize(key, value string) (string, error) {
 
 // expandPath trims a path and expands a leading ~. A path that exists as written is kept, because
 // earlier releases created the data directory under that literal name.
-func (r *loader) expandPath(key, path string) (string, error) {
+func (ld *loader) expandPath(key, path string) (string, error) {
 	trimmed := strings.TrimSpace(path)
 	rest, tilde := strings.CutPrefix(trimmed, "~")
 	if trimmed == path && !tilde {
@@ -53,7 +53,7 @@ func (r *loader) expandPath(key, path string) (string, error) {
 	// A permission error inside an existing directory named "~" also counts as an existing path.
 	if _, dirErr := os.Lstat("~"); err == nil || dirErr == nil && errors.Is(err, fs.ErrPermission) {
 		if tilde {
-			r.warnings = append(r.warnings, key+" refers to ./"+path+", which exists in the working directory, and not to the home directory: use an absolute path")
+			ld.warnings = append(ld.warnings, key+" refers to ./"+path+", which exists in the working directory, and not to the home directory: use an absolute path")
 		}
 		return path, nil
 	}
@@ -62,10 +62,10 @@ func (r *loader) expandPath(key, path string) (string, error) {
 		return trimmed, nil
 	case rest != "" && rest[0] != '/':
 		return "", errors.New("~user is not supported: use an absolute path")
-	case r.home == "":
+	case ld.home == "":
 		return "", errors.New("cannot expand ~ because HOME is not set: use an absolute path")
 	}
-	return filepath.Join(r.home, rest), nil
+	return filepath.Join(ld.home, rest), nil
 }
 
 // asciiHost converts an international host or host:port to its xn-- form.

@@ -64,13 +64,13 @@ func (c *Config) value(path string) any {
 
 // noteInstalled records the installer's value for a key, if the line's comment starts with
 // installerComment.
-func (r *loader) noteInstalled(path, comment string) {
-	delete(r.installed, path)
+func (ld *loader) noteInstalled(path, comment string) {
+	delete(ld.installed, path)
 	if text, ok := strings.CutPrefix(comment, installerComment); ok {
-		if r.installed == nil {
-			r.installed = map[string]string{}
+		if ld.installed == nil {
+			ld.installed = map[string]string{}
 		}
-		r.installed[path] = strings.TrimSpace(text)
+		ld.installed[path] = strings.TrimSpace(text)
 	}
 }
 
@@ -81,18 +81,18 @@ func (c *Config) With(values map[string]string, source string) (*Config, error) 
 	out := *c
 	out.origins = origins{}
 	maps.Copy(out.origins, c.origins)
-	r := &loader{origins: out.origins}
+	ld := &loader{origins: out.origins}
 	changed := false
 	for _, k := range out.keys() {
 		if text, ok := values[k.path]; ok && c.LockedBy(k.path) == "" {
-			r.setText(k, text, source)
+			ld.setText(k, text, source)
 			changed = true
 		}
 	}
 	if !changed {
 		return &out, nil
 	}
-	if problems := append(r.problems, out.check(r.problems)...); len(problems) > 0 {
+	if problems := append(ld.problems, out.check(ld.problems)...); len(problems) > 0 {
 		return nil, problems
 	}
 	out.dropDefaultPort()

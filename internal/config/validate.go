@@ -14,8 +14,8 @@ import (
 
 // Validate reports all errors at once, as Problems.
 func (c *Config) Validate() error {
-	if m := c.check(nil); len(m) > 0 {
-		return m
+	if problems := c.check(nil); len(problems) > 0 {
+		return problems
 	}
 	return nil
 }
@@ -24,7 +24,7 @@ func (c *Config) Validate() error {
 // failed to parse still has its default, and a second error about it would be confusing.
 func (c *Config) check(knownProblems Problems) (found Problems) {
 	report := func(key, format string, args ...any) {
-		if slices.ContainsFunc(knownProblems, func(m Problem) bool { return m.Key == key }) {
+		if slices.ContainsFunc(knownProblems, func(p Problem) bool { return p.Key == key }) {
 			return
 		}
 		found = append(found, Problem{c.origins.sourceOf(key), key, fmt.Sprintf(format, args...)})

@@ -27,27 +27,27 @@ type loader struct {
 	installed map[string]string // see noteInstalled
 }
 
-func (r *loader) addProblem(source, key, format string, args ...any) {
-	r.problems = append(r.problems, Problem{source, key, fmt.Sprintf(format, args...)})
+func (ld *loader) addProblem(source, key, format string, args ...any) {
+	ld.problems = append(ld.problems, Problem{source, key, fmt.Sprintf(format, args...)})
 }
 
 // setText sets a key from the text of a flag or environment variable. Scalars are taken literally,
 // lists of scalars may be comma-separated or written in YAML, and other lists must be written in
 // YAML.
-func (r *loader) setText(k key, text, source string) {
-	r.seen = map[string]bool{}
+func (ld *loader) setText(k key, text, source string) {
+	ld.seen = map[string]bool{}
 	t := k.value.Type()
-	at := func(int) string { return source }
+	sourceOf := func(int) string { return source }
 	switch {
 	case t.Kind() != reflect.Slice:
-		r.set(&yaml.Node{Kind: yaml.ScalarNode, Value: text, Tag: yamlTag(t)}, k.value, k.path, at)
+		ld.set(&yaml.Node{Kind: yaml.ScalarNode, Value: text, Tag: yamlTag(t)}, k.value, k.path, sourceOf)
 	case isSection(t.Elem()) || strings.HasPrefix(strings.TrimSpace(text), "["):
 		var doc yaml.Node
 		if err := yaml.Unmarshal([]byte(text), &doc); err != nil || len(doc.Content) == 0 {
-			r.addProblem(source, k.path, "is %s: must be a YAML list, such as [%s]", r.quote(k.path, text), exampleItem(t.Elem()))
+			ld.addProblem(source, k.path, "is %s: must be a YAML list, such as [%s]", ld.quote(k.path, text), exampleItem(t.Elem()))
 			return
 		}
-		r.set(doc.Content[0], k.value, k.path, at)
+		ld.set(doc.Content[0], k.value, k.path, sourceOf)
 	default:
 		list := &yaml.Node{Kind: yaml.SequenceNode}
 		for item := range strings.SplitSeq(text, ",") {
@@ -55,7 +55,7 @@ func (r *loader) setText(k key, text, source string) {
 				list.Content = append(list.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: item, Tag: yamlTag(t.Elem())})
 			}
 		}
-		r.set(list, k.value, k.path, at)
+		ld.set(list, k.value, k.path, sourceOf)
 	}
 }
 
@@ -69,7 +69,7 @@ func yamlTag(t reflect.Type) string {
 
 // set assigns the value of the YAML node n to v, the field for the key named by path. The source
 // function converts a line number to an origin, such as "shoal.yaml:12".
-func (r *loader) set(n *yaml.Node, v reflect.Value, path string, source func(line int) string) {
+func (ld *loader) set(n *yaml.Node, v reflect.Value, path string, source func(line int) string) {
 	if n.Kind == yaml.AliasNode {
 		n = n.Alias
 	}
@@ -78,21 +78,21 @@ func (r *loader) set(n *yaml.Node, v reflect.Value, path string, source func(lin
 	}
 	switch {
 	case isSection(v.Type()):
-		r.setSection(n, v, path, source)
+		ld.setSection(n, v, path, source)
 		return
 	case v.Kind() == reflect.Slice:
-		r.setList(n, v, path, source)
+		ld.setList(n, v, path, source)
 		return
 	}
-	r.origins[path] = source(n.Line)
-	r.noteInstalled(path, n.LineComment)
+	ld.origins[path] = source(n.Line)
+	ld.noteInstalled(path, n.LineComment)
 	if n.Kind != yaml.ScalarNode {
-		r.addProblem(source(n.Line), path, "is a %s: must be %s", describeNode(n), describeType(v.Type(), path))
+		ld.addProblem(source(n.Line), path, "is a %s: must be %s", describeNode(n), describeType(v.Type(), path))
 		return
 	}
-	value, err := r.normalize(path, n.Value)
+	value, err := ld.normalize(path, n.Value)
 	if err != nil {
-		r.addProblem(source(n.Line), path, "is %s: %v", r.quote(path, n.Value), err)
+		ld.addProblem(source(n.Line), path, "is %s: %v", ld.quote(path, n.Value), err)
 		return
 	}
 	if value == "" && n.Value != "" && v.Kind() != reflect.String {
@@ -104,53 +104,53 @@ func (r *loader) set(n *yaml.Node, v reflect.Value, path string, source func(lin
 		n.Tag, n.Style = "", 0 // templates put numbers and booleans in quotes
 	}
 	if v.Type() == reflect.TypeFor[Secret]() && n.Value == redacted {
-		r.addProblem(source(n.Line), path, `is the placeholder that "shoal config print" shows for secrets: replace it with the real value`)
+		ld.addProblem(source(n.Line), path, `is the placeholder that "shoal config print" shows for secrets: replace it with the real value`)
 		return
 	}
 	if err := setScalar(n, v, path); err != nil {
-		r.addProblem(source(n.Line), path, "is %s: must be %s", r.quote(path, n.Value), describeType(v.Type(), path))
+		ld.addProblem(source(n.Line), path, "is %s: must be %s", ld.quote(path, n.Value), describeType(v.Type(), path))
 	}
 }
 
 // setSection is like set for a YAML mapping and a struct.
-func (r *loader) setSection(n *yaml.Node, v reflect.Value, path string, source func(line int) string) {
+func (ld *loader) setSection(n *yaml.Node, v reflect.Value, path string, source func(line int) string) {
 	if n.Kind != yaml.MappingNode {
-		what := "is"
+		subject := "is"
 		if path == "" {
-			what = "the file is"
+			subject = "the file is"
 		}
-		r.addProblem(source(n.Line), path, "%s a %s: must be a mapping of keys to values", what, describeNode(n))
+		ld.addProblem(source(n.Line), path, "%s a %s: must be a mapping of keys to values", subject, describeNode(n))
 		return
 	}
 	prefix := path
 	if path != "" {
 		prefix += "."
 	}
-	fs := fields(v)
+	candidates := fields(v)
 	// Also accept dotted keys such as "log.level" in place of nested sections.
 	for _, k := range keys(v, "") {
 		if strings.Contains(k.path, ".") {
-			fs = append(fs, field{k.path, k.value})
+			candidates = append(candidates, field{k.path, k.value})
 		}
 	}
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		name, value := n.Content[i], n.Content[i+1]
-		var to reflect.Value
+		var target reflect.Value
 		var known []string
-		for _, f := range fs {
+		for _, f := range candidates {
 			known = append(known, f.name)
 			if f.name == name.Value {
-				to = f.value
+				target = f.value
 			}
 		}
 		switch {
-		case !to.IsValid():
-			r.addProblem(source(name.Line), "", "unknown key %q%s", truncate(prefix+name.Value), suggestKey(name.Value, prefix, known))
-		case r.seen[prefix+name.Value]:
-			r.addProblem(source(name.Line), prefix+name.Value, "is a duplicate key: remove one occurrence")
+		case !target.IsValid():
+			ld.addProblem(source(name.Line), "", "unknown key %q%s", truncate(prefix+name.Value), suggestKey(name.Value, prefix, known))
+		case ld.seen[prefix+name.Value]:
+			ld.addProblem(source(name.Line), prefix+name.Value, "is a duplicate key: remove one occurrence")
 		default:
-			r.seen[prefix+name.Value] = true
-			r.set(value, to, prefix+name.Value, source)
+			ld.seen[prefix+name.Value] = true
+			ld.set(value, target, prefix+name.Value, source)
 		}
 	}
 }
@@ -170,16 +170,16 @@ func suggestKey(word, prefix string, known []string) string {
 }
 
 // setList is like set for a YAML sequence and a slice. It replaces the whole slice.
-func (r *loader) setList(n *yaml.Node, v reflect.Value, path string, source func(line int) string) {
+func (ld *loader) setList(n *yaml.Node, v reflect.Value, path string, source func(line int) string) {
 	if n.Kind != yaml.SequenceNode {
-		r.addProblem(source(n.Line), path, "is a %s: must be a list, such as [%s]", describeNode(n), exampleItem(v.Type().Elem()))
+		ld.addProblem(source(n.Line), path, "is a %s: must be a list, such as [%s]", describeNode(n), exampleItem(v.Type().Elem()))
 		return
 	}
-	r.origins.dropElements(path)
-	r.origins[path] = source(n.Line)
+	ld.origins.dropElements(path)
+	ld.origins[path] = source(n.Line)
 	list := reflect.MakeSlice(v.Type(), len(n.Content), len(n.Content))
 	for i, item := range n.Content {
-		r.set(item, list.Index(i), fmt.Sprintf("%s[%d]", path, i), source)
+		ld.set(item, list.Index(i), fmt.Sprintf("%s[%d]", path, i), source)
 	}
 	v.Set(list)
 }
@@ -281,7 +281,7 @@ func describeNode(n *yaml.Node) string {
 }
 
 // quote formats a value for an error message, hiding it if it may contain stream keys.
-func (r *loader) quote(path, text string) string {
+func (ld *loader) quote(path, text string) string {
 	if strings.HasPrefix(path, "lives") {
 		return "invalid"
 	}

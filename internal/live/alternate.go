@@ -48,20 +48,20 @@ func (s *Stream) Variants(init *media.Init) []Variant {
 	for _, r := range init.Renditions() {
 		all = append(all, Variant{r, init})
 	}
-	var more []Variant
+	var alternates []Variant
 	s.mu.Lock()
 	for _, c := range s.children {
 		if !c.alt.dropped && c.alternateWindow() != nil && c.init != nil {
 			if r, ok := c.init.Rendition(c.alt.id); ok && c.init.TrackOf(r.ID, media.Video) != nil {
-				more = append(more, Variant{r, c.init})
+				alternates = append(alternates, Variant{r, c.init})
 			}
 		}
 	}
 	s.mu.Unlock()
-	slices.SortStableFunc(more, func(a, b Variant) int {
+	slices.SortStableFunc(alternates, func(a, b Variant) int {
 		return cmp.Compare(b.Init.TrackOf(b.ID, media.Video).Height, a.Init.TrackOf(a.ID, media.Video).Height)
 	})
-	return slices.Insert(all, 1, more...)
+	return slices.Insert(all, 1, alternates...)
 }
 
 // AlternatesStarting reports whether an alternate has just been added and has no media yet.
@@ -93,29 +93,29 @@ func (s *Stream) Alternate(id media.RenditionID) *Stream {
 // BeginAlternate starts or continues the alternate that the given init describes. The init's
 // Alternates must have exactly one entry, and the main rendition must already have the init's first
 // segment.
-func (s *Stream) BeginAlternate(i *media.Init) error {
+func (s *Stream) BeginAlternate(init *media.Init) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	id, main := i.Alternates[0].ID, s.main.segmentByNumber(i.Segment)
-	if main == nil || main.Init.Epoch != i.Epoch || i.Segment < s.main.listFrom {
-		return fmt.Errorf("rendition %s at segment %d: %w", id, i.Segment, ErrOrder)
+	id, mainSegment := init.Alternates[0].ID, s.main.segmentByNumber(init.Segment)
+	if mainSegment == nil || mainSegment.Init.Epoch != init.Epoch || init.Segment < s.main.listFrom {
+		return fmt.Errorf("rendition %s at segment %d: %w", id, init.Segment, ErrOrder)
 	}
-	i.Discontinuity = main.Discontinuity
+	init.Discontinuity = mainSegment.Discontinuity
 	// Compute the discontinuity sequence number that applied just before this init.
-	before := main.DiscontinuitySequence
-	if i.Discontinuity {
-		before--
+	previousSeq := mainSegment.DiscontinuitySequence
+	if init.Discontinuity {
+		previousSeq--
 	}
-	c := s.activeChild(id)
+	child := s.activeChild(id)
 	// Start a new child stream, unless the init directly continues the existing child.
-	if c == nil || c.position.Segment != i.Segment || c.position.DiscontinuitySequence != before || c.main.awaitingSegment {
-		c = s.newChild(id, media.Position{Segment: i.Segment, DiscontinuitySequence: before})
-		if err := s.attach(c); err != nil {
+	if child == nil || child.position.Segment != init.Segment || child.position.DiscontinuitySequence != previousSeq || child.main.awaitingSegment {
+		child = s.newChild(id, media.Position{Segment: init.Segment, DiscontinuitySequence: previousSeq})
+		if err := s.attach(child); err != nil {
 			return err
 		}
 	}
-	c.alt.relayed = false
-	return c.begin(i)
+	child.alt.relayed = false
+	return child.begin(init)
 }
 
 // AppendAlternate adds a chunk to an alternate and sets its Seq.
@@ -158,12 +158,12 @@ func (s *Stream) RelayAlternate(id media.RenditionID, snap *Snapshot) (*Stream, 
 	if old := s.activeChild(id); old != nil && snap.Epoch.Compare(old.epoch) < 0 {
 		return nil, fmt.Errorf("rendition %s of epoch %v: %w", id, snap.Epoch, ErrEpoch)
 	}
-	c := s.newChild(id, media.Position{})
-	c.alt.relayed = true
-	if err := c.seed(snap); err != nil {
+	child := s.newChild(id, media.Position{})
+	child.alt.relayed = true
+	if err := child.seed(snap); err != nil {
 		return nil, err
 	}
-	return c, s.attach(c)
+	return child, s.attach(child)
 }
 
 // Release tells an alternate from RelayAlternate that the other node no longer feeds it. From then
@@ -203,8 +203,8 @@ func (s *Stream) root() *Stream {
 	return s
 }
 
-func (s *Stream) newChild(id media.RenditionID, at media.Position) *Stream {
-	c := newStream(s.id, s.cfg, at)
+func (s *Stream) newChild(id media.RenditionID, position media.Position) *Stream {
+	c := newStream(s.id, s.cfg, position)
 	c.mu, c.alt = s.mu, &alternate{parent: s, id: id, createdAt: time.Now()}
 	return c
 }
@@ -221,7 +221,7 @@ func (s *Stream) attach(c *Stream) error {
 		return fmt.Errorf("add rendition %s: %w", c.alt.id, ErrDropped)
 	default:
 		s.children = append(s.children, c)
-		s.names = append(s.names, c.alt.id)
+		s.renditionIDs = append(s.renditionIDs, c.alt.id)
 	}
 	return nil
 }
@@ -271,17 +271,17 @@ func (s *Stream) finishChildren() {
 // pruneChildren drops the alternates that have fallen behind, and frees the dropped alternates
 // whose media has expired.
 func (s *Stream) pruneChildren() {
-	for i, c := range s.children {
-		switch w := c.alternateWindow(); {
-		case !c.alt.dropped:
-			if w == nil && time.Since(c.alt.createdAt) > maxAlternateLag || w != nil && s.isTooFarBehind(w) {
-				c.drop()
+	for i, child := range s.children {
+		switch w := child.alternateWindow(); {
+		case !child.alt.dropped:
+			if w == nil && time.Since(child.alt.createdAt) > maxAlternateLag || w != nil && s.isTooFarBehind(w) {
+				child.drop()
 			} else if w != nil && !groupsCover(w.Groups, w.Last()) && groupsCover(s.groups, w.Last()) {
-				c.findRendition(c.alt.id).dirty = true // the parent has caught up, so the child can list its last group
-				c.publish()
+				child.findRendition(child.alt.id).dirty = true // the parent has caught up, so the child can list its last group
+				child.publish()
 			}
 		case w != nil && s.main.segmentByNumber(w.Last().Number) == nil:
-			s.children[i] = s.newChild(c.alt.id, media.Position{})
+			s.children[i] = s.newChild(child.alt.id, media.Position{})
 			s.children[i].alt.dropped = true
 		}
 	}
@@ -299,13 +299,13 @@ func (s *Stream) isTooFarBehind(w *Window) bool {
 	if last.Init.Epoch.Compare(s.epoch) > 0 || last.Number >= s.position.Segment && last.Init.Epoch == s.epoch {
 		return false
 	}
-	same := s.main.segmentByNumber(last.Number)
-	if same == nil || same.Init.Epoch != last.Init.Epoch || w.Ended && last.Init.Epoch != s.epoch {
+	mainSegment := s.main.segmentByNumber(last.Number)
+	if mainSegment == nil || mainSegment.Init.Epoch != last.Init.Epoch || w.Ended && last.Init.Epoch != s.epoch {
 		return true
 	}
 	lag := -last.Duration
-	for g := same; g != nil; g = s.main.segmentByNumber(g.Number + 1) {
-		lag += g.Duration
+	for segment := mainSegment; segment != nil; segment = s.main.segmentByNumber(segment.Number + 1) {
+		lag += segment.Duration
 	}
 	return lag > maxAlternateLag
 }
@@ -319,8 +319,8 @@ func (s *Stream) listedGroups() []Group {
 	}
 	var all []Group
 	for _, g := range s.alt.parent.groups {
-		i := slices.IndexFunc(s.groups, func(own Group) bool {
-			return own.Epoch == g.Epoch && own.First <= g.First && g.First < own.End()
+		i := slices.IndexFunc(s.groups, func(childGroup Group) bool {
+			return childGroup.Epoch == g.Epoch && childGroup.First <= g.First && g.First < childGroup.End()
 		})
 		if i >= 0 {
 			g.InitEpoch, g.InitIndex = s.groups[i].InitEpoch, s.groups[i].InitIndex

@@ -29,14 +29,14 @@ const (
 // Breaks is an immutable description of a stream's breaks at one moment. A break is a period during
 // a broadcast in which the encoder is disconnected. The zero value has no breaks.
 type Breaks struct {
-	counts     []fillerCount // sorted by segment; the first entry also applies to all earlier segments
+	fillerCounts     []fillerCount // sorted by segment; the first entry also applies to all earlier segments
 	finalBelow uint64        // groups that end at or below this segment number cannot grow
 	refillFrom uint64        // the first segment after the latest long break without fillers, or 0; see InsertFillers
 }
 
 // fillerCount records the total number of fillers that precede a segment. The same total applies to
 // the following segments, up to the next fillerCount.
-type fillerCount struct{ first, total uint64 }
+type fillerCount struct{ firstSegment, total uint64 }
 
 // breakState tracks a stream's breaks. It is guarded by the stream's lock.
 type breakState struct {
@@ -106,11 +106,11 @@ func fillersListedAfter(away time.Duration) uint64 {
 // FillersSince returns an upper bound on the number of fillers that any node has listed by now. An
 // ingest node uses it if the node has not seen the break itself. The first argument holds the
 // counts that were collected from all nodes, and the second is the time since their collection.
-func FillersSince(o media.Omitted, elapsed time.Duration) uint64 {
-	if o.Away == 0 {
-		return o.Fillers
+func FillersSince(counts media.Omitted, elapsed time.Duration) uint64 {
+	if counts.Away == 0 {
+		return counts.Fillers
 	}
-	return o.Fillers + fillersListedAfter(o.Away+elapsed+listingDelay/2) - fillersListedAfter(o.Away)
+	return counts.Fillers + fillersListedAfter(counts.Away+elapsed+listingDelay/2) - fillersListedAfter(counts.Away)
 }
 
 // FillersOnReturn returns the stream's total number of fillers if the encoder reconnects now. It is
@@ -135,15 +135,15 @@ func (s *Stream) fillable() bool {
 	init := retained[len(retained)-1].Init
 	video, audio := init.Track(media.Video), init.Track(media.Audio)
 	return init.CountsFillers && (audio == nil || audio.Codec.Silence() != nil) && (video == nil || video.Codec.Name() == "H.264") &&
-		slices.ContainsFunc(retained[max(0, len(retained)-MaxGroup):], func(g *media.Segment) bool { return g.Independent && g.Init == init })
+		slices.ContainsFunc(retained[max(0, len(retained)-MaxGroup):], func(segment *media.Segment) bool { return segment.Independent && segment.Init == init })
 }
 
 // hasFillerKeyframe reports whether this node has the keyframe data from which fillers are
 // generated. After a failover, it is possible that no other node has that data.
 func (s *Stream) hasFillerKeyframe() bool {
-	for _, g := range slices.Backward(s.main.retained) {
-		if g.Absent() || g.Independent {
-			return !g.Absent()
+	for _, segment := range slices.Backward(s.main.retained) {
+		if segment.Absent() || segment.Independent {
+			return !segment.Absent()
 		}
 	}
 	return false
@@ -152,43 +152,43 @@ func (s *Stream) hasFillerKeyframe() bool {
 // endBreak ends the break in progress, if any, when the stream continues with new runs. The
 // arguments are the inits that start those runs. If this node has listed more fillers than the
 // inits report, it keeps its own count.
-func (s *Stream) endBreak(runs ...*media.Init) {
+func (s *Stream) endBreak(inits ...*media.Init) {
 	if s.alt != nil {
 		return // an alternate has its parent's breaks
 	}
 	now := time.Now()
-	b := s.breaksAt(now)
+	breaks := s.breaksAt(now)
 	// After a break of listedTargets target durations or more, players have emptied their buffers.
 	drained := len(s.groups) > 0 && !s.ended && s.breaks.silence(now) >= listedTargets*s.groups[len(s.groups)-1].Target
-	for _, i := range runs {
-		b.raiseFillerCount(i.Segment, i.Fillers)
-		if drained && i.Segment == s.position.Segment && b.FillersAfter(i.Segment-1) == 0 {
-			b.refillFrom = i.Segment
+	for _, init := range inits {
+		breaks.raiseFillerCount(init.Segment, init.Fillers)
+		if drained && init.Segment == s.position.Segment && breaks.FillersAfter(init.Segment-1) == 0 {
+			breaks.refillFrom = init.Segment
 		}
 	}
-	s.breaks = breakState{Breaks: b, lastChunkAt: now}
-	s.position.Omitted.Fillers = max(s.position.Omitted.Fillers, b.totalFillers())
+	s.breaks = breakState{Breaks: breaks, lastChunkAt: now}
+	s.position.Omitted.Fillers = max(s.position.Omitted.Fillers, breaks.totalFillers())
 }
 
 // raiseFillerCount records the total number of fillers that precede the given segment. It does
 // nothing if the recorded total is already at least as high.
 func (b *Breaks) raiseFillerCount(first, total uint64) {
-	if len(b.counts) > 0 && total <= b.totalFillers() {
+	if len(b.fillerCounts) > 0 && total <= b.totalFillers() {
 		return
 	}
-	n := sort.Search(len(b.counts), func(i int) bool { return b.counts[i].first >= first })
-	b.counts = append(b.counts[max(0, n+1-maxBreaks):n:n], fillerCount{first, total})
+	n := sort.Search(len(b.fillerCounts), func(i int) bool { return b.fillerCounts[i].firstSegment >= first })
+	b.fillerCounts = append(b.fillerCounts[max(0, n+1-maxBreaks):n:n], fillerCount{first, total})
 }
 
 func (b *Breaks) totalFillers() uint64 { return b.fillersBefore(^uint64(0)) }
 
 // fillersBefore returns the number of fillers in the stream before a segment.
 func (b *Breaks) fillersBefore(number uint64) uint64 {
-	if len(b.counts) == 0 {
+	if len(b.fillerCounts) == 0 {
 		return 0
 	}
-	n := sort.Search(len(b.counts), func(i int) bool { return b.counts[i].first > number })
-	return b.counts[max(n-1, 0)].total
+	n := sort.Search(len(b.fillerCounts), func(i int) bool { return b.fillerCounts[i].firstSegment > number })
+	return b.fillerCounts[max(n-1, 0)].total
 }
 
 // FillersAfter returns the number of fillers that directly follow a segment.
@@ -199,9 +199,9 @@ func (b *Breaks) FillersAfter(number uint64) uint64 {
 // HasFiller reports whether the nth filler after the given segment may be served. It accepts a few
 // more fillers than this node has listed, because another node may already have listed them.
 func (b *Breaks) HasFiller(number uint64, n uint32) bool {
-	const ahead = 3
+	const maxAhead = 3
 	listed := b.FillersAfter(number)
-	return (listed > 0 || number+1 == b.finalBelow) && uint64(n) <= listed+ahead
+	return (listed > 0 || number+1 == b.finalBelow) && uint64(n) <= listed+maxAhead
 }
 
 // Version returns a cache key for b. It changes whenever the same window would produce different
@@ -234,23 +234,23 @@ func (b *Breaks) InsertFillers(segments []MergedSegment, ended bool, maxDuration
 		return segments
 	}
 	var all []MergedSegment
-	var listed time.Duration
-	filled := false
+	var listedDuration time.Duration
+	hasFillers := false
 	add := func(m MergedSegment) bool {
-		filled = filled || m.Filler > 0
-		if filled && listed >= max(maxDuration, listedTargets*m.Target) {
+		hasFillers = hasFillers || m.Filler > 0
+		if hasFillers && listedDuration >= max(maxDuration, listedTargets*m.Target) {
 			return false
 		}
-		all, listed = append(all, m), listed+m.Duration
+		all, listedDuration = append(all, m), listedDuration+m.Duration
 		return true
 	}
 	for _, m := range slices.Backward(segments) {
 		m.Sequence += b.fillersBefore(m.First)
-		n := b.FillersAfter(m.End() - 1)
-		for n > 0 && add(m.filler(uint32(n))) {
-			n--
+		fillersLeft := b.FillersAfter(m.End() - 1)
+		for fillersLeft > 0 && add(m.filler(uint32(fillersLeft))) {
+			fillersLeft--
 		}
-		if n > 0 || !add(m) {
+		if fillersLeft > 0 || !add(m) {
 			break
 		}
 	}

@@ -15,26 +15,26 @@ var ErrNoPart = errors.New("part not found")
 // is on another node. Fill does nothing if the part already has its bytes. The bytes appear in the
 // next window that a reader gets. Waiting readers are not woken, because the playlist is unchanged.
 // Fill returns ErrNoPart if the part does not exist or the chunks do not match it.
-func (s *Stream) Fill(id media.RenditionID, epoch media.Epoch, segment uint64, number uint32, chunks []*media.Chunk) error {
+func (s *Stream) Fill(id media.RenditionID, epoch media.Epoch, segment uint64, partNumber uint32, chunks []*media.Chunk) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if r := s.streamOf(id).findRendition(id); r != nil {
-		return r.fill(epoch, segment, number, chunks)
+		return r.fill(epoch, segment, partNumber, chunks)
 	}
 	return ErrNoPart
 }
 
 // fill implements Stream.Fill. Segments and parts are immutable, so it replaces them with copies.
-func (r *rendition) fill(epoch media.Epoch, segment uint64, number uint32, chunks []*media.Chunk) error {
+func (r *rendition) fill(epoch media.Epoch, segment uint64, partNumber uint32, chunks []*media.Chunk) error {
 	i := slices.IndexFunc(r.retained, func(s *media.Segment) bool { return s.Number == segment })
 	old := r.segment
 	if i >= 0 {
 		old = r.retained[i]
 	}
-	if old == nil || old.Number != segment || old.Init.Epoch != epoch || int64(number) >= int64(len(old.Parts)) {
-		return fmt.Errorf("part %d.%d: %w", segment, number, ErrNoPart)
+	if old == nil || old.Number != segment || old.Init.Epoch != epoch || int64(partNumber) >= int64(len(old.Parts)) {
+		return fmt.Errorf("part %d.%d: %w", segment, partNumber, ErrNoPart)
 	}
-	part := *old.Parts[number]
+	part := *old.Parts[partNumber]
 	if !part.Absent() {
 		return nil
 	}
@@ -42,23 +42,23 @@ func (r *rendition) fill(epoch media.Epoch, segment uint64, number uint32, chunk
 	for _, c := range chunks {
 		size += len(c.Data)
 		if c.Epoch != epoch || c.Segment != segment {
-			return fmt.Errorf("a chunk of segment %d, epoch %v, for part %d.%d: %w", c.Segment, c.Epoch, segment, number, ErrNoPart)
+			return fmt.Errorf("a chunk of segment %d, epoch %v, for part %d.%d: %w", c.Segment, c.Epoch, segment, partNumber, ErrNoPart)
 		}
 	}
 	if size != part.Size {
-		return fmt.Errorf("%d bytes for part %d.%d of %d: %w", size, segment, number, part.Size, ErrNoPart)
+		return fmt.Errorf("%d bytes for part %d.%d of %d: %w", size, segment, partNumber, part.Size, ErrNoPart)
 	}
 	part.Chunks = chunks
-	grown := *old
-	grown.Parts = slices.Clone(old.Parts)
-	grown.Parts[number] = &part
+	filled := *old
+	filled.Parts = slices.Clone(old.Parts)
+	filled.Parts[partNumber] = &part
 	if i >= 0 {
 		r.retained = slices.Clone(r.retained)
-		r.retained[i] = &grown
+		r.retained[i] = &filled
 	} else {
-		r.segment = &grown
+		r.segment = &filled
 	}
-	r.window = r.window.withSegment(&grown)
+	r.window = r.window.withSegment(&filled)
 	return nil
 }
 
@@ -71,9 +71,9 @@ func (w *Window) withSegment(s *media.Segment) *Window {
 	if i < 0 {
 		return w
 	}
-	n := *w
-	n.retained = slices.Clone(w.retained)
-	n.retained[i] = s
-	n.Segments = n.retained[len(w.retained)-len(w.Segments):]
-	return &n
+	updated := *w
+	updated.retained = slices.Clone(w.retained)
+	updated.retained[i] = s
+	updated.Segments = updated.retained[len(w.retained)-len(w.Segments):]
+	return &updated
 }

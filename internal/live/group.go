@@ -59,9 +59,9 @@ func IsSeamless(end, start time.Duration) bool {
 func IsExtensible(s *media.Segment, find func(uint64) *media.Segment) bool {
 	// The keyframe interval counts as fixed if each of the last few segments starts with a keyframe
 	// and all of them have the same duration.
-	const regular, tolerance = 3, 50 * time.Millisecond
+	const checkedSegments, tolerance = 3, 50 * time.Millisecond
 	next := s
-	for range regular {
+	for range checkedSegments {
 		previous := find(next.Number - 1)
 		if previous == nil || !previous.Independent || next.Discontinuity ||
 			next != s && (previous.Duration-next.Duration).Abs() > tolerance {
@@ -138,15 +138,15 @@ func (w *Window) Merged() []MergedSegment {
 // Classic returns the merged segments that the classic playlist lists.
 func (w *Window) Classic() []MergedSegment {
 	all := w.Merged()
-	var after time.Duration
+	var durationAfter time.Duration
 	for i, m := range slices.Backward(all) {
 		// The count of omitted discontinuities restarts if a new ingest node could not obtain it
 		// from the other nodes.
 		recounted := i+1 < len(all) && all[i+1].Omitted < m.Omitted
-		if recounted || m.End() <= w.First().Number && after >= listedTargets*m.Target {
+		if recounted || m.End() <= w.First().Number && durationAfter >= listedTargets*m.Target {
 			return all[i+1:]
 		}
-		after += m.Duration
+		durationAfter += m.Duration
 		if m.Omitted > 0 {
 			s := *m.Segment
 			s.Discontinuity = s.Discontinuity && !m.Seamless
@@ -183,12 +183,12 @@ func (s *Stream) regroup() {
 // addToGroup adds a segment to the last group or starts a new group. It ignores a segment that
 // precedes the last grouped segment.
 func (s *Stream) addToGroup(segment *media.Segment) {
-	n := len(s.groups) - 1
-	if n < 0 {
+	lastIndex := len(s.groups) - 1
+	if lastIndex < 0 {
 		s.startGroup(segment)
 		return
 	}
-	g := s.groups[n]
+	g := s.groups[lastIndex]
 	switch {
 	case g.Accepts(segment):
 		g.Count++
@@ -199,12 +199,12 @@ func (s *Stream) addToGroup(segment *media.Segment) {
 	case segment.Number < g.End()-1:
 		return
 	}
-	if m := g.Merge(s.main.retained); m != nil && g.Count > 1 {
+	if merged := g.Merge(s.main.retained); merged != nil && g.Count > 1 {
 		const margin = 250 * time.Millisecond // other renditions are slightly longer or shorter
-		g.Target = max(g.Target, (m.Duration + margin).Round(time.Second))
+		g.Target = max(g.Target, (merged.Duration + margin).Round(time.Second))
 	}
-	if g != s.groups[n] {
-		s.groups = append(s.groups[:n:n], g) // published windows share the old array
+	if g != s.groups[lastIndex] {
+		s.groups = append(s.groups[:lastIndex:lastIndex], g) // published windows share the old array
 	}
 }
 
@@ -241,11 +241,11 @@ func (s *Stream) startGroup(segment *media.Segment) {
 // called after the snapshot's segments have been adopted. A snapshot from a node that runs Shoal's
 // first release has no groups, and regroup then derives them.
 func (s *Stream) adoptGroups(snap *Snapshot) {
-	own := slices.DeleteFunc(slices.Clone(s.groups), func(g Group) bool {
+	kept := slices.DeleteFunc(slices.Clone(s.groups), func(g Group) bool {
 		last := s.main.segmentByNumber(g.End() - 1)
 		return last == nil || last.Init.Epoch != g.Epoch || len(snap.Groups) > 0 && g.End() > snap.Groups[0].First
 	})
-	s.groups = append(own, snap.Groups...)
+	s.groups = append(kept, snap.Groups...)
 }
 
 // retention returns the stream's effective limits. It lowers Window to the hub's current limit, and

@@ -101,9 +101,9 @@ func (r *Reader) Next() (e Event, ok bool, err error) {
 
 // withoutData returns a copy of c without its bytes.
 func withoutData(c *media.Chunk) *media.Chunk {
-	b := *c
-	b.Data, b.Elsewhere = nil, c.Size()
-	return &b
+	stripped := *c
+	stripped.Data, stripped.Elsewhere = nil, c.Size()
+	return &stripped
 }
 
 // Close unsubscribes the reader. It may be called more than once.

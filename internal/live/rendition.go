@@ -21,7 +21,7 @@ type rendition struct {
 	segment         *media.Segment   // the open segment, or nil; replaced instead of modified
 	awaitingSegment bool             // no segment has started since init
 	chunks          []*media.Chunk   // chunks of the open part
-	end             time.Duration    // end time of the last closed part since init
+	lastPartEnd             time.Duration    // end time of the last closed part since init
 	dirty           bool             // changed since the last window
 	firstListed     uint64           // number of the first listed segment; never decreases
 	listFrom        uint64           // segments below this number must not be listed; 0 if none
@@ -30,13 +30,13 @@ type rendition struct {
 	measureFrom uint64 // the first segment that the usage method includes in its bit rate
 
 	peakBitRate      int // bit/s
-	bytes            int64
+	measuredBytes            int64
 	measuredDuration time.Duration // total duration of the media counted in bytes
 }
 
 // begin sets the rendition's current init.
-func (r *rendition) begin(i *media.Init, discontinuitySeq uint64) {
-	r.init, r.discontinuitySeq, r.awaitingSegment, r.end = i, discontinuitySeq, true, i.Start
+func (r *rendition) begin(init *media.Init, discontinuitySeq uint64) {
+	r.init, r.discontinuitySeq, r.awaitingSegment, r.lastPartEnd = init, discontinuitySeq, true, init.Start
 }
 
 // dropSegments drops all complete segments.
@@ -46,9 +46,9 @@ func (r *rendition) hasOpenSegment() bool { return r.segment != nil }
 
 // isNextChunk reports whether a chunk's segment and part numbers continue from the previous chunk.
 // The second argument is the number that a new segment must have.
-func (r *rendition) isNextChunk(c *media.Chunk, next uint64) bool {
+func (r *rendition) isNextChunk(c *media.Chunk, nextSegment uint64) bool {
 	if !r.hasOpenSegment() {
-		return c.Segment == next && c.Part == 0
+		return c.Segment == nextSegment && c.Part == 0
 	}
 	switch part := uint32(len(r.segment.Parts)); {
 	case c.Segment == r.segment.Number:
@@ -65,9 +65,9 @@ func (r *rendition) add(c *media.Chunk, newPart bool) {
 	if r.init == nil {
 		return
 	}
-	carried := r.init.Carries(r.id, c.Track)
+	hasTrack := r.init.Carries(r.id, c.Track)
 	if r.id != media.Main && r.video() == nil {
-		if carried {
+		if hasTrack {
 			r.addAudio(c)
 		}
 		return
@@ -75,7 +75,7 @@ func (r *rendition) add(c *media.Chunk, newPart bool) {
 	if newPart {
 		r.endPart()
 	}
-	if carried {
+	if hasTrack {
 		r.appendChunk(c)
 	}
 	if c.EndsPart {
@@ -87,13 +87,13 @@ func (r *rendition) add(c *media.Chunk, newPart bool) {
 // rendition, because audio parts are small and most of their cost is the HTTP request. Both
 // renditions use the same segment numbers.
 func (r *rendition) addAudio(c *media.Chunk) {
-	if _, n := r.openPartSpan(); r.hasOpenSegment() && n+c.Length() > r.partTarget {
+	if _, partLength := r.openPartSpan(); r.hasOpenSegment() && partLength+c.Length() > r.partTarget {
 		r.endPart()
 	}
 	r.appendChunk(c)
 	// End the part now if another chunk of this length would not fit, provided that the part has
 	// reached 85% of the part target, the minimum that HLS allows.
-	if _, n := r.openPartSpan(); n >= r.partTarget*85/100 && n+c.Length() > r.partTarget {
+	if _, partLength := r.openPartSpan(); partLength >= r.partTarget*85/100 && partLength+c.Length() > r.partTarget {
 		r.endPart()
 	}
 }
@@ -137,12 +137,12 @@ func (r *rendition) endPart() {
 	if slices.ContainsFunc(p.Chunks, func(c *media.Chunk) bool { return c.Elsewhere > 0 }) {
 		p.Chunks = nil // an incomplete part is useless, so it is fetched as a whole
 	}
-	r.end = max(r.end, start+length)
+	r.lastPartEnd = max(r.lastPartEnd, start+length)
 	s.Parts = append(slices.Clip(s.Parts), p)
 	s.Duration += p.Duration
 	s.Size += p.Size
 	r.segment, r.chunks, r.dirty = &s, nil, true
-	r.bytes += int64(p.Size)
+	r.measuredBytes += int64(p.Size)
 	r.measuredDuration += p.Duration
 }
 
@@ -153,15 +153,15 @@ func (r *rendition) buildPart(segment uint64, number uint32, length time.Duratio
 	slices.SortStableFunc(p.Chunks, func(a, b *media.Chunk) int {
 		return cmp.Or(cmp.Compare(a.Start(), b.Start()), cmp.Compare(r.sortRank(a), r.sortRank(b)))
 	})
-	video := false
+	hasVideo := false
 	for _, c := range p.Chunks {
 		p.Size += c.Size()
 		if r.isVideo(c) {
-			video = true
+			hasVideo = true
 			p.Independent = p.Independent || c.Independent
 		}
 	}
-	if !video {
+	if !hasVideo {
 		p.Independent = r.video() == nil
 	}
 	return p
@@ -191,28 +191,28 @@ func (r *rendition) sortRank(c *media.Chunk) int {
 // gives a duration that is not positive or exceeds the target, the audio's own duration is used.
 func (r *rendition) openPartSpan() (start, length time.Duration) {
 	var first *media.Chunk
-	var total int64
-	video := slices.ContainsFunc(r.chunks, r.isVideo)
+	var totalTicks int64
+	hasVideo := slices.ContainsFunc(r.chunks, r.isVideo)
 	for _, c := range r.chunks {
-		if r.isVideo(c) != video {
+		if r.isVideo(c) != hasVideo {
 			continue
 		}
 		if first == nil {
 			first = c
 		}
-		total += c.Duration
+		totalTicks += c.Duration
 	}
 	if first == nil {
-		return r.end, 0
+		return r.lastPartEnd, 0
 	}
-	start, length = first.Start(), media.Ticks(total, first.Timescale)
-	if video || r.video() == nil {
+	start, length = first.Start(), media.Ticks(totalTicks, first.Timescale)
+	if hasVideo || r.video() == nil {
 		return start, length
 	}
-	if n := start + length - r.end; n > 0 && n <= r.partTarget {
-		return r.end, n
+	if n := start + length - r.lastPartEnd; n > 0 && n <= r.partTarget {
+		return r.lastPartEnd, n
 	}
-	return max(start, r.end), min(length, r.partTarget)
+	return max(start, r.lastPartEnd), min(length, r.partTarget)
 }
 
 // endSegment closes the open part and segment. It returns the segment, or nil if none was open.
@@ -261,7 +261,7 @@ func (r *rendition) rate() Rate {
 	if r.measuredDuration == 0 {
 		return Rate{}
 	}
-	avg := int(float64(r.bytes) * 8 / r.measuredDuration.Seconds())
+	avg := int(float64(r.measuredBytes) * 8 / r.measuredDuration.Seconds())
 	return Rate{Peak: max(r.peakBitRate, avg), Average: avg}
 }
 
@@ -289,9 +289,9 @@ func (r *rendition) expire(cfg Config) uint64 {
 	for _, s := range r.retained {
 		length += s.Duration
 	}
-	n := 0
-	for size := r.retainedBytes; n < len(r.retained); n++ {
-		s := r.retained[n]
+	dropCount := 0
+	for size := r.retainedBytes; dropCount < len(r.retained); dropCount++ {
+		s := r.retained[dropCount]
 		// Stop once the rest is within both limits, or if dropping s would leave less than the
 		// floor.
 		if length <= cfg.Window && size <= cfg.Bytes || length-s.Duration < cfg.Floor && size <= floorBytesFactor*cfg.Bytes {
@@ -300,8 +300,8 @@ func (r *rendition) expire(cfg Config) uint64 {
 		length -= s.Duration
 		size -= s.Size
 	}
-	if n < len(r.retained) {
-		r.dropBefore(r.retained[n].Number)
+	if dropCount < len(r.retained) {
+		r.dropBefore(r.retained[dropCount].Number)
 		return r.retained[0].Number
 	}
 	return 0
@@ -320,7 +320,7 @@ func (r *rendition) dropBefore(first uint64) {
 }
 
 // publish creates the next window and wakes the readers that wait for it.
-func (r *rendition) publish(version uint64, listed time.Duration, ended, dropped bool, groups []Group) {
+func (r *rendition) publish(version uint64, listedDuration time.Duration, ended, dropped bool, groups []Group) {
 	r.dirty = false
 	all := slices.Clip(r.retained)
 	if r.hasOpenSegment() && len(r.segment.Parts) > 0 {
@@ -338,9 +338,9 @@ func (r *rendition) publish(version uint64, listed time.Duration, ended, dropped
 	for _, s := range all {
 		total += s.Duration
 	}
-	listed = min(listed, max(6*TargetDuration, total/2))
+	listedDuration = min(listedDuration, max(6*TargetDuration, total/2))
 	first := len(all) - 1
-	for length := all[first].Duration; first > 0 && length+all[first-1].Duration <= listed && all[first-1].Number >= r.firstListed; first-- {
+	for length := all[first].Duration; first > 0 && length+all[first-1].Duration <= listedDuration && all[first-1].Number >= r.firstListed; first-- {
 		length += all[first-1].Duration
 	}
 	r.firstListed = all[first].Number
@@ -387,12 +387,12 @@ func (r *rendition) predictNextPart(all []*media.Segment) (segment uint64, part 
 		return s.Number + 1, 0
 	}
 	if n := len(all); n > 1 && len(r.chunks) == 0 && r.init != nil && r.video() != nil {
-		before := all[n-2]
+		previous := all[n-2]
 		// The tolerance is about one frame at 50 fps, and well above the error from rounding
 		// timestamps to milliseconds.
 		const tolerance = 20 * time.Millisecond
 		// The segment before a discontinuity was cut short, so its length means nothing.
-		if s.Independent && before.Independent && !s.Discontinuity && s.Duration > before.Duration-tolerance {
+		if s.Independent && previous.Independent && !s.Discontinuity && s.Duration > previous.Duration-tolerance {
 			return s.Number + 1, 0
 		}
 	}

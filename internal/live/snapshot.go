@@ -75,22 +75,22 @@ func (s *Stream) Snapshot() *Snapshot {
 }
 
 func (s *Stream) snapshot() *Snapshot {
-	n := &Snapshot{
+	snap := &Snapshot{
 		Live: s.id, Epoch: s.epoch, Init: s.init, Chunks: s.nextChunkSeq, Position: s.position, Hold: s.main.listFrom,
 		Interrupted: s.runClosed, Ended: s.ended, Groups: s.groups,
 	}
 	for _, r := range s.renditions {
 		rs := RenditionSnapshot{
-			ID: r.id, PartTarget: r.partTarget, Fed: r.init != nil, Fresh: r.awaitingSegment, Discontinuity: r.discontinuitySeq, End: r.end,
+			ID: r.id, PartTarget: r.partTarget, Fed: r.init != nil, Fresh: r.awaitingSegment, Discontinuity: r.discontinuitySeq, End: r.lastPartEnd,
 			First: r.firstListed, Segments: slices.Clone(r.retained), Pending: slices.Clone(r.chunks),
-			Peak: r.peakBitRate, Bytes: r.bytes, Listening: r.measuredDuration,
+			Peak: r.peakBitRate, Bytes: r.measuredBytes, Listening: r.measuredDuration,
 		}
 		if r.hasOpenSegment() {
 			rs.Segments = append(rs.Segments, r.segment)
 		}
-		n.Renditions = append(n.Renditions, rs)
+		snap.Renditions = append(snap.Renditions, rs)
 	}
-	return n
+	return snap
 }
 
 // Subscribe returns a Reader of the stream's events, which the caller must close. If the stream can
@@ -120,30 +120,30 @@ func (s *Stream) Subscribe(from *Cursor) (*Snapshot, *Reader) {
 
 // chunksSince returns the chunks from a cursor onward, if all are in memory and fit in a Reader's
 // queue.
-func (s *Stream) chunksSince(c *Cursor) ([]*media.Chunk, bool) {
-	if c == nil || s.init == nil || s.init.Epoch != s.epoch || c.Epoch != s.epoch || c.Init != s.init.Index || c.Chunk > s.nextChunkSeq {
+func (s *Stream) chunksSince(cursor *Cursor) ([]*media.Chunk, bool) {
+	if cursor == nil || s.init == nil || s.init.Epoch != s.epoch || cursor.Epoch != s.epoch || cursor.Init != s.init.Index || cursor.Chunk > s.nextChunkSeq {
 		return nil, false
 	}
 	var all []*media.Chunk
 	size := 0
 	collect := func(chunks []*media.Chunk) {
-		for _, k := range chunks {
-			if k.Epoch == c.Epoch && k.Seq >= c.Chunk {
-				all = append(all, k)
-				size += len(k.Data)
+		for _, chunk := range chunks {
+			if chunk.Epoch == cursor.Epoch && chunk.Seq >= cursor.Chunk {
+				all = append(all, chunk)
+				size += len(chunk.Data)
 			}
 		}
 	}
-	for _, g := range slices.Concat(s.main.retained, []*media.Segment{s.main.segment}) {
-		if g == nil || g.Init != s.init {
+	for _, segment := range slices.Concat(s.main.retained, []*media.Segment{s.main.segment}) {
+		if segment == nil || segment.Init != s.init {
 			continue
 		}
-		for _, p := range g.Parts {
+		for _, p := range segment.Parts {
 			collect(p.Chunks)
 		}
 	}
 	collect(s.main.chunks)
-	if uint64(len(all)) != s.nextChunkSeq-c.Chunk || size > maxReaderBytes/2 || len(all) > maxReaderEvents/2 {
+	if uint64(len(all)) != s.nextChunkSeq-cursor.Chunk || size > maxReaderBytes/2 || len(all) > maxReaderEvents/2 {
 		return nil, false
 	}
 	slices.SortFunc(all, func(a, b *media.Chunk) int { return int(int64(a.Seq) - int64(b.Seq)) })
@@ -165,50 +165,50 @@ func (s *Stream) Seed(snap *Snapshot) error {
 }
 
 func (s *Stream) seed(snap *Snapshot) error {
-	d := snap.Epoch.Compare(s.epoch)
+	epochOrder := snap.Epoch.Compare(s.epoch)
 	switch {
 	case snap.Live != s.id:
 		return fmt.Errorf("a snapshot of %s for %s: %w", snap.Live, s.id, ErrOrder)
 	case len(snap.Renditions) == 0 || snap.Renditions[0].ID != media.Main:
 		return fmt.Errorf("a snapshot without a main rendition: %w", ErrOrder)
-	case d < 0:
+	case epochOrder < 0:
 		return fmt.Errorf("snapshot of epoch %v: %w", snap.Epoch, ErrEpoch)
-	case d == 0 && s.init != nil && !snap.isAheadOf(s):
+	case epochOrder == 0 && s.init != nil && !snap.isAheadOf(s):
 		if snap.Chunks == s.nextChunkSeq && snap.Init != nil && snap.Init.Index == s.init.Index {
 			s.applyEnd(snap)
 		}
 		return nil
 	}
-	if d > 0 && !snap.continues(s.main.segment) {
+	if epochOrder > 0 && !snap.continues(s.main.segment) {
 		s.endSegment()
 	}
 	s.endBreak(snap.mainInits()...)
-	s.adoptSnapshot(snap, s.planMerge(snap, d > 0))
+	s.adoptSnapshot(snap, s.planMerge(snap, epochOrder > 0))
 	s.broadcast(Event{Seed: s.snapshot()}, time.Now())
 	return nil
 }
 
 // mainInits returns the main rendition's inits, oldest first.
-func (n *Snapshot) mainInits() (all []*media.Init) {
-	for _, g := range n.Renditions[0].Segments {
-		all = append(all, g.Init)
+func (snap *Snapshot) mainInits() (all []*media.Init) {
+	for _, segment := range snap.Renditions[0].Segments {
+		all = append(all, segment.Init)
 	}
-	if n.Init != nil {
-		all = append(all, n.Init)
+	if snap.Init != nil {
+		all = append(all, snap.Init)
 	}
 	return slices.Compact(all)
 }
 
 // isAheadOf reports whether a snapshot of the same epoch is ahead of the stream.
-func (n *Snapshot) isAheadOf(s *Stream) bool {
-	return n.Init != nil && (n.Chunks > s.nextChunkSeq || n.Chunks == s.nextChunkSeq && n.Init.Index > s.init.Index)
+func (snap *Snapshot) isAheadOf(s *Stream) bool {
+	return snap.Init != nil && (snap.Chunks > s.nextChunkSeq || snap.Chunks == s.nextChunkSeq && snap.Init.Index > s.init.Index)
 }
 
 // continues reports whether the snapshot has more parts of the local open segment. The local open
 // part is then a prefix of one of the snapshot's parts.
-func (n *Snapshot) continues(open *media.Segment) bool {
-	return open != nil && slices.ContainsFunc(n.Renditions[0].Segments, func(g *media.Segment) bool {
-		return g.Number == open.Number && g.Init.Epoch == open.Init.Epoch && g.Init.Index == open.Init.Index && len(g.Parts) > len(open.Parts)
+func (snap *Snapshot) continues(open *media.Segment) bool {
+	return open != nil && slices.ContainsFunc(snap.Renditions[0].Segments, func(segment *media.Segment) bool {
+		return segment.Number == open.Number && segment.Init.Epoch == open.Init.Epoch && segment.Init.Index == open.Init.Index && len(segment.Parts) > len(open.Parts)
 	})
 }
 
@@ -235,100 +235,100 @@ type mergePlan struct {
 // planMerge computes the mergePlan for a snapshot. The boolean argument is true if the snapshot's
 // epoch is higher than the stream's epoch.
 func (s *Stream) planMerge(snap *Snapshot, isNewerEpoch bool) mergePlan {
-	m := mergePlan{listFrom: max(snap.Hold, s.main.listFrom)}
-	var last *media.Segment
-	next := s.firstListable // lower numbers have already been used
+	plan := mergePlan{listFrom: max(snap.Hold, s.main.listFrom)}
+	var lastListed *media.Segment
+	firstUnused := s.firstListable // lower numbers have already been used
 	for _, r := range s.renditions {
-		if r.window != nil && r.window.Last().Number >= next {
-			last = r.window.Last()
-			next = last.Number + 1
+		if r.window != nil && r.window.Last().Number >= firstUnused {
+			lastListed = r.window.Last()
+			firstUnused = lastListed.Number + 1
 		}
 	}
-	if !isNewerEpoch || next == 0 {
-		return m
+	if !isNewerEpoch || firstUnused == 0 {
+		return plan
 	}
 	// Check whether the new epoch reuses segment numbers that this node has already listed.
-	restarted := snap.Position.Segment < next
-	var first *media.Segment // the first segment of a newer epoch
-	for _, g := range snap.Renditions[0].Segments {
-		if g.Init.Epoch.Compare(s.epoch) <= 0 {
+	reusesNumbers := snap.Position.Segment < firstUnused
+	var firstNew *media.Segment // the first segment of a newer epoch
+	for _, segment := range snap.Renditions[0].Segments {
+		if segment.Init.Epoch.Compare(s.epoch) <= 0 {
 			continue
 		}
-		restarted = restarted || g.Number < next
-		if first == nil {
-			first = g
+		reusesNumbers = reusesNumbers || segment.Number < firstUnused
+		if firstNew == nil {
+			firstNew = segment
 		}
 	}
-	if restarted {
-		m.listFrom = max(m.listFrom, s.position.Segment, next)
+	if reusesNumbers {
+		plan.listFrom = max(plan.listFrom, s.position.Segment, firstUnused)
 	}
-	if last == nil {
-		return m
+	if lastListed == nil {
+		return plan
 	}
 	sequence := snap.Position.DiscontinuitySequence
-	if first != nil && !restarted {
-		sequence = first.DiscontinuitySequence
+	if firstNew != nil && !reusesNumbers {
+		sequence = firstNew.DiscontinuitySequence
 	}
 	// The new epoch starts with a discontinuity, so its discontinuity sequence number must exceed
 	// that of the last listed segment.
-	if begun := snap.Init != nil && snap.Init.Epoch.Compare(s.epoch) > 0; (begun || first != nil || restarted) && sequence <= last.DiscontinuitySequence {
-		m.shift = last.DiscontinuitySequence + 1 - sequence
+	if hasNewInit := snap.Init != nil && snap.Init.Epoch.Compare(s.epoch) > 0; (hasNewInit || firstNew != nil || reusesNumbers) && sequence <= lastListed.DiscontinuitySequence {
+		plan.shift = lastListed.DiscontinuitySequence + 1 - sequence
 	}
-	return m
+	return plan
 }
 
 // adoptSnapshot replaces the stream's state with a snapshot's.
 func (s *Stream) adoptSnapshot(snap *Snapshot, plan mergePlan) {
 	inits := s.knownInits()
-	restarted := plan.listFrom > snap.Hold && plan.listFrom > s.main.listFrom
-	at := snap.Position
-	at.DiscontinuitySequence += plan.shift
+	reusesNumbers := plan.listFrom > snap.Hold && plan.listFrom > s.main.listFrom
+	position := snap.Position
+	position.DiscontinuitySequence += plan.shift
 	if snap.Ungrouped {
-		at.Omitted = s.position.Omitted
+		position.Omitted = s.position.Omitted
 	}
-	at.Omitted.Fillers = max(at.Omitted.Fillers, s.position.Omitted.Fillers)
+	position.Omitted.Fillers = max(position.Omitted.Fillers, s.position.Omitted.Fillers)
 	if s.position.PartTarget != 0 {
-		at.PartTarget, at.AudioPartTarget = s.position.PartTarget, s.position.AudioPartTarget
+		position.PartTarget, position.AudioPartTarget = s.position.PartTarget, s.position.AudioPartTarget
 	}
-	next := at.Segment // the number that follows a rendition's last complete segment
-	before := s.epoch
-	s.epoch, s.nextChunkSeq, s.position = snap.Epoch, snap.Chunks, at
+	nextSegment := position.Segment // the number that follows a rendition's last complete segment
+	previousEpoch := s.epoch
+	s.epoch, s.nextChunkSeq, s.position = snap.Epoch, snap.Chunks, position
 	s.init, s.ended, s.runClosed = inits.intern(snap.Init), snap.Ended, snap.Interrupted
 	for i := range snap.Renditions {
 		s.ensureRendition(snap.Renditions[i].ID, snap.Renditions[i].PartTarget)
 	}
 	for _, r := range s.renditions {
-		i := slices.IndexFunc(snap.Renditions, func(o RenditionSnapshot) bool { return o.ID == r.id })
+		i := slices.IndexFunc(snap.Renditions, func(incoming RenditionSnapshot) bool { return incoming.ID == r.id })
 		if i < 0 {
 			r.endSegment()
 			r.init = nil
 			continue
 		}
-		o := &snap.Renditions[i]
+		incoming := &snap.Renditions[i]
 		if r.partTarget == 0 {
-			r.partTarget = o.PartTarget
+			r.partTarget = incoming.PartTarget
 		}
-		r.init, r.awaitingSegment, r.end = nil, o.Fresh, o.End
-		if o.Fed {
+		r.init, r.awaitingSegment, r.lastPartEnd = nil, incoming.Fresh, incoming.End
+		if incoming.Fed {
 			r.init = s.init
 		}
-		r.discontinuitySeq = o.Discontinuity + plan.shift
-		if len(o.Segments) > 0 && o.First > o.Segments[0].Number {
-			r.firstListed = max(r.firstListed, o.First) // the sending node has already unlisted the older segments
+		r.discontinuitySeq = incoming.Discontinuity + plan.shift
+		if len(incoming.Segments) > 0 && incoming.First > incoming.Segments[0].Number {
+			r.firstListed = max(r.firstListed, incoming.First) // the sending node has already unlisted the older segments
 		}
 		r.listFrom = max(r.listFrom, plan.listFrom)
-		r.peakBitRate, r.bytes, r.measuredDuration = max(r.peakBitRate, o.Peak), max(r.bytes, o.Bytes), max(r.measuredDuration, o.Listening)
-		all := o.segments(inits, before, plan.shift)
-		if !restarted {
-			all = r.dropConflicting(r.mergeSegments(all))
+		r.peakBitRate, r.measuredBytes, r.measuredDuration = max(r.peakBitRate, incoming.Peak), max(r.measuredBytes, incoming.Bytes), max(r.measuredDuration, incoming.Listening)
+		segments := incoming.segments(inits, previousEpoch, plan.shift)
+		if !reusesNumbers {
+			segments = r.dropConflicting(r.mergeSegments(segments))
 		}
-		if snap := len(all); snap > 0 && r.init != nil && all[snap-1].Complete &&
-			(all[snap-1].Number+1 < next || r.awaitingSegment && r.init.Discontinuity && all[snap-1].DiscontinuitySequence+1 != r.discontinuitySeq) {
-			all = nil // as in Begin: a playlist must not skip numbers
+		if n := len(segments); n > 0 && r.init != nil && segments[n-1].Complete &&
+			(segments[n-1].Number+1 < nextSegment || r.awaitingSegment && r.init.Discontinuity && segments[n-1].DiscontinuitySequence+1 != r.discontinuitySeq) {
+			segments = nil // as in Begin: a playlist must not skip numbers
 		}
-		r.replace(consistentSuffix(all), o.Pending)
+		r.replace(consistentSuffix(segments), incoming.Pending)
 		if r == s.main && r.hasOpenSegment() {
-			next = r.segment.Number // the other renditions may not have started it yet
+			nextSegment = r.segment.Number // the other renditions may not have started it yet
 		}
 	}
 	s.adoptGroups(snap)
@@ -339,12 +339,12 @@ func (s *Stream) adoptSnapshot(snap *Snapshot, plan mergePlan) {
 
 // segments copies the snapshot's segments, reusing the stream's inits. For segments that are newer
 // than the given epoch, it adds the shift to the discontinuity sequence number.
-func (o *RenditionSnapshot) segments(inits initSet, epoch media.Epoch, shift uint64) []*media.Segment {
-	all := make([]*media.Segment, 0, len(o.Segments))
-	for _, g := range o.Segments {
-		c := *g
-		c.Init = inits.intern(g.Init)
-		if g.Init.Epoch.Compare(epoch) > 0 {
+func (rs *RenditionSnapshot) segments(inits initSet, epoch media.Epoch, shift uint64) []*media.Segment {
+	all := make([]*media.Segment, 0, len(rs.Segments))
+	for _, segment := range rs.Segments {
+		c := *segment
+		c.Init = inits.intern(segment.Init)
+		if segment.Init.Epoch.Compare(epoch) > 0 {
 			c.DiscontinuitySequence += shift
 		}
 		all = append(all, &c)
@@ -355,58 +355,58 @@ func (o *RenditionSnapshot) segments(inits initSet, epoch media.Epoch, shift uin
 // mergeSegments merges the local segments with the snapshot's. Earlier local segments are kept if
 // the numbers are contiguous. Listed segments stay unchanged, except that an open segment gains the
 // snapshot's further parts.
-func (r *rendition) mergeSegments(all []*media.Segment) []*media.Segment {
+func (r *rendition) mergeSegments(incoming []*media.Segment) []*media.Segment {
 	local := slices.Clone(r.retained)
 	if r.hasOpenSegment() && len(r.segment.Parts) > 0 {
 		s := *r.segment
 		local = append(local, &s)
 	}
 	if len(local) == 0 {
-		return all
+		return incoming
 	}
 	first, next := local[0].Number, local[len(local)-1].Number+1
-	if len(all) == 0 {
+	if len(incoming) == 0 {
 		local[len(local)-1] = completedCopy(local[len(local)-1])
 		return local
 	}
-	if all[0].Number > next {
-		return all // there is a gap, and a playlist must not skip numbers
+	if incoming[0].Number > next {
+		return incoming // there is a gap, and a playlist must not skip numbers
 	}
-	out := make([]*media.Segment, 0, len(all)+len(local))
-	if all[0].Number > first {
-		out = append(out, local[:all[0].Number-first]...)
-		out[len(out)-1] = completedCopy(out[len(out)-1])
+	merged := make([]*media.Segment, 0, len(incoming)+len(local))
+	if incoming[0].Number > first {
+		merged = append(merged, local[:incoming[0].Number-first]...)
+		merged[len(merged)-1] = completedCopy(merged[len(merged)-1])
 	}
-	var listed *media.Segment // the last segment that is both local and in the snapshot
-	for _, g := range all {
-		if g.Number < first || g.Number >= next {
-			if listed != nil && g.Init.Epoch == listed.Init.Epoch && g.Init.Index == listed.Init.Index {
+	var lastShared *media.Segment // the last segment that is both local and in the snapshot
+	for _, incomingSegment := range incoming {
+		if incomingSegment.Number < first || incomingSegment.Number >= next {
+			if lastShared != nil && incomingSegment.Init.Epoch == lastShared.Init.Epoch && incomingSegment.Init.Index == lastShared.Init.Index {
 				// The sending node may number its discontinuities from a different base.
-				g.DiscontinuitySequence = listed.DiscontinuitySequence
+				incomingSegment.DiscontinuitySequence = lastShared.DiscontinuitySequence
 			}
-			out = append(out, g)
+			merged = append(merged, incomingSegment)
 			continue
 		}
-		h := local[g.Number-first]
-		if h.Init.Epoch == g.Init.Epoch {
-			g.Discontinuity, g.DiscontinuitySequence = h.Discontinuity, h.DiscontinuitySequence
-			listed = g
+		localSegment := local[incomingSegment.Number-first]
+		if localSegment.Init.Epoch == incomingSegment.Init.Epoch {
+			incomingSegment.Discontinuity, incomingSegment.DiscontinuitySequence = localSegment.Discontinuity, localSegment.DiscontinuitySequence
+			lastShared = incomingSegment
 		}
 		switch {
-		case h.Init.Epoch == g.Init.Epoch && !h.Complete && len(h.Parts) < len(g.Parts):
-			g.Parts = slices.Concat(h.Parts, g.Parts[len(h.Parts):])
-			out = append(out, g)
-		case !h.Complete && h.Init.Epoch == g.Init.Epoch && !g.Complete:
-			out = append(out, h)
+		case localSegment.Init.Epoch == incomingSegment.Init.Epoch && !localSegment.Complete && len(localSegment.Parts) < len(incomingSegment.Parts):
+			incomingSegment.Parts = slices.Concat(localSegment.Parts, incomingSegment.Parts[len(localSegment.Parts):])
+			merged = append(merged, incomingSegment)
+		case !localSegment.Complete && localSegment.Init.Epoch == incomingSegment.Init.Epoch && !incomingSegment.Complete:
+			merged = append(merged, localSegment)
 		default:
-			out = append(out, completedCopy(h))
+			merged = append(merged, completedCopy(localSegment))
 		}
 	}
-	if end := all[len(all)-1].Number + 1; end < next {
-		out = append(out, local[max(end, first)-first:]...)
-		out[len(out)-1] = completedCopy(out[len(out)-1])
+	if end := incoming[len(incoming)-1].Number + 1; end < next {
+		merged = append(merged, local[max(end, first)-first:]...)
+		merged[len(merged)-1] = completedCopy(merged[len(merged)-1])
 	}
-	return out
+	return merged
 }
 
 // dropConflicting drops all segments up to the last segment whose number this node has listed for a
@@ -451,13 +451,13 @@ func completedCopy(s *media.Segment) *media.Segment {
 // replace replaces the rendition's segments and open part.
 func (r *rendition) replace(all []*media.Segment, pending []*media.Chunk) {
 	r.retained, r.retainedBytes, r.segment, r.chunks, r.dirty = nil, 0, nil, nil, true
-	for _, g := range all {
-		if !g.Complete {
-			r.segment, r.chunks = g, slices.Clone(pending)
+	for _, segment := range all {
+		if !segment.Complete {
+			r.segment, r.chunks = segment, slices.Clone(pending)
 			break
 		}
-		r.retained = append(r.retained, g)
-		r.retainedBytes += g.Size
+		r.retained = append(r.retained, segment)
+		r.retainedBytes += segment.Size
 	}
 }
 
@@ -474,8 +474,8 @@ func (s *Stream) knownInits() initSet {
 	}
 	add(s.init)
 	for _, r := range s.renditions {
-		for _, g := range r.retained {
-			add(g.Init)
+		for _, segment := range r.retained {
+			add(segment.Init)
 		}
 		if r.hasOpenSegment() {
 			add(r.segment.Init)
@@ -486,8 +486,8 @@ func (s *Stream) knownInits() initSet {
 
 // intern returns the init in the set that has the same epoch and index as i. If there is no such
 // init, it returns i.
-func (all initSet) intern(i *media.Init) *media.Init {
-	for _, o := range all {
+func (set initSet) intern(i *media.Init) *media.Init {
+	for _, o := range set {
 		if i != nil && o.Epoch == i.Epoch && o.Index == i.Index {
 			return o
 		}

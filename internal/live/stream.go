@@ -71,11 +71,11 @@ type Stream struct {
 	pins []*atomic.Uint64 // first protected segment number for each active call of Retain
 
 	children []*Stream           // the alternates
-	names    []media.RenditionID // IDs of the renditions and alternates, in order of appearance
+	renditionIDs    []media.RenditionID // IDs of the renditions and alternates, in order of appearance
 }
 
 func newStream(id media.LiveID, cfg Config, at media.Position) *Stream {
-	s := &Stream{id: id, cfg: cfg, position: at, changed: make(chan struct{}), mu: new(sync.Mutex), names: []media.RenditionID{media.Main}}
+	s := &Stream{id: id, cfg: cfg, position: at, changed: make(chan struct{}), mu: new(sync.Mutex), renditionIDs: []media.RenditionID{media.Main}}
 	if at.Discontinuity {
 		s.firstListable = at.Segment
 	}
@@ -102,7 +102,7 @@ func (s *Stream) Window(id media.RenditionID) *Window {
 func (s *Stream) Renditions() []media.RenditionID {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return slices.Clone(s.names)
+	return slices.Clone(s.renditionIDs)
 }
 
 // Changed returns a channel that is closed at the next change to any rendition or to Info.Ended.
@@ -116,21 +116,21 @@ func (s *Stream) Changed() <-chan struct{} {
 func (s *Stream) Info() Info {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	i := Info{Live: s.id, Init: s.init, Ended: s.ended, Updated: s.updatedAt, Rates: map[media.RenditionID]Rate{}}
+	info := Info{Live: s.id, Init: s.init, Ended: s.ended, Updated: s.updatedAt, Rates: map[media.RenditionID]Rate{}}
 	for _, r := range s.renditions {
 		if r.window != nil {
-			i.Rates[r.id] = r.rate()
+			info.Rates[r.id] = r.rate()
 		}
 	}
 	for _, c := range s.children {
 		if !c.alt.dropped && c.alternateWindow() != nil {
-			i.Rates[c.alt.id] = c.findRendition(c.alt.id).rate()
+			info.Rates[c.alt.id] = c.findRendition(c.alt.id).rate()
 			if v := c.alternateWindow().Last().Init.Track(media.Video); v != nil {
-				i.Heights = append(i.Heights, v.Height)
+				info.Heights = append(info.Heights, v.Height)
 			}
 		}
 	}
-	return i
+	return info
 }
 
 // Position returns the position at which the next epoch must continue.
@@ -175,73 +175,73 @@ func (s *Stream) Skip(at media.Position) {
 // A new epoch can reuse segment numbers if its ingest node had seen fewer segments than this node.
 // In that case the new segments are not listed, and the windows stay unchanged, until the segment
 // numbers exceed all numbers that were used before.
-func (s *Stream) Begin(i *media.Init) error {
+func (s *Stream) Begin(init *media.Init) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.begin(i)
+	return s.begin(init)
 }
 
-func (s *Stream) begin(i *media.Init) error {
-	d := i.Epoch.Compare(s.epoch)
+func (s *Stream) begin(init *media.Init) error {
+	epochOrder := init.Epoch.Compare(s.epoch)
 	switch {
-	case d < 0:
-		return fmt.Errorf("init of epoch %v: %w", i.Epoch, ErrEpoch)
-	case d > 0:
-		s.epoch, s.nextChunkSeq = i.Epoch, 0
+	case epochOrder < 0:
+		return fmt.Errorf("init of epoch %v: %w", init.Epoch, ErrEpoch)
+	case epochOrder > 0:
+		s.epoch, s.nextChunkSeq = init.Epoch, 0
 	}
 	s.endSegment()
 	// If the init skips segment numbers, the segments in memory are dropped below, including the
 	// part that was open. Listing that part would wake blocked players only to send them to a URL
 	// that is about to fail.
-	if i.Segment <= s.position.Segment {
+	if init.Segment <= s.position.Segment {
 		s.publish()
 	}
-	s.endBreak(i)
-	if i.Segment < s.position.Segment {
-		if d == 0 {
-			return fmt.Errorf("init for segment %d when %d is next: %w", i.Segment, s.position.Segment, ErrOrder)
+	s.endBreak(init)
+	if init.Segment < s.position.Segment {
+		if epochOrder == 0 {
+			return fmt.Errorf("init for segment %d when %d is next: %w", init.Segment, s.position.Segment, ErrOrder)
 		}
 		for _, r := range s.renditions {
 			r.dropSegments()
 			r.listFrom = max(r.listFrom, s.position.Segment)
 		}
-		s.position.Segment, s.groups = i.Segment, nil
+		s.position.Segment, s.groups = init.Segment, nil
 	}
-	if i.Segment > s.position.Segment {
+	if init.Segment > s.position.Segment {
 		// A playlist must not skip numbers, so drop the earlier segments.
 		for _, r := range s.renditions {
 			r.dropSegments()
 		}
-		s.position.Segment = i.Segment
+		s.position.Segment = init.Segment
 	}
 	if s.position.PartTarget == 0 {
-		s.position.PartTarget, s.position.AudioPartTarget = i.PartTarget, i.AudioPartTarget
+		s.position.PartTarget, s.position.AudioPartTarget = init.PartTarget, init.AudioPartTarget
 	}
 	// Two inits with no segment between them count as one discontinuity.
-	if counted := s.main.awaitingSegment && s.init != nil && s.init.Discontinuity; i.Discontinuity && !counted {
+	if alreadyCounted := s.main.awaitingSegment && s.init != nil && s.init.Discontinuity; init.Discontinuity && !alreadyCounted {
 		s.position.DiscontinuitySequence++
 	}
 	s.position.Discontinuity = true
 	s.main.partTarget = s.position.PartTarget
-	s.main.begin(i, s.position.DiscontinuitySequence)
-	for _, o := range i.Renditions() {
-		if o.ID == media.AudioOnly {
-			o.PartTarget = s.position.AudioPartTarget
+	s.main.begin(init, s.position.DiscontinuitySequence)
+	for _, described := range init.Renditions() {
+		if described.ID == media.AudioOnly {
+			described.PartTarget = s.position.AudioPartTarget
 		}
-		s.ensureRendition(o.ID, o.PartTarget)
+		s.ensureRendition(described.ID, described.PartTarget)
 	}
 	for _, r := range s.renditions[1:] {
-		if _, ok := i.Rendition(r.id); !ok {
+		if _, ok := init.Rendition(r.id); !ok {
 			r.init = nil
 			continue
 		}
 		if r.init == nil {
 			r.dropSegments() // it missed segments, and a playlist must not skip numbers
 		}
-		r.begin(i, s.position.DiscontinuitySequence)
+		r.begin(init, s.position.DiscontinuitySequence)
 	}
-	s.init, s.ended, s.runClosed = i, false, false
-	s.broadcast(Event{Init: i}, time.Now())
+	s.init, s.ended, s.runClosed = init, false, false
+	s.broadcast(Event{Init: init}, time.Now())
 	return nil
 }
 
@@ -334,13 +334,13 @@ func (s *Stream) closeRun() {
 // endSegment closes the main rendition's open segment, and the segment with the same number in
 // every other rendition.
 func (s *Stream) endSegment() {
-	done := s.main.endSegment()
-	if done == nil {
+	closed := s.main.endSegment()
+	if closed == nil {
 		return
 	}
 	for _, r := range s.renditions[1:] {
 		if r.init != nil {
-			r.endAlignedSegment(done)
+			r.endAlignedSegment(closed)
 		}
 	}
 }
@@ -359,7 +359,7 @@ func (s *Stream) findRendition(id media.RenditionID) *rendition {
 func (s *Stream) ensureRendition(id media.RenditionID, partTarget time.Duration) {
 	if s.findRendition(id) == nil {
 		s.renditions = append(s.renditions, &rendition{id: id, firstListed: s.firstListable, partTarget: partTarget, listFrom: s.main.listFrom})
-		s.names = append(s.names, id)
+		s.renditionIDs = append(s.renditionIDs, id)
 	}
 }
 

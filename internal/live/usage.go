@@ -76,22 +76,22 @@ func (s *Stream) Retain(from *atomic.Uint64) (release func()) {
 func (s *Stream) Shrink() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, q := range append([]*Stream{s}, s.children...) {
-		retained := q.main.retained
+	for _, stream := range append([]*Stream{s}, s.children...) {
+		retained := stream.main.retained
 		if len(retained) == 0 {
 			continue
 		}
 		first := retained[len(retained)-1].Number
-		q.main.measureFrom = first + 1
+		stream.main.measureFrom = first + 1
 		for _, from := range s.pins {
 			first = min(first, from.Load())
 		}
 		if retained[0].Number < first {
-			for _, r := range q.renditions {
+			for _, r := range stream.renditions {
 				r.dropBefore(first)
 				r.dirty = true
 			}
-			q.publish()
+			stream.publish()
 		}
 	}
 }

@@ -78,21 +78,21 @@ func (s *Stream) Watch(o ViewerOptions) *Viewer {
 
 // sinceKeyframe returns the chunks from a rendition's latest keyframe on, or nil if any of them is
 // not in memory.
-func (s *Stream) sinceKeyframe(r media.RenditionID) []*media.Chunk {
+func (s *Stream) sinceKeyframe(id media.RenditionID) []*media.Chunk {
 	if s.init == nil || s.runClosed {
 		return nil
 	}
 	var chunks []*media.Chunk
-	for _, other := range s.renditions {
-		chunks = append(chunks, other.chunks...)
+	for _, r := range s.renditions {
+		chunks = append(chunks, r.chunks...)
 	}
-	isKey := func(c *media.Chunk) bool { return startsPlayback(s.init, r, c) }
+	isKey := func(c *media.Chunk) bool { return startsPlayback(s.init, id, c) }
 	for n := s.position.Segment - 1; ; n-- {
 		found := false
-		for _, other := range s.renditions {
-			if g := other.segmentByNumber(n); g != nil && g.Init == s.init {
+		for _, r := range s.renditions {
+			if segment := r.segmentByNumber(n); segment != nil && segment.Init == s.init {
 				found = true
-				for _, p := range g.Parts {
+				for _, p := range segment.Parts {
 					chunks = append(chunks, p.Chunks...)
 				}
 			}
@@ -117,7 +117,7 @@ func (r *rendition) segmentByNumber(n uint64) *media.Segment {
 	if r.hasOpenSegment() && r.segment.Number == n {
 		return r.segment
 	}
-	if i := slices.IndexFunc(r.retained, func(g *media.Segment) bool { return g.Number == n }); i >= 0 {
+	if i := slices.IndexFunc(r.retained, func(segment *media.Segment) bool { return segment.Number == n }); i >= 0 {
 		return r.retained[i]
 	}
 	return nil

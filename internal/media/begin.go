@@ -47,6 +47,6 @@ type Omitted struct {
 }
 
 // Max returns the larger of each count.
-func (o Omitted) Max(p Omitted) Omitted {
-	return Omitted{max(o.Segments, p.Segments), max(o.Discontinuities, p.Discontinuities), max(o.Fillers, p.Fillers), max(o.Away, p.Away)}
+func (o Omitted) Max(other Omitted) Omitted {
+	return Omitted{max(o.Segments, other.Segments), max(o.Discontinuities, other.Discontinuities), max(o.Fillers, other.Fillers), max(o.Away, other.Away)}
 }

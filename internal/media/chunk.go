@@ -47,10 +47,10 @@ func (c *Chunk) Length() time.Duration { return Ticks(c.Duration, c.Timescale) }
 // Ticks converts n ticks of a timescale to a duration, truncated to nanoseconds. It does not
 // overflow below 2^63/10^9 seconds.
 func Ticks(n int64, timescale uint32) time.Duration {
-	ts := int64(timescale)
-	if ts == 0 {
+	ticksPerSecond := int64(timescale)
+	if ticksPerSecond == 0 {
 		return 0
 	}
-	sec, rest := n/ts, n%ts
-	return time.Duration(sec)*time.Second + time.Duration(rest*int64(time.Second)/ts)
+	sec, rest := n/ticksPerSecond, n%ticksPerSecond
+	return time.Duration(sec)*time.Second + time.Duration(rest*int64(time.Second)/ticksPerSecond)
 }

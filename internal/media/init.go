@@ -70,11 +70,11 @@ func (i *Init) Track(k Kind) *Track {
 
 // Codecs returns the HLS CODECS attribute of a rendition.
 func (i *Init) Codecs(r RenditionID) string {
-	var s []string
+	var names []string
 	for n := range i.Tracks {
 		if i.Carries(r, i.Tracks[n].ID) {
-			s = append(s, i.Tracks[n].Codec.RFC6381())
+			names = append(names, i.Tracks[n].Codec.RFC6381())
 		}
 	}
-	return strings.Join(s, ",")
+	return strings.Join(names, ",")
 }

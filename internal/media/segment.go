@@ -105,20 +105,20 @@ func Merge(segments []*Segment) *Segment {
 	if len(segments) == 1 {
 		return segments[0]
 	}
-	m := *segments[0]
-	m.Parts, m.Duration, m.Size = nil, 0, 0
-	var last *digest // gaps have none
+	merged := *segments[0]
+	merged.Parts, merged.Duration, merged.Size = nil, 0, 0
+	var lastDigest *digest // gaps have none
 	for _, s := range segments {
-		m.Parts = append(m.Parts, s.Parts...)
-		m.Duration += s.Duration
-		m.Size += s.Size
+		merged.Parts = append(merged.Parts, s.Parts...)
+		merged.Duration += s.Duration
+		merged.Size += s.Size
 		if s.digest != nil {
-			last = s.digest
+			lastDigest = s.digest
 		}
 	}
-	if last != nil {
-		d, _ := last.merged.LoadOrStore(m.Number, new(digest))
-		m.digest = d.(*digest)
+	if lastDigest != nil {
+		d, _ := lastDigest.merged.LoadOrStore(merged.Number, new(digest))
+		merged.digest = d.(*digest)
 	}
-	return &m
+	return &merged
 }

@@ -93,8 +93,8 @@ func openBundle(fsys fs.FS) (*bundle, error) {
 
 func openFile(fsys fs.FS, name string, buf []byte) (*file, error) {
 	plain, ok := strings.CutSuffix(name, ".gz")
-	kind := contentTypes[path.Ext(plain)]
-	if !ok || kind == "" {
+	contentType := contentTypes[path.Ext(plain)]
+	if !ok || contentType == "" {
 		return nil, fmt.Errorf("unexpected file %s in web UI bundle: run \"npm ci && npm run build\" in internal/web", name)
 	}
 	src, err := fsys.Open(name)
@@ -108,7 +108,7 @@ func openFile(fsys fs.FS, name string, buf []byte) (*file, error) {
 		return nil, err
 	}
 	etag := `W/"` + hex.EncodeToString(sum.Sum(nil)[:12]) + `"` // weak: the same for both encodings
-	return &file{fsys: fsys, name: name, contentType: kind, size: size, etag: etag}, nil
+	return &file{fsys: fsys, name: name, contentType: contentType, size: size, etag: etag}, nil
 }
 
 // send writes the file as the response. The file stays compressed if the client accepts gzip, as
@@ -120,12 +120,12 @@ func (f *file) send(w http.ResponseWriter, r *http.Request, status int) error {
 	}
 	defer src.Close()
 	var body io.Reader = src
-	head := w.Header()
-	head.Add("Vary", "Accept-Encoding")
-	head.Set("Content-Type", f.contentType)
+	header := w.Header()
+	header.Add("Vary", "Accept-Encoding")
+	header.Set("Content-Type", f.contentType)
 	if acceptsGzip(r.Header.Get("Accept-Encoding")) {
-		head.Set("Content-Encoding", "gzip")
-		head.Set("Content-Length", strconv.FormatInt(f.size, 10))
+		header.Set("Content-Encoding", "gzip")
+		header.Set("Content-Length", strconv.FormatInt(f.size, 10))
 	} else {
 		unpacked, err := gzip.NewReader(src)
 		if err != nil {

@@ -42,14 +42,14 @@ func (h *Handler) sendCustomized(w http.ResponseWriter, r *http.Request, f *file
 		return
 	}
 	page = c.apply(page)
-	out := w.Header()
-	out.Add("Vary", "Accept-Encoding")
-	out.Set("Content-Type", f.contentType)
+	header := w.Header()
+	header.Add("Vary", "Accept-Encoding")
+	header.Set("Content-Type", f.contentType)
 	if acceptsGzip(r.Header.Get("Accept-Encoding")) {
-		out.Set("Content-Encoding", "gzip")
+		header.Set("Content-Encoding", "gzip")
 		page = compressPage(page)
 	}
-	out.Set("Content-Length", strconv.Itoa(len(page)))
+	header.Set("Content-Length", strconv.Itoa(len(page)))
 	w.WriteHeader(status)
 	if r.Method != http.MethodHead {
 		_, _ = w.Write(page) // fails only if the client is gone

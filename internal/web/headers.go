@@ -14,17 +14,17 @@ import (
 // other origins, but allows media from and connections to the given origins (see AllowMediaFrom).
 // It allows blob: for the player's MediaSource.
 func contentSecurityPolicy(origins []string, sockets ...string) string {
-	from := strings.Join(append([]string{""}, origins...), " ")
+	originList := strings.Join(append([]string{""}, origins...), " ")
 	rules := []string{
 		"default-src 'self'",
-		"media-src 'self' blob:" + from,
+		"media-src 'self' blob:" + originList,
 		"img-src 'self' data:",
 		"object-src 'none'",
 		"base-uri 'none'",
 		"form-action 'none'",
 	}
 	if len(origins) > 0 {
-		rules = append(rules, strings.Join(append([]string{"connect-src 'self'" + from}, sockets...), " "))
+		rules = append(rules, strings.Join(append([]string{"connect-src 'self'" + originList}, sockets...), " "))
 	}
 	return strings.Join(rules, "; ")
 }
@@ -92,16 +92,16 @@ func (h *Handler) serverURLs(r *http.Request) []string {
 }
 
 // setHeaders sets the headers that all responses share.
-func (h *Handler) setHeaders(head http.Header, r *http.Request) {
-	head.Set("Content-Security-Policy", h.policy(r, nil)+noFraming)
-	head.Set("X-Content-Type-Options", "nosniff")
-	head.Set("Referrer-Policy", "same-origin")
-	head.Set("Permissions-Policy", "camera=(), microphone=(), geolocation=()")
+func (h *Handler) setHeaders(header http.Header, r *http.Request) {
+	header.Set("Content-Security-Policy", h.policy(r, nil)+noFraming)
+	header.Set("X-Content-Type-Options", "nosniff")
+	header.Set("Referrer-Policy", "same-origin")
+	header.Set("Permissions-Policy", "camera=(), microphone=(), geolocation=()")
 }
 
 // allowCapture lets a page ask the user for the camera and microphone.
-func allowCapture(head http.Header) {
-	head.Set("Permissions-Policy", "camera=(self), microphone=(self), geolocation=()")
+func allowCapture(header http.Header) {
+	header.Set("Permissions-Policy", "camera=(self), microphone=(self), geolocation=()")
 }
 
 // noFraming forbids embedding the page in a frame.
@@ -119,17 +119,17 @@ func (h *Handler) allowMedia(w http.ResponseWriter, r *http.Request, refs ...str
 	if len(urls) == 0 {
 		return
 	}
-	rule := h.policy(r, urls)
+	csp := h.policy(r, urls)
 	if strings.HasSuffix(w.Header().Get("Content-Security-Policy"), noFraming) {
-		rule += noFraming
+		csp += noFraming
 	}
-	w.Header().Set("Content-Security-Policy", rule)
+	w.Header().Set("Content-Security-Policy", csp)
 	// Avoid a 304, after which the browser would keep its old policy.
 	r.Header.Del("If-None-Match")
 }
 
 // allowFraming lets any page embed this page in a frame. It omits frame-ancestors from the policy,
 // because "frame-ancestors *" would still refuse pages opened from a file.
-func (h *Handler) allowFraming(head http.Header, r *http.Request) {
-	head.Set("Content-Security-Policy", h.policy(r, nil))
+func (h *Handler) allowFraming(header http.Header, r *http.Request) {
+	header.Set("Content-Security-Policy", h.policy(r, nil))
 }

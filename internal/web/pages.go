@@ -37,10 +37,10 @@ func (h *Handler) resourcePage(name string, kind Kind) http.HandlerFunc {
 // localizedPage returns a page in the reader's preferred language and sets the matching headers.
 func (h *Handler) localizedPage(w http.ResponseWriter, r *http.Request, name string) *file {
 	lang := preferredLanguage(r.Header.Get("Accept-Language"), h.files.languages)
-	head := w.Header()
-	head.Add("Vary", "Accept-Language")
-	head.Set("Content-Language", lang)
-	head.Set("Cache-Control", "no-cache") // always revalidate, which the ETag makes cheap
+	header := w.Header()
+	header.Add("Vary", "Accept-Language")
+	header.Set("Content-Language", lang)
+	header.Set("Cache-Control", "no-cache") // always revalidate, which the ETag makes cheap
 	return h.files.pages[lang+"/"+name]
 }
 
@@ -50,13 +50,13 @@ func (h *Handler) servePage(w http.ResponseWriter, r *http.Request, name string,
 		h.sendCustomized(w, r, f, c, status)
 		return
 	}
-	head := w.Header()
+	header := w.Header()
 	if status == http.StatusOK {
-		head.Set("ETag", f.etag)
+		header.Set("ETag", f.etag)
 		// Do not send a 304 in a cluster. The browser would keep its old Content-Security-Policy,
 		// which may lack the current nodes.
 		if etagMatches(r.Header.Get("If-None-Match"), f.etag) && len(h.serverURLs(r)) == 0 {
-			head.Add("Vary", "Accept-Encoding")
+			header.Add("Vary", "Accept-Encoding")
 			w.WriteHeader(http.StatusNotModified)
 			return
 		}

@@ -98,7 +98,7 @@ func New(pages Pages, log *slog.Logger) (*Handler, error) {
 	} {
 		h.mux.HandleFunc("GET "+pattern, h.page(name, http.StatusOK))
 	}
-	for pattern, about := range map[string]struct {
+	for pattern, target := range map[string]struct {
 		name string
 		kind Kind
 	}{
@@ -116,7 +116,7 @@ func New(pages Pages, log *slog.Logger) (*Handler, error) {
 		"/a/{ref}/videos":          {"channel", Account},
 		"/a/{ref}/video-channels":  {"channel", Account},
 	} {
-		h.mux.HandleFunc("GET "+pattern, h.resourcePage(about.name, about.kind))
+		h.mux.HandleFunc("GET "+pattern, h.resourcePage(target.name, target.kind))
 	}
 	h.mux.HandleFunc("GET "+PlaylistEmbedPattern, h.playlistPage("embed"))
 	h.mux.HandleFunc("GET /w/p/{ref}", h.playlistPage("playlist"))

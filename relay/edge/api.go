@@ -14,7 +14,7 @@ func (p *Proxy) Operations() []api.Operation {
 	setting := api.SiteSetting[Setting, Setting, Setting]{
 		Name: SettingName, Summary: "origins and budget of edge mode",
 		Save: func(_ context.Context, in Setting, _ *Setting) (Setting, error) {
-			s, invalid := in.Normalize(len(p.o.Fetch.Private) > 0)
+			s, invalid := in.Normalize(len(p.opts.Fetch.Private) > 0)
 			if invalid != nil {
 				return s, invalid
 			}

@@ -25,16 +25,16 @@ type budget struct {
 	updatedAt time.Time
 	syncing   bool
 	syncedAt  time.Time
-	sent      map[string]int64 // bytes that each other node had sent at the last sync
+	sentByNode      map[string]int64 // bytes that each other node had sent at the last sync
 }
 
 // charge deducts n bytes from a budget of limit bits per second. It returns false, and deducts
 // nothing, if the budget is exhausted. A limit of 0 means no limit.
-func (p *Proxy) charge(limit, n int64) bool {
-	if limit == 0 {
+func (p *Proxy) charge(bitRate, n int64) bool {
+	if bitRate == 0 {
 		return true
 	}
-	b, rate := &p.budget, float64(limit)/8
+	b, rate := &p.budget, float64(bitRate)/8
 	b.mu.Lock()
 	now := time.Now()
 	b.usedBytes, b.updatedAt = max(0, b.usedBytes-rate*now.Sub(b.updatedAt).Seconds()), now
@@ -58,19 +58,19 @@ func (p *Proxy) charge(limit, n int64) bool {
 // chargeFunc returns the function that charges one response to the budget (see transfer.charge).
 // The first maxWholeFileSize bytes are charged up front, so that a segment is never delayed once it
 // has started. For the rest of a longer download, each write waits until the budget allows it.
-func (p *Proxy) chargeFunc(ctx context.Context, limit *int64) func(n, remaining int64) *failure {
+func (p *Proxy) chargeFunc(ctx context.Context, bitRate *int64) func(n, remaining int64) *failure {
 	started, prepaid := false, int64(0)
 	return func(n, remaining int64) *failure {
 		if !started {
 			started, prepaid = true, min(remaining, maxWholeFileSize)
-			if !p.charge(*limit, prepaid) {
+			if !p.charge(*bitRate, prepaid) {
 				return errDeclined
 			}
 		}
 		if prepaid -= n; prepaid >= 0 {
 			return nil
 		}
-		for deadline := time.Now().Add(fetchTimeout); !p.charge(*limit, n); {
+		for deadline := time.Now().Add(fetchTimeout); !p.charge(*bitRate, n); {
 			if retry.Sleep(ctx, budgetPollInterval) != nil {
 				return errShutdown
 			}
@@ -97,9 +97,9 @@ func (p *Proxy) syncBudget() {
 	// falls within the last budgetBurst.
 	recentFraction := min(1, budgetBurst.Seconds()/time.Since(b.syncedAt).Seconds())
 	for node, total := range sent {
-		if before, ok := b.sent[node]; ok && total > before {
+		if before, ok := b.sentByNode[node]; ok && total > before {
 			b.usedBytes += float64(total-before) * recentFraction
 		}
 	}
-	b.sent, b.syncedAt, b.syncing = sent, time.Now(), false
+	b.sentByNode, b.syncedAt, b.syncing = sent, time.Now(), false
 }

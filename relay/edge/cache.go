@@ -113,16 +113,16 @@ func (s *store) cached(key cacheKey) *entry {
 // startLoad adds an entry and fills it in the background with the result of load. The load function
 // receives the expired copy, if there is one. Until load returns, the entry counts as reservedBytes
 // against the limits. The caller holds s.mu, and must release the entry.
-func (s *store) startLoad(key cacheKey, reservedBytes int64, load func(e *entry, old object) object) (*entry, *failure) {
+func (s *store) startLoad(key cacheKey, reservedBytes int64, load func(e *entry, expired object) object) (*entry, *failure) {
 	if s.ctx.Err() != nil {
 		return nil, errShutdown
 	}
 	if !s.makeRoom(key.host, reservedBytes) {
 		return nil, errOverloaded
 	}
-	var old object
+	var expired object
 	if e := s.entries[key]; e != nil {
-		old = e.object
+		expired = e.object
 		e.remove()
 	}
 	e := &entry{done: make(chan struct{}), store: s, key: key, readers: 1} // the fetch holds a reference
@@ -130,11 +130,11 @@ func (s *store) startLoad(key cacheKey, reservedBytes int64, load func(e *entry,
 	e.resize(reservedBytes)
 	s.tasks.Go(func() {
 		defer e.release()
-		o := load(e, old)
+		obj := load(e, expired)
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		e.object, e.expires = o, time.Now().Add(o.TTL)
-		e.resize(int64(cap(o.data)) + entryOverhead)
+		e.object, e.expires = obj, time.Now().Add(obj.TTL)
+		e.resize(int64(cap(obj.data)) + entryOverhead)
 		close(e.done)
 		s.makeRoom(key.host, 0)
 	})

@@ -62,12 +62,12 @@ type Options struct {
 // Edge serves mirrored videos of remote instances. It is safe for concurrent use.
 type Edge struct {
 	*store
-	o       Options
+	opts       Options
 	metrics *metrics
 
 	// Guarded by mu.
 	videos  map[string]*video // by UUID
-	waiting int
+	waitingRequests int
 }
 
 // video is the state of one video. Its mutable fields are guarded by Cache.mu.
@@ -76,7 +76,7 @@ type video struct {
 	playlistURL *url.URL
 	playlists   []string // names of its media playlists; the slice is replaced, never modified
 	files       fileSet  // the media files that its playlists list
-	waiting     int
+	waitingRequests     int
 	lastUsed    time.Time // when it was last requested or read
 	failedAt    time.Time // when a fetch last failed or a limit was reached
 }
@@ -95,7 +95,7 @@ func (v *video) blockSize() int64 {
 
 // New returns an Edge and registers its metrics.
 func New(o Options) (*Edge, error) {
-	e := &Edge{o: o, videos: map[string]*video{}}
+	e := &Edge{opts: o, videos: map[string]*video{}}
 	e.store = newStore(cmp.Or(o.Cache, NewCache(MaxCacheSize)), maxHostBytes, idleTTL, e.dropUnused)
 	var err error
 	if e.metrics, err = newMetrics(o.Metrics, e.CachedBytes); err != nil {
@@ -121,7 +121,7 @@ func (e *Edge) CachedBytes() (total int64) {
 // Path returns the local path of a video's playlist, for this instance's viewers. It returns "" if
 // the video is not mirrored or should be played from its origin for now.
 func (e *Edge) Path(uuid string) string {
-	current, ok := e.o.Video(uuid)
+	current, ok := e.opts.Video(uuid)
 	if !ok {
 		return ""
 	}
@@ -139,7 +139,7 @@ func (e *Edge) Path(uuid string) string {
 
 // video returns the state of a mirrored video, creating it if necessary.
 func (e *Edge) video(uuid string) (*video, *failure) {
-	current, ok := e.o.Video(uuid)
+	current, ok := e.opts.Video(uuid)
 	if !ok {
 		return nil, errNotFound
 	}
@@ -177,7 +177,7 @@ func (e *Edge) drop(uuid string) {
 func (e *Edge) dropOldest() bool {
 	oldest := ""
 	for uuid, v := range e.videos {
-		if v.waiting == 0 && (oldest == "" || v.lastUsed.Before(e.videos[oldest].lastUsed)) {
+		if v.waitingRequests == 0 && (oldest == "" || v.lastUsed.Before(e.videos[oldest].lastUsed)) {
 			oldest = uuid
 		}
 	}
@@ -201,18 +201,18 @@ func (e *Edge) dropUnused() {
 func (e *Edge) acquireSlot(v *video) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if v.waiting >= maxWaitingPerVideo || e.waiting >= maxWaiting {
+	if v.waitingRequests >= maxWaitingPerVideo || e.waitingRequests >= maxWaiting {
 		v.failedAt = time.Now()
 		return false
 	}
-	v.waiting++
-	e.waiting++
+	v.waitingRequests++
+	e.waitingRequests++
 	return true
 }
 
 func (e *Edge) releaseSlot(v *video) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	v.waiting--
-	e.waiting--
+	v.waitingRequests--
+	e.waitingRequests--
 }

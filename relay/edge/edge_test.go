@@ -281,7 +281,7 @@ func TestFresh(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world) {
 		for n := range 20 {
 			w.lists(concert, fmt.Sprintf("0-%d.ts", n))
-			time.Sleep(liveTTL)
+			time.Sleep(livePlaylistTTL)
 			w.want(concert, "0.m3u8")
 			w.want(concert, "0.m3u8")
 		}
@@ -289,7 +289,7 @@ func TestFresh(t *testing.T) {
 			t.Errorf("asked for %v", got)
 		}
 		w.slow["far.example"] = time.Minute
-		time.Sleep(liveTTL)
+		time.Sleep(livePlaylistTTL)
 		w.refuses(http.StatusServiceUnavailable, concert, "0.m3u8") // rather than an old one
 	})
 }

@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	// maxFiles limits the number of series (see fileSet) per video. A live stream has a few series.
+	// maxSeries limits the number of series (see fileSet) per video. A live stream has a few series.
 	// A recording has one per resolution, or about 30 per hour if each segment is a separate file.
-	maxFiles = 2000
+	maxSeries = 2000
 	// seriesLength is the number of bits in seriesMembers.bits.
 	seriesLength = 64
 )
@@ -54,7 +54,7 @@ func (f fileSet) add(name string) bool { return f.put(seriesOf(name)) }
 
 func (f fileSet) put(s series, bits uint64) bool {
 	m, known := f[s]
-	if !known && len(f) >= maxFiles {
+	if !known && len(f) >= maxSeries {
 		return false
 	}
 	f[s] = seriesMembers{m.bits | bits, time.Now()}

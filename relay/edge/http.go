@@ -91,7 +91,7 @@ func (e *Edge) serve(w http.ResponseWriter, r *http.Request) *failure {
 	if f != nil {
 		return f
 	}
-	first, f := e.get(r.Context(), v, block{Name: name})
+	firstBlock, f := e.get(r.Context(), v, block{Name: name})
 	if f != nil {
 		return f
 	}
@@ -105,8 +105,8 @@ func (e *Edge) serve(w http.ResponseWriter, r *http.Request) *failure {
 		h.Set("Cache-Control", "public, max-age=12")
 	}
 	out := &transfer{
-		ResponseWriter: w, current: first, blockSize: v.blockSize(),
-		count: func(n int) { e.metrics.sent.Add(float64(n)) },
+		ResponseWriter: w, current: firstBlock, blockSize: v.blockSize(),
+		countSent: func(n int) { e.metrics.sent.Add(float64(n)) },
 		nextBlock: func(b block) (*entry, *failure) {
 			current, f := e.video(uuid)
 			if f != nil || current.Video != v.Video {
@@ -115,5 +115,5 @@ func (e *Edge) serve(w http.ResponseWriter, r *http.Request) *failure {
 			return e.get(r.Context(), current, b)
 		},
 	}
-	return out.serve(r, first.Version.Size)
+	return out.serve(r, firstBlock.Version.Size)
 }

@@ -24,15 +24,15 @@ func (p *Proxy) acquire(u *upstream, b block, owner func() string) (*entry, *fai
 		return e, nil
 	}
 	total := 0
-	for _, n := range u.pending {
+	for _, n := range u.pendingFetches {
 		total += n
 	}
-	if u.pending[b.stream()] >= maxStreamFetches || total >= maxOriginFetches {
+	if u.pendingFetches[b.stream()] >= maxStreamFetches || total >= maxOriginFetches {
 		return nil, errOverloaded
 	}
-	e, f := p.startLoad(u.key(b), 0, func(e *entry, old object) object { return p.load(u, e, old, owner()) })
+	e, f := p.startLoad(u.key(b), 0, func(e *entry, expired object) object { return p.load(u, e, expired, owner()) })
 	if f == nil {
-		u.pending[b.stream()]++
+		u.pendingFetches[b.stream()]++
 	}
 	return e, f
 }
@@ -57,47 +57,47 @@ func (p *Proxy) getWithin(ctx context.Context, u *upstream, b block, timeout tim
 
 // load fetches an entry's block from the node that owns its stream. If this node is the owner or
 // the owner cannot supply the block, it fetches from the origin.
-func (p *Proxy) load(u *upstream, e *entry, old object, owner string) object {
+func (p *Proxy) load(u *upstream, e *entry, expired object, owner string) object {
 	b := e.key.block
 	p.mu.Lock()
 	e.owner = owner
 	p.mu.Unlock()
-	o, err := p.fetchFromPeer(owner, u, b, old)
+	obj, err := p.fetchFromPeer(owner, u, b, expired)
 	if err != nil {
 		ctx, cancel := context.WithTimeout(p.ctx, fetchTimeout)
 		defer cancel()
-		if o, err = u.fetch(ctx, b, old); err != nil {
-			o = failedObject(err)
-			p.reportProblem(u, b.Name, o.Failure)
+		if obj, err = u.fetch(ctx, b, expired); err != nil {
+			obj = failedObject(err)
+			p.reportProblem(u, b.Name, obj.Failure)
 		}
 	}
 	// If a later block failed, the file may have changed, so expire block 0 to recheck its version.
 	// If a playlist has changed, the files in it may be stale.
-	if o.Failure != nil && b.Number > 0 {
+	if obj.Failure != nil && b.Number > 0 {
 		p.expire(u.key(block{Name: b.Name}))
-	} else if o.Failure == nil && path.Ext(b.Name) == ".m3u8" && o.Version != old.Version {
-		p.expireListed(u, b.Name, old.data, o.data)
+	} else if obj.Failure == nil && path.Ext(b.Name) == ".m3u8" && obj.Version != expired.Version {
+		p.expireListed(u, b.Name, expired.data, obj.data)
 	}
 
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if u.pending[b.stream()]--; u.pending[b.stream()] == 0 {
-		delete(u.pending, b.stream())
+	if u.pendingFetches[b.stream()]--; u.pendingFetches[b.stream()] == 0 {
+		delete(u.pendingFetches, b.stream())
 	}
-	return o
+	return obj
 }
 
 // expireListed expires the cached files that a changed playlist may have made stale. If a newly
 // listed file is already cached, the cached copy is either incomplete or from an earlier broadcast.
 // In the second case the init segment is stale too, so all listed files expire. All files also
 // expire if the playlist has byte ranges, because such a live stream appends to its files.
-func (p *Proxy) expireListed(u *upstream, name string, before, after []byte) {
+func (p *Proxy) expireListed(u *upstream, name string, oldPlaylist, newPlaylist []byte) {
 	expire := func(file string) bool { return p.expire(u.key(block{Name: file})) }
 	expire(path.Join(path.Dir(name), hashesName))
-	known, listed := u.listedFiles(name, before), u.listedFiles(name, after)
-	stale := bytes.Contains(after, []byte("#EXT-X-BYTERANGE"))
+	previouslyListed, listed := u.listedFiles(name, oldPlaylist), u.listedFiles(name, newPlaylist)
+	stale := bytes.Contains(newPlaylist, []byte("#EXT-X-BYTERANGE"))
 	for file := range listed {
-		if !known[file] && expire(file) {
+		if !previouslyListed[file] && expire(file) {
 			stale = true
 		}
 	}

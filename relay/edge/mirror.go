@@ -16,16 +16,16 @@ const (
 	// always a whole segment. A recording's blocks are smaller, because a viewer who needs only a
 	// few seconds must wait for a whole block.
 	liveBlockSize = 4 << 20
-	// liveTTL is the maximum age of a live stream's media playlist. playlistTTL is the maximum age
+	// livePlaylistTTL is the maximum age of a live stream's media playlist. playlistTTL is the maximum age
 	// of all other playlists, which change only when a new encoder connects.
-	liveTTL, playlistTTL = time.Second, 30 * time.Second
+	livePlaylistTTL, playlistTTL = time.Second, 30 * time.Second
 )
 
 // request holds the state of a viewer's request for one block of a mirrored video.
 type request struct {
 	*Edge
 	video    *video
-	viewer   context.Context
+	viewerCtx   context.Context
 	deadline time.Time
 }
 
@@ -45,9 +45,9 @@ func (e *Edge) get(ctx context.Context, v *video, b block) (*entry, *failure) {
 		}
 	}
 	for {
-		got, f := r.awaitBlock(b)
+		cached, f := r.awaitBlock(b)
 		if f == nil || f == errOverloaded || f == errReplaced || f == errShutdown {
-			return got, f
+			return cached, f
 		}
 		// The file is listed, so the origin may still deliver it. Retry once the cached failure has
 		// expired.
@@ -92,7 +92,7 @@ func (r request) awaitListing(name string) *failure {
 		if complete {
 			return errNotFound
 		}
-		if f := r.sleep(liveTTL); f == errTimeout {
+		if f := r.sleep(livePlaylistTTL); f == errTimeout {
 			return errNotFound
 		} else if f != nil {
 			return f
@@ -111,23 +111,23 @@ func (r request) isListed(name string) bool {
 
 // refreshPlaylists loads the video's expired playlists concurrently.
 func (r request) refreshPlaylists() *failure {
-	names, failure := r.mediaPlaylists()
+	names, lastFailure := r.mediaPlaylists()
 	var loading []*entry
 	for _, name := range names {
 		if e, f := r.acquire(r.video, block{Name: name}); f != nil {
-			failure = f
+			lastFailure = f
 		} else {
 			loading = append(loading, e)
 		}
 	}
 	for _, e := range loading {
-		if f := r.await(r.viewer, e, time.Until(r.deadline)); f != nil {
-			failure = f
+		if f := r.await(r.viewerCtx, e, time.Until(r.deadline)); f != nil {
+			lastFailure = f
 		} else {
 			e.release()
 		}
 	}
-	return failure
+	return lastFailure
 }
 
 func (r request) awaitBlock(b block) (*entry, *failure) {
@@ -135,13 +135,13 @@ func (r request) awaitBlock(b block) (*entry, *failure) {
 	if f != nil {
 		return nil, f
 	}
-	return e, r.await(r.viewer, e, time.Until(r.deadline))
+	return e, r.await(r.viewerCtx, e, time.Until(r.deadline))
 }
 
 // sleep sleeps for the duration d. It fails if the request times out or is canceled first.
 func (r request) sleep(d time.Duration) *failure {
 	remaining := time.Until(r.deadline)
-	if f := r.wait(r.viewer, nil, min(d, remaining)); f != errTimeout || remaining <= d {
+	if f := r.wait(r.viewerCtx, nil, min(d, remaining)); f != errTimeout || remaining <= d {
 		return f
 	}
 	return nil
@@ -155,11 +155,11 @@ func (e *Edge) acquire(v *video, b block) (*entry, *failure) {
 	if cached := e.cached(v.key(b)); cached != nil {
 		return cached, nil
 	}
-	load, reserve := e.loadPlaylist, int64(0)
+	load, reservedBytes := e.loadPlaylist, int64(0)
 	if isMedia(b.Name) {
-		load, reserve = e.loadMedia, v.blockSize() // reserving memory limits the concurrent fetches from a slow host
+		load, reservedBytes = e.loadMedia, v.blockSize() // reserving memory limits the concurrent fetches from a slow host
 	}
-	started, f := e.startLoad(v.key(b), reserve, func(*entry, object) object { return load(v, b) })
+	started, f := e.startLoad(v.key(b), reservedBytes, func(*entry, object) object { return load(v, b) })
 	if f == errOverloaded {
 		v.failedAt = time.Now()
 	}
@@ -172,14 +172,14 @@ func (e *Edge) loadPlaylist(v *video, b block) object {
 	if v.Live {
 		limit = maxLivePlaylistSize
 		if b.Name != v.masterName() {
-			ttl = liveTTL
+			ttl = livePlaylistTTL
 		}
 	}
-	got, err := e.fetch(v, fetch.Request{Limit: limit}, b.Name)
+	resp, err := e.fetch(v, fetch.Request{Limit: limit}, b.Name)
 	if err != nil {
 		return failedObject(err)
 	}
-	p, err := parsePlaylist(v.playlistURL, string(got.Body))
+	p, err := parsePlaylist(v.playlistURL, string(resp.Body))
 	if err != nil {
 		return failedObject(err)
 	}
@@ -200,11 +200,11 @@ func (e *Edge) loadPlaylist(v *video, b block) object {
 // loadMedia fetches a block of a media file. The file's size serves as its version.
 func (e *Edge) loadMedia(v *video, b block) object {
 	offset, n := b.Number*v.blockSize(), v.blockSize()
-	got, err := e.fetch(v, fetch.Request{Limit: n, Range: fmt.Sprintf("bytes=%d-%d", offset, offset+n-1)}, b.Name)
+	resp, err := e.fetch(v, fetch.Request{Limit: n, Range: fmt.Sprintf("bytes=%d-%d", offset, offset+n-1)}, b.Name)
 	if err != nil {
 		return failedObject(err)
 	}
-	size, err := validateRange(got, offset, n)
+	size, err := validateRange(resp, offset, n)
 	if err != nil {
 		return failedObject(err)
 	}
@@ -212,16 +212,16 @@ func (e *Edge) loadMedia(v *video, b block) object {
 		e.expire(v.key(block{Name: b.Name}))
 		return failedObject(errReplaced)
 	}
-	return object{Version: version{Size: size}, TTL: blockTTL, data: got.Body}
+	return object{Version: version{Size: size}, TTL: blockTTL, data: resp.Body}
 }
 
 // fetch requests a file from the video's directory on the origin.
 func (e *Edge) fetch(v *video, r fetch.Request, name string) (*fetch.Response, error) {
 	r.URL, r.Timeout, r.NoRedirects = v.playlistURL.JoinPath("..", name).String(), fetchTimeout, true
-	got, err := fetchResuming(e.ctx, e.o.Client, r)
+	resp, err := fetchResuming(e.ctx, e.opts.Client, r)
 	if err == nil {
-		e.metrics.fetched.Add(float64(len(got.Body)))
-		return got, nil
+		e.metrics.fetched.Add(float64(len(resp.Body)))
+		return resp, nil
 	}
 	e.metrics.failures.Inc()
 	if !fetch.IsGone(err) && e.ctx.Err() == nil {

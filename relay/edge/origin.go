@@ -137,8 +137,8 @@ func contentType(name string) (string, *failure) {
 			return "", errNotServed
 		}
 	}
-	if kind := proxyTypes[path.Ext(name)]; kind != "" {
-		return kind, nil
+	if mimeType := proxyTypes[path.Ext(name)]; mimeType != "" {
+		return mimeType, nil
 	}
 	if strings.HasSuffix(name, hashesName) {
 		return hashesType, nil

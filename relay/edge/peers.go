@@ -52,8 +52,8 @@ type peerReply struct {
 // owner returns the node that is responsible for fetching a block from the origin. All blocks of
 // one stream have the same owner. The result is "" if this node is the owner.
 func (p *Proxy) owner(u *upstream, b block) string {
-	ranked := rendezvous.Rank(u.Base()+b.stream(), p.o.Cluster.Online())
-	if len(ranked) == 0 || ranked[0] == p.o.Cluster.Self() {
+	ranked := rendezvous.Rank(u.Base()+b.stream(), p.opts.Cluster.Online())
+	if len(ranked) == 0 || ranked[0] == p.opts.Cluster.Self() {
 		return ""
 	}
 	return ranked[0]
@@ -62,20 +62,20 @@ func (p *Proxy) owner(u *upstream, b block) string {
 // fetchFromPeer requests a block from another node. It returns an error if the caller has to fetch
 // the block from the origin instead. A failure of the origin is not an error here; it is returned
 // in object.Failure.
-func (p *Proxy) fetchFromPeer(node string, u *upstream, b block, old object) (object, error) {
+func (p *Proxy) fetchFromPeer(node string, u *upstream, b block, expired object) (object, error) {
 	if node == "" {
 		return object{}, errors.ErrUnsupported
 	}
 	dialCtx, cancel := context.WithTimeout(p.ctx, peerTimeout)
 	defer cancel()
-	stream, err := p.o.Cluster.Open(dialCtx, node, Service)
+	stream, err := p.opts.Cluster.Open(dialCtx, node, Service)
 	if err != nil {
 		return object{}, err
 	}
 	c := blockService.Attach(p.ctx, stream)
 	defer c.Close()
 	var reply peerReply
-	if err = c.Send(peerRequest{u.route(), b, old.Version}); err == nil {
+	if err = c.Send(peerRequest{u.route(), b, expired.Version}); err == nil {
 		err = c.Receive(&reply)
 	}
 	switch {
@@ -86,7 +86,7 @@ func (p *Proxy) fetchFromPeer(node string, u *upstream, b block, old object) (ob
 		reply.Object.data = make([]byte, reply.Length)
 		_, err = io.ReadFull(c, reply.Object.data)
 	case reply.Object.Failure == nil:
-		reply.Object.data = old.data
+		reply.Object.data = expired.data
 	}
 	return reply.Object, err
 }
@@ -96,13 +96,13 @@ func (p *Proxy) peerTotals(ctx context.Context) map[string][]Totals {
 	var mu sync.Mutex
 	var calls sync.WaitGroup
 	all := map[string][]Totals{}
-	for _, node := range p.o.Cluster.Online() {
-		if node == p.o.Cluster.Self() {
+	for _, node := range p.opts.Cluster.Online() {
+		if node == p.opts.Cluster.Self() {
 			continue
 		}
 		calls.Go(func() {
 			var reply peerReply
-			if totalsService.Call(ctx, p.o.Cluster.Open, node, peerRequest{}, &reply) == nil {
+			if totalsService.Call(ctx, p.opts.Cluster.Open, node, peerRequest{}, &reply) == nil {
 				mu.Lock()
 				defer mu.Unlock()
 				all[node] = reply.Totals

@@ -26,11 +26,11 @@ func TestPeerWireFormat(t *testing.T) {
 		rpctest.Ask(t, c.nodes[1].ServePeer, totalsRequest, totalsReply)
 
 		clear(c.handlers)
-		c.nodes[0].o.Cluster = oldCluster{rpctest.Peer(t, "edge", request, reply)}
+		c.nodes[0].opts.Cluster = oldCluster{rpctest.Peer(t, "edge", request, reply)}
 		if w := c.request(0, edgeBase+"a/0.ts"); w.Body.String() != "\nmedia" {
 			t.Errorf("got %d %q", w.Code, w.Body)
 		}
-		c.nodes[0].o.Cluster = oldCluster{rpctest.Peer(t, "edge", totalsRequest, totalsReply)}
+		c.nodes[0].opts.Cluster = oldCluster{rpctest.Peer(t, "edge", totalsRequest, totalsReply)}
 		if s := c.status(); s.Fetched != 6 {
 			t.Errorf("status %+v", s)
 		}

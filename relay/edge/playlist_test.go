@@ -65,13 +65,13 @@ func TestParseLong(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, line := range []string{"a\nb\n", unrelatedFiles(2 * maxFiles), "#EXT-X-MAP:URI=\"a\"\n"} {
+	for _, line := range []string{"a\nb\n", unrelatedFiles(2 * maxSeries), "#EXT-X-MAP:URI=\"a\"\n"} {
 		if got, err := parsePlaylist(deep, "#EXTM3U\n"+strings.Repeat(line, maxPlaylistSize/len(line))); err == nil || got.text != "" {
 			t.Errorf("%q: %d bytes, %v", line, len(got.text), err)
 		}
 	}
-	got, err := parsePlaylist(deep, "#EXTM3U\n"+unrelatedFiles(maxFiles)+"b.ts\n")
-	if err != nil || len(got.files) != maxFiles || !strings.HasSuffix(got.text, "\n"+deep.JoinPath("../b.ts").String()+"\n") {
+	got, err := parsePlaylist(deep, "#EXTM3U\n"+unrelatedFiles(maxSeries)+"b.ts\n")
+	if err != nil || len(got.files) != maxSeries || !strings.HasSuffix(got.text, "\n"+deep.JoinPath("../b.ts").String()+"\n") {
 		t.Errorf("%d files, %v", len(got.files), err)
 	}
 }

@@ -41,7 +41,7 @@ type ProxyOptions struct {
 // timers or buffers while it gets no requests. It is safe for concurrent use.
 type Proxy struct {
 	*store
-	o         ProxyOptions
+	opts         ProxyOptions
 	newClient func(fetch.Options) Client
 	budget    budget
 	origins   map[Origin]*upstream // keyed by Origin with Paused cleared; guarded by mu
@@ -49,7 +49,7 @@ type Proxy struct {
 
 // NewProxy returns a Proxy, which the caller must close.
 func NewProxy(o ProxyOptions) *Proxy {
-	p := &Proxy{o: o, origins: map[Origin]*upstream{}}
+	p := &Proxy{opts: o, origins: map[Origin]*upstream{}}
 	p.newClient = func(o fetch.Options) Client { return fetch.New(o) }
 	p.store = newStore(cmp.Or(o.Cache, NewCache(o.CacheSize)), 0, sweepInterval, p.saveTotals)
 	p.loadTotals()
@@ -74,10 +74,10 @@ func (p *Proxy) upstream(o Origin) *upstream {
 	defer p.mu.Unlock()
 	u := p.origins[o]
 	if u == nil {
-		client := p.o.Fetch
-		client.UserAgent += agentSuffix
-		client.PerHost, client.Private = maxOriginFetches, slices.Concat(client.Private, o.localNetworks())
-		u = &upstream{Origin: o, client: p.newClient(client), pending: map[string]int{}}
+		clientOpts := p.opts.Fetch
+		clientOpts.UserAgent += agentSuffix
+		clientOpts.PerHost, clientOpts.Private = maxOriginFetches, slices.Concat(clientOpts.Private, o.localNetworks())
+		u = &upstream{Origin: o, client: p.newClient(clientOpts), pendingFetches: map[string]int{}}
 		p.origins[o] = u
 	}
 	return u
@@ -93,7 +93,7 @@ type target struct {
 
 // resolve checks a request's path against the allow list.
 func (p *Proxy) resolve(ctx context.Context, urlPath string) (t target, f *failure) {
-	s, err := p.o.Setting(ctx)
+	s, err := p.opts.Setting(ctx)
 	if err != nil {
 		return t, &failure{Status: http.StatusServiceUnavailable, Message: "cannot read the list of origins"}
 	}
@@ -146,16 +146,16 @@ func (p *Proxy) serve(w http.ResponseWriter, r *http.Request, t target) *failure
 	if t.paused || !p.charge(t.budgetBitRate, 0) {
 		return errDeclined
 	}
-	first, f := p.get(r.Context(), t.upstream, block{Name: t.name})
+	firstBlock, f := p.get(r.Context(), t.upstream, block{Name: t.name})
 	if f != nil {
 		return f
 	}
 	out := &transfer{
-		ResponseWriter: w, current: first, blockSize: blockSize, charge: p.chargeFunc(r.Context(), &t.budgetBitRate),
+		ResponseWriter: w, current: firstBlock, blockSize: blockSize, charge: p.chargeFunc(r.Context(), &t.budgetBitRate),
 		nextBlock: func(b block) (*entry, *failure) { return p.laterBlock(r, &t, b) },
-		count:     func(n int) { t.sent.Add(int64(n)) },
+		countSent:     func(n int) { t.sent.Add(int64(n)) },
 	}
-	return out.serve(r, t.setHeaders(first, w.Header().Set))
+	return out.serve(r, t.setHeaders(firstBlock, w.Header().Set))
 }
 
 // laterBlock returns any block of a file other than block 0. It fails if the file has changed or is
@@ -166,22 +166,22 @@ func (p *Proxy) laterBlock(r *http.Request, t *target, b block) (*entry, *failur
 		return nil, f
 	}
 	t.budgetBitRate = current.budgetBitRate
-	first, f := p.get(r.Context(), t.upstream, block{Name: b.Name})
+	firstBlock, f := p.get(r.Context(), t.upstream, block{Name: b.Name})
 	if f != nil {
 		return nil, f
 	}
-	first.release()
-	if first.Version != b.Version {
+	firstBlock.release()
+	if firstBlock.Version != b.Version {
 		return nil, errReplaced
 	}
 	return p.get(r.Context(), t.upstream, b)
 }
 
 // setHeaders sets the header fields of a file, given its first block, and returns its size.
-func (t target) setHeaders(first *entry, set func(name, value string)) (size int64) {
-	v, cacheControl := first.Version, "public, max-age="+viewerMaxAge
+func (t target) setHeaders(firstBlock *entry, set func(name, value string)) (size int64) {
+	v, cacheControl := firstBlock.Version, "public, max-age="+viewerMaxAge
 	if t.contentType == playlistType || t.contentType == hashesType {
-		v.Size, cacheControl = int64(len(first.data)), "no-cache"
+		v.Size, cacheControl = int64(len(firstBlock.data)), "no-cache"
 	}
 	set("Content-Type", t.contentType)
 	set("Content-Security-Policy", sandboxPolicy)

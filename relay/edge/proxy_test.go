@@ -202,7 +202,7 @@ func TestProxyFetchesOnce(t *testing.T) {
 			}
 		}
 		before := c.status()
-		c.nodes[0] = c.newNode(0, c.nodes[0].o.TotalsFile)
+		c.nodes[0] = c.newNode(0, c.nodes[0].opts.TotalsFile)
 		if after := c.status(); after != before {
 			t.Errorf("a restart changed the status from %+v to %+v", before, after)
 		}

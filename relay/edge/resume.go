@@ -14,10 +14,10 @@ import (
 // playlist because it is full (see relay.Capacity). That bypasses the viewer limit, which is
 // justified: a cache takes load off the origin, and its own viewers depend on it.
 func fetchResuming(ctx context.Context, client Client, r fetch.Request) (*fetch.Response, error) {
-	got, err := client.Do(ctx, r)
+	resp, err := client.Do(ctx, r)
 	refusal, _ := errors.AsType[*fetch.StatusError](err)
 	if refusal == nil || refusal.Status != http.StatusServiceUnavailable || refusal.RetryAfter != relay.ErrFull.RetryAfter || !strings.HasSuffix(r.URL, ".m3u8") {
-		return got, err
+		return resp, err
 	}
 	r.URL += "?resume=1"
 	return client.Do(ctx, r)

@@ -57,7 +57,7 @@ type Status struct {
 // Status returns the state of all origins. publicURL is where viewers reach this instance.
 func (p *Proxy) Status(ctx context.Context, publicURL string) (Status, error) {
 	status := Status{URL: publicURL, Origins: []OriginStatus{}}
-	setting, err := p.o.Setting(ctx)
+	setting, err := p.opts.Setting(ctx)
 	if setting == nil || len(setting.Origins) == 0 {
 		return status, err
 	}
@@ -90,7 +90,7 @@ func (p *Proxy) reportProblem(u *upstream, name string, f *failure) {
 	now := time.Now().Unix()
 	problem := &Problem{f.Reason, cmp.Or(f.Detail, f.Message), name, now}
 	if last := u.problem.Swap(problem); last == nil || last.Time/problemTTLSeconds != now/problemTTLSeconds {
-		p.o.Log.Warn("cannot serve a file of an edge origin", "origin", u.Base(), "reason", f.Reason, "error", problem.Detail)
+		p.opts.Log.Warn("cannot serve a file of an edge origin", "origin", u.Base(), "reason", f.Reason, "error", problem.Detail)
 	}
 }
 
@@ -113,12 +113,12 @@ func (p *Proxy) localTotals() (all []Totals) {
 
 func (p *Proxy) loadTotals() {
 	var all []Totals
-	data, err := os.ReadFile(p.o.TotalsFile)
+	data, err := os.ReadFile(p.opts.TotalsFile)
 	if err == nil {
 		err = json.Unmarshal(data, &all)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		p.o.Log.Warn("failed to read the edge totals; counting from zero", "error", err)
+		p.opts.Log.Warn("failed to read the edge totals; counting from zero", "error", err)
 	}
 	for _, t := range all {
 		u := p.upstream(t.Origin)
@@ -138,10 +138,10 @@ func (p *Proxy) saveTotals() {
 	}
 	data, err := json.Marshal(all)
 	if err == nil {
-		err = atomicfile.Write(p.o.TotalsFile, data, 0o600)
+		err = atomicfile.Write(p.opts.TotalsFile, data, 0o600)
 	}
 	if err != nil {
-		p.o.Log.Warn("failed to save the edge totals", "error", err)
+		p.opts.Log.Warn("failed to save the edge totals", "error", err)
 	}
 }
 

@@ -20,7 +20,7 @@ type transfer struct {
 	// charge, if set, is called before each write with the write's size and the number of bytes
 	// remaining. It may refuse the write.
 	charge func(n, remaining int64) *failure
-	count  func(sent int) // records the bytes sent
+	countSent  func(sent int) // records the bytes sent
 
 	position *io.SectionReader // has no data; records where ServeContent seeks
 	status   int
@@ -106,6 +106,6 @@ func (t *transfer) sendBlock(b block, offset, length int64) (int, error) {
 		}
 	}
 	n, err := t.Write(data)
-	t.count(n)
+	t.countSent(n)
 	return n, err
 }

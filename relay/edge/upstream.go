@@ -42,7 +42,7 @@ const (
 type upstream struct {
 	Origin
 	client  Client
-	pending map[string]int // fetches in progress by stream; guarded by Proxy.mu
+	pendingFetches map[string]int // fetches in progress by stream; guarded by Proxy.mu
 
 	sent, fetched, redirected atomic.Int64
 	problem                   atomic.Pointer[Problem]
@@ -84,77 +84,77 @@ func failedObject(err error) object { return object{Failure: classify(err), TTL:
 
 // fetch requests a block from the origin. If the caller has an expired copy and the origin's file
 // is unchanged, fetch returns that copy with a new TTL.
-func (u *upstream) fetch(ctx context.Context, b block, old object) (object, error) {
-	kind, _ := contentType(b.Name)
-	isText := kind == playlistType || kind == hashesType
+func (u *upstream) fetch(ctx context.Context, b block, expired object) (object, error) {
+	mimeType, _ := contentType(b.Name)
+	isText := mimeType == playlistType || mimeType == hashesType
 	ttl := mediaTTL
 	if isText {
 		ttl = textTTL
 	} else if b.Version.Validator != 0 {
 		ttl = blockTTL
 	}
-	if old.Version.Validator != 0 && (!isText || len(old.data) > smallTextSize) && u.isUnchanged(ctx, b.Name, old.Version) {
-		old.TTL = ttl
-		return old, nil
+	if expired.Version.Validator != 0 && (!isText || len(expired.data) > smallTextSize) && u.isUnchanged(ctx, b.Name, expired.Version) {
+		expired.TTL = ttl
+		return expired, nil
 	}
 
-	r, from := fetch.Request{Limit: maxWholeFileSize}, b.Number*blockSize
+	r, offset := fetch.Request{Limit: maxWholeFileSize}, b.Number*blockSize
 	if !isText {
-		r.Range = fmt.Sprintf("bytes=%d-%d", from, from+blockSize-1)
+		r.Range = fmt.Sprintf("bytes=%d-%d", offset, offset+blockSize-1)
 	}
-	got, err := u.request(ctx, r, b.Name)
+	resp, err := u.request(ctx, r, b.Name)
 	if err != nil {
 		return object{}, err
 	}
-	o := object{TTL: ttl, data: got.Body, Version: version{Validator: validator(got.Header)}}
+	obj := object{TTL: ttl, data: resp.Body, Version: version{Validator: validator(resp.Header)}}
 	limit := int64(blockSize)
-	if got.Status == http.StatusOK || isText {
+	if resp.Status == http.StatusOK || isText {
 		limit = maxWholeFileSize
 	}
-	if o.Version.Size, err = validateRange(got, from, limit); err != nil {
+	if obj.Version.Size, err = validateRange(resp, offset, limit); err != nil {
 		return object{}, errMalformed.withCause(err)
 	}
 	switch {
-	case b.Number > 0 && (o.Version.Size != b.Version.Size || o.Version.Validator != b.Version.Validator):
+	case b.Number > 0 && (obj.Version.Size != b.Version.Size || obj.Version.Validator != b.Version.Validator):
 		return object{}, errReplaced
-	case kind == playlistType:
-		if o.data, err = u.rewritePlaylist(b.Name, o.data); errors.Is(err, errLongPlaylist) {
+	case mimeType == playlistType:
+		if obj.data, err = u.rewritePlaylist(b.Name, obj.data); errors.Is(err, errLongPlaylist) {
 			return object{}, errTooLarge
 		}
-	case kind == hashesType && !json.Valid(o.data):
+	case mimeType == hashesType && !json.Valid(obj.data):
 		err = errors.New("invalid JSON")
-	case !isText && strings.HasPrefix(got.Header.Get("Content-Type"), "text/html"):
+	case !isText && strings.HasPrefix(resp.Header.Get("Content-Type"), "text/html"):
 		err = errors.New("received a web page instead of media")
-	case got.Header.Get("Content-Encoding") != "":
+	case resp.Header.Get("Content-Encoding") != "":
 		err = errors.New("unexpected Content-Encoding")
 	}
 	if err != nil {
 		return object{}, errMalformed.withCause(err)
 	}
-	o.Version.Sum = crc32.ChecksumIEEE(o.data)
-	return o, nil
+	obj.Version.Sum = crc32.ChecksumIEEE(obj.data)
+	return obj, nil
 }
 
 // isUnchanged reports whether the origin still offers this version of a file to the public.
 func (u *upstream) isUnchanged(ctx context.Context, name string, v version) bool {
-	got, err := u.request(ctx, fetch.Request{Method: http.MethodHead, Limit: maxFileSize}, name)
-	return err == nil && validator(got.Header) == v.Validator && got.Header.Get("Content-Length") == strconv.FormatInt(v.Size, 10)
+	resp, err := u.request(ctx, fetch.Request{Method: http.MethodHead, Limit: maxFileSize}, name)
+	return err == nil && validator(resp.Header) == v.Validator && resp.Header.Get("Content-Length") == strconv.FormatInt(v.Size, 10)
 }
 
 // request sends r to the origin. It forwards only the file's name from the viewer's request, and
 // follows no redirect.
 func (u *upstream) request(ctx context.Context, r fetch.Request, name string) (*fetch.Response, error) {
 	r.URL, r.Timeout, r.NoRedirects = u.Base()+name, fetchTimeout, true
-	got, err := fetchResuming(ctx, u.client, r)
+	resp, err := fetchResuming(ctx, u.client, r)
 	if err != nil {
 		return nil, err
 	}
-	u.fetched.Add(int64(len(got.Body)))
-	cacheControl := strings.ToLower(strings.Join(got.Header.Values("Cache-Control"), ","))
+	u.fetched.Add(int64(len(resp.Body)))
+	cacheControl := strings.ToLower(strings.Join(resp.Header.Values("Cache-Control"), ","))
 	if strings.Contains(cacheControl, "private") || strings.Contains(cacheControl, "no-store") {
 		return nil, errPrivate
 	}
-	return got, nil
+	return resp, nil
 }
 
 // validator returns a checksum of a response's ETag and Last-Modified, or 0 if it has neither.
@@ -206,11 +206,11 @@ var errRange = errors.New("response does not match the requested range")
 
 // validateRange validates the response to a request for a byte range, given as an offset and a
 // maximum length. It returns the size of the whole file.
-func validateRange(got *fetch.Response, offset, limit int64) (size int64, err error) {
-	n := int64(len(got.Body))
-	if got.Status == http.StatusOK && offset == 0 { // the server ignores Range
+func validateRange(resp *fetch.Response, offset, limit int64) (size int64, err error) {
+	n := int64(len(resp.Body))
+	if resp.Status == http.StatusOK && offset == 0 { // the server ignores Range
 		size = n
-	} else if size, err = parseRange(got.Header.Get("Content-Range"), offset, n); err != nil || got.Status != http.StatusPartialContent {
+	} else if size, err = parseRange(resp.Header.Get("Content-Range"), offset, n); err != nil || resp.Status != http.StatusPartialContent {
 		return 0, errRange
 	}
 	if n == 0 || n != min(limit, size-offset) {
@@ -222,11 +222,11 @@ func validateRange(got *fetch.Response, offset, limit int64) (size int64, err er
 // parseRange checks that a Content-Range header (RFC 9110, section 14.4) describes n bytes at the
 // given offset, and returns the size of the whole file.
 func parseRange(s string, offset, n int64) (size int64, err error) {
-	all, ok := strings.CutPrefix(s, fmt.Sprintf("bytes %d-%d/", offset, offset+n-1))
+	sizeText, ok := strings.CutPrefix(s, fmt.Sprintf("bytes %d-%d/", offset, offset+n-1))
 	if !ok {
 		return 0, errRange
 	}
-	if size, err = strconv.ParseInt(all, 10, 64); err != nil || size < offset+n || size > maxFileSize {
+	if size, err = strconv.ParseInt(sizeText, 10, 64); err != nil || size < offset+n || size > maxFileSize {
 		return 0, errRange
 	}
 	return size, nil

@@ -75,12 +75,12 @@ func Replan(members []Member, rtt RTT, previous []int) (parents []int) {
 		return n
 	}
 	parents = plan(members, rtt, previous)
-	for _, keep := range [][]int{uploaderParents, nil} {
+	for _, keptParents := range [][]int{uploaderParents, nil} {
 		if rootChildren(parents) <= members[0].Slots {
 			break
 		}
-		if other := plan(members, rtt, keep); rootChildren(other) < rootChildren(parents) {
-			parents = other
+		if alternative := plan(members, rtt, keptParents); rootChildren(alternative) < rootChildren(parents) {
+			parents = alternative
 		}
 	}
 	return parents
@@ -106,8 +106,8 @@ func plan(members []Member, rtt RTT, previous []int) (parents []int) {
 	for limit := slotVacancy; len(waiting) > 0 && limit <= overflowVacancy; limit++ {
 		// After any progress, start again with the best kind of vacancy. A newly placed member may
 		// be the only possible parent of a member that is still waiting.
-		before := len(waiting)
-		if waiting = t.placeAll(waiting, limit); len(waiting) < before {
+		waitingBefore := len(waiting)
+		if waiting = t.placeAll(waiting, limit); len(waiting) < waitingBefore {
 			limit = slotVacancy - 1
 		}
 	}
@@ -170,18 +170,18 @@ func (t *tree) order() []int {
 // placeAll places members in vacancies no worse than limit, and returns the members that are still
 // unplaced. It stops as soon as a placement exceeds a parent's slots, because the newly placed
 // member may have free slots for the remaining members.
-func (t *tree) placeAll(waiting []int, limit vacancy) (rest []int) {
+func (t *tree) placeAll(waiting []int, limit vacancy) (unplaced []int) {
 	for i, child := range waiting {
 		if t.positions[child].parent != None {
 			continue
 		}
 		if !t.place(child, limit, t.placed) {
-			rest = append(rest, child)
+			unplaced = append(unplaced, child)
 		} else if limit > slotVacancy {
-			return append(rest, waiting[i+1:]...)
+			return append(unplaced, waiting[i+1:]...)
 		}
 	}
-	return rest
+	return unplaced
 }
 
 // reattach gives a member its previous children, as long as it has room for them.
@@ -196,27 +196,27 @@ func (t *tree) reattach(parent int) {
 // place attaches a child to the best candidate parent, and reports whether it found one. It skips
 // candidates whose vacancy is worse than the limit.
 func (t *tree) place(child int, limit vacancy, candidates []int) bool {
-	best, kind, delay := None, limit, time.Duration(0)
+	best, bestVacancy, bestDelay := None, limit, time.Duration(0)
 	for _, parent := range candidates {
 		k := t.vacancy(parent, child)
-		if k > kind {
+		if k > bestVacancy {
 			continue
 		}
 		rtt, ok := t.rtt(parent, child)
-		if d := t.positions[parent].delay + rtt + hopCost; ok && (best == None || k < kind || d < delay) {
-			best, kind, delay = parent, k, d
+		if d := t.positions[parent].delay + rtt + hopCost; ok && (best == None || k < bestVacancy || d < bestDelay) {
+			best, bestVacancy, bestDelay = parent, k, d
 		}
 	}
 	if best == None {
 		return false
 	}
-	if kind == localVacancy {
+	if bestVacancy == localVacancy {
 		t.positions[best].localUsed++
 	} else {
 		t.positions[best].slotsUsed++
 	}
 	p := &t.positions[child]
-	p.parent, p.depth, p.delay = best, t.positions[best].depth+1, delay
+	p.parent, p.depth, p.delay = best, t.positions[best].depth+1, bestDelay
 	t.placed = append(t.placed, child)
 	t.reattach(child)
 	return true

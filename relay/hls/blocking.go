@@ -7,11 +7,11 @@ import (
 
 // awaitAnswer blocks until the target can be answered or the wait times out, and returns the
 // response.
-func (s *Server) awaitAnswer(ctx context.Context, t *target, query string, r *streamState, changed <-chan struct{}) Answer {
-	if !s.acquireSlot(r) {
+func (s *Server) awaitAnswer(ctx context.Context, t *target, query string, state *streamState, changed <-chan struct{}) Answer {
+	if !s.acquireSlot(state) {
 		return tooManyBlocked.answer(t.kind)
 	}
-	defer s.releaseSlot(r)
+	defer s.releaseSlot(state)
 	timeout := HoldFor
 	if t.kind == classicKind {
 		timeout = firstSegmentTimeout
@@ -47,19 +47,19 @@ func (s *Server) awaitAnswer(ctx context.Context, t *target, query string, r *st
 
 // acquireSlot reserves a slot for a held (blocking) request, within both the server's and the
 // stream's limit. It reports whether a slot was free. On success, the caller must call releaseSlot.
-func (s *Server) acquireSlot(r *streamState) bool {
+func (s *Server) acquireSlot(state *streamState) bool {
 	if s.heldRequests.Add(1) > int64(s.cfg.MaxHeld) {
 		s.heldRequests.Add(-1)
 		return false
 	}
-	if r.heldRequests.Add(1) > int64(s.cfg.MaxHeldPerLive) {
-		s.releaseSlot(r)
+	if state.heldRequests.Add(1) > int64(s.cfg.MaxHeldPerLive) {
+		s.releaseSlot(state)
 		return false
 	}
 	return true
 }
 
-func (s *Server) releaseSlot(r *streamState) {
-	r.heldRequests.Add(-1)
+func (s *Server) releaseSlot(state *streamState) {
+	state.heldRequests.Add(-1)
 	s.heldRequests.Add(-1)
 }

@@ -20,11 +20,11 @@ func (s *Server) Limit(c relay.Capacity) { s.capacity = c }
 // refusesNewViewer reports whether the answer is a multivariant playlist that must be withheld
 // because the node is full. Players request that playlist only when they start, so existing viewers
 // are never refused.
-func (s *Server) refusesNewViewer(q *Request, a *Answer) bool {
-	if a.kind != masterKind || a.Status != http.StatusOK || q.Method != http.MethodGet {
+func (s *Server) refusesNewViewer(req *Request, a *Answer) bool {
+	if a.kind != masterKind || a.Status != http.StatusOK || req.Method != http.MethodGet {
 		return false
 	}
-	id, _, _ := splitPath(q.Path)
+	id, _, _ := splitPath(req.Path)
 	stream, ok := s.hub.Stream(id)
-	return ok && s.capacity.AdmitLive(q.Query, stream) != nil
+	return ok && s.capacity.AdmitLive(req.Query, stream) != nil
 }

@@ -43,12 +43,12 @@ var errNotFetched = errors.New("failed to fetch the segment from another node")
 // another node, reading the segment fetches them.
 func (s *Server) originals(ctx context.Context, stream *live.Stream, w *live.Window) Originals {
 	return func(name m3u8.Name) (Original, bool) {
-		g := w.Segment(name.Number)
-		if g == nil || g.Init.Epoch != name.Epoch || !g.Complete || g.Size == 0 {
+		seg := w.Segment(name.Number)
+		if seg == nil || seg.Init.Epoch != name.Epoch || !seg.Complete || seg.Size == 0 {
 			return Original{}, false
 		}
-		o := OriginalOf(w.Rendition, g)
-		if f, ok := s.hub.(Fetcher); ok && g.Absent() {
+		o := OriginalOf(w.Rendition, seg)
+		if f, ok := s.hub.(Fetcher); ok && seg.Absent() {
 			o.Read = func() ([]byte, error) {
 				// Other viewers may be waiting for the result, so the fetch must continue if this
 				// viewer disconnects.
@@ -70,9 +70,9 @@ func (s *Server) originals(ctx context.Context, stream *live.Stream, w *live.Win
 // canceled. It includes segments that are no longer listed, because a lagging player may still be
 // loading them.
 func (s *Server) appendDerivedHashes(ctx context.Context, b []byte, stream *live.Stream, w *live.Window) []byte {
-	all, find := w.Merged(), s.originals(ctx, stream, w)
-	for i := len(all) - 1; i >= 0 && ctx.Err() == nil; i-- {
-		name := m3u8.ClassicName(w.Rendition, all[i])
+	merged, find := w.Merged(), s.originals(ctx, stream, w)
+	for i := len(merged) - 1; i >= 0 && ctx.Err() == nil; i-- {
+		name := m3u8.ClassicName(w.Rendition, merged[i])
 		if name.IsOriginal() {
 			continue
 		}

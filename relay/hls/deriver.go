@@ -60,7 +60,7 @@ type Deriver struct {
 
 	mu    sync.Mutex
 	files *simplelru.LRU[string, []byte]
-	size  int // total size of the cached files, in bytes
+	cachedBytes  int // total size of the cached files, in bytes
 }
 
 // NewDeriver returns a Deriver with empty caches.
@@ -69,7 +69,7 @@ func NewDeriver() *Deriver {
 	// The constructors fail only if the size is not positive.
 	d.sums, _ = lru.New[string, [sha256.Size]byte](maxDerivedSums)
 	d.fillers, _ = lru.New[string, *repack.Filler](maxFillers)
-	d.files, _ = simplelru.NewLRU(maxDerivedFiles, func(_ string, data []byte) { d.size -= cap(data) })
+	d.files, _ = simplelru.NewLRU(maxDerivedFiles, func(_ string, data []byte) { d.cachedBytes -= cap(data) })
 	return d
 }
 
@@ -114,7 +114,7 @@ func (d *Deriver) store(key string, data []byte) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.files.Add(key, data)
-	for d.size += cap(data); d.size > maxDerivedBytes && d.files.Len() > 1; {
+	for d.cachedBytes += cap(data); d.cachedBytes > maxDerivedBytes && d.files.Len() > 1; {
 		d.files.RemoveOldest()
 	}
 }
@@ -146,12 +146,12 @@ func (d *Deriver) derive(scope string, name m3u8.Derived, find Originals) (data 
 
 // buildFiller returns a filler as fragmented MP4. beforeBreak is the last segment before the break.
 // The filler also needs the most recent keyframe, which may be in an earlier segment.
-func (d *Deriver) buildFiller(scope string, name m3u8.Derived, tracks []media.Track, last Original, find Originals) ([]byte, error) {
+func (d *Deriver) buildFiller(scope string, name m3u8.Derived, tracks []media.Track, beforeBreak Original, find Originals) ([]byte, error) {
 	cacheKey := scope + "/" + name.Name.String()
 	if f, ok := d.fillers.Get(cacheKey); ok {
 		return f.Segment(name.Filler, live.FillerDuration)
 	}
-	keySegment, ok := last, true
+	keySegment, ok := beforeBreak, true
 	for earlier := name.Name; !keySegment.Independent; {
 		earlier.Number--
 		if keySegment, ok = find(earlier); !ok || name.Number-earlier.Number >= live.MaxGroup {
@@ -163,12 +163,12 @@ func (d *Deriver) buildFiller(scope string, name m3u8.Derived, tracks []media.Tr
 		return nil, err
 	}
 	lastData := keyData
-	if !last.Independent {
-		if lastData, err = last.Read(); err != nil {
+	if !beforeBreak.Independent {
+		if lastData, err = beforeBreak.Read(); err != nil {
 			return nil, err
 		}
 	}
-	f, err := repack.NewFiller(tracks, keyData, lastData, last.End)
+	f, err := repack.NewFiller(tracks, keyData, lastData, beforeBreak.End)
 	if err != nil {
 		return nil, err
 	}

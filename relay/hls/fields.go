@@ -60,10 +60,10 @@ const (
 // playlistFields holds the header fields of a playlist, uncompressed and gzipped.
 type playlistFields [2]*Fields
 
-func newPlaylistFields(cache string) playlistFields {
+func newPlaylistFields(cacheControl string) playlistFields {
 	pairs := []string{
 		"Content-Type", "application/vnd.apple.mpegurl",
-		"Cache-Control", cache,
+		"Cache-Control", cacheControl,
 		"Vary", "Accept-Encoding",
 	}
 	return playlistFields{newFields(pairs...), newFields(append(pairs, "Content-Encoding", "gzip")...)}

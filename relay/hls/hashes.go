@@ -46,15 +46,15 @@ func (s *Server) answerHashes(ctx context.Context, t *target) Answer {
 		}
 		missing, b = appendMergedHashes(missing, b, w)
 		b = s.appendDerivedHashes(hashCtx, b, stream, w)
-		for g := w.Last(); g != nil; g = w.Segment(g.Number - 1) {
-			if !g.Complete || g.Size == 0 {
+		for seg := w.Last(); seg != nil; seg = w.Segment(seg.Number - 1) {
+			if !seg.Complete || seg.Size == 0 {
 				continue
 			}
-			name := m3u8.Name{Sort: m3u8.SegmentFile, Rendition: r, Epoch: g.Init.Epoch, Number: g.Number}
-			if sum, ok := g.SHA256(); ok {
+			name := m3u8.Name{Sort: m3u8.SegmentFile, Rendition: r, Epoch: seg.Init.Epoch, Number: seg.Number}
+			if sum, ok := seg.SHA256(); ok {
 				b = AppendHash(b, name, &sum)
-			} else if g.Number >= w.First().Number {
-				missing = append(missing, missingSegment{g, name})
+			} else if seg.Number >= w.First().Number {
+				missing = append(missing, missingSegment{seg, name})
 			}
 		}
 	}
@@ -76,24 +76,24 @@ type missingSegment struct {
 
 // appendFetchedHashes fetches the given segments in order and appends their hashes to b. It omits
 // segments that do not arrive in time.
-func (s *Server) appendFetchedHashes(ctx context.Context, b []byte, stream *live.Stream, all []missingSegment) []byte {
+func (s *Server) appendFetchedHashes(ctx context.Context, b []byte, stream *live.Stream, missing []missingSegment) []byte {
 	f, ok := s.hub.(Fetcher)
-	if r := s.streams.get(stream); !ok || len(all) == 0 || !s.acquireSlot(r) {
+	if state := s.streams.get(stream); !ok || len(missing) == 0 || !s.acquireSlot(state) {
 		return b
 	} else {
-		defer s.releaseSlot(r)
+		defer s.releaseSlot(state)
 	}
 	ctx, cancel := context.WithTimeout(ctx, hashTimeout)
 	defer cancel()
 	defer context.AfterFunc(s.stopping, cancel)()
-	for _, l := range all {
-		data, err := fetchFile(ctx, f, stream.ID(), l.name)
+	for _, item := range missing {
+		data, err := fetchFile(ctx, f, stream.ID(), item.name)
 		if err != nil {
 			continue
 		}
 		sum := sha256.Sum256(data)
-		l.segment.SetSHA256(sum)
-		b = AppendHash(b, l.name, &sum)
+		item.segment.SetSHA256(sum)
+		b = AppendHash(b, item.name, &sum)
 	}
 	return b
 }

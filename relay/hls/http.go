@@ -8,14 +8,14 @@ import (
 
 // ServeHTTP serves requests under Prefix from memory, or passes them to the archive.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	q := Request{
+	req := Request{
 		Method: r.Method, Path: r.URL.Path, Query: r.URL.RawQuery,
 		AcceptEncoding: headerValue(r.Header, "Accept-Encoding"), Secure: r.TLS != nil,
 	}
 	if len(r.Header["If-Range"]) == 0 {
-		q.Range = headerValue(r.Header, "Range")
+		req.Range = headerValue(r.Header, "Range")
 	}
-	a := s.Answer(r.Context(), &q)
+	a := s.Answer(r.Context(), &req)
 	if a.tryArchive {
 		s.archive.ServeHTTP(w, r)
 		return

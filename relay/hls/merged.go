@@ -38,15 +38,15 @@ func (s *Server) fetchMerged(ctx context.Context, f Fetcher, t *target, failure 
 
 // fetchFile is like Fetcher.Fetch, but also accepts the name of a merged file.
 func fetchFile(ctx context.Context, f Fetcher, id media.LiveID, name m3u8.Name) ([]byte, error) {
-	var all []byte
+	var merged []byte
 	for _, n := range name.Split() {
 		data, err := f.Fetch(ctx, id, n)
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, data...)
+		merged = append(merged, data...)
 	}
-	return all, nil
+	return merged, nil
 }
 
 // appendMergedHashes appends the known hashes of a window's merged files to b. Merged files with an

@@ -27,8 +27,8 @@ const (
 
 var kindNames = [...]string{"other", "playlist", "delta", "classic", "master", "init", "segment", "part", "steering", "hashes"}
 
-// kinds maps each type of media file to its kind.
-var kinds = [...]kind{m3u8.InitFile: initKind, m3u8.SegmentFile: segmentKind, m3u8.PartFile: partKind, m3u8.MergedFile: segmentKind}
+// kindOfFile maps each type of media file to its kind.
+var kindOfFile = [...]kind{m3u8.InitFile: initKind, m3u8.SegmentFile: segmentKind, m3u8.PartFile: partKind, m3u8.MergedFile: segmentKind}
 
 // classNames labels the response classes. A viewer who leaves during a held request counts as
 // "gone", not as an error.

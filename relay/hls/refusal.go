@@ -11,7 +11,7 @@ import (
 type refusal struct {
 	status int
 	fields *Fields
-	length []string
+	contentLength []string
 	body   []byte
 }
 
@@ -33,7 +33,7 @@ func bodyRefusal(status int, body []byte, pairs []string) *refusal {
 }
 
 func (r *refusal) answer(k kind) Answer {
-	return Answer{Status: r.status, Fields: r.fields, ContentLength: r.length, Body: bytesBody(r.body), kind: k}
+	return Answer{Status: r.status, Fields: r.fields, ContentLength: r.contentLength, Body: bytesBody(r.body), kind: k}
 }
 
 var (

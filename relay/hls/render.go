@@ -43,16 +43,16 @@ type playlistCache struct {
 // playlist does not exist.
 type renderedPlaylist struct {
 	data     []byte
-	length   []string     // Content-Length value
+	contentLength   []string     // Content-Length value
 	pathways *pathwayList // the pathways that a multivariant playlist lists
 }
 
-func newRenderedPlaylist(data []byte, r *pathwayList) *renderedPlaylist {
-	return &renderedPlaylist{data, []string{decimal(int64(len(data)))}, r}
+func newRenderedPlaylist(data []byte, pathways *pathwayList) *renderedPlaylist {
+	return &renderedPlaylist{data, []string{decimal(int64(len(data)))}, pathways}
 }
 
-func boolIndex(gzip bool) int {
-	if gzip {
+func boolIndex(b bool) int {
+	if b {
 		return 1
 	}
 	return 0
@@ -68,7 +68,7 @@ type renderer struct {
 
 // playlist returns a playlist from the cache, rendering it if necessary. The cache must belong to
 // window w. The secure flag is true for a request over TLS.
-func (wr *renderer) playlist(p *playlistCache, s *live.Stream, w *live.Window, form playlistForm, gzip, secure bool) *renderedPlaylist {
+func (rd *renderer) playlist(p *playlistCache, s *live.Stream, w *live.Window, form playlistForm, gzip, secure bool) *renderedPlaylist {
 	if form == deltaForm && !m3u8.CanSkip(w) {
 		form = fullForm
 	}
@@ -77,7 +77,7 @@ func (wr *renderer) playlist(p *playlistCache, s *live.Stream, w *live.Window, f
 	}
 	var r *pathwayList
 	if form.isMaster() {
-		r = wr.steer.livePathways(secure)
+		r = rd.steer.livePathways(secure)
 	}
 	if t := p.texts[form][boolIndex(gzip)].Load(); t != nil && t.pathways == r {
 		return t
@@ -85,32 +85,32 @@ func (wr *renderer) playlist(p *playlistCache, s *live.Stream, w *live.Window, f
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	plain := p.getOrRender(form, false, r, func() []byte {
-		defer wr.metrics.timeRender(time.Now())
-		return wr.render(s, w, form, r)
+		defer rd.metrics.timeRender(time.Now())
+		return rd.render(s, w, form, r)
 	})
 	if !gzip || len(plain.data) == 0 {
 		return plain
 	}
 	return p.getOrRender(form, true, r, func() []byte {
-		defer wr.metrics.timeCompress(time.Now())
-		return wr.gzip.Compress(plain.data)
+		defer rd.metrics.timeCompress(time.Now())
+		return rd.gzip.Compress(plain.data)
 	})
 }
 
 // getOrRender returns a cached playlist. On a miss, or if the pathways have changed, it calls the
 // render function. The caller must hold p.mu.
-func (p *playlistCache) getOrRender(form playlistForm, gzip bool, r *pathwayList, render func() []byte) *renderedPlaylist {
+func (p *playlistCache) getOrRender(form playlistForm, gzip bool, pathways *pathwayList, render func() []byte) *renderedPlaylist {
 	slot := &p.texts[form][boolIndex(gzip)]
 	t := slot.Load()
-	if t == nil || t.pathways != r {
-		t = newRenderedPlaylist(render(), r)
+	if t == nil || t.pathways != pathways {
+		t = newRenderedPlaylist(render(), pathways)
 		slot.Store(t)
 	}
 	return t
 }
 
 // render renders a playlist. The result is empty if that playlist does not exist yet.
-func (wr *renderer) render(s *live.Stream, w *live.Window, form playlistForm, r *pathwayList) []byte {
+func (rd *renderer) render(s *live.Stream, w *live.Window, form playlistForm, r *pathwayList) []byte {
 	if form == classicForm {
 		text, _ := m3u8.AppendClassic(make([]byte, 0, estimateSize(w, false)), w)
 		return text
@@ -142,7 +142,7 @@ func (wr *renderer) render(s *live.Stream, w *live.Window, form playlistForm, r 
 	} else if !w.First().Complete {
 		return nil
 	}
-	m.PartHoldBack = wr.cfg.partHoldBack(m.SharedPartTarget)
+	m.PartHoldBack = rd.cfg.partHoldBack(m.SharedPartTarget)
 	if form == deltaForm || form == noPartsDeltaForm {
 		text, _ := m3u8.AppendDelta(make([]byte, 0, estimateSize(w, true)), &m)
 		return text
@@ -152,10 +152,10 @@ func (wr *renderer) render(s *live.Stream, w *live.Window, form playlistForm, r 
 
 // answerWithToken responds with a playlist that has the viewer's token in every URI. It is built
 // for each request and never shared.
-func (wr *renderer) answerWithToken(t *target, shared *renderedPlaylist) Answer {
+func (rd *renderer) answerWithToken(t *target, shared *renderedPlaylist) Answer {
 	data := m3u8.AppendToken(make([]byte, 0, len(shared.data)*3), shared.data, t.token)
 	if t.gzip {
-		data = wr.gzip.Compress(data)
+		data = rd.gzip.Compress(data)
 	}
 	return Answer{
 		Status: http.StatusOK, Fields: privatePlaylistFields.forEncoding(t.gzip), ContentLength: []string{decimal(int64(len(data)))},
@@ -164,9 +164,9 @@ func (wr *renderer) answerWithToken(t *target, shared *renderedPlaylist) Answer 
 }
 
 // estimateSize estimates a playlist's size in bytes, for use as a buffer capacity.
-func estimateSize(w *live.Window, parts bool) int {
+func estimateSize(w *live.Window, withParts bool) int {
 	n := 600 + 120*len(w.Segments)
-	if parts {
+	if withParts {
 		last := w.Segments[max(0, len(w.Segments)-4):]
 		for _, s := range last {
 			n += 80 * len(s.Parts)
@@ -189,11 +189,11 @@ func appendRenditionReports(dst []m3u8.RenditionReport, s *live.Stream, w *live.
 		if r.ID == w.Rendition {
 			continue
 		}
-		o := s.Window(r.ID)
-		if o == nil || partsTooLong(init, r) && !o.First().Complete {
+		otherWindow := s.Window(r.ID)
+		if otherWindow == nil || partsTooLong(init, r) && !otherWindow.First().Complete {
 			continue
 		}
-		last := o.Last()
+		last := otherWindow.Last()
 		report := m3u8.RenditionReport{URI: variantURI(init, r), Segment: last.Number, Part: len(last.Parts) - 1}
 		if partsTooLong(init, r) {
 			if report.Part = -1; !last.Complete {
@@ -235,7 +235,7 @@ func mediaPlaylistName(r media.RenditionID, classic bool) string {
 // a player that reads the playlist at the start of a stream never reloads it.
 func Variants(s *live.Stream, w *live.Window, uri func(media.RenditionID) string) []m3u8.Variant {
 	rates := s.Info().Rates
-	var all []m3u8.Variant
+	var variants []m3u8.Variant
 	for _, variant := range s.Variants(w.Last().Init) {
 		r, init := variant.ID, variant.Init
 		v := m3u8.Variant{
@@ -256,7 +256,7 @@ func Variants(s *live.Stream, w *live.Window, uri func(media.RenditionID) string
 		if v.Bandwidth == 0 { // nothing measured yet
 			v.Bandwidth = declaredBitRate
 		}
-		all = append(all, v)
+		variants = append(variants, v)
 	}
-	return all
+	return variants
 }

@@ -74,21 +74,21 @@ type directives struct {
 
 // parseRequest parses a request. If it returns noFile with t.live set, the path names a stream but
 // not a file that is served from memory.
-func parseRequest(q *Request) (t target, refused *refusal) {
-	t.kind, t.secure = otherKind, q.Secure
-	if q.Method != http.MethodGet && q.Method != http.MethodHead {
+func parseRequest(req *Request) (t target, refused *refusal) {
+	t.kind, t.secure = otherKind, req.Secure
+	if req.Method != http.MethodGet && req.Method != http.MethodHead {
 		return t, badMethod
 	}
-	id, file, ok := splitPath(q.Path)
+	id, file, ok := splitPath(req.Path)
 	if !ok {
 		return t, noFile
 	}
 	t.live = id
 	if name, ok := m3u8.ParseDerived(file); ok {
 		t.derived, t.name, t.rendition = name, name.Name, name.Rendition
-		t.kind = kinds[name.Sort]
-		if q.Method == http.MethodGet { // other methods ignore Range (RFC 9110, section 14.2)
-			t.rangeHeader = q.Range
+		t.kind = kindOfFile[name.Sort]
+		if req.Method == http.MethodGet { // other methods ignore Range (RFC 9110, section 14.2)
+			t.rangeHeader = req.Range
 		}
 		return t, nil
 	}
@@ -97,22 +97,22 @@ func parseRequest(q *Request) (t target, refused *refusal) {
 		t.kind, t.form, t.rendition = masterKind, masterForm, media.Main
 	case file == classicFile:
 		t.kind, t.form, t.rendition = masterKind, classicMasterForm, media.Main
-		if m3u8.HasRewind(q.Query) {
+		if m3u8.HasRewind(req.Query) {
 			t.form = rewindMasterForm
 		}
 	case file == steeringFile:
-		t.kind, t.pathway = steeringKind, pathwayOf(q.Query)
+		t.kind, t.pathway = steeringKind, pathwayOf(req.Query)
 		return t, nil
 	case file == HashFile:
-		t.kind, t.rewind = hashesKind, m3u8.HasRewind(q.Query)
+		t.kind, t.rewind = hashesKind, m3u8.HasRewind(req.Query)
 		return t, nil
 	case strings.HasPrefix(file, classicPrefix) && strings.HasSuffix(file, playlistSuffix):
-		t.kind, t.form, t.rewind = classicKind, classicForm, m3u8.HasRewind(q.Query)
+		t.kind, t.form, t.rewind = classicKind, classicForm, m3u8.HasRewind(req.Query)
 		t.rendition = media.RenditionID(file[len(classicPrefix) : len(file)-len(playlistSuffix)])
 	case strings.HasSuffix(file, playlistSuffix) && strings.IndexByte(file, '-') < 0 && file != rewindFile:
 		t.kind, t.form = playlistKind, fullForm
 		t.rendition = media.RenditionID(file[:len(file)-len(playlistSuffix)])
-		if t.directives, refused = parseDirectives(q.Query); refused != nil {
+		if t.directives, refused = parseDirectives(req.Query); refused != nil {
 			return t, refused
 		}
 		if t.skip {
@@ -127,7 +127,7 @@ func parseRequest(q *Request) (t target, refused *refusal) {
 	default:
 		return t, noFile
 	}
-	t.gzip = AcceptsGzip(q.AcceptEncoding)
+	t.gzip = AcceptsGzip(req.AcceptEncoding)
 	return t, nil
 }
 

@@ -57,7 +57,7 @@ func TestParseDirectives(t *testing.T) {
 
 func TestSortsHaveKinds(t *testing.T) {
 	for sort, want := range map[m3u8.FileKind]string{m3u8.InitFile: "init", m3u8.SegmentFile: "segment", m3u8.PartFile: "part"} {
-		if got := kindNames[kinds[sort]]; got != want {
+		if got := kindNames[kindOfFile[sort]]; got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -48,10 +48,10 @@ func (b *Body) Len() int64 { return b.to - b.from }
 
 // Append appends the body's pieces, for a vectored write.
 func (b *Body) Append(dst [][]byte) [][]byte {
-	at := int64(0)
+	offset := int64(0)
 	add := func(piece []byte) {
-		from, to := max(b.from-at, 0), min(b.to-at, int64(len(piece)))
-		at += int64(len(piece))
+		from, to := max(b.from-offset, 0), min(b.to-offset, int64(len(piece)))
+		offset += int64(len(piece))
 		if from < to {
 			dst = append(dst, piece[from:to])
 		}

@@ -70,9 +70,9 @@ func (s *Server) Close() { s.stop() }
 
 // Answer responds to a request from memory. It may block for up to HoldFor (longer at the start of
 // a broadcast), or until ctx ends, which is taken to mean that the client has left.
-func (s *Server) Answer(ctx context.Context, q *Request) Answer {
-	a := s.answer(ctx, q)
-	if s.refusesNewViewer(q, &a) {
+func (s *Server) Answer(ctx context.Context, req *Request) Answer {
+	a := s.answer(ctx, req)
+	if s.refusesNewViewer(req, &a) {
 		a = serverFull.answer(masterKind)
 	}
 	if a.tryArchive = a.tryArchive && s.archive != nil; !a.tryArchive {
@@ -81,14 +81,14 @@ func (s *Server) Answer(ctx context.Context, q *Request) Answer {
 	return a
 }
 
-func (s *Server) answer(ctx context.Context, q *Request) Answer {
-	if q.Method == http.MethodOptions {
+func (s *Server) answer(ctx context.Context, req *Request) Answer {
+	if req.Method == http.MethodOptions {
 		return preflightAnswer
 	}
-	t, refused := parseRequest(q)
+	t, refused := parseRequest(req)
 	if s.gate != nil && t.live != "" {
 		var denied *refusal
-		if t.token, denied = s.admit(t.live, q.Query); denied != nil {
+		if t.token, denied = s.admit(t.live, req.Query); denied != nil {
 			return denied.answer(t.kind)
 		}
 	}
@@ -103,7 +103,7 @@ func (s *Server) answer(ctx context.Context, q *Request) Answer {
 	s.follow(ctx, t.live)
 	if s.awaitStart(ctx, &t) && s.gate != nil {
 		// The stream may have been made private meanwhile.
-		if t.token, refused = s.admit(t.live, q.Query); refused != nil {
+		if t.token, refused = s.admit(t.live, req.Query); refused != nil {
 			return refused.answer(t.kind)
 		}
 	}
@@ -119,19 +119,19 @@ func (s *Server) answer(ctx context.Context, q *Request) Answer {
 	if changed == nil {
 		return s.fetchIfAbsent(ctx, &t, a, r)
 	}
-	return s.awaitAnswer(ctx, &t, q.Query, r, changed)
+	return s.awaitAnswer(ctx, &t, req.Query, r, changed)
 }
 
 // fetchIfAbsent fetches the answer's bytes if they are on another node, and otherwise returns the
 // answer unchanged. The fetch counts as a held request, because the link may be slow.
-func (s *Server) fetchIfAbsent(ctx context.Context, t *target, a Answer, r *streamState) Answer {
+func (s *Server) fetchIfAbsent(ctx context.Context, t *target, a Answer, state *streamState) Answer {
 	if !a.onOtherNode {
 		return a
 	}
-	if !s.acquireSlot(r) {
+	if !s.acquireSlot(state) {
 		return tooManyBlocked.answer(t.kind)
 	}
-	defer s.releaseSlot(r)
+	defer s.releaseSlot(state)
 	return s.fetchFromNode(ctx, t, a)
 }
 
@@ -176,7 +176,7 @@ func (s *Server) follow(ctx context.Context, id media.LiveID) {
 
 // resolve returns a response or, if the request must wait, the stream's state and a channel that is
 // closed on the next change.
-func (s *Server) resolve(t *target) (a Answer, r *streamState, changed <-chan struct{}) {
+func (s *Server) resolve(t *target) (a Answer, state *streamState, changed <-chan struct{}) {
 	stream, ok := s.hub.Stream(t.live)
 	if !ok {
 		return archiveFallback(noStream, t), nil, nil
@@ -188,7 +188,7 @@ func (s *Server) resolve(t *target) (a Answer, r *streamState, changed <-chan st
 		a.tryArchive = t.kind == initKind || t.kind == segmentKind
 		return a, nil, nil
 	}
-	r = s.streams.get(stream)
+	state = s.streams.get(stream)
 	wait := false
 	switch t.name.Sort {
 	case m3u8.InitFile:
@@ -200,12 +200,12 @@ func (s *Server) resolve(t *target) (a Answer, r *streamState, changed <-chan st
 	case m3u8.PartFile:
 		a, wait = s.part(t, w)
 	default:
-		a, wait = s.playlist(t, r, stream, w)
+		a, wait = s.playlist(t, state, stream, w)
 	}
 	if wait {
-		return a, r, w.Changed()
+		return a, state, w.Changed()
 	}
-	return a, r, nil
+	return a, state, nil
 }
 
 // archiveFallback returns an error that lets the archive try the request. Parts are excluded,
@@ -261,7 +261,7 @@ func (s *Server) playlist(t *target, r *streamState, stream *live.Stream, w *liv
 		return s.renderer.answerWithToken(t, text), false
 	}
 	return Answer{
-		Status: http.StatusOK, Fields: cache.forEncoding(t.gzip), ContentLength: text.length,
+		Status: http.StatusOK, Fields: cache.forEncoding(t.gzip), ContentLength: text.contentLength,
 		Body: bytesBody(text.data), kind: t.kind,
 	}, false
 }

@@ -53,7 +53,7 @@ type Steering struct {
 	busyRequests atomic.Uint32    // counts requests from busy pathways, to move one in steerAwayRatio
 
 	mu   sync.Mutex
-	last [2]*pathwayList // cached pathways of live streams, for HTTP and HTTPS
+	livePathwayCache [2]*pathwayList // cached pathways of live streams, for HTTP and HTTPS
 }
 
 // NewSteering returns a Steering for content other than live streams in memory. See Server.Steer
@@ -85,18 +85,18 @@ type candidate struct {
 // candidates returns the pathways that may be offered to a player. This node comes first, followed
 // by the reachable nodes. Other nodes must use the request's scheme, because browsers block HTTP on
 // an HTTPS page. The result is nil if the player would have no choice of pathways.
-func (st *Steering) candidates(s *Show) []candidate {
+func (st *Steering) candidates(show *Show) []candidate {
 	if st.pathways == nil {
 		return nil
 	}
 	known := st.pathways()
 	// A proxy may terminate TLS in front of this node, so also check the node's own URL.
 	scheme := "http"
-	if s.Secure || slices.ContainsFunc(known, func(p Pathway) bool { return p.Own && strings.HasPrefix(p.URL, "https:") }) {
+	if show.Secure || slices.ContainsFunc(known, func(p Pathway) bool { return p.Own && strings.HasPrefix(p.URL, "https:") }) {
 		scheme = "https"
 	}
 	urlCount, hasSelf := 0, false
-	all := make([]candidate, 0, len(known))
+	candidates := make([]candidate, 0, len(known))
 	for _, p := range known {
 		if !m3u8.IsPathway(p.ID) {
 			continue
@@ -107,16 +107,16 @@ func (st *Steering) candidates(s *Show) []candidate {
 			urlCount++
 		}
 		if hasSelf = hasSelf || p.Own; p.Own || valid && u.Scheme == scheme {
-			all = append(all, candidate{p, s.Holds != nil && s.Holds(&p)})
+			candidates = append(candidates, candidate{p, show.Holds != nil && show.Holds(&p)})
 		}
 	}
-	if urlCount < 2 || len(all) < 2 || !hasSelf {
+	if urlCount < 2 || len(candidates) < 2 || !hasSelf {
 		return nil
 	}
-	slices.SortFunc(all, func(a, b candidate) int {
+	slices.SortFunc(candidates, func(a, b candidate) int {
 		return cmp.Or(trueFirst(a.Own, b.Own), trueFirst(a.Up, b.Up), trueFirst(a.Leaving, b.Leaving), trueFirst(a.hasStream, b.hasStream), cmp.Compare(a.ID, b.ID))
 	})
-	return all
+	return candidates
 }
 
 // trueFirst is a comparison function that sorts true before false.
@@ -155,19 +155,19 @@ func (st *Steering) livePathways(secure bool) *pathwayList {
 	current := toPathways(all, "")
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	last := &st.last[boolIndex(secure)]
+	last := &st.livePathwayCache[boolIndex(secure)]
 	if *last == nil || !slices.Equal((*last).pathways, current) {
 		*last = &pathwayList{current}
 	}
 	return *last
 }
 
-// appendMaster renders a live stream's multivariant playlist. r may be nil.
-func (r *pathwayList) appendMaster(id media.LiveID, variants []m3u8.Variant) []byte {
-	if r == nil {
+// appendMaster renders a live stream's multivariant playlist. l may be nil.
+func (l *pathwayList) appendMaster(id media.LiveID, variants []m3u8.Variant) []byte {
+	if l == nil {
 		return m3u8.AppendMultivariant(nil, variants...)
 	}
-	all := slices.Clone(r.pathways)
+	all := slices.Clone(l.pathways)
 	for i := range all {
 		if all[i].Base != "" {
 			all[i].Base += string(id) + "/"
@@ -177,16 +177,16 @@ func (r *pathwayList) appendMaster(id media.LiveID, variants []m3u8.Variant) []b
 }
 
 // Steers reports whether there is a choice of pathways.
-func (st *Steering) Steers(s *Show) bool { return st.candidates(s) != nil }
+func (st *Steering) Steers(show *Show) bool { return st.candidates(show) != nil }
 
 // Playlist adds the pathways to a playlist from m3u8.AppendMultivariant. If there is no choice, it
 // returns the playlist unchanged.
-func (st *Steering) Playlist(s *Show, playlist []byte) []byte {
-	all := st.candidates(s)
-	if all == nil {
+func (st *Steering) Playlist(show *Show, playlist []byte) []byte {
+	candidates := st.candidates(show)
+	if candidates == nil {
 		return playlist
 	}
-	steered, ok := m3u8.AppendPathways(nil, playlist, s.File, toPathways(all, s.ID))
+	steered, ok := m3u8.AppendPathways(nil, playlist, show.File, toPathways(candidates, show.ID))
 	if !ok {
 		return playlist
 	}
@@ -198,22 +198,22 @@ const ManifestType = "application/vnd.apple.steering-list"
 
 // Manifest returns the steering manifest for a request with the given query, or false if there is
 // no choice of pathways.
-func (st *Steering) Manifest(s *Show, query string) ([]byte, bool) {
-	return st.manifest(s, pathwayOf(query))
+func (st *Steering) Manifest(show *Show, query string) ([]byte, bool) {
+	return st.manifest(show, pathwayOf(query))
 }
 
-func (st *Steering) manifest(s *Show, pathway string) ([]byte, bool) {
-	all := st.candidates(s)
-	if all == nil {
+func (st *Steering) manifest(show *Show, pathway string) ([]byte, bool) {
+	candidates := st.candidates(show)
+	if candidates == nil {
 		return nil, false
 	}
-	order := st.rank(all, pathway)
-	reload := s.File
-	if best := &order[0]; !all[0].Up && !best.Own { // move manifest reloads off this node too
-		reload = strings.TrimRight(best.URL, "/") + Prefix + string(s.ID) + "/" + s.File
+	order := st.rank(candidates, pathway)
+	reload := show.File
+	if best := &order[0]; !candidates[0].Up && !best.Own { // move manifest reloads off this node too
+		reload = strings.TrimRight(best.URL, "/") + Prefix + string(show.ID) + "/" + show.File
 	}
-	if s.Token != "" {
-		reload += "?" + m3u8.TokenKey + "=" + s.Token
+	if show.Token != "" {
+		reload += "?" + m3u8.TokenKey + "=" + show.Token
 	}
 	m := m3u8.SteeringManifest{TTL: steeringTTL, Reload: reload}
 	for i := range order {
@@ -242,9 +242,9 @@ func (s *Server) answerSteering(t *target) Answer {
 // The player's current pathway ("" if unknown) stays first if a higher load is its only
 // disadvantage. The exception is a busy node (see busyLoad): if the best node is not busy, some of
 // the players are moved there.
-func (st *Steering) rank(all []candidate, current string) []candidate {
+func (st *Steering) rank(candidates []candidate, current string) []candidate {
 	var up, leaving []candidate
-	for _, c := range all {
+	for _, c := range candidates {
 		switch {
 		case c.Up:
 			up = append(up, c)
@@ -259,7 +259,7 @@ func (st *Steering) rank(all []candidate, current string) []candidate {
 	slices.SortFunc(up, compare)
 	slices.SortFunc(leaving, compare)
 	if len(up)+len(leaving) == 0 {
-		return all[:1] // this node, which must be reachable because it received the request
+		return candidates[:1] // this node, which must be reachable because it received the request
 	}
 	i := slices.IndexFunc(up, func(c candidate) bool { return c.ID == current })
 	// Move the current pathway to the front if it ranks lower only because of its load, unless this

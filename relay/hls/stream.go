@@ -45,20 +45,20 @@ type streamStates struct {
 
 // get returns a stream's state, creating it if necessary. A stream that was dropped and reopened is
 // a different live.Stream, and gets a new state.
-func (rs *streamStates) get(s *live.Stream) *streamState {
-	rs.mu.RLock()
-	r := rs.all[s.ID()]
-	rs.mu.RUnlock()
-	if r != nil && r.stream.Value() == s {
-		return r
+func (ss *streamStates) get(s *live.Stream) *streamState {
+	ss.mu.RLock()
+	state := ss.all[s.ID()]
+	ss.mu.RUnlock()
+	if state != nil && state.stream.Value() == s {
+		return state
 	}
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
-	if r = rs.all[s.ID()]; r != nil && r.stream.Value() == s {
-		return r
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	if state = ss.all[s.ID()]; state != nil && state.stream.Value() == s {
+		return state
 	}
-	maps.DeleteFunc(rs.all, func(_ media.LiveID, r *streamState) bool { return r.stream.Value() == nil })
-	r = &streamState{stream: weak.Make(s), caches: map[media.RenditionID]*playlistCache{}}
-	rs.all[s.ID()] = r
-	return r
+	maps.DeleteFunc(ss.all, func(_ media.LiveID, state *streamState) bool { return state.stream.Value() == nil })
+	state = &streamState{stream: weak.Make(s), caches: map[media.RenditionID]*playlistCache{}}
+	ss.all[s.ID()] = state
+	return state
 }

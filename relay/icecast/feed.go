@@ -49,7 +49,7 @@ type feed struct {
 	epoch       media.Epoch // epoch of the last chunk
 	segment     uint64      // segment number of the last chunk
 	pending     []block     // not yet published to the ring
-	lastAudio   time.Time
+	lastAudioAt   time.Time
 	filledUntil time.Time // audio or silence has been sent up to this time
 }
 
@@ -57,7 +57,7 @@ func newFeed(s *Server, key feedKey, c media.Codec) *feed {
 	now := time.Now()
 	return &feed{
 		feedKey: key, server: s, codec: c, ring: newRing(), ready: make(chan struct{}),
-		reader: windowReader{source: s.opts.Source, id: key.stream}, lastAudio: now, filledUntil: now,
+		reader: windowReader{source: s.opts.Source, id: key.stream}, lastAudioAt: now, filledUntil: now,
 	}
 }
 
@@ -89,13 +89,13 @@ func (f *feed) run() {
 // publishNext publishes the stream's new audio, or silence if the audio is overdue. After an error,
 // the ring has ended.
 func (f *feed) publishNext() error {
-	chunks, live := f.reader.next(f.server.ctx)
+	chunks, isLive := f.reader.next(f.server.ctx)
 	err := f.addChunks(chunks)
 	now := time.Now()
-	switch sinceAudio := now.Sub(f.lastAudio); {
+	switch sinceAudio := now.Sub(f.lastAudioAt); {
 	case len(f.pending) > 0:
-		f.lastAudio, f.filledUntil = now, now
-	case !live && sinceAudio >= offAirTimeout:
+		f.lastAudioAt, f.filledUntil = now, now
+	case !isLive && sinceAudio >= offAirTimeout:
 		err = relay.ErrNotLive
 	case sinceAudio >= silenceDelay:
 		f.addSilence(now)

@@ -56,7 +56,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (s *Server) serveStream(w http.ResponseWriter, r *http.Request) error {
 	// Players and directories append "/;" or "/;stream.mp3", which makes SHOUTcast servers send audio.
 	file, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, Prefix), ";")
-	name, audio, document := stations.SplitMount(file)
+	name, audioFormat, documentFormat := stations.SplitMount(file)
 	id, err := media.ParseLiveID(name)
 	if err != nil && s.opts.Resolve != nil {
 		id = s.opts.Resolve(r.Context(), name)
@@ -79,12 +79,12 @@ func (s *Server) serveStream(w http.ResponseWriter, r *http.Request) error {
 	}
 	station := s.opts.Describe(id)
 	address := listenURL(r, station)
-	if audio == "mp3" {
+	if audioFormat == "mp3" {
 		address.Path += ".mp3"
 	}
-	switch document {
+	switch documentFormat {
 	case "": // receivers rely on Content-Type, so MP3 is not converted for ".aac" or ".ogg"
-		return s.serveAudio(w, r, request, audio == "mp3")
+		return s.serveAudio(w, r, request, audioFormat == "mp3")
 	case "m3u":
 		w.Header().Set("Content-Type", "audio/x-mpegurl")
 		// Old receivers treat the first line as the URL, so there is no #EXTM3U header.
@@ -106,16 +106,16 @@ func (s *Server) serveTitles(w http.ResponseWriter, r *http.Request, station Sta
 	if !s.opts.Titles.OnAir(id) {
 		current, recent = "", nil // the stream's privacy may have changed since the titles were stored
 	}
-	plain := listenURL(r, station)
-	if s.opts.PlainPort != 0 && plain.Scheme == "https" {
-		plain.Scheme, plain.Host = "http", net.JoinHostPort(plain.Hostname(), strconv.Itoa(int(s.opts.PlainPort)))
+	plainURL := listenURL(r, station)
+	if s.opts.PlainPort != 0 && plainURL.Scheme == "https" {
+		plainURL.Scheme, plainURL.Host = "http", net.JoinHostPort(plainURL.Hostname(), strconv.Itoa(int(s.opts.PlainPort)))
 	}
 	writeJSON(w, struct {
 		Title    string         `json:"title"`
 		Recent   []titles.Title `json:"recent"`
 		PlainURL string         `json:"plainUrl"`
 		Mount    string         `json:"mount,omitempty"`
-	}{current, append([]titles.Title{}, recent...), plain.String(), station.Mount})
+	}{current, append([]titles.Title{}, recent...), plainURL.String(), station.Mount})
 }
 
 // listenURL returns a station's audio URL. It reuses the request's scheme and host, because the

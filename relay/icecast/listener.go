@@ -189,7 +189,7 @@ func (l *listener) run(cancel <-chan struct{}, write func(*net.Buffers) (int64, 
 func (l *listener) copyBlocks(cancel <-chan struct{}, write func(*net.Buffers) (int64, error)) error {
 	var scratch, bufs net.Buffers
 	for {
-		blocks, changed, end := l.feed.ring.read(l.position)
+		blocks, changed, endErr := l.feed.ring.read(l.position)
 		switch err := l.server.opts.Source.Authorize(l.request); {
 		case errors.Is(err, relay.ErrUnavailable): // try again with the next block
 		case err != nil:
@@ -204,8 +204,8 @@ func (l *listener) copyBlocks(cancel <-chan struct{}, write func(*net.Buffers) (
 				return err
 			}
 		}
-		if end != nil {
-			return end
+		if endErr != nil {
+			return endErr
 		}
 		select {
 		case <-changed:
@@ -218,10 +218,10 @@ func (l *listener) copyBlocks(cancel <-chan struct{}, write func(*net.Buffers) (
 // appendBlocks appends the audio that the listener may receive. It skips blocks from an earlier
 // broadcast, which may have had stricter privacy, and blocks from a withdrawn replay.
 func (l *listener) appendBlocks(out net.Buffers, blocks []block) net.Buffers {
-	first, _ := relay.FirstSegment(l.server.opts.Source.Gate, l.request.Stream)
+	firstAllowed, _ := relay.FirstSegment(l.server.opts.Source.Gate, l.request.Stream)
 	for i := range blocks {
 		switch b := &blocks[i]; {
-		case b.segment < first, !l.server.opts.Source.Gate.AdmitEpoch(l.request.Stream, b.epoch, false):
+		case b.segment < firstAllowed, !l.server.opts.Source.Gate.AdmitEpoch(l.request.Stream, b.epoch, false):
 		case l.icy != nil:
 			out = l.icy.append(out, b)
 		default:

@@ -65,7 +65,7 @@ type Options struct {
 type Server struct {
 	opts        Options
 	metrics     metrics
-	started     time.Time
+	startedAt     time.Time
 	listeners   listen.SlotCounter
 	conversions chan struct{} // one token per ffmpeg process
 	ctx         context.Context
@@ -84,7 +84,7 @@ type feedKey struct {
 // New returns a server. The caller must close it.
 func New(o Options) *Server {
 	s := &Server{
-		opts: o, metrics: newMetrics(o.Metrics), started: time.Now(),
+		opts: o, metrics: newMetrics(o.Metrics), startedAt: time.Now(),
 		listeners:   listen.SlotCounter{MaxTotal: o.MaxListeners, MaxPerClient: o.MaxPerAddress},
 		conversions: make(chan struct{}, maxConversions), feeds: map[feedKey]*feed{},
 	}

@@ -59,7 +59,7 @@ func (s *Server) serveStatus(w http.ResponseWriter, r *http.Request) {
 	}
 	out := status{
 		Host: listenURL(r, Station{}).Hostname(), ServerID: "Shoal",
-		Start: s.started.UTC().Format(time.RFC1123Z), StartISO: s.started.UTC().Format(iso8601),
+		Start: s.startedAt.UTC().Format(time.RFC1123Z), StartISO: s.startedAt.UTC().Format(iso8601),
 	}
 	if len(sources) == 1 {
 		out.Source = sources[0]

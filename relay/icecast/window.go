@@ -39,7 +39,7 @@ type windowReader struct {
 
 // next returns the audio that has arrived since the previous call. The first call returns the most
 // recent burstDuration of audio. The boolean result is false if the broadcast has ended.
-func (r *windowReader) next(ctx context.Context) (chunks []audioChunk, live bool) {
+func (r *windowReader) next(ctx context.Context) (chunks []audioChunk, isLive bool) {
 	w := r.window(ctx)
 	if w == nil {
 		return nil, false
@@ -87,12 +87,12 @@ func (r *windowReader) fetchBurst(ctx context.Context, f fetcher, w *live.Window
 // unreadChunks returns the chunks that next has not returned yet, newest first.
 func (r *windowReader) unreadChunks(w *live.Window) (chunks []audioChunk) {
 	var duration time.Duration
-	first, _ := relay.FirstSegment(r.source.Gate, r.id)
+	firstAllowed, _ := relay.FirstSegment(r.source.Gate, r.id)
 	for _, s := range slices.Backward(w.Retained()) {
 		if len(s.Parts) == 0 {
 			continue // a gap
 		}
-		if s.Number < first || !r.source.Gate.AdmitEpoch(r.id, s.Init.Epoch, w.Ended) {
+		if s.Number < firstAllowed || !r.source.Gate.AdmitEpoch(r.id, s.Init.Epoch, w.Ended) {
 			return chunks
 		}
 		track := s.Init.Track(media.Audio)

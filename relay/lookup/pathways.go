@@ -9,22 +9,22 @@ import (
 // the table of node statuses (nodes.Board). If this node has no URL of its own, the function uses
 // the instance's public URL. Steering needs that URL's scheme to know whether pages are served over
 // HTTPS.
-func Pathways(board *nodes.Board, public string) func() []hls.Pathway {
+func Pathways(board *nodes.Board, publicURL string) func() []hls.Pathway {
 	return func() []hls.Pathway {
-		all, site := board.Routes(), ""
-		for _, w := range all {
-			if w.Self {
-				site = w.Site
+		routes, site := board.Routes(), ""
+		for _, node := range routes {
+			if node.Self {
+				site = node.Site
 			}
 		}
-		out := make([]hls.Pathway, len(all))
-		for i, w := range all {
+		out := make([]hls.Pathway, len(routes))
+		for i, node := range routes {
 			out[i] = hls.Pathway{
-				ID: w.Short, Node: w.Node, URL: w.URL, Own: w.Self, Near: w.Self || w.Site == site && site != "",
-				Up: w.Alive && !w.Draining, Leaving: w.Alive && w.Draining, Load: w.Load, Full: w.Full,
+				ID: node.Short, Node: node.Node, URL: node.URL, Own: node.Self, Near: node.Self || node.Site == site && site != "",
+				Up: node.Alive && !node.Draining, Leaving: node.Alive && node.Draining, Load: node.Load, Full: node.Full,
 			}
-			if w.Self && w.URL == "" {
-				out[i].URL = public
+			if node.Self && node.URL == "" {
+				out[i].URL = publicURL
 			}
 		}
 		return out

@@ -27,8 +27,8 @@ type Recordings struct {
 }
 
 // Video implements vod.Library.
-func (s Recordings) Video(uuid string) (vod.Video, bool) {
-	v, ok := s.Library.Video(uuid)
+func (rs Recordings) Video(uuid string) (vod.Video, bool) {
+	v, ok := rs.Library.Video(uuid)
 	if !ok || len(v.Recordings) == 0 {
 		return vod.Video{}, false
 	}
@@ -40,25 +40,25 @@ func (s Recordings) Video(uuid string) (vod.Video, bool) {
 }
 
 // Live implements vod.Library.
-func (s Recordings) Live(uuid string) (vod.Live, bool) {
-	st, ok := s.Lives.Get(media.LiveID(uuid))
-	remote := ok && st.Node != "" && st.Node != s.Self // the ingest node does the recording
-	if !ok || !st.Recording.On && !(remote && st.Record) {
+func (rs Recordings) Live(uuid string) (vod.Live, bool) {
+	status, ok := rs.Lives.Get(media.LiveID(uuid))
+	isRemote := ok && status.Node != "" && status.Node != rs.Self // the ingest node does the recording
+	if !ok || !status.Recording.On && !(isRemote && status.Record) {
 		return vod.Live{}, false
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
-	c, _ := s.Catalog.Continuation(ctx, st.Session) // on an error, rewinding stops at the last rollover
-	l := vod.Live{Session: st.Session, Previous: c.Previous}
-	if settings, err := s.Catalog.Settings(ctx); err == nil {
+	continuation, _ := rs.Catalog.Continuation(ctx, status.Session) // on an error, rewinding stops at the last rollover
+	l := vod.Live{Session: status.Session, Previous: continuation.Previous}
+	if settings, err := rs.Catalog.Settings(ctx); err == nil {
 		l.Back = settings.Replays.DVR // the length of the rewind window
 	}
 	return l, true
 }
 
 // Open implements vod.Library.
-func (s Recordings) Open(session string) (*recording.Recording, error) {
-	r, err := s.Replicas.OpenTrimmed(session)
+func (rs Recordings) Open(session string) (*recording.Recording, error) {
+	r, err := rs.Replicas.OpenTrimmed(session)
 	switch {
 	case errors.Is(err, blob.ErrNotFound):
 		err = fmt.Errorf("%w: %w", fs.ErrNotExist, err)

@@ -23,12 +23,12 @@ type Stations struct {
 }
 
 // Describe implements icecast.Options.Describe.
-func (d Stations) Describe(id media.LiveID) icecast.Station {
+func (st Stations) Describe(id media.LiveID) icecast.Station {
 	s := icecast.Station{ID: id}
-	if v, ok := d.Library.Video(string(id)); ok {
+	if v, ok := st.Library.Video(string(id)); ok {
 		s.Name, s.Description = v.Name, v.Description
-		if d.Store != nil && v.Privacy == catalog.Public {
-			if stream, _ := d.Store.Get(context.Background(), id); stream.Station != nil { // otherwise URLs use the UUID
+		if st.Store != nil && v.Privacy == catalog.Public {
+			if stream, _ := st.Store.Get(context.Background(), id); stream.Station != nil { // otherwise URLs use the UUID
 				s.Mount = stream.Station.Name
 			}
 		}
@@ -38,24 +38,24 @@ func (d Stations) Describe(id media.LiveID) icecast.Station {
 
 // Resolve implements icecast.Options.Resolve. A name can be guessed, so only public streams are
 // resolved.
-func (d Stations) Resolve(ctx context.Context, name string) media.LiveID {
-	id, _ := d.Store.Named(ctx, name)
-	if id == "" || d.Describe(id).Mount == "" {
+func (st Stations) Resolve(ctx context.Context, name string) media.LiveID {
+	id, _ := st.Store.Named(ctx, name)
+	if id == "" || st.Describe(id).Mount == "" {
 		return ""
 	}
 	return id
 }
 
 // Public implements icecast.Options.Public.
-func (d Stations) Public() (all []icecast.Station) {
-	for _, running := range d.Lives.Running() {
+func (st Stations) Public() (all []icecast.Station) {
+	for _, running := range st.Lives.Running() {
 		id := running.ID
-		if v, ok := d.Library.Video(string(id)); !ok || v.Privacy != catalog.Public || (Gate{d.Library}).Admit(id, "") != relay.Open {
+		if v, ok := st.Library.Video(string(id)); !ok || v.Privacy != catalog.Public || (Gate{st.Library}).Admit(id, "") != relay.Open {
 			continue
 		}
-		s := d.Describe(id)
-		s.Started, s.Audience = running.Started, d.Viewers(string(id))
-		if stream, ok := d.Lives.Hub.Stream(id); ok { // unlike relay.Source, this lookup does not keep the node relaying the stream
+		s := st.Describe(id)
+		s.Started, s.Audience = running.Started, st.Viewers(string(id))
+		if stream, ok := st.Lives.Hub.Stream(id); ok { // unlike relay.Source, this lookup does not keep the node relaying the stream
 			s.Init = stream.Info().Init
 		}
 		all = append(all, s)

@@ -27,7 +27,7 @@ type client struct {
 	location
 	swarm *swarm
 	conn  socket
-	stun  string
+	stunURI  string
 	queue chan []byte
 	ctx   context.Context
 	stop  context.CancelCauseFunc
@@ -40,11 +40,11 @@ type client struct {
 	// the bytes announced before the peer joined, plus the bytes accepted from its reports so far.
 	// A new report is capped at feed.announcedBytes minus creditedBytes.
 	creditedBytes int64
-	usedAt        time.Time // for a relay, when it last had children
+	lastUsedAt        time.Time // for a relay, when it last had children
 }
 
-func newClient(sw *swarm, conn socket, loc location, stun string) *client {
-	c := &client{location: loc, swarm: sw, conn: conn, stun: stun, queue: make(chan []byte, queueLength)}
+func newClient(sw *swarm, conn socket, loc location, stunURI string) *client {
+	c := &client{location: loc, swarm: sw, conn: conn, stunURI: stunURI, queue: make(chan []byte, queueLength)}
 	if c.isRelay {
 		c.queue = make(chan []byte, queueLength*relayScale)
 	}
@@ -69,14 +69,14 @@ func (c *client) run() {
 // Browsers reply outside the page's thread, so a busy page does not distort the result. measureRTT
 // returns at once; the pong handler runs later, during readLoop.
 func (c *client) measureRTT(conn *websocket.Conn) {
-	var sent time.Time
+	var sentAt time.Time
 	ping := func() {
-		sent = time.Now()
-		_ = conn.WriteControl(websocket.PingMessage, nil, sent.Add(writeTimeout)) // read notices a broken connection
+		sentAt = time.Now()
+		_ = conn.WriteControl(websocket.PingMessage, nil, sentAt.Add(writeTimeout)) // read notices a broken connection
 	}
 	samples, shortest := 0, idleTimeout
 	conn.SetPongHandler(func(string) error {
-		shortest = min(shortest, time.Since(sent))
+		shortest = min(shortest, time.Since(sentAt))
 		if samples++; samples < rttSamples {
 			ping()
 			return nil
@@ -91,9 +91,9 @@ func (c *client) measureRTT(conn *websocket.Conn) {
 // readLoop passes the peer's requests to the swarm. It returns the close reason to send to the
 // peer, or nil if the connection is gone.
 func (c *client) readLoop() error {
-	limit, parse := rate.NewLimiter(requestRate, requestBurst), wire.ParseRequest
+	limiter, parse := rate.NewLimiter(requestRate, requestBurst), wire.ParseRequest
 	if c.isRelay {
-		limit, parse = rate.NewLimiter(requestRate*relayScale, requestBurst*relayScale), wire.ParseRelayRequest
+		limiter, parse = rate.NewLimiter(requestRate*relayScale, requestBurst*relayScale), wire.ParseRelayRequest
 	}
 	for {
 		data, err := c.conn.read(time.Now().Add(idleTimeout))
@@ -101,7 +101,7 @@ func (c *client) readLoop() error {
 			return nil
 		}
 		request, err := parse(data)
-		if !limit.Allow() {
+		if !limiter.Allow() {
 			err = errors.New("too many messages")
 		}
 		if err != nil {

@@ -44,8 +44,8 @@ func (f *feed) announce(window *live.Window) (parts []wire.Part) {
 	f.announced = nil
 	for _, segment := range window.Segments {
 		for i, p := range segment.Parts {
-			old := segment.Number < last.Number || segment.Number == last.Number && i < len(last.Parts)
-			if old || p.Absent() || p.Size > wire.MaxPartSize {
+			alreadyAnnounced := segment.Number < last.Number || segment.Number == last.Number && i < len(last.Parts)
+			if alreadyAnnounced || p.Absent() || p.Size > wire.MaxPartSize {
 				continue
 			}
 			var chunks [][]byte

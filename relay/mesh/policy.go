@@ -47,7 +47,7 @@ type location struct {
 	isRelay      bool   // the peer is a relay instead of a viewer
 	network      string // only peers of the same network are linked
 	exclusionKey string // peers with the same non-empty key are never linked; see tree.Planner.Join
-	nearby       string // peers prefer parents with the same value; see tree.Planner.SetNetwork
+	nearbyNetwork       string // peers prefer parents with the same value; see tree.Planner.SetNetwork
 }
 
 // locate determines a viewer's location from the request. It returns false if the scope allows the
@@ -64,9 +64,9 @@ func locate(r *http.Request, scope Scope) (location, bool) {
 	network := netip.PrefixFrom(addr, min(64, addr.BitLen())).Masked().String()
 	switch {
 	case scope != SameNetwork && loc.onLAN:
-		loc.nearby = "lan"
+		loc.nearbyNetwork = "lan"
 	case scope != SameNetwork:
-		loc.nearby = network
+		loc.nearbyNetwork = network
 	case loc.onLAN:
 		// Viewers with the same private address may be unrelated clients behind a proxy.
 		loc.network, loc.exclusionKey = "lan", addr.String()

@@ -51,14 +51,14 @@ func (s *Server) Needs() (needs []Need) {
 // ServeRelay adds an authenticated relay to a swarm, and returns once the relay has left. The
 // connection carries mesh messages, one per line, and ServeRelay closes it. The last argument is
 // the host name that the relay uses to reach this node.
-func (s *Server) ServeRelay(conn net.Conn, n Need, host string) error {
+func (s *Server) ServeRelay(conn net.Conn, need Need, host string) error {
 	socket := &lineSocket{rpc.Service{MaxSize: wire.MaxRequest + 1}.Attach(context.Background(), conn), conn}
 	defer socket.close(nil)
-	stream, ok := s.opts.Source.Lives.Stream(n.Stream)
-	if !ok || !s.isPublic(n.Stream) || s.opts.Scope() != Everybody {
+	stream, ok := s.opts.Source.Lives.Stream(need.Stream)
+	if !ok || !s.isPublic(need.Stream) || s.opts.Scope() != Everybody {
 		return errNotShared
 	}
-	sw, err := s.acquire(swarmKey{stream, n.Rendition, Everybody})
+	sw, err := s.acquire(swarmKey{stream, need.Rendition, Everybody})
 	if err != nil {
 		return err
 	}
@@ -87,8 +87,8 @@ func (sw *swarm) reviewRelays() {
 		switch {
 		case !c.isRelay:
 		case planner.HasChildren(c.id):
-			c.usedAt = time.Now()
-		case time.Since(c.usedAt) > relayIdleTimeout:
+			c.lastUsedAt = time.Now()
+		case time.Since(c.lastUsedAt) > relayIdleTimeout:
 			c.stop(closeError(websocket.CloseNormalClosure, "relay is not needed"))
 		default:
 			unserved = 0 // another relay would be as idle as this one

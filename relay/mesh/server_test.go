@@ -266,7 +266,7 @@ func TestOffer(t *testing.T) {
 			r.Header.Set("X-Forwarded-For", "203.0.113.1")
 		}
 		path, preferred := f.Offer(r, "s")
-		if at, _ := locate(r, tc.scope); (path != "") != tc.offered || preferred != tc.preferred || at.network != tc.network || at.exclusionKey != tc.apart || at.nearby != tc.nearby {
+		if at, _ := locate(r, tc.scope); (path != "") != tc.offered || preferred != tc.preferred || at.network != tc.network || at.exclusionKey != tc.apart || at.nearbyNetwork != tc.nearby {
 			t.Errorf("%+v: got %q, %v, %+v", tc, path, preferred, at)
 		}
 	}

@@ -53,7 +53,7 @@ func (sw *swarm) do(task func()) {
 }
 
 func (sw *swarm) run() {
-	plan, measure := time.Tick(tree.PlanInterval), time.Tick(rateInterval)
+	planTick, measureTick := time.Tick(tree.PlanInterval), time.Tick(rateInterval)
 	sw.refresh()
 	for sw.ctx.Err() == nil {
 		select {
@@ -62,11 +62,11 @@ func (sw *swarm) run() {
 			task()
 		case <-sw.feed.window.Changed():
 			sw.refresh()
-		case <-plan:
+		case <-planTick:
 			sw.refresh()
 			sw.sendRoutes()
 			sw.reviewRelays()
-		case <-measure:
+		case <-measureTick:
 			sw.savedBitrate.Store(sw.savedBytes * 8 / int64(rateInterval/time.Second))
 			sw.savedBytes = 0
 		}
@@ -115,12 +115,12 @@ func (sw *swarm) join(c *client) {
 		sw.planners[c.network] = &tree.Planner{}
 	}
 	sw.planners[c.network].Join(c.id, c.exclusionKey)
-	sw.planners[c.network].SetNetwork(c.id, c.nearby)
+	sw.planners[c.network].SetNetwork(c.id, c.nearbyNetwork)
 	if c.isRelay {
-		c.usedAt = time.Now()
+		c.lastUsedAt = time.Now()
 		sw.planners[c.network].SetRelay(c.id)
 	}
-	c.send(encode(wire.Update{Welcome: &wire.Welcome{ID: c.id, STUN: c.stun, Push: !c.isRelay}, Playlist: wire.Diff(nil, sw.feed.playlist)}))
+	c.send(encode(wire.Update{Welcome: &wire.Welcome{ID: c.id, STUN: c.stunURI, Push: !c.isRelay}, Playlist: wire.Diff(nil, sw.feed.playlist)}))
 }
 
 func (sw *swarm) removeClient(c *client) {

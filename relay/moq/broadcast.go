@@ -173,7 +173,7 @@ func (b *broadcast) addCatalogs(ctx context.Context, t *track) {
 		listed   []listing
 		previous []byte
 	)
-	alternates := retry.Tick(checkInterval) // poll, because no event signals that an alternate has started or ended
+	alternatesTick := retry.Tick(checkInterval) // poll, because no event signals that an alternate has started or ended
 	for {
 		init, changed := b.timeline.current()
 		if tracks := listTracks(b.stream, init); !slices.Equal(tracks, listed) {
@@ -191,7 +191,7 @@ func (b *broadcast) addCatalogs(ctx context.Context, t *track) {
 		}
 		select {
 		case <-changed:
-		case <-alternates:
+		case <-alternatesTick:
 		case <-ctx.Done():
 			return
 		}
@@ -207,9 +207,9 @@ func (b *broadcast) addMedia(ctx context.Context, t *track) {
 		source     *media.Track
 		inGroup    bool
 		groupStart time.Duration
-		previous   int64 // timestamp of the group's previous frame, in microseconds
+		previousMicros   int64 // timestamp of the group's previous frame, in microseconds
 		offset     time.Duration
-		placed     = true // false while an alternate is at a point that the timeline does not cover
+		onTimeline     = true // false while an alternate is at a point that the timeline does not cover
 	)
 	for {
 		item, err := sub.Next(ctx)
@@ -222,23 +222,23 @@ func (b *broadcast) addMedia(ctx context.Context, t *track) {
 				return
 			}
 			if inGroup = false; isAlternate(t.key.rendition) {
-				offset, placed = b.timeline.alternateOffset(ctx, item.Init)
+				offset, onTimeline = b.timeline.alternateOffset(ctx, item.Init)
 			}
 		}
 		c := item.Chunk
-		if !placed || c.Track != source.ID || !inGroup && !c.Independent {
+		if !onTimeline || c.Track != source.ID || !inGroup && !c.Independent {
 			continue
 		}
 		startsGroup := c.Independent && (!inGroup || c.Start()-groupStart >= minGroupDuration)
 		if startsGroup {
-			inGroup, groupStart, previous = true, c.Start(), 0
+			inGroup, groupStart, previousMicros = true, c.Start(), 0
 		}
 		if !isAlternate(t.key.rendition) {
 			offset = b.timeline.place(item)
 		}
 		timestamp := (c.Start() + offset).Microseconds()
-		f := newFrame(timestamp-previous, shifted(c, offset))
-		f.startsGroup, f.chunk, previous = startsGroup, c, timestamp
+		f := newFrame(timestamp-previousMicros, shifted(c, offset))
+		f.startsGroup, f.chunk, previousMicros = startsGroup, c, timestamp
 		t.add(f)
 		switch {
 		case !b.server.isCrowded():

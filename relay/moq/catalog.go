@@ -24,10 +24,10 @@ const (
 // configuration. If an encoder reconnects with a different configuration, the track therefore gets
 // a new name, and viewers must subscribe again with a new decoder. An alternate's name includes its
 // rendition, because alternates may share a track ID and a configuration.
-func trackName(t *media.Track, in media.RenditionID) string {
+func trackName(t *media.Track, rendition media.RenditionID) string {
 	name := fmt.Sprintf("%s%d-%08x", t.Kind(), t.ID, crc32.ChecksumIEEE(t.Codec.Config()))
-	if isAlternate(in) {
-		name += "-" + string(in)
+	if isAlternate(rendition) {
+		name += "-" + string(rendition)
 	}
 	return name
 }
@@ -43,20 +43,20 @@ type listing struct {
 
 // listTracks returns the main rendition's tracks, and the video of the alternates.
 func listTracks(stream *live.Stream, init *media.Init) (all []listing) {
-	add := func(t *media.Track, in media.RenditionID) {
+	add := func(t *media.Track, rendition media.RenditionID) {
 		if t != nil {
-			all = append(all, listing{trackKey{name: trackName(t, in), kind: t.Kind(), rendition: in}, t})
+			all = append(all, listing{trackKey{name: trackName(t, rendition), kind: t.Kind(), rendition: rendition}, t})
 		}
 	}
-	audioIn := media.Main
+	audioRendition := media.Main
 	for _, v := range stream.Variants(init) {
 		if v.ID == media.AudioOnly {
-			audioIn = v.ID
+			audioRendition = v.ID
 		} else {
 			add(v.Init.TrackOf(v.ID, media.Video), v.ID)
 		}
 	}
-	add(init.TrackOf(audioIn, media.Audio), audioIn)
+	add(init.TrackOf(audioRendition, media.Audio), audioRendition)
 	return all
 }
 
@@ -91,7 +91,7 @@ type container struct {
 // the encoder has not declared a bit rate.
 func (s *Server) catalog(tracks []listing, rates map[media.RenditionID]live.Rate, interval time.Duration) ([]byte, error) {
 	sections := map[string]*catalogSection{}
-	hasChoice := slices.ContainsFunc(tracks, func(t listing) bool { return isAlternate(t.rendition) })
+	hasAlternates := slices.ContainsFunc(tracks, func(t listing) bool { return isAlternate(t.rendition) })
 	for _, t := range tracks {
 		segment, err := s.opts.InitSegment([]media.Track{*t.Track})
 		if err != nil {
@@ -114,7 +114,7 @@ func (s *Server) catalog(tracks []listing, rates map[media.RenditionID]live.Rate
 		} else if t.FrameRate >= 1 {
 			entry.Jitter = max(entry.Jitter, int64(1000/t.FrameRate))
 		}
-		if hasChoice && t.kind == media.Video {
+		if hasAlternates && t.kind == media.Video {
 			entry.Bitrate = cmp.Or(t.Bitrate, rates[t.rendition].Average)
 		}
 		kind, name := t.kind.String(), t.name

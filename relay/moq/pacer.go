@@ -44,8 +44,8 @@ type pacer struct {
 	cohorts  [cohorts][]*session
 	pending  [cohorts]bool // there are frames that the cohort has not sent
 	audioEnd time.Duration // end time of the audio chunk that caused the latest tick
-	step     time.Duration // time between the latest two ticks
-	waited   time.Duration // time since firstHalf was last woken
+	lastStep     time.Duration // time between the latest two ticks
+	sinceFirstHalf   time.Duration // time since firstHalf was last woken
 }
 
 func (p *pacer) add(s *session) {
@@ -113,14 +113,14 @@ func (p *pacer) tickOnTimer() {
 // time since the previous tick. The caller holds p.mu.
 func (p *pacer) tick(step time.Duration) {
 	p.notify(everyTick)
-	if p.waited == 0 {
+	if p.sinceFirstHalf == 0 {
 		p.notify(secondHalf)
 	}
-	if p.waited += step; p.waited+max(step, p.step) > longInterval+intervalSlack {
-		p.waited = 0
+	if p.sinceFirstHalf += step; p.sinceFirstHalf+max(step, p.lastStep) > longInterval+intervalSlack {
+		p.sinceFirstHalf = 0
 		p.notify(firstHalf)
 	}
-	p.step = step
+	p.lastStep = step
 }
 
 // notify wakes a cohort's sessions if they have unsent frames. The caller holds p.mu.

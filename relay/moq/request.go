@@ -59,33 +59,33 @@ func (s *session) acceptNext(ctx context.Context) {
 
 // serve answers a request. Unless it fails, the stream is closed when the request ends.
 func (s *session) serve(ctx context.Context, stream Stream) error {
-	q, err := readRequest(quicvarint.NewReader(stream), s.conn.Protocol())
+	req, err := readRequest(quicvarint.NewReader(stream), s.conn.Protocol())
 	if err != nil {
 		return fmt.Errorf("read request: %w", err)
 	}
 	s.requestTimer.Stop()
-	if q.kind == streamAnnounce {
-		return s.announce(stream, q.path)
+	if req.kind == streamAnnounce {
+		return s.announce(stream, req.path)
 	}
-	key := trackKey{name: q.track, interval: s.interval}
-	if q.track != catalogTrack {
+	key := trackKey{name: req.track, interval: s.interval}
+	if req.track != catalogTrack {
 		init, _ := s.broadcast.timeline.current()
 		tracks := listTracks(s.broadcast.stream, init)
-		i := slices.IndexFunc(tracks, func(t listing) bool { return t.name == q.track })
+		i := slices.IndexFunc(tracks, func(t listing) bool { return t.name == req.track })
 		if i < 0 {
 			return errRefused
 		}
 		key = tracks[i].trackKey
 	}
 	switch {
-	case q.path != broadcastName:
+	case req.path != broadcastName:
 		return errRefused
-	case q.kind == streamTrack:
+	case req.kind == streamTrack:
 		s.reply(stream, trackInfo())
 		s.afterRequest(stream, func() {})
 		return nil
 	}
-	return s.subscribe(ctx, stream, q.id, key)
+	return s.subscribe(ctx, stream, req.id, key)
 }
 
 // reply sends the only message of a stream.
@@ -119,7 +119,7 @@ func (s *session) announce(stream Stream, prefix string) error {
 	if prefix == "" || prefix == broadcastName {
 		suffixes = append(suffixes, broadcastName[len(prefix):])
 	}
-	if _, err := stream.Write(announcement(s.conn.Protocol(), s.broadcast.server.origin, suffixes...)); err != nil {
+	if _, err := stream.Write(announcement(s.conn.Protocol(), s.broadcast.server.originID, suffixes...)); err != nil {
 		return err
 	}
 	s.afterRequest(stream, func() { _ = stream.Close() })

@@ -73,7 +73,7 @@ type Options struct {
 // Server runs a node's moq-lite sessions. It is safe for concurrent use.
 type Server struct {
 	opts    Options
-	origin  uint64 // random ID that identifies this node to moq-lite relays
+	originID  uint64 // random ID that identifies this node to moq-lite relays
 	metrics map[string]*metrics
 	ctx     context.Context
 	cancel  context.CancelCauseFunc
@@ -91,7 +91,7 @@ var errFull = &httpd.Error{
 
 // New returns a server. The caller must close it.
 func New(o Options) *Server {
-	s := &Server{opts: o, origin: 1 + rand.Uint64N(1<<52), metrics: map[string]*metrics{
+	s := &Server{opts: o, originID: 1 + rand.Uint64N(1<<52), metrics: map[string]*metrics{
 		WebTransport: newMetrics(o.Metrics, WebTransport),
 		WebSocket:    newMetrics(o.Metrics, WebSocket),
 	}}
@@ -162,14 +162,14 @@ func (s *Server) accept(r *http.Request, transport string, upgrade func() (Conn,
 		release()
 		return err
 	}
-	v := &session{conn: conn, viewer: viewer, metrics: s.metrics[transport], interval: shortInterval, wake: make(chan struct{}, 1)}
+	sess := &session{conn: conn, viewer: viewer, metrics: s.metrics[transport], interval: shortInterval, wake: make(chan struct{}, 1)}
 	// Use longInterval only for players that size their buffer from the catalog's jitter field.
 	// Third-party players do. Shoal's player, identified by the heartbeat parameter, declares its
 	// support with the jitter parameter.
 	if s.isCrowded() && (!query.Has("heartbeat") || query.Has("jitter")) {
-		v.interval = longInterval
+		sess.interval = longInterval
 	}
-	go s.run(v, stream, release)
+	go s.run(sess, stream, release)
 	return nil
 }
 
@@ -189,13 +189,13 @@ func (s *Server) reserve(viewer relay.Request, transport string) (release func()
 	return func() { releaseCPU(); s.release() }, true
 }
 
-func (s *Server) run(v *session, stream *live.Stream, release func()) {
-	v.metrics.sessions.Inc()
-	defer v.metrics.sessions.Dec()
+func (s *Server) run(sess *session, stream *live.Stream, release func()) {
+	sess.metrics.sessions.Inc()
+	defer sess.metrics.sessions.Dec()
 	defer release()
-	v.broadcast = s.openBroadcast(stream)
-	defer s.closeBroadcast(v.broadcast)
-	s.opts.Log.Debug("moq-lite session ended", "live", v.viewer.Stream, "reason", v.run())
+	sess.broadcast = s.openBroadcast(stream)
+	defer s.closeBroadcast(sess.broadcast)
+	s.opts.Log.Debug("moq-lite session ended", "live", sess.viewer.Stream, "reason", sess.run())
 }
 
 // openBroadcast returns a stream's broadcast, starting it for the first viewer.

@@ -67,8 +67,8 @@ type session struct {
 	fail         context.CancelCauseFunc // ends the session
 	requestTimer *time.Timer             // ends the session if no request arrives
 	running      sync.WaitGroup
-	// sending is 0 between batches. During a batch it starts at 1, and checkStall increments it.
-	sending atomic.Int32
+	// batchAge is 0 between batches. During a batch it starts at 1, and checkStall increments it.
+	batchAge atomic.Int32
 	// groupCount counts the groups of all tracks. A new subscription starts numbering its groups at
 	// this value, so that subscribing to a track again never repeats a number.
 	groupCount atomic.Uint64
@@ -147,15 +147,15 @@ func (s *session) checkAccess(f *frame) {
 // checkStall ends the session if one batch has been in progress for stallTimeout. It is called
 // every checkInterval, which saves a timer for each write.
 func (s *session) checkStall() {
-	if n := s.sending.Load(); n > 0 && s.sending.CompareAndSwap(n, n+1) && time.Duration(n)*checkInterval > stallTimeout {
+	if n := s.batchAge.Load(); n > 0 && s.batchAge.CompareAndSwap(n, n+1) && time.Duration(n)*checkInterval > stallTimeout {
 		s.fail(errStalled)
 	}
 }
 
 // sendBatch sends the new frames of all tracks, in one write if the transport supports queuing.
 func (s *session) sendBatch() {
-	s.sending.Store(1)
-	defer s.sending.Store(0)
+	s.batchAge.Store(1)
+	defer s.batchAge.Store(0)
 	s.mu.Lock()
 	subscriptions := s.subscriptions
 	s.mu.Unlock()

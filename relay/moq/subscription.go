@@ -65,11 +65,11 @@ func (s *subscription) send(w *writer) bool {
 			s.write(w, true)
 		}
 	}
-	s.write(w, batch.last)
-	if batch.more {
+	s.write(w, batch.isLast)
+	if batch.hasMore {
 		s.session.notify()
 	}
-	return !batch.last
+	return !batch.isLast
 }
 
 func (s *subscription) openGroup(w *writer) error {
@@ -120,8 +120,8 @@ var writers = sync.Pool{New: func() any { return new(writer) }}
 // flushed.
 func (w *writer) writeTo(stream SendStream, fin bool) error {
 	defer w.discard()
-	if q, ok := stream.(queuer); ok {
-		n, err := q.Queue(w.buffers, fin)
+	if req, ok := stream.(queuer); ok {
+		n, err := req.Queue(w.buffers, fin)
 		w.sentBytes += n
 		return err
 	}

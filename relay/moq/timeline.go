@@ -29,7 +29,7 @@ type timeline struct {
 	runs    []run         // oldest first
 	changed chan struct{} // closed when a run is added
 	end     time.Duration // end time of the newest chunk
-	arrived time.Time     // when that chunk was first seen
+	arrivedAt time.Time     // when that chunk was first seen
 }
 
 // run is the media between two discontinuities, which shares one Init. offset is added to its
@@ -40,7 +40,7 @@ type run struct {
 }
 
 func newTimeline(init *media.Init) *timeline {
-	return &timeline{runs: []run{{init: init}}, changed: make(chan struct{}), arrived: time.Now()}
+	return &timeline{runs: []run{{init: init}}, changed: make(chan struct{}), arrivedAt: time.Now()}
 }
 
 // current returns the newest Init and a channel that is closed when a newer Init arrives.
@@ -56,7 +56,7 @@ func (t *timeline) place(item live.Item) time.Duration {
 	defer t.mu.Unlock()
 	offset := t.offset(item)
 	if end := offset + item.Chunk.Start() + item.Chunk.Length(); end > t.end {
-		t.end, t.arrived = end, time.Now()
+		t.end, t.arrivedAt = end, time.Now()
 	}
 	return offset
 }
@@ -96,7 +96,7 @@ func (t *timeline) offset(item live.Item) time.Duration {
 			return r.offset
 		}
 	}
-	offset := max(0, t.end+max(restartGap, time.Since(t.arrived))-item.Chunk.Start())
+	offset := max(0, t.end+max(restartGap, time.Since(t.arrivedAt))-item.Chunk.Start())
 	t.runs = append(t.runs[max(0, len(t.runs)+1-maxRuns):], run{item.Init, offset})
 	close(t.changed)
 	t.changed = make(chan struct{})

@@ -20,11 +20,11 @@ type frame struct {
 	header, shortHeader, data []byte
 	startsGroup, endsGroup    bool
 	chunk                     *media.Chunk // nil for a catalog
-	added                     time.Time
+	addedAt                     time.Time
 }
 
 func newFrame(delta int64, data []byte) *frame {
-	f := &frame{data: data, added: time.Now()}
+	f := &frame{data: data, addedAt: time.Now()}
 	f.header, f.shortHeader = frameHeader(delta, len(data))
 	return f
 }
@@ -46,9 +46,9 @@ type track struct {
 
 	mu     sync.Mutex
 	frames []*frame // readers keep subslices, so elements are never overwritten
-	first  uint64   // number of frames[0]
-	group  uint64   // number of the frame that starts the latest group
-	bytes  int
+	firstNumber  uint64   // number of frames[0]
+	latestGroupStart  uint64   // number of the frame that starts the latest group
+	totalBytes  int
 	ended  bool
 }
 
@@ -64,19 +64,19 @@ type cursor struct {
 type batch struct {
 	frames  []*frame
 	skipped bool // frames before this batch were skipped
-	more    bool // further frames are available
-	last    bool // the track ends after this batch
+	hasMore    bool // further frames are available
+	isLast    bool // the track ends after this batch
 }
 
 func (t *track) add(f *frame) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if f.startsGroup {
-		t.group = t.end()
+		t.latestGroupStart = t.end()
 	}
-	t.frames, t.bytes = append(t.frames, f), t.bytes+len(f.data)
-	for len(t.frames) > 1 && (t.bytes > maxQueueBytes || t.first < t.group && f.added.Sub(t.frames[0].added) > maxLag) {
-		t.frames, t.first, t.bytes = t.frames[1:], t.first+1, t.bytes-len(t.frames[0].data)
+	t.frames, t.totalBytes = append(t.frames, f), t.totalBytes+len(f.data)
+	for len(t.frames) > 1 && (t.totalBytes > maxQueueBytes || t.firstNumber < t.latestGroupStart && f.addedAt.Sub(t.frames[0].addedAt) > maxLag) {
+		t.frames, t.firstNumber, t.totalBytes = t.frames[1:], t.firstNumber+1, t.totalBytes-len(t.frames[0].data)
 	}
 }
 
@@ -87,14 +87,14 @@ func (t *track) finish() {
 }
 
 // end returns the number of the next frame. The caller holds t.mu.
-func (t *track) end() uint64 { return t.first + uint64(len(t.frames)) }
+func (t *track) end() uint64 { return t.firstNumber + uint64(len(t.frames)) }
 
 // start returns a new viewer's position. That is the start of the latest group, if the group is
 // still buffered and the admit function accepts its first chunk. Otherwise it is the next frame to
 // arrive.
 func (t *track) start(admit func(*media.Chunk) bool) cursor {
 	t.mu.Lock()
-	frames, first, group, end := t.frames, t.first, t.group, t.end()
+	frames, first, group, end := t.frames, t.firstNumber, t.latestGroupStart, t.end()
 	t.mu.Unlock()
 	if first <= group && group < end {
 		if c := frames[group-first].chunk; c == nil || admit(c) {
@@ -113,18 +113,18 @@ func (t *track) read(c *cursor, limit int) (b batch) {
 	// If the viewer's next frame has been evicted or the viewer lags by more than maxLag, skip to
 	// the latest group. If that group is already behind the cursor or incomplete in the buffer,
 	// skip to the end instead.
-	if c.next < t.first || c.next < t.end() && now.Sub(t.frames[c.next-t.first].added) > maxLag && now.Sub(c.since) > maxLag {
-		next := t.group
-		if next < max(c.next, t.first) {
+	if c.next < t.firstNumber || c.next < t.end() && now.Sub(t.frames[c.next-t.firstNumber].addedAt) > maxLag && now.Sub(c.since) > maxLag {
+		next := t.latestGroupStart
+		if next < max(c.next, t.firstNumber) {
 			next = t.end()
 		}
 		b.skipped, *c = next != c.next, cursor{next, now}
 	}
-	rest, n := t.frames[c.next-t.first:], 0
+	rest, n := t.frames[c.next-t.firstNumber:], 0
 	for size := 0; n < len(rest) && size < limit; n++ {
 		size += len(rest[n].data)
 	}
 	c.next += uint64(n)
-	b.frames, b.more, b.last = rest[:n], n < len(rest), t.ended && n == len(rest)
+	b.frames, b.hasMore, b.isLast = rest[:n], n < len(rest), t.ended && n == len(rest)
 	return b
 }

@@ -29,7 +29,7 @@ func TestTrackBounds(t *testing.T) {
 					f := newFrame(0, data)
 					f.startsGroup, f.chunk = i%tc.groupLength == 0, &media.Chunk{}
 					time.Sleep(interval)
-					f.added = time.Now()
+					f.addedAt = time.Now()
 					tr.add(f)
 				}
 				b := tr.read(&viewer, maxBatchBytes)

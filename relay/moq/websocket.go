@@ -17,9 +17,9 @@ import (
 )
 
 // These socket limits keep a slow viewer's backlog out of the kernel, where audio would wait behind
-// video that cannot be skipped. maxUnsent is still large enough to accept a usual batch in one
+// video that cannot be skipped. maxUnsentBytes is still large enough to accept a usual batch in one
 // write.
-const socketBufferSize, maxUnsent = 192 << 10, 64 << 10
+const socketBufferSize, maxUnsentBytes = 192 << 10, 64 << 10
 
 var upgrader = websocket.Upgrader{
 	ReadBufferSize: 256, WriteBufferPool: &sync.Pool{}, // the pool stays empty: qmux writes to the socket itself
@@ -46,7 +46,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
-// limitBuffer applies socketBufferSize and maxUnsent to the TCP socket underneath conn.
+// limitBuffer applies socketBufferSize and maxUnsentBytes to the TCP socket underneath conn.
 func limitBuffer(conn net.Conn) {
 	switch c := conn.(type) {
 	case syscall.Conn:
@@ -54,7 +54,7 @@ func limitBuffer(conn net.Conn) {
 		if raw, err := c.SyscallConn(); err == nil {
 			_ = raw.Control(func(fd uintptr) {
 				_ = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_SNDBUF, socketBufferSize)
-				_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, maxUnsent)
+				_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, maxUnsentBytes)
 			})
 		}
 	case interface{ NetConn() net.Conn }:

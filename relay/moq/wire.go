@@ -50,37 +50,37 @@ type request struct {
 	track string
 }
 
-func readRequest(r quicvarint.Reader, protocol string) (q request, err error) {
-	if q.kind, err = quicvarint.Read(r); err != nil {
-		return q, err
+func readRequest(r quicvarint.Reader, protocol string) (req request, err error) {
+	if req.kind, err = quicvarint.Read(r); err != nil {
+		return req, err
 	}
-	if q.kind != streamAnnounce && q.kind != streamSubscribe && (q.kind != streamTrack || protocol != lite05) {
-		return q, errUnsupported
+	if req.kind != streamAnnounce && req.kind != streamSubscribe && (req.kind != streamTrack || protocol != lite05) {
+		return req, errUnsupported
 	}
 	body, err := readMessage(r)
 	if err != nil {
-		return q, err
+		return req, err
 	}
 	d := decoder{rest: body}
-	switch q.kind {
+	switch req.kind {
 	case streamAnnounce:
-		q.path = d.string()
+		req.path = d.string()
 		if protocol != lite03 {
 			d.number() // hop to exclude
 		}
 	case streamTrack:
-		q.path, q.track = d.string(), d.string()
+		req.path, req.track = d.string(), d.string()
 	case streamSubscribe:
-		q.id, q.path, q.track = d.number(), d.string(), d.string()
+		req.id, req.path, req.track = d.number(), d.string(), d.string()
 		d.bytes(2) // priority, ordered
 		d.number() // maximum latency
 		d.number() // first group
 		d.number() // last group
 	}
 	if d.truncated || len(d.rest) > 0 {
-		return q, fmt.Errorf("%w: its fields do not match its length", errMalformed)
+		return req, fmt.Errorf("%w: its fields do not match its length", errMalformed)
 	}
-	return q, nil
+	return req, nil
 }
 
 func readMessage(r quicvarint.Reader) ([]byte, error) {

@@ -23,16 +23,16 @@ import (
 var alternatesMark = bytes.Repeat([]byte{0xff}, 11)
 
 // sendHeartbeat tells the follower that the source is alive, and which alternates it has.
-func (v *sender) sendHeartbeat() error {
-	ids := v.stream.Alternates()
+func (snd *sender) sendHeartbeat() error {
+	ids := snd.stream.Alternates()
 	if len(ids) == 0 {
-		return v.w.frame(heartbeatFrame, nil, nil)
+		return snd.w.frame(heartbeatFrame, nil, nil)
 	}
 	names := make([]string, len(ids))
 	for i, id := range ids {
 		names[i] = string(id)
 	}
-	return v.w.frame(heartbeatFrame, func(b []byte) []byte { return appendTexts(append(b, alternatesMark...), names) }, nil)
+	return snd.w.frame(heartbeatFrame, func(b []byte) []byte { return appendTexts(append(b, alternatesMark...), names) }, nil)
 }
 
 // readAlternates returns the alternates that a heartbeat frame lists, if any.
@@ -54,27 +54,27 @@ func readAlternates(body []byte) (ids []media.RenditionID) {
 func (r *Relay) serveAlternate(c net.Conn, br *bufio.Reader, w *writer, body []byte, g *guest) bool {
 	rd := &reader{b: body}
 	id, rendition := rd.live(), rd.rendition()
-	parent, ok := r.Hub.Stream(id)
-	if g.check(rd.end("rendition request")) != nil || !ok || !g.mayWatch(parent) {
+	mainStream, ok := r.Hub.Stream(id)
+	if g.check(rd.end("rendition request")) != nil || !ok || !g.mayWatch(mainStream) {
 		return false
 	}
-	s := parent.Alternate(rendition)
-	if s == nil {
+	alternate := mainStream.Alternate(rendition)
+	if alternate == nil {
 		return false
 	}
-	snapshot, reader := s.Subscribe(nil)
+	snapshot, reader := alternate.Subscribe(nil)
 	defer reader.Close()
-	v := &sender{relay: r, guest: g, conn: c, w: w, stream: s, reader: reader, flow: newFlowControl(), disconnected: make(chan struct{})}
-	r.tasks.Go(func() { v.readAcks(br) }) // ends when Serve closes the connection
-	if v.send(&live.Event{Seed: snapshot}) == nil {
-		v.pump()
+	snd := &sender{relay: r, guest: g, conn: c, w: w, stream: alternate, reader: reader, flow: newFlowControl(), disconnected: make(chan struct{})}
+	r.tasks.Go(func() { snd.readAcks(br) }) // ends when Serve closes the connection
+	if snd.send(&live.Event{Seed: snapshot}) == nil {
+		snd.pump()
 	}
-	return parent.Alternate(rendition) != nil
+	return mainStream.Alternate(rendition) != nil
 }
 
 // alternateFollower receives a stream's alternates from one source node.
 type alternateFollower struct {
-	follow *followedStream
+	followed *followedStream
 	source string
 	ctx    context.Context
 	tasks  *sync.WaitGroup
@@ -88,32 +88,32 @@ func (a *alternateFollower) start(ids []media.RenditionID) {
 		if _, running := a.active.LoadOrStore(id, true); running {
 			continue
 		}
-		parent := a.follow.ensureStream()
-		parent.ExpectAlternate(id)
+		mainStream := a.followed.ensureStream()
+		mainStream.ExpectAlternate(id)
 		a.tasks.Go(func() {
 			defer a.active.Delete(id)
-			err := a.receive(parent, id)
-			a.follow.relay.Log.Debug("stopped relaying rendition", "live", a.follow.id, "rendition", id, "error", err)
+			err := a.receive(mainStream, id)
+			a.followed.relay.Log.Debug("stopped relaying rendition", "live", a.followed.id, "rendition", id, "error", err)
 		})
 	}
 }
 
 // receive relays one alternate of the given stream until the connection fails or the alternate is
 // dropped. It always returns the reason as an error.
-func (a *alternateFollower) receive(parent *live.Stream, id media.RenditionID) error {
-	request := func(b []byte) []byte { return appendText(appendText(b, string(parent.ID())), string(id)) }
-	conn, err := a.follow.relay.dial(a.ctx, a.source, alternateFrame, request)
+func (a *alternateFollower) receive(mainStream *live.Stream, id media.RenditionID) error {
+	request := func(b []byte) []byte { return appendText(appendText(b, string(mainStream.ID())), string(id)) }
+	conn, err := a.followed.relay.dial(a.ctx, a.source, alternateFrame, request)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = conn.Close() }()
 	defer context.AfterFunc(a.ctx, func() { _ = conn.Close() })()
-	defer a.follow.useParents(a.ctx, conn, id, alternateFrame, request)()
-	feed := feeder{followedStream: a.follow}
-	var s *live.Stream
+	defer a.followed.useParents(a.ctx, conn, id, alternateFrame, request)()
+	feed := feeder{followedStream: a.followed}
+	var alternate *live.Stream
 	defer func() {
-		if s != nil {
-			s.Release()
+		if alternate != nil {
+			alternate.Release()
 		}
 	}()
 	for {
@@ -121,19 +121,19 @@ func (a *alternateFollower) receive(parent *live.Stream, id media.RenditionID) e
 		switch {
 		case err != nil:
 		case kind == heartbeatFrame:
-			if s != nil && parent.Alternate(id) != s {
+			if alternate != nil && mainStream.Alternate(id) != alternate {
 				return live.ErrDropped
 			}
 			feed.groups = body
 		case kind == notFoundFrame:
-			parent.DropAlternate(id, feed.epoch)
+			mainStream.DropAlternate(id, feed.epoch)
 			return errNotFound
-		case s != nil:
-			err = feed.applyFrame(s, kind, body)
+		case alternate != nil:
+			err = feed.applyFrame(alternate, kind, body)
 		case kind == snapshotFrame:
-			var n *live.Snapshot
-			if n, err = feed.decodeSnapshot(body); err == nil {
-				s, err = parent.RelayAlternate(id, n)
+			var snap *live.Snapshot
+			if snap, err = feed.decodeSnapshot(body); err == nil {
+				alternate, err = mainStream.RelayAlternate(id, snap)
 			}
 		default:
 			err = fmt.Errorf("%w: unexpected frame %q", errFrame, kind)

@@ -53,25 +53,25 @@ func (d *digestCache) get(c *media.Chunk) digest {
 
 // requestDigests handles a follower's request to receive digests instead of chunks. A non-empty
 // body asks for digests without batching. It reports whether the sender's mode changed.
-func (v *sender) requestDigests(body []byte) bool {
+func (snd *sender) requestDigests(body []byte) bool {
 	prompt := len(body) > 0
-	changed := v.promptDigests.Swap(prompt) != prompt
-	return !v.digestsOnly.Swap(true) || changed
+	changed := snd.promptDigests.Swap(prompt) != prompt
+	return !snd.digestsOnly.Swap(true) || changed
 }
 
 // sendDigest sends a chunk's digest instead of the chunk, which the follower gets from its parent.
-func (v *sender) sendDigest(c *media.Chunk) error {
-	v.urgent = v.urgent || c.EndsPart || v.promptDigests.Load() && len(c.Data) >= minPromptChunkSize
-	sum := v.relay.digests.get(c)
-	return v.w.frame(digestFrame, nil, sum[:])
+func (snd *sender) sendDigest(c *media.Chunk) error {
+	snd.urgent = snd.urgent || c.EndsPart || snd.promptDigests.Load() && len(c.Data) >= minPromptChunkSize
+	sum := snd.relay.digests.get(c)
+	return snd.w.frame(digestFrame, nil, sum[:])
 }
 
 // flush sends the buffered frames, unless they are digests that can wait for the next chunk or
 // heartbeat.
-func (v *sender) flush() error {
-	if v.urgent || !v.digestsOnly.Load() || time.Since(v.flushedAt) >= digestInterval {
-		v.urgent, v.flushedAt = false, time.Now()
-		return v.w.Flush()
+func (snd *sender) flush() error {
+	if snd.urgent || !snd.digestsOnly.Load() || time.Since(snd.flushedAt) >= digestInterval {
+		snd.urgent, snd.flushedAt = false, time.Now()
+		return snd.w.Flush()
 	}
 	return nil
 }

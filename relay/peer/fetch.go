@@ -42,7 +42,7 @@ type partKey struct {
 // fetch is a part that is being fetched.
 type fetch struct {
 	done chan struct{}
-	part []*media.Chunk // valid once done is closed; nil on failure
+	chunks []*media.Chunk // valid once done is closed; nil on failure
 }
 
 // Fetch returns the bytes of a part or segment that the stream lists, from memory or from another
@@ -68,14 +68,14 @@ func (r *Relay) Fetch(ctx context.Context, id media.LiveID, name m3u8.Name) ([]b
 			req.parts = append(req.parts, uint32(n))
 		}
 	}
-	want := *req
-	want.parts = missingParts(s, req)
-	got := r.load(ctx, &want)
+	missing := *req
+	missing.parts = missingParts(s, req)
+	fetched := r.load(ctx, &missing)
 	data := make([]byte, 0, seg.Size)
 	for _, n := range req.parts {
 		chunks := seg.Parts[n].Chunks
 		if seg.Parts[n].Absent() {
-			chunks = got[n]
+			chunks = fetched[n]
 		}
 		// Another request may have fetched the part since seg was read, in which case this request
 		// did not load it.
@@ -99,7 +99,7 @@ func (r *Relay) Fetch(ctx context.Context, id media.LiveID, name m3u8.Name) ([]b
 func (r *Relay) load(ctx context.Context, req *partsRequest) map[uint32][]*media.Chunk {
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
-	all := map[uint32]*fetch{}
+	fetches := map[uint32]*fetch{}
 	unclaimed := *req
 	unclaimed.parts = nil
 	r.mu.Lock()
@@ -110,27 +110,27 @@ func (r *Relay) load(ctx context.Context, req *partsRequest) map[uint32][]*media
 				r.fetches[k] = &fetch{done: make(chan struct{})}
 				unclaimed.parts = append(unclaimed.parts, n)
 			}
-			all[n] = r.fetches[k]
+			fetches[n] = r.fetches[k]
 		}
 		if len(unclaimed.parts) > 0 {
 			owned := make(map[uint32]*fetch, len(unclaimed.parts))
 			for _, n := range unclaimed.parts {
-				owned[n] = all[n]
+				owned[n] = fetches[n]
 			}
 			r.tasks.Go(func() { r.transfer(f, &unclaimed, owned) })
 		}
 	}
 	r.mu.Unlock()
-	got := make(map[uint32][]*media.Chunk, len(all))
-	for n, item := range all {
+	fetched := make(map[uint32][]*media.Chunk, len(fetches))
+	for n, item := range fetches {
 		select {
 		case <-item.done:
-			got[n] = item.part
+			fetched[n] = item.chunks
 		case <-ctx.Done():
-			return got
+			return fetched
 		}
 	}
-	return got
+	return fetched
 }
 
 // transfer fetches parts from the stream's current source, or from other nodes that may have them.
@@ -179,31 +179,31 @@ func (r *Relay) fetchFromAny(ctx context.Context, nodes []string, s *live.Stream
 	arrivals, done := make(chan arrival), make(chan struct{}, len(nodes))
 	hedge := time.NewTimer(0)
 	defer hedge.Stop()
-	for open, next := 0, 0; open > 0 || next < len(nodes); {
+	for inFlight, nextNode := 0, 0; inFlight > 0 || nextNode < len(nodes); {
 		select {
 		case <-hedge.C:
-			if next == len(nodes) {
+			if nextNode == len(nodes) {
 				continue
 			}
-			rest := *req
-			rest.parts = slices.DeleteFunc(slices.Clone(req.parts), func(n uint32) bool { return wanted[n].part != nil })
-			node := nodes[next]
+			remaining := *req
+			remaining.parts = slices.DeleteFunc(slices.Clone(req.parts), func(n uint32) bool { return wanted[n].chunks != nil })
+			node := nodes[nextNode]
 			wg.Go(func() {
-				r.recordResult(req, node, r.request(ctx, node, s, &rest, arrivals))
+				r.recordResult(req, node, r.request(ctx, node, s, &remaining, arrivals))
 				done <- struct{}{}
 			})
-			open, next = open+1, next+1
+			inFlight, nextNode = inFlight+1, nextNode+1
 			hedge.Reset(hedgeDelay)
 		case item := <-arrivals:
-			if item.chunks != nil && wanted[item.number].part == nil {
-				wanted[item.number].part = item.chunks
+			if item.chunks != nil && wanted[item.number].chunks == nil {
+				wanted[item.number].chunks = item.chunks
 			}
-			if !slices.ContainsFunc(req.parts, func(n uint32) bool { return wanted[n].part == nil }) {
+			if !slices.ContainsFunc(req.parts, func(n uint32) bool { return wanted[n].chunks == nil }) {
 				return
 			}
 			hedge.Reset(hedgeDelay)
 		case <-done:
-			open--
+			inFlight--
 			hedge.Reset(0)
 		case <-ctx.Done():
 			return

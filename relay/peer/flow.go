@@ -26,7 +26,7 @@ type flowControl struct {
 
 // pendingWrite is a write that the follower has not acknowledged yet.
 type pendingWrite struct {
-	sent uint64 // cumulative bytes
+	totalBytes uint64 // cumulative bytes
 	at   time.Time
 }
 
@@ -47,17 +47,17 @@ func (f *flowControl) recordSent(n uint64, now time.Time) {
 		f.unacked = append(f.unacked, pendingWrite{n, now})
 		return
 	}
-	f.unacked[len(f.unacked)-1].sent = n
+	f.unacked[len(f.unacked)-1].totalBytes = n
 }
 
 // canSend reports whether more may be sent.
 func (f *flowControl) canSend(now time.Time) bool {
 	acked := f.ackedBytes.Load()
-	for len(f.unacked) > 0 && f.unacked[0].sent <= acked {
+	for len(f.unacked) > 0 && f.unacked[0].totalBytes <= acked {
 		f.unacked = f.unacked[1:]
 	}
 	if len(f.unacked) == 0 {
 		return true
 	}
-	return f.unacked[len(f.unacked)-1].sent-acked <= minWindowBytes || now.Sub(f.unacked[0].at) <= maxUnackedTime
+	return f.unacked[len(f.unacked)-1].totalBytes-acked <= minWindowBytes || now.Sub(f.unacked[0].at) <= maxUnackedTime
 }

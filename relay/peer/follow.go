@@ -32,7 +32,7 @@ type followedStream struct {
 	source    string   // current or attempted upstream node
 	hops      []string // nodes that the stream passes through; nil while disconnected
 	waiting   []string // nodes waiting for the stream to arrive here
-	faults    map[media.RenditionID]parentFaults
+	faultsByRendition    map[media.RenditionID]parentFaults
 
 	// Owned by the run goroutine.
 	stream         *live.Stream // nil until media first arrives
@@ -52,7 +52,7 @@ var (
 func newFollowedStream(r *Relay, id media.LiveID) *followedStream {
 	return &followedStream{
 		relay: r, id: id, ready: make(chan struct{}), done: make(chan struct{}),
-		fetchSlots: newPrioritySemaphore(maxConcurrentFetches), faults: map[media.RenditionID]parentFaults{},
+		fetchSlots: newPrioritySemaphore(maxConcurrentFetches), faultsByRendition: map[media.RenditionID]parentFaults{},
 	}
 }
 
@@ -86,18 +86,18 @@ func (f *followedStream) run() {
 // trySources tries the nodes in order until one supplies the stream, and relays from that node
 // until the connection ends. It reports whether a node supplied the stream for longer than
 // retryDelay.
-func (f *followedStream) trySources(nodes []string) (received bool) {
+func (f *followedStream) trySources(nodes []string) (lasted bool) {
 	if i := slices.Index(nodes, f.timedOutSource); i >= 0 {
 		nodes = append(slices.Delete(nodes, i, i+1), f.timedOutSource)
 	}
 	f.timedOutSource = ""
 	for _, n := range nodes {
 		start := time.Now()
-		got, err := f.relayFrom(n)
+		received, err := f.relayFrom(n)
 		if !errors.Is(err, errNotFound) {
 			f.relay.Log.Debug("stopped relaying stream from node", "live", f.id, "node", n, "error", err)
 		}
-		if got {
+		if received {
 			if errors.Is(err, os.ErrDeadlineExceeded) {
 				f.timedOutSource = n
 			}
@@ -214,7 +214,7 @@ func (f *followedStream) setUpstream(source string, hops []string) {
 // until the preferred node has the stream. A change to the relay tree thus does not interrupt
 // playback.
 func (f *followedStream) watchSource(ctx context.Context, cancel context.CancelCauseFunc, source string) {
-	best, _ := f.relay.Source(f.id)
+	lastPreferred, _ := f.relay.Source(f.id)
 	lastProbe := time.Now()
 	for range retry.Every(ctx, sourceCheckInterval) {
 		preferred, ok := f.relay.Source(f.id)
@@ -224,10 +224,10 @@ func (f *followedStream) watchSource(ctx context.Context, cancel context.CancelC
 		case f.isIdle():
 			cancel(errMoved)
 		case !ok || preferred == source:
-		case preferred != best && !f.isCandidate(source):
+		case preferred != lastPreferred && !f.isCandidate(source):
 			cancel(errMoved)
-		case preferred != best || time.Since(lastProbe) > preferredProbeInterval:
-			if best, lastProbe = preferred, time.Now(); f.canSupply(ctx, preferred) {
+		case preferred != lastPreferred || time.Since(lastProbe) > preferredProbeInterval:
+			if lastPreferred, lastProbe = preferred, time.Now(); f.canSupply(ctx, preferred) {
 				cancel(errMoved)
 			}
 		}

@@ -11,33 +11,33 @@ import (
 // snapshot writes a snapshot. The snapshot's segment groups (see live.Group) are sent first, in the
 // body of a heartbeat frame. This keeps the first release compatible: it ignores the body of a
 // heartbeat, but rejects unknown frame kinds and snapshots with extra fields.
-func (w *writer) snapshot(n *live.Snapshot) error {
-	if err := w.frame(heartbeatFrame, func(b []byte) []byte { return appendGroups(b, n) }, nil); err != nil {
+func (w *writer) snapshot(snap *live.Snapshot) error {
+	if err := w.frame(heartbeatFrame, func(b []byte) []byte { return appendGroups(b, snap) }, nil); err != nil {
 		return err
 	}
-	return w.frame(snapshotFrame, func(b []byte) []byte { return appendSnapshot(b, n) }, nil)
+	return w.frame(snapshotFrame, func(b []byte) []byte { return appendSnapshot(b, snap) }, nil)
 }
 
 // appendGroups appends a snapshot's segment groups. Each group is followed by one SHA-256 per
 // rendition. A hash is empty if it is unknown or if the group has only one segment.
-func appendGroups(b []byte, n *live.Snapshot) []byte {
-	b = binary.AppendUvarint(b, n.Position.Omitted.Segments)
-	b = binary.AppendUvarint(b, n.Position.Omitted.Discontinuities)
-	b = binary.AppendUvarint(b, uint64(len(n.Groups)))
-	for _, g := range n.Groups {
+func appendGroups(b []byte, snap *live.Snapshot) []byte {
+	b = binary.AppendUvarint(b, snap.Position.Omitted.Segments)
+	b = binary.AppendUvarint(b, snap.Position.Omitted.Discontinuities)
+	b = binary.AppendUvarint(b, uint64(len(snap.Groups)))
+	for _, g := range snap.Groups {
 		for _, v := range [...]uint64{g.Sequence, g.First, uint64(g.Count), uint64(g.Target), uint64(g.InitIndex)} {
 			b = binary.AppendUvarint(b, v)
 		}
 		b = appendFlag(appendEpoch(appendEpoch(b, g.Epoch), g.InitEpoch), g.Extensible)
 		b = binary.AppendUvarint(appendFlag(b, g.Seamless), g.Omitted)
-		for i := range n.Renditions {
-			var known []byte
-			if m := g.Merge(n.Renditions[i].Segments); m != nil && g.Count > 1 {
+		for i := range snap.Renditions {
+			var hash []byte
+			if m := g.Merge(snap.Renditions[i].Segments); m != nil && g.Count > 1 {
 				if sum, ok := m.SHA256(); ok {
-					known = sum[:]
+					hash = sum[:]
 				}
 			}
-			b = appendBytes(b, known)
+			b = appendBytes(b, hash)
 		}
 	}
 	return b
@@ -45,15 +45,15 @@ func appendGroups(b []byte, n *live.Snapshot) []byte {
 
 // readGroups adds the groups encoded by appendGroups to a snapshot. The input is empty if the
 // source sent no groups.
-func readGroups(n *live.Snapshot, b []byte) error {
+func readGroups(snap *live.Snapshot, b []byte) error {
 	if len(b) == 0 {
-		n.Ungrouped = true
+		snap.Ungrouped = true
 		return nil
 	}
 	r := &reader{b: b}
-	n.Position.Omitted.Segments = r.number(math.MaxInt64)
-	n.Position.Omitted.Discontinuities = r.number(math.MaxInt64)
-	var end uint64
+	snap.Position.Omitted.Segments = r.number(math.MaxInt64)
+	snap.Position.Omitted.Discontinuities = r.number(math.MaxInt64)
+	var previousEnd uint64
 	for range r.count(maxSegments) {
 		g := live.Group{
 			Sequence: r.number(math.MaxInt64), First: r.number(math.MaxInt64), Count: uint32(r.number(live.MaxGroup)),
@@ -61,18 +61,18 @@ func readGroups(n *live.Snapshot, b []byte) error {
 			Epoch: r.epoch(), InitEpoch: r.epoch(), Extensible: r.flag(),
 			Seamless: r.flag(), Omitted: r.number(math.MaxInt64),
 		}
-		if g.Count == 0 || g.First < end {
+		if g.Count == 0 || g.First < previousEnd {
 			r.fail()
 			break
 		}
-		for i := range n.Renditions {
+		for i := range snap.Renditions {
 			if sum := r.bytes(sha256.Size); len(sum) == sha256.Size {
-				if m := g.Merge(n.Renditions[i].Segments); m != nil {
+				if m := g.Merge(snap.Renditions[i].Segments); m != nil {
 					m.SetSHA256([sha256.Size]byte(sum))
 				}
 			}
 		}
-		n.Groups, end = append(n.Groups, g), g.End()
+		snap.Groups, previousEnd = append(snap.Groups, g), g.End()
 	}
 	return r.end("segment groups")
 }

@@ -95,12 +95,12 @@ func (g *guest) mayReceive(id media.LiveID, e *live.Event) bool {
 }
 
 // restrict resets the fields of a guest's request that the guest could abuse.
-func (g *guest) restrict(id string, q *streamRequest) {
+func (g *guest) restrict(id string, req *streamRequest) {
 	if g == nil {
 		return
 	}
-	q.path = []string{id} // this node would refuse to follow any node that the guest lists
-	if first, _ := relay.FirstSegment(g.gate, q.live); first > 0 {
-		q.from = nil // the position may be in withheld media
+	req.path = []string{id} // this node would refuse to follow any node that the guest lists
+	if first, _ := relay.FirstSegment(g.gate, req.live); first > 0 {
+		req.from = nil // the position may be in withheld media
 	}
 }

@@ -70,10 +70,10 @@ type parentFaults struct {
 func (f *followedStream) allowFault(parent string, rendition media.RenditionID) bool {
 	f.relay.mu.Lock()
 	defer f.relay.mu.Unlock()
-	if f.faults[rendition].parent != parent {
-		f.faults[rendition] = parentFaults{parent, rate.NewLimiter(rate.Every(faultInterval), maxFaults)}
+	if f.faultsByRendition[rendition].parent != parent {
+		f.faultsByRendition[rendition] = parentFaults{parent, rate.NewLimiter(rate.Every(faultInterval), maxFaults)}
 	}
-	return f.faults[rendition].tolerance.Allow()
+	return f.faultsByRendition[rendition].tolerance.Allow()
 }
 
 // digestResolver reads a source's frames, and replaces each digest with the chunk from a parent.
@@ -103,13 +103,13 @@ func (f *followedStream) useParents(ctx context.Context, conn *upstreamConn, ren
 		return func() {}
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	o := &digestResolver{parents: r.Parents, live: f.id, ctx: ctx, frames: make(chan arrivedFrame, 256)}
-	o.allowFault = func(parent string) bool { return f.allowFault(parent, rendition) }
-	conn.resolver = o
+	resolver := &digestResolver{parents: r.Parents, live: f.id, ctx: ctx, frames: make(chan arrivedFrame, 256)}
+	resolver.allowFault = func(parent string) bool { return f.allowFault(parent, rendition) }
+	conn.resolver = resolver
 	var tasks sync.WaitGroup
-	tasks.Go(func() { o.readSource(conn) })
+	tasks.Go(func() { resolver.readSource(conn) })
 	tasks.Go(func() {
-		o.readParents(func(id string) (*upstreamConn, error) { return r.dial(ctx, id, kind, request) })
+		resolver.readParents(func(id string) (*upstreamConn, error) { return r.dial(ctx, id, kind, request) })
 	})
 	return func() {
 		cancel()
@@ -121,34 +121,34 @@ func (f *followedStream) useParents(ctx context.Context, conn *upstreamConn, ren
 // readSource reads and acknowledges the source's frames. It runs in its own goroutine, so each
 // digest gets its true arrival time even while the consumer is waiting for a chunk. A parent's
 // delays therefore cannot add up unnoticed.
-func (o *digestResolver) readSource(conn *upstreamConn) {
-	var acked uint64
-	for asked, prompt := false, false; ; {
+func (d *digestResolver) readSource(conn *upstreamConn) {
+	var ackedBytes uint64
+	for digestsRequested, requestedPrompt := false, false; ; {
 		kind, body, err := conn.read()
-		forwarded := prompt
+		hasChildren := requestedPrompt
 		if kind == heartbeatFrame {
-			parent, _ := o.parents.Parent(o.live)
-			forwarded = parent.Forwarded
+			parent, _ := d.parents.Parent(d.live)
+			hasChildren = parent.Forwarded
 		}
 		// Once the parent has passed its trial, ask the source for digests. Ask again whenever this
 		// follower gains or loses children, because that decides whether digests may be batched.
-		if err == nil && (!asked || forwarded != prompt) && o.feed.Load().isProven() {
-			asked, prompt, conn.ackedAt = true, forwarded, time.Time{}
+		if err == nil && (!digestsRequested || hasChildren != requestedPrompt) && d.feed.Load().isProven() {
+			digestsRequested, requestedPrompt, conn.ackedAt = true, hasChildren, time.Time{}
 			var request []byte
-			if prompt {
+			if requestedPrompt {
 				request = []byte{1}
 			}
 			_ = conn.w.frame(digestsFrame, nil, request) // sent with the acknowledgement
 			err = conn.sendAck()
-		} else if err == nil && (!asked || conn.receivedBytes-acked > minWindowBytes/4) { // digests need few acknowledgements
-			before := conn.ackedAt
-			if err = conn.sendAck(); conn.ackedAt != before {
-				acked = conn.receivedBytes
+		} else if err == nil && (!digestsRequested || conn.receivedBytes-ackedBytes > minWindowBytes/4) { // digests need few acknowledgements
+			previousAckAt := conn.ackedAt
+			if err = conn.sendAck(); conn.ackedAt != previousAckAt {
+				ackedBytes = conn.receivedBytes
 			}
 		}
 		select {
-		case o.frames <- arrivedFrame{kind, body, time.Now(), err}:
-		case <-o.ctx.Done():
+		case d.frames <- arrivedFrame{kind, body, time.Now(), err}:
+		case <-d.ctx.Done():
 			return
 		}
 		if err != nil {
@@ -159,65 +159,65 @@ func (o *digestResolver) readSource(conn *upstreamConn) {
 
 // next returns the source's next frame. For a digest frame, it waits for the matching chunk from
 // the parent and returns that chunk instead.
-func (o *digestResolver) next() (kind byte, body []byte, err error) {
-	var f arrivedFrame
+func (d *digestResolver) next() (kind byte, body []byte, err error) {
+	var frame arrivedFrame
 	select {
-	case f = <-o.frames:
-	case <-o.ctx.Done():
-		return 0, nil, o.ctx.Err()
+	case frame = <-d.frames:
+	case <-d.ctx.Done():
+		return 0, nil, d.ctx.Err()
 	}
-	feed := o.feed.Load()
-	if f.err == nil && f.kind == chunkFrame && feed != nil {
-		feed.compare(digestOf(nil, f.body), f.at)
+	feed := d.feed.Load()
+	if frame.err == nil && frame.kind == chunkFrame && feed != nil {
+		feed.compare(digestOf(nil, frame.body), frame.at)
 	}
-	if f.err != nil || f.kind != digestFrame {
-		return f.kind, f.body, f.err
+	if frame.err != nil || frame.kind != digestFrame {
+		return frame.kind, frame.body, frame.err
 	}
-	if !feed.isProven() || len(f.body) != len(digest{}) {
+	if !feed.isProven() || len(frame.body) != len(digest{}) {
 		return 0, nil, fmt.Errorf("%w: unexpected digest", errFrame)
 	}
-	parent, ok := o.parents.Parent(o.live)
+	parent, ok := d.parents.Parent(d.live)
 	if !ok || parent.ID != feed.id {
 		return 0, nil, errMoved
 	}
-	body, err = feed.await(o.ctx, digest(f.body), f.at.Add(parent.Timeout))
-	if err == nil || o.ctx.Err() != nil {
+	body, err = feed.await(d.ctx, digest(frame.body), frame.at.Add(parent.Timeout))
+	if err == nil || d.ctx.Err() != nil {
 		return chunkFrame, body, err
 	}
 	// Count a fault only if the parent is still assigned, because a parent stops sending once it
 	// learns that it has been replaced.
-	if now, ok := o.parents.Parent(o.live); ok && now.ID == feed.id && !o.allowFault(feed.id) {
-		o.parents.Failed(feed.id, err)
+	if current, ok := d.parents.Parent(d.live); ok && current.ID == feed.id && !d.allowFault(feed.id) {
+		d.parents.Failed(feed.id, err)
 	}
 	return 0, nil, fmt.Errorf("parent %s: %s", feed.id, err.Error()) // not wrapped: the source has not timed out
 }
 
 // readParents waits for a parent that has the stream, and collects its chunks.
-func (o *digestResolver) readParents(dial func(id string) (*upstreamConn, error)) {
-	failures, last := 0, ""
-	for range retry.Poll(o.ctx, sourceCheckInterval) {
-		parent, ok := o.parents.Parent(o.live)
+func (d *digestResolver) readParents(dial func(id string) (*upstreamConn, error)) {
+	failures, lastParentID := 0, ""
+	for range retry.Poll(d.ctx, sourceCheckInterval) {
+		parent, ok := d.parents.Parent(d.live)
 		if !ok {
 			continue
 		}
-		if parent.ID != last {
-			failures, last = 0, parent.ID
+		if parent.ID != lastParentID {
+			failures, lastParentID = 0, parent.ID
 		}
 		feed := newParentFeed(parent)
 		conn, err := dial(parent.ID)
 		if err == nil {
 			conn.timeout = parent.maxSilence()
-			o.feed.Store(feed)
-			err = feed.collect(o.ctx, conn)
+			d.feed.Store(feed)
+			err = feed.collect(d.ctx, conn)
 		}
-		if feed.fail(err); feed.isProven() || o.ctx.Err() != nil {
+		if feed.fail(err); feed.isProven() || d.ctx.Err() != nil {
 			return // digestResolver.next reports the error if a chunk is missing
 		}
-		o.feed.Store(nil)
+		d.feed.Store(nil)
 		if failures++; failures == parentAttempts || errors.Is(err, errParentSlow) {
 			failures = 0
-			o.parents.Failed(parent.ID, err)
+			d.parents.Failed(parent.ID, err)
 		}
-		_ = retry.Sleep(o.ctx, parentRetryDelay)
+		_ = retry.Sleep(d.ctx, parentRetryDelay)
 	}
 }

@@ -201,7 +201,7 @@ func TestParentSuppliesAlternates(t *testing.T) {
 			before = f.fromSource.Load()
 			parts(1)
 			f.play(200 * time.Millisecond)
-			if i == rounds-1 && f.fromSource.Load()-before > 12*int64(headSize+len(digest{})) {
+			if i == rounds-1 && f.fromSource.Load()-before > 12*int64(frameHeaderSize+len(digest{})) {
 				t.Errorf("the source sent %d bytes, more than digests need", f.fromSource.Load()-before)
 			}
 		}

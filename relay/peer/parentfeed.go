@@ -160,20 +160,20 @@ func (p *parentFeed) notify() {
 
 // await waits for the chunk that matches the given digest, and returns its body.
 func (p *parentFeed) await(ctx context.Context, sum digest, deadline time.Time) ([]byte, error) {
-	late := time.NewTimer(time.Until(deadline))
-	defer late.Stop()
+	timer := time.NewTimer(time.Until(deadline))
+	defer timer.Stop()
 	for extended := false; ; {
 		if body, err := p.take(sum); body != nil || err != nil {
 			return body, err
 		}
 		select {
 		case <-p.changed:
-		case <-late.C:
+		case <-timer.C:
 			if extended {
 				return nil, errParentLate
 			}
 			extended = true
-			late.Reset(pauseGrace)
+			timer.Reset(pauseGrace)
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}

@@ -54,7 +54,7 @@ func (c *upstreamConn) next() (kind byte, body []byte, err error) {
 // read reads one frame directly from the connection.
 func (c *upstreamConn) read() (kind byte, body []byte, err error) {
 	kind, body, err = readFrame(c.r)
-	c.receivedBytes += uint64(headSize + len(body))
+	c.receivedBytes += uint64(frameHeaderSize + len(body))
 	return kind, body, err
 }
 
@@ -78,9 +78,9 @@ func (c *upstreamConn) readWithin(timeout time.Duration, p []byte) (int, error) 
 
 // dial connects to a node and sends a request frame.
 func (r *Relay) dial(ctx context.Context, node string, kind byte, request func([]byte) []byte) (*upstreamConn, error) {
-	open, cancel := context.WithTimeout(ctx, openTimeout)
+	openCtx, cancel := context.WithTimeout(ctx, openTimeout)
 	defer cancel()
-	c, err := r.Network.Open(open, node, Service)
+	c, err := r.Network.Open(openCtx, node, Service)
 	if err != nil {
 		return nil, fmt.Errorf("connect to node %s: %w", node, err)
 	}
@@ -118,8 +118,8 @@ func (c *upstreamConn) awaitRoute(self string) ([]string, error) {
 
 // canSupply reports whether a node can supply the stream.
 func (f *followedStream) canSupply(ctx context.Context, node string) bool {
-	q := streamRequest{live: f.id, path: []string{f.relay.Self}}
-	conn, err := f.relay.dial(ctx, node, liveFrame, q.append)
+	req := streamRequest{live: f.id, path: []string{f.relay.Self}}
+	conn, err := f.relay.dial(ctx, node, liveFrame, req.append)
 	if err != nil {
 		return false
 	}
@@ -140,13 +140,13 @@ func (f *followedStream) relayFrom(source string) (received bool, err error) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer cancel(nil)
-	q := streamRequest{live: f.id, path: path}
+	req := streamRequest{live: f.id, path: path}
 	if s, ok := f.relay.Hub.Stream(f.id); ok {
-		if at, ok := s.Cursor(); ok {
-			q.from = &at
+		if position, ok := s.Cursor(); ok {
+			req.from = &position
 		}
 	}
-	conn, err := f.relay.dial(ctx, source, liveFrame, q.append)
+	conn, err := f.relay.dial(ctx, source, liveFrame, req.append)
 	if err != nil {
 		return false, err
 	}
@@ -158,7 +158,7 @@ func (f *followedStream) relayFrom(source string) (received bool, err error) {
 		f.setUpstream(source, hops)
 		wg.Go(func() { f.backfill(ctx) })
 		defer f.useParents(ctx, conn, media.Main, liveFrame, (&streamRequest{live: f.id, path: path}).append)()
-		received, err = f.receiveFrames(conn, source, q.from, &alternateFollower{follow: f, source: source, ctx: ctx, tasks: &wg})
+		received, err = f.receiveFrames(conn, source, req.from, &alternateFollower{followed: f, source: source, ctx: ctx, tasks: &wg})
 	}
 	if cause := context.Cause(ctx); cause != nil && !errors.Is(cause, context.Canceled) {
 		err = cause
@@ -236,35 +236,35 @@ type feeder struct {
 }
 
 func (f *feeder) decodeSnapshot(body []byte) (*live.Snapshot, error) {
-	n, err := readSnapshot(f.id, body)
+	snap, err := readSnapshot(f.id, body)
 	if err == nil {
-		err = readGroups(n, f.groups)
+		err = readGroups(snap, f.groups)
 	}
 	if err != nil {
 		return nil, err
 	}
-	f.epoch, f.hasEpoch = n.Epoch, true
-	return n, nil
+	f.epoch, f.hasEpoch = snap.Epoch, true
+	return snap, nil
 }
 
 func (f *feeder) applyFrame(s *live.Stream, kind byte, body []byte) error {
 	switch kind {
 	case snapshotFrame:
-		n, err := f.decodeSnapshot(body)
+		snap, err := f.decodeSnapshot(body)
 		if err != nil {
 			return err
 		}
-		return s.Seed(n)
+		return s.Seed(snap)
 	case initFrame:
-		i, err := readInit(f.id, body)
+		init, err := readInit(f.id, body)
 		if err != nil {
 			return err
 		}
-		f.epoch, f.hasEpoch = i.Epoch, true
-		if at, ok := s.Cursor(); ok && at.Epoch == i.Epoch && i.Index <= at.Init {
+		f.epoch, f.hasEpoch = init.Epoch, true
+		if position, ok := s.Cursor(); ok && position.Epoch == init.Epoch && init.Index <= position.Init {
 			return nil // duplicate from a source that is behind
 		}
-		return s.Begin(i)
+		return s.Begin(init)
 	case chunkFrame:
 		return f.applyChunk(s, body)
 	case interruptFrame, endFrame:
@@ -273,7 +273,7 @@ func (f *feeder) applyFrame(s *live.Stream, kind byte, body []byte) error {
 			return err
 		}
 		// Ignore the end of an older epoch, sent by a source that is behind.
-		if at, ok := s.Cursor(); ok && e.Compare(at.Epoch) < 0 {
+		if position, ok := s.Cursor(); ok && e.Compare(position.Epoch) < 0 {
 			return nil
 		}
 		if kind == endFrame {
@@ -287,7 +287,7 @@ func (f *feeder) applyFrame(s *live.Stream, kind byte, body []byte) error {
 }
 
 func (f *feeder) applyChunk(s *live.Stream, body []byte) error {
-	at, ok := s.Cursor()
+	position, hasPosition := s.Cursor()
 	if !f.hasEpoch {
 		return fmt.Errorf("%w: chunk received before init segment", errFrame)
 	}
@@ -296,7 +296,7 @@ func (f *feeder) applyChunk(s *live.Stream, body []byte) error {
 		return err
 	}
 	f.relay.metrics.received.Add(float64(len(c.Data)))
-	if ok && at.Epoch == c.Epoch && c.Seq < at.Chunk {
+	if hasPosition && position.Epoch == c.Epoch && c.Seq < position.Chunk {
 		return nil // duplicate from a source that is behind
 	}
 	return s.Append(c)

@@ -17,11 +17,11 @@ const maxRenditions = 32
 func isAlternate(id media.RenditionID) bool { return id != media.Main && id != media.AudioOnly }
 
 // appendRenditionList appends the ID and init segment of each of the init's renditions.
-func appendRenditionList(b []byte, i *media.Init) []byte {
-	all := i.Renditions()
+func appendRenditionList(b []byte, init *media.Init) []byte {
+	all := init.Renditions()
 	b = binary.AppendUvarint(b, uint64(len(all)))
 	for _, r := range all {
-		b = appendBytes(appendText(b, string(r.ID)), i.Data[r.ID])
+		b = appendBytes(appendText(b, string(r.ID)), init.Data[r.ID])
 		if !isAlternate(r.ID) {
 			continue
 		}
@@ -36,27 +36,27 @@ func appendRenditionList(b []byte, i *media.Init) []byte {
 
 // renditionList decodes the output of appendRenditionList into the init's Data and Alternates
 // fields. The init's tracks must already have been read.
-func (r *reader) renditionList(i *media.Init) {
+func (r *reader) renditionList(init *media.Init) {
 	for range r.count(maxRenditions) {
 		id := r.rendition()
-		if _, duplicate := i.Data[id]; duplicate {
+		if _, duplicate := init.Data[id]; duplicate {
 			r.fail()
 		}
-		i.Data[id] = r.bytes(maxInitSize)
+		init.Data[id] = r.bytes(maxInitSize)
 		if !isAlternate(id) {
 			continue
 		}
 		alt := media.Rendition{ID: id, PartTarget: r.duration(maxPartTarget)}
 		for range r.count(maxTracks) {
 			track := uint32(r.number(math.MaxUint32))
-			if !slices.ContainsFunc(i.Tracks, func(t media.Track) bool { return t.ID == track }) {
+			if !slices.ContainsFunc(init.Tracks, func(t media.Track) bool { return t.ID == track }) {
 				r.fail()
 			}
 			alt.Tracks = append(alt.Tracks, track)
 		}
-		if alt.PartTarget == 0 || len(alt.Tracks) == 0 || len(i.Data[id]) == 0 {
+		if alt.PartTarget == 0 || len(alt.Tracks) == 0 || len(init.Data[id]) == 0 {
 			r.fail()
 		}
-		i.Alternates = append(i.Alternates, alt)
+		init.Alternates = append(init.Alternates, alt)
 	}
 }

@@ -37,8 +37,8 @@ func Route(live media.LiveID, self, owner string, alive []Node) []string {
 			sameSite = append(sameSite, n.ID)
 		}
 	}
-	if first := rendezvous.Rank(string(live), sameSite)[0]; first != self {
-		return []string{first, owner}
+	if entryNode := rendezvous.Rank(string(live), sameSite)[0]; entryNode != self {
+		return []string{entryNode, owner}
 	}
 	return []string{owner}
 }

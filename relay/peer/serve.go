@@ -54,8 +54,8 @@ func (r *Relay) serveConn(node string, c net.Conn, g *guest) {
 	w := newWriter(c)
 	switch kind {
 	case liveFrame:
-		q, err := readStreamRequest(body)
-		if g.check(err) != nil || !g.mayFollow(q.live) || !r.serve(node, c, br, w, q, g) {
+		req, err := readStreamRequest(body)
+		if g.check(err) != nil || !g.mayFollow(req.live) || !r.serve(node, c, br, w, req, g) {
 			_ = w.frame(notFoundFrame, nil, nil)
 		}
 	case alternateFrame:
@@ -76,13 +76,13 @@ func (r *Relay) serveConn(node string, c net.Conn, g *guest) {
 
 // serve sends a stream to a follower. It returns false if the stream is unavailable or would form a
 // relay loop.
-func (r *Relay) serve(node string, c net.Conn, br *bufio.Reader, w *writer, q *streamRequest, g *guest) bool {
-	g.restrict(node, q)
-	s, ok := r.awaitStream(c, w, q)
+func (r *Relay) serve(node string, c net.Conn, br *bufio.Reader, w *writer, req *streamRequest, g *guest) bool {
+	g.restrict(node, req)
+	s, ok := r.awaitStream(c, w, req)
 	if !ok || !g.mayWatch(s) {
 		return false
 	}
-	f, hops, ok := r.addFollower(node, q)
+	f, hops, ok := r.addFollower(node, req)
 	if !ok {
 		return false
 	}
@@ -94,43 +94,43 @@ func (r *Relay) serve(node string, c net.Conn, br *bufio.Reader, w *writer, q *s
 		r.metrics.followers.Dec()
 	}()
 	r.metrics.followers.Inc()
-	snapshot, reader := s.Subscribe(q.from)
-	v := &sender{relay: r, follow: f, node: node, guest: g, conn: c, w: w, stream: s, reader: reader, flow: newFlowControl(), hops: hops, disconnected: make(chan struct{})}
-	r.tasks.Go(func() { v.readAcks(br) })
+	snapshot, reader := s.Subscribe(req.from)
+	snd := &sender{relay: r, followed: f, node: node, guest: g, conn: c, w: w, stream: s, reader: reader, flow: newFlowControl(), hops: hops, disconnected: make(chan struct{})}
+	r.tasks.Go(func() { snd.readAcks(br) })
 	defer func() {
 		reader.Close()
 		r.metrics.skips.Add(float64(reader.Skips()))
 		_ = c.Close()
-		<-v.disconnected
+		<-snd.disconnected
 	}()
 	if r.checkCodecs(node, s.Info().Init) != nil || r.checkSnapshotCodecs(node, snapshot) != nil {
 		_ = w.frame(notFoundFrame, nil, nil)
 		_ = w.Flush()
 		return true
 	}
-	if v.sendRoute(hops) != nil {
+	if snd.sendRoute(hops) != nil {
 		return true
 	}
-	if len(s.Alternates()) > 0 && v.sendHeartbeat() != nil {
+	if len(s.Alternates()) > 0 && snd.sendHeartbeat() != nil {
 		return true
 	}
-	if snapshot != nil && v.send(&live.Event{Seed: snapshot}) != nil {
+	if snapshot != nil && snd.send(&live.Event{Seed: snapshot}) != nil {
 		return true
 	}
-	v.pump()
+	snd.pump()
 	return true
 }
 
 // awaitStream returns the requested stream. If this node lacks it, awaitStream starts following it
 // and waits, sending heartbeats to the follower.
-func (r *Relay) awaitStream(c net.Conn, w *writer, q *streamRequest) (*live.Stream, bool) {
-	if len(q.path) == 0 || slices.Contains(q.path, r.Self) {
+func (r *Relay) awaitStream(c net.Conn, w *writer, req *streamRequest) (*live.Stream, bool) {
+	if len(req.path) == 0 || slices.Contains(req.path, r.Self) {
 		return nil, false
 	}
-	if s, ok := r.Hub.Stream(q.live); ok {
+	if s, ok := r.Hub.Stream(req.live); ok {
 		return s, true
 	}
-	if nodes, isIngest := r.sources(q.live); isIngest || len(nodes) == 0 {
+	if nodes, isIngest := r.sources(req.live); isIngest || len(nodes) == 0 {
 		return nil, false
 	}
 	r.mu.Lock()
@@ -138,17 +138,17 @@ func (r *Relay) awaitStream(c net.Conn, w *writer, q *streamRequest) (*live.Stre
 		r.mu.Unlock()
 		return nil, false
 	}
-	f := r.ensureFollowed(q.live)
-	if slices.Contains(q.path, f.source) {
+	f := r.ensureFollowed(req.live)
+	if slices.Contains(req.path, f.source) {
 		r.mu.Unlock()
 		return nil, false // the two nodes would wait for each other
 	}
-	f.waiting = append(f.waiting, q.path...)
+	f.waiting = append(f.waiting, req.path...)
 	r.mu.Unlock()
 	defer func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		f.waiting = slices.DeleteFunc(f.waiting, func(n string) bool { return slices.Contains(q.path, n) })
+		f.waiting = slices.DeleteFunc(f.waiting, func(n string) bool { return slices.Contains(req.path, n) })
 	}()
 	timeout := time.NewTimer(upstreamWait)
 	defer timeout.Stop()
@@ -157,7 +157,7 @@ func (r *Relay) awaitStream(c net.Conn, w *writer, q *streamRequest) (*live.Stre
 	for {
 		select {
 		case <-f.ready:
-			return r.Hub.Stream(q.live)
+			return r.Hub.Stream(req.live)
 		case <-f.done:
 			return nil, false
 		case <-timeout.C:
@@ -176,18 +176,18 @@ func (r *Relay) awaitStream(c net.Conn, w *writer, q *streamRequest) (*live.Stre
 
 // addFollower registers node as a follower and returns the hop list to send to it. It returns false
 // if the relay is closed or if serving the node would form a loop.
-func (r *Relay) addFollower(node string, q *streamRequest) (f *followedStream, hops []string, ok bool) {
+func (r *Relay) addFollower(node string, req *streamRequest) (f *followedStream, hops []string, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.closed {
 		return nil, nil, false
 	}
-	f = r.ensureFollowed(q.live)
+	f = r.ensureFollowed(req.live)
 	hops = r.hops(f)
 	if f.source == node || len(hops) > maxHops || slices.Contains(hops, node) {
 		return nil, nil, false
 	}
-	for _, n := range q.path {
+	for _, n := range req.path {
 		if slices.Contains(hops, n) {
 			return nil, nil, false
 		}
@@ -203,7 +203,7 @@ func (r *Relay) hops(f *followedStream) []string { return append([]string{r.Self
 // sender sends a stream to one follower.
 type sender struct {
 	relay        *Relay
-	follow       *followedStream
+	followed       *followedStream
 	node         string
 	guest        *guest
 	conn         net.Conn
@@ -221,51 +221,51 @@ type sender struct {
 }
 
 // readAcks reads the follower's acknowledgements until the connection ends.
-func (v *sender) readAcks(br *bufio.Reader) {
-	defer close(v.disconnected)
+func (snd *sender) readAcks(br *bufio.Reader) {
+	defer close(snd.disconnected)
 	for {
-		kind, body, err := v.guest.readFrame(br)
-		if err == nil && kind == digestsFrame && v.requestDigests(body) {
+		kind, body, err := snd.guest.readFrame(br)
+		if err == nil && kind == digestsFrame && snd.requestDigests(body) {
 			continue
 		}
 		if err == nil && kind != ackFrame {
-			err = v.guest.check(fmt.Errorf("%w: unexpected frame %q", errFrame, kind))
+			err = snd.guest.check(fmt.Errorf("%w: unexpected frame %q", errFrame, kind))
 		}
 		if err != nil {
 			return
 		}
 		rd := &reader{b: body}
 		n := rd.number(math.MaxInt64)
-		if v.guest.check(rd.end("count")) != nil {
+		if snd.guest.check(rd.end("count")) != nil {
 			return
 		}
-		v.flow.ack(n)
+		snd.flow.ack(n)
 	}
 }
 
-func (v *sender) sendRoute(hops []string) error {
-	v.hops = hops
-	return v.w.frame(routeFrame, func(b []byte) []byte { return appendTexts(b, hops) }, nil)
+func (snd *sender) sendRoute(hops []string) error {
+	snd.hops = hops
+	return snd.w.frame(routeFrame, func(b []byte) []byte { return appendTexts(b, hops) }, nil)
 }
 
 // pump sends stream events and heartbeats until the follower disconnects, the stream is dropped or
 // the relay closes.
-func (v *sender) pump() {
+func (snd *sender) pump() {
 	tick := time.NewTicker(heartbeatInterval)
 	defer tick.Stop()
 	for {
-		if v.drain() != nil {
+		if snd.drain() != nil {
 			return
 		}
 		select {
-		case <-v.reader.Ready():
-		case <-v.flow.wake:
-		case <-v.disconnected:
+		case <-snd.reader.Ready():
+		case <-snd.flow.wake:
+		case <-snd.disconnected:
 			return
-		case <-v.relay.stopping.Done():
+		case <-snd.relay.stopping.Done():
 			return
 		case <-tick.C:
-			if !v.keepAlive() {
+			if !snd.keepAlive() {
 				return
 			}
 		}
@@ -273,77 +273,77 @@ func (v *sender) pump() {
 }
 
 // drain sends queued events for as long as flow control allows.
-func (v *sender) drain() error {
-	for v.flow.canSend(time.Now()) {
-		e, ok, err := v.reader.Next()
+func (snd *sender) drain() error {
+	for snd.flow.canSend(time.Now()) {
+		e, ok, err := snd.reader.Next()
 		if err != nil {
 			return err
 		}
 		if !ok {
 			break
 		}
-		before := v.w.sent
-		_ = v.conn.SetWriteDeadline(time.Now().Add(writeTimeout))
-		if err := v.send(&e); err != nil {
+		sentBefore := snd.w.sentBytes
+		_ = snd.conn.SetWriteDeadline(time.Now().Add(writeTimeout))
+		if err := snd.send(&e); err != nil {
 			return err
 		}
-		if v.w.sent-before > 0 {
-			v.flow.recordSent(v.w.sent, time.Now())
+		if snd.w.sentBytes-sentBefore > 0 {
+			snd.flow.recordSent(snd.w.sentBytes, time.Now())
 		}
 	}
-	return v.flush()
+	return snd.flush()
 }
 
 // keepAlive sends a heartbeat, or the hop list if it has changed. It returns false if the stream
 // has left the hub, a loop has formed or the write fails.
-func (v *sender) keepAlive() bool {
-	if v.follow == nil { // an alternate, whose reader fails when it is dropped
-		_ = v.conn.SetWriteDeadline(time.Now().Add(writeTimeout))
-		return v.sendHeartbeat() == nil && v.w.Flush() == nil
+func (snd *sender) keepAlive() bool {
+	if snd.followed == nil { // an alternate, whose reader fails when it is dropped
+		_ = snd.conn.SetWriteDeadline(time.Now().Add(writeTimeout))
+		return snd.sendHeartbeat() == nil && snd.w.Flush() == nil
 	}
-	if s, ok := v.relay.Hub.Stream(v.follow.id); !ok || s != v.stream || !v.guest.mayWatch(s) {
+	if s, ok := snd.relay.Hub.Stream(snd.followed.id); !ok || s != snd.stream || !snd.guest.mayWatch(s) {
 		return false
 	}
-	v.relay.mu.Lock()
-	hops := v.relay.hops(v.follow)
-	loop := slices.Contains(hops, v.node) || v.follow.source == v.node && !v.follow.isIngest
-	v.relay.mu.Unlock()
+	snd.relay.mu.Lock()
+	hops := snd.relay.hops(snd.followed)
+	loop := slices.Contains(hops, snd.node) || snd.followed.source == snd.node && !snd.followed.isIngest
+	snd.relay.mu.Unlock()
 	if loop {
 		return false
 	}
-	_ = v.conn.SetWriteDeadline(time.Now().Add(writeTimeout))
-	if !slices.Equal(hops, v.hops) {
-		_ = v.sendRoute(hops) // Flush reports any error
+	_ = snd.conn.SetWriteDeadline(time.Now().Add(writeTimeout))
+	if !slices.Equal(hops, snd.hops) {
+		_ = snd.sendRoute(hops) // Flush reports any error
 	} else {
-		_ = v.sendHeartbeat()
+		_ = snd.sendHeartbeat()
 	}
-	return v.w.Flush() == nil
+	return snd.w.Flush() == nil
 }
 
 // send writes one stream event to the buffer. It fails if the follower is not allowed to receive
 // the event or is too old to parse its codecs.
-func (v *sender) send(e *live.Event) error {
+func (snd *sender) send(e *live.Event) error {
 	sendEpoch := func(kind byte, epoch media.Epoch) error {
-		return v.w.frame(kind, func(b []byte) []byte { return appendEpoch(b, epoch) }, nil)
+		return snd.w.frame(kind, func(b []byte) []byte { return appendEpoch(b, epoch) }, nil)
 	}
-	if !v.guest.mayReceive(v.stream.ID(), e) {
+	if !snd.guest.mayReceive(snd.stream.ID(), e) {
 		return errWithheld
 	}
-	if err := errors.Join(v.relay.checkCodecs(v.node, e.Init), v.relay.checkSnapshotCodecs(v.node, e.Seed)); err != nil {
+	if err := errors.Join(snd.relay.checkCodecs(snd.node, e.Init), snd.relay.checkSnapshotCodecs(snd.node, e.Seed)); err != nil {
 		return err // the follower's next request is refused
 	}
-	if c := e.Chunk; c != nil && len(c.Data) > 0 && v.digestsOnly.Load() {
-		return v.sendDigest(c)
+	if c := e.Chunk; c != nil && len(c.Data) > 0 && snd.digestsOnly.Load() {
+		return snd.sendDigest(c)
 	}
-	v.urgent = true
+	snd.urgent = true
 	switch {
 	case e.Chunk != nil:
-		v.relay.metrics.sent.Add(float64(len(e.Chunk.Data)))
-		return v.w.chunk(e.Chunk)
+		snd.relay.metrics.sent.Add(float64(len(e.Chunk.Data)))
+		return snd.w.chunk(e.Chunk)
 	case e.Init != nil:
-		return v.w.frame(initFrame, func(b []byte) []byte { return appendInit(b, e.Init) }, nil)
+		return snd.w.frame(initFrame, func(b []byte) []byte { return appendInit(b, e.Init) }, nil)
 	case e.Seed != nil:
-		return v.w.snapshot(e.Seed)
+		return snd.w.snapshot(e.Seed)
 	case e.Ended:
 		return sendEpoch(endFrame, e.Epoch)
 	}
@@ -360,9 +360,9 @@ func (r *Relay) sendParts(c net.Conn, w *writer, req *partsRequest, follower *gu
 	if missing := missingParts(s, req); len(missing) > 0 {
 		// This node relays the stream too, and has only the index entries of these parts. Fetch
 		// their bytes first.
-		rest := *req
-		rest.parts, rest.hops = missing, req.hops+1
-		r.load(r.stopping, &rest)
+		upstreamReq := *req
+		upstreamReq.parts, upstreamReq.hops = missing, req.hops+1
+		r.load(r.stopping, &upstreamReq)
 	}
 	seg := findSegment(s, req)
 	if seg == nil {
@@ -397,8 +397,8 @@ func findSegment(s *live.Stream, req *partsRequest) *media.Segment {
 	if w == nil {
 		return nil
 	}
-	if g := w.Segment(req.segment); g != nil && g.Init.Epoch == req.epoch {
-		return g
+	if seg := w.Segment(req.segment); seg != nil && seg.Init.Epoch == req.epoch {
+		return seg
 	}
 	return nil
 }

@@ -23,16 +23,16 @@ type graph []nodes.Vertex
 // The first entry is the node's parent in the stream's tree. The second is the parent that the node
 // would get if the first parent failed. The last is the owner, which is the ingest node. Duplicates
 // are removed. The result is nil if the tree does not reach the node.
-func treeRoute(live media.LiveID, self, owner, shadow string, all []nodes.Vertex) []string {
+func treeRoute(live media.LiveID, self, owner, standby string, all []nodes.Vertex) []string {
 	g := newGraph(live, owner, all)
-	parent, ok := g.parent(self, shadow)
+	parent, ok := g.parent(self, standby)
 	if !ok {
 		return nil
 	}
 	route := []string{parent}
 	if parent != owner {
 		g = slices.DeleteFunc(g, func(v nodes.Vertex) bool { return v.ID == parent })
-		if next, ok := g.parent(self, shadow); ok {
+		if next, ok := g.parent(self, standby); ok {
 			route = append(route, next)
 		}
 	}
@@ -62,12 +62,12 @@ func newGraph(live media.LiveID, owner string, all []nodes.Vertex) (g graph) {
 }
 
 // parent returns self's parent in the planned tree, or false if the tree does not reach self.
-func (g graph) parent(self, shadow string) (string, bool) {
+func (g graph) parent(self, standby string) (string, bool) {
 	index := slices.IndexFunc(g, func(v nodes.Vertex) bool { return v.ID == self })
 	if index < 0 {
 		return "", false
 	}
-	parent := fanout.Plan(g.members(shadow), g.rtt)[index]
+	parent := fanout.Plan(g.members(standby), g.rtt)[index]
 	if parent == fanout.None {
 		return "", false
 	}
@@ -76,7 +76,7 @@ func (g graph) parent(self, shadow string) (string, bool) {
 
 // members describes the nodes to the planner. The argument is the ID of the stream's standby node,
 // which the planner places before the other nodes.
-func (g graph) members(shadow string) []fanout.Member {
+func (g graph) members(standby string) []fanout.Member {
 	var bitRate int64
 	if g[0].Connectivity != nil {
 		bitRate = g[0].Ingest
@@ -86,7 +86,7 @@ func (g graph) members(shadow string) []fanout.Member {
 		behindNAT[i] = g.isBehindNAT(v.ID)
 	}
 	for i, v := range g {
-		m := fanout.Member{Network: v.Site, Spare: fanout.MaxChildren, Early: v.ID == shadow}
+		m := fanout.Member{Network: v.Site, Spare: fanout.MaxChildren, Early: v.ID == standby}
 		if behindNAT[i] {
 			m.Network = cmp.Or(v.Site, g.privateNetwork(i, behindNAT))
 		} else if v.Connectivity != nil && (i == 0 || !v.Draining) {
@@ -127,8 +127,8 @@ func (g graph) privateNetwork(index int, behindNAT []bool) string {
 // rtt implements fanout.RTT. Two nodes are linked if each lists the other as a neighbor. If one
 // node has not reported its connectivity, the other node's entry is enough.
 func (g graph) rtt(parent, child int) (time.Duration, bool) {
-	outbound, hasOut := g[parent].Neighbor(g[child].ID)
-	inbound, hasBack := g[child].Neighbor(g[parent].ID)
-	confirmed := (hasOut || g[parent].Connectivity == nil) && (hasBack || g[child].Connectivity == nil)
-	return max(outbound.RTT, inbound.RTT), confirmed && (hasOut || hasBack)
+	outbound, hasOutbound := g[parent].Neighbor(g[child].ID)
+	inbound, hasInbound := g[child].Neighbor(g[parent].ID)
+	confirmed := (hasOutbound || g[parent].Connectivity == nil) && (hasInbound || g[child].Connectivity == nil)
+	return max(outbound.RTT, inbound.RTT), confirmed && (hasOutbound || hasInbound)
 }

@@ -46,7 +46,7 @@ const (
 	// maxOtherFrame limits all other frames.
 	maxOtherFrame = 1 << 20
 	maxHops       = 16
-	headSize      = 5
+	frameHeaderSize      = 5
 )
 
 // errFrame means that a peer violated the protocol.
@@ -56,26 +56,26 @@ var errFrame = errors.New("relay protocol error")
 type writer struct {
 	*bufio.Writer
 	buf  []byte
-	sent uint64 // total frame bytes written
+	sentBytes uint64 // total frame bytes written
 }
 
 func newWriter(w io.Writer) *writer { return &writer{Writer: bufio.NewWriterSize(w, 32<<10)} }
 
 // frame writes a frame of the given kind. The body consists of the bytes that appendFields appends,
 // followed by the payload. Either may be nil. A large payload is not copied.
-func (w *writer) frame(kind byte, add func([]byte) []byte, data []byte) error {
+func (w *writer) frame(kind byte, appendFields func([]byte) []byte, payload []byte) error {
 	w.buf = append(w.buf[:0], 0, 0, 0, 0, kind)
-	if add != nil {
-		w.buf = add(w.buf)
+	if appendFields != nil {
+		w.buf = appendFields(w.buf)
 	}
-	n := len(w.buf) - headSize + 1 + len(data)
+	n := len(w.buf) - frameHeaderSize + 1 + len(payload)
 	if n > maxMediaFrame {
 		return fmt.Errorf("frame %q too large (%d bytes)", kind, n)
 	}
 	binary.BigEndian.PutUint32(w.buf, uint32(n))
-	w.sent += uint64(len(w.buf) + len(data))
+	w.sentBytes += uint64(len(w.buf) + len(payload))
 	_, _ = w.Write(w.buf) // the next Write reports any error
-	_, err := w.Write(data)
+	_, err := w.Write(payload)
 	return err
 }
 
@@ -90,7 +90,7 @@ func readFrame(r *bufio.Reader) (kind byte, body []byte, err error) {
 
 // readFrameUpTo is like readFrame, but rejects a body of more than limit bytes.
 func readFrameUpTo(r *bufio.Reader, limit int) (kind byte, body []byte, err error) {
-	var head [headSize]byte
+	var head [frameHeaderSize]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
 		return 0, nil, err
 	}
@@ -144,11 +144,11 @@ func readStreamRequest(b []byte) (*streamRequest, error) {
 	if r.byte() != version {
 		return nil, fmt.Errorf("%w: unsupported version", errFrame)
 	}
-	q := &streamRequest{live: r.live(), path: r.texts(maxHops)}
+	req := &streamRequest{live: r.live(), path: r.texts(maxHops)}
 	if r.flag() {
-		q.from = &cursor{Epoch: r.epoch(), Init: uint32(r.number(math.MaxUint32)), Chunk: r.number(math.MaxInt64)}
+		req.from = &cursor{Epoch: r.epoch(), Init: uint32(r.number(math.MaxUint32)), Chunk: r.number(math.MaxInt64)}
 	}
-	return q, r.end("request")
+	return req, r.end("request")
 }
 
 func (r *partsRequest) append(b []byte) []byte {

@@ -34,21 +34,21 @@ const (
 	maxTime            = time.Duration(math.MaxInt64 / 4) // timestamp within an epoch
 )
 
-func appendInit(b []byte, i *media.Init) []byte {
-	b = appendEpoch(b, i.Epoch)
-	b = binary.AppendUvarint(b, uint64(i.Index))
-	b = binary.AppendUvarint(b, uint64(i.PartTarget))
-	b = binary.AppendUvarint(b, uint64(i.AudioPartTarget))
-	b = binary.AppendUvarint(b, i.Segment)
-	b = appendFlag(b, i.Discontinuity)
-	b = appendText(b, reasonWithFillers(i))
-	b = binary.AppendVarint(b, i.Date.UnixNano())
-	b = binary.AppendUvarint(b, uint64(i.Start))
-	b = binary.AppendUvarint(b, uint64(len(i.Tracks)))
-	for n := range i.Tracks {
-		b = appendTrack(b, &i.Tracks[n])
+func appendInit(b []byte, init *media.Init) []byte {
+	b = appendEpoch(b, init.Epoch)
+	b = binary.AppendUvarint(b, uint64(init.Index))
+	b = binary.AppendUvarint(b, uint64(init.PartTarget))
+	b = binary.AppendUvarint(b, uint64(init.AudioPartTarget))
+	b = binary.AppendUvarint(b, init.Segment)
+	b = appendFlag(b, init.Discontinuity)
+	b = appendText(b, reasonWithFillers(init))
+	b = binary.AppendVarint(b, init.Date.UnixNano())
+	b = binary.AppendUvarint(b, uint64(init.Start))
+	b = binary.AppendUvarint(b, uint64(len(init.Tracks)))
+	for n := range init.Tracks {
+		b = appendTrack(b, &init.Tracks[n])
 	}
-	return appendRenditionList(b, i)
+	return appendRenditionList(b, init)
 }
 
 // fillersMark separates an init's Reason from its count of fillers, the segments that stand in for
@@ -57,12 +57,12 @@ func appendInit(b []byte, i *media.Init) []byte {
 const fillersMark = " +"
 
 // reasonWithFillers returns the init's reason with the filler count appended, in at most 64 bytes.
-func reasonWithFillers(i *media.Init) string {
+func reasonWithFillers(init *media.Init) string {
 	var count string
-	if i.CountsFillers {
-		count = fillersMark + strconv.FormatUint(i.Fillers, 10)
+	if init.CountsFillers {
+		count = fillersMark + strconv.FormatUint(init.Fillers, 10)
 	}
-	return i.Reason[:min(len(i.Reason), 64-len(count))] + count
+	return init.Reason[:min(len(init.Reason), 64-len(count))] + count
 }
 
 func appendTrack(b []byte, t *media.Track) []byte {
@@ -81,30 +81,30 @@ func appendTrack(b []byte, t *media.Track) []byte {
 
 func readInit(id media.LiveID, b []byte) (*media.Init, error) {
 	r := &reader{b: b}
-	i := r.init(id)
-	return i, r.end("init")
+	init := r.init(id)
+	return init, r.end("init")
 }
 
 func (r *reader) init(id media.LiveID) *media.Init {
-	i := &media.Init{
+	init := &media.Init{
 		Live: id, Epoch: r.epoch(), Index: uint32(r.number(math.MaxUint32)),
 		PartTarget: r.duration(maxPartTarget), AudioPartTarget: r.duration(maxPartTarget), Segment: r.number(math.MaxInt64),
 		Discontinuity: r.flag(), Reason: r.text(64), Date: time.Unix(0, r.signed()).UTC(), Start: r.duration(maxTime),
 		Data: map[media.RenditionID][]byte{},
 	}
-	if reason, count, ok := strings.Cut(i.Reason, fillersMark); ok {
+	if reason, count, ok := strings.Cut(init.Reason, fillersMark); ok {
 		if n, ok := m3u8.ParseNumber(count, math.MaxInt64); ok {
-			i.Reason, i.Fillers, i.CountsFillers = reason, n, true
+			init.Reason, init.Fillers, init.CountsFillers = reason, n, true
 		}
 	}
 	for range r.count(maxTracks) {
-		i.Tracks = append(i.Tracks, r.track())
+		init.Tracks = append(init.Tracks, r.track())
 	}
-	r.renditionList(i)
-	if len(i.Tracks) == 0 || i.PartTarget == 0 || len(i.Data[media.Main]) == 0 || i.Data[media.AudioOnly] != nil && i.Track(media.Audio) == nil {
+	r.renditionList(init)
+	if len(init.Tracks) == 0 || init.PartTarget == 0 || len(init.Data[media.Main]) == 0 || init.Data[media.AudioOnly] != nil && init.Track(media.Audio) == nil {
 		r.fail()
 	}
-	return i
+	return init
 }
 
 func (r *reader) track() media.Track {
@@ -201,9 +201,9 @@ func (r *reader) chunk(id media.LiveID, e media.Epoch) *media.Chunk {
 
 // appendSnapshot appends a snapshot. Each init is written once, ahead of the renditions, which
 // refer to it by index.
-func appendSnapshot(b []byte, n *live.Snapshot) []byte {
+func appendSnapshot(b []byte, snap *live.Snapshot) []byte {
 	var inits []*media.Init
-	index := func(i *media.Init) uint64 {
+	initIndex := func(i *media.Init) uint64 {
 		at := slices.Index(inits, i)
 		if at < 0 {
 			at = len(inits)
@@ -211,69 +211,69 @@ func appendSnapshot(b []byte, n *live.Snapshot) []byte {
 		}
 		return uint64(at)
 	}
-	var rest []byte
-	rest = appendFlag(rest, n.Init != nil)
-	if n.Init != nil {
-		rest = binary.AppendUvarint(rest, index(n.Init))
+	var tail []byte
+	tail = appendFlag(tail, snap.Init != nil)
+	if snap.Init != nil {
+		tail = binary.AppendUvarint(tail, initIndex(snap.Init))
 	}
-	rest = binary.AppendUvarint(rest, uint64(len(n.Renditions)))
-	for i := range n.Renditions {
-		rest = appendRendition(rest, &n.Renditions[i], index)
+	tail = binary.AppendUvarint(tail, uint64(len(snap.Renditions)))
+	for i := range snap.Renditions {
+		tail = appendRendition(tail, &snap.Renditions[i], initIndex)
 	}
-	b = appendEpoch(b, n.Epoch)
-	b = binary.AppendUvarint(b, n.Chunks)
-	b = binary.AppendUvarint(b, n.Position.Segment)
-	b = appendFlag(b, n.Position.Discontinuity)
-	b = binary.AppendUvarint(b, n.Position.DiscontinuitySequence)
-	b = binary.AppendUvarint(b, uint64(n.Position.PartTarget))
-	b = binary.AppendUvarint(b, uint64(n.Position.AudioPartTarget))
-	b = binary.AppendUvarint(b, n.Hold)
-	b = appendFlag(appendFlag(b, n.Interrupted), n.Ended)
+	b = appendEpoch(b, snap.Epoch)
+	b = binary.AppendUvarint(b, snap.Chunks)
+	b = binary.AppendUvarint(b, snap.Position.Segment)
+	b = appendFlag(b, snap.Position.Discontinuity)
+	b = binary.AppendUvarint(b, snap.Position.DiscontinuitySequence)
+	b = binary.AppendUvarint(b, uint64(snap.Position.PartTarget))
+	b = binary.AppendUvarint(b, uint64(snap.Position.AudioPartTarget))
+	b = binary.AppendUvarint(b, snap.Hold)
+	b = appendFlag(appendFlag(b, snap.Interrupted), snap.Ended)
 	b = binary.AppendUvarint(b, uint64(len(inits)))
 	for _, i := range inits {
 		b = appendInit(b, i)
 	}
-	return append(b, rest...)
+	return append(b, tail...)
 }
 
 // appendRendition appends one rendition of a snapshot. The callback returns an init's position in
 // the snapshot's list of inits.
-func appendRendition(b []byte, o *live.RenditionSnapshot, index func(*media.Init) uint64) []byte {
-	b = appendText(b, string(o.ID))
-	b = binary.AppendUvarint(b, uint64(o.PartTarget))
-	b = appendFlag(appendFlag(b, o.Fed), o.Fresh)
-	b = binary.AppendUvarint(b, o.Discontinuity)
-	b = binary.AppendUvarint(b, uint64(max(o.End, 0)))
-	b = binary.AppendUvarint(b, o.First)
-	b = binary.AppendUvarint(b, uint64(max(o.Peak, 0)))
-	b = binary.AppendUvarint(b, uint64(max(o.Bytes, 0)))
-	b = binary.AppendUvarint(b, uint64(max(o.Listening, 0)))
-	b = binary.AppendUvarint(b, uint64(len(o.Segments)))
-	for _, g := range o.Segments {
-		b = binary.AppendUvarint(b, g.Number)
-		b = binary.AppendUvarint(b, index(g.Init))
-		b = appendFlag(b, g.Discontinuity)
-		b = binary.AppendUvarint(b, g.DiscontinuitySequence)
-		b = binary.AppendVarint(b, g.Date.UnixNano())
-		b = binary.AppendUvarint(b, uint64(max(g.Start, 0)))
-		b = binary.AppendUvarint(b, uint64(g.Duration))
-		b = appendFlag(appendFlag(b, g.Complete), g.Independent)
-		b = binary.AppendUvarint(b, uint64(len(g.Parts)))
-		for _, p := range g.Parts {
+func appendRendition(b []byte, rendition *live.RenditionSnapshot, initIndex func(*media.Init) uint64) []byte {
+	b = appendText(b, string(rendition.ID))
+	b = binary.AppendUvarint(b, uint64(rendition.PartTarget))
+	b = appendFlag(appendFlag(b, rendition.Fed), rendition.Fresh)
+	b = binary.AppendUvarint(b, rendition.Discontinuity)
+	b = binary.AppendUvarint(b, uint64(max(rendition.End, 0)))
+	b = binary.AppendUvarint(b, rendition.First)
+	b = binary.AppendUvarint(b, uint64(max(rendition.Peak, 0)))
+	b = binary.AppendUvarint(b, uint64(max(rendition.Bytes, 0)))
+	b = binary.AppendUvarint(b, uint64(max(rendition.Listening, 0)))
+	b = binary.AppendUvarint(b, uint64(len(rendition.Segments)))
+	for _, seg := range rendition.Segments {
+		b = binary.AppendUvarint(b, seg.Number)
+		b = binary.AppendUvarint(b, initIndex(seg.Init))
+		b = appendFlag(b, seg.Discontinuity)
+		b = binary.AppendUvarint(b, seg.DiscontinuitySequence)
+		b = binary.AppendVarint(b, seg.Date.UnixNano())
+		b = binary.AppendUvarint(b, uint64(max(seg.Start, 0)))
+		b = binary.AppendUvarint(b, uint64(seg.Duration))
+		b = appendFlag(appendFlag(b, seg.Complete), seg.Independent)
+		b = binary.AppendUvarint(b, uint64(len(seg.Parts)))
+		for _, p := range seg.Parts {
 			b = binary.AppendUvarint(b, uint64(p.Duration))
 			b = binary.AppendUvarint(b, uint64(p.Size))
 			b = appendFlag(b, p.Independent)
 		}
 		// Include the hash, because the follower may be asked for the hash before it has the
 		// segment's bytes.
-		var known []byte
-		if sum, ok := g.SHA256(); ok {
-			known = sum[:]
+		var hash []byte
+		if sum, ok := seg.SHA256(); ok {
+			hash = sum[:]
 		}
-		b = appendBytes(b, known)
+		b = appendBytes(b, hash)
 	}
-	b = binary.AppendUvarint(b, uint64(len(o.Pending)))
-	for _, c := range o.Pending {
+	b = binary.AppendUvarint(b, uint64(len(rendition.Pending)))
+	for _, c := range rendition.Pending {
 		b = appendChunk(b, c)
 		if c.Elsewhere == 0 {
 			b = appendBytes(b, c.Data)
@@ -284,7 +284,7 @@ func appendRendition(b []byte, o *live.RenditionSnapshot, index func(*media.Init
 
 func readSnapshot(id media.LiveID, b []byte) (*live.Snapshot, error) {
 	r := &reader{b: b}
-	n := &live.Snapshot{
+	snap := &live.Snapshot{
 		Live: id, Epoch: r.epoch(), Chunks: r.number(math.MaxInt64),
 		Position: media.Position{
 			Segment: r.number(math.MaxInt64), Discontinuity: r.flag(), DiscontinuitySequence: r.number(math.MaxInt64),
@@ -297,19 +297,19 @@ func readSnapshot(id media.LiveID, b []byte) (*live.Snapshot, error) {
 		inits[k] = r.init(id)
 	}
 	if r.flag() {
-		n.Init = r.initRef(inits)
+		snap.Init = r.initRef(inits)
 	}
 	for range r.count(maxRenditions) {
-		o := r.renditionSnapshot(n, inits)
-		if slices.ContainsFunc(n.Renditions, func(seen live.RenditionSnapshot) bool { return seen.ID == o.ID }) {
+		rendition := r.renditionSnapshot(snap, inits)
+		if slices.ContainsFunc(snap.Renditions, func(seen live.RenditionSnapshot) bool { return seen.ID == rendition.ID }) {
 			r.fail()
 		}
-		n.Renditions = append(n.Renditions, o)
+		snap.Renditions = append(snap.Renditions, rendition)
 	}
-	if len(n.Renditions) == 0 || n.Renditions[0].ID != media.Main {
+	if len(snap.Renditions) == 0 || snap.Renditions[0].ID != media.Main {
 		r.fail()
 	}
-	return n, r.end("snapshot")
+	return snap, r.end("snapshot")
 }
 
 // initRef reads an index into inits and returns that init.
@@ -323,77 +323,77 @@ func (r *reader) initRef(inits []*media.Init) *media.Init {
 }
 
 // renditionSnapshot decodes the output of appendRendition.
-func (r *reader) renditionSnapshot(n *live.Snapshot, inits []*media.Init) live.RenditionSnapshot {
-	o := live.RenditionSnapshot{
+func (r *reader) renditionSnapshot(snap *live.Snapshot, inits []*media.Init) live.RenditionSnapshot {
+	rendition := live.RenditionSnapshot{
 		ID: r.rendition(), PartTarget: r.duration(maxPartTarget), Fed: r.flag(), Fresh: r.flag(), Discontinuity: r.number(math.MaxInt64),
 		End: r.duration(maxTime), First: r.number(math.MaxInt64), Peak: int(r.number(math.MaxInt32)), Bytes: int64(r.number(math.MaxInt64)),
 		Listening: r.duration(maxTime),
 	}
-	if o.Fed && n.Init == nil {
+	if rendition.Fed && snap.Init == nil {
 		r.fail()
 	}
 	for range r.count(maxSegments) {
-		g := r.segment(inits)
+		seg := r.segment(inits)
 		if r.failed {
-			return o
+			return rendition
 		}
-		if k := len(o.Segments); k > 0 && (g.Number != o.Segments[k-1].Number+1 || !o.Segments[k-1].Complete) {
+		if k := len(rendition.Segments); k > 0 && (seg.Number != rendition.Segments[k-1].Number+1 || !rendition.Segments[k-1].Complete) {
 			r.fail()
-			return o
+			return rendition
 		}
-		o.Segments = append(o.Segments, g)
+		rendition.Segments = append(rendition.Segments, seg)
 	}
-	k := len(o.Segments)
-	open := k > 0 && !o.Segments[k-1].Complete
-	pending := r.count(maxPendingChunks)
+	k := len(rendition.Segments)
+	lastIsOpen := k > 0 && !rendition.Segments[k-1].Complete
+	pendingCount := r.count(maxPendingChunks)
 	// Pending chunks need an unfinished segment. An unfinished segment must use the stream's
 	// current init, and that init must include the rendition (Fed).
-	if pending > 0 && !open || open && (!o.Fed || o.Segments[k-1].Init != n.Init) {
+	if pendingCount > 0 && !lastIsOpen || lastIsOpen && (!rendition.Fed || rendition.Segments[k-1].Init != snap.Init) {
 		r.fail()
 	}
-	for range pending {
-		c := r.chunk(n.Live, n.Epoch)
+	for range pendingCount {
+		c := r.chunk(snap.Live, snap.Epoch)
 		if c.Elsewhere == 0 {
 			c.Data = r.bytes(maxMediaFrame)
 		}
 		if c.Size() == 0 || r.failed {
 			r.fail()
-			return o
+			return rendition
 		}
-		o.Pending = append(o.Pending, c)
+		rendition.Pending = append(rendition.Pending, c)
 	}
-	return o
+	return rendition
 }
 
 // segment decodes a segment's index entry. Its parts have sizes but no bytes.
 func (r *reader) segment(inits []*media.Init) *media.Segment {
-	g := &media.Segment{
+	seg := &media.Segment{
 		Number: r.number(math.MaxInt64 - 1), Init: r.initRef(inits), Discontinuity: r.flag(), DiscontinuitySequence: r.number(math.MaxInt64),
 		Date: time.Unix(0, r.signed()).UTC(), Start: r.duration(maxTime), Duration: r.duration(maxSegmentDuration), Complete: r.flag(), Independent: r.flag(),
 	}
 	for k := range r.count(maxPartsPerSegment) {
 		p := &media.Part{
-			Segment: g.Number, Number: uint32(k), Duration: r.duration(maxSegmentDuration), Size: int(r.number(maxMediaFrame)), Independent: r.flag(),
+			Segment: seg.Number, Number: uint32(k), Duration: r.duration(maxSegmentDuration), Size: int(r.number(maxMediaFrame)), Independent: r.flag(),
 		}
 		if p.Size == 0 {
 			r.fail()
 		}
-		g.Parts = append(g.Parts, p)
-		g.Size += p.Size
+		seg.Parts = append(seg.Parts, p)
+		seg.Size += p.Size
 	}
-	if g.Size > math.MaxInt32 {
+	if seg.Size > math.MaxInt32 {
 		r.fail()
 	}
-	if g.Complete {
-		g.Finish()
+	if seg.Complete {
+		seg.Finish()
 	}
 	switch sum := r.bytes(sha256.Size); {
-	case len(sum) == sha256.Size && g.Complete:
-		g.SetSHA256([sha256.Size]byte(sum))
+	case len(sum) == sha256.Size && seg.Complete:
+		seg.SetSHA256([sha256.Size]byte(sum))
 	case len(sum) > 0:
 		r.fail()
 	}
-	return g
+	return seg
 }
 
 func readEpoch(b []byte) (media.Epoch, error) {

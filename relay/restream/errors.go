@@ -60,7 +60,7 @@ func sendError(err error, init *media.Init, isEarly bool) error {
 
 // redact removes the key from an error, because servers quote it in their replies.
 func redact(err error, key string) error {
-	const minSecret = 4 // shorter parts would match ordinary words
+	const minSecretLength = 4 // shorter parts would match ordinary words
 	text := err.Error()
 	hide := func(secret string) {
 		quoted := strconv.Quote(secret) // as in rtmp.Refused
@@ -68,10 +68,10 @@ func redact(err error, key string) error {
 	}
 	hide(key)
 	for part := range strings.FieldsFuncSeq(key, func(r rune) bool { return r == '?' || r == '&' }) {
-		if _, value, ok := strings.Cut(part, "="); ok && len(value) >= minSecret {
+		if _, value, ok := strings.Cut(part, "="); ok && len(value) >= minSecretLength {
 			part = value
 		}
-		if len(part) >= minSecret {
+		if len(part) >= minSecretLength {
 			hide(part)
 		}
 	}

@@ -15,22 +15,22 @@ import (
 // flvFormat describes how FLV tags carry a codec (FLV 10.1, annex E.4; Enhanced RTMP v2).
 type flvFormat struct {
 	id              float64 // for onMetaData
-	config          string  // precedes the decoder configuration; empty if the codec has none
-	key             string  // precedes a keyframe or audio frame
-	inter           string  // precedes any other video frame
-	offset          bool    // a composition time offset follows the prefix
+	configPrefix          string  // precedes the decoder configuration; empty if the codec has none
+	keyPrefix             string  // precedes a keyframe or audio frame
+	interPrefix           string  // precedes any other video frame
+	hasOffset          bool    // a composition time offset follows the prefix
 	widelySupported bool    // practically every RTMP server accepts it
 }
 
 func fourCC(s string) float64 { return float64(binary.BigEndian.Uint32([]byte(s))) }
 
 var flvFormats = map[string]flvFormat{
-	"H.264": {id: 7, config: "\x17\x00\x00\x00\x00", key: "\x17\x01", inter: "\x27\x01", offset: true, widelySupported: true},
-	"H.265": {id: fourCC("hvc1"), config: "\x90hvc1", key: "\x91hvc1", inter: "\xa1hvc1", offset: true},
-	"AV1":   {id: fourCC("av01"), config: "\x90av01", key: "\x91av01", inter: "\xa1av01"},
-	"AAC":   {id: 10, config: "\xaf\x00", key: "\xaf\x01", widelySupported: true},
-	"MP3":   {id: 2, key: "\x2f"},
-	"Opus":  {id: fourCC("Opus"), config: "\x90Opus", key: "\x91Opus"},
+	"H.264": {id: 7, configPrefix: "\x17\x00\x00\x00\x00", keyPrefix: "\x17\x01", interPrefix: "\x27\x01", hasOffset: true, widelySupported: true},
+	"H.265": {id: fourCC("hvc1"), configPrefix: "\x90hvc1", keyPrefix: "\x91hvc1", interPrefix: "\xa1hvc1", hasOffset: true},
+	"AV1":   {id: fourCC("av01"), configPrefix: "\x90av01", keyPrefix: "\x91av01", interPrefix: "\xa1av01"},
+	"AAC":   {id: 10, configPrefix: "\xaf\x00", keyPrefix: "\xaf\x01", widelySupported: true},
+	"MP3":   {id: 2, keyPrefix: "\x2f"},
+	"Opus":  {id: fourCC("Opus"), configPrefix: "\x90Opus", keyPrefix: "\x91Opus"},
 }
 
 // muxer turns chunks into FLV tags. Its clock starts at 0 and continues without a gap when the
@@ -69,12 +69,12 @@ func (m *muxer) write(item live.Item) error {
 		if dts < m.start {
 			continue // audio from before the run's first keyframe
 		}
-		prefix := track.key
+		prefix := track.keyPrefix
 		if track.kind == rtmp.Video && !c.Independent {
-			prefix = track.inter
+			prefix = track.interPrefix
 		}
 		m.buf = append(m.buf[:0], prefix...)
-		if track.offset {
+		if track.hasOffset {
 			offset := milliseconds(pts) - milliseconds(dts)
 			m.buf = append(m.buf, byte(offset>>16), byte(offset>>8), byte(offset))
 		}
@@ -92,8 +92,8 @@ func milliseconds(d time.Duration) uint32 { return uint32(d.Round(time.Milliseco
 
 // writeHeaders sends the metadata once, and each decoder configuration that has changed.
 func (m *muxer) writeHeaders(init *media.Init) error {
-	tracks, before := mainTracks(init), m.tracks
-	if before == nil {
+	tracks, previousTracks := mainTracks(init), m.tracks
+	if previousTracks == nil {
 		if err := m.send(rtmp.Data, 0, metadata(tracks)); err != nil {
 			return err
 		}
@@ -109,10 +109,10 @@ func (m *muxer) writeHeaders(init *media.Init) error {
 			track.kind = rtmp.Video
 		}
 		m.tracks[t.ID] = track
-		if old := before[t.ID]; format.config == "" || old != nil && bytes.Equal(old.config, track.config) {
+		if old := previousTracks[t.ID]; format.configPrefix == "" || old != nil && bytes.Equal(old.config, track.config) {
 			continue
 		}
-		if err := m.send(track.kind, milliseconds(m.start), append([]byte(format.config), track.config...)); err != nil {
+		if err := m.send(track.kind, milliseconds(m.start), append([]byte(format.configPrefix), track.config...)); err != nil {
 			return err
 		}
 	}

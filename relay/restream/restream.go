@@ -49,8 +49,8 @@ type Forwarder struct {
 	Capacity relay.Capacity
 
 	streams  relay.Lives
-	targets  prometheus.Gauge
-	bytes    prometheus.Counter
+	connections  prometheus.Gauge
+	sentBytes    prometheus.Counter
 	skips    prometheus.Counter
 	failures *prometheus.CounterVec
 }
@@ -60,8 +60,8 @@ func New(streams relay.Lives, reg prometheus.Registerer) *Forwarder {
 	f := obs.Must(reg)
 	return &Forwarder{
 		streams:  streams,
-		targets:  f.Gauge("shoal_restream_connections", "Open connections to restream targets."),
-		bytes:    f.Counter("shoal_restream_sent_bytes_total", "Media bytes sent to restream targets."),
+		connections:  f.Gauge("shoal_restream_connections", "Open connections to restream targets."),
+		sentBytes:    f.Counter("shoal_restream_sent_bytes_total", "Media bytes sent to restream targets."),
 		skips:    f.Counter("shoal_restream_skips_total", "Times that a slow restream target skipped to the next keyframe."),
 		failures: f.CounterVec("shoal_restream_failures_total", "Failed or lost connections to restream targets, by reason.", "reason"),
 	}
@@ -131,15 +131,15 @@ func (f *Forwarder) publish(ctx context.Context, job *jobs.Job, stream *live.Str
 	if secure {
 		port = "443"
 	}
-	to := rtmp.Target{Addr: net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), port)), App: strings.TrimPrefix(u.Path, "/"), Key: t.Key}
+	target := rtmp.Target{Addr: net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), port)), App: strings.TrimPrefix(u.Path, "/"), Key: t.Key}
 	viewer := stream.Watch(live.ViewerOptions{MaxLag: maxLag, MaxBytes: maxQueueBytes})
 	defer viewer.Close()
-	client, err := rtmp.DialTarget(ctx, to, rtmp.Options{Dialer: fetch.Dialer(t.Admin), TLS: secure})
+	client, err := rtmp.DialTarget(ctx, target, rtmp.Options{Dialer: fetch.Dialer(t.Admin), TLS: secure})
 	if err != nil {
 		return dialError(err)
 	}
-	f.targets.Inc()
-	defer f.targets.Dec()
+	f.connections.Inc()
+	defer f.connections.Dec()
 	defer context.AfterFunc(ctx, client.PrepareClose)()
 
 	c := &connection{Forwarder: f, job: job, stream: stream, viewer: viewer, client: client, openedAt: time.Now(), skipCount: viewer.Skips()}
@@ -165,16 +165,16 @@ type connection struct {
 
 	openedAt  time.Time
 	init      *media.Init // Init of the latest chunk
-	lastMedia time.Time
+	lastMediaAt time.Time
 	skipCount int // the viewer's skip count at the last check
-	lastSkip  time.Time
+	lastSkipAt  time.Time
 }
 
 // run sends media until the broadcast ends or the connection fails. It returns nil if the caller
 // should reconnect without reporting an error.
 func (c *connection) run(ctx context.Context) error {
 	mux := muxer{send: func(t rtmp.Type, ms uint32, body []byte) error {
-		c.bytes.Add(float64(len(body)))
+		c.sentBytes.Add(float64(len(body)))
 		c.Capacity.CountSent(len(body))
 		return c.client.Send(t, ms, body)
 	}}
@@ -189,7 +189,7 @@ func (c *connection) run(ctx context.Context) error {
 			if c.init != nil && item.Restart && !sameCodecs(c.init, item.Init) {
 				return nil // servers expect the same tracks for a whole connection
 			}
-			c.init, c.lastMedia = item.Init, time.Now()
+			c.init, c.lastMediaAt = item.Init, time.Now()
 			if err := mux.write(item); err != nil {
 				return c.preferServerError(err)
 			}
@@ -200,7 +200,7 @@ func (c *connection) run(ctx context.Context) error {
 		case <-c.viewer.Ready():
 		case <-ctx.Done():
 		case <-c.client.Done():
-			if time.Since(c.lastMedia) > idleDelay {
+			if time.Since(c.lastMediaAt) > idleDelay {
 				return nil // the target gave up on a silent source
 			}
 			return c.preferServerError(c.client.Err())
@@ -208,7 +208,7 @@ func (c *connection) run(ctx context.Context) error {
 			if current, _ := c.streams.Stream(c.job.Stream); current != c.stream {
 				return nil
 			}
-			if time.Since(c.lastMedia) > idleDelay && time.Since(c.lastSkip) > slowPeriod {
+			if time.Since(c.lastMediaAt) > idleDelay && time.Since(c.lastSkipAt) > slowPeriod {
 				c.job.Waiting()
 			}
 		}
@@ -219,9 +219,9 @@ func (c *connection) run(ctx context.Context) error {
 func (c *connection) reportProgress() {
 	if skips := c.viewer.Skips(); skips > c.skipCount {
 		c.skips.Add(float64(skips - c.skipCount))
-		c.skipCount, c.lastSkip = skips, time.Now()
+		c.skipCount, c.lastSkipAt = skips, time.Now()
 	}
-	if time.Since(c.lastSkip) < slowPeriod {
+	if time.Since(c.lastSkipAt) < slowPeriod {
 		c.job.Degraded(errSkipping)
 	} else if time.Since(c.openedAt) >= confirmDelay {
 		c.job.Running()

@@ -79,9 +79,9 @@ type FieldError = api.FieldError
 // Apply validates the request and returns the new setting. ownKey is the stream's own key, which no
 // target may use. The last argument is true if an administrator made the request, which allows
 // private addresses. The error is a *FieldError or wraps fetch.ErrForbidden.
-func (r Request) Apply(old Setting, ownKey string, admin bool) (s Setting, err error) {
+func (r Request) Apply(old Setting, ownKey string, isAdmin bool) (s Setting, err error) {
 	for i, in := range r.Targets {
-		t, err := in.resolve(old, admin)
+		t, err := in.resolve(old, isAdmin)
 		switch {
 		case err != nil:
 		case t.Key == ownKey:
@@ -102,7 +102,7 @@ func (r Request) Apply(old Setting, ownKey string, admin bool) (s Setting, err e
 
 // resolve converts the input to a Target. It keeps the saved key of an existing target whose URL is
 // unchanged.
-func (in RequestedTarget) resolve(old Setting, admin bool) (Target, error) {
+func (in RequestedTarget) resolve(old Setting, isAdmin bool) (Target, error) {
 	address, key := trim(in.URL), trim(in.Key)
 	t := Target{ID: rand.Text()[:8]}
 	if i := slices.IndexFunc(old.Targets, func(o Target) bool { return o.ID == in.ID }); i >= 0 {
@@ -118,8 +118,8 @@ func (in RequestedTarget) resolve(old Setting, admin bool) (Target, error) {
 	if err != nil {
 		return t, err
 	}
-	t.URL, t.Key, t.Admin = u.String(), key, admin
-	if !admin {
+	t.URL, t.Key, t.Admin = u.String(), key, isAdmin
+	if !isAdmin {
 		err = fetch.CheckHost(u.Hostname())
 	}
 	return t, err

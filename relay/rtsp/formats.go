@@ -71,9 +71,9 @@ func formatOf(c media.Codec) (format.Format, packetizer, error) {
 // nalPacketizer returns the packetizer for H.264 or H.265. It repeats the parameter sets before
 // each keyframe, so that they can change during a session.
 func nalPacketizer(parameters [][]byte, encode func([][]byte) ([]*rtp.Packet, error)) packetizer {
-	return func(sample []byte, key bool) ([]*rtp.Packet, error) {
+	return func(sample []byte, isKeyframe bool) ([]*rtp.Packet, error) {
 		var units [][]byte
-		if key {
+		if isKeyframe {
 			units = slices.Clone(parameters)
 		}
 		// Split the NAL units by hand, because mediacommon's AVCC parser refuses frames with many

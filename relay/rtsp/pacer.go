@@ -44,7 +44,7 @@ type pacer struct {
 	err     error       // the subscription's error
 
 	// The following durations are on the stream's clock, and are reset at each restart.
-	first, newest time.Duration // start of the first and of the newest chunk
+	firstStart, newestStart time.Duration // start of the first and of the newest chunk
 	position      time.Duration // the playback position; chunks that start by this time are due
 	lag           time.Duration // the largest lag of any chunk behind the newest chunk
 	advancedAt    time.Time     // when position was updated
@@ -82,7 +82,7 @@ func (p *pacer) next(ctx context.Context) (live.Item, error) {
 
 // fill reads the chunks that have arrived, up to the next restart.
 func (p *pacer) fill() {
-	for p.err == nil && p.restart == nil && len(p.queue) < maxQueued && p.newest-p.position < maxReadAhead {
+	for p.err == nil && p.restart == nil && len(p.queue) < maxQueued && p.newestStart-p.position < maxReadAhead {
 		item, ok, err := p.sub.Poll()
 		if p.err = err; !ok {
 			return
@@ -97,9 +97,9 @@ func (p *pacer) add(item live.Item) {
 		return
 	}
 	start := item.Chunk.Start()
-	p.newest = max(p.newest, start)
-	p.lag = min(max(p.lag, p.newest-start), maxTrackLag)
-	if start < p.first {
+	p.newestStart = max(p.newestStart, start)
+	p.lag = min(max(p.lag, p.newestStart-start), maxTrackLag)
+	if start < p.firstStart {
 		return // audio from before the keyframe would precede RTP-Info, or overlap what was sent
 	}
 	i := len(p.queue)
@@ -113,9 +113,9 @@ func (p *pacer) add(item live.Item) {
 func (p *pacer) begin() {
 	start := p.restart.Chunk.Start()
 	p.queue, p.restart = append(p.queue, *p.restart), nil
-	p.first, p.newest, p.position, p.lag = start, start, start, 0
+	p.firstStart, p.newestStart, p.position, p.lag = start, start, start, 0
 	p.fill()
-	p.position, p.advancedAt = min(start, p.newest-p.startBuffer), time.Now()
+	p.position, p.advancedAt = min(start, p.newestStart-p.startBuffer), time.Now()
 }
 
 // advance moves p.position forward by the elapsed time. It runs slightly faster or slower than real
@@ -124,7 +124,7 @@ func (p *pacer) advance() {
 	now := time.Now()
 	elapsed := now.Sub(p.advancedAt)
 	slew := elapsed / slewDivisor
-	if p.newest-p.position < p.lag+jitterMargin {
+	if p.newestStart-p.position < p.lag+jitterMargin {
 		slew = -slew
 	}
 	p.position, p.advancedAt = p.position+elapsed+slew, now

@@ -54,7 +54,7 @@ type Playback struct {
 	offset      time.Duration // offset from the stream's clock to the timeline
 	end         time.Duration // end time of the newest chunk
 	lastChunkAt time.Time     // when the newest chunk was sent
-	lastReport  time.Time
+	lastReportAt  time.Time
 }
 
 // track is the RTP state of one track of a Playback.
@@ -64,14 +64,14 @@ type track struct {
 	id        uint32
 	packetize packetizer
 
-	ssrc, base      uint32 // base is the RTP timestamp at time 0
+	ssrc, baseTimestamp      uint32 // base is the RTP timestamp at time 0
 	sequence        uint16
 	packets, octets uint32
 }
 
 func (t *track) timestamp(at time.Duration) uint32 {
 	rate := int64(t.media.Formats[0].ClockRate())
-	return t.base + uint32(int64(at/time.Second)*rate+(int64(at%time.Second)*rate+5e8)/1e9)
+	return t.baseTimestamp + uint32(int64(at/time.Second)*rate+(int64(at%time.Second)*rate+5e8)/1e9)
 }
 
 func newPlayback(o *Output, server *gortsplib.Server, viewer relay.Request, init *media.Init) (*Playback, error) {
@@ -88,7 +88,7 @@ func newPlayback(o *Output, server *gortsplib.Server, viewer relay.Request, init
 		m := &description.Media{Type: description.MediaType(kind.String())}
 		m.Formats = append(m.Formats, f)
 		p.stream.Desc.Medias = append(p.stream.Desc.Medias, m)
-		p.tracks = append(p.tracks, &track{media: m, codec: source.Codec, base: rand.Uint32() >> 1, sequence: uint16(rand.Uint32() >> 17)})
+		p.tracks = append(p.tracks, &track{media: m, codec: source.Codec, baseTimestamp: rand.Uint32() >> 1, sequence: uint16(rand.Uint32() >> 17)})
 	}
 	if err := p.stream.Initialize(); err != nil {
 		return nil, err
@@ -112,7 +112,7 @@ func (p *Playback) Header(s *gortsplib.ServerSession, u *base.URL) base.Header {
 	for i, t := range p.tracks {
 		if slices.Contains(s.SetuppedMedias(), t.media) {
 			control := base.URL{Scheme: u.Scheme, Host: u.Host, Path: fmt.Sprintf("%s/trackID=%d", s.SetuppedPath(), i)}
-			info = append(info, &headers.RTPInfoEntry{URL: control.String(), SequenceNumber: new(t.sequence), Timestamp: new(t.base)})
+			info = append(info, &headers.RTPInfoEntry{URL: control.String(), SequenceNumber: new(t.sequence), Timestamp: new(t.baseTimestamp)})
 		}
 	}
 	return base.Header{"RTP-Info": info.Marshal()}
@@ -188,10 +188,10 @@ func (p *Playback) report(s *gortsplib.ServerSession, tracks []*track, at time.D
 	if at < startPeriod {
 		interval = startReportInterval
 	}
-	if time.Since(p.lastReport) < interval {
+	if time.Since(p.lastReportAt) < interval {
 		return
 	}
-	p.lastReport = time.Now()
+	p.lastReportAt = time.Now()
 	wall := p.origin.Add(at)
 	ntp := uint64(wall.Unix()+ntpEpoch)<<32 | uint64(wall.Nanosecond())<<32/1e9
 	for _, t := range tracks {

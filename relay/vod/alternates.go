@@ -23,11 +23,11 @@ func worthListing(recs []*sessionRecording, r media.RenditionID) bool {
 	if !recording.IsAlternate(r) {
 		return true
 	}
-	var own, main time.Duration
+	var covered, total time.Duration
 	for _, rec := range recs {
-		own, main = own+rec.Duration(r), main+rec.Duration(media.Main)
+		covered, total = covered+rec.Duration(r), total+rec.Duration(media.Main)
 	}
-	return own > 0 && own >= main/2
+	return covered > 0 && covered >= total/2
 }
 
 // canSubstitute reports whether a recorded file of the main rendition can fill a gap between the
@@ -53,16 +53,16 @@ func heightOf(recs []*sessionRecording, r media.RenditionID) (height int) {
 // rewindVariants lists the renditions that can be rewound as far as the main rendition. The others
 // are omitted, because a player that switched to a shorter playlist would lose its position. w is
 // the main rendition's window.
-func (s *Server) rewindVariants(stream *live.Stream, w *live.Window, l Live) []m3u8.Variant {
-	all := hls.Variants(stream, w, rewindPlaylistFile)
+func (s *Server) rewindVariants(stream *live.Stream, w *live.Window, rewind Live) []m3u8.Variant {
+	variants := hls.Variants(stream, w, rewindPlaylistFile)
 	alternates := stream.Alternates()
 	if len(alternates) == 0 {
-		return all
+		return variants
 	}
-	rec, err := s.open(l.Session)
+	rec, err := s.open(rewind.Session)
 	// The oldest available segment is in the recording if the recording continues into the window
 	// without a gap. Otherwise it is the first segment in memory.
-	oldest := func(r media.RenditionID, w *live.Window) uint64 {
+	oldestSegment := func(r media.RenditionID, w *live.Window) uint64 {
 		first := w.Retained()[0].Number
 		if err == nil {
 			from, ok := rec.UnbrokenFrom(r)
@@ -73,11 +73,11 @@ func (s *Server) rewindVariants(stream *live.Stream, w *live.Window, l Live) []m
 		return first
 	}
 	last := w.Last().Number
-	needed := max(oldest(media.Main, w), last-min(last, uint64(l.Back/live.TargetDuration))) + lateStartSegments
+	latestStart := max(oldestSegment(media.Main, w), last-min(last, uint64(rewind.Back/live.TargetDuration))) + lateStartSegments
 	for _, r := range alternates {
-		if own := stream.Window(r); own != nil && oldest(r, own) > needed {
-			all = slices.DeleteFunc(all, func(v m3u8.Variant) bool { return v.URI == rewindPlaylistFile(r) })
+		if window := stream.Window(r); window != nil && oldestSegment(r, window) > latestStart {
+			variants = slices.DeleteFunc(variants, func(v m3u8.Variant) bool { return v.URI == rewindPlaylistFile(r) })
 		}
 	}
-	return all
+	return variants
 }

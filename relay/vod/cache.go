@@ -49,10 +49,10 @@ type playlistCache struct {
 }
 
 func newPlaylistCache(onRender func(start time.Time)) *playlistCache {
-	s := &playlistCache{onRender: onRender, limit: maxCacheBytes}
+	c := &playlistCache{onRender: onRender, limit: maxCacheBytes}
 	// NewLRU fails only if the size is not positive.
-	s.entries, _ = simplelru.NewLRU(maxPlaylists, func(_ cacheKey, b *cacheEntry) { s.size -= b.size })
-	return s
+	c.entries, _ = simplelru.NewLRU(maxPlaylists, func(_ cacheKey, e *cacheEntry) { c.size -= e.size })
+	return c
 }
 
 // cacheEntry holds the latest rendered version of one playlist.
@@ -98,13 +98,13 @@ func (c *playlistCache) getOrRender(key cacheKey, version contentVersion, render
 
 // cached returns a playlist, or nil unless this version is cached.
 func (c *playlistCache) cached(key cacheKey, version contentVersion) *cachedText {
-	b := c.entry(key)
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.version != version {
+	e := c.entry(key)
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.version != version {
 		return nil
 	}
-	return b.text
+	return e.text
 }
 
 // newText compresses a playlist and computes its ETag. It does not add the result to the cache.
@@ -120,13 +120,13 @@ func (c *playlistCache) newText(plain []byte) *cachedText {
 func (c *playlistCache) entry(key cacheKey) *cacheEntry {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if b, ok := c.entries.Get(key); ok {
-		return b
+	if e, ok := c.entries.Get(key); ok {
+		return e
 	}
-	b := &cacheEntry{key: key}
-	c.entries.Add(key, b)
+	e := &cacheEntry{key: key}
+	c.entries.Add(key, e)
 	c.shrink()
-	return b
+	return e
 }
 
 // resize records an entry's new size and evicts others to make room. It ignores an entry that has

@@ -31,16 +31,16 @@ func (s *Server) BitRate(uuid string) int64 {
 
 // admitNewViewer returns relay.ErrFull for a request that starts playback or a download on a full
 // node. A request forwarded by another node has already been admitted by that node.
-func (s *Server) admitNewViewer(r *http.Request, a *resource) error {
+func (s *Server) admitNewViewer(r *http.Request, res *resource) error {
 	if s.capacity.Reserve == nil || r.Method != http.MethodGet || forward.IsForwarded(r) {
 		return nil
 	}
 	ranges := r.Header.Get("Range")
 	switch fromStart := ranges == "" || strings.HasPrefix(ranges, "bytes=0-"); {
-	case a.kind == masterKind, a.kind == downloadKind && fromStart:
-		return s.capacity.Admit(r.URL.RawQuery, s.BitRate(a.uuid))
-	case a.kind == rewindMasterKind:
-		if stream, ok := s.hub.Stream(media.LiveID(a.uuid)); ok {
+	case res.kind == masterKind, res.kind == downloadKind && fromStart:
+		return s.capacity.Admit(r.URL.RawQuery, s.BitRate(res.uuid))
+	case res.kind == rewindMasterKind:
+		if stream, ok := s.hub.Stream(media.LiveID(res.uuid)); ok {
 			return s.capacity.AdmitLive(r.URL.RawQuery, stream)
 		}
 	}

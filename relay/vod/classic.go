@@ -32,57 +32,57 @@ type classicState struct {
 // serveClassic responds with a classic playlist or hash list that covers the rewind window. Remote
 // instances depend on these playlists, so the request must not fail if the stream has no recording.
 // In that case, the response lists only the segments in memory.
-func (s *Server) serveClassic(v *exchange, a *resource) error {
-	if !m3u8.HasRewind(v.r.URL.RawQuery) {
+func (s *Server) serveClassic(ex *exchange, res *resource) error {
+	if !m3u8.HasRewind(ex.r.URL.RawQuery) {
 		return noFile
 	}
-	c, err := s.classicState(a)
+	state, err := s.classicState(res)
 	if err != nil {
-		if remoteSession := s.remoteRewindSession(a); remoteSession != "" && s.cluster.Pass(v.w, v.r, []string{remoteSession}) {
+		if remoteSession := s.remoteRewindSession(res); remoteSession != "" && s.cluster.Pass(ex.w, ex.r, []string{remoteSession}) {
 			return errForwarded
 		}
 		return err
 	}
-	if a.kind == hashesKind {
-		return s.serveClassicHashes(v, a, c)
+	if res.kind == hashesKind {
+		return s.serveClassicHashes(ex, res, state)
 	}
-	w := c.windows[0]
-	t, err := s.classicText(v, a, c, cacheKey{a.kind, a.uuid, classicPrefix + string(a.rendition)}, "", func() ([]byte, error) {
-		p := m3u8.PartlessPlaylist{Rendition: w.Rendition, Segments: s.recentSegments(c, w, c.Back, w.Ended), Ended: w.Ended}
+	w := state.windows[0]
+	text, err := s.classicText(ex, res, state, cacheKey{res.kind, res.uuid, classicPrefix + string(res.rendition)}, "", func() ([]byte, error) {
+		p := m3u8.PartlessPlaylist{Rendition: w.Rendition, Segments: s.recentSegments(state, w, state.Back, w.Ended), Ended: w.Ended}
 		return m3u8.AppendPartless(make([]byte, 0, 512+len(p.Segments)*120), &p), nil
 	})
 	if err != nil {
 		return err
 	}
-	return s.servePlaylistText(v, t)
+	return s.servePlaylistText(ex, text)
 }
 
 // classicState takes a snapshot of the requested stream. For a hash list it covers all renditions,
 // and for a playlist only the requested rendition.
-func (s *Server) classicState(a *resource) (*classicState, error) {
-	stream, ok := s.hub.Stream(media.LiveID(a.uuid))
+func (s *Server) classicState(res *resource) (*classicState, error) {
+	stream, ok := s.hub.Stream(media.LiveID(res.uuid))
 	if !ok {
 		return nil, noRewind
 	}
-	c := &classicState{stream: stream, breaks: stream.Breaks()}
-	c.version = contentVersion{breaks: c.breaks.Version()}
-	c.version.first[0], c.version.first[1] = relay.FirstSegment(s.gate, stream.ID())
+	state := &classicState{stream: stream, breaks: stream.Breaks()}
+	state.version = contentVersion{breaks: state.breaks.Version()}
+	state.version.first[0], state.version.first[1] = relay.FirstSegment(s.gate, stream.ID())
 	for _, r := range stream.Renditions() {
 		w := hls.AdmittedWindow(s.gate, stream, r)
-		if w == nil || w.Dropped || a.kind != hashesKind && r != a.rendition {
+		if w == nil || w.Dropped || res.kind != hashesKind && r != res.rendition {
 			continue
 		}
-		w = c.breaks.FinishLastGroup(w)
+		w = state.breaks.FinishLastGroup(w)
 		if merged := recentMerged(w); len(merged) > 0 {
-			c.windows = append(c.windows, w)
-			c.version.segments += merged[len(merged)-1].End()
-			c.version.ended = c.version.ended || w.Ended
+			state.windows = append(state.windows, w)
+			state.version.segments += merged[len(merged)-1].End()
+			state.version.ended = state.version.ended || w.Ended
 		}
 	}
-	if len(c.windows) == 0 {
+	if len(state.windows) == 0 {
 		return nil, noMediaYet
 	}
-	return c, nil
+	return state, nil
 }
 
 // recentMerged returns the last few entries of w.Merged(), without the cost of merging every group.
@@ -98,10 +98,10 @@ func recentMerged(w *live.Window) []live.MergedSegment {
 
 // recentSegments returns a rendition's most recent segments and fillers, covering the given span.
 // If includeWithheld is set, the result includes entries that are not listed in the playlist yet.
-func (s *Server) recentSegments(c *classicState, w *live.Window, span time.Duration, all bool) []live.MergedSegment {
-	l := c.Live
-	l.Back = span
-	return c.breaks.InsertFillers(s.rewindPlaylist(c.stream, w, l).Segments, all, span)
+func (s *Server) recentSegments(state *classicState, w *live.Window, span time.Duration, includeWithheld bool) []live.MergedSegment {
+	rewind := state.Live
+	rewind.Back = span
+	return state.breaks.InsertFillers(s.rewindPlaylist(state.stream, w, rewind).Segments, includeWithheld, span)
 }
 
 // serveClassicHashes responds with the hashes for the playlists of serveClassic.
@@ -110,33 +110,33 @@ func (s *Server) recentSegments(c *classicState, w *live.Window, span time.Durat
 // than the segment. A browser that revalidates an older version therefore gets only the recent
 // hashes. If it asks again while that version is still current, it must be missing a hash, so it
 // gets the complete list.
-func (s *Server) serveClassicHashes(v *exchange, a *resource, c *classicState) error {
+func (s *Server) serveClassicHashes(ex *exchange, res *resource, state *classicState) error {
 	const recent, complete = "recent", "complete"
-	version := fmt.Sprintf("-%08x", crc32.ChecksumIEEE(fmt.Append(nil, c.version)))
+	version := fmt.Sprintf("-%08x", crc32.ChecksumIEEE(fmt.Append(nil, state.version)))
 	// The placeholder ETag "older" makes another node return its recent list too, if the list has
 	// to be fetched from that node.
-	extent, older := complete, ""
-	if etag := v.r.Header.Get("If-None-Match"); etag != "" && !strings.Contains(etag, version) {
-		extent, older = recent, `"older"`
+	extent, remoteETag := complete, ""
+	if etag := ex.r.Header.Get("If-None-Match"); etag != "" && !strings.Contains(etag, version) {
+		extent, remoteETag = recent, `"older"`
 	}
-	t, err := s.classicText(v, a, c, cacheKey{a.kind, a.uuid, extent}, older, func() ([]byte, error) {
+	text, err := s.classicText(ex, res, state, cacheKey{res.kind, res.uuid, extent}, remoteETag, func() ([]byte, error) {
 		if extent == recent {
-			return s.appendClassicHashes(nil, c, hls.RecentHashes), nil
+			return s.appendClassicHashes(nil, state, hls.RecentHashes), nil
 		}
-		return s.appendClassicHashes(nil, c, c.Back+rewindMargin), nil
+		return s.appendClassicHashes(nil, state, state.Back+rewindMargin), nil
 	})
 	if err != nil {
 		return err
 	}
-	return v.serveText(&cachedText{t.gzipped, t.length, extent + version}, "application/json", privateRevalidate)
+	return ex.serveText(&cachedText{text.gzipped, text.length, extent + version}, "application/json", privateRevalidate)
 }
 
 // appendClassicHashes appends a JSON object with the hashes of the segments in the most recent span
 // of the stream. It omits the hashes of media that cannot be read.
-func (s *Server) appendClassicHashes(b []byte, c *classicState, span time.Duration) []byte {
+func (s *Server) appendClassicHashes(b []byte, state *classicState, span time.Duration) []byte {
 	var recs []*sessionRecording
 	var hashers []*recording.Hasher
-	for _, session := range c.sessions() {
+	for _, session := range state.sessions() {
 		if rec, err := s.open(session); err == nil {
 			recs, hashers = append(recs, rec), append(hashers, rec.Hasher())
 		}
@@ -144,7 +144,7 @@ func (s *Server) appendClassicHashes(b []byte, c *classicState, span time.Durati
 	hash := func(w *live.Window, m live.MergedSegment, name m3u8.Derived) ([sha256.Size]byte, bool) {
 		switch {
 		case !name.IsOriginal():
-			sum, err := s.deriver.Sum(string(c.stream.ID()), name, originals(w, recs...))
+			sum, err := s.deriver.Sum(string(state.stream.ID()), name, originals(w, recs...))
 			return sum, err == nil
 		case m.Count == 1 || w.Segment(m.First) != nil:
 			return m.SHA256()
@@ -158,8 +158,8 @@ func (s *Server) appendClassicHashes(b []byte, c *classicState, span time.Durati
 		return [sha256.Size]byte{}, false
 	}
 	b = append(b, '{')
-	for _, w := range c.windows {
-		for _, m := range s.recentSegments(c, w, span, true) {
+	for _, w := range state.windows {
+		for _, m := range s.recentSegments(state, w, span, true) {
 			name := m3u8.ClassicName(w.Rendition, m)
 			if sum, ok := hash(w, m, name); ok {
 				b = hls.AppendHash(b, name, &sum)

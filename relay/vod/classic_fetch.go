@@ -28,31 +28,31 @@ const (
 // is fetched from that node once per version and shared by all admitted viewers. The etag argument
 // is sent to that node as If-None-Match. If the fetch fails, the render function builds the text
 // from the segments in memory.
-func (s *Server) classicText(v *exchange, a *resource, c *classicState, key cacheKey, etag string, render func() ([]byte, error)) (*cachedText, error) {
-	if cached := s.cache.cached(key, c.version); cached != nil {
+func (s *Server) classicText(ex *exchange, res *resource, state *classicState, key cacheKey, etag string, render func() ([]byte, error)) (*cachedText, error) {
+	if cached := s.cache.cached(key, state.version); cached != nil {
 		return cached, nil
 	}
-	_, _, c.Live, _ = s.rewindableStream(a, media.Main) // zero if the stream cannot be rewound
-	c.Back = min(max(c.Back, hls.RecentHashes/2), m3u8.MaxRewind)
-	remoteSession := s.remoteRewindSession(a)
+	_, _, state.Live, _ = s.rewindableStream(res, media.Main) // zero if the stream cannot be rewound
+	state.Back = min(max(state.Back, hls.RecentHashes/2), m3u8.MaxRewind)
+	remoteSession := s.remoteRewindSession(res)
 	if remoteSession == "" {
-		return s.cache.getOrRender(key, c.version, render)
+		return s.cache.getOrRender(key, state.version, render)
 	}
-	found, err, _ := s.fetches.Do(fmt.Sprint(key, c.version), func() (any, error) {
-		if cached := s.cache.cached(key, c.version); cached != nil {
+	found, err, _ := s.fetches.Do(fmt.Sprint(key, state.version), func() (any, error) {
+		if cached := s.cache.cached(key, state.version); cached != nil {
 			return cached, nil
 		}
-		if plain, ok := s.fetchText(v, remoteSession, etag); ok {
-			return s.cache.getOrRender(key, c.version, func() ([]byte, error) { return plain, nil })
+		if plain, ok := s.fetchText(ex, remoteSession, etag); ok {
+			return s.cache.getOrRender(key, state.version, func() ([]byte, error) { return plain, nil })
 		}
-		return s.cache.getOrRender(key, c.version, render)
+		return s.cache.getOrRender(key, state.version, render)
 	})
 	return found.(*cachedText), err
 }
 
 // fetchText gets the requested playlist or hash list from the node that records a session. It
 // removes the viewer's token from the result, so that the result can be shared with other viewers.
-func (s *Server) fetchText(v *exchange, session, etag string) (plain []byte, ok bool) {
+func (s *Server) fetchText(ex *exchange, session, etag string) (plain []byte, ok bool) {
 	defer func() { // Pass aborts the handler if the response breaks off
 		if p := recover(); p != nil {
 			if err, _ := p.(error); !errors.Is(err, http.ErrAbortHandler) {
@@ -60,14 +60,14 @@ func (s *Server) fetchText(v *exchange, session, etag string) (plain []byte, ok 
 			}
 		}
 	}()
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(v.r.Context()), fetchTimeout) // other viewers share this fetch
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ex.r.Context()), fetchTimeout) // other viewers share this fetch
 	defer cancel()
 	r := &http.Request{
-		Method: http.MethodGet, Host: v.r.Host, URL: &url.URL{Path: v.r.URL.Path, RawQuery: m3u8.RewindQuery},
+		Method: http.MethodGet, Host: ex.r.Host, URL: &url.URL{Path: ex.r.URL.Path, RawQuery: m3u8.RewindQuery},
 		Header: http.Header{"Accept-Encoding": {"gzip"}},
 	}
-	token := m3u8.TokenKey + "=" + v.token
-	if v.token != "" {
+	token := m3u8.TokenKey + "=" + ex.token
+	if ex.token != "" {
 		r.URL.RawQuery += "&" + token
 	}
 	if etag != "" {

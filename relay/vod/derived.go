@@ -14,30 +14,30 @@ import (
 
 // serveDerived responds with a file that is generated from a recorded segment: either its MPEG-TS
 // version or a filler for a break in the stream.
-func (s *Server) serveDerived(v *exchange, a *resource, rec *sessionRecording) error {
-	scope := a.uuid + retimedPrefix("", a.shift)
-	data, err := s.deriver.File(scope, a.name, originals(nil, rec))
+func (s *Server) serveDerived(ex *exchange, res *resource, rec *sessionRecording) error {
+	scope := res.uuid + retimedPrefix("", res.shift)
+	data, err := s.deriver.File(scope, res.name, originals(nil, rec))
 	if errors.Is(err, fs.ErrNotExist) {
 		return noSegment
 	} else if err != nil {
 		return errors.Join(unavailable, err)
 	}
-	kind := mediaType(a.rendition != media.AudioOnly)
-	if a.name.TS {
-		kind = "video/mp2t"
+	contentType := mediaType(res.rendition != media.AudioOnly)
+	if res.name.TS {
+		contentType = "video/mp2t"
 	}
-	v.serveContent(bytes.NewReader(data), contentHeaders{contentType: kind, cache: cacheForever, private: cachePrivate, etag: scope + "-" + a.name.String()})
+	ex.serveContent(bytes.NewReader(data), contentHeaders{contentType: contentType, publicCacheControl: cacheForever, privateCacheControl: cachePrivate, etag: scope + "-" + res.name.String()})
 	return nil
 }
 
 // hasFiller reports whether a running stream has the requested filler.
-func (s *Server) hasFiller(a *resource) bool {
-	stream, ok := s.hub.Stream(media.LiveID(a.uuid))
+func (s *Server) hasFiller(res *resource) bool {
+	stream, ok := s.hub.Stream(media.LiveID(res.uuid))
 	if !ok {
 		return false
 	}
 	breaks := stream.Breaks()
-	return breaks.HasFiller(a.name.Number, a.name.Filler)
+	return breaks.HasFiller(res.name.Number, res.name.Filler)
 }
 
 // originals returns a function that finds the source segment of a derived file. The function
@@ -45,8 +45,8 @@ func (s *Server) hasFiller(a *resource) bool {
 func originals(w *live.Window, recs ...*sessionRecording) hls.Originals {
 	return func(name m3u8.Name) (hls.Original, bool) {
 		if w != nil {
-			if g := w.Segment(name.Number); g != nil && g.Init.Epoch == name.Epoch && g.Complete && !g.Absent() {
-				return hls.OriginalOf(w.Rendition, g), true
+			if seg := w.Segment(name.Number); seg != nil && seg.Init.Epoch == name.Epoch && seg.Complete && !seg.Absent() {
+				return hls.OriginalOf(w.Rendition, seg), true
 			}
 		}
 		for _, rec := range recs {

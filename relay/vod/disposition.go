@@ -13,8 +13,8 @@ const maxFileNameLength = 200
 // attachment returns a Content-Disposition value for a download named after the video, with the
 // given suffix (RFC 6266). A non-ASCII name is given twice: in ASCII for old clients, and in full
 // (RFC 8187).
-func attachment(video, suffix string) string {
-	name := fileName(video) + suffix
+func attachment(title, suffix string) string {
+	name := fileName(title) + suffix
 	plain := toASCII(name)
 	field := `attachment; filename="` + plain + `"`
 	if plain != name {

@@ -70,8 +70,8 @@ var noMediaYet = &httpd.Error{Status: http.StatusNotFound, Message: "the stream 
 // rewindableStream returns the requested stream, the window of the given rendition, and the
 // stream's rewind settings. It fails if the stream is no longer in memory. By then, the recording
 // belongs to a separate replay video, which may have different access rules.
-func (s *Server) rewindableStream(a *resource, r media.RenditionID) (*live.Stream, *live.Window, Live, error) {
-	stream, ok := s.hub.Stream(media.LiveID(a.uuid))
+func (s *Server) rewindableStream(res *resource, r media.RenditionID) (*live.Stream, *live.Window, Live, error) {
+	stream, ok := s.hub.Stream(media.LiveID(res.uuid))
 	if !ok {
 		return nil, nil, Live{}, noRewind
 	}
@@ -80,52 +80,52 @@ func (s *Server) rewindableStream(a *resource, r media.RenditionID) (*live.Strea
 	if w != nil {
 		epoch = w.Last().Init.Epoch
 	}
-	l, ok := s.rewinds.get(stream, epoch, s.library)
+	rewind, ok := s.rewinds.get(stream, epoch, s.library)
 	if !ok {
 		return nil, nil, Live{}, noRewind
 	}
 	if w == nil {
 		return nil, nil, Live{}, noMediaYet
 	}
-	return stream, w, l, nil
+	return stream, w, rewind, nil
 }
 
 // remoteRewindSession returns the session of a rewindable stream if its recording is not on this
 // node, and otherwise "".
-func (s *Server) remoteRewindSession(a *resource) (session string) {
-	l, ok := s.library.Live(a.uuid)
-	if !ok || l.Back <= 0 {
+func (s *Server) remoteRewindSession(res *resource) (session string) {
+	rewind, ok := s.library.Live(res.uuid)
+	if !ok || rewind.Back <= 0 {
 		return ""
 	}
-	if _, err := s.open(l.Session); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := s.open(rewind.Session); !errors.Is(err, fs.ErrNotExist) {
 		return ""
 	}
-	return l.Session
+	return rewind.Session
 }
 
 // serveRewindMaster responds with the multivariant playlist for rewind. It is short, so it is
 // rendered for each request.
-func (s *Server) serveRewindMaster(v *exchange, a *resource) error {
-	steering := s.steeringInfo(v, a, rewindSteeringFile, s.sessions(a))
-	stream, w, l, err := s.rewindableStream(a, media.Main)
+func (s *Server) serveRewindMaster(ex *exchange, res *resource) error {
+	steering := s.steeringInfo(ex, res, rewindSteeringFile, s.sessions(res))
+	stream, w, rewind, err := s.rewindableStream(res, media.Main)
 	if err != nil {
-		if session := s.remoteRewindSession(a); session != "" {
-			if done, err := s.serveRemoteMaster(v, steering, []string{session}); done {
+		if session := s.remoteRewindSession(res); session != "" {
+			if done, err := s.serveRemoteMaster(ex, steering, []string{session}); done {
 				return err
 			}
 		}
 		return err
 	}
-	return s.serveSteered(v, steering, m3u8.AppendMultivariant(nil, s.rewindVariants(stream, w, l)...))
+	return s.serveSteered(ex, steering, m3u8.AppendMultivariant(nil, s.rewindVariants(stream, w, rewind)...))
 }
 
 // serveRewind responds with a rendition's rewind playlist: the recorded segments, followed by those
 // in memory.
-func (s *Server) serveRewind(v *exchange, a *resource) error {
-	if session := s.remoteRewindSession(a); session != "" && s.cluster.Pass(v.w, v.r, []string{session}) {
+func (s *Server) serveRewind(ex *exchange, res *resource) error {
+	if session := s.remoteRewindSession(res); session != "" && s.cluster.Pass(ex.w, ex.r, []string{session}) {
 		return errForwarded
 	}
-	stream, w, l, err := s.rewindableStream(a, a.rendition)
+	stream, w, rewind, err := s.rewindableStream(res, res.rendition)
 	if err != nil {
 		return err
 	}
@@ -133,15 +133,15 @@ func (s *Server) serveRewind(v *exchange, a *resource) error {
 	if len(merged) == 0 || w.Dropped {
 		return noMediaYet
 	}
-	version := contentVersion{sessions: l.Session, segments: merged[len(merged)-1].End(), ended: w.Ended}
+	version := contentVersion{sessions: rewind.Session, segments: merged[len(merged)-1].End(), ended: w.Ended}
 	version.first[0], version.first[1] = relay.FirstSegment(s.gate, stream.ID())
-	t, err := s.cache.getOrRender(cacheKey{a.kind, a.uuid, string(a.rendition)}, version, func() ([]byte, error) {
-		p := s.rewindPlaylist(stream, w, l)
+	text, err := s.cache.getOrRender(cacheKey{res.kind, res.uuid, string(res.rendition)}, version, func() ([]byte, error) {
+		p := s.rewindPlaylist(stream, w, rewind)
 		p.MP4Only = true // Shoal's player switches between this and the low-latency playlists, which use MP4
 		return m3u8.AppendPartless(make([]byte, 0, 512+len(p.Segments)*120), p), nil
 	})
 	if err != nil {
 		return err
 	}
-	return s.servePlaylistText(v, t)
+	return s.servePlaylistText(ex, text)
 }

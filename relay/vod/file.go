@@ -31,23 +31,23 @@ const (
 )
 
 // serveFile responds with one of a video's recorded files, or a range of it.
-func (s *Server) serveFile(v *exchange, a *resource) error {
-	_, recs, err := s.openVideo(v, a)
+func (s *Server) serveFile(ex *exchange, res *resource) error {
+	_, recs, err := s.openVideo(ex, res)
 	if err != nil {
 		return err
 	}
 	for _, rec := range recs {
-		run, ok := rec.Run(a.run)
+		run, ok := rec.Run(res.run)
 		if !ok {
 			views, err := retimed(rec)
 			if err != nil {
 				return err
 			}
 			rec = views[0]
-			run, ok = rec.Run(a.run)
+			run, ok = rec.Run(res.run)
 		}
 		if ok {
-			return v.serveRun(rec, run, "", 0, -1)
+			return ex.serveRun(rec, run, "", 0, -1)
 		}
 	}
 	return noFile
@@ -65,75 +65,75 @@ const rewindMargin = 2 * time.Minute
 
 // serveSegment responds with a segment or init segment, requested by the name that it had in
 // memory.
-func (s *Server) serveSegment(v *exchange, a *resource) error {
+func (s *Server) serveSegment(ex *exchange, res *resource) error {
 	sources := make([]segmentSource, 0, 4)
-	_, first := relay.FirstSegment(s.gate, media.LiveID(a.uuid))
-	withheld := a.kind == segmentKind && a.name.Number < first
-	if _, w, l, err := s.rewindableStream(a, a.rendition); err == nil && !withheld {
-		sources = append(sources, segmentSource{l.Session, w.Last().Date.Add(-l.Back - rewindMargin)})
-		if l.Previous != "" {
-			sources = append(sources, segmentSource{l.Previous, w.Last().Date.Add(-l.Back - rewindMargin)})
+	_, firstAllowed := relay.FirstSegment(s.gate, media.LiveID(res.uuid))
+	withheld := res.kind == segmentKind && res.name.Number < firstAllowed
+	if _, w, rewind, err := s.rewindableStream(res, res.rendition); err == nil && !withheld {
+		sources = append(sources, segmentSource{rewind.Session, w.Last().Date.Add(-rewind.Back - rewindMargin)})
+		if rewind.Previous != "" {
+			sources = append(sources, segmentSource{rewind.Previous, w.Last().Date.Add(-rewind.Back - rewindMargin)})
 		}
 	}
-	if video, ok := s.library.Video(a.uuid); ok {
+	if video, ok := s.library.Video(res.uuid); ok {
 		for _, session := range video.Recordings {
 			sources = append(sources, segmentSource{session: session})
 		}
 	}
 	var remoteSessions []string // sessions that may be more complete on another node
 	notFoundErr := noSegment
-	for _, from := range sources {
-		rec, err := s.open(from.session)
+	for _, source := range sources {
+		rec, err := s.open(source.session)
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
-			remoteSessions = append(remoteSessions, from.session)
+			remoteSessions = append(remoteSessions, source.session)
 			continue
 		case errors.Is(err, ErrAway):
-			remoteSessions, notFoundErr = append(remoteSessions, from.session), unavailable
+			remoteSessions, notFoundErr = append(remoteSessions, source.session), unavailable
 			continue
 		case err != nil:
 			return err
-		case s.cluster.Better(from.session):
-			remoteSessions = append(remoteSessions, from.session)
+		case s.cluster.Better(source.session):
+			remoteSessions = append(remoteSessions, source.session)
 		}
-		if a.kind == initKind {
-			if run, ok := rec.FindInit(a.rendition, a.name.Epoch, uint32(a.name.Number)); ok {
-				return v.serveRun(rec, run, a.name.String(), 0, run.InitSize)
+		if res.kind == initKind {
+			if run, ok := rec.FindInit(res.rendition, res.name.Epoch, uint32(res.name.Number)); ok {
+				return ex.serveRun(rec, run, res.name.String(), 0, run.InitSize)
 			}
 			continue
 		}
-		if a.shift > 0 {
+		if res.shift > 0 {
 			views, err := retimed(rec)
 			if err != nil {
 				return err
 			}
 			rec = views[0]
 		}
-		m, ok := rec.FindMerged(a.name.Name)
-		if !ok || m.Size() == 0 || rec.Shift(m[0].Run) != a.shift {
+		merged, ok := rec.FindMerged(res.name.Name)
+		if !ok || merged.Size() == 0 || rec.Shift(merged[0].Run) != res.shift {
 			continue
 		}
 		// Skip segments that have left the rewind window. A filler is generated from the segment
 		// before its break, but is listed later than that segment, so its offset is added to the
 		// date.
-		if m[0].Date.Add(time.Duration(a.name.Filler) * live.FillerDuration).Before(from.since) {
+		if merged[0].Date.Add(time.Duration(res.name.Filler) * live.FillerDuration).Before(source.since) {
 			continue
 		}
-		if a.name.IsOriginal() {
-			return v.serveMerged(rec, m, a.name.String())
+		if res.name.IsOriginal() {
+			return ex.serveMerged(rec, merged, res.name.String())
 		}
-		if a.name.Filler == 0 || s.hasFiller(a) {
-			return s.serveDerived(v, a, rec)
+		if res.name.Filler == 0 || s.hasFiller(res) {
+			return s.serveDerived(ex, res, rec)
 		}
-		remoteSessions = append(remoteSessions, from.session) // the ingest node may know of the break
+		remoteSessions = append(remoteSessions, source.session) // the ingest node may know of the break
 	}
 	if len(sources) == 0 && !withheld {
 		// The stream is not in this node's memory, but another node may be recording it.
-		if l, ok := s.library.Live(a.uuid); ok && l.Back > 0 {
-			remoteSessions = append(remoteSessions, l.Session)
+		if rewind, ok := s.library.Live(res.uuid); ok && rewind.Back > 0 {
+			remoteSessions = append(remoteSessions, rewind.Session)
 		}
 	}
-	if s.cluster.Pass(v.w, v.r, remoteSessions) {
+	if s.cluster.Pass(ex.w, ex.r, remoteSessions) {
 		return errForwarded
 	}
 	return notFoundErr
@@ -142,9 +142,9 @@ func (s *Server) serveSegment(v *exchange, a *resource) error {
 // serveRun responds with a byte range of a recorded file, given as an offset and a size. The name
 // identifies the requested resource. If the size is negative, it sends the whole file. Recorded
 // bytes never change, so the session, name and size form the ETag.
-func (v *exchange) serveRun(rec *sessionRecording, run recording.Run, name string, offset, size int64) error {
+func (ex *exchange) serveRun(rec *sessionRecording, run recording.Run, name string, offset, size int64) error {
 	if rec.IsRemote() {
-		return v.serveRemoteRun(rec, run, name, offset, size)
+		return ex.serveRemoteRun(rec, run, name, offset, size)
 	}
 	f, err := rec.File(run)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -165,32 +165,32 @@ func (v *exchange) serveRun(rec *sessionRecording, run recording.Run, name strin
 	if size < 0 {
 		name, size = run.Name, info.Size()
 	}
-	v.serveContent(content, contentHeaders{
-		contentType: mediaType(run.HasVideo), cache: cacheForever, private: cachePrivate,
+	ex.serveContent(content, contentHeaders{
+		contentType: mediaType(run.HasVideo), publicCacheControl: cacheForever, privateCacheControl: cachePrivate,
 		etag: rec.session + "-" + name + "-" + decimal(size), modified: info.ModTime(),
 	})
 	return nil
 }
 
 // serveMerged responds with a merged segment, which is the concatenation of consecutive segments.
-func (v *exchange) serveMerged(rec *sessionRecording, m recording.Merged, name string) error {
+func (ex *exchange) serveMerged(rec *sessionRecording, m recording.Merged, name string) error {
 	if !spansRuns(m) {
-		return v.serveRun(rec, *m[0].Run, name, m[0].Offset, m.Size())
+		return ex.serveRun(rec, *m[0].Run, name, m[0].Offset, m.Size())
 	}
 	f := rec.OpenMerged(m)
 	defer f.Close()
 	if _, err := f.ReadAt(make([]byte, 1), 0); err != nil {
 		return errors.Join(unavailable, fmt.Errorf("read %s of session %s: %w", name, rec.session, err))
 	}
-	v.serveContent(io.NewSectionReader(f, 0, m.Size()), contentHeaders{
-		contentType: mediaType(m[0].Run.HasVideo), cache: cacheForever, private: cachePrivate, etag: rec.session + "-" + name + "-" + decimal(m.Size()),
+	ex.serveContent(io.NewSectionReader(f, 0, m.Size()), contentHeaders{
+		contentType: mediaType(m[0].Run.HasVideo), publicCacheControl: cacheForever, privateCacheControl: cachePrivate, etag: rec.session + "-" + name + "-" + decimal(m.Size()),
 	})
 	return nil
 }
 
 // serveRemoteRun is like serveRun, for a recording whose media is stored remotely. The file's size
 // comes from the index.
-func (v *exchange) serveRemoteRun(rec *sessionRecording, run recording.Run, name string, offset, size int64) error {
+func (ex *exchange) serveRemoteRun(rec *sessionRecording, run recording.Run, name string, offset, size int64) error {
 	if size < 0 {
 		extent, err := rec.ExtentOf(run)
 		if err != nil {
@@ -208,8 +208,8 @@ func (v *exchange) serveRemoteRun(rec *sessionRecording, run recording.Run, name
 	if _, err := f.ReadAt(make([]byte, 1), offset); err != nil {
 		return errors.Join(unavailable, fmt.Errorf("read run %s of session %s: %w", run.Name, rec.session, err))
 	}
-	v.serveContent(io.NewSectionReader(f, offset, size), contentHeaders{
-		contentType: mediaType(run.HasVideo), cache: cacheForever, private: cachePrivate, etag: rec.session + "-" + name + "-" + decimal(size),
+	ex.serveContent(io.NewSectionReader(f, offset, size), contentHeaders{
+		contentType: mediaType(run.HasVideo), publicCacheControl: cacheForever, privateCacheControl: cachePrivate, etag: rec.session + "-" + name + "-" + decimal(size),
 	})
 	return nil
 }
@@ -225,24 +225,24 @@ func fileSection(f *os.File, offset, size int64) (io.ReadSeeker, error) {
 // contentHeaders holds the response headers that describe some content.
 type contentHeaders struct {
 	contentType    string // Content-Type
-	cache, private string // Cache-Control, without and with a token
+	publicCacheControl, privateCacheControl string // Cache-Control, without and with a token
 	etag           string // ETag, without its quotes
 	modified       time.Time
 }
 
-func (v *exchange) serveContent(c io.ReadSeeker, headers contentHeaders) {
-	h := v.w.Header()
+func (ex *exchange) serveContent(c io.ReadSeeker, headers contentHeaders) {
+	h := ex.w.Header()
 	h.Set("Content-Type", headers.contentType)
-	h.Set("Cache-Control", headers.cache)
-	if v.token != "" {
-		h.Set("Cache-Control", headers.private)
+	h.Set("Cache-Control", headers.publicCacheControl)
+	if ex.token != "" {
+		h.Set("Cache-Control", headers.privateCacheControl)
 	}
 	h.Set("ETag", `"`+headers.etag+`"`)
-	http.ServeContent(v.w, v.r, "", headers.modified, c)
+	http.ServeContent(ex.w, ex.r, "", headers.modified, c)
 }
 
-func mediaType(video bool) string {
-	if video {
+func mediaType(hasVideo bool) string {
+	if hasVideo {
 		return "video/mp4"
 	}
 	return "audio/mp4"
@@ -250,57 +250,57 @@ func mediaType(video bool) string {
 
 // openCompleteVideo is like openVideo, but forwards or refuses the request while a part of the
 // video is on another node. A client cannot tell a truncated file from a complete file.
-func (s *Server) openCompleteVideo(v *exchange, a *resource) (Video, []*sessionRecording, error) {
+func (s *Server) openCompleteVideo(ex *exchange, res *resource) (Video, []*sessionRecording, error) {
 	// Check for truncation before opening the recordings, because an open recording does not see
 	// segments that are added later.
-	video, _ := s.library.Video(a.uuid)
+	video, _ := s.library.Video(res.uuid)
 	switch {
-	case a.download && len(video.Recordings) > 0 && !video.Download:
+	case res.download && len(video.Recordings) > 0 && !video.Download:
 		return video, nil, downloadsDisabled
 	case !slices.ContainsFunc(video.Recordings, s.isTruncated):
-		return s.openVideo(v, a)
-	case s.cluster.Pass(v.w, v.r, video.Recordings):
+		return s.openVideo(ex, res)
+	case s.cluster.Pass(ex.w, ex.r, video.Recordings):
 		return video, nil, errForwarded
 	}
 	return video, nil, unavailable
 }
 
 // serveDownload responds with a whole replay as one MP4 file, which is generated while it is sent.
-func (s *Server) serveDownload(v *exchange, a *resource) error {
-	video, recs, err := s.openCompleteVideo(v, a)
+func (s *Server) serveDownload(ex *exchange, res *resource) error {
+	video, recs, err := s.openCompleteVideo(ex, res)
 	if err != nil {
 		return err
 	}
-	r, ok := renditionOf(recs, a.height)
+	rendition, ok := renditionOf(recs, res.height)
 	if !ok {
 		return noDownload
 	}
 	if len(recs) > 1 {
 		return multipleBroadcasts
 	}
-	m, err := recs[0].MP4(r)
+	mp4, err := recs[0].MP4(rendition)
 	if errors.Is(err, recording.ErrEmpty) {
 		return noDownload
 	}
 	if err != nil {
 		return fmt.Errorf("session %s: %w", recs[0].session, err)
 	}
-	open := m.Open()
-	defer open.Close()
-	content := &errorRecorder{ReadSeeker: open}
-	if a.download {
+	file := mp4.Open()
+	defer file.Close()
+	content := &errorRecorder{ReadSeeker: file}
+	if res.download {
 		suffix := ".mp4"
-		if a.height == 0 {
+		if res.height == 0 {
 			suffix = ".m4a"
 		}
-		v.w.Header().Set("Content-Disposition", attachment(video.Name, suffix))
+		ex.w.Header().Set("Content-Disposition", attachment(video.Name, suffix))
 	}
-	v.serveContent(content, contentHeaders{
-		contentType: mediaType(a.height > 0), cache: cacheRevalidate, private: privateRevalidate,
-		etag: recs[0].session + "-" + string(r) + "-" + m.Fingerprint(), modified: m.Modified(),
+	ex.serveContent(content, contentHeaders{
+		contentType: mediaType(res.height > 0), publicCacheControl: cacheRevalidate, privateCacheControl: privateRevalidate,
+		etag: recs[0].session + "-" + string(rendition) + "-" + mp4.Fingerprint(), modified: mp4.Modified(),
 	})
 	if content.err != nil {
-		s.log.Error("download aborted: failed to read recording", "video", a.uuid, "session", recs[0].session, "error", content.err)
+		s.log.Error("download aborted: failed to read recording", "video", res.uuid, "session", recs[0].session, "error", content.err)
 	}
 	return nil
 }
@@ -324,14 +324,14 @@ func renditionOf(recs []*sessionRecording, height int) (media.RenditionID, bool)
 		}
 	}
 	for _, r := range all {
-		video, fits := false, false
+		hasVideo, heightMatches := false, false
 		for _, rec := range recs {
 			for _, run := range rec.Runs(r) {
-				video = video || run.HasVideo
-				fits = fits || run.Height == height
+				hasVideo = hasVideo || run.HasVideo
+				heightMatches = heightMatches || run.Height == height
 			}
 		}
-		if fits && video == (height > 0) {
+		if heightMatches && hasVideo == (height > 0) {
 			return r, true
 		}
 	}

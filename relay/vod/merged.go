@@ -18,10 +18,10 @@ func spansRuns(m recording.Merged) bool { return m[0].Run.Name != m[len(m)-1].Ru
 // locate returns the file and offset under which a replay lists a merged segment. A byte range
 // cannot span runs, so a segment that spans runs is listed as a separate file. For MPEG-TS, the
 // returned name is only a prefix; see m3u8.File.
-func locate(uuid string, rec *sessionRecording, m recording.Merged, ts bool) (file string, offset int64) {
+func locate(uuid string, rec *sessionRecording, m recording.Merged, isTS bool) (file string, offset int64) {
 	run := m[0].Run
 	switch prefix := retimedPrefix(uuid, rec.Shift(run)); {
-	case ts:
+	case isTS:
 		return prefix + m3u8.TSPrefix(run.Rendition, run.Epoch), 0
 	case spansRuns(m):
 		return prefix + m3u8.SegmentName(run.Rendition, run.Epoch, m[0].Number, uint32(len(m))).String(), 0
@@ -32,63 +32,63 @@ func locate(uuid string, rec *sessionRecording, m recording.Merged, ts bool) (fi
 // playlistFiles lists a replay's segments, merged from keyframe to keyframe. A run whose index
 // cannot be read is left out, so that the rest can be played. If forceMP4 is set, MP3 audio is
 // listed in its stored MP4 form instead of as MPEG-TS.
-func (s *Server) playlistFiles(a *resource, recs []*sessionRecording, mp4 bool) ([]m3u8.File, error) {
+func (s *Server) playlistFiles(res *resource, recs []*sessionRecording, forceMP4 bool) ([]m3u8.File, error) {
 	recs, err := retimed(recs...)
 	if err != nil {
 		return nil, err
 	}
-	var all []m3u8.File
+	var files []m3u8.File
 	var previous recording.RunSegment
 	var previousInit []byte
 	for _, rec := range recs {
-		runs := rec.Runs(a.rendition)
-		for aligned, err := range rec.Aligned(a.rendition) {
+		runs := rec.Runs(res.rendition)
+		for aligned, err := range rec.Aligned(res.rendition) {
 			if err != nil {
-				s.log.Error("omitting unreadable recording file from playlist", "video", a.uuid, "session", rec.session, "error", err)
+				s.log.Error("omitting unreadable recording file from playlist", "video", res.uuid, "session", rec.session, "error", err)
 				continue
 			}
 			first, last := &aligned.Timeline[0], aligned.Timeline[len(aligned.Timeline)-1]
-			continues := len(all) > 0 && (first.Follows(&previous) || isSeamless(rec, &previous, first))
+			continues := len(files) > 0 && (first.Follows(&previous) || isSeamless(rec, &previous, first))
 			if !continues && isUndecodable(rec, first) {
 				continue
 			}
-			m, size := aligned.Own, aligned.Own.Size()
-			if m == nil { // the alternate has a gap here, so list the main rendition's segment
-				if m = aligned.Timeline; canSubstitute(runs, first.Run) {
-					size = m.Size()
+			merged, size := aligned.Own, aligned.Own.Size()
+			if merged == nil { // the alternate has a gap here, so list the main rendition's segment
+				if merged = aligned.Timeline; canSubstitute(runs, first.Run) {
+					size = merged.Size()
 				}
 			}
-			run := m[0].Run
-			ts := run.UsesTS() && !mp4
-			uri, offset := locate(a.uuid, rec, m, ts)
-			if len(all) == 0 || all[len(all)-1].URI != uri {
+			run := merged[0].Run
+			isTS := run.UsesTS() && !forceMP4
+			uri, offset := locate(res.uuid, rec, merged, isTS)
+			if len(files) == 0 || files[len(files)-1].URI != uri {
 				init, err := rec.Init(*run)
 				if err != nil && rec.IsRemote() {
 					return nil, errors.Join(unavailable, err)
 				}
-				all = append(all, m3u8.File{
-					URI: uri, InitURI: runFile(a.uuid, run), InitSize: run.InitSize,
-					SameInit: err == nil && bytes.Equal(init, previousInit), Continues: continues, TS: ts,
+				files = append(files, m3u8.File{
+					URI: uri, InitURI: runFile(res.uuid, run), InitSize: run.InitSize,
+					SameInit: err == nil && bytes.Equal(init, previousInit), Continues: continues, TS: isTS,
 				})
 				previousInit = init
 			}
-			f := &all[len(all)-1]
+			f := &files[len(files)-1]
 			f.Segments = append(f.Segments, m3u8.FileSegment{
-				Number: m[0].Number, Offset: offset, Size: size, Duration: aligned.Timeline.Duration(), Date: first.Date,
+				Number: merged[0].Number, Offset: offset, Size: size, Duration: aligned.Timeline.Duration(), Date: first.Date,
 				Discontinuity: !continues, Independent: first.Independent,
 			})
 			previous = last
 		}
 	}
-	return all, nil
+	return files, nil
 }
 
 // isSeamless reports whether the media continues across a reconnect between two segments. It always
 // examines the main rendition, so that all playlists have the same discontinuities.
 func isSeamless(rec *sessionRecording, previous, next *recording.RunSegment) bool {
-	runA, a, okA := rec.Find(media.Main, previous.Run.Epoch, previous.Number)
-	runB, b, okB := rec.Find(media.Main, next.Run.Epoch, next.Number)
-	if !okA || !okB || !b.Independent || !live.IsSeamless(a.Start+a.Duration, b.Start) {
+	runA, segA, okA := rec.Find(media.Main, previous.Run.Epoch, previous.Number)
+	runB, segB, okB := rec.Find(media.Main, next.Run.Epoch, next.Number)
+	if !okA || !okB || !segB.Independent || !live.IsSeamless(segA.Start+segA.Duration, segB.Start) {
 		return false
 	}
 	initA, errA := rec.Init(runA)
@@ -98,12 +98,12 @@ func isSeamless(rec *sessionRecording, previous, next *recording.RunSegment) boo
 
 // isUndecodable reports whether a segment after a gap in the recording should be skipped. That is
 // the case if the segment does not start with a keyframe and a keyframe follows soon.
-func isUndecodable(rec *sessionRecording, s *recording.RunSegment) bool {
-	if s.Independent || s.Size == 0 {
+func isUndecodable(rec *sessionRecording, seg *recording.RunSegment) bool {
+	if seg.Independent || seg.Size == 0 {
 		return false
 	}
-	at := int(s.Number - s.Run.First)
-	following, _ := rec.Segments(*s.Run, at, at+m3u8.MaxMerged) // the caller reports a damaged index
+	index := int(seg.Number - seg.Run.First)
+	following, _ := rec.Segments(*seg.Run, index, index+m3u8.MaxMerged) // the caller reports a damaged index
 	return slices.ContainsFunc(following, func(g recording.Segment) bool { return g.Independent })
 }
 

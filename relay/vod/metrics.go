@@ -43,7 +43,7 @@ type metrics struct {
 	render   prometheus.Histogram
 }
 
-func newMetrics(reg prometheus.Registerer, kept func() int64) (*metrics, error) {
+func newMetrics(reg prometheus.Registerer, cachedBytes func() int64) (*metrics, error) {
 	f := obs.Try(reg)
 	requests := f.CounterVec("shoal_vod_requests_total", "Requests for recordings, by resource type and result.", "kind", "result")
 	m := &metrics{
@@ -51,7 +51,7 @@ func newMetrics(reg prometheus.Registerer, kept func() int64) (*metrics, error) 
 			prometheus.ExponentialBuckets(250e-6, 2, 12)), // 250 µs to 0.5 s
 	}
 	f.GaugeFunc("shoal_vod_playlists_bytes", "Memory used by cached playlists of recordings.",
-		func() float64 { return float64(kept()) })
+		func() float64 { return float64(cachedBytes()) })
 	for k, kind := range kindNames {
 		for r, result := range resultNames {
 			m.requests[k][r] = requests.WithLabelValues(kind, result)

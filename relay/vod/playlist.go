@@ -17,47 +17,47 @@ import (
 const formatKey, mp4Format = "format", "mp4"
 
 // servePlaylist responds with a replay's media playlist.
-func (s *Server) servePlaylist(v *exchange, a *resource) error {
-	video, recs, err := s.openVideo(v, a)
+func (s *Server) servePlaylist(ex *exchange, res *resource) error {
+	video, recs, err := s.openVideo(ex, res)
 	if err != nil {
 		return err
 	}
-	sources := []media.RenditionID{a.rendition}
-	if recording.IsAlternate(a.rendition) {
-		if !slices.Contains(renditions(recs), a.rendition) {
+	sources := []media.RenditionID{res.rendition}
+	if recording.IsAlternate(res.rendition) {
+		if !slices.Contains(renditions(recs), res.rendition) {
 			return noVideo
 		}
 		sources = append(sources, media.Main)
 	}
-	suffix, mp4 := v.tsSuffix(), v.r.URL.Query().Get(formatKey) == mp4Format
-	name := string(a.rendition) + suffix
-	if mp4 {
+	suffix, forceMP4 := ex.tsSuffix(), ex.r.URL.Query().Get(formatKey) == mp4Format
+	name := string(res.rendition) + suffix
+	if forceMP4 {
 		name += "?" + mp4Format
 	}
-	t, err := s.cache.getOrRender(cacheKey{a.kind, a.uuid, name}, versionOf(recs, sources...), func() ([]byte, error) {
+	text, err := s.cache.getOrRender(cacheKey{res.kind, res.uuid, name}, versionOf(recs, sources...), func() ([]byte, error) {
 		if len(recs) < len(video.Recordings) {
-			s.log.Warn("some of the video's recordings are missing; serving the rest", "video", a.uuid, "missing", len(video.Recordings)-len(recs))
+			s.log.Warn("some of the video's recordings are missing; serving the rest", "video", res.uuid, "missing", len(video.Recordings)-len(recs))
 		}
-		files, err := s.playlistFiles(a, recs, mp4)
+		files, err := s.playlistFiles(res, recs, forceMP4)
 		if err != nil {
 			return nil, err
 		}
 		for i := range files {
 			files[i].Suffix = suffix
 		}
-		return renderVOD(files, longestSegment(recs, a.rendition))
+		return renderVOD(files, longestSegment(recs, res.rendition))
 	})
 	if err != nil {
 		return err
 	}
-	return s.servePlaylistText(v, t)
+	return s.servePlaylistText(ex, text)
 }
 
 // tsSuffix returns the suffix for the names of a replay's MPEG-TS segments: m3u8.MirrorSuffix if
 // the request has m3u8.MirrorQuery, and otherwise "". Private videos have no mirrors, and get no
 // suffix.
-func (v *exchange) tsSuffix() string {
-	if v.token == "" && m3u8.HasMirror(v.r.URL.RawQuery) {
+func (ex *exchange) tsSuffix() string {
+	if ex.token == "" && m3u8.HasMirror(ex.r.URL.RawQuery) {
 		return m3u8.MirrorSuffix
 	}
 	return ""
@@ -94,14 +94,14 @@ func renderVOD(files []m3u8.File, longest time.Duration) ([]byte, error) {
 
 // serveMaster responds with a replay's multivariant playlist. It is short, so it is rendered for
 // each request.
-func (s *Server) serveMaster(v *exchange, a *resource) error {
-	video, recs, missingErr, err := s.localRecordings(a)
+func (s *Server) serveMaster(ex *exchange, res *resource) error {
+	video, recs, missingErr, err := s.localRecordings(res)
 	if err != nil {
 		return err
 	}
-	steering := s.steeringInfo(v, a, steeringFile(a.uuid), video.Recordings)
+	steering := s.steeringInfo(ex, res, steeringFile(res.uuid), video.Recordings)
 	if missingErr != nil {
-		if done, err := s.serveRemoteMaster(v, steering, video.Recordings); done {
+		if done, err := s.serveRemoteMaster(ex, steering, video.Recordings); done {
 			return err
 		}
 	}
@@ -111,12 +111,12 @@ func (s *Server) serveMaster(v *exchange, a *resource) error {
 	var variants []m3u8.Variant
 	for _, r := range renditions(recs) {
 		if vr, ok := variant(recs, r); ok && worthListing(recs, r) {
-			vr.URI = playlistFile(a.uuid, r)
-			if v.tsSuffix() != "" {
+			vr.URI = playlistFile(res.uuid, r)
+			if ex.tsSuffix() != "" {
 				vr.URI += "?" + m3u8.MirrorQuery
 			}
 			variants = append(variants, vr)
-			if m3u8.UsesTS(r, vr.Codecs) && v.tsSuffix() == "" {
+			if m3u8.UsesTS(r, vr.Codecs) && ex.tsSuffix() == "" {
 				variants = append(variants, mp4Variant(vr))
 			}
 		}
@@ -124,7 +124,7 @@ func (s *Server) serveMaster(v *exchange, a *resource) error {
 	if len(variants) == 0 {
 		return noVideo
 	}
-	return s.serveSteered(v, steering, m3u8.AppendMultivariant(nil, variants...))
+	return s.serveSteered(ex, steering, m3u8.AppendMultivariant(nil, variants...))
 }
 
 // mp4Variant returns the MP4 equivalent of an MPEG-TS variant, for programs that save a replay.
@@ -163,8 +163,8 @@ func renditions(recs []*sessionRecording) (all []media.RenditionID) {
 // no segments.
 func variant(recs []*sessionRecording, r media.RenditionID) (v m3u8.Variant, ok bool) {
 	var total recording.Extent
-	var best recording.Run
-	var video, audio string
+	var tallestRun recording.Run
+	var videoCodec, audioCodec string
 	for _, rec := range recs {
 		e := rec.Extent(r)
 		total.Bytes += e.Bytes
@@ -178,73 +178,73 @@ func variant(recs []*sessionRecording, r media.RenditionID) (v m3u8.Variant, ok 
 			for codec := range strings.SplitSeq(run.Codecs, ",") {
 				switch {
 				case strings.HasPrefix(codec, "mp4a.") || codec == "opus":
-					if audio == "" {
-						audio = codec
+					if audioCodec == "" {
+						audioCodec = codec
 					}
-				case video == "" || run.Height > best.Height:
+				case videoCodec == "" || run.Height > tallestRun.Height:
 					// Players accept one codec of each kind, so list the most demanding.
-					video = codec
+					videoCodec = codec
 				}
 			}
-			if run.Height > best.Height {
-				best = run
+			if run.Height > tallestRun.Height {
+				tallestRun = run
 			}
 		}
 	}
-	codecs := slices.DeleteFunc([]string{video, audio}, func(s string) bool { return s == "" })
+	codecs := slices.DeleteFunc([]string{videoCodec, audioCodec}, func(s string) bool { return s == "" })
 	return m3u8.Variant{
 		Bandwidth: max(total.Peak, total.Average()), Average: total.Average(), Codecs: strings.Join(codecs, ","),
-		Width: best.Width, Height: best.Height, FrameRate: best.FrameRate,
+		Width: tallestRun.Width, Height: tallestRun.Height, FrameRate: tallestRun.FrameRate,
 	}, total.Segments > 0
 }
 
 const playlistType = "application/vnd.apple.mpegurl"
 
 // servePlaylistText responds with a playlist, adding the viewer's token if there is one.
-func (s *Server) servePlaylistText(v *exchange, t *cachedText) error {
-	return v.serveText(t, playlistType, cacheRevalidate)
+func (s *Server) servePlaylistText(ex *exchange, text *cachedText) error {
+	return ex.serveText(text, playlistType, cacheRevalidate)
 }
 
 // serveText responds with a cached text. It sends cacheControl as the Cache-Control header if the
 // video is public.
-func (v *exchange) serveText(t *cachedText, contentType, cache string) error {
-	h := v.w.Header()
-	useGzip := hls.AcceptsGzip(strings.Join(v.r.Header["Accept-Encoding"], ","))
+func (ex *exchange) serveText(text *cachedText, contentType, cacheControl string) error {
+	h := ex.w.Header()
+	useGzip := hls.AcceptsGzip(strings.Join(ex.r.Header["Accept-Encoding"], ","))
 	h.Set("Content-Type", contentType)
 	h.Set("Vary", "Accept-Encoding")
 	if useGzip {
 		h.Set("Content-Encoding", "gzip")
 	}
-	if v.token != "" {
+	if ex.token != "" {
 		h.Set("Cache-Control", "private, no-store")
 	} else {
 		// The playlist changes when a replay is trimmed or deleted, or a stream continues. Clients
 		// must therefore revalidate it, which is cheap.
-		tag := `"` + t.etag + `"`
+		tag := `"` + text.etag + `"`
 		if useGzip {
-			tag = `"` + t.etag + `-gzip"`
+			tag = `"` + text.etag + `-gzip"`
 		}
-		h.Set("Cache-Control", cache)
+		h.Set("Cache-Control", cacheControl)
 		h.Set("ETag", tag)
-		if matchesETag(v.r.Header["If-None-Match"], tag) {
+		if matchesETag(ex.r.Header["If-None-Match"], tag) {
 			h.Del("Content-Type")
 			h.Del("Content-Encoding")
-			v.w.WriteHeader(http.StatusNotModified)
+			ex.w.WriteHeader(http.StatusNotModified)
 			return nil
 		}
-		length := t.length
+		length := text.length
 		if useGzip {
-			length = len(t.gzipped)
+			length = len(text.gzipped)
 		}
 		h.Set("Content-Length", decimal(int64(length)))
 	}
-	v.w.WriteHeader(http.StatusOK)
-	if v.r.Method == http.MethodGet {
-		token := v.token
+	ex.w.WriteHeader(http.StatusOK)
+	if ex.r.Method == http.MethodGet {
+		token := ex.token
 		if contentType != playlistType {
 			token = ""
 		}
-		_ = t.send(v.w, token, useGzip) // fails if the viewer has left
+		_ = text.send(ex.w, token, useGzip) // fails if the viewer has left
 	}
 	return nil
 }

@@ -94,98 +94,98 @@ type resource struct {
 
 // parsePath parses a path, and returns false if it is not a valid resource path. Only one spelling
 // of each path is accepted, apart from m3u8.MirrorSuffix, so that caches store each file once.
-func parsePath(path string) (a resource, ok bool) {
+func parsePath(path string) (res resource, ok bool) {
 	if file, ok := strings.CutPrefix(path, DownloadPrefix); ok {
-		if len(file) < uuidLength || !a.parseUUID(file[:uuidLength]) {
-			return a, false
+		if len(file) < uuidLength || !res.parseUUID(file[:uuidLength]) {
+			return res, false
 		}
-		a.download = true
-		return a, a.parseVideoFile(file[uuidLength:]) && a.kind == downloadKind
+		res.download = true
+		return res, res.parseVideoFile(file[uuidLength:]) && res.kind == downloadKind
 	}
 	rest, ok := strings.CutPrefix(path, hls.Prefix)
 	if !ok {
-		return a, false
+		return res, false
 	}
 	uuid, file, ok := strings.Cut(rest, "/")
-	if !ok || !a.parseUUID(uuid) {
-		return a, false
+	if !ok || !res.parseUUID(uuid) {
+		return res, false
 	}
 	file = m3u8.TrimMirrorSuffix(file)
 	if rest, ok := strings.CutPrefix(file, uuid); ok {
-		return a, a.parseVideoFile(rest)
+		return res, res.parseVideoFile(rest)
 	}
 	if name, ok := m3u8.ParseDerived(file); ok {
-		a.name, a.rendition = name, name.Rendition
+		res.name, res.rendition = name, name.Rendition
 		switch name.Sort {
 		case m3u8.SegmentFile, m3u8.MergedFile:
-			a.kind = segmentKind
-			return a, true
+			res.kind = segmentKind
+			return res, true
 		case m3u8.InitFile:
-			a.kind = initKind
-			return a, true
+			res.kind = initKind
+			return res, true
 		}
-		return a, false
+		return res, false
 	}
 	switch file {
 	case rewindFile:
-		a.kind = rewindMasterKind
-		return a, true
+		res.kind = rewindMasterKind
+		return res, true
 	case rewindSteeringFile:
-		a.kind = rewindSteeringKind
-		return a, true
+		res.kind = rewindSteeringKind
+		return res, true
 	case hls.HashFile:
-		a.kind, a.classic = hashesKind, true
-		return a, true
+		res.kind, res.classic = hashesKind, true
+		return res, true
 	}
 	r, ok := strings.CutPrefix(file, rewindPrefix)
 	if !ok {
-		if r, a.classic = strings.CutPrefix(file, classicPrefix); !a.classic {
-			return a, false
+		if r, res.classic = strings.CutPrefix(file, classicPrefix); !res.classic {
+			return res, false
 		}
 	}
-	a.kind = rewindKind
-	return a, a.parsePlaylistName(r)
+	res.kind = rewindKind
+	return res, res.parsePlaylistName(r)
 }
 
 const uuidLength = 36
 
 // parseUUID sets the uuid field, and reports whether s is a UUID in canonical form.
-func (a *resource) parseUUID(s string) bool {
+func (res *resource) parseUUID(s string) bool {
 	id, err := media.ParseLiveID(s)
-	a.uuid = string(id)
-	return err == nil && a.uuid == s
+	res.uuid = string(id)
+	return err == nil && res.uuid == s
 }
 
 // parseVideoFile parses the rest of a file name that starts with the video's UUID.
-func (a *resource) parseVideoFile(s string) bool {
+func (res *resource) parseVideoFile(s string) bool {
 	s, ok := strings.CutPrefix(s, "-")
 	if !ok {
 		return false
 	}
 	switch s {
 	case masterName + playlistSuffix:
-		a.kind = masterKind
+		res.kind = masterKind
 		return true
 	case steeringName:
-		a.kind = steeringKind
+		res.kind = steeringKind
 		return true
 	case episodeFile:
-		a.kind = downloadKind
+		res.kind = downloadKind
 		return true
 	case hls.HashFile:
-		a.kind = hashesKind
+		res.kind = hashesKind
 		return true
 	}
 	if strings.HasSuffix(s, playlistSuffix) {
-		a.kind = playlistKind
-		return a.parsePlaylistName(s)
+		res.kind = playlistKind
+		return res.parsePlaylistName(s)
 	}
 	s, ok = strings.CutSuffix(s, fileSuffix)
 	if !ok {
-		return a.parseRetimed(s)
+		return res.parseRetimed(s)
 	}
 	if n, ok := m3u8.ParseNumber(s, math.MaxUint16); ok {
-		a.kind, a.height = downloadKind, int(n)
+		res.kind, res.height = downloadKind, int(n)
 		return true
 	}
 	at := strings.LastIndexByte(s, '-') + 1
@@ -193,25 +193,25 @@ func (a *resource) parseVideoFile(s string) bool {
 	if !ok {
 		return false
 	}
-	a.kind, a.run, a.rendition = fileKind, name.String(), name.Rendition
+	res.kind, res.run, res.rendition = fileKind, name.String(), name.Rendition
 	return true
 }
 
 // parseRetimed parses the name of a retimed segment, after the video's UUID.
-func (a *resource) parseRetimed(s string) bool {
+func (res *resource) parseRetimed(s string) bool {
 	shift, file, _ := strings.Cut(s, "ms-")
 	millis, ok := m3u8.ParseNumber(shift, math.MaxInt64/uint64(time.Millisecond))
 	name, valid := m3u8.ParseDerived(file)
 	if !ok || millis == 0 || !valid || name.Filler > 0 || !name.TS && name.Sort != m3u8.MergedFile {
 		return false
 	}
-	a.kind, a.name, a.rendition, a.shift = segmentKind, name, name.Rendition, time.Duration(millis)*time.Millisecond
+	res.kind, res.name, res.rendition, res.shift = segmentKind, name, name.Rendition, time.Duration(millis)*time.Millisecond
 	return true
 }
 
 // parsePlaylistName parses a name of the form RENDITION.m3u8.
-func (a *resource) parsePlaylistName(s string) bool {
+func (res *resource) parsePlaylistName(s string) bool {
 	s, ok := strings.CutSuffix(s, playlistSuffix)
-	a.rendition = media.RenditionID(s)
+	res.rendition = media.RenditionID(s)
 	return ok && m3u8.IsRendition(s)
 }

@@ -13,73 +13,73 @@ import (
 	"shoal/relay"
 )
 
-// batchSize is the number of index entries read at once, about five minutes' worth.
-const batchSize = 128
+// indexBatchSize is the number of index entries read at once, about five minutes' worth.
+const indexBatchSize = 128
 
 // rewindPlaylist returns the rewind playlist of a window. The window must have at least one merged
 // segment. Segment groups that are no longer in memory are rebuilt from the recording, and numbered
 // backwards from the oldest group in memory. They thus keep the names and numbers that they had in
 // the classic playlist.
-func (s *Server) rewindPlaylist(stream *live.Stream, w *live.Window, l Live) *m3u8.PartlessPlaylist {
-	all := w.Merged()
-	oldest := all[0]
+func (s *Server) rewindPlaylist(stream *live.Stream, w *live.Window, rewind Live) *m3u8.PartlessPlaylist {
+	merged := w.Merged()
+	oldest := merged[0]
 	// Read further back than the rewind window, because the oldest group and its keyframe may start
 	// well before the window.
-	span := l.Back + 3*live.MaxGroup*live.TargetDuration
-	main := s.earlierSegments(stream, media.Main, l, oldest.Segment, span)
-	own := main
+	span := rewind.Back + 3*live.MaxGroup*live.TargetDuration
+	mainSegments := s.earlierSegments(stream, media.Main, rewind, oldest.Segment, span)
+	renditionSegments := mainSegments
 	if w.Rendition != media.Main {
-		own = s.earlierSegments(stream, w.Rendition, l, oldest.Segment, span)
+		renditionSegments = s.earlierSegments(stream, w.Rendition, rewind, oldest.Segment, span)
 	}
-	slices.Reverse(all)
-	for _, g := range slices.Backward(regroup(main)) {
-		m := g.Merge(own)
+	slices.Reverse(merged)
+	for _, g := range slices.Backward(regroup(mainSegments)) {
+		m := g.Merge(renditionSegments)
 		if m == nil || oldest.Sequence == 0 {
 			break
 		}
 		g.Sequence, g.InitIndex = oldest.Sequence-1, m.Init.Index // alternates number their own inits
 		oldest = live.MergedSegment{Group: g, Segment: m}
-		all = append(all, oldest)
+		merged = append(merged, oldest)
 	}
 	n := 0
-	for remaining := l.Back; n < len(all) && remaining > 0; n++ {
-		remaining -= all[n].Duration
+	for remaining := rewind.Back; n < len(merged) && remaining > 0; n++ {
+		remaining -= merged[n].Duration
 	}
-	slices.Reverse(all[:n])
-	return &m3u8.PartlessPlaylist{Rendition: w.Rendition, Segments: all[:n], Ended: w.Ended}
+	slices.Reverse(merged[:n])
+	return &m3u8.PartlessPlaylist{Rendition: w.Rendition, Segments: merged[:n], Ended: w.Ended}
 }
 
 // regroup forms groups of the main rendition's segments. It skips leading segments that may belong
 // to an earlier keyframe.
 func regroup(segments []*media.Segment) []live.Group {
 	find := (&live.Window{Segments: segments}).Segment
-	var all []live.Group
+	var groups []live.Group
 	for i, s := range segments {
-		switch n := len(all); {
-		case n > 0 && all[n-1].Accepts(s):
-			all[n-1].Count++
+		switch n := len(groups); {
+		case n > 0 && groups[n-1].Accepts(s):
+			groups[n-1].Count++
 		case n > 0 || s.Independent || i >= live.MaxGroup-1:
-			all = append(all, live.Group{
+			groups = append(groups, live.Group{
 				Epoch: s.Init.Epoch, First: s.Number, Count: 1, Extensible: live.IsExtensible(s, find),
 				InitEpoch: s.Init.Epoch, InitIndex: s.Init.Index,
 			})
 		}
 	}
-	return all
+	return groups
 }
 
 // earlierSegments returns the segments of a rendition that precede the given segment, oldest first,
 // up to a total duration of span. It reads from memory and then from the recording. It stops at the
 // first segment number that is missing from both, because a playlist cannot skip numbers.
-func (s *Server) earlierSegments(stream *live.Stream, r media.RenditionID, l Live, next *media.Segment, span time.Duration) []*media.Segment {
-	_, first := relay.FirstSegment(s.gate, stream.ID())
-	b := backwardCollector{remaining: span, oldest: next, first: first}
+func (s *Server) earlierSegments(stream *live.Stream, r media.RenditionID, rewind Live, next *media.Segment, span time.Duration) []*media.Segment {
+	_, firstAllowed := relay.FirstSegment(s.gate, stream.ID())
+	b := backwardCollector{remaining: span, oldest: next, firstAllowed: firstAllowed}
 	w := relay.AdmittedWindow(s.gate, stream, r)
 	for w != nil && w.Segment(b.oldest.Number-1) != nil {
 		b.add(*w.Segment(b.oldest.Number - 1))
 	}
 	var err error
-	for _, session := range l.sessions() {
+	for _, session := range rewind.sessions() {
 		var rec *sessionRecording
 		if rec, err = s.open(session); err == nil {
 			err = b.read(rec, r)
@@ -91,7 +91,7 @@ func (s *Server) earlierSegments(stream *live.Stream, r media.RenditionID, l Liv
 	// A recording error must not affect the live stream. If the recording does not exist yet, the
 	// broadcast has only just started.
 	if uuid := string(stream.ID()); err != nil && !errors.Is(err, fs.ErrNotExist) && s.rewinds.shouldLog(uuid) {
-		s.log.Error("failed to read live stream recording; rewind is unavailable", "live", uuid, "session", l.Session, "error", err)
+		s.log.Error("failed to read live stream recording; rewind is unavailable", "live", uuid, "session", rewind.Session, "error", err)
 	}
 	slices.Reverse(b.found)
 	return b.found
@@ -100,19 +100,19 @@ func (s *Server) earlierSegments(stream *live.Stream, r media.RenditionID, l Liv
 // backwardCollector collects segments from newest to oldest.
 type backwardCollector struct {
 	remaining time.Duration // duration still to collect
-	first     uint64        // lowest number that may be read from a recording
+	firstAllowed     uint64        // lowest number that may be read from a recording
 	oldest    *media.Segment
 	found     []*media.Segment
 }
 
 // add collects the segment that precedes b.oldest, and derives its discontinuity sequence number.
-func (b *backwardCollector) add(g media.Segment) {
-	g.DiscontinuitySequence = b.oldest.DiscontinuitySequence
-	if b.oldest.Discontinuity && g.DiscontinuitySequence > 0 {
-		g.DiscontinuitySequence--
+func (b *backwardCollector) add(seg media.Segment) {
+	seg.DiscontinuitySequence = b.oldest.DiscontinuitySequence
+	if b.oldest.Discontinuity && seg.DiscontinuitySequence > 0 {
+		seg.DiscontinuitySequence--
 	}
-	b.found, b.oldest = append(b.found, &g), &g
-	b.remaining -= g.Duration
+	b.found, b.oldest = append(b.found, &seg), &seg
+	b.remaining -= seg.Duration
 }
 
 // read collects earlier segments from a recording, until it has enough or reaches a gap.
@@ -121,8 +121,8 @@ func (b *backwardCollector) read(rec *sessionRecording, r media.RenditionID) err
 		if run.First >= b.oldest.Number {
 			continue // already collected
 		}
-		wanted := b.oldest.Number - run.First
-		if b.remaining <= 0 || wanted > uint64(rec.Len(run)) {
+		earlierCount := b.oldest.Number - run.First
+		if b.remaining <= 0 || earlierCount > uint64(rec.Len(run)) {
 			return nil
 		}
 		data, err := rec.Init(run)
@@ -135,21 +135,21 @@ func (b *backwardCollector) read(rec *sessionRecording, r media.RenditionID) err
 				return err
 			}
 		}
-		for n := int(wanted); n > 0 && b.remaining > 0; n -= batchSize {
-			segments, err := rec.Segments(run, n-batchSize, n)
+		for n := int(earlierCount); n > 0 && b.remaining > 0; n -= indexBatchSize {
+			segments, err := rec.Segments(run, n-indexBatchSize, n)
 			if err != nil {
 				return err
 			}
-			for _, g := range slices.Backward(segments) {
-				if g.Number < b.first {
+			for _, seg := range slices.Backward(segments) {
+				if seg.Number < b.firstAllowed {
 					return nil
 				}
 				segment := media.Segment{
-					Number: g.Number, Init: init, Date: g.Date, Duration: g.Duration, Size: int(g.Size),
-					Discontinuity: g.Discontinuity, Independent: g.Independent,
+					Number: seg.Number, Init: init, Date: seg.Date, Duration: seg.Duration, Size: int(seg.Size),
+					Discontinuity: seg.Discontinuity, Independent: seg.Independent,
 				}
 				segment.Finish()
-				segment.SetSHA256(g.SHA256)
+				segment.SetSHA256(seg.SHA256)
 				b.add(segment)
 			}
 		}

@@ -65,21 +65,21 @@ var errForwarded = errors.New("request was forwarded to another node")
 
 // Error responses. Each message tells the client what to do.
 var (
-	noFile             = refusal(http.StatusNotFound, "file not found: start from the video's playlist")
-	noVideo            = refusal(http.StatusNotFound, "video not found or has no recording: check the URL on the video's page")
-	noRewind           = refusal(http.StatusNotFound, "rewind (DVR) is not available for this stream: use master.m3u8 or classic.m3u8")
-	noSegment          = refusal(http.StatusNotFound, "segment not found in the stream or its recording: reload the playlist")
-	noDownload         = refusal(http.StatusNotFound, "resolution not available: see the video's page for available downloads")
-	multipleBroadcasts = refusal(http.StatusNotFound, "this video contains several broadcasts and cannot be downloaded as one file: use its playlist")
+	noFile             = cacheableError(http.StatusNotFound, "file not found: start from the video's playlist")
+	noVideo            = cacheableError(http.StatusNotFound, "video not found or has no recording: check the URL on the video's page")
+	noRewind           = cacheableError(http.StatusNotFound, "rewind (DVR) is not available for this stream: use master.m3u8 or classic.m3u8")
+	noSegment          = cacheableError(http.StatusNotFound, "segment not found in the stream or its recording: reload the playlist")
+	noDownload         = cacheableError(http.StatusNotFound, "resolution not available: see the video's page for available downloads")
+	multipleBroadcasts = cacheableError(http.StatusNotFound, "this video contains several broadcasts and cannot be downloaded as one file: use its playlist")
 	downloadsDisabled  = &httpd.Error{Status: http.StatusForbidden, Message: "downloads are disabled for this video: watch it on its page"}
 	notPublic          = &httpd.Error{Status: http.StatusForbidden, Message: hls.NotPublic}
 	unavailable        = &httpd.Error{Status: http.StatusServiceUnavailable, Message: "the recording is temporarily unavailable: try again in a few seconds", Cause: ErrAway, RetryAfter: 5 * time.Second}
 	badMethod          = &httpd.Error{Status: http.StatusMethodNotAllowed, Message: "method not allowed: use GET, HEAD or OPTIONS"}
 )
 
-// refusal returns an error response that may be cached for a second, because players retry
+// cacheableError returns an error response that may be cached for a second, because players retry
 // immediately.
-func refusal(status int, message string) *httpd.Error {
+func cacheableError(status int, message string) *httpd.Error {
 	return &httpd.Error{Status: status, Message: message, MaxAge: time.Second}
 }
 
@@ -92,7 +92,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.Set("Access-Control-Allow-Origin", "*")
 	h.Set("Access-Control-Expose-Headers", "Content-Length, Content-Range, Date, ETag")
 	h.Set("Timing-Allow-Origin", "*")
-	a, ok := parsePath(r.URL.Path)
+	res, ok := parsePath(r.URL.Path)
 	var err error = noFile
 	switch {
 	case r.Method == http.MethodOptions:
@@ -106,9 +106,9 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.Set("Allow", methods)
 		err = badMethod
 	case ok:
-		err = s.serve(w, r, &a)
+		err = s.serve(w, r, &res)
 	}
-	s.metrics.requests[a.kind][result(err)].Inc()
+	s.metrics.requests[res.kind][result(err)].Inc()
 	if err != nil && !errors.Is(err, errForwarded) {
 		if errors.Is(err, ErrAway) {
 			h.Set("Retry-After", "5")
@@ -132,46 +132,46 @@ func result(err error) int {
 }
 
 // serve writes a response. On failure, it writes nothing and returns the error.
-func (s *Server) serve(w http.ResponseWriter, r *http.Request, a *resource) error {
-	token, err := s.admit(w, a, r.URL.RawQuery)
+func (s *Server) serve(w http.ResponseWriter, r *http.Request, res *resource) error {
+	token, err := s.admit(w, res, r.URL.RawQuery)
 	if err != nil {
 		return err
 	}
-	if err := s.admitNewViewer(r, a); err != nil {
+	if err := s.admitNewViewer(r, res); err != nil {
 		return err
 	}
-	v := &exchange{w: w, r: r, token: token}
-	if a.classic {
-		return s.serveClassic(v, a)
+	ex := &exchange{w: w, r: r, token: token}
+	if res.classic {
+		return s.serveClassic(ex, res)
 	}
-	switch a.kind {
+	switch res.kind {
 	case masterKind:
-		return s.serveMaster(v, a)
+		return s.serveMaster(ex, res)
 	case playlistKind:
-		return s.servePlaylist(v, a)
+		return s.servePlaylist(ex, res)
 	case hashesKind:
-		return s.serveHashes(v, a)
+		return s.serveHashes(ex, res)
 	case fileKind:
-		return s.serveFile(v, a)
+		return s.serveFile(ex, res)
 	case downloadKind:
-		return s.serveDownload(v, a)
+		return s.serveDownload(ex, res)
 	case rewindMasterKind:
-		return s.serveRewindMaster(v, a)
+		return s.serveRewindMaster(ex, res)
 	case rewindKind:
-		return s.serveRewind(v, a)
+		return s.serveRewind(ex, res)
 	case steeringKind, rewindSteeringKind:
-		return s.serveManifest(v, a)
+		return s.serveManifest(ex, res)
 	}
-	return s.serveSegment(v, a)
+	return s.serveSegment(ex, res)
 }
 
 // admit checks access, and arranges for the response to be aborted if access is later revoked. It
 // returns the token that grants access, or "" for a public video.
-func (s *Server) admit(w http.ResponseWriter, a *resource, query string) (token string, err error) {
+func (s *Server) admit(w http.ResponseWriter, res *resource, query string) (token string, err error) {
 	if s.gate == nil {
 		return "", nil
 	}
-	id := media.LiveID(a.uuid)
+	id := media.LiveID(res.uuid)
 	switch verdict := s.gate.Admit(id, query); verdict {
 	case hls.Open:
 	case hls.Unknown:
@@ -200,18 +200,18 @@ type exchange struct {
 // openVideo returns the requested video and those of its recordings that this node can read, in
 // order. If a recording is missing here and another node has answered the request, it returns
 // errForwarded.
-func (s *Server) openVideo(v *exchange, a *resource) (Video, []*sessionRecording, error) {
-	video, all, missingErr, err := s.localRecordings(a)
+func (s *Server) openVideo(ex *exchange, res *resource) (Video, []*sessionRecording, error) {
+	video, recs, missingErr, err := s.localRecordings(res)
 	if err != nil {
 		return video, nil, err
 	}
-	if missingErr != nil && s.cluster.Pass(v.w, v.r, video.Recordings) {
+	if missingErr != nil && s.cluster.Pass(ex.w, ex.r, video.Recordings) {
 		return video, nil, errForwarded
 	}
-	if len(all) == 0 || missingErr == unavailable {
+	if len(recs) == 0 || missingErr == unavailable {
 		return video, nil, missingErr
 	}
-	return video, all, nil
+	return video, recs, nil
 }
 
 // localRecordings returns the requested video and the recordings of it that this node can read, in
@@ -221,8 +221,8 @@ func (s *Server) openVideo(v *exchange, a *resource) (Video, []*sessionRecording
 // If missingErr is noVideo, the caller should send it only when this node has no recordings at all.
 // If missingErr is the "unavailable" error, the caller should always send it, because players would
 // cache an incomplete replay playlist.
-func (s *Server) localRecordings(a *resource) (video Video, all []*sessionRecording, missingErr *httpd.Error, err error) {
-	video, ok := s.library.Video(a.uuid)
+func (s *Server) localRecordings(res *resource) (video Video, recs []*sessionRecording, missingErr *httpd.Error, err error) {
+	video, ok := s.library.Video(res.uuid)
 	if !ok {
 		return video, nil, nil, noVideo
 	}
@@ -248,9 +248,9 @@ func (s *Server) localRecordings(a *resource) (video Video, all []*sessionRecord
 		case s.cluster.Better(session):
 			setMissing(noVideo)
 		}
-		all = append(all, rec)
+		recs = append(recs, rec)
 	}
-	return video, all, missingErr, nil
+	return video, recs, missingErr, nil
 }
 
 // sessionRecording is an open recording together with its session ID.

@@ -13,30 +13,30 @@ import (
 
 // sessions returns the recorded sessions behind a resource. A video may have several, and a running
 // stream has one.
-func (s *Server) sessions(a *resource) []string {
-	if a.kind == rewindMasterKind || a.kind == rewindSteeringKind {
-		if l, ok := s.library.Live(a.uuid); ok {
+func (s *Server) sessions(res *resource) []string {
+	if res.kind == rewindMasterKind || res.kind == rewindSteeringKind {
+		if l, ok := s.library.Live(res.uuid); ok {
 			return []string{l.Session}
 		}
 		return nil
 	}
-	video, _ := s.library.Video(a.uuid)
+	video, _ := s.library.Video(res.uuid)
 	return video.Recordings
 }
 
 // steeringInfo returns the input of content steering (an hls.Show) for the sessions' recordings.
 // manifestFile is the name of the steering manifest.
-func (s *Server) steeringInfo(v *exchange, a *resource, file string, sessions []string) *hls.Show {
+func (s *Server) steeringInfo(ex *exchange, res *resource, manifestFile string, sessions []string) *hls.Show {
 	var holders []string
-	var lookedUp, local bool
+	var lookedUp, hasLocalCopy bool
 	return &hls.Show{
-		ID: media.LiveID(a.uuid), File: file, Secure: v.r.TLS != nil, Token: v.token,
+		ID: media.LiveID(res.uuid), File: manifestFile, Secure: ex.r.TLS != nil, Token: ex.token,
 		Holds: func(p *hls.Pathway) bool {
 			if !lookedUp { // look up only once, and only if needed
-				lookedUp, local, holders = true, s.hasBestCopy(sessions), s.cluster.Holders(sessions)
+				lookedUp, hasLocalCopy, holders = true, s.hasBestCopy(sessions), s.cluster.Holders(sessions)
 			}
 			if p.Own {
-				return local
+				return hasLocalCopy
 			}
 			return slices.Contains(holders, p.Node)
 		},
@@ -56,21 +56,21 @@ func (s *Server) hasBestCopy(sessions []string) bool {
 // serveSteered responds with a multivariant playlist, adding the steering pathways. For a forwarded
 // request, the forwarding node adds the pathways instead, because the player resolves relative URIs
 // against that node.
-func (s *Server) serveSteered(v *exchange, steering *hls.Show, playlist []byte) error {
-	if !forward.IsForwarded(v.r) {
+func (s *Server) serveSteered(ex *exchange, steering *hls.Show, playlist []byte) error {
+	if !forward.IsForwarded(ex.r) {
 		playlist = s.steer.Playlist(steering, playlist)
 	}
-	return s.servePlaylistText(v, s.cache.newText(playlist))
+	return s.servePlaylistText(ex, s.cache.newText(playlist))
 }
 
 // serveRemoteMaster gets the multivariant playlist from a node that has the recordings, and adds
 // this node's pathways. Without steering, it proxies the request and returns errForwarded, which
 // tells the caller not to write a response. The boolean result is false if no node can answer.
-func (s *Server) serveRemoteMaster(v *exchange, steering *hls.Show, sessions []string) (done bool, err error) {
-	if forward.IsForwarded(v.r) || !s.steer.Steers(steering) {
-		return s.cluster.Pass(v.w, v.r, sessions), errForwarded
+func (s *Server) serveRemoteMaster(ex *exchange, steering *hls.Show, sessions []string) (done bool, err error) {
+	if forward.IsForwarded(ex.r) || !s.steer.Steers(steering) {
+		return s.cluster.Pass(ex.w, ex.r, sessions), errForwarded
 	}
-	r := v.r.Clone(v.r.Context())
+	r := ex.r.Clone(ex.r.Context())
 	r.Method = http.MethodGet
 	for _, name := range []string{"Accept-Encoding", "If-None-Match", "If-Modified-Since", "If-Match", "If-Unmodified-Since", "If-Range", "Range"} {
 		r.Header.Del(name)
@@ -83,36 +83,36 @@ func (s *Server) serveRemoteMaster(v *exchange, steering *hls.Show, sessions []s
 		return true, holderUnavailable
 	}
 	playlist := c.body.Bytes()
-	if v.token != "" { // Server.servePlaylistText adds it again
-		playlist = bytes.ReplaceAll(playlist, []byte("?"+m3u8.TokenKey+"="+v.token), nil)
+	if ex.token != "" { // Server.servePlaylistText adds it again
+		playlist = bytes.ReplaceAll(playlist, []byte("?"+m3u8.TokenKey+"="+ex.token), nil)
 	}
-	return true, s.serveSteered(v, steering, playlist)
+	return true, s.serveSteered(ex, steering, playlist)
 }
 
 // holderUnavailable is the error for when the node with a recording does not return its playlist.
-var holderUnavailable = refusal(http.StatusServiceUnavailable, "the server that stores this recording is unavailable: try again in a second")
+var holderUnavailable = cacheableError(http.StatusServiceUnavailable, "the server that stores this recording is unavailable: try again in a second")
 
 // serveManifest responds with a recording's steering manifest. Every node can serve it.
-func (s *Server) serveManifest(v *exchange, a *resource) error {
+func (s *Server) serveManifest(ex *exchange, res *resource) error {
 	file := rewindSteeringFile
-	if a.kind == steeringKind {
-		file = steeringFile(a.uuid)
-		if _, ok := s.library.Video(a.uuid); !ok {
+	if res.kind == steeringKind {
+		file = steeringFile(res.uuid)
+		if _, ok := s.library.Video(res.uuid); !ok {
 			return noVideo
 		}
 	}
-	data, ok := s.steer.Manifest(s.steeringInfo(v, a, file, s.sessions(a)), v.r.URL.RawQuery)
+	data, ok := s.steer.Manifest(s.steeringInfo(ex, res, file, s.sessions(res)), ex.r.URL.RawQuery)
 	if !ok {
 		return noFile
 	}
-	h := v.w.Header()
+	h := ex.w.Header()
 	h.Set("Content-Type", hls.ManifestType)
 	h.Set("Cache-Control", "private, no-store") // specific to this player
 	h.Set("Content-Length", decimal(int64(len(data))))
-	if v.r.Method == http.MethodHead {
+	if ex.r.Method == http.MethodHead {
 		return nil
 	}
-	_, _ = v.w.Write(data) // fails if the viewer has left
+	_, _ = ex.w.Write(data) // fails if the viewer has left
 	return nil
 }
 

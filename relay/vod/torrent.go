@@ -62,17 +62,17 @@ func parseTorrent(path string) (resource, bool) {
 		name = strings.TrimPrefix(path, TorrentPrefix)
 	}
 	stem, isTorrent := strings.CutSuffix(name, "-hls.torrent")
-	a, ok := parsePath(DownloadPrefix + stem + fileSuffix)
-	a.download = download
-	return a, ok && isTorrent
+	res, ok := parsePath(DownloadPrefix + stem + fileSuffix)
+	res.download = download
+	return res, ok && isTorrent
 }
 
 func (t *torrentServer) serveTorrent(w http.ResponseWriter, r *http.Request) error {
-	a, ok := parseTorrent(r.URL.Path)
+	res, ok := parseTorrent(r.URL.Path)
 	if !ok {
 		return noFile
 	}
-	token, err := t.admit(w, &a, r.URL.RawQuery)
+	token, err := t.admit(w, &res, r.URL.RawQuery)
 	if err != nil {
 		return err
 	}
@@ -84,71 +84,71 @@ func (t *torrentServer) serveTorrent(w http.ResponseWriter, r *http.Request) err
 		r = r.Clone(r.Context())
 		r.Header.Set(originHeader, origin)
 	}
-	v := &exchange{w: w, r: r, token: token}
-	video, recs, err := t.openCompleteVideo(v, &a)
+	ex := &exchange{w: w, r: r, token: token}
+	video, recs, err := t.openCompleteVideo(ex, &res)
 	if err != nil {
 		return err
 	}
-	rendition, ok := renditionOf(recs, a.height)
+	rendition, ok := renditionOf(recs, res.height)
 	switch {
 	case !ok:
 		return noDownload
 	case len(recs) > 1:
 		return multipleBroadcasts
 	}
-	m, err := recs[0].MP4(rendition)
+	mp4, err := recs[0].MP4(rendition)
 	if errors.Is(err, recording.ErrEmpty) {
 		return noDownload
 	}
 	if err != nil {
 		return fmt.Errorf("session %s: %w", recs[0].session, err)
 	}
-	if a.download {
+	if res.download {
 		w.Header().Set("Content-Disposition", attachment(video.Name, ".torrent"))
 	}
-	file := fileVersion{recs[0].session + "-" + string(rendition), m.Size()}
-	t.writeTorrent(v, &a, m, file, !video.Download || !t.opts.Public(a.uuid))
+	file := fileVersion{recs[0].session + "-" + string(rendition), mp4.Size()}
+	t.writeTorrent(ex, &res, mp4, file, !video.Download || !t.opts.Public(res.uuid))
 	return nil
 }
 
 // writeTorrent writes a bencoded torrent, and sends each piece's hash as soon as it is known. The
 // first request for a long video takes minutes on a small machine, and clients and proxies would
 // drop a silent connection.
-func (t *torrentServer) writeTorrent(v *exchange, a *resource, m *recording.MP4, file fileVersion, private bool) {
-	name := MovieFile(a.uuid, a.height)
-	seed := v.r.Header.Get(originHeader) + hls.Prefix + a.uuid + "/" + name
-	if v.token != "" {
-		seed += "?" + m3u8.TokenKey + "=" + v.token
+func (t *torrentServer) writeTorrent(ex *exchange, res *resource, mp4 *recording.MP4, file fileVersion, private bool) {
+	name := MovieFile(res.uuid, res.height)
+	webSeed := ex.r.Header.Get(originHeader) + hls.Prefix + res.uuid + "/" + name
+	if ex.token != "" {
+		webSeed += "?" + m3u8.TokenKey + "=" + ex.token
 	}
-	total := file.pieces() * sha1.Size
+	hashBytes := file.pieces() * sha1.Size
 	head := fmt.Sprintf("d4:infod6:lengthi%de4:name%d:%s12:piece lengthi%de6:pieces%d:",
-		file.size, len(name), name, file.pieceLength(), total)
-	tail := fmt.Sprintf("e8:url-listl%d:%see", len(seed), seed)
+		file.size, len(name), name, file.pieceLength(), hashBytes)
+	tail := fmt.Sprintf("e8:url-listl%d:%see", len(webSeed), webSeed)
 	if private {
 		tail = "7:privatei1e" + tail
 	}
-	h := v.w.Header()
+	h := ex.w.Header()
 	h.Set("Content-Type", "application/x-bittorrent")
-	h.Set("Content-Length", decimal(int64(len(head)+total+len(tail))))
+	h.Set("Content-Length", decimal(int64(len(head)+hashBytes+len(tail))))
 	h.Set("Cache-Control", privateRevalidate)
 	h.Set("X-Accel-Buffering", "no") // for nginx
-	if v.r.Method == http.MethodHead {
+	if ex.r.Method == http.MethodHead {
 		return
 	}
 	// A failed write cancels the request's context, which ends the loop.
-	ctx := v.r.Context()
-	_, _ = io.WriteString(v.w, head)
-	for sent := ""; len(sent) < total; {
-		_ = http.NewResponseController(v.w).Flush()
-		sums, err := t.hasher.extend(ctx, file, sent, func() io.ReadSeekCloser { return m.Open() })
+	ctx := ex.r.Context()
+	_, _ = io.WriteString(ex.w, head)
+	for sent := ""; len(sent) < hashBytes; {
+		_ = http.NewResponseController(ex.w).Flush()
+		sums, err := t.hasher.extend(ctx, file, sent, func() io.ReadSeekCloser { return mp4.Open() })
 		if err != nil {
 			if ctx.Err() == nil {
-				t.log.Error("torrent aborted: failed to read recording", "video", a.uuid, "error", err)
+				t.log.Error("torrent aborted: failed to read recording", "video", res.uuid, "error", err)
 			}
 			return
 		}
-		_, _ = io.WriteString(v.w, sums[len(sent):])
+		_, _ = io.WriteString(ex.w, sums[len(sent):])
 		sent = sums
 	}
-	_, _ = io.WriteString(v.w, tail)
+	_, _ = io.WriteString(ex.w, tail)
 }

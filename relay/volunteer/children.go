@@ -130,8 +130,8 @@ type limitedConn struct {
 }
 
 func (c limitedConn) Write(b []byte) (n int, err error) {
-	for piece := range slices.Chunk(b, c.relay.upload.Burst()) {
-		if err := c.relay.upload.WaitN(c.ctx, len(piece)); err != nil {
+	for piece := range slices.Chunk(b, c.relay.uploadLimiter.Burst()) {
+		if err := c.relay.uploadLimiter.WaitN(c.ctx, len(piece)); err != nil {
 			return n, err
 		}
 		written, err := c.Conn.Write(piece)

@@ -59,7 +59,7 @@ func (r *Relay) node(id string) *node {
 // all known addresses and takes the first node that answers. After that, it dials each remaining
 // node.
 func (r *Relay) maintainNodes(ctx context.Context, config *tls.Config) {
-	backoff, dialed := retry.Backoff{Min: minRetryDelay, Max: maxRetryDelay}, map[string]time.Time{}
+	backoff, dialedAt := retry.Backoff{Min: minRetryDelay, Max: maxRetryDelay}, map[string]time.Time{}
 	var lastAttempt time.Time
 	for range retry.Poll(ctx, checkInterval) {
 		r.mu.Lock()
@@ -72,21 +72,21 @@ func (r *Relay) maintainNodes(ctx context.Context, config *tls.Config) {
 				return
 			}
 			lastAttempt = time.Now()
-			clear(dialed)
+			clear(dialedAt)
 			r.noteProblem(ctx, r.connect(ctx, config, link.Peer{Addresses: r.allAddresses(known)}))
 			continue
 		}
-		due := func(p link.Peer) bool { return r.node(p.ID) == nil && time.Since(dialed[p.ID]) > otherNodesDelay }
+		due := func(p link.Peer) bool { return r.node(p.ID) == nil && time.Since(dialedAt[p.ID]) > otherNodesDelay }
 		if i := slices.IndexFunc(known, due); i >= 0 {
 			err := r.connect(ctx, config, known[i])
-			r.o.Log.Debug("dialed another node", "node", known[i].ID, "error", err)
-			dialed[known[i].ID] = time.Now()
+			r.opts.Log.Debug("dialed another node", "node", known[i].ID, "error", err)
+			dialedAt[known[i].ID] = time.Now()
 		}
 	}
 }
 
 func (r *Relay) allAddresses(known []link.Peer) []string {
-	all := slices.Clone(r.o.Invitation.Addresses)
+	all := slices.Clone(r.opts.Invitation.Addresses)
 	for _, p := range known {
 		all = append(all, p.Addresses...)
 	}
@@ -111,14 +111,14 @@ func (r *Relay) noteProblem(ctx context.Context, err error) {
 	r.mu.Unlock()
 	r.forgetWithdrawn()
 	if isNew {
-		r.o.Log.Warn("relay is not connected; retrying", "error", err)
+		r.opts.Log.Warn("relay is not connected; retrying", "error", err)
 	}
 }
 
 // connect dials a node. If the peer's ID is "", any node may answer. It returns once the node has
 // sent a directive.
-func (r *Relay) connect(ctx context.Context, config *tls.Config, to link.Peer) error {
-	conn, err := link.Dial(ctx, r.transport, config, to.ID, to.Addresses)
+func (r *Relay) connect(ctx context.Context, config *tls.Config, target link.Peer) error {
+	conn, err := link.Dial(ctx, r.transport, config, target.ID, target.Addresses)
 	if err != nil {
 		return err
 	}
@@ -132,7 +132,7 @@ func (r *Relay) connect(ctx context.Context, config *tls.Config, to link.Peer) e
 	r.mu.Lock()
 	r.nodes, r.knownNodes, r.problem = append(r.nodes, n), n.directive.Nodes, nil
 	r.mu.Unlock()
-	r.o.Log.Info("relay connected", "node", n.id, "address", conn.RemoteAddr().String())
+	r.opts.Log.Info("relay connected", "node", n.id, "address", conn.RemoteAddr().String())
 	r.tasks.Go(func() { r.acceptSwarms(n) })
 	r.tasks.Go(func() {
 		for range retry.Poll(conn.Context(), link.ReportInterval) {
@@ -181,14 +181,14 @@ func (r *Relay) readDirectives(n *node) error {
 }
 
 // report builds the relay's status report for a node.
-func (r *Relay) report(to *node) link.Report {
+func (r *Relay) report(n *node) link.Report {
 	failed := r.parents.failures()
 	report := link.Report{
-		Version: r.o.Version, UploadLimit: r.o.UploadLimit, Dialed: to.conn.RemoteAddr().String(),
+		Version: r.opts.Version, UploadLimit: r.opts.UploadLimit, Dialed: n.conn.RemoteAddr().String(),
 		Places: r.places(), Failed: failed[:min(len(failed), link.MaxFailed)], Usage: r.usage(),
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	report.Primary = len(r.nodes) == 0 || r.nodes[0] == to
+	report.Primary = len(r.nodes) == 0 || r.nodes[0] == n
 	return report
 }

@@ -36,7 +36,7 @@ type Status struct {
 
 // Status returns the relay's current status.
 func (r *Relay) Status() Status {
-	s := Status{Server: r.o.Invitation.Addresses[0], Version: r.o.Version, UploadLimit: r.o.UploadLimit, Usage: r.usage(), Streams: []link.Stream{}}
+	s := Status{Server: r.opts.Invitation.Addresses[0], Version: r.opts.Version, UploadLimit: r.opts.UploadLimit, Usage: r.usage(), Streams: []link.Stream{}}
 	var problem error
 	if s.State, problem = r.state(); problem != nil {
 		s.Problem = problem.Error()
@@ -55,15 +55,15 @@ func (r *Relay) Status() Status {
 
 // Mount registers the relay's status route, and the few node API routes that the player needs. The
 // Store is nil if the settings come from the command line.
-func (r *Relay) Mount(mux *http.ServeMux, stored *Store) {
+func (r *Relay) Mount(mux *http.ServeMux, store *Store) {
 	mux.HandleFunc("GET "+statusPath, func(w http.ResponseWriter, _ *http.Request) {
 		s := r.Status()
-		s.Editable = stored != nil
+		s.Editable = store != nil
 		writeJSON(w, s)
 	})
-	if stored != nil {
-		mux.Handle("PUT "+statusPath, stored.edit(r.o.Invitation))
-		mux.Handle("DELETE "+statusPath, stored.edit(r.o.Invitation))
+	if store != nil {
+		mux.Handle("PUT "+statusPath, store.edit(r.opts.Invitation))
+		mux.Handle("DELETE "+statusPath, store.edit(r.opts.Invitation))
 	}
 	mux.Handle("GET /api/v1/shoal/lives/{id}", httpd.HandlerFunc(r.servePlayback))
 	mux.Handle("POST /api/v1/videos/{id}/views", httpd.HandlerFunc(r.serveView))
@@ -93,8 +93,8 @@ type playback struct {
 // servePlayback describes a stream to the player. It reports an unknown stream as waiting, so that
 // a venue can open its page before the stream starts.
 func (r *Relay) servePlayback(w http.ResponseWriter, req *http.Request) error {
-	long, _ := catalog.ParseShortUUID(req.PathValue("id"))
-	id, err := media.ParseLiveID(cmp.Or(long, req.PathValue("id")))
+	fullUUID, _ := catalog.ParseShortUUID(req.PathValue("id"))
+	id, err := media.ParseLiveID(cmp.Or(fullUUID, req.PathValue("id")))
 	if err != nil {
 		return &httpd.Error{Status: http.StatusNotFound, Message: "stream not found"}
 	}

@@ -7,15 +7,15 @@ import (
 )
 
 func (r *Relay) registerMetrics() {
-	f := obs.Must(r.o.Metrics)
+	f := obs.Must(r.opts.Metrics)
 	f.GaugeFunc("shoal_relay_connected", "1 if this relay is connected to its cluster.", func() float64 {
 		state, _ := r.state()
 		return obs.OneIf(state == Connected)
 	})
-	f.GaugeFunc("shoal_relay_upload_limit_bits_per_second", "This relay's upload limit.", func() float64 { return float64(r.o.UploadLimit) })
+	f.GaugeFunc("shoal_relay_upload_limit_bits_per_second", "This relay's upload limit.", func() float64 { return float64(r.opts.UploadLimit) })
 	f.GaugeFunc("shoal_relay_remote_viewers", "Viewers that this relay serves through the mesh.", func() float64 { return float64(r.remoteViewers.Load()) })
 	f.GaugeFunc("shoal_relay_local_viewers", "Viewers who watch at this relay's own address.", func() float64 { return float64(r.usage().LocalViewers) })
-	r.o.Metrics.MustRegister(
+	r.opts.Metrics.MustRegister(
 		prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "shoal_relay_remote_sent_bytes_total", Help: "Bytes that this relay sent through the mesh and to other relays."},
 			func() float64 { return float64(r.remoteBytes.Load()) }),
 		prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "shoal_relay_local_sent_bytes_total", Help: "Bytes that this relay sent over HTTP."},

@@ -55,10 +55,10 @@ type Relay struct {
 	// LocalBytes counts the bytes that the HTTP server sends.
 	LocalBytes atomic.Int64
 
-	o         Options
+	opts         Options
 	transport *quic.Transport
 	audience  *audience.Audience
-	upload    *rate.Limiter // in bytes
+	uploadLimiter    *rate.Limiter // in bytes
 	tasks     sync.WaitGroup
 	parents   *parents
 	children  sync.Map // connected child relays: a link.Conn for each relay ID
@@ -78,8 +78,8 @@ func New(o Options) *Relay {
 		o.WebRTC = newWebRTC()
 	}
 	r := &Relay{
-		o: o, transport: newTransport(o.Conn), audience: audience.New(audience.DefaultConfig(), prometheus.NewRegistry()),
-		upload: rate.NewLimiter(rate.Limit(o.UploadLimit/8), int(min(o.UploadLimit/8*burstSeconds, 1<<30))),
+		opts: o, transport: newTransport(o.Conn), audience: audience.New(audience.DefaultConfig(), prometheus.NewRegistry()),
+		uploadLimiter: rate.NewLimiter(rate.Limit(o.UploadLimit/8), int(min(o.UploadLimit/8*burstSeconds, 1<<30))),
 	}
 	r.parents = &parents{relay: r, conns: map[string]link.Conn{}, failed: map[string]time.Time{}}
 	r.Streams = peer.New(peer.Options{
@@ -98,15 +98,15 @@ func New(o Options) *Relay {
 
 // Run keeps the relay connected until ctx ends. A revoked relay keeps running, to show its status.
 func (r *Relay) Run(ctx context.Context) error {
-	config, err := r.o.Invitation.Secret.TLS(r.o.Invitation.Cluster)
+	config, err := r.opts.Invitation.Secret.TLS(r.opts.Invitation.Cluster)
 	if err != nil {
 		return err
 	}
-	anyRelay, err := r.o.Invitation.Secret.TLS("") // serveChild checks the ID
+	listenConfig, err := r.opts.Invitation.Secret.TLS("") // serveChild checks the ID
 	if err != nil {
 		return err
 	}
-	listener, err := r.transport.Listen(anyRelay, childConfig)
+	listener, err := r.transport.Listen(listenConfig, childConfig)
 	if err != nil {
 		return fmt.Errorf("listen for other relays: %w", err)
 	}

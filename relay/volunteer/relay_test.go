@@ -166,7 +166,7 @@ func (c *frameCounter) Send(_ wire.PeerID, frame []byte) { c.bytes += len(frame)
 func TestUploadLimitHoldsWhateverTheNodePlans(t *testing.T) {
 	const burst = 10 * wire.FragmentSize
 	sent := &frameCounter{}
-	m := meter{sent, &Relay{upload: rate.NewLimiter(1, burst)}, map[wire.PeerID]bool{}}
+	m := meter{sent, &Relay{uploadLimiter: rate.NewLimiter(1, burst)}, map[wire.PeerID]bool{}}
 	for id := range wire.PeerID(100) {
 		m.Send(id, make([]byte, wire.FragmentSize))
 	}

@@ -40,7 +40,7 @@ func (r *Relay) acceptSwarms(n *node) {
 		}
 		r.tasks.Go(func() {
 			defer stream.Close()
-			r.o.Log.Debug("left swarm", "error", r.runSwarm(n, stream))
+			r.opts.Log.Debug("left swarm", "error", r.runSwarm(n, stream))
 		})
 	}
 }
@@ -62,7 +62,7 @@ func (r *Relay) runSwarm(n *node, stream net.Conn) error {
 		return err
 	}
 	return meshpeer.RunRelay(ctx, bufferedConn{stream, lines}, meshpeer.RelayOptions{
-		WebRTC:    r.o.WebRTC,
+		WebRTC:    r.opts.WebRTC,
 		Fetch:     func(ctx context.Context, p wire.Part) ([]byte, error) { return r.awaitPart(ctx, join.Stream, p.Name) },
 		Slots:     func() int { return link.Slots(r.meshBudget()/r.swarmCount.Load(), r.bitRate(join)) },
 		Intercept: func(h scheduler.Host) scheduler.Host { return &meter{h, r, map[wire.PeerID]bool{}} },
@@ -92,8 +92,8 @@ func windowBitRate(w *live.Window) int {
 		return 0
 	}
 	var bytes, seconds float64
-	for _, g := range w.Segments {
-		bytes, seconds = bytes+float64(g.Size), seconds+g.Duration.Seconds()
+	for _, seg := range w.Segments {
+		bytes, seconds = bytes+float64(seg.Size), seconds+seg.Duration.Seconds()
 	}
 	return int(min(8*bytes/max(seconds, 0.1), 1<<30))
 }
@@ -102,8 +102,8 @@ func windowBitRate(w *live.Window) int {
 // announcement can arrive before the part.
 func (r *Relay) awaitPart(ctx context.Context, id media.LiveID, file string) ([]byte, error) {
 	name, ok := m3u8.ParseName(file)
-	s, held := r.Streams.Stream(id)
-	for ok && held {
+	s, hasStream := r.Streams.Stream(id)
+	for ok && hasStream {
 		w := s.Window(name.Rendition)
 		if w == nil {
 			break
@@ -129,7 +129,7 @@ type meter struct {
 }
 
 func (m *meter) Send(to wire.PeerID, frame []byte) {
-	if !m.relay.upload.AllowN(time.Now(), len(frame)) {
+	if !m.relay.uploadLimiter.AllowN(time.Now(), len(frame)) {
 		return // the transfer counts as late, so the scheduler offers fewer slots
 	}
 	if !m.served[to] {

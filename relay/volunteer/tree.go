@@ -59,7 +59,7 @@ func (p *parents) Failed(id string, reason error) {
 	p.failed[id] = time.Now()
 	p.mu.Unlock()
 	if !known {
-		p.relay.o.Log.Info("stopped receiving from another relay", "relay", id, "reason", fmt.Sprintf("%.200s", reason))
+		p.relay.opts.Log.Info("stopped receiving from another relay", "relay", id, "reason", fmt.Sprintf("%.200s", reason))
 	}
 }
 
@@ -79,42 +79,42 @@ func (p *parents) failures() []string {
 }
 
 // dial connects to a parent in the background, unless it is connected or has failed.
-func (p *parents) dial(ctx context.Context, to link.Peer) {
+func (p *parents) dial(ctx context.Context, parent link.Peer) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	_, known := p.conns[to.ID]
-	if _, failed := p.failed[to.ID]; known || failed {
+	_, known := p.conns[parent.ID]
+	if _, failed := p.failed[parent.ID]; known || failed {
 		return
 	}
-	p.conns[to.ID] = link.Conn{}
+	p.conns[parent.ID] = link.Conn{}
 	p.relay.tasks.Go(func() {
-		if err := p.stayConnected(ctx, to); err != nil && ctx.Err() == nil {
-			p.Failed(to.ID, err)
+		if err := p.stayConnected(ctx, parent); err != nil && ctx.Err() == nil {
+			p.Failed(parent.ID, err)
 		}
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		delete(p.conns, to.ID)
+		delete(p.conns, parent.ID)
 	})
 }
 
 // stayConnected connects to a parent, and keeps the connection until it breaks or the parent is no
 // longer assigned. A broken connection is dialed again and does not count as a failure, because
 // package peer detects any missing chunk itself.
-func (p *parents) stayConnected(ctx context.Context, to link.Peer) error {
-	config, err := p.relay.o.Invitation.Secret.TLS(to.ID)
+func (p *parents) stayConnected(ctx context.Context, parent link.Peer) error {
+	config, err := p.relay.opts.Invitation.Secret.TLS(parent.ID)
 	if err != nil {
 		return err
 	}
-	conn, err := link.Dial(ctx, p.relay.transport, config, "", to.Addresses)
+	conn, err := link.Dial(ctx, p.relay.transport, config, "", parent.Addresses)
 	if err != nil {
 		return err
 	}
 	defer conn.Close(link.CodeBye, "")
 	p.mu.Lock()
-	p.conns[to.ID] = conn
+	p.conns[parent.ID] = conn
 	p.mu.Unlock()
 	for range retry.Every(ctx, time.Second) {
-		assigned := slices.ContainsFunc(p.relay.streams(), func(s link.Stream) bool { return s.Parent != nil && s.Parent.ID == to.ID })
+		assigned := slices.ContainsFunc(p.relay.streams(), func(s link.Stream) bool { return s.Parent != nil && s.Parent.ID == parent.ID })
 		if !assigned || conn.Context().Err() != nil {
 			break
 		}
@@ -168,7 +168,7 @@ func (r *Relay) places() (all []link.Place) {
 	for _, id := range ids[:min(len(ids), link.MaxPlaces)] {
 		place := link.Place{Stream: id}
 		if rate := r.peakRate(id); rate > 0 {
-			place.Slots = link.ChildSlots(r.o.UploadLimit/2/int64(len(ids)), rate)
+			place.Slots = link.ChildSlots(r.opts.UploadLimit/2/int64(len(ids)), rate)
 		}
 		all = append(all, place)
 	}
@@ -190,7 +190,7 @@ func (r *Relay) peakRate(id media.LiveID) (total int64) {
 // meshBudget returns the upload bandwidth that remains for viewers after feeding other relays, in
 // bit/s.
 func (r *Relay) meshBudget() int64 {
-	budget := r.o.UploadLimit
+	budget := r.opts.UploadLimit
 	for _, s := range r.streams() {
 		if len(s.Children) > 0 {
 			budget -= int64(len(s.Children)) * r.peakRate(s.ID)

@@ -97,7 +97,7 @@ func newFleet(in *instance, size int) *fleet {
 	a := &fleet{instance: in}
 	for range size {
 		r := in.startRelay(in.invite(), nil)
-		in.internet.with(r.o.Conn, func(h *host) { h.behindNAT = true })
+		in.internet.with(r.opts.Conn, func(h *host) { h.behindNAT = true })
 		a.relays = append(a.relays, r)
 	}
 	await(in.t, "the stream", func() bool { return !slices.ContainsFunc(a.relays, func(r *testRelay) bool { return !r.plays() }) })
@@ -116,7 +116,7 @@ func TestRelaysFeedEachOther(t *testing.T) {
 		}
 		expectTree("at first")
 		for _, r := range a.relays {
-			in.internet.with(r.o.Conn, func(h *host) { h.busyUntil = time.Now().Add(800 * time.Millisecond) })
+			in.internet.with(r.opts.Conn, func(h *host) { h.busyUntil = time.Now().Add(800 * time.Millisecond) })
 			time.Sleep(time.Second)
 		}
 		for _, r := range a.relays {
@@ -124,9 +124,9 @@ func TestRelaysFeedEachOther(t *testing.T) {
 				t.Errorf("after one pause each, a relay has given up on %v", failed)
 			}
 		}
-		in.internet.with(a.removeRoot().o.Conn, func(h *host) { h.down = true })
+		in.internet.with(a.removeRoot().opts.Conn, func(h *host) { h.down = true })
 		expectTree("after a power cut")
-		check(t, in.nodes[0].Revoke(t.Context(), a.removeRoot().o.Invitation.Secret.ID()))
+		check(t, in.nodes[0].Revoke(t.Context(), a.removeRoot().opts.Invitation.Secret.ID()))
 		expectTree("after a revocation")
 	})
 }
@@ -141,13 +141,13 @@ func TestTreeUnderLoss(t *testing.T) {
 		time.Sleep(15 * time.Second)
 		a.expect("with loss", 20*time.Second, 4, 1500*time.Millisecond)
 
-		in.internet.with(a.removeRoot().o.Conn, func(h *host) { h.down = true })
+		in.internet.with(a.removeRoot().opts.Conn, func(h *host) { h.down = true })
 		a.expect("after a power cut", 10*time.Second, 8, 1500*time.Millisecond)
 
 		background(t, func(ctx context.Context) {
 			for range retry.Every(ctx, 100*time.Millisecond) {
 				r := a.relays[rand.IntN(len(a.relays))]
-				in.internet.with(r.o.Conn, func(h *host) { h.busyUntil = time.Now().Add(rand.N(500 * time.Millisecond)) })
+				in.internet.with(r.opts.Conn, func(h *host) { h.busyUntil = time.Now().Add(rand.N(500 * time.Millisecond)) })
 			}
 		})
 		time.Sleep(20 * time.Second)
@@ -163,7 +163,7 @@ func TestRelayFeedsOnlyItsChildren(t *testing.T) {
 		check(t, err)
 		other := &quic.Transport{Conn: in.socket()}
 		defer other.Close()
-		conn, err := link.Dial(t.Context(), other, config, "", []string{r.o.Conn.LocalAddr().String()})
+		conn, err := link.Dial(t.Context(), other, config, "", []string{r.opts.Conn.LocalAddr().String()})
 		check(t, err)
 		await(t, "the disconnection", func() bool { return conn.Context().Err() != nil })
 	})

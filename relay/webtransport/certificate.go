@@ -27,17 +27,17 @@ type certificates struct {
 
 	mu      sync.Mutex
 	current *tls.Certificate
-	created time.Time
+	createdAt time.Time
 }
 
-// pinned reports whether clients that connect to the given host get the self-signed certificate.
+// isPinned reports whether clients that connect to the given host get the self-signed certificate.
 // Those clients must pin the certificate's hash.
-func (c *certificates) pinned(host string) bool {
+func (c *certificates) isPinned(host string) bool {
 	return c.trusted == nil || host == "" || host == "localhost" || net.ParseIP(host) != nil
 }
 
 func (c *certificates) get(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
-	if c.pinned(hello.ServerName) {
+	if c.isPinned(hello.ServerName) {
 		return c.selfSigned(time.Now())
 	}
 	return c.trusted.GetCertificate(hello)
@@ -46,7 +46,7 @@ func (c *certificates) get(hello *tls.ClientHelloInfo) (*tls.Certificate, error)
 // hash returns the SHA-256 that clients of host must pin, in hexadecimal, or "" if they get a
 // publicly trusted certificate.
 func (c *certificates) hash(host string) string {
-	if !c.pinned(host) {
+	if !c.isPinned(host) {
 		return ""
 	}
 	cert, err := c.selfSigned(time.Now())
@@ -62,7 +62,7 @@ func (c *certificates) hash(host string) string {
 func (c *certificates) selfSigned(now time.Time) (*tls.Certificate, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if age := now.Sub(c.created); age > -time.Hour && age < certificateLifetime-2*clockTolerance {
+	if age := now.Sub(c.createdAt); age > -time.Hour && age < certificateLifetime-2*clockTolerance {
 		return c.current, nil
 	}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -77,6 +77,6 @@ func (c *certificates) selfSigned(now time.Time) (*tls.Certificate, error) {
 	if err != nil {
 		return nil, fmt.Errorf("create WebTransport certificate: %w", err)
 	}
-	c.current, c.created = &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}, now.Round(0)
+	c.current, c.createdAt = &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}, now.Round(0)
 	return c.current, nil
 }

@@ -135,7 +135,7 @@ func (f *feed) writeAudio(t *media.Track, c *media.Chunk) {
 		}
 		return
 	}
-	if !slices.ContainsFunc(f.connected(), func(v *session) bool { return v.kinds.audio && v.ctx.Err() == nil }) {
+	if !slices.ContainsFunc(f.connected(), func(sess *session) bool { return sess.kinds.audio && sess.ctx.Err() == nil }) {
 		f.stopAudio()
 		return
 	}
@@ -175,14 +175,14 @@ func (f *feed) publish(fr *frame) {
 	}
 	sessions := f.sessions
 	f.mu.Unlock()
-	for _, v := range sessions {
-		if v.track(fr.kind) == nil {
+	for _, sess := range sessions {
+		if sess.track(fr.kind) == nil {
 			continue
 		}
 		select {
-		case v.frames <- fr:
+		case sess.frames <- fr:
 		default:
-			v.cancel()
+			sess.cancel()
 		}
 	}
 }
@@ -200,20 +200,20 @@ func (f *feed) addToGOP(fr *frame) {
 }
 
 // join subscribes a session and returns the video that it needs to decode the next frame.
-func (f *feed) join(v *session) []*frame {
+func (f *feed) join(sess *session) []*frame {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.sessions = append(slices.Clip(f.sessions), v)
-	if !v.kinds.video {
+	f.sessions = append(slices.Clip(f.sessions), sess)
+	if !sess.kinds.video {
 		return nil
 	}
 	return f.gop
 }
 
-func (f *feed) removeSession(v *session) {
+func (f *feed) removeSession(sess *session) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.sessions = slices.DeleteFunc(slices.Clone(f.sessions), func(other *session) bool { return other == v })
+	f.sessions = slices.DeleteFunc(slices.Clone(f.sessions), func(other *session) bool { return other == sess })
 }
 
 func (f *feed) connected() []*session {
@@ -224,9 +224,9 @@ func (f *feed) connected() []*session {
 
 // disconnect ends the sessions that receive a kind of track.
 func (f *feed) disconnect(kind media.Kind) {
-	for _, v := range f.connected() {
-		if v.track(kind) != nil {
-			v.cancel()
+	for _, sess := range f.connected() {
+		if sess.track(kind) != nil {
+			sess.cancel()
 		}
 	}
 }

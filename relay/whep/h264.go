@@ -20,8 +20,8 @@ const (
 
 // packetize splits an MP4 sample into RTP payloads, and puts the parameter sets before a keyframe.
 // pion's payloader would need a copy in Annex B format, and keeps only one PPS.
-func packetize(params *codec.H264, sample []byte, key bool) (payloads [][]byte) {
-	if key {
+func packetize(params *codec.H264, sample []byte, isKeyframe bool) (payloads [][]byte) {
+	if isKeyframe {
 		for _, nal := range slices.Concat(params.ParameterSets()) {
 			payloads = appendNAL(payloads, nal)
 		}

@@ -22,7 +22,7 @@ const Prefix = "/whep/"
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
 	webrtc.SetHeaders(h, r, "POST, PATCH, DELETE")
-	name, session, isSession := strings.Cut(strings.TrimPrefix(r.URL.Path, Prefix), "/")
+	name, sessionID, isSession := strings.Cut(strings.TrimPrefix(r.URL.Path, Prefix), "/")
 	method := http.MethodPost
 	if isSession {
 		method = http.MethodDelete
@@ -34,12 +34,12 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case r.Method == http.MethodOptions:
 		w.WriteHeader(http.StatusNoContent)
 	case r.Method == http.MethodPatch && isSession:
-		err = s.patch(w, r, id, session)
+		err = s.patch(w, r, id, sessionID)
 	case r.Method != method:
 		h.Set("Allow", "OPTIONS, "+method)
 		err = refuse(http.StatusMethodNotAllowed, "use "+method+" on this URL")
 	case isSession:
-		err = s.delete(id, session)
+		err = s.delete(id, sessionID)
 	default:
 		if err = s.createSession(w, r, id); err != nil {
 			s.metrics.refused.Inc()
@@ -63,13 +63,13 @@ func (s *Server) createSession(w http.ResponseWriter, r *http.Request, id media.
 	if err != nil {
 		return err
 	}
-	var want kinds
+	var wanted kinds
 	stream, err := s.opts.Source.Admit(r.Context(), request, func(stream *live.Stream) (int64, error) {
 		init := stream.Info().Init
-		if want = offered.intersect(kindsOf(init)); want == (kinds{}) {
+		if wanted = offered.intersect(kindsOf(init)); wanted == (kinds{}) {
 			return 0, refuse(http.StatusNotAcceptable, "the offer receives none of the stream's tracks")
 		}
-		if reason := s.checkTracks(stream, init, want); reason != "" {
+		if reason := s.checkTracks(stream, init, wanted); reason != "" {
 			return 0, reason
 		}
 		return relay.BitRate(stream), nil
@@ -77,46 +77,46 @@ func (s *Server) createSession(w http.ResponseWriter, r *http.Request, id media.
 	if err != nil {
 		return err
 	}
-	v := &session{server: s, id: rand.Text(), request: request, kinds: want, closed: make(chan struct{})}
-	if err := s.admit(v, stream); err != nil {
+	sess := &session{server: s, id: rand.Text(), request: request, kinds: wanted, closed: make(chan struct{})}
+	if err := s.admit(sess, stream); err != nil {
 		return err
 	}
-	answer, err := v.negotiate(r.Context(), offer)
+	answer, err := sess.negotiate(r.Context(), offer)
 	if err != nil {
-		v.close()
+		sess.close()
 		return refuse(http.StatusBadRequest, "invalid offer: "+err.Error())
 	}
-	go v.run()
-	w.Header().Set("ETag", `"`+v.id+`"`)
-	webrtc.WriteAnswer(w, Prefix+string(id)+"/"+v.id, answer)
+	go sess.run()
+	w.Header().Set("ETag", `"`+sess.id+`"`)
+	webrtc.WriteAnswer(w, Prefix+string(id)+"/"+sess.id, answer)
 	return nil
 }
 
-func (s *Server) patch(w http.ResponseWriter, r *http.Request, id media.LiveID, session string) error {
-	v, err := s.find(id, session)
+func (s *Server) patch(w http.ResponseWriter, r *http.Request, id media.LiveID, sessionID string) error {
+	sess, err := s.find(id, sessionID)
 	if err != nil {
 		return err
 	}
-	return webrtc.Patch(w, r, v.pc)
+	return webrtc.Patch(w, r, sess.pc)
 }
 
-func (s *Server) delete(id media.LiveID, session string) error {
-	v, err := s.find(id, session)
+func (s *Server) delete(id media.LiveID, sessionID string) error {
+	sess, err := s.find(id, sessionID)
 	if err != nil {
 		return err
 	}
-	v.cancel()
-	<-v.closed
+	sess.cancel()
+	<-sess.closed
 	return nil
 }
 
 // find returns a session by its ID. It needs no token, because only the session's client knows the
 // ID.
-func (s *Server) find(id media.LiveID, session string) (*session, error) {
+func (s *Server) find(id media.LiveID, sessionID string) (*session, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if v := s.sessions[session]; v != nil && v.request.Stream == id {
-		return v, nil
+	if sess := s.sessions[sessionID]; sess != nil && sess.request.Stream == id {
+		return sess, nil
 	}
 	return nil, refuse(http.StatusNotFound, "session not found")
 }

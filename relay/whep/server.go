@@ -127,8 +127,8 @@ func (s *Server) Unavailable(stream *live.Stream) Reason {
 }
 
 // checkTracks returns why the wanted tracks of a stream cannot be sent, or "".
-func (s *Server) checkTracks(stream *live.Stream, init *media.Init, want kinds) Reason {
-	if want.video {
+func (s *Server) checkTracks(stream *live.Stream, init *media.Init, wanted kinds) Reason {
+	if wanted.video {
 		const highProfile = 100 // higher profiles have more than 8 bits or more chroma than 4:2:0
 		if c, ok := init.Track(media.Video).Codec.(*codec.H264); !ok || c.Config()[1] > highProfile {
 			return Codec
@@ -137,14 +137,14 @@ func (s *Server) checkTracks(stream *live.Stream, init *media.Init, want kinds) 
 			return BFrames
 		}
 	}
-	if want.audio && !isOpus(init.Track(media.Audio)) {
+	if wanted.audio && !isOpus(init.Track(media.Audio)) {
 		if _, err := wrapADTS(init.Track(media.Audio).Codec, []byte{0}); err != nil {
 			return Codec
 		}
 		s.mu.Lock()
-		failed, _ := s.audioFailures.Peek(stream.ID())
+		failedAt, _ := s.audioFailures.Peek(stream.ID())
 		s.mu.Unlock()
-		if _, err := exec.LookPath("ffmpeg"); err != nil || time.Since(failed) < audioRetryInterval {
+		if _, err := exec.LookPath("ffmpeg"); err != nil || time.Since(failedAt) < audioRetryInterval {
 			return NoFFmpeg
 		}
 	}
@@ -160,14 +160,14 @@ func (s *Server) audioFailed(id media.LiveID, err error) {
 
 // admit reserves a connection slot and starts the stream's feed if necessary. If it succeeds, the
 // caller must call release.
-func (s *Server) admit(v *session, stream *live.Stream) (err error) {
+func (s *Server) admit(sess *session, stream *live.Stream) (err error) {
 	var ok bool
-	if v.releaseCPU, ok = s.opts.Source.Capacity.AdmitCostly(v.request); !ok {
+	if sess.releaseCPU, ok = s.opts.Source.Capacity.AdmitCostly(sess.request); !ok {
 		return Full
 	}
 	defer func() {
 		if err != nil {
-			v.releaseCPU()
+			sess.releaseCPU()
 		}
 	}()
 	s.mu.Lock()
@@ -182,26 +182,26 @@ func (s *Server) admit(v *session, stream *live.Stream) (err error) {
 		s.running.Go(f.run)
 	}
 	f.refs++
-	v.feed = f
-	v.ctx, v.cancel = context.WithCancel(f.ctx)
-	s.sessions[v.id] = v
+	sess.feed = f
+	sess.ctx, sess.cancel = context.WithCancel(f.ctx)
+	s.sessions[sess.id] = sess
 	s.metrics.sessions.Inc()
 	s.running.Add(1)
 	return nil
 }
 
-func (s *Server) release(v *session) {
-	v.releaseCPU()
+func (s *Server) release(sess *session) {
+	sess.releaseCPU()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	f := v.feed
+	f := sess.feed
 	if f.refs--; f.refs == 0 {
 		f.cancel()
 		if s.feeds[f.stream] == f {
 			delete(s.feeds, f.stream)
 		}
 	}
-	delete(s.sessions, v.id)
+	delete(s.sessions, sess.id)
 	s.metrics.sessions.Dec()
 	s.running.Done()
 }

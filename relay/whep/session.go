@@ -52,75 +52,75 @@ type session struct {
 }
 
 // negotiate creates the peer connection and its tracks, and returns the SDP answer to the offer.
-func (v *session) negotiate(ctx context.Context, offer *sdp.SessionDescription) (answer []byte, err error) {
-	if v.pc, err = v.server.api.NewPeerConnection(pion.Configuration{}); err != nil {
+func (sess *session) negotiate(ctx context.Context, offer *sdp.SessionDescription) (answer []byte, err error) {
+	if sess.pc, err = sess.server.api.NewPeerConnection(pion.Configuration{}); err != nil {
 		return nil, err
 	}
-	v.connected, v.frames = make(chan struct{}), make(chan *frame, queueFrames)
-	connected := sync.OnceFunc(func() { close(v.connected) })
-	v.pc.OnConnectionStateChange(func(state pion.PeerConnectionState) {
+	sess.connected, sess.frames = make(chan struct{}), make(chan *frame, queueFrames)
+	connected := sync.OnceFunc(func() { close(sess.connected) })
+	sess.pc.OnConnectionStateChange(func(state pion.PeerConnectionState) {
 		switch state {
 		case pion.PeerConnectionStateConnected:
 			connected()
 		case pion.PeerConnectionStateFailed, pion.PeerConnectionStateClosed:
-			v.cancel()
+			sess.cancel()
 		}
 	})
-	if v.kinds.video {
-		if v.video, err = newTrack(v.pc, media.Video, &v.server.metrics); err != nil {
+	if sess.kinds.video {
+		if sess.video, err = newTrack(sess.pc, media.Video, &sess.server.metrics); err != nil {
 			return nil, err
 		}
 	}
-	if v.kinds.audio {
-		if v.audio, err = newTrack(v.pc, media.Audio, &v.server.metrics); err != nil {
+	if sess.kinds.audio {
+		if sess.audio, err = newTrack(sess.pc, media.Audio, &sess.server.metrics); err != nil {
 			return nil, err
 		}
 	}
-	return v.server.opts.Endpoint.Answer(ctx, v.pc, offer)
+	return sess.server.opts.Endpoint.Answer(ctx, sess.pc, offer)
 }
 
-func (v *session) track(kind media.Kind) *track {
+func (sess *session) track(kind media.Kind) *track {
 	if kind == media.Video {
-		return v.video
+		return sess.video
 	}
-	return v.audio
+	return sess.audio
 }
 
-func (v *session) run() {
-	defer v.close()
+func (sess *session) run() {
+	defer sess.close()
 	select {
-	case <-v.connected:
+	case <-sess.connected:
 	case <-time.After(connectTimeout):
 		return
-	case <-v.ctx.Done():
+	case <-sess.ctx.Done():
 		return
 	}
-	if onViewer := v.server.opts.Source.OnViewer; onViewer != nil && v.request.Transport != "" {
-		defer onViewer(v.request)()
+	if onViewer := sess.server.opts.Source.OnViewer; onViewer != nil && sess.request.Transport != "" {
+		defer onViewer(sess.request)()
 	}
-	for _, t := range []*track{v.video, v.audio} {
+	for _, t := range []*track{sess.video, sess.audio} {
 		if t != nil {
-			v.readers.Go(t.readFeedback)
+			sess.readers.Go(t.readFeedback)
 		}
 	}
-	gop := v.feed.join(v)
-	defer v.feed.removeSession(v)
+	gop := sess.feed.join(sess)
+	defer sess.feed.removeSession(sess)
 	// The buffered video may belong to an earlier, private broadcast.
-	if len(gop) > 0 && v.server.opts.Source.Gate.AdmitEpoch(v.request.Stream, gop[0].epoch, false) {
-		v.startedAt, v.startPTS, v.startEdge = time.Now(), gop[0].pts, gop[len(gop)-1].pts
+	if len(gop) > 0 && sess.server.opts.Source.Gate.AdmitEpoch(sess.request.Stream, gop[0].epoch, false) {
+		sess.startedAt, sess.startPTS, sess.startEdge = time.Now(), gop[0].pts, gop[len(gop)-1].pts
 		for _, f := range gop {
-			v.send(f)
+			sess.send(f)
 		}
 	}
 	reports := time.NewTicker(reportInterval)
 	defer reports.Stop()
 	for {
 		select {
-		case f := <-v.frames:
-			v.send(f)
+		case f := <-sess.frames:
+			sess.send(f)
 		case <-reports.C:
-			v.sendReports()
-		case <-v.ctx.Done():
+			sess.sendReports()
+		case <-sess.ctx.Done():
 			return
 		}
 	}
@@ -128,54 +128,54 @@ func (v *session) run() {
 
 // checkActive reports whether the session is still open. It first ends the session if the viewer
 // has lost access to the stream.
-func (v *session) checkActive() bool {
-	if v.server.opts.Source.Authorize(v.request) != nil {
-		v.cancel()
+func (sess *session) checkActive() bool {
+	if sess.server.opts.Source.Authorize(sess.request) != nil {
+		sess.cancel()
 	}
-	return v.ctx.Err() == nil
+	return sess.ctx.Err() == nil
 }
 
 // send writes a frame. Until the session reaches the live edge, it skips audio and speeds up video,
 // both on the wire and in its timestamps, so that the receiver sees no jitter and does not grow its
 // buffer.
-func (v *session) send(f *frame) {
-	if v.startedAt.IsZero() {
-		v.startedAt, v.startPTS, v.startEdge = time.Now(), f.pts, f.pts
+func (sess *session) send(f *frame) {
+	if sess.startedAt.IsZero() {
+		sess.startedAt, sess.startPTS, sess.startEdge = time.Now(), f.pts, f.pts
 	}
 	at := f.pts
-	if elapsed := (f.pts - v.startPTS) / catchUpSpeed; v.startEdge+elapsed > at {
+	if elapsed := (f.pts - sess.startPTS) / catchUpSpeed; sess.startEdge+elapsed > at {
 		if f.kind == media.Audio {
 			return
 		}
-		at = v.startEdge + elapsed
-		_ = retry.Sleep(v.ctx, time.Until(v.startedAt.Add(elapsed)))
+		at = sess.startEdge + elapsed
+		_ = retry.Sleep(sess.ctx, time.Until(sess.startedAt.Add(elapsed)))
 	}
-	if v.checkActive() {
-		v.track(f.kind).write(f, at)
+	if sess.checkActive() {
+		sess.track(f.kind).write(f, at)
 	}
 }
 
 // sendReports sends RTCP sender reports, which tie both tracks to one clock (RFC 3550, section
 // 6.4.1).
-func (v *session) sendReports() {
-	if !v.checkActive() || v.startedAt.IsZero() {
+func (sess *session) sendReports() {
+	if !sess.checkActive() || sess.startedAt.IsZero() {
 		return
 	}
-	elapsed := time.Since(v.startedAt) // unaffected if the system clock is stepped
-	for _, t := range []*track{v.video, v.audio} {
+	elapsed := time.Since(sess.startedAt) // unaffected if the system clock is stepped
+	for _, t := range []*track{sess.video, sess.audio} {
 		if t != nil {
-			report := t.senderReport(v.startedAt.Add(elapsed), v.startEdge+elapsed)
-			_ = v.pc.WriteRTCP([]rtcp.Packet{report, rtcp.NewCNAMESourceDescription(report.SSRC, streamID)})
+			report := t.senderReport(sess.startedAt.Add(elapsed), sess.startEdge+elapsed)
+			_ = sess.pc.WriteRTCP([]rtcp.Packet{report, rtcp.NewCNAMESourceDescription(report.SSRC, streamID)})
 		}
 	}
 }
 
-func (v *session) close() {
-	v.cancel()
-	if v.pc != nil {
-		_ = v.pc.GracefulClose()
+func (sess *session) close() {
+	sess.cancel()
+	if sess.pc != nil {
+		_ = sess.pc.GracefulClose()
 	}
-	v.readers.Wait()
-	v.server.release(v)
-	close(v.closed)
+	sess.readers.Wait()
+	sess.server.release(sess)
+	close(sess.closed)
 }

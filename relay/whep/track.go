@@ -37,7 +37,7 @@ type track struct {
 	metrics   *metrics
 	ssrc      uint32
 	clockRate int64
-	base      uint32 // RTP timestamp at the start of the feed's timeline
+	baseTimestamp      uint32 // RTP timestamp at the start of the feed's timeline
 
 	// Owned by the session's goroutine.
 	started         bool
@@ -50,9 +50,9 @@ type track struct {
 }
 
 func newTrack(pc *pion.PeerConnection, kind media.Kind, m *metrics) (*track, error) {
-	capability, history := opusCapability, audioHistory
+	capability, historySize := opusCapability, audioHistory
 	if kind == media.Video {
-		capability, history = h264Capability(h264Profiles[0]), videoHistory
+		capability, historySize = h264Capability(h264Profiles[0]), videoHistory
 	}
 	local, err := pion.NewTrackLocalStaticRTP(capability, kind.String(), streamID)
 	if err != nil {
@@ -64,13 +64,13 @@ func newTrack(pc *pion.PeerConnection, kind media.Kind, m *metrics) (*track, err
 	}
 	return &track{
 		local: local, sender: sender, metrics: m, ssrc: uint32(sender.GetParameters().Encodings[0].SSRC),
-		clockRate: int64(capability.ClockRate), base: rand.Uint32(), history: make([]packet, history), credit: history,
+		clockRate: int64(capability.ClockRate), baseTimestamp: rand.Uint32(), history: make([]packet, historySize), credit: historySize,
 		sequence: rand.N[uint16](1 << 15), // SRTP fails if the numbers wrap before a packet has arrived
 	}, nil
 }
 
 func (t *track) timestamp(at time.Duration) uint32 {
-	return t.base + uint32(int64(at/time.Second)*t.clockRate+(int64(at%time.Second)*t.clockRate+int64(time.Second/2))/int64(time.Second))
+	return t.baseTimestamp + uint32(int64(at/time.Second)*t.clockRate+(int64(at%time.Second)*t.clockRate+int64(time.Second/2))/int64(time.Second))
 }
 
 // write sends a frame with the given presentation time. Frames before the first keyframe are

@@ -60,12 +60,12 @@ type mainPart struct {
 	// start and end bound the part's video, in video ticks on the written clock (see the package
 	// comment). They are equal if the part has no video.
 	start, end int64
-	// offset is the written clock minus the encoder's clock.
-	offset int64
+	// clockOffset is the written clock minus the encoder's clock.
+	clockOffset int64
 
 	// The remaining fields describe the frames that the encoder sent, excluding repeated frames.
 	// Times are on the encoder's clock, in video ticks.
-	frames             int
+	frameCount             int
 	startsWithKeyframe bool // the first frame is a keyframe
 	firstDTS, endDTS   int64
 	firstPTS, maxPTS   int64
@@ -93,7 +93,7 @@ type alternate struct {
 
 	id         media.RenditionID // empty until the alternate has an aligned keyframe
 	init       *media.Init       // Init of the main rendition, at the last part
-	position   int               // history index of the next part to emit
+	nextPartIndex   int               // history index of the next part to emit
 	dtsShift   int64             // a frame's DTS in the main rendition minus its DTS in this track
 	ptsShift   int64             // the same difference for the PTS
 	segment    uint64
@@ -158,7 +158,7 @@ func (c *Cutter) addToHistory(chunk *media.Chunk, u *media.Unit) {
 	}
 	origin := c.video.ticks(c.origin)
 	if p.init == nil {
-		*p = mainPart{init: c.init, segment: chunk.Segment, number: chunk.Part, offset: c.video.base - origin}
+		*p = mainPart{init: c.init, segment: chunk.Segment, number: chunk.Part, clockOffset: c.video.base - origin}
 	}
 	if chunk.Track != c.video.ID {
 		p.audio = append(p.audio, chunk)
@@ -168,7 +168,7 @@ func (c *Cutter) addToHistory(chunk *media.Chunk, u *media.Unit) {
 		}
 		p.end = chunk.DTS + chunk.Duration
 		if !u.Repeat {
-			if p.frames++; p.frames == 1 {
+			if p.frameCount++; p.frameCount == 1 {
 				p.startsWithKeyframe, p.firstDTS, p.firstPTS, p.maxPTS = u.Independent(), origin+u.DTS, origin+u.PTS, origin+u.PTS
 			}
 			p.endDTS, p.maxPTS = origin+u.DTS+c.video.frameTicks, max(p.maxPTS, origin+u.PTS)
@@ -198,11 +198,11 @@ func (c *Cutter) closeHistoryPart(endsSegment bool) {
 // advanceAlternate emits the parts for which an alternate has all frames.
 func (c *Cutter) advanceAlternate(a *alternate) {
 	h := &c.history
-	if a.position < h.firstIndex {
+	if a.nextPartIndex < h.firstIndex {
 		c.dropAlternate(a)
 	}
-	for (a.id != "" || c.startAlternate(a)) && a.position < h.nextIndex() {
-		p := &h.parts[a.position-h.firstIndex]
+	for (a.id != "" || c.startAlternate(a)) && a.nextPartIndex < h.nextIndex() {
+		p := &h.parts[a.nextPartIndex-h.firstIndex]
 		if p.startsGroup() {
 			if k := a.alignedKey(p); k >= 0 {
 				a.discard(k)
@@ -221,7 +221,7 @@ func (c *Cutter) advanceAlternate(a *alternate) {
 		}
 		failed := a.emptyParts > maxEmptyParts || c.emitAlternate(a, p, a.queue[:n]) != nil
 		a.discard(n)
-		a.position++
+		a.nextPartIndex++
 		if failed {
 			c.dropAlternate(a)
 		}
@@ -242,22 +242,22 @@ func (c *Cutter) startAlternate(a *alternate) bool {
 		for i := range h.parts {
 			// Skip segment numbers that this rendition has already used, because a segment's name
 			// must always refer to the same bytes.
-			if p := &h.parts[i]; p.startsGroup() && p.segment >= c.nextAlternate[c.alternateID(a)] && a.alignedKey(p) >= 0 {
-				a.id, a.position, a.emptyParts, a.missedKeys = c.alternateID(a), h.firstIndex+i, 0, 0
+			if p := &h.parts[i]; p.startsGroup() && p.segment >= c.nextAlternateSegment[c.alternateID(a)] && a.alignedKey(p) >= 0 {
+				a.id, a.nextPartIndex, a.emptyParts, a.missedKeys = c.alternateID(a), h.firstIndex+i, 0, 0
 				return true
 			}
 		}
 	}
 	// Discard the queued frames up to the first keyframe that the main rendition has not reached
 	// yet.
-	keep := slices.IndexFunc(a.queue, func(u media.Unit) bool { return u.Independent() && u.PTS > newest.maxPTS-a.ticks(keyTolerance) })
-	if keep < 0 {
-		keep = len(a.queue)
+	firstKept := slices.IndexFunc(a.queue, func(u media.Unit) bool { return u.Independent() && u.PTS > newest.maxPTS-a.ticks(keyTolerance) })
+	if firstKept < 0 {
+		firstKept = len(a.queue)
 	}
-	if inTime && slices.ContainsFunc(a.queue[:keep], func(u media.Unit) bool { return u.Independent() }) {
+	if inTime && slices.ContainsFunc(a.queue[:firstKept], func(u media.Unit) bool { return u.Independent() }) {
 		a.missedKeys++
 	}
-	a.discard(keep)
+	a.discard(firstKept)
 	return false
 }
 
@@ -291,18 +291,18 @@ func (a *alternate) alignedKey(p *mainPart) int {
 // framesFor counts the queued frames that belong to a part, and reports whether all of the part's
 // frames have arrived.
 func (a *alternate) framesFor(p *mainPart) (n int, complete bool) {
-	if p.frames == 0 {
+	if p.frameCount == 0 {
 		return 0, true
 	}
 	end := p.endDTS - a.ticks(roundingTolerance)
 	for i := range a.queue {
 		u := &a.queue[i]
 		dts := u.DTS + a.dtsShift
-		nextGroup := i > 0 && u.Independent() && u.PTS+a.ptsShift > p.maxPTS+a.ticks(roundingTolerance)
+		startsNextGroup := i > 0 && u.Independent() && u.PTS+a.ptsShift > p.maxPTS+a.ticks(roundingTolerance)
 		// The part ends before this frame if the frame is past the part's end, the encoder's clock
 		// has restarted, the frame starts the next keyframe group, or the part has no tick left for
 		// another frame.
-		if dts >= end || dts < p.firstDTS-a.ticks(clockStep) || nextGroup || int64(i) >= p.end-p.start {
+		if dts >= end || dts < p.firstDTS-a.ticks(clockStep) || startsNextGroup || int64(i) >= p.end-p.start {
 			return i, true
 		}
 	}
@@ -339,21 +339,21 @@ func (c *Cutter) emitAlternate(a *alternate, p *mainPart, frames []media.Unit) e
 	}
 	video, dts := p.init.Track(media.Video), p.start
 	for i := range frames {
-		u, next := &frames[i], p.end
-		if rest := int64(len(frames) - 1 - i); rest > 0 {
-			next = min(max(frames[i+1].DTS+a.dtsShift+p.offset, dts+1), p.end-rest)
+		u, nextDTS := &frames[i], p.end
+		if framesLeft := int64(len(frames) - 1 - i); framesLeft > 0 {
+			nextDTS = min(max(frames[i+1].DTS+a.dtsShift+p.clockOffset, dts+1), p.end-framesLeft)
 		}
-		offset := u.PTS + p.offset - dts
+		offset := u.PTS + p.clockOffset - dts
 		if slack := a.ticks(videoSlack) + 1; -slack <= offset && offset <= slack {
 			offset = 0
 		}
-		sample := [1]cmaf.Sample{{Duration: next - dts, Offset: offset, Sync: u.Independent(), Payload: u.Payload}}
+		sample := [1]cmaf.Sample{{Duration: nextDTS - dts, Offset: offset, Sync: u.Independent(), Payload: u.Payload}}
 		chunks = append(chunks, media.Chunk{
-			Live: c.live, Epoch: c.epoch, Track: video.ID, DTS: dts, Duration: next - dts,
+			Live: c.live, Epoch: c.epoch, Track: video.ID, DTS: dts, Duration: nextDTS - dts,
 			Timescale: video.Timescale, Independent: u.Independent(),
 			Data: cmaf.Chunk(nil, uint32(p.videoSeq)+uint32(i)+1, video.ID, dts, sample[:]),
 		})
-		dts = next
+		dts = nextDTS
 	}
 	for i := range chunks {
 		chunk, last := &chunks[i], i == len(chunks)-1
@@ -362,7 +362,7 @@ func (c *Cutter) emitAlternate(a *alternate, p *mainPart, frames []media.Unit) e
 			return err
 		}
 	}
-	c.nextAlternate[a.id] = p.segment + 1
+	c.nextAlternateSegment[a.id] = p.segment + 1
 	if len(chunks) > 0 {
 		a.part++
 	}
@@ -372,23 +372,23 @@ func (c *Cutter) emitAlternate(a *alternate, p *mainPart, frames []media.Unit) e
 // beginAlternate emits an alternate's init. Its tracks have the main rendition's IDs, so that
 // players can switch without a new source buffer.
 func (c *Cutter) beginAlternate(a *alternate, p *mainPart) error {
-	i := *p.init
-	i.Index, i.Segment, i.Tracks = c.alternateInitCount, p.segment, slices.Clone(i.Tracks)
+	init := *p.init
+	init.Index, init.Segment, init.Tracks = c.alternateInitCount, p.segment, slices.Clone(init.Tracks)
 	c.alternateInitCount++
-	video := i.Track(media.Video)
+	video := init.Track(media.Video)
 	id := video.ID
 	*video = *a.track
 	video.ID = id
-	data, err := cmaf.Init(i.Tracks)
+	data, err := cmaf.Init(init.Tracks)
 	if err != nil {
 		return err
 	}
-	r := media.Rendition{ID: a.id, PartTarget: i.PartTarget}
-	for n := range i.Tracks {
-		r.Tracks = append(r.Tracks, i.Tracks[n].ID)
+	r := media.Rendition{ID: a.id, PartTarget: init.PartTarget}
+	for n := range init.Tracks {
+		r.Tracks = append(r.Tracks, init.Tracks[n].ID)
 	}
-	i.Alternates, i.Data = []media.Rendition{r}, map[media.RenditionID][]byte{media.Main: data, a.id: data}
+	init.Alternates, init.Data = []media.Rendition{r}, map[media.RenditionID][]byte{media.Main: data, a.id: data}
 	a.init, a.segment, a.part = p.init, p.segment, 0
-	c.nextAlternate[a.id] = p.segment + 1
-	return c.alternateOut.BeginAlternate(&i)
+	c.nextAlternateSegment[a.id] = p.segment + 1
+	return c.alternateOut.BeginAlternate(&init)
 }

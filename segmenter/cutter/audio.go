@@ -42,17 +42,17 @@ func (q *sampleQueue) drop(n int, length int64) {
 
 // writeAudio handles a unit of the audio track.
 func (c *Cutter) writeAudio(u *media.Unit) error {
-	a := c.audio
-	c.recordArrival(a, u)
+	audio := c.audio
+	c.recordArrival(audio, u)
 	c.planAudio()
-	target := a.ticks(c.partTarget)
-	length := a.nominalDuration(u, target)
+	target := audio.ticks(c.partTarget)
+	length := audio.nominalDuration(u, target)
 	if c.video == nil {
 		return c.emitAudioOnly(u, length, target)
 	}
 	c.queueAudio(u, min(length, target))
-	c.audioSinceVideo += a.lastSampleTicks
-	if c.videoIsPaused() || c.audioQueue.length > a.ticks(maxPendingAudio) {
+	c.audioSinceVideo += audio.lastSampleTicks
+	if c.videoIsPaused() || c.audioQueue.length > audio.ticks(maxPendingAudio) {
 		return c.emitAudioParts(false)
 	}
 	return c.addAudio(false)
@@ -89,8 +89,8 @@ func (c *Cutter) queueAudio(u *media.Unit, duration int64) {
 // emitAudioOnly handles an audio unit in a run without video. It emits each chunk as soon as it is
 // complete, and ends the part when another chunk would not fit.
 func (c *Cutter) emitAudioOnly(u *media.Unit, length, target int64) error {
-	a := c.audio
-	if overflows(c.part.audioTicks+c.audioQueue.length, length, target, a.allowedLag(target)) {
+	audio := c.audio
+	if overflows(c.part.audioTicks+c.audioQueue.length, length, target, audio.allowedLag(target)) {
 		if err := c.endAudioOnly(false); err != nil {
 			return err
 		}
@@ -98,12 +98,12 @@ func (c *Cutter) emitAudioOnly(u *media.Unit, length, target int64) error {
 	c.queueAudio(u, min(length, target-c.part.audioTicks-c.audioQueue.length))
 
 	filled := c.part.audioTicks + c.audioQueue.length
-	full := filled+a.frameTicks > target
+	full := filled+audio.frameTicks > target
 	if len(c.audioQueue.samples) < c.framesPerAudioOnlyChunk && !full {
 		return nil
 	}
-	endsPart := full || isLongEnough(filled, target) && filled+int64(c.framesPerAudioOnlyChunk)*a.frameTicks > target
-	return c.emitAudio(len(c.audioQueue.samples), c.framesPerAudioOnlyChunk, endFlags{part: endsPart, segment: endsPart && c.segmentEnds(a.duration(filled))})
+	endsPart := full || isLongEnough(filled, target) && filled+int64(c.framesPerAudioOnlyChunk)*audio.frameTicks > target
+	return c.emitAudio(len(c.audioQueue.samples), c.framesPerAudioOnlyChunk, endFlags{part: endsPart, segment: endsPart && c.segmentEnds(audio.duration(filled))})
 }
 
 // endAudioOnly closes the open part of a run without video. If final is set, it also ends the
@@ -133,11 +133,11 @@ func (c *Cutter) addAudio(endsPart bool) error {
 // exceeds maxQueuedAudio. If the segment has no room for all due frames, dueAudioFrames stops early
 // and marks the segment as full.
 func (c *Cutter) dueAudioFrames(videoTime int64) int {
-	a := c.audio
-	until, limit, queued := a.ticks(c.video.duration(videoTime)), a.ticks(maxQueuedAudio), c.audioQueue.length
-	room := a.ticks(segmentLimit) - c.segment.audioTicks
+	audio := c.audio
+	until, limit, queued := audio.ticks(c.video.duration(videoTime)), audio.ticks(maxQueuedAudio), c.audioQueue.length
+	room := audio.ticks(segmentLimit) - c.segment.audioTicks
 	for i := range c.audioQueue.samples {
-		if a.written-queued >= until && queued <= limit {
+		if audio.written-queued >= until && queued <= limit {
 			return i
 		}
 		length := c.audioQueue.samples[i].Duration
@@ -154,13 +154,13 @@ func (c *Cutter) dueAudioFrames(videoTime int64) int {
 // set, it emits everything and the last chunk ends the segment. Otherwise it emits only whole
 // parts, and the remainder waits for video or more audio.
 func (c *Cutter) emitAudioParts(final bool) error {
-	a := c.audio
-	target := a.ticks(c.partTarget)
+	audio := c.audio
+	target := audio.ticks(c.partTarget)
 	if c.part.videoTicks > 0 {
 		// Include the audio that would have fitted in a full part, to avoid a tiny extra part for
 		// the last frame or two.
-		end := a.ticks(c.video.duration(c.video.written-c.part.videoTicks)) + target
-		if final && a.written <= end && c.segment.audioTicks+c.audioQueue.length < a.ticks(segmentLimit) {
+		end := audio.ticks(c.video.duration(c.video.written-c.part.videoTicks)) + target
+		if final && audio.written <= end && c.segment.audioTicks+c.audioQueue.length < audio.ticks(segmentLimit) {
 			return c.emitAudio(len(c.audioQueue.samples), c.framesPerChunk, endFlags{part: true, segment: true})
 		}
 		// More parts follow, and only the last part of a segment may be short.
@@ -172,9 +172,9 @@ func (c *Cutter) emitAudioParts(final bool) error {
 		// Audio that arrived too late for earlier parts is added to this part without counting
 		// towards the part target. At most one part target of audio is exempt in this way;
 		// otherwise the part could grow as large as a segment.
-		start := a.written - c.audioQueue.length
-		room := target + min(a.ticks(c.lastPartEnd)-start, target)
-		if !final && c.audioQueue.length+a.frameTicks <= room {
+		start := audio.written - c.audioQueue.length
+		room := target + min(audio.ticks(c.lastPartEnd)-start, target)
+		if !final && c.audioQueue.length+audio.frameTicks <= room {
 			return nil
 		}
 		n, length := 1, c.audioQueue.samples[0].Duration
@@ -182,11 +182,11 @@ func (c *Cutter) emitAudioParts(final bool) error {
 			length += c.audioQueue.samples[n].Duration
 			n++
 		}
-		if c.segment.audioTicks+length >= a.ticks(segmentLimit) {
+		if c.segment.audioTicks+length >= audio.ticks(segmentLimit) {
 			c.closeSegment()
 		}
-		last := final && n == len(c.audioQueue.samples)
-		err := c.emitAudio(n, c.framesPerAudioOnlyChunk, endFlags{part: true, segment: last || c.segmentEnds(c.audioLength(length, start+length))})
+		isLast := final && n == len(c.audioQueue.samples)
+		err := c.emitAudio(n, c.framesPerAudioOnlyChunk, endFlags{part: true, segment: isLast || c.segmentEnds(c.audioLength(length, start+length))})
 		if err != nil {
 			return err
 		}
@@ -197,8 +197,8 @@ func (c *Cutter) emitAudioParts(final bool) error {
 // audioLength returns the duration of a part without video, given the length and end time of its
 // audio in ticks. If the run has video, the part is measured from the end of the previous part,
 // regardless of where its own first frame starts.
-func (c *Cutter) audioLength(audio, end int64) time.Duration {
-	length := c.audio.duration(audio)
+func (c *Cutter) audioLength(audioTicks, end int64) time.Duration {
+	length := c.audio.duration(audioTicks)
 	if c.video == nil {
 		return length
 	}
@@ -210,7 +210,7 @@ func (c *Cutter) audioLength(audio, end int64) time.Duration {
 
 // emitAudio emits the first n queued frames, in chunks of at most framesPerChunk frames. The end
 // flags are set on the last chunk.
-func (c *Cutter) emitAudio(n, framesPerChunk int, f endFlags) error {
+func (c *Cutter) emitAudio(n, framesPerChunk int, flags endFlags) error {
 	for n > 0 {
 		k := min(n, framesPerChunk)
 		n -= k
@@ -221,11 +221,11 @@ func (c *Cutter) emitAudio(n, framesPerChunk int, f endFlags) error {
 		}
 		start := c.audio.written - c.audioQueue.length
 		c.part.audioTicks += length
-		c.part.end = start + length
+		c.part.audioEnd = start + length
 		c.segment.audioTicks += length
 		chunkFlags := endFlags{}
 		if n == 0 {
-			chunkFlags = f
+			chunkFlags = flags
 		}
 		if err := c.emit(c.audio, start, samples, nil, chunkFlags); err != nil {
 			return err

@@ -58,8 +58,8 @@ type Cutter struct {
 	video, audio                            *track        // nil if the run has no such track
 	plannedFrameTicks                       int64         // audio frame duration that the chunk sizes assume; 0 until planned
 	framesPerChunk, framesPerAudioOnlyChunk int           // audio frames per chunk, with and without video
-	hadKey                                  bool          // the run has had a keyframe
-	lastKey                                 int64         // DTS of the last keyframe, as given by its unit
+	hadKeyframe                                  bool          // the run has had a keyframe
+	lastKeyframeDTS                                 int64         // DTS of the last keyframe, as given by its unit
 	keyframeInterval                        time.Duration // last keyframe interval; 0 if unknown
 	audioSinceVideo                         int64         // audio received since the last video frame, in audio ticks
 	lastPartEnd                             time.Duration // end of the last closed part, on the written clocks
@@ -73,19 +73,19 @@ type Cutter struct {
 	alternates         []*alternate
 	alternateOut       AlternateOutput              // nil if the output does not accept alternates
 	alternateInitCount uint32                       // number of inits emitted for alternates
-	nextAlternate      map[media.RenditionID]uint64 // first unused segment number of each alternate
+	nextAlternateSegment      map[media.RenditionID]uint64 // first unused segment number of each alternate
 }
 
 // New returns a Cutter that continues a stream from the given position. Zero fields of cfg take
 // their defaults.
-func New(live media.LiveID, epoch media.Epoch, at media.Position, out Output, cfg Config) *Cutter {
+func New(live media.LiveID, epoch media.Epoch, position media.Position, out Output, cfg Config) *Cutter {
 	alternateOut, _ := out.(AlternateOutput)
 	return &Cutter{
-		alternateOut: alternateOut, nextAlternate: map[media.RenditionID]uint64{},
+		alternateOut: alternateOut, nextAlternateSegment: map[media.RenditionID]uint64{},
 		live: live, epoch: epoch, out: out, cfg: cfg.withDefaults(),
-		partTarget: at.PartTarget, audioPartTarget: at.AudioPartTarget, targetsFixed: at.PartTarget > 0,
-		hasEarlierMedia: at.Discontinuity,
-		segment:         segment{number: at.Segment},
+		partTarget: position.PartTarget, audioPartTarget: position.AudioPartTarget, targetsFixed: position.PartTarget > 0,
+		hasEarlierMedia: position.Discontinuity,
+		segment:         segment{number: position.Segment},
 	}
 }
 
@@ -124,7 +124,7 @@ func (c *Cutter) Begin(b media.Begin) error {
 		c.video.padded = bframes.IsPadded(video.Codec)
 	}
 	c.plannedFrameTicks = 0
-	c.hadKey, c.keyframeInterval, c.audioSinceVideo = false, 0, 0
+	c.hadKeyframe, c.keyframeInterval, c.audioSinceVideo = false, 0, 0
 	c.init = &media.Init{Live: c.live, Epoch: c.epoch, Tracks: slices.Clone(b.Tracks), Reason: b.Reason, Data: data}
 	c.hasDate, c.initSent = false, false
 	c.chooseTargets(b.VideoExpected || video != nil)
@@ -156,13 +156,13 @@ func splitTracks(tracks []media.Track) (video, audio *media.Track, err error) {
 
 // chooseTargets sets the part targets from the configuration, unless the stream's targets are
 // already fixed.
-func (c *Cutter) chooseTargets(video bool) {
+func (c *Cutter) chooseTargets(hasVideo bool) {
 	if c.audioPartTarget == 0 {
 		c.audioPartTarget = c.cfg.AudioPartTarget
 	}
 	switch {
 	case c.targetsFixed:
-	case video:
+	case hasVideo:
 		c.partTarget = c.cfg.PartTarget
 	default:
 		c.partTarget = c.audioPartTarget
@@ -177,12 +177,12 @@ func (c *Cutter) latestTime() time.Duration {
 		if t == nil || !t.started {
 			continue
 		}
-		end := max(t.written, t.presented)
-		w := t.duration(end)
-		if t.ticks(w) < end {
-			w++ // it was rounded down
+		end := max(t.written, t.presentationEnd)
+		endTime := t.duration(end)
+		if t.ticks(endTime) < end {
+			endTime++ // it was rounded down
 		}
-		latest = max(latest, w)
+		latest = max(latest, endTime)
 	}
 	return latest
 }
@@ -250,7 +250,7 @@ type endFlags struct{ part, segment bool }
 
 // emit builds a chunk from samples and sends it to the output. The caller must already have added
 // the samples' duration to the open part. u is the frame for a video chunk, and nil for audio.
-func (c *Cutter) emit(t *track, dts int64, samples []cmaf.Sample, u *media.Unit, f endFlags) error {
+func (c *Cutter) emit(t *track, dts int64, samples []cmaf.Sample, u *media.Unit, flags endFlags) error {
 	if !c.initSent {
 		if err := c.emitInit(); err != nil {
 			return err
@@ -259,7 +259,7 @@ func (c *Cutter) emit(t *track, dts int64, samples []cmaf.Sample, u *media.Unit,
 	chunk := &media.Chunk{
 		Live: c.live, Epoch: c.epoch, Seq: c.seq,
 		Track: t.ID, DTS: dts, Timescale: t.Timescale, Independent: u == nil || u.Independent(),
-		Segment: c.segment.number, Part: c.segment.part, EndsPart: f.part, EndsSegment: f.segment,
+		Segment: c.segment.number, Part: c.segment.partNumber, EndsPart: flags.part, EndsSegment: flags.segment,
 		Data: cmaf.Chunk(nil, uint32(c.seq+1), t.ID, dts, samples),
 	}
 	for i := range samples {
@@ -270,10 +270,10 @@ func (c *Cutter) emit(t *track, dts int64, samples []cmaf.Sample, u *media.Unit,
 		return fmt.Errorf("append chunk %d: %w", chunk.Seq, err)
 	}
 	c.addToHistory(chunk, u)
-	if f.part {
+	if flags.part {
 		c.closePart()
 	}
-	if f.segment {
+	if flags.segment {
 		c.closeSegment()
 	}
 	return nil
@@ -281,15 +281,15 @@ func (c *Cutter) emit(t *track, dts int64, samples []cmaf.Sample, u *media.Unit,
 
 // emitInit emits the run's init segment, which fixes the part targets.
 func (c *Cutter) emitInit() error {
-	i := c.init
-	i.Index = c.initCount
-	i.Segment = c.segment.number
-	i.Discontinuity = c.hasEarlierMedia
-	i.PartTarget, i.AudioPartTarget = c.partTarget, c.audioPartTarget
+	init := c.init
+	init.Index = c.initCount
+	init.Segment = c.segment.number
+	init.Discontinuity = c.hasEarlierMedia
+	init.PartTarget, init.AudioPartTarget = c.partTarget, c.audioPartTarget
 	c.initCount++
 	c.hasEarlierMedia, c.targetsFixed, c.initSent = true, true, true
-	if err := c.out.Begin(i); err != nil {
-		return fmt.Errorf("begin init %d: %w", i.Index, err)
+	if err := c.out.Begin(init); err != nil {
+		return fmt.Errorf("begin init %d: %w", init.Index, err)
 	}
 	return nil
 }

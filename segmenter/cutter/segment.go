@@ -14,7 +14,7 @@ const (
 // segment is the state of the segment that is being filled. It may still be empty.
 type segment struct {
 	number             uint64        // media sequence number
-	part               uint32        // number of the open part, or of the next part if none is open
+	partNumber               uint32        // number of the open part, or of the next part if none is open
 	length             time.Duration // duration of the closed parts in the main rendition
 	audioTicks         int64         // audio duration, in audio ticks
 	startsWithKeyframe bool
@@ -26,7 +26,7 @@ type segment struct {
 type part struct {
 	videoTicks int64 // video duration, in video ticks
 	audioTicks int64 // audio duration, in audio ticks
-	end        int64 // decode time at which the audio ends
+	audioEnd        int64 // decode time at which the audio ends
 }
 
 func (p part) isOpen() bool { return p.videoTicks > 0 || p.audioTicks > 0 }
@@ -38,7 +38,7 @@ func (c *Cutter) partLength() time.Duration {
 	case c.part.videoTicks > 0:
 		return c.video.duration(c.part.videoTicks)
 	case c.part.audioTicks > 0:
-		return c.audioLength(c.part.audioTicks, c.part.end)
+		return c.audioLength(c.part.audioTicks, c.part.audioEnd)
 	}
 	return 0
 }
@@ -56,23 +56,23 @@ func (c *Cutter) closePart() {
 		return
 	}
 	length := c.partLength()
-	ends := c.segmentEnds(length)
+	endsSegment := c.segmentEnds(length)
 	if c.part.videoTicks > 0 {
 		c.lastPartEnd = max(c.lastPartEnd, c.video.duration(c.video.written))
 	} else {
-		c.lastPartEnd = max(c.lastPartEnd, c.audio.duration(c.part.end))
+		c.lastPartEnd = max(c.lastPartEnd, c.audio.duration(c.part.audioEnd))
 	}
 	c.part = part{}
-	c.segment.part++
+	c.segment.partNumber++
 	c.segment.length += length
-	if ends {
+	if endsSegment {
 		c.closeSegment()
 	}
 }
 
 // closeSegment moves on to the next segment, unless the current one is empty.
 func (c *Cutter) closeSegment() {
-	if c.segment.part == 0 && !c.part.isOpen() {
+	if c.segment.partNumber == 0 && !c.part.isOpen() {
 		return
 	}
 	c.segment = segment{number: c.segment.number + 1}

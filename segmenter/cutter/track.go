@@ -37,17 +37,17 @@ type track struct {
 	frameTicks      int64 // frame duration, from the most recent unit that specified a duration
 	lastSampleTicks int64 // duration of the last sample
 	reordered       bool  // decode order differs from presentation order
-	presented       int64 // latest presentation end time; the next run starts after it
+	presentationEnd       int64 // latest presentation end time; the next run starts after it
 }
 
-func newTrack(t media.Track, zero time.Duration) *track {
+func newTrack(t media.Track, runStart time.Duration) *track {
 	slack := videoSlack
 	if t.Kind() == media.Audio {
 		slack = audioSlack
 	}
 	// Round up, so that the clock never goes backwards.
-	base := ticks(zero, t.Timescale)
-	for media.Ticks(base, t.Timescale) < zero {
+	base := ticks(runStart, t.Timescale)
+	for media.Ticks(base, t.Timescale) < runStart {
 		base++
 	}
 	return &track{
@@ -81,14 +81,14 @@ func (t *track) recordArrival(u *media.Unit) {
 // the unit is very late, it first advances the written clock to leave a gap (see gapBefore). limit
 // is the maximum sample duration, which the caller enforces.
 func (t *track) nominalDuration(u *media.Unit, limit int64) int64 {
-	late := t.base + u.DTS - t.written
-	gap := t.gapBefore(late, limit)
+	lateTicks := t.base + u.DTS - t.written
+	gap := t.gapBefore(lateTicks, limit)
 	t.written += gap
-	late -= gap
-	if -t.slack <= late && late <= t.slack {
+	lateTicks -= gap
+	if -t.slack <= lateTicks && lateTicks <= t.slack {
 		return t.frameTicks
 	}
-	return max(1, late+t.frameTicks)
+	return max(1, lateTicks+t.frameTicks)
 }
 
 // frameFillsPart reports whether one frame fills a part, which leaves later frames no room to
@@ -111,13 +111,13 @@ func (t *track) allowedLag(target int64) int64 {
 // catch up. The gap for such frames is limited to the duration of the previous sample. Media Source
 // Extensions treat a decode time step of more than two samples as a discontinuity, and drop
 // everything until the next keyframe (section 3.5.8, coded frame processing).
-func (t *track) gapBefore(late, limit int64) int64 {
-	rest := late + t.frameTicks - limit
-	gap := rest - t.ticks(maxLag)
+func (t *track) gapBefore(lateTicks, limit int64) int64 {
+	remainingLag := lateTicks + t.frameTicks - limit
+	gap := remainingLag - t.ticks(maxLag)
 	if t.frameFillsPart(limit) {
-		gap = max(gap, min(rest-t.ticks(maxSlowLag), t.lastSampleTicks))
+		gap = max(gap, min(remainingLag-t.ticks(maxSlowLag), t.lastSampleTicks))
 	}
-	return max(0, min(gap, late))
+	return max(0, min(gap, lateTicks))
 }
 
 // compositionOffset returns the composition offset (presentation minus decode time) of the next

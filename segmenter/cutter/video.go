@@ -7,54 +7,54 @@ import (
 
 // writeVideo handles a unit of the video track, emitting it as a chunk immediately.
 func (c *Cutter) writeVideo(u *media.Unit) error {
-	v := c.video
-	c.recordArrival(v, u)
+	video := c.video
+	c.recordArrival(video, u)
 	c.audioSinceVideo = 0
 	if !c.targetsFixed {
-		c.partTarget = adjustTarget(c.partTarget, v.duration(v.frameTicks))
+		c.partTarget = adjustTarget(c.partTarget, video.duration(video.frameTicks))
 	}
-	target := v.ticks(c.partTarget)
-	length := v.nominalDuration(u, target)
+	target := video.ticks(c.partTarget)
+	length := video.nominalDuration(u, target)
 
-	key := u.Independent()
-	if key {
+	isKeyframe := u.Independent()
+	if isKeyframe {
 		c.measureKeyframes(u.DTS)
 	}
 	var err error
 	switch filled := c.part.videoTicks; {
-	case key && c.keyframeEndsSegment():
+	case isKeyframe && c.keyframeEndsSegment():
 		err = c.endPart(true)
-	case key && isLongEnough(filled, target), overflows(filled, length, target, v.allowedLag(target)):
+	case isKeyframe && isLongEnough(filled, target), overflows(filled, length, target, video.allowedLag(target)):
 		err = c.endPart(false)
 	}
 	if err != nil {
 		return err
 	}
-	if c.segment.part == 0 && !c.part.isOpen() {
-		c.segment.startsWithKeyframe = key
+	if c.segment.partNumber == 0 && !c.part.isOpen() {
+		c.segment.startsWithKeyframe = isKeyframe
 	}
 
 	length = min(length, target-c.part.videoTicks)
-	sample := [1]cmaf.Sample{{Duration: length, Offset: v.compositionOffset(u), Sync: key, Payload: u.Payload}}
-	dts := v.written
-	v.advance(length)
-	if !v.padded {
-		v.presented = max(v.presented, v.written+sample[0].Offset)
+	sample := [1]cmaf.Sample{{Duration: length, Offset: video.compositionOffset(u), Sync: isKeyframe, Payload: u.Payload}}
+	dts := video.written
+	video.advance(length)
+	if !video.padded {
+		video.presentationEnd = max(video.presentationEnd, video.written+sample[0].Offset)
 	}
 	c.part.videoTicks += length
-	endsPart := isLongEnough(c.part.videoTicks, target) && c.part.videoTicks+v.frameTicks > target
+	endsPart := isLongEnough(c.part.videoTicks, target) && c.part.videoTicks+video.frameTicks > target
 	if err := c.addAudio(endsPart); err != nil {
 		return err
 	}
-	return c.emit(v, dts, sample[:], u, endFlags{part: endsPart, segment: endsPart && c.segmentEnds(c.partLength())})
+	return c.emit(video, dts, sample[:], u, endFlags{part: endsPart, segment: endsPart && c.segmentEnds(c.partLength())})
 }
 
 // measureKeyframes records the interval since the previous keyframe.
 func (c *Cutter) measureKeyframes(dts int64) {
-	if c.hadKey {
-		c.keyframeInterval = c.video.duration(dts - c.lastKey)
+	if c.hadKeyframe {
+		c.keyframeInterval = c.video.duration(dts - c.lastKeyframeDTS)
 	}
-	c.lastKey, c.hadKey = dts, true
+	c.lastKeyframeDTS, c.hadKeyframe = dts, true
 }
 
 // overflows reports whether the open part must be closed before a sample is added. The arguments

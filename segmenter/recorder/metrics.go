@@ -55,8 +55,8 @@ func (m *Metrics) addLost(lost time.Duration) {
 	}
 }
 
-func (m *Metrics) addRunning(by float64) {
+func (m *Metrics) addRunning(delta float64) {
 	if m != nil {
-		m.running.Add(by)
+		m.running.Add(delta)
 	}
 }

@@ -39,7 +39,7 @@ type Recorder struct {
 	onFault func(error)
 
 	stop     chan struct{} // closed by Finish
-	stopping sync.Once
+	stopOnce sync.Once
 	done     chan struct{} // closed when the goroutine has ended
 
 	maxEpoch       atomic.Pointer[uint64] // set by LimitEpoch; nil means no limit
@@ -47,7 +47,7 @@ type Recorder struct {
 
 	// Owned by the run goroutine.
 	writers   []*renditionWriter  // in the order of Stream.Renditions
-	resumed   []media.RenditionID // renditions that the directory already had
+	resumedRenditions   []media.RenditionID // renditions that the directory already had
 	base      recording.Summary   // the directory's earlier contents
 	fault     error               // the current fault, or nil
 	lastFault error               // the latest fault, even if resolved
@@ -68,15 +68,15 @@ func Record(stream *live.Stream, dir string, cfg Config, onFault func(error)) (*
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return nil, fmt.Errorf("create recording directory: %w", err)
 	}
-	before, err := recording.Open(dir)
+	existing, err := recording.Open(dir)
 	if err != nil {
 		return nil, err
 	}
 	r := &Recorder{
 		stream: stream, dir: dir, cfg: cfg, onFault: onFault,
-		stop: make(chan struct{}), done: make(chan struct{}), base: before.Summary(),
+		stop: make(chan struct{}), done: make(chan struct{}), base: existing.Summary(),
 	}
-	r.resumed = before.Renditions()
+	r.resumedRenditions = existing.Renditions()
 	r.addWriters()
 	r.updateProgress()
 	cfg.Metrics.addRunning(1)
@@ -93,19 +93,19 @@ func (r *Recorder) run(release func()) {
 	defer timer.Stop()
 	// Start in fast mode, which polls on every change: an encoder may start or resume by sending a
 	// file as fast as it can.
-	fast, wasIdle, since, newMedia := true, true, time.Now(), time.Duration(0)
+	pollOnChange, wasIdle, measuredSince, newMedia := true, true, time.Now(), time.Duration(0)
 	for {
 		changed := r.stream.Changed()
 		now := time.Now()
 		newMedia += r.poll(now, false)
-		if now.Sub(since) >= pollInterval-pollInterval/10 {
+		if now.Sub(measuredSince) >= pollInterval-pollInterval/10 {
 			// Stay in fast mode while the stream is idle or sends media much faster than real time.
 			// After a pause, stay in fast mode for one more interval, so that the rate is measured
 			// from when media resumes.
-			fast, wasIdle = wasIdle || newMedia == 0 || newMedia >= fastPollThreshold, newMedia == 0
-			since, newMedia = now, 0
+			pollOnChange, wasIdle = wasIdle || newMedia == 0 || newMedia >= fastPollThreshold, newMedia == 0
+			measuredSince, newMedia = now, 0
 		}
-		if !fast {
+		if !pollOnChange {
 			changed = nil
 		}
 		timer.Reset(now.Truncate(pollInterval).Add(pollInterval).Sub(now))
@@ -128,7 +128,7 @@ func (r *Recorder) run(release func()) {
 // addWriters adds a renditionWriter for each rendition that has appeared since the last call.
 func (r *Recorder) addWriters() {
 	for _, id := range r.stream.Renditions()[len(r.writers):] {
-		r.writers = append(r.writers, &renditionWriter{id: id, dir: r.dir, cfg: &r.cfg, hasGap: slices.Contains(r.resumed, id)})
+		r.writers = append(r.writers, &renditionWriter{id: id, dir: r.dir, cfg: &r.cfg, hasGap: slices.Contains(r.resumedRenditions, id)})
 	}
 }
 
@@ -218,7 +218,7 @@ func (r *Recorder) finish() {
 // once the disk responds, and Finish may be called again. After any other error, the last seconds
 // of media may be missing, but the summary is still valid.
 func (r *Recorder) Finish(ctx context.Context) (Summary, error) {
-	r.stopping.Do(func() { close(r.stop) })
+	r.stopOnce.Do(func() { close(r.stop) })
 	select {
 	case <-r.done:
 	case <-ctx.Done():

@@ -82,11 +82,11 @@ func (rw *renditionWriter) seekStart(w *live.Window) {
 	}
 	oldest := w.First()
 	for {
-		before := w.Segment(oldest.Number - 1)
-		if before == nil || before.Number < max(rw.nextSegment, rw.cfg.From) {
+		previous := w.Segment(oldest.Number - 1)
+		if previous == nil || previous.Number < max(rw.nextSegment, rw.cfg.From) {
 			break
 		}
-		oldest = before
+		oldest = previous
 	}
 	switch {
 	case !rw.started:
@@ -177,12 +177,12 @@ func (rw *renditionWriter) localSegment(w *live.Window, s *media.Segment, final 
 
 // finishSegment finishes a segment once all its parts have been passed to the writer.
 func (rw *renditionWriter) finishSegment(s *media.Segment) error {
-	before, start := rw.w.Bytes(), time.Now()
+	bytesBefore, start := rw.w.Bytes(), time.Now()
 	if err := rw.w.EndSegment(s); err != nil {
 		return err
 	}
 	rw.flushedAt = time.Now()
-	rw.cfg.Metrics.observeWrite(rw.w.Bytes()-before, rw.flushedAt.Sub(start))
+	rw.cfg.Metrics.observeWrite(rw.w.Bytes()-bytesBefore, rw.flushedAt.Sub(start))
 	rw.nextSegment, rw.partsWritten = s.Number+1, 0
 	rw.timeline, rw.recordedEnd = s.Init, s.Start+s.Duration
 	rw.seenEnd, rw.fault = rw.recordedEnd, nil
@@ -228,12 +228,12 @@ func (rw *renditionWriter) flushIfDue(now time.Time, final bool) error {
 		return nil
 	}
 	if buffered := rw.w.Buffered(); buffered > 0 && (final || buffered >= batchBytes || now.Sub(rw.flushedAt) >= writeInterval) {
-		before, start := rw.w.Bytes(), time.Now()
+		bytesBefore, start := rw.w.Bytes(), time.Now()
 		if err := rw.w.Flush(); err != nil {
 			return err
 		}
 		rw.flushedAt = now
-		rw.cfg.Metrics.observeWrite(rw.w.Bytes()-before, time.Since(start))
+		rw.cfg.Metrics.observeWrite(rw.w.Bytes()-bytesBefore, time.Since(start))
 	}
 	if now.Sub(rw.syncedAt) >= syncInterval {
 		rw.syncedAt = now

@@ -44,8 +44,8 @@ var (
 
 // Catch backfills a recording that this node started late. It copies the missing segments from the
 // given node, up to but excluding the given segment number. It implements broadcast.Catcher.
-func (r Recorder) Catch(ctx context.Context, session, node string, before uint64) error {
-	return r.Replicas.Catch(ctx, session, node, before)
+func (r Recorder) Catch(ctx context.Context, session, node string, endSegment uint64) error {
+	return r.Replicas.Catch(ctx, session, node, endSegment)
 }
 
 // Join merges the recording of session src into the recording of session dst. It implements
@@ -56,7 +56,7 @@ func (r Recorder) Join(ctx context.Context, src, dst string) error {
 
 // Record starts or resumes recording a session at the given segment number. It implements
 // broadcast.Recorder.
-func (r Recorder) Record(ctx context.Context, stream *live.Stream, l *broadcast.Live, session string, from uint64) (broadcast.Recording, error) {
+func (r Recorder) Record(ctx context.Context, stream *live.Stream, liveInfo *broadcast.Live, session string, firstSegment uint64) (broadcast.Recording, error) {
 	if err := r.undoRollover(ctx, session); err != nil {
 		r.Log.Error("failed to restore the end of a recording; its files were kept", "session", session, "error", err)
 	}
@@ -68,10 +68,10 @@ func (r Recorder) Record(ctx context.Context, stream *live.Stream, l *broadcast.
 		return nil, err
 	}
 	cfg := recorder.Config{
-		From: from, Keep: l.Keep, Metrics: r.Metrics,
+		From: firstSegment, Keep: liveInfo.Keep, Metrics: r.Metrics,
 		Room: func() bool { _, ok := r.Store.Free(); return ok },
 	}
-	rec, err := recorder.Record(stream, dir, cfg, r.logFaults(l.Name))
+	rec, err := recorder.Record(stream, dir, cfg, r.logFaults(liveInfo.Name))
 	if err != nil {
 		return nil, err
 	}
@@ -79,13 +79,13 @@ func (r Recorder) Record(ctx context.Context, stream *live.Stream, l *broadcast.
 }
 
 // logFaults returns a callback that logs when the recording of the named stream fails or recovers.
-func (r Recorder) logFaults(live string) func(error) {
+func (r Recorder) logFaults(streamName string) func(error) {
 	return func(err error) {
 		if err != nil {
-			r.Log.Error("recording interrupted; the stream continues", "live", live, "error", err)
+			r.Log.Error("recording interrupted; the stream continues", "live", streamName, "error", err)
 			return
 		}
-		r.Log.Info("recording resumed", "live", live)
+		r.Log.Info("recording resumed", "live", streamName)
 	}
 }
 
@@ -165,27 +165,27 @@ func (r Recorder) localReplica(session string) (*broadcast.Recorded, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := toRecorded(rec.Summary())
-	if s == nil && (len(report.Damaged) > 0 || len(rec.Runs(media.Main)) > 0) {
+	recorded := toRecorded(rec.Summary())
+	if recorded == nil && (len(report.Damaged) > 0 || len(rec.Runs(media.Main)) > 0) {
 		return nil, fmt.Errorf("recording in %s is unreadable; its files were kept", dir)
 	}
-	return s, nil
+	return recorded, nil
 }
 
 // LatestInit returns the init segment of a stream's broadcast, and whether the broadcast is known
 // to have no video. After a restart, this information is available only from the recording.
 func (r Recorder) LatestInit(lives *broadcast.Lives, id media.LiveID) (init []byte, audioOnly bool) {
-	s, ok := lives.Get(id)
+	status, ok := lives.Get(id)
 	if !ok {
 		return nil, false
 	}
-	if i := s.Info.Init; i != nil {
+	if i := status.Info.Init; i != nil {
 		return i.Data[media.Main], i.TrackOf(media.Main, media.Video) == nil
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	c, _ := r.Catalog.Continuation(ctx, s.Session) // the current session is usually enough
-	for _, session := range []string{s.Session, c.Previous} {
+	continuation, _ := r.Catalog.Continuation(ctx, status.Session) // the current session is usually enough
+	for _, session := range []string{status.Session, continuation.Previous} {
 		rec, err := r.Store.Open(session)
 		if err != nil {
 			continue

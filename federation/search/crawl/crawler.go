@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	// workers is how many instances are contacted at once.
-	workers = 4
+	// maxWorkers is how many instances are contacted at once.
+	maxWorkers = 4
 	// pollInterval bounds how long a change of the plan can go unnoticed without a call of Wake.
 	pollInterval = 30 * time.Second
 )
@@ -201,23 +201,23 @@ func (c *Crawler) addInstances(ctx context.Context, plan *Plan) error {
 func (c *Crawler) claim(plan *Plan, hasRoom bool) (claimed []task, wait time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	now, free, wait := time.Now(), workers, pollInterval
+	now, freeWorkers, wait := time.Now(), maxWorkers, pollInterval
 	var due []*task
 	for host, t := range c.tasks {
-		switch until := t.dueAt(plan.Interval).Sub(now); {
+		switch untilDue := t.dueAt(plan.Interval).Sub(now); {
 		case t.busy:
-			free--
+			freeWorkers--
 		case t.deleting, plan.Origins[host] == "" && !plan.Partial: // deletions run even if the disk is full
 			due = append(due, t)
 		case plan.Origins[host] == "": // missing from a partial plan: neither crawled nor deleted
-		case until > 0:
-			wait = min(wait, until)
+		case untilDue > 0:
+			wait = min(wait, untilDue)
 		case hasRoom:
 			due = append(due, t)
 		}
 	}
 	slices.SortFunc(due, func(a, b *task) int { return a.NotBefore.Compare(b.NotBefore) })
-	for _, t := range due[:min(len(due), free)] {
+	for _, t := range due[:min(len(due), freeWorkers)] {
 		t.origin = plan.Origins[t.Host]
 		t.busy, t.deleting = true, t.deleting || t.origin == ""
 		if !t.Running && (t.requested || !now.Before(t.Finished.Add(plan.Interval))) {

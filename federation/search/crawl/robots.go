@@ -21,8 +21,8 @@ var robotsLine = regexp.MustCompile(`(?i)^(?:user-agent\s*:\s*([^\s#]+)|((?:dis)
 func parseRobots(body []byte) *robotstxt.Group {
 	// Rules for Agent and rules for "*" are collected separately. The rules for "*" apply only if
 	// no group names Agent.
-	var own, general strings.Builder
-	var hasOwnGroup, inOwn, inGeneral, inRules bool
+	var agentRules, wildcardRules strings.Builder
+	var hasAgentGroup, inAgentGroup, inWildcardGroup, inRules bool
 	text := strings.TrimPrefix(string(body), "\ufeff")
 	for line := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == '\n' || r == '\r' }) {
 		m := robotsLine.FindStringSubmatch(strings.TrimSpace(line))
@@ -32,10 +32,10 @@ func parseRobots(body []byte) *robotstxt.Group {
 		agent, verb, path, delay := strings.ToLower(m[1]), m[2], m[3], m[4]
 		if agent != "" {
 			if inRules { // a user-agent line after rules starts a new group
-				inOwn, inGeneral, inRules = false, false, false
+				inAgentGroup, inWildcardGroup, inRules = false, false, false
 			}
-			inOwn, inGeneral = inOwn || strings.HasPrefix(strings.ToLower(Agent), agent), inGeneral || agent == "*"
-			hasOwnGroup = hasOwnGroup || inOwn
+			inAgentGroup, inWildcardGroup = inAgentGroup || strings.HasPrefix(strings.ToLower(Agent), agent), inWildcardGroup || agent == "*"
+			hasAgentGroup = hasAgentGroup || inAgentGroup
 			continue
 		}
 		inRules = true
@@ -46,16 +46,16 @@ func parseRobots(body []byte) *robotstxt.Group {
 			}
 			rule = verb + ": " + path + "\n"
 		}
-		if inOwn && own.Len()+len(rule) <= maxRobotsRules {
-			own.WriteString(rule)
+		if inAgentGroup && agentRules.Len()+len(rule) <= maxRobotsRules {
+			agentRules.WriteString(rule)
 		}
-		if inGeneral && general.Len()+len(rule) <= maxRobotsRules {
-			general.WriteString(rule)
+		if inWildcardGroup && wildcardRules.Len()+len(rule) <= maxRobotsRules {
+			wildcardRules.WriteString(rule)
 		}
 	}
-	rules := general.String()
-	if hasOwnGroup {
-		rules = own.String()
+	rules := wildcardRules.String()
+	if hasAgentGroup {
+		rules = agentRules.String()
 	}
 	robots, err := robotstxt.FromString("User-agent: *\n" + rules)
 	if err != nil {

@@ -239,23 +239,23 @@ func (c *Crawler) store(ctx context.Context, s *site, items []json.RawMessage) e
 // instance's video list omits them. It reports whether these details are missing or outdated, and
 // so must be fetched.
 func (c *Crawler) keepDetails(ctx context.Context, s *site, v *sepia.Video) (incomplete bool, err error) {
-	old, incomplete, err := c.o.Index.Video(ctx, s.ID, v.UUID)
-	if old == nil {
+	stored, incomplete, err := c.o.Index.Video(ctx, s.ID, v.UUID)
+	if stored == nil {
 		return true, err
 	}
-	v.Tags = old.Tags
-	if !old.UpdatedAt.Equal(v.UpdatedAt) {
+	v.Tags = stored.Tags
+	if !stored.UpdatedAt.Equal(v.UpdatedAt) {
 		return true, nil
 	}
-	v.Description = old.Description
+	v.Description = stored.Description
 	return incomplete, nil
 }
 
 // readDetails adds the tags and the description to a stored video.
 func (c *Crawler) readDetails(ctx context.Context, s *site, v *sepia.Video) error {
-	body, failure := c.get(ctx, s, "/api/v1/videos/"+v.UUID)
-	switch status := statusOf(failure); {
-	case failure == nil:
+	body, fetchErr := c.get(ctx, s, "/api/v1/videos/"+v.UUID)
+	switch status := statusOf(fetchErr); {
+	case fetchErr == nil:
 		s.clearFailures()
 		item, err := sepia.Parse(sepia.Videos, body)
 		if errors.Is(err, sepia.ErrNotPublic) {
@@ -264,17 +264,17 @@ func (c *Crawler) readDetails(ctx context.Context, s *site, v *sepia.Video) erro
 		if details, ok := item.(*sepia.Video); ok {
 			v.Tags, v.Description = details.Tags, details.Description
 		}
-	case errors.Is(failure, errDisallowed):
+	case errors.Is(fetchErr, errDisallowed):
 		s.hasAllDetails = true
 		return nil
-	case fetch.IsGone(failure), status == http.StatusUnauthorized, status == http.StatusForbidden:
+	case fetch.IsGone(fetchErr), status == http.StatusUnauthorized, status == http.StatusForbidden:
 		return c.o.Index.Delete(ctx, s.ID, sepia.Videos, v.UUID)
-	case fetch.Temporary(failure) && status != http.StatusInternalServerError:
-		return failure
+	case fetch.Temporary(fetchErr) && status != http.StatusInternalServerError:
+		return fetchErr
 	}
 	// Any other failure may be peculiar to this video, and must not hold up the rest.
 	if err := c.o.Index.Put(ctx, s.ID, sepia.Videos, s.Pass, []index.Entry{{Item: v}}); err != nil {
 		return err
 	}
-	return failure
+	return fetchErr
 }

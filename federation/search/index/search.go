@@ -128,21 +128,21 @@ func (s *search) collect(terms []string, field string, descending bool) error {
 	if field != "match" {
 		return s.addMostViewed(terms, 0, MaxResults)
 	}
-	title := make([]string, len(terms))
+	titleTerms := make([]string, len(terms))
 	for i, term := range terms {
-		title[i] = titlePrefix + term
+		titleTerms[i] = titlePrefix + term
 	}
-	if n, err = s.addCandidates("text", title, extraCandidates, false); err != nil || n < extraCandidates {
+	if n, err = s.addCandidates("text", titleTerms, extraCandidates, false); err != nil || n < extraCandidates {
 		return err
 	}
-	return s.addMostViewed(title, popularBucket, extraCandidates)
+	return s.addMostViewed(titleTerms, popularBucket, extraCandidates)
 }
 
 // addMostViewed adds matches one viewsBucket at a time, from the highest bucket down to the given
 // lowest bucket. It stops once it has found extraCandidates matches, and never adds more than limit
 // matches.
-func (s *search) addMostViewed(terms []string, lowest int64, limit int) error {
-	for bucket, found := int64(maxViewsBucket), 0; bucket >= lowest && found < extraCandidates; bucket-- {
+func (s *search) addMostViewed(terms []string, lowestBucket int64, limit int) error {
+	for bucket, found := int64(maxViewsBucket), 0; bucket >= lowestBucket && found < extraCandidates; bucket-- {
 		table := "text"
 		if bucket >= popularBucket {
 			table = "popular"
@@ -158,9 +158,9 @@ func (s *search) addMostViewed(terms []string, lowest int64, limit int) error {
 
 // addCandidates adds the newest or oldest matches in a full-text table, and returns how many it
 // found.
-func (s *search) addCandidates(table string, terms []string, limit int, oldest bool) (n int, err error) {
+func (s *search) addCandidates(table string, terms []string, limit int, oldestFirst bool) (n int, err error) {
 	order := "ASC" // newer items have lower IDs
-	if oldest {
+	if oldestFirst {
 		order = "DESC"
 	}
 	query := fmt.Sprintf(`SELECT item.id, document, name, language, views, likes, duration, created, original

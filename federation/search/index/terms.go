@@ -21,32 +21,32 @@ const titlePrefix = "_"
 // splitWords splits text into words. It normalizes them with state.SearchFold and removes a plural
 // "s". Scripts without spaces, such as Chinese, yield overlapping pairs of characters. If the
 // boolean argument is true, each character of such a script is also a word.
-func splitWords(text string, singles bool) []string {
-	var all []string
+func splitWords(text string, withSingleChars bool) []string {
+	var words []string
 	separator := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsNumber(r) && !unicode.IsMark(r) }
 	for field := range strings.FieldsFuncSeq(state.SearchFold(text), separator) {
 		for field != "" {
 			end := indexOrEnd(field, isUnspacedScript)
 			if word := field[:end]; len(word) > 3 {
-				all = append(all, strings.TrimSuffix(word, "s"))
+				words = append(words, strings.TrimSuffix(word, "s"))
 			} else if word != "" {
-				all = append(all, word)
+				words = append(words, word)
 			}
 			field = field[end:]
 			end = indexOrEnd(field, func(r rune) bool { return !isUnspacedScript(r) })
 			run := []rune(field[:end])
 			for i := range run {
-				if singles || len(run) == 1 {
-					all = append(all, string(run[i]))
+				if withSingleChars || len(run) == 1 {
+					words = append(words, string(run[i]))
 				}
 				if i > 0 {
-					all = append(all, string(run[i-1:i+1]))
+					words = append(words, string(run[i-1:i+1]))
 				}
 			}
 			field = field[end:]
 		}
 	}
-	return all
+	return words
 }
 
 func indexOrEnd(s string, f func(rune) bool) int {

@@ -71,9 +71,9 @@ func (b *batch) prepare(query string) *sql.Stmt {
 
 // exec runs a statement and returns the ID of the row that it inserted.
 func (b *batch) exec(query string, args ...any) (id int64) {
-	if s := b.prepare(query); b.err == nil {
+	if stmt := b.prepare(query); b.err == nil {
 		var result sql.Result
-		if result, b.err = s.ExecContext(b.ctx, args...); b.err == nil {
+		if result, b.err = stmt.ExecContext(b.ctx, args...); b.err == nil {
 			id, b.err = result.LastInsertId()
 		}
 	}
@@ -82,11 +82,11 @@ func (b *batch) exec(query string, args ...any) (id int64) {
 
 // scanRow scans a query's first row and reports whether there is one.
 func (b *batch) scanRow(query string, args []any, dst ...any) bool {
-	s := b.prepare(query)
+	stmt := b.prepare(query)
 	if b.err != nil {
 		return false
 	}
-	err := s.QueryRowContext(b.ctx, args...).Scan(dst...)
+	err := stmt.QueryRowContext(b.ctx, args...).Scan(dst...)
 	if !errors.Is(err, sql.ErrNoRows) {
 		b.err = err
 	}
@@ -96,20 +96,20 @@ func (b *batch) scanRow(query string, args []any, dst ...any) bool {
 // sourceRow is a row of the source table.
 type sourceRow struct{ item, document, jsonHash, termsHash int64 }
 
-func (b *batch) find(key string) (s sourceRow, ok bool) {
+func (b *batch) find(key string) (row sourceRow, ok bool) {
 	ok = b.scanRow(`SELECT item, document, json_hash, terms_hash FROM source WHERE instance = ? AND kind = ? AND key = ?`,
-		[]any{b.instance, b.kind, key}, &s.item, &s.document, &s.jsonHash, &s.termsHash)
-	return s, ok
+		[]any{b.instance, b.kind, key}, &row.item, &row.document, &row.jsonHash, &row.termsHash)
+	return row, ok
 }
 
 func (b *batch) delete(key string) {
-	s, ok := b.find(key)
+	row, ok := b.find(key)
 	if !ok {
 		return
 	}
-	b.deleteTerms(s.item)
-	b.exec(`DELETE FROM item WHERE id = ?`, s.item)
-	b.exec(`DELETE FROM document WHERE id = ?`, s.document)
+	b.deleteTerms(row.item)
+	b.exec(`DELETE FROM item WHERE id = ?`, row.item)
+	b.exec(`DELETE FROM document WHERE id = ?`, row.document)
 	b.exec(`DELETE FROM source WHERE instance = ? AND kind = ? AND key = ?`, b.instance, b.kind, key)
 	b.added--
 }
@@ -127,40 +127,40 @@ func (b *batch) put(e Entry, pass int64) {
 	if err != nil { // a date outside the years 0 to 9999
 		return
 	}
-	key, r := e.Item.Key(), newRecord(b.instance, b.kind, e.Item)
+	key, rec := e.Item.Key(), newRecord(b.instance, b.kind, e.Item)
 	// The item's ID must lie in the range for its kind, publication time and instance.
-	first := firstID(b.kind, r.published) | b.instance<<instanceShift
-	last := first | (1<<instanceShift - 1)
-	old, exists := b.find(key)
-	if exists && (old.item < first || old.item > last) { // the publication date has changed
+	minID := firstID(b.kind, rec.published) | b.instance<<instanceShift
+	maxID := minID | (1<<instanceShift - 1)
+	oldRow, exists := b.find(key)
+	if exists && (oldRow.item < minID || oldRow.item > maxID) { // the publication date has changed
 		b.delete(key)
-		old, exists = sourceRow{}, false
+		oldRow, exists = sourceRow{}, false
 	}
-	s := sourceRow{old.item, old.document, int64(hash(string(data))), int64(hash(r.terms))}
+	row := sourceRow{oldRow.item, oldRow.document, int64(hash(string(data))), int64(hash(rec.terms))}
 	switch {
 	case !exists:
-		s.item = first
-		b.scanRow(`SELECT id + 1 FROM item WHERE id BETWEEN ? AND ? ORDER BY id DESC LIMIT 1`, []any{first, last}, &s.item)
-		if s.item > last { // the range is full: the instance has 16,384 items in one second
+		row.item = minID
+		b.scanRow(`SELECT id + 1 FROM item WHERE id BETWEEN ? AND ? ORDER BY id DESC LIMIT 1`, []any{minID, maxID}, &row.item)
+		if row.item > maxID { // the range is full: the instance has 16,384 items in one second
 			return
 		}
-		s.document = b.exec(`INSERT INTO document (json) VALUES (?)`, data)
+		row.document = b.exec(`INSERT INTO document (json) VALUES (?)`, data)
 		b.added++
-	case s.jsonHash != old.jsonHash:
-		b.exec(`UPDATE document SET json = ? WHERE id = ?`, data, s.document)
+	case row.jsonHash != oldRow.jsonHash:
+		b.exec(`UPDATE document SET json = ? WHERE id = ?`, data, row.document)
 	}
-	if s.jsonHash != old.jsonHash {
+	if row.jsonHash != oldRow.jsonHash {
 		b.exec(`REPLACE INTO item VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)`,
-			s.item, s.document, r.name, r.language, r.views, r.likes, r.duration, r.created, r.original)
+			row.item, row.document, rec.name, rec.language, rec.views, rec.likes, rec.duration, rec.created, rec.original)
 	}
-	if s.termsHash != old.termsHash {
+	if row.termsHash != oldRow.termsHash {
 		if exists {
-			b.deleteTerms(s.item)
+			b.deleteTerms(row.item)
 		}
-		b.records[s.item] = r
+		b.records[row.item] = rec
 	}
 	b.exec(`REPLACE INTO source VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)`,
-		b.instance, b.kind, key, s.item, s.document, pass, e.Incomplete, s.jsonHash, s.termsHash)
+		b.instance, b.kind, key, row.item, row.document, pass, e.Incomplete, row.jsonHash, row.termsHash)
 }
 
 // Put adds or updates items, and records that the given pass has listed them.

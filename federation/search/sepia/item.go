@@ -241,20 +241,20 @@ func (l *Links) normalize(origin string, thumbnailPath *string, embedPath string
 // checkOrigin returns the scheme and host of an item's URL. It normalizes the actors, and returns
 // an error if any of them is on another host.
 func checkOrigin(address string, actors ...*Actor) (string, error) {
-	u := parseURL(address)
-	if u == nil {
+	itemURL := parseURL(address)
+	if itemURL == nil {
 		return "", errors.New("invalid URL")
 	}
-	origin := u.Scheme + "://" + u.Host
+	origin := itemURL.Scheme + "://" + itemURL.Host
 	for _, a := range actors {
-		own := parseURL(a.URL)
-		if own == nil || own.Host != u.Host || !strings.EqualFold(a.Host, u.Host) {
-			return "", fmt.Errorf("account or channel is not on %s", u.Host)
+		actorURL := parseURL(a.URL)
+		if actorURL == nil || actorURL.Host != itemURL.Host || !strings.EqualFold(a.Host, itemURL.Host) {
+			return "", fmt.Errorf("account or channel is not on %s", itemURL.Host)
 		}
 		if a.Name == "" || a.Name != truncate(a.Name, maxName) {
 			return "", errors.New("invalid account or channel name")
 		}
-		a.Host, a.DisplayName = u.Host, cmp.Or(truncate(a.DisplayName, maxName), a.Name)
+		a.Host, a.DisplayName = itemURL.Host, cmp.Or(truncate(a.DisplayName, maxName), a.Name)
 		avatars := []Image{}
 		for _, image := range a.Avatars[:min(len(a.Avatars), maxImages)] {
 			if image.URL = resolve(origin, cmp.Or(image.FileURL, image.URL), &image.Path); image.URL != "" {

@@ -90,7 +90,7 @@ func (r BoardRoutes) checkBoardNode(q *boardQuery) error {
 
 // applianceOnly wraps a handler so that it runs only if the request is for this node and this node
 // is an appliance.
-func applianceOnly[B, R any](r BoardRoutes, f func(*api.Call, *B) (R, error)) func(*api.Call, *boardQuery, *B) (R, error) {
+func applianceOnly[B, R any](r BoardRoutes, handler func(*api.Call, *B) (R, error)) func(*api.Call, *boardQuery, *B) (R, error) {
 	return func(c *api.Call, q *boardQuery, b *B) (reply R, err error) {
 		if err := r.checkBoardNode(q); err != nil {
 			return reply, err
@@ -98,17 +98,17 @@ func applianceOnly[B, R any](r BoardRoutes, f func(*api.Call, *B) (R, error)) fu
 		if r.BoardControl == nil {
 			return reply, api.CodeErrorf(http.StatusConflict, codeBoardUnsupported, "This action requires the Shoal appliance image.")
 		}
-		return f(c, b)
+		return handler(c, b)
 	}
 }
 
 // boardError converts an error from BoardControl to an API error. It returns nil if err is nil.
 func boardError(err error) error {
-	fields, invalid := errors.AsType[schema.FieldErrors](err)
+	fields, isInvalid := errors.AsType[schema.FieldErrors](err)
 	switch {
 	case err == nil, errors.Is(err, context.Canceled):
 		return err
-	case invalid:
+	case isInvalid:
 		return api.InvalidFields(fields, "body")
 	case errors.Is(err, ErrClockSynchronized):
 		return api.CodeErrorf(http.StatusConflict, codeClockSynchronized, "The clock is synchronized with a time server and cannot be set manually.")

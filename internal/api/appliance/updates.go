@@ -121,11 +121,11 @@ var updateStatuses = map[string]int{
 
 // withUpdates calls the given function with this node's Updater, and converts a refusal to an API
 // error. It returns a 409 error if the node has no Updater.
-func (r UpdateRoutes) withUpdates(do func(Updater) error) (api.None, error) {
+func (r UpdateRoutes) withUpdates(action func(Updater) error) (api.None, error) {
 	if r.Updates == nil {
 		return api.None{}, api.CodeErrorf(http.StatusConflict, "update_not_appliance", "This node does not run the appliance image. Update it the way you installed it.")
 	}
-	err := do(r.Updates)
+	err := action(r.Updates)
 	if refusal, ok := errors.AsType[*state.Refusal](err); ok {
 		status, ok := updateStatuses[refusal.Code]
 		if !ok {

@@ -49,11 +49,11 @@ func (c *CDN) Origin(hls http.Handler, hlsPrefix string, isPublic func(uuid stri
 // values for the proxy.
 type cacheLimiter struct {
 	http.ResponseWriter
-	started bool
+	wroteHeader bool
 }
 
 func (w *cacheLimiter) WriteHeader(status int) {
-	w.started = true
+	w.wroteHeader = true
 	h := w.Header()
 	switch cache := h.Get("Cache-Control"); {
 	case strings.Contains(cache, "private"), strings.Contains(cache, "no-store"):
@@ -67,7 +67,7 @@ func (w *cacheLimiter) WriteHeader(status int) {
 }
 
 func (w *cacheLimiter) Write(p []byte) (int, error) {
-	if !w.started {
+	if !w.wroteHeader {
 		w.WriteHeader(http.StatusOK)
 	}
 	return w.ResponseWriter.Write(p)

@@ -69,26 +69,26 @@ var errClusterDisabled = api.CodeErrorf(http.StatusConflict, "cluster_disabled",
 	"Clustering is disabled on this node. Set cluster.listen in its configuration and restart it.")
 
 func (r Routes) getNodes(c *api.Call, _ *api.None, _ *api.None) (Nodes, error) {
-	p, err := r.Snapshot(c.Context())
+	snapshot, err := r.Snapshot(c.Context())
 	if err != nil {
 		return Nodes{}, err
 	}
 	reply := Nodes{
-		Self: p.Self, Leader: p.Leader, Quorum: p.Quorum, Generation: p.Generation, Commands: p.Commands, Clustered: r.Manager != nil,
+		Self: snapshot.Self, Leader: snapshot.Leader, Quorum: snapshot.Quorum, Generation: snapshot.Generation, Commands: snapshot.Commands, Clustered: r.Manager != nil,
 		Nodes: []NodeState{}, Links: []NodeLink{}, Lives: []NodeLive{}, Tokens: []JoinToken{},
 	}
-	for i := range p.Nodes {
-		reply.Nodes = append(reply.Nodes, toNodeState(&p.Nodes[i]))
+	for i := range snapshot.Nodes {
+		reply.Nodes = append(reply.Nodes, toNodeState(&snapshot.Nodes[i]))
 	}
-	for i := range p.Links {
-		l := &p.Links[i]
+	for i := range snapshot.Links {
+		l := &snapshot.Links[i]
 		reply.Links = append(reply.Links, NodeLink{
 			Node: l.ID, Alive: l.Alive, Since: api.OptionalTime(l.Since), LastHeard: api.OptionalTime(l.LastHeard), Address: l.Address,
 			RTT: l.RTT.Seconds(), Sent: l.SentRate, Received: l.ReceivedRate,
 		})
 	}
-	for i := range p.Lives {
-		l, err := toNodeLive(c, &p.Lives[i])
+	for i := range snapshot.Lives {
+		l, err := toNodeLive(c, &snapshot.Lives[i])
 		if err != nil {
 			return reply, err
 		}
@@ -106,7 +106,7 @@ func (r Routes) getNodes(c *api.Call, _ *api.None, _ *api.None) (Nodes, error) {
 
 // toNodeState converts a node's status for the reply.
 func toNodeState(n *nodes.Node) NodeState {
-	s := NodeState{
+	reply := NodeState{
 		ID: n.ID, Name: n.Name, Role: n.Role, Vote: string(n.Vote), Leader: n.Leader, Alive: n.Alive, LastHeard: api.OptionalTime(n.Heard),
 		Draining: n.Draining, Joined: api.OptionalTime(n.Joined), Site: n.Site, URL: n.URL, RTMP: api.NotNil(n.RTMP), Addresses: api.NotNil(n.Addresses),
 		Version: n.Version, Commands: n.Commands,
@@ -114,44 +114,44 @@ func toNodeState(n *nodes.Node) NodeState {
 	// Soft is the status that the node reports in its heartbeats. It is nil before the first
 	// report.
 	if n.Soft == nil {
-		return s
+		return reply
 	}
-	l := &NodeLoad{
+	load := &NodeLoad{
 		CPU: n.Soft.Load, Cores: n.Soft.Cores, MemoryFree: n.Soft.Memory.Free, MemoryTotal: n.Soft.Memory.Total,
 		DiskFree: n.Soft.Disk.Free, DiskTotal: n.Soft.Disk.Total, DiskLow: n.Soft.DiskLow, Started: api.OptionalTime(n.Soft.Started),
 		RTMPPort: int(n.Soft.RTMPPort), HTTPPort: int(n.Soft.HTTPPort), HTTPSPort: int(n.Soft.HTTPSPort), Viewers: n.Soft.Viewers,
 	}
 	if t := n.Soft.Temperature; !math.IsNaN(t) {
-		l.Temperature = &t
+		load.Temperature = &t
 	}
 	// Count the streams that the node ingests (Owned) and relays (Followed).
 	for _, h := range n.Soft.Held {
 		if h.Owned {
-			l.Owned++
+			load.Owned++
 		}
 		if h.Followed {
-			l.Followed++
+			load.Followed++
 		}
 	}
 	if n.Soft.Version != "" { // the replicated state may lag behind an upgrade
-		s.Version = n.Soft.Version
+		reply.Version = n.Soft.Version
 	}
-	s.Load = l
-	return s
+	reply.Load = load
+	return reply
 }
 
 // toNodeLive converts a stream for the reply, and adds its title from the catalog.
-func toNodeLive(c *api.Call, l *nodes.Live) (NodeLive, error) {
-	s := NodeLive{UUID: l.ID, Owner: l.Owner, Shadow: l.Shadow, Followers: []string{}, Viewers: l.Viewers, Holders: []NodeHolder{}}
-	for _, h := range l.Holders {
-		s.Holders = append(s.Holders, NodeHolder{Node: h.Node, From: h.From, Viewers: h.Viewers})
-		if h.Node != l.Owner {
-			s.Followers = append(s.Followers, h.Node)
+func toNodeLive(c *api.Call, stream *nodes.Live) (NodeLive, error) {
+	reply := NodeLive{UUID: stream.ID, Owner: stream.Owner, Shadow: stream.Shadow, Followers: []string{}, Viewers: stream.Viewers, Holders: []NodeHolder{}}
+	for _, h := range stream.Holders {
+		reply.Holders = append(reply.Holders, NodeHolder{Node: h.Node, From: h.From, Viewers: h.Viewers})
+		if h.Node != stream.Owner {
+			reply.Followers = append(reply.Followers, h.Node)
 		}
 	}
-	v, err := c.Server.Catalog.Video(c.Context(), l.ID)
-	s.Name = v.Name
-	return s, catalog.IgnoreNotFound(err) // the video may be deleted or not yet replicated here
+	v, err := c.Server.Catalog.Video(c.Context(), stream.ID)
+	reply.Name = v.Name
+	return reply, catalog.IgnoreNotFound(err) // the video may be deleted or not yet replicated here
 }
 
 func toJoinToken(t *nodes.JoinToken) JoinToken {
@@ -179,12 +179,12 @@ func (r Routes) postJoinToken(c *api.Call, _ *api.None, b *NewJoinToken) (Create
 }
 
 // manage returns a handler that calls the given Manager method with the ID from the path.
-func (r Routes) manage(do func(Manager, context.Context, string) error) func(*api.Call, *api.None, *api.None) (api.None, error) {
+func (r Routes) manage(action func(Manager, context.Context, string) error) func(*api.Call, *api.None, *api.None) (api.None, error) {
 	return func(c *api.Call, _, _ *api.None) (api.None, error) {
 		if r.Manager == nil {
 			return api.None{}, errClusterDisabled
 		}
-		return api.None{}, do(r.Manager, c.Context(), c.Request.PathValue("id"))
+		return api.None{}, action(r.Manager, c.Context(), c.Request.PathValue("id"))
 	}
 }
 

@@ -36,29 +36,29 @@ type serverQuery struct {
 }
 
 // ServerOperations returns the routes for players. The Assigner is nil on a standalone node.
-func ServerOperations(a Assigner) []api.Operation {
+func ServerOperations(assigner Assigner) []api.Operation {
 	return []api.Operation{
 		api.Handle(api.Operation{
 			ID: "listServers", Method: "GET", Path: "/servers", CORS: true, SkipAuth: true,
 			Summary: "List the nodes that a player can use. Players also call this to test a node.",
 		}, func(c *api.Call, _, _ *api.None) (Servers, error) {
-			if a == nil {
+			if assigner == nil {
 				return Servers{Servers: []Server{}}, nil
 			}
-			return a.List(c.Request), nil
+			return assigner.List(c.Request), nil
 		}),
 		api.Handle(api.Operation{
 			ID: "chooseServer", Method: "POST", Path: "/lives/{id}/server", Subject: api.VideoSubject, CORS: true,
 			Summary: "Choose the node to play a video from.",
 		}, func(c *api.Call, q *serverQuery, b *ServerRequest) (ServerChoice, error) {
-			if a == nil {
+			if assigner == nil {
 				return ServerChoice{}, nil
 			}
 			current := *cmp.Or(b.Current, new(""))
-			if s, ok := a.(swarmAssigner); ok {
+			if s, ok := assigner.(swarmAssigner); ok {
 				return ServerChoice{Node: s.assign(&c.Video, b.Reachable, current, q.Sharing)}, nil
 			}
-			return ServerChoice{Node: a.Assign(&c.Video, b.Reachable, current)}, nil
+			return ServerChoice{Node: assigner.Assign(&c.Video, b.Reachable, current)}, nil
 		}),
 	}
 }
@@ -107,22 +107,22 @@ func (b *Balancer) Assign(v *catalog.Video, reachable []string, current string) 
 // assign is like Assign. If sharing is set, the viewer shares the stream peer to peer and is kept
 // on a node with other such viewers.
 func (b *Balancer) assign(v *catalog.Video, reachable []string, current string, sharing bool) string {
-	a := nodes.Assignment{Holders: b.Holders(v)}
+	assignment := nodes.Assignment{Holders: b.Holders(v)}
 	if sharing && v.IsLive {
-		a.Swarm = v.UUID
+		assignment.Swarm = v.UUID
 	}
 	shortIDs := map[string]string{}
 	for _, route := range b.Board.Routes() {
 		shortIDs[route.Node] = route.Short
 		if route.Self {
-			a.Site = route.Site
+			assignment.Site = route.Site
 		}
 		if route.Short == current {
-			a.Current = route.Node
+			assignment.Current = route.Node
 		}
 		if slices.Contains(reachable, route.Short) {
-			a.Routes = append(a.Routes, route)
+			assignment.Routes = append(assignment.Routes, route)
 		}
 	}
-	return shortIDs[b.balancer.Assign(a)]
+	return shortIDs[b.balancer.Assign(assignment)]
 }

@@ -26,10 +26,10 @@ func (e *FieldError) Error() string {
 type FieldErrors []FieldError
 
 // Error joins the errors into one line.
-func (m FieldErrors) Error() string {
-	all := make([]string, len(m))
-	for i, one := range m {
-		all[i] = one.Error()
+func (errs FieldErrors) Error() string {
+	all := make([]string, len(errs))
+	for i, fieldErr := range errs {
+		all[i] = fieldErr.Error()
 	}
 	return strings.Join(all, "; ")
 }

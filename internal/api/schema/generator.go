@@ -27,7 +27,7 @@ type Generator struct {
 type entry struct {
 	typ    reflect.Type
 	schema Object
-	body   bool // generated for a request body instead of a response
+	isRequest   bool // generated for a request body instead of a response
 }
 
 // Entries returns the struct schemas collected so far, by name.
@@ -63,7 +63,7 @@ func (g *Generator) Parameters(t reflect.Type) []any {
 
 // schema returns the schema of a type, for a request if the flag is true and for a response
 // otherwise.
-func (g *Generator) schema(t reflect.Type, body bool) Object {
+func (g *Generator) schema(t reflect.Type, isRequest bool) Object {
 	switch t {
 	case timeType:
 		return Object{"type": "string", "format": "date-time"}
@@ -74,19 +74,19 @@ func (g *Generator) schema(t reflect.Type, body bool) Object {
 	}
 	switch t.Kind() {
 	case reflect.Pointer:
-		return nullable(g.schema(t.Elem(), body))
+		return nullable(g.schema(t.Elem(), isRequest))
 	case reflect.Struct:
 		if c, ok := reflect.New(t).Interface().(clearable); ok {
-			return nullable(g.schema(c.inner(), body))
+			return nullable(g.schema(c.inner(), isRequest))
 		}
 		if t.Name() == "" || g.Inline {
-			return g.object(t, body)
+			return g.object(t, isRequest)
 		}
-		return g.reference(t, body)
+		return g.reference(t, isRequest)
 	case reflect.Slice:
-		return Object{"type": "array", "items": g.schema(t.Elem(), body)}
+		return Object{"type": "array", "items": g.schema(t.Elem(), isRequest)}
 	case reflect.Map:
-		return Object{"type": "object", "additionalProperties": g.schema(t.Elem(), body)}
+		return Object{"type": "object", "additionalProperties": g.schema(t.Elem(), isRequest)}
 	case reflect.Interface:
 		return Object{}
 	case reflect.String:
@@ -117,19 +117,19 @@ func nullable(s Object) Object {
 }
 
 // reference returns a $ref to a struct's entry, creating the entry if needed.
-func (g *Generator) reference(t reflect.Type, body bool) Object {
+func (g *Generator) reference(t reflect.Type, isRequest bool) Object {
 	name := Name(t)
 	ref := Object{"$ref": g.RefPrefix + name}
 	if e, ok := g.entries[name]; ok {
 		if e.typ != t {
 			panic(fmt.Sprintf("schema: %s and %s have the same name", e.typ, t))
 		}
-		if e.body == body || e.schema == nil {
+		if e.isRequest == isRequest || e.schema == nil {
 			return ref
 		}
 		// The type is used in both a request and a response, so both uses must have the same
 		// schema.
-		if other := g.object(t, body); !equalJSON(other, e.schema) {
+		if other := g.object(t, isRequest); !equalJSON(other, e.schema) {
 			panic(fmt.Sprintf("schema: %s has different request and response schemas", t))
 		}
 		return ref
@@ -137,18 +137,18 @@ func (g *Generator) reference(t reflect.Type, body bool) Object {
 	if g.entries == nil {
 		g.entries = map[string]entry{}
 	}
-	g.entries[name] = entry{typ: t, body: body} // placeholder for recursive types
-	g.entries[name] = entry{t, g.object(t, body), body}
+	g.entries[name] = entry{typ: t, isRequest: isRequest} // placeholder for recursive types
+	g.entries[name] = entry{t, g.object(t, isRequest), isRequest}
 	return ref
 }
 
 // object returns the schema of a struct's fields.
-func (g *Generator) object(t reflect.Type, body bool) Object {
+func (g *Generator) object(t reflect.Type, isRequest bool) Object {
 	properties := Object{}
 	var required []any
 	for _, f := range fieldsOf(t) {
-		properties[f.name] = g.applyRules(g.schema(f.typ, body), &f)
-		if f.rule.required || !body && !f.omitempty {
+		properties[f.name] = g.applyRules(g.schema(f.typ, isRequest), &f)
+		if f.rule.required || !isRequest && !f.omitempty {
 			required = append(required, f.name)
 		}
 	}
@@ -166,9 +166,9 @@ func (g *Generator) applyRules(s Object, f *field) Object {
 		case "array":
 			setBounds(s, &f.rule, "minItems", "maxItems")
 			items := s["items"].(Object)
-			each := f.item
-			each.enum = f.rule.enum
-			applyScalarRule(items, &each)
+			itemRule := f.item
+			itemRule.enum = f.rule.enum
+			applyScalarRule(items, &itemRule)
 		default:
 			applyScalarRule(s, &f.rule)
 		}
@@ -200,7 +200,7 @@ func applyScalarRule(s Object, r *rule) {
 	for _, e := range r.enum {
 		values = append(values, parseTyped(e, typeOf(s)))
 	}
-	if _, null := s["type"].([]any); null {
+	if _, isNullable := s["type"].([]any); isNullable {
 		values = append(values, nil)
 	}
 	s["enum"] = values

@@ -154,34 +154,34 @@ type formNode struct {
 	children map[string]*formNode
 }
 
-func (b *formNode) child(step string) *formNode {
-	c := b.children[step]
+func (n *formNode) child(step string) *formNode {
+	c := n.children[step]
 	if c == nil {
 		c = &formNode{}
-		if b.children == nil {
-			b.children = map[string]*formNode{}
+		if n.children == nil {
+			n.children = map[string]*formNode{}
 		}
-		b.children[step] = c
+		n.children[step] = c
 	}
 	return c
 }
 
 // value returns the node's value, or false if a name is used for both a value and a group.
-func (b *formNode) value() (any, bool) {
-	if len(b.children) == 0 {
-		if len(b.values) == 1 {
-			return b.values[0], true
+func (n *formNode) value() (any, bool) {
+	if len(n.children) == 0 {
+		if len(n.values) == 1 {
+			return n.values[0], true
 		}
-		return b.values, true
+		return n.values, true
 	}
-	if len(b.values) > 0 {
+	if len(n.values) > 0 {
 		return nil, false
 	}
-	if b.isList() {
-		return b.list()
+	if n.isList() {
+		return n.list()
 	}
-	m := make(map[string]any, len(b.children))
-	for step, c := range b.children {
+	m := make(map[string]any, len(n.children))
+	for step, c := range n.children {
 		v, ok := c.value()
 		if !ok {
 			return nil, false
@@ -192,8 +192,8 @@ func (b *formNode) value() (any, bool) {
 }
 
 // isList reports whether all children have a numeric index ("a[0]") or an empty one ("a[]").
-func (b *formNode) isList() bool {
-	for step := range b.children {
+func (n *formNode) isList() bool {
+	for step := range n.children {
 		if _, err := strconv.ParseUint(step, 10, 31); err != nil && step != "" {
 			return false
 		}
@@ -203,9 +203,9 @@ func (b *formNode) isList() bool {
 
 // list returns the items in index order, followed by the items without an index. Unused indexes are
 // skipped, so a large index costs no memory.
-func (b *formNode) list() (any, bool) {
-	steps := make([]string, 0, len(b.children))
-	for step := range b.children {
+func (n *formNode) list() (any, bool) {
+	steps := make([]string, 0, len(n.children))
+	for step := range n.children {
 		steps = append(steps, step)
 	}
 	// Sorting by length and then by text puts decimal numbers in numeric order.
@@ -215,7 +215,7 @@ func (b *formNode) list() (any, bool) {
 	}
 	items := []any{}
 	for _, step := range steps {
-		v, ok := b.children[step].value()
+		v, ok := n.children[step].value()
 		if !ok {
 			return nil, false
 		}

@@ -38,7 +38,7 @@ type problemList struct {
 func (m *Monitor) listHandler(q query) func(*api.Call, *api.None, *api.None) (problemList, error) {
 	return func(c *api.Call, _, _ *api.None) (problemList, error) {
 		r := m.collect(c.Context(), q)
-		setting, _ := m.o.Setting(c.Context()) // the list matters most when the database fails
+		setting, _ := m.opts.Setting(c.Context()) // the list matters most when the database fails
 		return problemList{r.Problems, r.Checking, setting != nil}, nil
 	}
 }
@@ -52,7 +52,7 @@ type emailTestResult struct {
 // reported in the reply, and is not an API error.
 func (m *Monitor) sendTestEmail(c *api.Call, _ *api.None, in *Setting) (emailTestResult, error) {
 	ctx := c.Context()
-	old, err := m.o.Setting(ctx)
+	old, err := m.opts.Setting(ctx)
 	if err != nil {
 		return emailTestResult{}, err
 	}

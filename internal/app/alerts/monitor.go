@@ -50,7 +50,7 @@ type Options struct {
 
 // Monitor tracks problems and sends alerts.
 type Monitor struct {
-	o              Options
+	opts              Options
 	history        *history
 	send           func(context.Context, *Setting, message) error
 	doctorRequests chan bool // requests a run of the doctor, thorough or not
@@ -67,12 +67,12 @@ type Monitor struct {
 // trackedProblem is a problem with the times at which it was first and last detected.
 type trackedProblem struct {
 	Problem
-	first, last time.Time
+	firstSeen, lastSeen time.Time
 }
 
 // New returns a Monitor.
 func New(o Options) *Monitor {
-	return &Monitor{o: o, history: loadHistory(o.HistoryFile), send: new(mailer).send, doctorRequests: make(chan bool, 1), active: map[string]trackedProblem{}}
+	return &Monitor{opts: o, history: loadHistory(o.HistoryFile), send: new(mailer).send, doctorRequests: make(chan bool, 1), active: map[string]trackedProblem{}}
 }
 
 // Run monitors until ctx ends.
@@ -91,7 +91,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 // name.
 func (m *Monitor) withDefaultSubject(p Problem) Problem {
 	if p.Name == "" && p.Subject == "" {
-		p.Subject, p.Name = m.o.Self, m.o.Name()
+		p.Subject, p.Name = m.opts.Self, m.opts.Name()
 	}
 	return p
 }
@@ -99,21 +99,21 @@ func (m *Monitor) withDefaultSubject(p Problem) Problem {
 // detect updates the active problems, and drops a problem once it has been absent for its policy's
 // hold time.
 func (m *Monitor) detect(ctx context.Context) {
-	found, now := m.o.Detect(ctx), time.Now()
+	found, now := m.opts.Detect(ctx), time.Now()
 	for i, p := range found {
 		found[i] = m.withDefaultSubject(p)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, p := range found {
-		s, ok := m.active[p.key()]
+		tracked, ok := m.active[p.key()]
 		if !ok {
-			s.first = now
+			tracked.firstSeen = now
 		}
-		m.active[p.key()] = trackedProblem{p, s.first, now}
+		m.active[p.key()] = trackedProblem{p, tracked.firstSeen, now}
 	}
-	for key, s := range m.active {
-		if now.Sub(s.last) > policies[s.Kind].holdTime {
+	for key, tracked := range m.active {
+		if now.Sub(tracked.lastSeen) > policies[tracked.Kind].holdTime {
 			delete(m.active, key)
 		}
 	}
@@ -126,7 +126,7 @@ func (m *Monitor) runDoctor(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case thorough := <-m.doctorRequests:
-			findings := m.o.Doctor(ctx, thorough)
+			findings := m.opts.Doctor(ctx, thorough)
 			for i, p := range findings {
 				findings[i] = m.withDefaultSubject(p)
 			}
@@ -158,18 +158,18 @@ func (r report) cannotSend() bool {
 // report returns this node's problems, and starts the doctor if q requires it.
 func (m *Monitor) report(q query) report {
 	r := report{Problems: []Problem{}, Sent: m.history.ages()}
-	add := func(s trackedProblem) {
-		s.Seconds = int64(time.Since(s.first) / time.Second)
-		r.Problems = append(r.Problems, s.Problem)
+	add := func(tracked trackedProblem) {
+		tracked.Seconds = int64(time.Since(tracked.firstSeen) / time.Second)
+		r.Problems = append(r.Problems, tracked.Problem)
 	}
 	m.mu.Lock()
-	for _, s := range m.active {
-		add(s)
+	for _, tracked := range m.active {
+		add(tracked)
 	}
 	if m.failure != nil {
 		add(*m.failure)
 	}
-	startDoctor := q.Findings && m.o.Doctor != nil && !m.checking && (q.Recheck || time.Since(m.diagnosedAt) > findingsLifetime)
+	startDoctor := q.Findings && m.opts.Doctor != nil && !m.checking && (q.Recheck || time.Since(m.diagnosedAt) > findingsLifetime)
 	if m.checking = m.checking || startDoctor; q.Findings {
 		r.Problems, r.Checking = append(r.Problems, m.findings...), m.checking
 	}
@@ -188,7 +188,7 @@ func (m *Monitor) Handle(_ string, c net.Conn) {
 // queryPeer returns a node's report, and merges its history of sent alerts. ok is false if the node
 // does not answer. Nodes that run an earlier release never answer.
 func (m *Monitor) queryPeer(ctx context.Context, node string, q query) (r report, ok bool) {
-	if peerService.Call(ctx, m.o.Open, node, q, &r) != nil {
+	if peerService.Call(ctx, m.opts.Open, node, q, &r) != nil {
 		return report{}, false
 	}
 	m.history.mergeAges(r.Sent)
@@ -198,7 +198,7 @@ func (m *Monitor) queryPeer(ctx context.Context, node string, q query) (r report
 
 // collect combines the reports of all nodes that answer.
 func (m *Monitor) collect(ctx context.Context, q query) report {
-	peers := m.o.Peers()
+	peers := m.opts.Peers()
 	reports := make([]report, len(peers))
 	var wg sync.WaitGroup
 	for i, node := range peers {

@@ -24,16 +24,16 @@ const (
 func (m *Monitor) runSender(ctx context.Context) {
 	var (
 		notBefore time.Time // earliest time for the next email
-		delay     = minEmailInterval
+		backoff     = minEmailInterval
 		waited    bool // problems were already due at the previous tick
 	)
 	for range retry.Every(ctx, sendInterval) {
-		setting, err := m.o.Setting(ctx)
+		setting, err := m.opts.Setting(ctx)
 		if err != nil {
 			continue
 		}
 		if m.clearFailure(setting) {
-			notBefore, delay = time.Time{}, minEmailInterval
+			notBefore, backoff = time.Time{}, minEmailInterval
 		}
 		if setting == nil || !m.isSender(ctx) {
 			continue
@@ -46,10 +46,10 @@ func (m *Monitor) runSender(ctx context.Context) {
 			continue
 		}
 		if m.sendAlert(ctx, setting, due) {
-			delay, waited = minEmailInterval, false
-			notBefore = time.Now().Add(delay)
+			backoff, waited = minEmailInterval, false
+			notBefore = time.Now().Add(backoff)
 		} else {
-			notBefore, delay = time.Now().Add(delay), min(2*delay, maxRetryDelay)
+			notBefore, backoff = time.Now().Add(backoff), min(2*backoff, maxRetryDelay)
 		}
 	}
 }
@@ -58,9 +58,9 @@ func (m *Monitor) runSender(ctx context.Context) {
 // If no node is able to send, every node keeps trying.
 func (m *Monitor) isSender(ctx context.Context) bool {
 	// If this node cannot send, it yields to any node that can, whatever that node's ID.
-	failed := m.report(query{}).cannotSend()
-	for _, node := range slices.Sorted(slices.Values(m.o.Peers())) {
-		if node > m.o.Self && !failed {
+	selfCannotSend := m.report(query{}).cannotSend()
+	for _, node := range slices.Sorted(slices.Values(m.opts.Peers())) {
+		if node > m.opts.Self && !selfCannotSend {
 			break
 		}
 		if r, ok := m.queryPeer(ctx, node, query{}); ok && !r.cannotSend() {
@@ -78,10 +78,10 @@ func (m *Monitor) dueProblems(problems []Problem, s *Setting) []Problem {
 		if policy := policies[p.Kind]; !policy.sendsEmail || p.age() < policy.delay {
 			return true
 		}
-		age, sent := ages[p.key()]
+		secondsSinceSent, wasSent := ages[p.key()]
 		// Omit a problem that was sent too recently, or that has lasted since it was sent. A
 		// lasting problem becomes due again when its history entry expires (see reminderInterval).
-		return sent && (age < s.RepeatMinutes*60 || p.Seconds >= age)
+		return wasSent && (secondsSinceSent < s.RepeatMinutes*60 || p.Seconds >= secondsSinceSent)
 	})
 }
 
@@ -94,19 +94,19 @@ func (m *Monitor) sendAlert(ctx context.Context, s *Setting, problems []Problem)
 	failure, _ := errors.AsType[*sendError](err)
 	delivered := err == nil || failure != nil && failure.partial
 	if delivered {
-		m.o.Log.Info("alert email sent", "problems", len(problems))
+		m.opts.Log.Info("alert email sent", "problems", len(problems))
 		if err := m.history.record(problems); err != nil {
-			m.o.Log.Warn("failed to save the alert history", "error", err)
+			m.opts.Log.Warn("failed to save the alert history", "error", err)
 		}
 	}
-	var failed *trackedProblem
+	var failureProblem *trackedProblem
 	if err != nil {
-		m.o.Log.Warn("failed to send alert email", "error", err)
-		failed = &trackedProblem{Problem: m.withDefaultSubject(Problem{Kind: EmailFailed, Warning: delivered, Detail: err.Error()}), first: time.Now()}
+		m.opts.Log.Warn("failed to send alert email", "error", err)
+		failureProblem = &trackedProblem{Problem: m.withDefaultSubject(Problem{Kind: EmailFailed, Warning: delivered, Detail: err.Error()}), firstSeen: time.Now()}
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.failure, m.failedSetting = failed, s
+	m.failure, m.failedSetting = failureProblem, s
 	return delivered
 }
 
@@ -115,7 +115,7 @@ func (m *Monitor) sendAlert(ctx context.Context, s *Setting, problems []Problem)
 func (m *Monitor) clearFailure(current *Setting) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.failure == nil || m.failedSetting == current && time.Since(m.failure.first) < reminderInterval {
+	if m.failure == nil || m.failedSetting == current && time.Since(m.failure.firstSeen) < reminderInterval {
 		return false
 	}
 	m.failure = nil
@@ -124,7 +124,7 @@ func (m *Monitor) clearFailure(current *Setting) bool {
 
 // compose writes the email about problems, or the test email if there are none.
 func (m *Monitor) compose(ctx context.Context, s *Setting, problems []Problem) message {
-	texts, site := m.o.Texts(s.Language), m.o.SiteName(ctx)
+	texts, site := m.opts.Texts(s.Language), m.opts.SiteName(ctx)
 	text := func(key, name string) string { return strings.ReplaceAll(texts[key], "{name}", name) }
 	subject, paragraphs := text("email.test.title", ""), []string{text("email.test.text", "")}
 	if len(problems) > 0 {
@@ -137,9 +137,9 @@ func (m *Monitor) compose(ctx context.Context, s *Setting, problems []Problem) m
 		key := "problem." + string(p.Kind)
 		paragraphs = append(paragraphs, text(key+".title", p.Name)+"\n"+text(key+".advice", p.Name))
 	}
-	if m.o.PublicURL != "" {
-		paragraphs = append(paragraphs, strings.TrimSuffix(m.o.PublicURL, "/")+"/admin")
+	if m.opts.PublicURL != "" {
+		paragraphs = append(paragraphs, strings.TrimSuffix(m.opts.PublicURL, "/")+"/admin")
 	}
-	paragraphs = append(paragraphs, text("email.footer", m.o.Name()))
+	paragraphs = append(paragraphs, text("email.footer", m.opts.Name()))
 	return message{sender: site, subject: "[" + site + "] " + subject, body: strings.Join(paragraphs, "\n\n") + "\n"}
 }

@@ -62,15 +62,15 @@ func (c Capacity) Run(ctx context.Context, w io.Writer) error {
 	}
 	fmt.Fprintf(w, "Serving a %d Mbit/s stream on loopback, over WebSocket %s.\n\n", testBitRate/1_000_000, encryption)
 	fmt.Fprintln(w, "Viewers  Mbit/s  CPU cores  Memory  Playback")
-	budget := cpuBudget * float64(runtime.GOMAXPROCS(0))
+	budgetCores := cpuBudget * float64(runtime.GOMAXPROCS(0))
 	var counters viewer.Counters
 	var best, last measurement
 	// The simulated viewers use more CPU than the node does. Stop once the node uses a third of the
 	// budget, because the next doubling would no longer fit on the machine.
-	for size := min(initialViewers, c.MaxViewers); size <= c.MaxViewers && last.cores < budget/3; size *= 2 {
-		joining := size - last.viewers
+	for viewerCount := min(initialViewers, c.MaxViewers); viewerCount <= c.MaxViewers && last.cores < budgetCores/3; viewerCount *= 2 {
+		joining := viewerCount - last.viewers
 		for range joining {
-			v := &viewer.Push{URL: n.push, TLS: n.tls, Counts: &counters}
+			v := &viewer.Push{URL: n.streamURL, TLS: n.tls, Counts: &counters}
 			wg.Go(func() {
 				if v.Run(ctx) != nil {
 					counters.Errors.Add(1)
@@ -79,7 +79,7 @@ func (c Capacity) Run(ctx context.Context, w io.Writer) error {
 			_ = retry.Sleep(ctx, c.Step/2/time.Duration(joining))
 		}
 		_ = retry.Sleep(ctx, c.Step/4)
-		if last = c.measure(ctx, n.pid, size, &counters); ctx.Err() != nil {
+		if last = c.measure(ctx, n.pid, viewerCount, &counters); ctx.Err() != nil {
 			return ctx.Err()
 		}
 		last.print(w)
@@ -88,7 +88,7 @@ func (c Capacity) Run(ctx context.Context, w io.Writer) error {
 		}
 		best = last
 	}
-	return printConclusion(w, best, last, budget)
+	return printConclusion(w, best, last, budgetCores)
 }
 
 // measure samples the node's CPU and memory use and the viewers' playback for c.Step.
@@ -98,21 +98,21 @@ func (c Capacity) measure(ctx context.Context, pid, viewers int, counters *viewe
 	_ = retry.Sleep(ctx, c.Step)
 	counters.Off()
 	usage := sampler.Stop()
-	s := measurement{viewers: viewers, cores: usage.Cores(), memoryBytes: usage.AnonPeak}
-	s.mbitPerSecond = float64(counters.Bytes.Swap(0)) * 8 / 1e6 / usage.Wall.Seconds()
+	m := measurement{viewers: viewers, cores: usage.Cores(), memoryBytes: usage.AnonPeak}
+	m.mbitPerSecond = float64(counters.Bytes.Swap(0)) * 8 / 1e6 / usage.Wall.Seconds()
 	errorCount := counters.Errors.Swap(0)
 	stalled := float64(counters.Stalled.Swap(0)) / float64(usage.Wall) / float64(viewers)
 	// A stall is counted when it ends, so viewers who receive nothing show only in the bit rate.
-	s.smooth = errorCount == 0 && stalled <= maxStalledShare && s.mbitPerSecond*1e6 >= 0.8*testBitRate*float64(viewers)
-	return s
+	m.smooth = errorCount == 0 && stalled <= maxStalledShare && m.mbitPerSecond*1e6 >= 0.8*testBitRate*float64(viewers)
+	return m
 }
 
-func (s measurement) print(w io.Writer) {
+func (m measurement) print(w io.Writer) {
 	playback := "stalls"
-	if s.smooth {
+	if m.smooth {
 		playback = "smooth"
 	}
-	fmt.Fprintf(w, "%7d  %6.0f  %9.2f  %3d MB  %s\n", s.viewers, s.mbitPerSecond, s.cores, s.memoryBytes/1e6, playback)
+	fmt.Fprintf(w, "%7d  %6.0f  %9.2f  %3d MB  %s\n", m.viewers, m.mbitPerSecond, m.cores, m.memoryBytes/1e6, playback)
 	// A weak power supply or poor cooling may show only under load.
 	for _, r := range []result{checkPower(os.DirFS("/")), checkTemperature(os.DirFS("/"))} {
 		if r.advice != "" {
@@ -125,13 +125,13 @@ var errOverloaded = errors.New("playback stalled with the smallest audience; sto
 
 // printConclusion reports the largest audience that played smoothly. Unless a larger audience
 // stalled, it also estimates the audience that the CPU budget would allow.
-func printConclusion(w io.Writer, best, last measurement, budget float64) error {
+func printConclusion(w io.Writer, best, last measurement, budgetCores float64) error {
 	if best.viewers == 0 {
 		return errOverloaded
 	}
 	fmt.Fprintf(w, "\nMeasured: %d viewers played smoothly, with the viewers simulated on the same CPU.\n", best.viewers)
-	if last.smooth && best.cores > 0 && best.cores < budget {
-		estimate := int(float64(best.viewers)*budget/best.cores) / initialViewers * initialViewers
+	if last.smooth && best.cores > 0 && best.cores < budgetCores {
+		estimate := int(float64(best.viewers)*budgetCores/best.cores) / initialViewers * initialViewers
 		fmt.Fprintf(w, "Estimated: %d viewers at %.0f%% CPU load.\n", estimate, 100*cpuBudget)
 	}
 	_, err := fmt.Fprintln(w, "The network may be the limit: 1 Gbit/s carries about 400 viewers.")

@@ -73,17 +73,17 @@ func checkWriteSpeed(dir string) result {
 	_ = os.Remove(f.Name()) // now, so that an interrupted run leaves nothing behind
 	block := make([]byte, blockSize)
 	rand.Read(block) // some file systems compress
-	var times []time.Duration
+	var writeDurations []time.Duration
 	start := time.Now()
-	for len(times) < blockCount && time.Since(start) < speedTestTimeout {
+	for len(writeDurations) < blockCount && time.Since(start) < speedTestTimeout {
 		before := time.Now()
 		_, err := f.Write(block)
 		if err = errors.Join(err, f.Sync()); err != nil {
 			return unwritable(dir, err)
 		}
-		times = append(times, time.Since(before))
+		writeDurations = append(writeDurations, time.Since(before))
 	}
-	speed, slowest := float64(len(times)*blockSize)/time.Since(start).Seconds(), slices.Max(times)
+	speed, slowest := float64(len(writeDurations)*blockSize)/time.Since(start).Seconds(), slices.Max(writeDurations)
 	r := newResult(levelOK, "writes %.1f MB/s; the slowest sync took %v", speed/1e6, slowest.Round(time.Millisecond))
 	if speed < minWriteSpeed || slowest > 2*time.Second {
 		r.level, r.advice = levelWarning, "Recordings may have gaps. Use an A1 or A2 card, or a USB SSD."

@@ -146,8 +146,8 @@ func (c *checker) checkConfig() []result {
 // checkOldLimits warns about low viewer limits that come from the sample configuration of an
 // earlier release (9f09750f). An upgrade does not replace that file.
 func (c *checker) checkOldLimits() (results []result) {
-	check := func(key string, value, old int, transport string) {
-		if value == old && c.cfg.File() != "" {
+	check := func(key string, value, oldDefault int, transport string) {
+		if value == oldDefault && c.cfg.File() != "" {
 			results = append(results, newResult(levelWarning, "%s is %d, as in the old sample configuration, so only %[2]d viewers can use %s", key, value, transport).
 				withAdvice("Remove the line from %s and restart, so that the node's load sets the limit. To keep a limit, choose another number.", c.cfg.File()))
 		}

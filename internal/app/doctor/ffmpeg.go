@@ -45,8 +45,8 @@ func checkFFmpeg(ctx context.Context) result {
 
 // checkSandbox reports which sandbox protections are available to the calling user. A service's own
 // restrictions can differ, and the node logs a warning if they weaken the sandbox.
-func checkSandbox(ctx context.Context, data string) result {
-	r, err := sandbox.New(slog.New(slog.DiscardHandler), data).Protections(ctx, "ffmpeg")
+func checkSandbox(ctx context.Context, dataDir string) result {
+	r, err := sandbox.New(slog.New(slog.DiscardHandler), dataDir).Protections(ctx, "ffmpeg")
 	switch {
 	case errors.Is(err, exec.ErrNotFound):
 		return newResult(levelSkipped, "ffmpeg is missing")

@@ -22,26 +22,26 @@ var floatingAdvice = map[string]string{
 // address.
 func (c *checker) checkFloatingIP() (results []result) {
 	configured, err := listen.ParseFloatingIP(c.cfg.Cluster.VirtualIP)
-	s := c.floating
+	status := c.floating
 	switch {
-	case s == nil && err != nil:
+	case status == nil && err != nil:
 		return []result{newResult(levelSkipped, "none is set")}
-	case s == nil:
+	case status == nil:
 		if err := floating.Check(configured); err != nil {
 			p, _ := errors.AsType[floating.Problem](err)
 			return []result{newResult(levelFailure, "%s: %v", configured, err).withAdvice("%s", floatingAdvice[p.Code])}
 		}
 		return []result{newResult(levelOK, "%s is in this machine's subnet", configured)}
-	case s.Holder == "":
-		results = append(results, newResult(levelFailure, "no node holds %s", s.Address))
+	case status.Holder == "":
+		results = append(results, newResult(levelFailure, "no node holds %s", status.Address))
 	default:
-		results = append(results, newResult(levelOK, "%s holds %s (%s)", s.Holder, s.Address, s.Name))
+		results = append(results, newResult(levelOK, "%s holds %s (%s)", status.Holder, status.Address, status.Name))
 	}
-	for _, p := range s.Problems {
+	for _, p := range status.Problems {
 		results = append(results, newResult(levelWarning, "%s: %s", p.Node, p.Text).withAdvice("%s", floatingAdvice[p.Code]))
 	}
-	if err == nil && configured.String() != s.Address {
-		results = append(results, newResult(levelWarning, "cluster.virtual_ip is %s, but the cluster uses %s", configured, s.Address).
+	if err == nil && configured.String() != status.Address {
+		results = append(results, newResult(levelWarning, "cluster.virtual_ip is %s, but the cluster uses %s", configured, status.Address).
 			withAdvice("Set the key on one node only, and restart the nodes whose configuration you changed."))
 	}
 	return results

@@ -20,8 +20,8 @@ import (
 
 // readAddresses returns the listener addresses that a running node has written to its data
 // directory, by listener name.
-func readAddresses(data string) (addrs map[string]string, err error) {
-	text, err := os.ReadFile(filepath.Join(data, listen.AddressesFile))
+func readAddresses(dataDir string) (addrs map[string]string, err error) {
+	text, err := os.ReadFile(filepath.Join(dataDir, listen.AddressesFile))
 	if err == nil {
 		err = json.Unmarshal(text, &addrs)
 	}

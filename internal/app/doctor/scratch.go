@@ -43,7 +43,7 @@ tls: {local_ca: true, hosts: [127.0.0.1]}
 // can be measured apart from the encoder and the viewers.
 type scratchNode struct {
 	pid  int
-	push string      // WebSocket URL of the stream
+	streamURL string      // WebSocket URL of the stream
 	tls  *tls.Config // for connecting to the stream's URL
 	stop func()
 }
@@ -125,8 +125,8 @@ func paddedClip() (*encoder.Clip, error) {
 		missingBytes -= len(tag.Data)
 	}
 	const unspecified, trailingBits = 30, 0x80
-	size := missingBytes / len(clip.Only(encoder.Video).Frames)
-	nal := slices.Concat([]byte{unspecified}, bytes.Repeat([]byte{0xff}, size), []byte{trailingBits})
+	paddingPerFrame := missingBytes / len(clip.Only(encoder.Video).Frames)
+	nal := slices.Concat([]byte{unspecified}, bytes.Repeat([]byte{0xff}, paddingPerFrame), []byte{trailingBits})
 	length := binary.BigEndian.AppendUint32(nil, uint32(len(nal)))
 	for i, tag := range clip.Frames {
 		if tag.Type == encoder.Video {

@@ -137,11 +137,11 @@ func (s *Service) Change(c Change) (restarts bool, err error) {
 		return false, api.CodeErrorf(http.StatusConflict, "restart_interrupts",
 			"This change restarts the node, which interrupts its live streams. Wait until they end, or set interrupt.")
 	}
-	kept := s.store.saved.Settings
+	confirmed := s.store.saved.Settings
 	if !s.needsConfirmation() {
-		kept = s.store.wanted() // Run may not have kept it yet
+		confirmed = s.store.wanted() // Run may not have kept it yet
 	}
-	if err := s.store.save(settingsFile{Settings: kept, Trial: &trial{next, c.Interrupt}}); err != nil {
+	if err := s.store.save(settingsFile{Settings: confirmed, Trial: &trial{next, c.Interrupt}}); err != nil {
 		return false, err
 	}
 	s.restart()

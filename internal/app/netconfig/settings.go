@@ -30,7 +30,7 @@ const (
 // A listener is an optional socket. Its name is also its configuration key.
 type listener struct {
 	name         string
-	port         int // the default port
+	usualPort         int // the default port
 	tcp          bool
 	udpPortCount int
 }
@@ -66,13 +66,13 @@ func (s settings) clone() settings {
 	return s
 }
 
-func (s settings) equal(o settings) bool {
-	return maps.Equal(s.Ports, o.Ports) && s.sameWebAddress(o) && s.Email == o.Email && s.NoFederation == o.NoFederation
+func (s settings) equal(other settings) bool {
+	return maps.Equal(s.Ports, other.Ports) && s.sameWebAddress(other) && s.Email == other.Email && s.NoFederation == other.NoFederation
 }
 
 // sameWebAddress reports whether browsers reach a node in the same way under both settings.
-func (s settings) sameWebAddress(o settings) bool {
-	return s.Certificate == o.Certificate && s.Ports[https.name] == o.Ports[https.name] && s.PublicURL == o.PublicURL
+func (s settings) sameWebAddress(other settings) bool {
+	return s.Certificate == other.Certificate && s.Ports[https.name] == other.Ports[https.name] && s.PublicURL == other.PublicURL
 }
 
 // portOff is the port that is stored when an administrator turns off a protocol that the installer
@@ -201,7 +201,7 @@ func (l listener) defaultPort(base *config.Config) int {
 	case l == https && http == "80":
 		return 443
 	}
-	return l.port
+	return l.usualPort
 }
 
 func findProtocol(name string) (listener, bool) {

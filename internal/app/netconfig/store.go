@@ -32,10 +32,10 @@ type settingsFile struct {
 }
 
 // convert returns the file with a conversion applied to all its settings.
-func (f settingsFile) convert(to func(settings, *config.Config) settings, base *config.Config) settingsFile {
-	f.Settings = to(f.Settings, base)
+func (f settingsFile) convert(conversion func(settings, *config.Config) settings, base *config.Config) settingsFile {
+	f.Settings = conversion(f.Settings, base)
 	if f.Trial != nil {
-		f.Trial = &trial{to(f.Trial.settings, base), f.Trial.Interrupt}
+		f.Trial = &trial{conversion(f.Trial.settings, base), f.Trial.Interrupt}
 	}
 	return f
 }
@@ -125,11 +125,11 @@ func (s *Store) wanted() settings {
 
 // Config returns the configuration to start with, which the caller may modify.
 func (s *Store) Config() *config.Config {
-	use := s.wanted()
+	active := s.wanted()
 	for key := range s.failed {
-		delete(use.Ports, key)
+		delete(active.Ports, key)
 	}
-	cfg, invalid := use.applyValid(s.base)
+	cfg, invalid := active.applyValid(s.base)
 	for key, err := range invalid {
 		s.skipSetting(key, err)
 	}
@@ -141,9 +141,9 @@ func (s *Store) Config() *config.Config {
 // out until the next start. Otherwise it undoes the change on trial, if any. It reports whether
 // Config now returns a different configuration to try.
 func (s *Store) Recover(key string, cause error) bool {
-	port, kept := s.saved.Settings.Ports[key]
+	port, isConfirmed := s.saved.Settings.Ports[key]
 	switch {
-	case kept && port == s.wanted().Ports[key] && s.failed[key] == "" && s.base.LockedBy(key) == "":
+	case isConfirmed && port == s.wanted().Ports[key] && s.failed[key] == "" && s.base.LockedBy(key) == "":
 		s.skipSetting(key, cause)
 	case s.trial != nil:
 		s.undoTrial(cause)

@@ -150,13 +150,13 @@ type Sampler struct {
 	start        time.Time
 	machineStart time.Duration // the machine's CPU time at the start
 	selfStart    time.Duration // this process's CPU time at the start
-	first        map[int]time.Duration
+	cpuAtStart        map[int]time.Duration
 
 	mu      sync.Mutex
-	last    map[int]time.Duration
+	cpuLatest    map[int]time.Duration
 	usage   Usage
 	anonSum int64 // sum over all samples
-	samples int64
+	sampleCount int64
 
 	quit, done chan struct{}
 }
@@ -168,11 +168,11 @@ const sampleInterval = 100 * time.Millisecond
 // descendants.
 func Start(pid int, except ...int) *Sampler {
 	s := &Sampler{
-		pid: pid, except: except, start: time.Now(), machineStart: machineCPU(), selfStart: cpuOrZero(os.Getpid()), first: map[int]time.Duration{},
-		last: map[int]time.Duration{}, quit: make(chan struct{}), done: make(chan struct{}),
+		pid: pid, except: except, start: time.Now(), machineStart: machineCPU(), selfStart: cpuOrZero(os.Getpid()), cpuAtStart: map[int]time.Duration{},
+		cpuLatest: map[int]time.Duration{}, quit: make(chan struct{}), done: make(chan struct{}),
 	}
 	for _, p := range processTree(pid, except) {
-		s.first[p] = cpuOrZero(p)
+		s.cpuAtStart[p] = cpuOrZero(p)
 	}
 	s.sample()
 	go s.run()
@@ -197,21 +197,21 @@ func (s *Sampler) sample() {
 	var m Memory
 	times := map[int]time.Duration{}
 	for _, p := range processTree(s.pid, s.except) {
-		if one, err := ReadMemory(p); err == nil {
-			m.RSS += one.RSS
-			m.Anon += one.Anon
+		if usage, err := ReadMemory(p); err == nil {
+			m.RSS += usage.RSS
+			m.Anon += usage.Anon
 			times[p] = cpuOrZero(p)
 		}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for p, t := range times {
-		s.last[p] = max(s.last[p], t)
+		s.cpuLatest[p] = max(s.cpuLatest[p], t)
 	}
 	s.usage.RSSPeak = max(s.usage.RSSPeak, m.RSS)
 	s.usage.AnonPeak = max(s.usage.AnonPeak, m.Anon)
 	s.anonSum += m.Anon
-	s.samples++
+	s.sampleCount++
 }
 
 // Stop ends sampling and returns the result. It must be called only once.
@@ -221,14 +221,14 @@ func (s *Sampler) Stop() Usage {
 	s.sample()
 	u := s.usage
 	u.Wall = time.Since(s.start)
-	u.AnonMean = s.anonSum / s.samples
-	for p, t := range s.last {
-		u.CPU += t - s.first[p]
+	u.AnonMean = s.anonSum / s.sampleCount
+	for p, t := range s.cpuLatest {
+		u.CPU += t - s.cpuAtStart[p]
 	}
-	other := machineCPU() - s.machineStart - u.CPU
+	otherCPU := machineCPU() - s.machineStart - u.CPU
 	if s.pid != os.Getpid() {
-		other -= cpuOrZero(os.Getpid()) - s.selfStart
+		otherCPU -= cpuOrZero(os.Getpid()) - s.selfStart
 	}
-	u.OtherCPU = max(0, other.Seconds()/u.Wall.Seconds())
+	u.OtherCPU = max(0, otherCPU.Seconds()/u.Wall.Seconds())
 	return u
 }

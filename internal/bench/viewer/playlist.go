@@ -53,7 +53,7 @@ func (p *playlist) length() (sum time.Duration) {
 func parse(text string, reuse []part) playlist {
 	p := playlist{parts: reuse[:0]}
 	var duration time.Duration
-	var parts int // of the current segment
+	var partCount int // of the current segment
 	for text != "" {
 		var line string
 		line, text, _ = strings.Cut(text, "\n")
@@ -62,11 +62,11 @@ func parse(text string, reuse []part) playlist {
 			continue
 		}
 		if line[0] != '#' {
-			if parts == 0 {
+			if partCount == 0 {
 				p.parts = append(p.parts, part{p.nextSegment, wholeSegment, line, duration, true})
 			}
 			p.nextSegment++
-			parts = 0
+			partCount = 0
 			continue
 		}
 		tag, value, _ := strings.Cut(line, ":")
@@ -76,10 +76,10 @@ func parse(text string, reuse []part) playlist {
 			duration = parseSeconds(value)
 		case "#EXT-X-PART":
 			p.parts = append(p.parts, part{
-				segment: p.nextSegment, number: parts, uri: attribute(value, "URI"),
+				segment: p.nextSegment, number: partCount, uri: attribute(value, "URI"),
 				duration: parseSeconds(attribute(value, "DURATION")), independent: attribute(value, "INDEPENDENT") == "YES",
 			})
-			parts++
+			partCount++
 		case "#EXT-X-MEDIA-SEQUENCE":
 			p.nextSegment, _ = strconv.ParseUint(value, 10, 64)
 		case "#EXT-X-SKIP":
@@ -101,7 +101,7 @@ func parse(text string, reuse []part) playlist {
 			p.ended = true
 		}
 	}
-	p.nextPart = parts
+	p.nextPart = partCount
 	return p
 }
 
@@ -135,13 +135,13 @@ func parseSeconds(s string) time.Duration {
 // firstVariant returns the URI of a multivariant playlist's first variant, or "" for any other
 // text.
 func firstVariant(text string) string {
-	stream := false
+	afterStreamInf := false
 	for line := range strings.Lines(text) {
 		line = strings.TrimSpace(line)
 		switch {
 		case strings.HasPrefix(line, "#EXT-X-STREAM-INF:"):
-			stream = true
-		case stream && line != "" && line[0] != '#':
+			afterStreamInf = true
+		case afterStreamInf && line != "" && line[0] != '#':
 			return line
 		}
 	}

@@ -38,8 +38,8 @@ type Push struct {
 
 	mu      sync.Mutex
 	catalog []byte
-	tracks  chan []byte // receives the complete catalog; nil afterwards
-	last    time.Time   // when data last arrived
+	catalogReady  chan []byte // receives the complete catalog; nil afterwards
+	lastDataAt    time.Time   // when data last arrived
 }
 
 // sendFunc opens a stream, sends a message, and closes the stream if fin is set.
@@ -51,11 +51,11 @@ func (p *Push) Run(ctx context.Context) error {
 	defer running.Wait()
 	inner, fail := context.WithCancelCause(ctx)
 	catalog := make(chan []byte, 1)
-	p.tracks = catalog
+	p.catalogReady = catalog
 	subscribe := func(send sendFunc) { running.Go(func() { fail(p.subscribe(inner, send, catalog)) }) }
 	switch scheme, addr, _ := strings.Cut(p.URL, "://"); scheme {
 	case "tcp", "tls":
-		p.tracks = nil
+		p.catalogReady = nil
 		fail(p.readSocket(inner, addr, scheme == "tls"))
 	case "https":
 		fail(p.readWebTransport(inner, subscribe, &running))
@@ -95,14 +95,14 @@ func (p *Push) subscribe(ctx context.Context, send sendFunc, catalog <-chan []by
 func (p *Push) Write(data []byte) (int, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.tracks != nil {
+	if p.catalogReady != nil {
 		if p.catalog = append(p.catalog, data...); bytes.Contains(p.catalog, []byte(`"}}`)) {
-			p.tracks <- p.catalog
-			p.tracks, p.catalog = nil, nil
+			p.catalogReady <- p.catalog
+			p.catalogReady, p.catalog = nil, nil
 		}
 	}
-	now, previous, c := time.Now(), p.last, p.Counts
-	p.last = now
+	now, previous, c := time.Now(), p.lastDataAt, p.Counts
+	p.lastDataAt = now
 	if !c.enabled.Load() {
 		return len(data), nil
 	}

@@ -50,7 +50,7 @@ type Viewer struct {
 	body          []byte
 	arrivals      []arrival // when each piece of body arrived
 
-	last    part // newest part downloaded
+	lastPart    part // newest part downloaded
 	initURI string
 
 	player    player
@@ -153,10 +153,10 @@ func (v *Viewer) join() (playlist, error) {
 	if err := v.fetchInit(p); err != nil {
 		return p, err
 	}
-	i, left := len(p.parts), p.holdBack
-	for i > 0 && left > 0 {
+	i, remaining := len(p.parts), p.holdBack
+	for i > 0 && remaining > 0 {
 		i--
-		left -= p.parts[i].duration
+		remaining -= p.parts[i].duration
 	}
 	i = min(i, len(p.parts)-1)
 	for i > 0 && !p.parts[i].independent {
@@ -197,10 +197,10 @@ func (v *Viewer) parse(text string) playlist {
 // catchUp downloads the listed parts after the last one downloaded.
 func (v *Viewer) catchUp(p playlist) error {
 	i := len(p.parts)
-	for i > 0 && p.parts[i-1].after(v.last) {
+	for i > 0 && p.parts[i-1].after(v.lastPart) {
 		i--
 	}
-	if i == 0 && len(p.parts) > 0 && p.parts[0].segment > v.last.segment+1 && v.counts.enabled.Load() {
+	if i == 0 && len(p.parts) > 0 && p.parts[0].segment > v.lastPart.segment+1 && v.counts.enabled.Load() {
 		v.counts.Skips.Add(1)
 	}
 	if i < len(p.parts) {
@@ -229,40 +229,40 @@ func (v *Viewer) fetchInit(p playlist) error {
 
 // fetchPart downloads a part and updates the statistics. The boolean argument is true for a newly
 // published part. Only the frames of such parts count toward the latency statistics.
-func (v *Viewer) fetchPart(q part, live bool) error {
-	if err := v.fetch(q.uri); err != nil {
+func (v *Viewer) fetchPart(pt part, isNew bool) error {
+	if err := v.fetch(pt.uri); err != nil {
 		return err
 	}
 	if v.opt.ReadMarks {
-		v.readMarks(live)
+		v.readMarks(isNew)
 	}
-	if stall := v.player.feed(time.Now(), q.duration); stall > 0 && v.counts.enabled.Load() {
+	if stall := v.player.feed(time.Now(), pt.duration); stall > 0 && v.counts.enabled.Load() {
 		v.counts.Stalls.Add(1)
 		v.counts.Stalled.Add(int64(stall))
 	}
-	v.last = q
+	v.lastPart = pt
 	return nil
 }
 
 // readMarks reads the timestamp marks in v.body.
-func (v *Viewer) readMarks(live bool) {
+func (v *Viewer) readMarks(isNew bool) {
 	v.marks = v.marks[:0]
-	at, video := 0, false
+	arrivalIndex, hasVideo := 0, false
 	stamp.Scan(v.body, func(offset int, m stamp.Mark) {
-		for at+1 < len(v.arrivals) && v.arrivals[at].end < offset+stamp.Len {
-			at++
+		for arrivalIndex+1 < len(v.arrivals) && v.arrivals[arrivalIndex].end < offset+stamp.Len {
+			arrivalIndex++
 		}
 		if v.firstSent.IsZero() {
 			v.firstSent = m.Sent
 		}
-		video = video || m.Kind == stamp.Video
-		v.marks = append(v.marks, mark{m.Kind, v.arrivals[at].at.Sub(m.Sent)})
+		hasVideo = hasVideo || m.Kind == stamp.Video
+		v.marks = append(v.marks, mark{m.Kind, v.arrivals[arrivalIndex].at.Sub(m.Sent)})
 	})
-	if !live || !v.counts.enabled.Load() {
+	if !isNew || !v.counts.enabled.Load() {
 		return
 	}
 	for _, m := range v.marks {
-		if !video || m.kind == stamp.Video {
+		if !hasVideo || m.kind == stamp.Video {
 			v.counts.Frame.Add(m.age)
 		}
 	}

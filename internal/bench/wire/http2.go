@@ -63,7 +63,7 @@ type HTTP2 struct {
 // is closed.
 type stream struct {
 	Response
-	keep, gzip bool
+	keepBody, gzip bool
 	body       bytes.Buffer
 	done       chan struct{}
 }
@@ -115,7 +115,7 @@ func (c *HTTP2) Close() {
 
 // Get is like [Client.Get], but sink receives the body in one piece, decompressed.
 func (c *HTTP2) Get(target string, timeout time.Duration, sink func([]byte)) (Response, error) {
-	s := &stream{keep: sink != nil, done: make(chan struct{})}
+	s := &stream{keepBody: sink != nil, done: make(chan struct{})}
 	err := c.request(target, s)
 	if err == nil {
 		select {
@@ -152,7 +152,7 @@ func (c *HTTP2) request(target string, s *stream) error {
 }
 
 func (c *HTTP2) read() error {
-	credit, credited := uint32(0), time.Now()
+	credit, creditedAt := uint32(0), time.Now()
 	for {
 		f, err := c.framer.ReadFrame()
 		if err != nil {
@@ -161,9 +161,9 @@ func (c *HTTP2) read() error {
 		c.mu.Lock()
 		if err = c.handle(f); err == nil && f.Header().Type == http2.FrameData {
 			credit += f.Header().Length
-			if credit > sessionWindow/2 || credit > 0 && time.Since(credited) > creditInterval {
+			if credit > sessionWindow/2 || credit > 0 && time.Since(creditedAt) > creditInterval {
 				err = c.framer.WriteWindowUpdate(0, credit)
-				credit, credited = 0, time.Now()
+				credit, creditedAt = 0, time.Now()
 			}
 		}
 		c.mu.Unlock()
@@ -196,7 +196,7 @@ func (c *HTTP2) handle(frame http2.Frame) error {
 		ended = f.StreamEnded()
 	case *http2.DataFrame:
 		s.Bytes += int64(len(f.Data()))
-		if s.keep {
+		if s.keepBody {
 			s.body.Write(f.Data())
 		}
 		ended = f.StreamEnded()
@@ -211,7 +211,7 @@ func (c *HTTP2) handle(frame http2.Frame) error {
 var gzipPool = sync.Pool{New: func() any { return new(gzip.Reader) }}
 
 func (s *stream) deliver(sink func([]byte)) error {
-	if !s.keep {
+	if !s.keepBody {
 		return nil
 	}
 	body := &s.body

@@ -79,12 +79,12 @@ func (c *Client) Get(target string, timeout time.Duration, sink func([]byte)) (R
 				return Response{}, err
 			}
 		}
-		res, begun, err := c.exchange(target, deadline, sink)
+		res, responseStarted, err := c.exchange(target, deadline, sink)
 		if err == nil {
 			return res, nil
 		}
 		c.Close()
-		if !reused || begun || c.ctx.Err() != nil || !time.Now().Before(deadline) {
+		if !reused || responseStarted || c.ctx.Err() != nil || !time.Now().Before(deadline) {
 			return res, fmt.Errorf("get %s: %w", target, err)
 		}
 		// The server closed an idle connection, so retry on a new one.
@@ -109,7 +109,7 @@ func (c *Client) dial(deadline time.Time) error {
 
 // exchange sends one request and reads the response. It also reports whether any of the response
 // arrived.
-func (c *Client) exchange(target string, deadline time.Time, sink func([]byte)) (res Response, begun bool, err error) {
+func (c *Client) exchange(target string, deadline time.Time, sink func([]byte)) (res Response, responseStarted bool, err error) {
 	_ = c.conn.SetDeadline(deadline)
 	if err := c.ctx.Err(); err != nil { // SetDeadline may have overwritten the cancellation
 		return res, false, err

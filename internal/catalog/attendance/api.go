@@ -26,39 +26,39 @@ type audienceReply struct {
 }
 
 // Operations implements api.Routes.
-func (h Routes) Operations() []api.Operation {
+func (routes Routes) Operations() []api.Operation {
 	return []api.Operation{api.Handle(api.Operation{
 		ID: "getAudience", Method: "GET", Path: "/videos/{id}/audience", Subject: api.VideoSubject, Access: api.Owner,
 		Summary: "Get the audience of a replay's broadcast, or of a stream's latest one.",
-	}, h.get)}
+	}, routes.get)}
 }
 
 // get returns a broadcast's viewer counts, grouped into at most maxAudiencePoints intervals.
-func (h Routes) get(c *api.Call, _, _ *api.None) (audienceReply, error) {
+func (routes Routes) get(c *api.Call, _, _ *api.None) (audienceReply, error) {
 	reply := audienceReply{Interval: 60, Viewers: []int{}}
-	s, err := c.Server.Catalog.SessionOf(c.Context(), c.Video.UUID)
+	session, err := c.Server.Catalog.SessionOf(c.Context(), c.Video.UUID)
 	if err != nil && !errors.Is(err, catalog.ErrNotFound) {
 		return reply, err
 	}
-	if s.UUID == "" && len(c.Video.Recordings) > 0 { // the replay's stream and sessions were deleted
-		s.UUID = c.Video.Recordings[0].Session
+	if session.UUID == "" && len(c.Video.Recordings) > 0 { // the replay's stream and sessions were deleted
+		session.UUID = c.Video.Recordings[0].Session
 	}
-	counts, err := h.Recorder.Counts(c.Context(), s.UUID)
+	counts, err := routes.Recorder.Counts(c.Context(), session.UUID)
 	if err != nil || len(counts) == 0 {
 		return reply, err
 	}
 	// The range covers the whole broadcast, including the minutes without viewers.
 	minutes := slices.Sorted(maps.Keys(counts))
-	first, last := minutes[0], minutes[len(minutes)-1]
-	if !s.Start.IsZero() {
-		first = min(first, s.Start.Unix()/60)
+	firstMinute, lastMinute := minutes[0], minutes[len(minutes)-1]
+	if !session.Start.IsZero() {
+		firstMinute = min(firstMinute, session.Start.Unix()/60)
 	}
-	last = max(last, s.End.Unix()/60)
-	step := (last-first)/maxAudiencePoints + 1
-	reply.Start, reply.Interval = api.OptionalTime(time.Unix(first*60, 0).UTC()), step*60
-	reply.Viewers = make([]int, (last-first)/step+1)
+	lastMinute = max(lastMinute, session.End.Unix()/60)
+	stepMinutes := (lastMinute-firstMinute)/maxAudiencePoints + 1
+	reply.Start, reply.Interval = api.OptionalTime(time.Unix(firstMinute*60, 0).UTC()), stepMinutes*60
+	reply.Viewers = make([]int, (lastMinute-firstMinute)/stepMinutes+1)
 	for _, minute := range minutes {
-		i, n := (minute-first)/step, counts[minute]
+		i, n := (minute-firstMinute)/stepMinutes, counts[minute]
 		if reply.Viewers[i] = max(reply.Viewers[i], n); n > reply.Peak {
 			reply.Peak, reply.PeakAt = n, api.OptionalTime(time.Unix(minute*60, 0).UTC())
 		}

@@ -167,11 +167,11 @@ func (r *Recorder) save(ctx context.Context, session string, counts Counts) (las
 		}
 		return lastSaved, err
 	}
-	c := saveCounts{Session: session}
+	cmd := saveCounts{Session: session}
 	for _, minute := range minutes {
-		c.Counts = append(c.Counts, [2]int64{minute, int64(counts[minute])})
+		cmd.Counts = append(cmd.Counts, [2]int64{minute, int64(counts[minute])})
 	}
-	if _, err := r.opts.Proposer.Propose(ctx, c); err != nil {
+	if _, err := r.opts.Proposer.Propose(ctx, cmd); err != nil {
 		return 0, err
 	}
 	return minutes[len(minutes)-1], nil

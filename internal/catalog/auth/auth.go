@@ -49,7 +49,7 @@ type Auth struct {
 
 	verifiers *verifiers
 
-	bindsMedia func() bool // see BindMediaTokensWhen; may be nil
+	mayBindMediaTokens func() bool // see BindMediaTokensWhen; may be nil
 }
 
 // New returns an Auth. cfg must be valid.
@@ -138,12 +138,12 @@ func (a *Auth) Verify(ctx context.Context, password string, hashes ...string) (b
 		groups[group{a.cost, string(a.dummySalt), sumSize}] = nil
 	}
 	correct := false
-	for g, all := range groups {
+	for g, groupHashes := range groups {
 		sum, err := a.hasher.hash(ctx, g.argonParams, password, []byte(g.salt), g.size)
 		if err != nil {
 			return false, err
 		}
-		for _, h := range all {
+		for _, h := range groupHashes {
 			correct = h.matches(sum) || correct
 		}
 	}

@@ -31,8 +31,8 @@ type hasher struct {
 	freeTimer *time.Timer
 }
 
-func newHasher(seconds prometheus.Histogram) *hasher {
-	return &hasher{slots: make(chan struct{}, maxConcurrent), durationMetric: seconds}
+func newHasher(durationMetric prometheus.Histogram) *hasher {
+	return &hasher{slots: make(chan struct{}, maxConcurrent), durationMetric: durationMetric}
 }
 
 // hash waits for a free slot and computes a hash. It returns *ErrThrottled if the queue is full, or

@@ -77,12 +77,12 @@ func (a *Auth) recordResult(kind string, err error) error {
 // returns ErrToken if the token is unknown, already used or expired, and ErrBlocked if the user is
 // blocked.
 func (a *Auth) Refresh(ctx context.Context, refreshToken string) (Pair, error) {
-	old, ok := digestOf(refreshToken)
+	oldDigest, ok := digestOf(refreshToken)
 	if !ok {
 		return Pair{}, ErrToken
 	}
-	p, n := a.newTokenPair()
-	t, err := a.cat.Refresh(ctx, old.String(), n)
+	pair, hashed := a.newTokenPair()
+	t, err := a.cat.Refresh(ctx, oldDigest.String(), hashed)
 	switch {
 	case errors.Is(err, catalog.ErrNotFound):
 		return Pair{}, ErrToken
@@ -91,8 +91,8 @@ func (a *Auth) Refresh(ctx context.Context, refreshToken string) (Pair, error) {
 	case err != nil:
 		return Pair{}, fmt.Errorf("refresh session: %w", err)
 	}
-	p.User = t.User
-	return p, nil
+	pair.User = t.User
+	return pair, nil
 }
 
 // LogOut invalidates a login's tokens. It is not an error if they are already invalid.
@@ -141,12 +141,12 @@ func (a *Auth) Reissue(ctx context.Context, u catalog.User) (Pair, error) { retu
 
 // issue creates and stores a login.
 func (a *Auth) issue(ctx context.Context, u catalog.User) (Pair, error) {
-	p, n := a.newTokenPair()
-	p.User, n.UserID = u, u.ID
-	if err := a.cat.Issue(ctx, n); err != nil {
+	pair, hashed := a.newTokenPair()
+	pair.User, hashed.UserID = u, u.ID
+	if err := a.cat.Issue(ctx, hashed); err != nil {
 		return Pair{}, fmt.Errorf("save session: %w", err)
 	}
-	return p, nil
+	return pair, nil
 }
 
 // newTokenPair generates new tokens, and the hashed form that the catalog stores.

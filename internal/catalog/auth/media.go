@@ -31,14 +31,14 @@ var ErrMediaTokenExpired = fmt.Errorf("%w", ErrMediaToken)
 // mediaToken is a decoded token.
 type mediaToken struct {
 	expires int64 // Unix seconds
-	user    int64 // 0 if the token does not depend on an account
+	userID    int64 // 0 if the token does not depend on an account
 	mac     [macSize]byte
 }
 
 // BindMediaTokensWhen makes UserMediaToken issue tokens without a user ID until the ready function
 // returns true. Older releases reject tokens that contain a user ID. This method must be called
 // before first use.
-func (a *Auth) BindMediaTokensWhen(ready func() bool) { a.bindsMedia = ready }
+func (a *Auth) BindMediaTokensWhen(ready func() bool) { a.mayBindMediaTokens = ready }
 
 // MediaToken returns a token that grants access to a video's media, for a viewer who entered the
 // video's password. The token is valid until the returned expiry time, or until the video's privacy
@@ -53,19 +53,19 @@ func (a *Auth) MediaToken(ctx context.Context, v *catalog.Video, ttl time.Durati
 // UserMediaToken is like MediaToken for a viewer who has access through an account. The token is
 // valid only while that user may watch the video.
 func (a *Auth) UserMediaToken(ctx context.Context, u catalog.User, v *catalog.Video) (token string, expires time.Time, err error) {
-	if a.bindsMedia != nil && !a.bindsMedia() {
+	if a.mayBindMediaTokens != nil && !a.mayBindMediaTokens() {
 		u = Anonymous
 	}
 	return a.issueMediaToken(ctx, v, u.ID, a.cfg.Media)
 }
 
-func (a *Auth) issueMediaToken(ctx context.Context, v *catalog.Video, user int64, ttl time.Duration) (string, time.Time, error) {
+func (a *Auth) issueMediaToken(ctx context.Context, v *catalog.Video, userID int64, ttl time.Duration) (string, time.Time, error) {
 	secret, err := a.mediaSecret(ctx)
 	if err != nil {
 		return "", time.Time{}, err
 	}
 	step := int64(mediaExpiryStep / time.Second)
-	t := mediaToken{expires: (a.now().Add(min(ttl, maxMediaTTL)).Unix() + step - 1) / step * step, user: user}
+	t := mediaToken{expires: (a.now().Add(min(ttl, maxMediaTTL)).Unix() + step - 1) / step * step, userID: userID}
 	copy(t.mac[:], t.sign(secret, v))
 	return t.encode(), time.Unix(t.expires, 0).UTC(), nil
 }
@@ -84,8 +84,8 @@ func (a *Auth) CheckMediaToken(ctx context.Context, v *catalog.Video, token stri
 	if !hmac.Equal(t.mac[:], t.sign(secret, v)) {
 		return ErrMediaToken
 	}
-	if t.user != 0 {
-		switch u, err := a.cat.User(ctx, t.user); {
+	if t.userID != 0 {
+		switch u, err := a.cat.User(ctx, t.userID); {
 		case err != nil && !errors.Is(err, catalog.ErrNotFound):
 			return fmt.Errorf("look up user of media token: %w", err)
 		case err != nil, u.Blocked, CanWatch(u, v) != Open:
@@ -111,8 +111,8 @@ func MediaTokenExpiry(token string) (time.Time, bool) {
 
 func (t *mediaToken) encode() string {
 	b := binary.BigEndian.AppendUint64(nil, uint64(t.expires))[8-expirySize:]
-	if t.user != 0 {
-		b = append(b, binary.BigEndian.AppendUint64(nil, uint64(t.user))[8-userSize:]...)
+	if t.userID != 0 {
+		b = append(b, binary.BigEndian.AppendUint64(nil, uint64(t.userID))[8-userSize:]...)
 	}
 	return base64.RawURLEncoding.EncodeToString(append(b, t.mac[:]...))
 }
@@ -129,10 +129,10 @@ func parseMediaToken(token string) (t mediaToken, ok bool) {
 	if n, err := base64.RawURLEncoding.Decode(b[:], []byte(token)); err != nil || n != size {
 		return t, false
 	}
-	t.expires, t.user = bigEndian(b[:expirySize]), bigEndian(b[expirySize:size-macSize])
+	t.expires, t.userID = bigEndian(b[:expirySize]), bigEndian(b[expirySize:size-macSize])
 	copy(t.mac[:], b[size-macSize:])
 	// Reject an explicit user ID of 0, which encode would have omitted.
-	return t, t.user != 0 || size < len(b)
+	return t, t.userID != 0 || size < len(b)
 }
 
 func bigEndian(b []byte) (n int64) {
@@ -153,8 +153,8 @@ func (t *mediaToken) sign(secret []byte, v *catalog.Video) []byte {
 		// The remote instance chose the UUID, so it could equal the ID of a local rehearsal.
 		b = append(b, "remote"...)
 	}
-	if t.user != 0 {
-		b = binary.BigEndian.AppendUint64(append(b, "user"...), uint64(t.user))
+	if t.userID != 0 {
+		b = binary.BigEndian.AppendUint64(append(b, "user"...), uint64(t.userID))
 	}
 	h.Write(b)
 	return h.Sum(nil)[:macSize]

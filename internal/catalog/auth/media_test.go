@@ -108,9 +108,9 @@ func TestUserMediaToken(t *testing.T) {
 			t.Errorf("%s: got %v, want %v", tt.name, err, tt.want)
 		}
 		forged, _ := parseMediaToken(token)
-		for _, forged.user = range []int64{0, tt.user.ID + 1} {
+		for _, forged.userID = range []int64{0, tt.user.ID + 1} {
 			if err := s.CheckMediaToken(ctx, tt.video, forged.encode()); err != ErrMediaToken {
-				t.Errorf("%s: with user %d in the token: %v", tt.name, forged.user, err)
+				t.Errorf("%s: with user %d in the token: %v", tt.name, forged.userID, err)
 			}
 		}
 	}

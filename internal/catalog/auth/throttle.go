@@ -149,25 +149,25 @@ func (t *throttle) check(name string, clientAddr netip.Addr, at time.Time, start
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	pair, _ := t.pairs.Get(a.pair)
+	byPair, _ := t.pairs.Get(a.pair)
 	byAddress, _ := t.addresses.Get(a.address)
-	site, _ := t.sites.Get(a.site)
+	bySite, _ := t.sites.Get(a.site)
 	byName, _ := t.names.Get(a.name)
 
 	// Use the stricter policy if other addresses have failed too often with this name.
-	p := t.policy.pair
-	if byName.levelAt(at, t.policy.underAttack)-pair.levelAt(at, t.policy.pair) >= t.policy.attackThreshold {
-		p = t.policy.underAttack
+	pairPolicy := t.policy.pair
+	if byName.levelAt(at, t.policy.underAttack)-byPair.levelAt(at, t.policy.pair) >= t.policy.attackThreshold {
+		pairPolicy = t.policy.underAttack
 	}
-	if wait := max(pair.wait(at, p), byAddress.wait(at, t.policy.address), site.wait(at, t.policy.site)); wait > 0 {
+	if wait := max(byPair.wait(at, pairPolicy), byAddress.wait(at, t.policy.address), bySite.wait(at, t.policy.site)); wait > 0 {
 		return attempt{}, max(wait, time.Second)
 	}
 	if !startAttempt {
 		return attempt{}, 0
 	}
-	t.pairs.Add(a.pair, failureCount{pair.levelAt(at, t.policy.pair) + 1, at})
+	t.pairs.Add(a.pair, failureCount{byPair.levelAt(at, t.policy.pair) + 1, at})
 	t.addresses.Add(a.address, failureCount{byAddress.levelAt(at, t.policy.address) + 1, at})
-	t.sites.Add(a.site, failureCount{site.levelAt(at, t.policy.site) + 1, at})
+	t.sites.Add(a.site, failureCount{bySite.levelAt(at, t.policy.site) + 1, at})
 	t.names.Add(a.name, failureCount{byName.levelAt(at, t.policy.underAttack) + 1, at})
 	return a, 0
 }

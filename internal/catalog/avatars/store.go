@@ -83,52 +83,52 @@ func New(p state.Proposer, r state.Reader) *Store {
 // Put renders a JPEG or PNG image in all its sizes, and replaces the owner's current image with it.
 // The error wraps poster.ErrFormat or poster.ErrSize if the image is not acceptable, and is
 // ErrNotFound if there is no such local owner.
-func (f *Store) Put(ctx context.Context, slot Slot, image io.Reader) (Image, error) {
+func (s *Store) Put(ctx context.Context, slot Slot, image io.Reader) (Image, error) {
 	fits := slot.Kind.Sizes()
 	var original bytes.Buffer
 	bodies, err := poster.Fill(io.TeeReader(image, &original), fits...)
 	if err != nil {
 		return Image{}, err
 	}
-	p := putImage{Whose: slot.OwnerType, Owner: slot.Owner, For: slot.Kind, Name: strings.ToLower(rand.Text())}
+	cmd := putImage{Whose: slot.OwnerType, Owner: slot.Owner, For: slot.Kind, Name: strings.ToLower(rand.Text())}
 	for i, b := range bodies {
-		p.Files = append(p.Files, file{fits[i].Width, b})
+		cmd.Files = append(cmd.Files, file{fits[i].Width, b})
 	}
 	if slot.OwnerType == Channel && slot.Kind == Avatar { // it is also the channel's podcast artwork
 		artwork, err := poster.Artwork(&original)
 		if err != nil {
 			return Image{}, err
 		}
-		p.Files = append(p.Files, file{poster.ArtworkSize, artwork})
+		cmd.Files = append(cmd.Files, file{poster.ArtworkSize, artwork})
 	}
-	return state.Do[Image](ctx, f.proposer, p)
+	return state.Do[Image](ctx, s.proposer, cmd)
 }
 
 // Drop deletes an image, if it exists.
-func (f *Store) Drop(ctx context.Context, slot Slot) error {
-	all, err := f.All(ctx)
+func (s *Store) Drop(ctx context.Context, slot Slot) error {
+	all, err := s.All(ctx)
 	if err != nil {
 		return err
 	}
 	if _, ok := all[slot]; !ok {
 		return nil
 	}
-	_, err = f.proposer.Propose(ctx, dropImage{slot.OwnerType, slot.Owner, slot.Kind})
+	_, err = s.proposer.Propose(ctx, dropImage{slot.OwnerType, slot.Owner, slot.Kind})
 	return err
 }
 
 // All returns the descriptions of all images. The caller must not modify the result. It is cached
 // until an image changes, because lists show many images and each description takes only 150 bytes.
-func (f *Store) All(ctx context.Context) (map[Slot]Image, error) {
-	index := f.reader.Index() // get the index first, so the query sees at least this state
-	f.mu.Lock()
-	cached := f.cache
-	f.mu.Unlock()
+func (s *Store) All(ctx context.Context) (map[Slot]Image, error) {
+	index := s.reader.Index() // get the index first, so the query sees at least this state
+	s.mu.Lock()
+	cached := s.cache
+	s.mu.Unlock()
 	if cached.images != nil && cached.index == index {
 		return cached.images, nil
 	}
 	fresh := imageCache{index: index, images: map[Slot]Image{}}
-	err := f.reader.Read(ctx, func(q state.Querier) (err error) {
+	err := s.reader.Read(ctx, func(q state.Querier) (err error) {
 		if err := q.QueryRowContext(ctx, `SELECT count(*), coalesce(max(id), 0) FROM face`).Scan(&fresh.rowCount, &fresh.maxID); err != nil {
 			return err
 		}
@@ -143,10 +143,10 @@ func (f *Store) All(ctx context.Context) (map[Slot]Image, error) {
 	if err != nil {
 		return nil, fmt.Errorf("list avatars: %w", err)
 	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if fresh.index >= f.cache.index {
-		f.cache = fresh
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if fresh.index >= s.cache.index {
+		s.cache = fresh
 	}
 	return fresh.images, nil
 }
@@ -166,8 +166,8 @@ func readAll(ctx context.Context, q state.Querier) (map[Slot]Image, error) {
 }
 
 // File returns an image's JPEG data at the given width, or ErrNotFound.
-func (f *Store) File(ctx context.Context, name string, kind Kind, width int) ([]byte, error) {
-	return state.Find(ctx, f.reader, ErrNotFound, func(q state.Querier) ([]byte, error) {
+func (s *Store) File(ctx context.Context, name string, kind Kind, width int) ([]byte, error) {
+	return state.Find(ctx, s.reader, ErrNotFound, func(q state.Querier) ([]byte, error) {
 		return state.One(ctx, q, "image", ErrNotFound, state.Column[[]byte],
 			`SELECT b.body FROM face f JOIN face_file b ON b.face = f.id WHERE f.name = ? AND f.kind = ? AND b.width = ?`, name, kind, width)
 	})

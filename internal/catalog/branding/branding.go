@@ -76,13 +76,13 @@ func (s *Source) Brand(ctx context.Context) *Brand {
 	settings, errSettings := s.settings(ctx)
 	appearance, errAppearance := s.appearance(ctx)
 	logo, errLogo := s.logo(ctx)
-	last := s.last.Load()
+	previous := s.last.Load()
 	if errors.Join(errSettings, errAppearance, errLogo) != nil {
-		return cmp.Or(last, &Brand{Name: catalog.DefaultSettings().Name})
+		return cmp.Or(previous, &Brand{Name: catalog.DefaultSettings().Name})
 	}
 	b := Brand{Appearance: *cmp.Or(appearance, &Appearance{}), Name: settings.Name, Tagline: Tagline(settings), Logo: logo}
-	if last != nil && last.Appearance == b.Appearance && last.Name == b.Name && last.Tagline == b.Tagline && last.Logo == logo {
-		return last
+	if previous != nil && previous.Appearance == b.Appearance && previous.Name == b.Name && previous.Tagline == b.Tagline && previous.Logo == logo {
+		return previous
 	}
 	next := b.withFiles()
 	s.last.Store(next)

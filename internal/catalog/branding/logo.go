@@ -41,7 +41,7 @@ func NewLogo(r io.Reader) (*Logo, error) {
 // of the outline is hard to see in one of the themes.
 func choosePlate(img *image.NRGBA) string {
 	const minContrast = 2 // WCAG contrast ratio
-	var outline, lostOnLight, lostOnDark int
+	var outlinePixels, lostOnLight, lostOnDark int
 	opaque := func(x, y int) bool { return !image.Pt(x, y).In(img.Rect) || img.NRGBAAt(x, y).A >= 0x80 }
 	for y := range img.Rect.Dy() {
 		for x := range img.Rect.Dx() {
@@ -50,7 +50,7 @@ func choosePlate(img *image.NRGBA) string {
 			}
 			p := img.NRGBAAt(x, y)
 			c := color.RGBA{p.R, p.G, p.B, 0xff}
-			outline++
+			outlinePixels++
 			if contrast(c, white) < minContrast {
 				lostOnLight++
 			} else if contrast(c, darkBackground) < minContrast {
@@ -59,7 +59,7 @@ func choosePlate(img *image.NRGBA) string {
 		}
 	}
 	switch {
-	case max(lostOnLight, lostOnDark) <= outline/5:
+	case max(lostOnLight, lostOnDark) <= outlinePixels/5:
 		return ""
 	case lostOnLight > lostOnDark:
 		return "dark"

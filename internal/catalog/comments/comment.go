@@ -30,31 +30,31 @@ type NewComment struct {
 // Put stores a comment. If a remote comment already exists, its author can update the text and the
 // stored activity, but a deleted comment stays deleted. Put can return ErrInvalid, ErrVideo,
 // ErrFull, ErrUndone, or ErrNotFound if the parent comment does not exist.
-func (r *Store) Put(ctx context.Context, n NewComment) (Comment, error) {
-	c := putComment{
+func (s *Store) Put(ctx context.Context, n NewComment) (Comment, error) {
+	cmd := putComment{
 		Video: n.Video, ReplyTo: n.ReplyTo, Who: n.Author.key(), Host: n.Author.host(), Name: n.Author.Name, Display: truncate(n.Author.Display, maxDisplay),
 		Text: n.Text, Held: n.Held, URL: n.URL, Origin: n.Origin,
 	}
 	if !n.At.IsZero() {
-		c.At = n.At.UnixMilli()
+		cmd.At = n.At.UnixMilli()
 	}
 	if len(n.Activity) <= maxActivitySize {
-		c.Letter = n.Activity
+		cmd.Letter = n.Activity
 	}
-	if !n.Author.valid() || len(n.URL) > maxURL || (n.URL == "") != (c.Host == "") || n.Text == "" || utf8.RuneCountInString(n.Text) > MaxText {
+	if !n.Author.valid() || len(n.URL) > maxURL || (n.URL == "") != (cmd.Host == "") || n.Text == "" || utf8.RuneCountInString(n.Text) > MaxText {
 		return Comment{}, ErrInvalid
 	}
 	if n.URL != "" {
 		// Remote instances often resend a comment, so write only if something changed.
-		existing, err := r.CommentByURL(ctx, n.URL)
+		existing, err := s.CommentByURL(ctx, n.URL)
 		if err != nil && !errors.Is(err, ErrNotFound) {
 			return Comment{}, err
 		}
-		if err == nil && (existing.State == Deleted || existing.Text == n.Text && c.Letter == nil) {
+		if err == nil && (existing.State == Deleted || existing.Text == n.Text && cmd.Letter == nil) {
 			return existing, nil
 		}
 	}
-	return state.Do[Comment](ctx, r.proposer, c)
+	return state.Do[Comment](ctx, s.proposer, cmd)
 }
 
 // putComment inserts a comment, or updates a remote one. The Who field is the author's key (see
@@ -104,16 +104,16 @@ func (p putComment) Apply(tx *state.Tx) (any, error) {
 	}
 	thread := id
 	if p.ReplyTo != 0 {
-		to, err := commentBy(tx, `id = ? AND video = ?`, p.ReplyTo, p.Video)
+		parent, err := commentBy(tx, `id = ? AND video = ?`, p.ReplyTo, p.Video)
 		if err != nil {
 			return nil, err
 		}
-		thread = to.Thread
+		thread = parent.Thread
 	}
 	now := tx.Now().UnixMilli()
-	at := p.At
-	if at <= 0 || at > now {
-		at = now
+	createdAt := p.At
+	if createdAt <= 0 || createdAt > now {
+		createdAt = now
 	}
 	var url any
 	if p.URL != "" {
@@ -125,7 +125,7 @@ func (p putComment) Apply(tx *state.Tx) (any, error) {
 	}
 	if _, err := tx.Exec(`INSERT INTO remark (id, video, thread, reply_to, state, who, host, name, display, url, approval, created, updated, text)
 		VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, '', ?, ?, ?)`,
-		id, p.Video, thread, p.ReplyTo, status, p.Who, p.Host, p.Name, p.Display, url, at, at, p.Text); err != nil {
+		id, p.Video, thread, p.ReplyTo, status, p.Who, p.Host, p.Name, p.Display, url, createdAt, createdAt, p.Text); err != nil {
 		return nil, err
 	}
 	if err := p.storeActivity(tx, id); err != nil {
@@ -206,11 +206,11 @@ func (p putComment) checkLimits(tx *state.Tx) error {
 // Approve makes a held comment visible. For a local comment on a remote video, the approval
 // argument is the ID of the approving activity. For any other comment, it is "". Approve can return
 // ErrNotFound.
-func (r *Store) Approve(ctx context.Context, id int64, approval string) (Comment, error) {
+func (s *Store) Approve(ctx context.Context, id int64, approval string) (Comment, error) {
 	if len(approval) > maxURL {
 		return Comment{}, ErrInvalid
 	}
-	return state.Do[Comment](ctx, r.proposer, approveComment{id, approval})
+	return state.Do[Comment](ctx, s.proposer, approveComment{id, approval})
 }
 
 // approveComment makes a held comment visible.
@@ -230,8 +230,8 @@ func (a approveComment) Apply(tx *state.Tx) (any, error) {
 
 // Delete replaces a comment with a tombstone, which keeps the replies attached and stops the
 // comment from being stored again. Delete can return ErrNotFound.
-func (r *Store) Delete(ctx context.Context, id int64) (Comment, error) {
-	return state.Do[Comment](ctx, r.proposer, deleteComment{id})
+func (s *Store) Delete(ctx context.Context, id int64) (Comment, error) {
+	return state.Do[Comment](ctx, s.proposer, deleteComment{id})
 }
 
 // deleteComment replaces a comment with a tombstone.
@@ -255,11 +255,11 @@ func (d deleteComment) Apply(tx *state.Tx) (any, error) {
 // replies. If a tombstone's parent is also a tombstone, the replies move up to the parent, so that
 // the child tombstone can be removed.
 func pruneTombstones(tx *state.Tx) error {
-	old, err := queryRows(context.Background(), tx, state.Column[int64], `SELECT id FROM remark WHERE state = 2 ORDER BY updated DESC, id DESC LIMIT -1 OFFSET ?`, maxTombstones)
+	excessIDs, err := queryRows(context.Background(), tx, state.Column[int64], `SELECT id FROM remark WHERE state = 2 ORDER BY updated DESC, id DESC LIMIT -1 OFFSET ?`, maxTombstones)
 	if err != nil {
 		return err
 	}
-	for _, id := range old {
+	for _, id := range excessIDs {
 		if _, err := tx.Exec(`UPDATE remark SET reply_to = above.id FROM remark here JOIN remark above ON above.id = here.reply_to
 			WHERE remark.reply_to = ?1 AND here.id = ?1 AND above.state = 2`, id); err != nil {
 			return err
@@ -273,30 +273,30 @@ func pruneTombstones(tx *state.Tx) error {
 
 // DeleteByAuthor deletes all of an author's comments and ratings. For a local account, a trigger
 // does this when the account is deleted.
-func (r *Store) DeleteByAuthor(ctx context.Context, author Author) error {
-	known := false
-	if err := r.reader.Read(ctx, func(q state.Querier) (err error) {
-		known, err = state.Value[bool](ctx, q, "comments and ratings", `SELECT EXISTS (SELECT 1 FROM remark WHERE who = ?1) OR EXISTS (SELECT 1 FROM remark_rating WHERE who = ?1)`, author.key())
+func (s *Store) DeleteByAuthor(ctx context.Context, author Author) error {
+	hasContent := false
+	if err := s.reader.Read(ctx, func(q state.Querier) (err error) {
+		hasContent, err = state.Value[bool](ctx, q, "comments and ratings", `SELECT EXISTS (SELECT 1 FROM remark WHERE who = ?1) OR EXISTS (SELECT 1 FROM remark_rating WHERE who = ?1)`, author.key())
 		return err
-	}); err != nil || !known || author.key() == "" {
+	}); err != nil || !hasContent || author.key() == "" {
 		return err
 	}
-	_, err := state.Do[int64](ctx, r.proposer, forgetActor{author.key()})
+	_, err := state.Do[int64](ctx, s.proposer, forgetActor{author.key()})
 	return err
 }
 
 // ForgetNamed deletes the comments and ratings of everyone who commented under the given name,
 // which has the form "name" or "name@host". It returns the number of comments deleted.
-func (r *Store) ForgetNamed(ctx context.Context, name string) (n int, err error) {
-	var all []string
-	if err := r.reader.Read(ctx, func(q state.Querier) (err error) {
-		all, err = queryRows(ctx, q, state.Column[string], `SELECT DISTINCT who FROM remark WHERE name = ? AND who <> ''`, name)
+func (s *Store) ForgetNamed(ctx context.Context, name string) (n int, err error) {
+	var authors []string
+	if err := s.reader.Read(ctx, func(q state.Querier) (err error) {
+		authors, err = queryRows(ctx, q, state.Column[string], `SELECT DISTINCT who FROM remark WHERE name = ? AND who <> ''`, name)
 		return err
 	}); err != nil {
 		return 0, err
 	}
-	for _, author := range all {
-		count, err := state.Do[int64](ctx, r.proposer, forgetActor{author})
+	for _, author := range authors {
+		count, err := state.Do[int64](ctx, s.proposer, forgetActor{author})
 		if n += int(count); err != nil {
 			return n, err
 		}

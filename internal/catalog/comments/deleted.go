@@ -21,8 +21,8 @@ END;
 
 // FormerAuthor returns the local account that wrote a deleted comment. The deletion is federated on
 // behalf of that account. FormerAuthor returns "" if the author was remote or has been deleted.
-func (r *Store) FormerAuthor(ctx context.Context, id int64) (name string, err error) {
-	err = r.reader.Read(ctx, func(q state.Querier) error {
+func (s *Store) FormerAuthor(ctx context.Context, id int64) (name string, err error) {
+	err = s.reader.Read(ctx, func(q state.Querier) error {
 		exists, err := state.HasTable(ctx, q, "remark_former")
 		if exists {
 			name, err = state.Value[string](ctx, q, "comments and ratings", `SELECT coalesce((SELECT a.name FROM remark_former f JOIN account a ON a.id = f.account WHERE f.remark = ?), '')`, id)

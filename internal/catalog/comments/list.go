@@ -39,13 +39,13 @@ const (
 
 // Threads returns a page of a video's top-level comments, and their total number. A deleted comment
 // is included as long as its thread has visible replies.
-func (r *Store) Threads(ctx context.Context, video string, viewer Viewer, order Order, start, count int) (all []Comment, total int, err error) {
+func (s *Store) Threads(ctx context.Context, video string, viewer Viewer, order Order, start, count int) (all []Comment, total int, err error) {
 	const from = ` FROM remark r WHERE r.video = ?1 AND r.id = r.thread AND (` + visibleCondition + `
 		OR r.state = 2 AND EXISTS (SELECT 1 FROM remark a WHERE a.video = r.video AND a.thread = r.id AND a.state = 0))`
 	if count <= 0 {
 		count = defaultCount
 	}
-	err = r.reader.Read(ctx, func(q state.Querier) (err error) {
+	err = s.reader.Read(ctx, func(q state.Querier) (err error) {
 		if total, err = state.Value[int](ctx, q, "comments and ratings", `SELECT count(*)`+from, video, viewer.Moderates, viewer.Name); err != nil {
 			return err
 		}
@@ -60,14 +60,14 @@ func (r *Store) Threads(ctx context.Context, video string, viewer Viewer, order 
 // Thread returns the comments of a thread, starting with the top-level comment. Every reply comes
 // after its parent. Tombstones are included so that their replies have a parent. It returns
 // ErrNotFound if the thread does not exist.
-func (r *Store) Thread(ctx context.Context, video string, thread int64, viewer Viewer) (all []Comment, err error) {
+func (s *Store) Thread(ctx context.Context, video string, thread int64, viewer Viewer) (all []Comment, err error) {
 	err = ErrNotFound
-	if e := r.reader.Read(ctx, func(q state.Querier) error {
+	if readErr := s.reader.Read(ctx, func(q state.Querier) error {
 		all, err = queryComments(ctx, q, `SELECT `+columns+replyCountColumns+` FROM remark r WHERE r.video = ?1 AND (`+visibleCondition+` OR r.state = 2) AND r.thread = ?4
 			ORDER BY r.id LIMIT ?5`, video, viewer.Moderates, viewer.Name, thread, maxThreadComments)
 		return nil
-	}); e != nil {
-		return nil, e
+	}); readErr != nil {
+		return nil, readErr
 	}
 	if err == nil && (len(all) == 0 || all[0].ID != thread) {
 		return nil, ErrNotFound
@@ -101,7 +101,7 @@ type Listed struct {
 
 // List returns a page of comments for moderation, and the total number of matches. It omits deleted
 // comments.
-func (r *Store) List(ctx context.Context, f Filter) (all []Listed, total int, err error) {
+func (s *Store) List(ctx context.Context, f Filter) (all []Listed, total int, err error) {
 	conditions, args := []string{`r.state <> 2`}, []any{}
 	add := func(wanted bool, condition string, arg any) {
 		if wanted {
@@ -126,12 +126,12 @@ func (r *Store) List(ctx context.Context, f Filter) (all []Listed, total int, er
 	if f.Count <= 0 {
 		f.Count = defaultCount
 	}
-	err = r.reader.Read(ctx, func(q state.Querier) (err error) {
+	err = s.reader.Read(ctx, func(q state.Querier) (err error) {
 		if total, err = state.Value[int](ctx, q, "comments and ratings", `SELECT count(*)`+from, args...); err != nil {
 			return err
 		}
-		all, err = queryRows(ctx, q, func(s scanner) (l Listed, err error) {
-			l.Comment, err = scanComment(s, &l.VideoID, &l.VideoName, &l.Elsewhere)
+		all, err = queryRows(ctx, q, func(row scanner) (l Listed, err error) {
+			l.Comment, err = scanComment(row, &l.VideoID, &l.VideoName, &l.Elsewhere)
 			return l, err
 		}, `SELECT `+columns+`, 0, 0, v.id, v.name, v.privacy = 9`+from+order+fmt.Sprintf(` LIMIT %d OFFSET %d`, min(f.Count, maxCount), max(f.Start, 0)), args...)
 		return err
@@ -140,24 +140,24 @@ func (r *Store) List(ctx context.Context, f Filter) (all []Listed, total int, er
 }
 
 // Comment returns the comment with an ID, even if it is deleted, or ErrNotFound.
-func (r *Store) Comment(ctx context.Context, id int64) (Comment, error) {
-	return r.queryOne(ctx, `id = ?`, id)
+func (s *Store) Comment(ctx context.Context, id int64) (Comment, error) {
+	return s.queryOne(ctx, `id = ?`, id)
 }
 
 // CommentByURL returns the remote comment with an ActivityPub ID, or ErrNotFound.
-func (r *Store) CommentByURL(ctx context.Context, url string) (Comment, error) {
-	return r.queryOne(ctx, `url = ?`, url)
+func (s *Store) CommentByURL(ctx context.Context, url string) (Comment, error) {
+	return s.queryOne(ctx, `url = ?`, url)
 }
 
-func (r *Store) queryOne(ctx context.Context, where string, arg any) (Comment, error) {
-	return state.Find(ctx, r.reader, ErrNotFound, func(q state.Querier) (Comment, error) {
+func (s *Store) queryOne(ctx context.Context, where string, arg any) (Comment, error) {
+	return state.Find(ctx, s.reader, ErrNotFound, func(q state.Querier) (Comment, error) {
 		return queryComment(ctx, q, where, arg)
 	})
 }
 
 // Public returns a page of a video's visible comments, oldest first, and their total number.
-func (r *Store) Public(ctx context.Context, video string, start, count int) (all []Comment, total int, err error) {
-	err = r.reader.Read(ctx, func(q state.Querier) (err error) {
+func (s *Store) Public(ctx context.Context, video string, start, count int) (all []Comment, total int, err error) {
+	err = s.reader.Read(ctx, func(q state.Querier) (err error) {
 		if total, err = state.Value[int](ctx, q, "comments and ratings", `SELECT count(*) FROM remark WHERE video = ? AND state = 0`, video); err != nil {
 			return err
 		}
@@ -170,8 +170,8 @@ func (r *Store) Public(ctx context.Context, video string, start, count int) (all
 
 // Letter returns the raw ActivityPub activity that created a remote comment, exactly as received,
 // or nil if it is not stored.
-func (r *Store) Letter(ctx context.Context, id int64) (body []byte, err error) {
-	err = r.reader.Read(ctx, func(q state.Querier) error {
+func (s *Store) Letter(ctx context.Context, id int64) (body []byte, err error) {
+	err = s.reader.Read(ctx, func(q state.Querier) error {
 		err := q.QueryRowContext(ctx, `SELECT body FROM remark_letter WHERE remark = ?`, id).Scan(&body)
 		return state.RowError(err, "comment activity", nil)
 	})

@@ -30,21 +30,21 @@ type Change struct{ Before, After Rating }
 
 // Rate sets an author's rating of a video, replacing any earlier one. It can return ErrVideo or
 // ErrFull.
-func (r *Store) Rate(ctx context.Context, video string, author Author, v Value) (Change, error) {
-	return r.RateBy(ctx, video, author, v, "")
+func (s *Store) Rate(ctx context.Context, video string, author Author, v Value) (Change, error) {
+	return s.RateBy(ctx, video, author, v, "")
 }
 
 // RateBy is like Rate for a remote actor, with the ID of the rating's activity. If that activity
 // was undone before it arrived (see Retract), nothing changes.
-func (r *Store) RateBy(ctx context.Context, video string, author Author, v Value, activity string) (Change, error) {
+func (s *Store) RateBy(ctx context.Context, video string, author Author, v Value, activity string) (Change, error) {
 	if !author.valid() || v < Dislike || v > Like {
 		return Change{}, ErrInvalid
 	}
-	existing, err := r.RatingOf(ctx, video, author)
+	existing, err := s.RatingOf(ctx, video, author)
 	if err != nil || existing.Value == v {
 		return Change{existing, existing}, err
 	}
-	return state.Do[Change](ctx, r.proposer, putRating{video, author.key(), author.host(), v, activity})
+	return state.Do[Change](ctx, s.proposer, putRating{video, author.key(), author.host(), v, activity})
 }
 
 // putRating sets an author's rating of a video. The Who field is the author's key (see Author.key).
@@ -106,8 +106,8 @@ func (p putRating) Apply(tx *state.Tx) (any, error) {
 }
 
 // RatingOf returns an author's rating of a video.
-func (r *Store) RatingOf(ctx context.Context, video string, author Author) (Rating, error) {
-	return state.Get(ctx, r.reader, func(q state.Querier) (Rating, error) {
+func (s *Store) RatingOf(ctx context.Context, video string, author Author) (Rating, error) {
+	return state.Get(ctx, s.reader, func(q state.Querier) (Rating, error) {
 		return ratingOf(ctx, q, video, author.key())
 	})
 }
@@ -126,12 +126,12 @@ type Tally struct {
 
 // Tallies returns the counts of the videos with the given UUIDs. Videos that never had a comment or
 // rating are omitted.
-func (r *Store) Tallies(ctx context.Context, videos ...string) (map[string]Tally, error) {
+func (s *Store) Tallies(ctx context.Context, videos ...string) (map[string]Tally, error) {
 	all := make(map[string]Tally, len(videos))
 	if len(videos) == 0 {
 		return all, nil
 	}
-	err := r.reader.Read(ctx, func(q state.Querier) error {
+	err := s.reader.Read(ctx, func(q state.Querier) error {
 		clear(all)
 		for _, v := range videos {
 			var t Tally
@@ -151,8 +151,8 @@ func (r *Store) Tallies(ctx context.Context, videos ...string) (map[string]Tally
 
 // Count returns the number of comments on all videos, including held ones, and how many of them are
 // by local accounts.
-func (r *Store) Count(ctx context.Context) (all, local int, err error) {
-	err = r.reader.Read(ctx, func(q state.Querier) error { // anyone can request this, so it reads only indexes
+func (s *Store) Count(ctx context.Context) (all, local int, err error) {
+	err = s.reader.Read(ctx, func(q state.Querier) error { // anyone can request this, so it reads only indexes
 		return q.QueryRowContext(ctx, `SELECT n, n - (SELECT count(*) FROM remark WHERE host <> '')
 			FROM (SELECT (SELECT count(*) FROM remark) - (SELECT count(*) FROM remark WHERE state = 2) AS n)`).Scan(&all, &local)
 	})

@@ -11,19 +11,19 @@ import (
 // has not stored. objectID is the ID of the comment or of the rating's activity. Activities can
 // arrive in any order, so the record is kept for an hour in case the comment or rating arrives
 // later. Retract can return ErrInvalid.
-func (r *Store) Retract(ctx context.Context, author Author, objectID string) error {
+func (s *Store) Retract(ctx context.Context, author Author, objectID string) error {
 	if !author.valid() || author.URL == "" || objectID == "" || len(objectID) > maxURL {
 		return ErrInvalid
 	}
-	_, err := state.Do[int64](ctx, r.proposer, retract{author.URL, author.host(), objectID})
+	_, err := state.Do[int64](ctx, s.proposer, retract{author.URL, author.host(), objectID})
 	return err
 }
 
 // RetractedAt returns when Retract was first called for an ID, or the Unix epoch if there is no
 // record of that.
-func (r *Store) RetractedAt(ctx context.Context, author Author, id string) (time.Time, error) {
+func (s *Store) RetractedAt(ctx context.Context, author Author, id string) (time.Time, error) {
 	var at int64
-	err := r.reader.Read(ctx, func(q state.Querier) (err error) {
+	err := s.reader.Read(ctx, func(q state.Querier) (err error) {
 		at, err = state.Value[int64](ctx, q, "comments and ratings", `SELECT coalesce(max(at), 0) FROM remark_undone WHERE what = ? AND who = ?`, id, author.URL)
 		return err
 	})

@@ -117,9 +117,9 @@ func (j *Job) groups(ctx context.Context) (map[string]group, error) {
 				return err
 			}
 			found, err := state.List(ctx, q, "expiring rows", func(row state.Row) (g group, err error) {
-				var last int64
-				err = row.Scan(&g.lastID, &last)
-				g.table, g.newest = t, time.UnixMilli(last)
+				var newestMillis int64
+				err = row.Scan(&g.lastID, &newestMillis)
+				g.table, g.newest = t, time.UnixMilli(newestMillis)
 				return g, err
 			}, fmt.Sprintf(`SELECT max(id), max(%[2]s) FROM %[1]s WHERE %[3]s GROUP BY %[2]s / ?`, t.name, t.dateColumn, t.filter), day.Milliseconds())
 			if err != nil {

@@ -77,11 +77,11 @@ func (l *Library) Video(uuid string) (*catalog.Video, bool) {
 func (l *Library) lookup(uuid string) (*entry, error) {
 	index := l.catalog.Index()
 	l.mu.RLock()
-	v := l.cache[uuid]
+	cached := l.cache[uuid]
 	fresh := l.index == index
 	l.mu.RUnlock()
-	if fresh && v != nil {
-		return v, nil
+	if fresh && cached != nil {
+		return cached, nil
 	}
 	// Every state change invalidates the cache for all viewers at once, so they share one query. The
 	// index is in the key so that no request gets a result older than the state it has seen.
@@ -95,17 +95,17 @@ func (l *Library) lookup(uuid string) (*entry, error) {
 func (l *Library) load(uuid string, index uint64) (*entry, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 	defer cancel()
-	v := new(entry)
+	e := new(entry)
 	var err error
 	// The cutoff is read second, so that it is never older than the video's privacy setting.
-	if v.Video, err = l.catalog.Video(ctx, uuid); err == nil {
-		v.cutoff, err = l.catalog.Cutoff(ctx, v.UUID)
+	if e.Video, err = l.catalog.Video(ctx, uuid); err == nil {
+		e.cutoff, err = l.catalog.Cutoff(ctx, e.UUID)
 	}
 	// If no local video has the UUID, it may be the ID of a stream's rehearsal. A rehearsal takes
 	// precedence over a remote video, because a remote instance can choose any UUID.
-	if errors.Is(err, catalog.ErrNotFound) || err == nil && v.Remote != nil {
+	if errors.Is(err, catalog.ErrNotFound) || err == nil && e.Remote != nil {
 		if stream, streamErr := l.catalog.Video(ctx, string(catalog.RehearsalID(media.LiveID(uuid)))); streamErr == nil && stream.Live != nil {
-			v, err = &entry{Video: stream.Rehearsal()}, nil
+			e, err = &entry{Video: stream.Rehearsal()}, nil
 		}
 	}
 	if err != nil {
@@ -114,15 +114,15 @@ func (l *Library) load(uuid string, index uint64) (*entry, error) {
 		}
 		return nil, err
 	}
-	if v.UUID != uuid { // accept only one spelling, so that caches store each file once
+	if e.UUID != uuid { // accept only one spelling, so that caches store each file once
 		return nil, catalog.ErrNotFound
 	}
-	l.store(index, v)
-	return v, nil
+	l.store(index, e)
+	return e, nil
 }
 
 // store caches an entry that was read at the given index of the replicated state.
-func (l *Library) store(index uint64, v *entry) {
+func (l *Library) store(index uint64, e *entry) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
@@ -132,7 +132,7 @@ func (l *Library) store(index uint64, v *entry) {
 		l.index = index
 		clear(l.cache)
 	}
-	l.cache[v.UUID] = v
+	l.cache[e.UUID] = e
 }
 
 // Access is the result of an access check for media.
@@ -150,18 +150,18 @@ const (
 
 // Admit checks access to a video's media. The token argument is a media token, or "" for none.
 func (l *Library) Admit(id media.LiveID, token string) Access {
-	v, err := l.lookup(string(id))
+	e, err := l.lookup(string(id))
 	switch {
 	case err != nil && !errors.Is(err, catalog.ErrNotFound):
 		return Unavailable
-	case err != nil || v.Privacy == catalog.RemotePublic: // remote media is not served here
+	case err != nil || e.Privacy == catalog.RemotePublic: // remote media is not served here
 		return Unknown
-	case v.Privacy == catalog.Public || v.Privacy == catalog.Unlisted:
+	case e.Privacy == catalog.Public || e.Privacy == catalog.Unlisted:
 		return Open
 	case token == "":
 		return Forbidden
 	}
-	switch err := l.tokens.CheckMediaToken(context.Background(), &v.Video, token); {
+	switch err := l.tokens.CheckMediaToken(context.Background(), &e.Video, token); {
 	case err == nil:
 		return Admitted
 	case errors.Is(err, auth.ErrMediaTokenExpired):

@@ -34,14 +34,14 @@ func (s *Store) Issue(ctx context.Context, t catalog.NewToken) error {
 		return err
 	}
 	s.update(func(c *changes) {
-		var own []int
+		var userLoginIndexes []int
 		for i, l := range c.Logins {
 			if l.Credential.User == cred.User {
-				own = append(own, i)
+				userLoginIndexes = append(userLoginIndexes, i)
 			}
 		}
-		if len(own) >= maxLogins {
-			c.Logins = slices.Delete(c.Logins, own[0], own[0]+1)
+		if len(userLoginIndexes) >= maxLogins {
+			c.Logins = slices.Delete(c.Logins, userLoginIndexes[0], userLoginIndexes[0]+1)
 		}
 		c.Logins = append(c.Logins, login{Token: t, Credential: cred})
 	})
@@ -51,12 +51,12 @@ func (s *Store) Issue(ctx context.Context, t catalog.NewToken) error {
 
 // TokenByAccess is like Catalog.TokenByAccess, and includes uncommitted logins and logouts.
 func (s *Store) TokenByAccess(ctx context.Context, hash string) (catalog.Token, error) {
-	c := s.pending.Load()
-	i := c.loginIndex(hash)
+	pending := s.pending.Load()
+	i := pending.loginIndex(hash)
 	if i < 0 {
 		return s.Catalog.TokenByAccess(ctx, hash)
 	}
-	l := c.Logins[i]
+	l := pending.Logins[i]
 	if l.LoggedOut {
 		return catalog.Token{}, catalog.ErrNotFound
 	}

@@ -35,24 +35,24 @@ func (c *changes) releaseIndex(video string) int {
 
 // Event is like Catalog.Event, and includes an uncommitted Go live or return to rehearsal.
 func (s *Store) Event(ctx context.Context, uuid string) (catalog.Event, error) {
-	c := s.pending.Load() // load first, because Commit updates the catalog before it drops a release
-	e, err := s.Catalog.Event(ctx, uuid)
-	i := c.releaseIndex(uuid)
+	pending := s.pending.Load() // load first, because Commit updates the catalog before it drops a release
+	event, err := s.Catalog.Event(ctx, uuid)
+	i := pending.releaseIndex(uuid)
 	if err != nil || i < 0 {
-		return e, err
+		return event, err
 	}
-	valid, err := s.applies(ctx, c.Releases[i], e)
+	valid, err := s.applies(ctx, pending.Releases[i], event)
 	if valid {
-		e.Released = *c.Releases[i].Released
+		event.Released = *pending.Releases[i].Released
 	}
-	return e, err
+	return event, err
 }
 
 // applies reports whether r should override the stream's committed Event.Released. This requires
 // that no other broadcast has run since r was recorded. For Go live, the user's credential and the
 // stream's privacy and passwords must also be unchanged.
-func (s *Store) applies(ctx context.Context, r release, e catalog.Event) (bool, error) {
-	if r.Released == nil || !e.Rehearsal || !slices.Contains(r.Ended, e.LastBroadcast) {
+func (s *Store) applies(ctx context.Context, r release, event catalog.Event) (bool, error) {
+	if r.Released == nil || !event.Rehearsal || !slices.Contains(r.Ended, event.LastBroadcast) {
 		return false, nil
 	}
 	if !*r.Released {
@@ -72,8 +72,8 @@ func (s *Store) applies(ctx context.Context, r release, e catalog.Event) (bool, 
 // checked. It does nothing if the stream has rehearsals turned off. Without quorum, it affects
 // encoders on this node only.
 func (s *Store) SetReleased(ctx context.Context, v *catalog.Video, user int64, released bool) error {
-	e, err := s.Catalog.Event(ctx, v.UUID)
-	if err != nil || !e.Rehearsal {
+	event, err := s.Catalog.Event(ctx, v.UUID)
+	if err != nil || !event.Rehearsal {
 		return err
 	}
 	cred, _, err := s.credentialOf(ctx, user)
@@ -87,20 +87,20 @@ func (s *Store) SetReleased(ctx context.Context, v *catalog.Video, user int64, r
 			return err
 		}
 	}
-	s.updateRelease(v.UUID, e, func(r *release) { r.Released, r.By, r.Access = &released, cred, v.Access })
+	s.updateRelease(v.UUID, event, func(r *release) { r.Released, r.By, r.Access = &released, cred, v.Access })
 	return nil
 }
 
 // BroadcastEnded returns a stream to rehearsal after a broadcast whose end could not be committed,
 // as the catalog does when an end is committed.
 func (s *Store) BroadcastEnded(ctx context.Context, video, session string) error {
-	e, err := s.Catalog.Event(ctx, video)
-	if err != nil || !e.Rehearsal {
+	event, err := s.Catalog.Event(ctx, video)
+	if err != nil || !event.Rehearsal {
 		return err
 	}
-	s.updateRelease(video, e, func(r *release) {
+	s.updateRelease(video, event, func(r *release) {
 		r.Ended = append(slices.Clip(r.Ended), session)
-		if !e.Unattended {
+		if !event.Unattended {
 			r.Released = new(false)
 		}
 	})
@@ -109,11 +109,11 @@ func (s *Store) BroadcastEnded(ctx context.Context, video, session string) error
 
 // updateRelease applies change to a stream's pending release. It creates a new release if the
 // stream has none or the pending release is obsolete.
-func (s *Store) updateRelease(video string, e catalog.Event, change func(*release)) {
+func (s *Store) updateRelease(video string, event catalog.Event, change func(*release)) {
 	s.update(func(c *changes) {
-		r := release{Video: video, Ended: []string{e.LastBroadcast}}
+		r := release{Video: video, Ended: []string{event.LastBroadcast}}
 		if i := c.releaseIndex(video); i >= 0 {
-			if slices.Contains(c.Releases[i].Ended, e.LastBroadcast) {
+			if slices.Contains(c.Releases[i].Ended, event.LastBroadcast) {
 				r = c.Releases[i]
 			}
 			c.Releases = slices.Delete(c.Releases, i, i+1)
@@ -125,11 +125,11 @@ func (s *Store) updateRelease(video string, e catalog.Event, change func(*releas
 
 // commitRelease commits r, or logs that it no longer applies.
 func (s *Store) commitRelease(ctx context.Context, r release) error {
-	e, err := s.Catalog.Event(ctx, r.Video)
-	if err != nil || r.Released == nil || *r.Released == e.Released {
+	event, err := s.Catalog.Event(ctx, r.Video)
+	if err != nil || r.Released == nil || *r.Released == event.Released {
 		return err
 	}
-	valid, err := s.applies(ctx, r, e)
+	valid, err := s.applies(ctx, r, event)
 	if valid && !*r.Released { // a broadcast that runs on another node stays on the air
 		var v catalog.Video
 		v, err = s.Video(ctx, r.Video)

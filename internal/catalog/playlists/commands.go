@@ -68,11 +68,11 @@ func (c create) Apply(tx *state.Tx) (any, error) {
 // checkChannel returns ErrChannel for a public playlist without a channel, or for a channel of
 // another account.
 func checkChannel(tx *state.Tx, account, channel int64, privacy catalog.Privacy) error {
-	var own bool
-	if err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM channel WHERE id = ? AND account_id = ?)`, channel, account).Scan(&own); err != nil {
+	var ownsChannel bool
+	if err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM channel WHERE id = ? AND account_id = ?)`, channel, account).Scan(&ownsChannel); err != nil {
 		return fmt.Errorf("look up playlist channel: %w", err)
 	}
-	if channel != 0 && !own || channel == 0 && privacy == catalog.Public {
+	if channel != 0 && !ownsChannel || channel == 0 && privacy == catalog.Public {
 		return ErrChannel
 	}
 	return nil
@@ -222,24 +222,24 @@ type move struct {
 func (move) Kind() string { return "playlists.video.move/1" }
 
 func (m move) Apply(tx *state.Tx) (any, error) {
-	all, err := state.List(context.Background(), tx, "playlist order", state.Column[int64], `SELECT id FROM playlist_video WHERE playlist = ? ORDER BY place`, m.Playlist)
+	elementIDs, err := state.List(context.Background(), tx, "playlist order", state.Column[int64], `SELECT id FROM playlist_video WHERE playlist = ? ORDER BY place`, m.Playlist)
 	if err != nil {
 		return nil, err
 	}
-	if m.From < 1 || m.Count < 1 || m.After < 0 || m.From > len(all) || m.Count > len(all)-m.From+1 || m.After > len(all) {
+	if m.From < 1 || m.Count < 1 || m.After < 0 || m.From > len(elementIDs) || m.Count > len(elementIDs)-m.From+1 || m.After > len(elementIDs) {
 		return nil, ErrNotFound
 	}
-	first, last := m.From-1, m.From-1+m.Count
-	if m.After >= first && m.After <= last {
+	first, end := m.From-1, m.From-1+m.Count
+	if m.After >= first && m.After <= end {
 		return nil, nil // already in place
 	}
-	moved := slices.Clone(all[first:last])
-	rest := slices.Delete(slices.Clone(all), first, last)
-	to := m.After
-	if to > first {
-		to -= m.Count
+	moved := slices.Clone(elementIDs[first:end])
+	rest := slices.Delete(slices.Clone(elementIDs), first, end)
+	insertAt := m.After
+	if insertAt > first {
+		insertAt -= m.Count
 	}
-	for i, id := range slices.Insert(rest, to, moved...) {
+	for i, id := range slices.Insert(rest, insertAt, moved...) {
 		if _, err := tx.Exec(`UPDATE playlist_video SET place = ?1 WHERE id = ?2 AND place <> ?1`, i+1, id); err != nil {
 			return nil, err
 		}

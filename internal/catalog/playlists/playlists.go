@@ -61,11 +61,11 @@ func New(p state.Proposer, r state.Reader) *Playlists {
 
 // Create creates a playlist and returns it with its ID and UUID set. It can return ErrChannel or
 // ErrFull.
-func (p *Playlists) Create(ctx context.Context, n Playlist) (Playlist, error) {
-	n.UUID = uuid.NewString()
-	id, err := state.Do[int64](ctx, p.proposer, create{n.UUID, n.Account, n.Channel, sanitizeName(n.Name), sanitizeDescription(n.Description), n.Privacy})
-	n.ID = id
-	return n, err
+func (p *Playlists) Create(ctx context.Context, list Playlist) (Playlist, error) {
+	list.UUID = uuid.NewString()
+	id, err := state.Do[int64](ctx, p.proposer, create{list.UUID, list.Account, list.Channel, sanitizeName(list.Name), sanitizeDescription(list.Description), list.Privacy})
+	list.ID = id
+	return list, err
 }
 
 // sanitizeName and sanitizeDescription sanitize and truncate a name and a description.
@@ -141,8 +141,8 @@ func (p *Playlists) Get(ctx context.Context, ref string) (Playlist, error) {
 	id, err := strconv.ParseInt(ref, 10, 64)
 	if err != nil {
 		id = 0 // matches no playlist
-		if long, err := catalog.ParseShortUUID(ref); err == nil {
-			ref = long
+		if fullUUID, err := catalog.ParseShortUUID(ref); err == nil {
+			ref = fullUUID
 		}
 	}
 	return state.Find(ctx, p.reader, ErrNotFound, func(q state.Querier) (Playlist, error) {

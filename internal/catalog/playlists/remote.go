@@ -41,7 +41,7 @@ func (p putRemote) Apply(tx *state.Tx) (any, error) {
 	if strings.HasPrefix(strings.ToLower(p.UUID), watchLaterPrefix) {
 		return nil, ErrNotFound
 	}
-	var owned, taken, full bool
+	var ownerExists, uuidTaken, full bool
 	var id int64
 	err := tx.QueryRow(`SELECT playlist FROM playlist_elsewhere WHERE url = ?`, p.URL).Scan(&id)
 	if err != nil && !errors.Is(err, sql.ErrNoRows) {
@@ -50,11 +50,11 @@ func (p putRemote) Apply(tx *state.Tx) (any, error) {
 	if err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM account WHERE id = ?1 AND instr(name, '@') > 0) AND (?2 = 0 OR EXISTS (SELECT 1 FROM channel WHERE id = ?2 AND account_id = ?1)),
 		EXISTS (SELECT 1 FROM playlist WHERE uuid = ?3 AND id <> ?4),
 		?4 = 0 AND ((SELECT count(*) FROM playlist WHERE account = ?1) >= ?5 OR (SELECT count(*) FROM playlist_elsewhere) >= ?6)`,
-		p.Account, p.Channel, p.UUID, id, maxPerAccount, maxRemotePlaylists).Scan(&owned, &taken, &full); err != nil {
+		p.Account, p.Channel, p.UUID, id, maxPerAccount, maxRemotePlaylists).Scan(&ownerExists, &uuidTaken, &full); err != nil {
 		return nil, fmt.Errorf("look up playlist owner: %w", err)
 	}
 	switch {
-	case !owned || taken:
+	case !ownerExists || uuidTaken:
 		return nil, ErrNotFound
 	case full:
 		return nil, ErrFull
@@ -76,12 +76,12 @@ func (p putRemote) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	for position, v := range p.Videos[:min(len(p.Videos), maxVideos)] {
-		number, err := tx.NextID("playlist_video")
+		elementID, err := tx.NextID("playlist_video")
 		if err != nil {
 			return nil, err
 		}
 		if _, err := tx.Exec(`INSERT INTO playlist_video (id, playlist, video, place, start, stop) SELECT ?, ?, id, ?, ?, ? FROM video WHERE id = ?`,
-			number, id, position+1, v.Start, v.Stop, v.Video); err != nil {
+			elementID, id, position+1, v.Start, v.Stop, v.Video); err != nil {
 			return nil, err
 		}
 	}

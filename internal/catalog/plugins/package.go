@@ -85,19 +85,19 @@ func findManifest(files map[string][]byte) (string, error) {
 // collect copies the manifest's module, or its theme and assets, into p.Files, and validates them.
 // The root argument is the archive folder that contains the manifest.
 func (p *Package) collect(files map[string][]byte, root string) error {
-	entry := &p.Manifest.Module
+	mainFile := &p.Manifest.Module
 	if p.Manifest.Theme != "" {
-		entry = &p.Manifest.Theme
+		mainFile = &p.Manifest.Theme
 	}
-	*entry = cleanPath(*entry)
-	size, similar := 0, ""
+	*mainFile = cleanPath(*mainFile)
+	totalBytes, otherCaseName := 0, ""
 	for _, fullName := range slices.Sorted(maps.Keys(files)) {
 		name, inside := strings.CutPrefix(fullName, root)
-		if inside && strings.EqualFold(name, *entry) {
-			similar = name
+		if inside && strings.EqualFold(name, *mainFile) {
+			otherCaseName = name
 		}
 		isAsset := p.Manifest.Theme != "" && assetTypes[strings.ToLower(path.Ext(name))] != ""
-		if !inside || name != *entry && !isAsset {
+		if !inside || name != *mainFile && !isAsset {
 			continue
 		}
 		if !utf8.ValidString(name) {
@@ -110,17 +110,17 @@ func (p *Package) collect(files map[string][]byte, root string) error {
 			}
 		}
 		p.Files[name] = data
-		size += len(name) + len(data)
+		totalBytes += len(name) + len(data)
 	}
-	switch data, ok := p.Files[*entry]; {
-	case !ok && similar != "":
-		return refuse(ErrFile, "plugin.json names %.200q, but the file is %.200q. Names are case-sensitive.", *entry, similar)
+	switch data, ok := p.Files[*mainFile]; {
+	case !ok && otherCaseName != "":
+		return refuse(ErrFile, "plugin.json names %.200q, but the file is %.200q. Names are case-sensitive.", *mainFile, otherCaseName)
 	case !ok:
-		return refuse(ErrFile, "plugin.json names %.200q, but the archive has no such file. Links and hidden files are ignored.", *entry)
+		return refuse(ErrFile, "plugin.json names %.200q, but the archive has no such file. Links and hidden files are ignored.", *mainFile)
 	case len(bytes.TrimSpace(data)) == 0:
-		return refuse(ErrFile, "%.200q is empty.", *entry)
-	case size > maxInstalledSize:
-		return refuse(ErrTooLarge, "The plugin's files take %d KiB unpacked. The limit is %d KiB.", (size+1023)>>10, maxInstalledSize>>10)
+		return refuse(ErrFile, "%.200q is empty.", *mainFile)
+	case totalBytes > maxInstalledSize:
+		return refuse(ErrTooLarge, "The plugin's files take %d KiB unpacked. The limit is %d KiB.", (totalBytes+1023)>>10, maxInstalledSize>>10)
 	}
 	return nil
 }

@@ -54,7 +54,7 @@ var (
 type Store struct {
 	proposer state.Proposer
 	reader   state.Reader
-	owners   state.Reader
+	ownerReader   state.Reader
 }
 
 // New returns a Store for the replicated state.
@@ -64,40 +64,40 @@ func New(p state.Proposer, r state.Reader) *Store {
 
 // Get returns a channel's settings, or Default.
 func (s *Store) Get(ctx context.Context, channel int64) (Settings, error) {
-	p := Default
+	settings := Default
 	err := s.reader.Read(ctx, func(q state.Querier) error {
 		return q.QueryRowContext(ctx, `SELECT category, subcategory, audio_only FROM podcast WHERE channel_id = ?`, channel).
-			Scan(&p.Category, &p.Subcategory, &p.AudioOnly)
+			Scan(&settings.Category, &settings.Subcategory, &settings.AudioOnly)
 	})
 	if err = state.RowError(err, "podcast settings", nil); err != nil {
-		return p, err
+		return settings, err
 	}
-	err = s.owners.Read(ctx, func(q state.Querier) error {
-		return q.QueryRowContext(ctx, `SELECT email FROM podcast_owner WHERE channel_id = ?`, channel).Scan(&p.OwnerEmail)
+	err = s.ownerReader.Read(ctx, func(q state.Querier) error {
+		return q.QueryRowContext(ctx, `SELECT email FROM podcast_owner WHERE channel_id = ?`, channel).Scan(&settings.OwnerEmail)
 	})
-	return p, state.RowError(err, "podcast owner", nil)
+	return settings, state.RowError(err, "podcast owner", nil)
 }
 
 // Set replaces a channel's settings. The error is ErrCategory, ErrSubcategory, ErrEmail,
 // catalog.ErrNotFound, or state.ErrNotYet until all nodes support podcast settings.
-func (s *Store) Set(ctx context.Context, channel int64, p Settings) error {
-	i := slices.IndexFunc(Categories, func(c Category) bool { return c.Name == p.Category })
+func (s *Store) Set(ctx context.Context, channel int64, settings Settings) error {
+	i := slices.IndexFunc(Categories, func(c Category) bool { return c.Name == settings.Category })
 	if i < 0 {
 		return ErrCategory
 	}
-	if p.Subcategory != "" && !slices.Contains(Categories[i].Subcategories, p.Subcategory) {
+	if settings.Subcategory != "" && !slices.Contains(Categories[i].Subcategories, settings.Subcategory) {
 		return ErrSubcategory
 	}
-	if a, err := mail.ParseAddress(p.OwnerEmail); p.OwnerEmail != "" && (err != nil || a.Address != p.OwnerEmail) {
+	if a, err := mail.ParseAddress(settings.OwnerEmail); settings.OwnerEmail != "" && (err != nil || a.Address != settings.OwnerEmail) {
 		return ErrEmail
 	}
 	old, err := s.Get(ctx, channel)
 	if err != nil {
 		return err
 	}
-	var command state.Command = setV2{channel, p.Category, p.Subcategory, p.AudioOnly, p.OwnerEmail}
-	if p.OwnerEmail == "" && old.OwnerEmail == "" { // the older command also works during a rolling upgrade
-		command = set{channel, p.Category, p.Subcategory, p.AudioOnly}
+	var command state.Command = setV2{channel, settings.Category, settings.Subcategory, settings.AudioOnly, settings.OwnerEmail}
+	if settings.OwnerEmail == "" && old.OwnerEmail == "" { // the older command also works during a rolling upgrade
+		command = set{channel, settings.Category, settings.Subcategory, settings.AudioOnly}
 	}
 	_, err = s.proposer.Propose(ctx, command)
 	return err

@@ -49,7 +49,7 @@ type Watcher struct {
 	log      *slog.Logger
 	clockSet chan struct{}
 
-	last, lastSystem clock.Reading // the cluster's time and the system clock at the last check
+	lastCluster, lastSystem clock.Reading // the cluster's time and the system clock at the last check
 	earliest         clock.Reading // lower bound on the true time; an earlier clock must be confirmed
 	unconfirmedSince time.Time     // start of the dates that no time server has confirmed, or zero
 	rewindUntil      time.Time     // end of the current rewindWindow
@@ -62,9 +62,9 @@ type Watcher struct {
 func New(c Cluster, system *clock.Clock, earliest time.Time, log *slog.Logger) *Watcher {
 	w := &Watcher{
 		cluster: c, clock: system, log: log, clockSet: make(chan struct{}, 1),
-		last: clock.Read(c.Now), lastSystem: clock.Read(system.Now), earliest: clock.Read(func() time.Time { return earliest }),
+		lastCluster: clock.Read(c.Now), lastSystem: clock.Read(system.Now), earliest: clock.Read(func() time.Time { return earliest }),
 	}
-	w.unconfirmedSince = w.last.Wall.Add(time.Millisecond) // after the last stored change
+	w.unconfirmedSince = w.lastCluster.Wall.Add(time.Millisecond) // after the last stored change
 	return w
 }
 
@@ -99,16 +99,16 @@ func (w *Watcher) check(ctx context.Context) {
 	// A new leader's time also jumps while it applies the log, which is not a clock step.
 	wasLeading := w.leading
 	w.leading = w.cluster.Leads() && (wasLeading || w.cluster.Consistent(ctx) == nil)
-	now, system := clock.Read(w.cluster.Now), clock.Read(w.clock.Now)
+	clusterNow, systemNow := clock.Read(w.cluster.Now), clock.Read(w.clock.Now)
 	_, confirmed := w.clock.Confirmed() // call this last, so that it accounts for any step in the readings
-	if step := now.StepSince(w.last); step != 0 {
-		w.noteStep(now, step, wasLeading && w.leading)
+	if step := clusterNow.StepSince(w.lastCluster); step != 0 {
+		w.noteStep(clusterNow, step, wasLeading && w.leading)
 	}
 	// The system clock was set back to a time that is not before the known lower bound.
-	if system.StepSince(w.lastSystem) < 0 && system.StepSince(w.earliest) >= 0 {
+	if systemNow.StepSince(w.lastSystem) < 0 && systemNow.StepSince(w.earliest) >= 0 {
 		w.rewindUntil = time.Now().Add(rewindWindow)
 	}
-	w.last, w.lastSystem = now, system
+	w.lastCluster, w.lastSystem = clusterNow, systemNow
 
 	if !w.leading {
 		w.pending = nil
@@ -122,11 +122,11 @@ func (w *Watcher) check(ctx context.Context) {
 	}
 	// If the cluster's time agrees with a confirmed system clock, all dates so far are correct. If
 	// the system clock is behind and can be trusted, move the cluster's time back.
-	switch offset := system.StepSince(now); {
+	switch offset := systemNow.StepSince(clusterNow); {
 	case offset == 0 && confirmed:
-		w.unconfirmedSince, w.earliest = time.Time{}, now
-	case offset < 0 && w.leading && clock.Plausible(system.Wall) && (confirmed || time.Now().Before(w.rewindUntil)):
-		w.rewind(ctx, system, offset)
+		w.unconfirmedSince, w.earliest = time.Time{}, clusterNow
+	case offset < 0 && w.leading && clock.Plausible(systemNow.Wall) && (confirmed || time.Now().Before(w.rewindUntil)):
+		w.rewind(ctx, systemNow, offset)
 	}
 }
 
@@ -135,9 +135,9 @@ func (w *Watcher) noteStep(now clock.Reading, step time.Duration, leading bool) 
 	w.log.Warn("the clock jumped", "by", step.Round(time.Second), "to", now.Wall.UTC())
 	// The shift's date range stays empty unless this node, as the leader, has written unconfirmed
 	// dates. With an empty range, the shift moves only the dates of running broadcasts.
-	s := shift{From: math.MaxInt64, To: w.last.At(now).UnixMilli(), By: step.Milliseconds()}
+	s := shift{From: math.MaxInt64, To: w.lastCluster.At(now).UnixMilli(), By: step.Milliseconds()}
 	if w.unconfirmedSince.IsZero() || !leading {
-		w.unconfirmedSince = w.last.Wall
+		w.unconfirmedSince = w.lastCluster.Wall
 	} else {
 		s.From = w.unconfirmedSince.UnixMilli()
 	}
@@ -160,7 +160,7 @@ func (w *Watcher) rewind(ctx context.Context, system clock.Reading, offset time.
 		return
 	}
 	w.log.Warn("moved the cluster's time back to this node's clock", "by", offset.Round(time.Second))
-	w.last, w.unconfirmedSince = system, from.Add(offset)
+	w.lastCluster, w.unconfirmedSince = system, from.Add(offset)
 }
 
 func (w *Watcher) propose(ctx context.Context, s shift) error {

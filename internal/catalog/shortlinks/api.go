@@ -32,12 +32,12 @@ type shortLinkList struct {
 }
 
 // Operations implements api.Routes.
-func (s Routes) Operations() []api.Operation {
+func (routes Routes) Operations() []api.Operation {
 	const path = "/videos/{id}/links"
 	all := []api.Operation{
-		api.Handle(api.Operation{ID: "listShortLinks", Method: "GET", Path: path, Summary: "List a video's short links."}, s.list),
-		api.Handle(api.Operation{ID: "addShortLink", Method: "POST", Path: path, Summary: "Add a short link to a video."}, s.add),
-		api.Handle(api.Operation{ID: "deleteShortLink", Method: "DELETE", Path: path + "/{name}", Summary: "Remove a short link."}, s.remove),
+		api.Handle(api.Operation{ID: "listShortLinks", Method: "GET", Path: path, Summary: "List a video's short links."}, routes.list),
+		api.Handle(api.Operation{ID: "addShortLink", Method: "POST", Path: path, Summary: "Add a short link to a video."}, routes.add),
+		api.Handle(api.Operation{ID: "deleteShortLink", Method: "DELETE", Path: path + "/{name}", Summary: "Remove a short link."}, routes.remove),
 	}
 	for i := range all {
 		all[i].Subject, all[i].Access = api.VideoSubject, api.Owner
@@ -45,8 +45,8 @@ func (s Routes) Operations() []api.Operation {
 	return all
 }
 
-func (s Routes) list(c *api.Call, _, _ *api.None) (shortLinkList, error) {
-	links, err := s.Store.List(c.Context(), c.Video.ID)
+func (routes Routes) list(c *api.Call, _, _ *api.None) (shortLinkList, error) {
+	links, err := routes.Store.List(c.Context(), c.Video.ID)
 	reply := shortLinkList{Links: []shortLink{}}
 	for _, l := range links {
 		reply.Links = append(reply.Links, shortLink{l.Name, Prefix + l.Name, l.Opens(c.Video.Privacy)})
@@ -54,18 +54,18 @@ func (s Routes) list(c *api.Call, _, _ *api.None) (shortLinkList, error) {
 	return reply, err
 }
 
-func (s Routes) add(c *api.Call, _ *api.None, b *newShortLink) (shortLinkList, error) {
+func (routes Routes) add(c *api.Call, _ *api.None, b *newShortLink) (shortLinkList, error) {
 	if c.Video.Remote != nil {
 		return shortLinkList{}, catalog.ErrRemote
 	}
-	if err := s.Store.Add(c.Context(), &c.Video, Link(*b)); err != nil {
+	if err := routes.Store.Add(c.Context(), &c.Video, Link(*b)); err != nil {
 		return shortLinkList{}, err
 	}
-	return s.list(c, nil, nil)
+	return routes.list(c, nil, nil)
 }
 
-func (s Routes) remove(c *api.Call, _, _ *api.None) (api.None, error) {
-	return api.None{}, s.Store.Remove(c.Context(), c.Video.ID, c.Request.PathValue("name"))
+func (routes Routes) remove(c *api.Call, _, _ *api.None) (api.None, error) {
+	return api.None{}, routes.Store.Remove(c.Context(), c.Video.ID, c.Request.PathValue("name"))
 }
 
 // Redirect returns the handler of Pattern. It passes unknown names to notFound.

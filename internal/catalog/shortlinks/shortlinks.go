@@ -138,19 +138,19 @@ func (c add) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	var taken bool
-	var others, last int
+	var otherLinks, lastSeq int
 	err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM short_link WHERE name = ?1 AND video_id <> ?2), count(*), coalesce(max(seq), 0)
-		FROM short_link WHERE video_id = ?2 AND name <> ?1`, c.Name, c.Video).Scan(&taken, &others, &last)
+		FROM short_link WHERE video_id = ?2 AND name <> ?1`, c.Name, c.Video).Scan(&taken, &otherLinks, &lastSeq)
 	switch {
 	case err != nil:
 		return nil, err
 	case taken:
 		return nil, ErrTaken
-	case others >= maxLinks:
+	case otherLinks >= maxLinks:
 		return nil, ErrLimit
 	}
 	return nil, tx.Change(catalog.ErrNotFound, `INSERT OR REPLACE INTO short_link (name, video_id, any_privacy, seq) SELECT ?, id, ?, ? FROM video WHERE id = ?`,
-		c.Name, c.AnyPrivacy, last+1, c.Video)
+		c.Name, c.AnyPrivacy, lastSeq+1, c.Video)
 }
 
 // remove is the Raft command behind Store.Remove.

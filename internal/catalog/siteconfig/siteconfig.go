@@ -133,12 +133,12 @@ func (s *Store) read(ctx context.Context, name string) (text string, err error) 
 
 // write stores a setting. If the expected JSON is not nil, write returns ErrConflict unless the
 // setting still has that value.
-func (s *Store) write(ctx context.Context, name string, value any, old *string) error {
+func (s *Store) write(ctx context.Context, name string, value any, expectedJSON *string) error {
 	data, err := json.Marshal(value)
 	if err != nil {
 		return fmt.Errorf("encode %s setting: %w", name, err)
 	}
-	_, err = s.proposer.Propose(ctx, set{name, string(data), old})
+	_, err = s.proposer.Propose(ctx, set{name, string(data), expectedJSON})
 	return err
 }
 

@@ -62,25 +62,25 @@ func (c addPlays) Apply(tx *state.Tx) (any, error) {
 	if err := tx.RequireTable("play"); err != nil {
 		return nil, err
 	}
-	var video, last int64
-	if err := tx.QueryRow(`SELECT coalesce(max(id), 0) FROM video WHERE uuid = ?`, c.Stream).Scan(&video); err != nil || video == 0 {
+	var videoID, lastSeq int64
+	if err := tx.QueryRow(`SELECT coalesce(max(id), 0) FROM video WHERE uuid = ?`, c.Stream).Scan(&videoID); err != nil || videoID == 0 {
 		return nil, err
 	}
-	if err := tx.QueryRow(`SELECT coalesce(max(seq), 0) FROM play WHERE video_id = ?`, video).Scan(&last); err != nil {
+	if err := tx.QueryRow(`SELECT coalesce(max(seq), 0) FROM play WHERE video_id = ?`, videoID).Scan(&lastSeq); err != nil {
 		return nil, err
 	}
 	// If this command is a retry, its entries can only be among the last len(c.Plays) rows.
-	repeatsAfter := last - int64(len(c.Plays))
+	repeatsAfterSeq := lastSeq - int64(len(c.Plays))
 	for _, p := range c.Plays {
 		added, err := tx.Exec(`INSERT INTO play SELECT ?1, ?2, ?3, ?4, ?5, ?6, ?7, coalesce((SELECT id FROM session WHERE uuid = ?8), 0), ?9
 			WHERE NOT EXISTS (SELECT 1 FROM play WHERE video_id = ?1 AND seq > ?10 AND at = ?3 AND title = ?4 AND source = ?5)`,
-			video, last+1, p.At, p.Title, p.Source, p.Name, p.Listeners, p.Session, p.Position, repeatsAfter)
+			videoID, lastSeq+1, p.At, p.Title, p.Source, p.Name, p.Listeners, p.Session, p.Position, repeatsAfterSeq)
 		if err != nil {
 			return nil, err
 		}
-		last += added
+		lastSeq += added
 	}
-	_, err := tx.Exec(`DELETE FROM play WHERE video_id = ? AND seq <= ?`, video, last-maxPlays)
+	_, err := tx.Exec(`DELETE FROM play WHERE video_id = ? AND seq <= ?`, videoID, lastSeq-maxPlays)
 	return nil, err
 }
 

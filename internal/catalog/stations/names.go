@@ -39,7 +39,7 @@ func (s *Store) CheckName(ctx context.Context, id media.LiveID, mount string) (s
 	name, _, _ := SplitMount(mount)
 	// Reject a name that still ends in a suffix, because its mount point would be split
 	// differently.
-	if again, _, _ := SplitMount(name); again != name || !validName.MatchString(name) || reservedName.MatchString(name) {
+	if resplit, _, _ := SplitMount(name); resplit != name || !validName.MatchString(name) || reservedName.MatchString(name) {
 		return "", ErrName
 	}
 	owner, err := s.Named(ctx, name)
@@ -51,6 +51,6 @@ func (s *Store) CheckName(ctx context.Context, id media.LiveID, mount string) (s
 
 // Named returns the ID of the station with the given name, ignoring case, or "" if there is none.
 func (s *Store) Named(ctx context.Context, name string) (media.LiveID, error) {
-	all, err := s.load(ctx)
-	return all.names[strings.ToLower(name)], err
+	snap, err := s.load(ctx)
+	return snap.names[strings.ToLower(name)], err
 }

@@ -57,15 +57,15 @@ func (s *Store) Recent(ctx context.Context, id media.LiveID, n int) ([]Play, err
 // sequence.
 func (s *Store) Plays(ctx context.Context, id media.LiveID, from, to time.Time) iter.Seq2[Play, error] {
 	return func(yield func(Play, error) bool) {
-		for after := int64(0); ; {
+		for afterSeq := int64(0); ; {
 			page, err := s.queryPlays(ctx, `AND p.seq > ? AND p.at >= ? AND p.at < ? ORDER BY p.seq LIMIT ?`,
-				string(id), after, from.UnixMilli(), to.UnixMilli(), pageSize)
+				string(id), afterSeq, from.UnixMilli(), to.UnixMilli(), pageSize)
 			if err != nil {
 				yield(Play{}, err)
 				return
 			}
 			for _, p := range page {
-				if after = p.seq; !yield(p, nil) {
+				if afterSeq = p.seq; !yield(p, nil) {
 					return
 				}
 			}

@@ -42,8 +42,8 @@ type login struct {
 // Login looks up a presenter by password, and returns their name and their stream's key. Both are
 // empty if the password is unknown.
 func (s *Store) Login(ctx context.Context, password string) (name, key string, err error) {
-	all, err := s.load(ctx)
-	l, ok := all.logins[Presenter{Password: password}.ID()]
+	snap, err := s.load(ctx)
+	l, ok := snap.logins[Presenter{Password: password}.ID()]
 	if !ok || subtle.ConstantTimeCompare([]byte(l.Password), []byte(password)) != 1 {
 		return "", "", err
 	}
@@ -52,8 +52,8 @@ func (s *Store) Login(ctx context.Context, password string) (name, key string, e
 
 // HasPresenters reports whether any stream has a presenter.
 func (s *Store) HasPresenters(ctx context.Context) (bool, error) {
-	all, err := s.load(ctx)
-	return len(all.logins) > 0, err
+	snap, err := s.load(ctx)
+	return len(snap.logins) > 0, err
 }
 
 // AddPresenter creates a presenter with a new password.

@@ -146,7 +146,7 @@ func (s *Schedule) At(t time.Time) *Airing {
 
 // Between returns the airings that overlap the time range [from, to], in order. An airing that ends
 // exactly at the start of the range is excluded. s may be nil.
-func (s *Schedule) Between(from, to time.Time) (all []Airing) {
+func (s *Schedule) Between(from, to time.Time) (airings []Airing) {
 	if s == nil || !clock.Plausible(from) {
 		return nil
 	}
@@ -166,12 +166,12 @@ func (s *Schedule) Between(from, to time.Time) (all []Airing) {
 			start, length := s.Slots[i].period()
 			a := Airing{&s.Slots[i], firstReached(midnight.Add(start), zone), firstReached(midnight.Add(start+length), zone)}
 			if a.End.After(a.Start) && a.End.After(from) && !a.Start.After(to) {
-				all = append(all, a)
+				airings = append(airings, a)
 			}
 		}
 	}
-	slices.SortFunc(all, func(a, b Airing) int { return a.Start.Compare(b.Start) })
-	return all
+	slices.SortFunc(airings, func(a, b Airing) int { return a.Start.Compare(b.Start) })
+	return airings
 }
 
 // firstReached returns the first instant at which the zone's clock has reached a local time. The

@@ -78,42 +78,42 @@ func New(p state.Proposer, r state.Reader) *Store {
 
 // Get returns a stream's settings.
 func (s *Store) Get(ctx context.Context, id media.LiveID) (Stream, error) {
-	all, err := s.load(ctx)
-	return all.streams[id], err
+	snap, err := s.load(ctx)
+	return snap.streams[id], err
 }
 
 // load returns the current snapshot, which is cached. The result is not nil, even with an error.
 func (s *Store) load(ctx context.Context) (*snapshot, error) {
 	index := s.reader.Index()
 	s.mu.Lock()
-	all := s.cached
+	snap := s.cached
 	s.mu.Unlock()
-	if all != nil && all.index == index {
-		return all, nil
+	if snap != nil && snap.index == index {
+		return snap, nil
 	}
-	all = &snapshot{index, map[media.LiveID]Stream{}, map[string]media.LiveID{}, map[string]login{}}
+	snap = &snapshot{index, map[media.LiveID]Stream{}, map[string]media.LiveID{}, map[string]login{}}
 	entries, err := s.settings.List(ctx, "")
 	for _, e := range entries {
-		err = errors.Join(err, all.add(e))
+		err = errors.Join(err, snap.add(e))
 	}
 	if err == nil {
 		s.mu.Lock()
-		s.cached = all
+		s.cached = snap
 		s.mu.Unlock()
 	}
-	return all, err
+	return snap, err
 }
 
 // add adds one stream setting to the snapshot. It ignores the settings of other features.
-func (all *snapshot) add(e streamconfig.Entry) (err error) {
-	stream := all.streams[e.Stream]
+func (snap *snapshot) add(e streamconfig.Entry) (err error) {
+	stream := snap.streams[e.Stream]
 	switch {
 	case e.Name == StationSetting:
 		stream.Station = new(Settings)
 		err = e.Decode(stream.Station)
 		// If two requests took a name at the same moment, the older stream keeps the name.
-		if name := strings.ToLower(stream.Station.Name); name != "" && all.names[name] == "" {
-			all.names[name] = e.Stream
+		if name := strings.ToLower(stream.Station.Name); name != "" && snap.names[name] == "" {
+			snap.names[name] = e.Stream
 		}
 	case e.Name == ScheduleSetting:
 		stream.Schedule = new(Schedule)
@@ -124,10 +124,10 @@ func (all *snapshot) add(e streamconfig.Entry) (err error) {
 		var p Presenter
 		err = e.Decode(&p)
 		stream.Presenters = append(stream.Presenters, p)
-		all.logins[p.ID()] = login{p, e.Key}
+		snap.logins[p.ID()] = login{p, e.Key}
 	default:
 		return nil
 	}
-	all.streams[e.Stream] = stream
+	snap.streams[e.Stream] = stream
 	return err
 }

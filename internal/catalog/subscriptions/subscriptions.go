@@ -87,13 +87,13 @@ func (p putSubscription) Apply(tx *state.Tx) (any, error) {
 // checkLimits returns an error if the user or the local channel does not exist, or if a new
 // subscription would exceed a limit.
 func (p putSubscription) checkLimits(tx *state.Tx) error {
-	var exists, subscribed, full, instanceFull bool
+	var exists, subscribed, userFull, instanceFull bool
 	if err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM user WHERE id = ?1) AND (?3 <> '' OR EXISTS (SELECT 1 FROM channel WHERE name = ?2)),
 		EXISTS (SELECT 1 FROM subscription WHERE user = ?1 AND channel = ?2),
 		(SELECT count(*) FROM subscription WHERE user = ?1) >= ?4,
 		(SELECT count(*) FROM subscription) >= ?5 OR ?3 <> '' AND NOT EXISTS (SELECT 1 FROM subscription_elsewhere WHERE channel = ?2)
 			AND (SELECT count(*) FROM subscription_elsewhere) >= ?6`,
-		p.User, p.Channel, p.URL, maxPerUser, maxTotal, maxRemote).Scan(&exists, &subscribed, &full, &instanceFull); err != nil {
+		p.User, p.Channel, p.URL, maxPerUser, maxTotal, maxRemote).Scan(&exists, &subscribed, &userFull, &instanceFull); err != nil {
 		return fmt.Errorf("count subscriptions: %w", err)
 	}
 	switch {
@@ -101,7 +101,7 @@ func (p putSubscription) checkLimits(tx *state.Tx) error {
 		return ErrChannel
 	case subscribed:
 		return nil
-	case full:
+	case userFull:
 		return ErrFull
 	case instanceFull:
 		return ErrInstanceFull

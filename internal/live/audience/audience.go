@@ -75,28 +75,28 @@ func (a *Audience) Address(ip netip.Addr) Address {
 
 // Watch records a heartbeat and reports whether it is from a new viewer. A heartbeat that exceeds a
 // limit is ignored and counted in a metric.
-func (a *Audience) Watch(s Sign, at time.Time) (isNewViewer bool) {
+func (a *Audience) Watch(heartbeat Sign, at time.Time) (isNewViewer bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	at = a.advance(at)
 
-	key := a.key(s)
+	key := a.key(heartbeat)
 	v := a.viewers.find(key)
-	if !a.limiter.admit(s.From, v == nil, a.cfg.MaxPerAddress, a.cfg.MaxViewers) || v == nil && a.viewers.len() >= a.cfg.MaxViewers {
+	if !a.limiter.admit(heartbeat.From, v == nil, a.cfg.MaxPerAddress, a.cfg.MaxViewers) || v == nil && a.viewers.len() >= a.cfg.MaxViewers {
 		a.refused.Inc()
 		return false
 	}
 	if v == nil {
-		a.viewers.add(&viewer{key: key, video: s.Video, lastHeartbeat: at, position: s.Position, transport: s.Transport, counted: s.Counted || a.counted.has(key)})
+		a.viewers.add(&viewer{key: key, video: heartbeat.Video, lastHeartbeat: at, position: heartbeat.Position, transport: heartbeat.Transport, counted: heartbeat.Counted || a.counted.has(key)})
 		return true
 	}
-	v.addWatchTime(s.Position, at)
+	v.addWatchTime(heartbeat.Position, at)
 	a.viewers.renew(v, at)
-	a.viewers.setTransport(v, s.Transport)
-	if !v.counted && v.countsAsView(s.Duration) {
+	a.viewers.setTransport(v, heartbeat.Transport)
+	if !v.counted && v.countsAsView(heartbeat.Duration) {
 		v.counted = true
 		a.counted.add(key, at, a.cfg.MaxViewers)
-		a.views[s.Video]++
+		a.views[heartbeat.Video]++
 	}
 	return false
 }
@@ -168,13 +168,13 @@ func (a *Audience) advance(at time.Time) time.Time {
 }
 
 // key returns the hash that identifies a viewer of a video.
-func (a *Audience) key(s Sign) uint64 {
+func (a *Audience) key(heartbeat Sign) uint64 {
 	type session struct {
 		video, name string
 		from        Address
 	}
-	if s.Session != "" {
-		s.From = 0 // a viewer may change networks
+	if heartbeat.Session != "" {
+		heartbeat.From = 0 // a viewer may change networks
 	}
-	return maphash.Comparable(a.seed, session{s.Video, s.Session, s.From})
+	return maphash.Comparable(a.seed, session{heartbeat.Video, heartbeat.Session, heartbeat.From})
 }

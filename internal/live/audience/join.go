@@ -13,7 +13,7 @@ import (
 // all of the heartbeats, because a timer per viewer would wake the process far more often.
 type joinedViewers struct {
 	mu      sync.Mutex          // acquired before Audience.mu
-	since   map[*Sign]time.Time // when each viewer joined, keyed by its heartbeat
+	joinedAt   map[*Sign]time.Time // when each viewer joined, keyed by its heartbeat
 	stop    chan struct{}       // ends the goroutine, which runs while there are viewers
 	stopped chan struct{}
 }
@@ -25,11 +25,11 @@ func (a *Audience) Join(video string, t Transport, from netip.Addr) (release fun
 	j := &a.joined
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if len(j.since) == 0 {
-		j.since, j.stop, j.stopped = map[*Sign]time.Time{}, make(chan struct{}), make(chan struct{})
+	if len(j.joinedAt) == 0 {
+		j.joinedAt, j.stop, j.stopped = map[*Sign]time.Time{}, make(chan struct{}), make(chan struct{})
 		go a.generateHeartbeats(j.stop, j.stopped)
 	}
-	j.since[heartbeat] = now
+	j.joinedAt[heartbeat] = now
 	return func() { a.leave(heartbeat) }
 }
 
@@ -43,7 +43,7 @@ func (a *Audience) generateHeartbeats(stop <-chan struct{}, stopped chan<- struc
 		}
 		a.joined.mu.Lock()
 		now := time.Now()
-		for heartbeat, since := range a.joined.since {
+		for heartbeat, since := range a.joined.joinedAt {
 			heartbeat.Position = now.Sub(since)
 			a.Watch(*heartbeat, now)
 		}
@@ -56,10 +56,10 @@ func (a *Audience) generateHeartbeats(stop <-chan struct{}, stopped chan<- struc
 func (a *Audience) leave(heartbeat *Sign) {
 	j := &a.joined
 	j.mu.Lock()
-	delete(j.since, heartbeat)
-	last, stop, stopped := len(j.since) == 0, j.stop, j.stopped
+	delete(j.joinedAt, heartbeat)
+	wasLast, stop, stopped := len(j.joinedAt) == 0, j.stop, j.stopped
 	j.mu.Unlock()
-	if last {
+	if wasLast {
 		close(stop)
 		<-stopped
 	}

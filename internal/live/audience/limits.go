@@ -16,8 +16,8 @@ type addressCounts struct{ viewers, heartbeats int32 }
 // admit counts a heartbeat and reports whether it is within the limits. Once the table has
 // maxAddresses entries, new addresses are not tracked, and only the total viewer limit applies to
 // them.
-func (g *addressLimiter) admit(from Address, isNewViewer bool, maxPerAddress, maxAddresses int) bool {
-	seen, known := g.byAddress[from]
+func (l *addressLimiter) admit(from Address, isNewViewer bool, maxPerAddress, maxAddresses int) bool {
+	seen, known := l.byAddress[from]
 	if int(seen.heartbeats) >= maxPerAddress*heartbeatsPerWindow || isNewViewer && int(seen.viewers) >= maxPerAddress {
 		return false
 	}
@@ -25,16 +25,16 @@ func (g *addressLimiter) admit(from Address, isNewViewer bool, maxPerAddress, ma
 	if isNewViewer {
 		seen.viewers++
 	}
-	if known || len(g.byAddress) < maxAddresses {
-		g.byAddress[from] = seen
+	if known || len(l.byAddress) < maxAddresses {
+		l.byAddress[from] = seen
 	}
 	return true
 }
 
 // resetIfExpired starts a new window if the current one has ended.
-func (g *addressLimiter) resetIfExpired(at time.Time) {
-	if g.byAddress == nil || at.Sub(g.windowStart) >= limitWindow {
-		*g = addressLimiter{byAddress: map[Address]addressCounts{}, windowStart: at}
+func (l *addressLimiter) resetIfExpired(at time.Time) {
+	if l.byAddress == nil || at.Sub(l.windowStart) >= limitWindow {
+		*l = addressLimiter{byAddress: map[Address]addressCounts{}, windowStart: at}
 	}
 }
 
@@ -46,30 +46,30 @@ type countedSessions struct {
 	since             time.Time // start of the current generation
 }
 
-func (g *countedSessions) has(key uint64) bool {
-	_, inCurrent := g.current[key]
-	_, inPrevious := g.previous[key]
+func (c *countedSessions) has(key uint64) bool {
+	_, inCurrent := c.current[key]
+	_, inPrevious := c.previous[key]
 	return inCurrent || inPrevious
 }
 
 // add remembers a session. If the current generation is full, the previous generation is dropped
 // early.
-func (g *countedSessions) add(key uint64, at time.Time, limit int) {
-	if len(g.current) >= limit {
-		g.rotate(at)
+func (c *countedSessions) add(key uint64, at time.Time, limit int) {
+	if len(c.current) >= limit {
+		c.rotate(at)
 	}
-	g.current[key] = struct{}{}
+	c.current[key] = struct{}{}
 }
 
-func (g *countedSessions) expire(at time.Time) {
+func (c *countedSessions) expire(at time.Time) {
 	switch {
-	case g.current == nil, at.Sub(g.since) >= 2*viewDedupPeriod:
-		*g = countedSessions{current: map[uint64]struct{}{}, since: at}
-	case at.Sub(g.since) >= viewDedupPeriod:
-		g.rotate(at)
+	case c.current == nil, at.Sub(c.since) >= 2*viewDedupPeriod:
+		*c = countedSessions{current: map[uint64]struct{}{}, since: at}
+	case at.Sub(c.since) >= viewDedupPeriod:
+		c.rotate(at)
 	}
 }
 
-func (g *countedSessions) rotate(at time.Time) {
-	*g = countedSessions{current: map[uint64]struct{}{}, previous: g.current, since: at}
+func (c *countedSessions) rotate(at time.Time) {
+	*c = countedSessions{current: map[uint64]struct{}{}, previous: c.current, since: at}
 }

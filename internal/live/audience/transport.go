@@ -61,17 +61,17 @@ type videoTransport struct {
 	transport Transport
 }
 
-func (s *viewerList) countTransport(v *viewer, delta int) {
+func (l *viewerList) countTransport(v *viewer, delta int) {
 	key := videoTransport{v.video, v.transport}
-	if s.perTransport[key] += delta; s.perTransport[key] == 0 {
-		delete(s.perTransport, key)
+	if l.perTransport[key] += delta; l.perTransport[key] == 0 {
+		delete(l.perTransport, key)
 	}
 }
 
-func (s *viewerList) setTransport(v *viewer, t Transport) {
+func (l *viewerList) setTransport(v *viewer, t Transport) {
 	if v.transport != t {
-		s.countTransport(v, -1)
+		l.countTransport(v, -1)
 		v.transport = t
-		s.countTransport(v, 1)
+		l.countTransport(v, 1)
 	}
 }

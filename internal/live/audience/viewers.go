@@ -43,72 +43,72 @@ type viewerList struct {
 	peak           int // peak size since the maps were allocated
 }
 
-func (s *viewerList) reset() {
-	*s = viewerList{byKey: map[uint64]*viewer{}, perVideo: map[string]int{}, perTransport: map[videoTransport]int{}}
+func (l *viewerList) reset() {
+	*l = viewerList{byKey: map[uint64]*viewer{}, perVideo: map[string]int{}, perTransport: map[videoTransport]int{}}
 }
 
-func (s *viewerList) len() int { return len(s.byKey) }
+func (l *viewerList) len() int { return len(l.byKey) }
 
-func (s *viewerList) find(key uint64) *viewer { return s.byKey[key] }
+func (l *viewerList) find(key uint64) *viewer { return l.byKey[key] }
 
-func (s *viewerList) add(v *viewer) {
-	s.byKey[v.key] = v
-	s.perVideo[v.video]++
-	s.countTransport(v, 1)
-	s.peak = max(s.peak, len(s.byKey))
-	s.append(v)
+func (l *viewerList) add(v *viewer) {
+	l.byKey[v.key] = v
+	l.perVideo[v.video]++
+	l.countTransport(v, 1)
+	l.peak = max(l.peak, len(l.byKey))
+	l.append(v)
 }
 
 // renew records a heartbeat and moves the viewer to the end of the list. The time must not decrease
 // between calls.
-func (s *viewerList) renew(v *viewer, at time.Time) {
+func (l *viewerList) renew(v *viewer, at time.Time) {
 	v.lastHeartbeat = at
-	if v == s.newest {
+	if v == l.newest {
 		return
 	}
-	s.unlink(v)
-	s.append(v)
+	l.unlink(v)
+	l.append(v)
 }
 
 // expire removes the viewers whose last heartbeat was before the given time.
-func (s *viewerList) expire(cutoff time.Time) {
-	for v := s.oldest; v != nil && v.lastHeartbeat.Before(cutoff); v = s.oldest {
-		s.remove(v)
+func (l *viewerList) expire(cutoff time.Time) {
+	for v := l.oldest; v != nil && v.lastHeartbeat.Before(cutoff); v = l.oldest {
+		l.remove(v)
 	}
 	// Maps never shrink, so reallocate them after a large audience.
-	if len(s.byKey) == 0 && s.peak > 1000 {
-		s.reset()
+	if len(l.byKey) == 0 && l.peak > 1000 {
+		l.reset()
 	}
 }
 
-func (s *viewerList) remove(v *viewer) {
-	s.unlink(v)
-	delete(s.byKey, v.key)
-	if s.perVideo[v.video]--; s.perVideo[v.video] == 0 {
-		delete(s.perVideo, v.video)
+func (l *viewerList) remove(v *viewer) {
+	l.unlink(v)
+	delete(l.byKey, v.key)
+	if l.perVideo[v.video]--; l.perVideo[v.video] == 0 {
+		delete(l.perVideo, v.video)
 	}
-	s.countTransport(v, -1)
+	l.countTransport(v, -1)
 }
 
-func (s *viewerList) append(v *viewer) {
-	v.older, v.newer = s.newest, nil
-	if s.newest != nil {
-		s.newest.newer = v
+func (l *viewerList) append(v *viewer) {
+	v.older, v.newer = l.newest, nil
+	if l.newest != nil {
+		l.newest.newer = v
 	} else {
-		s.oldest = v
+		l.oldest = v
 	}
-	s.newest = v
+	l.newest = v
 }
 
-func (s *viewerList) unlink(v *viewer) {
+func (l *viewerList) unlink(v *viewer) {
 	if v.older != nil {
 		v.older.newer = v.newer
 	} else {
-		s.oldest = v.newer
+		l.oldest = v.newer
 	}
 	if v.newer != nil {
 		v.newer.older = v.older
 	} else {
-		s.newest = v.older
+		l.newest = v.older
 	}
 }

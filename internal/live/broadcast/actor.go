@@ -43,14 +43,14 @@ type actor struct {
 	transition chan struct{}
 
 	mu            sync.Mutex
-	live          Live // settings at the time the last encoder connected
+	settings          Live // settings at the time the last encoder connected
 	state         State
-	since         time.Time
+	stateChangedAt         time.Time
 	session       *Session // set while Running
 	epoch         media.Epoch
 	stream        *live.Stream  // nil before the first encoder
 	broadcastUUID string        // UUID of the current or last broadcast
-	started       time.Time     // when the broadcast started
+	startedAt       time.Time     // when the broadcast started
 	recording     Recording     // nil if not recording
 	runLimiter    windowLimiter // limits discontinuities; kept here so that reconnecting does not reset it
 	timer         *time.Timer   // for the grace period, the duration limit or endedRetention
@@ -77,14 +77,14 @@ type actor struct {
 
 func newActor(l *Lives, settings *Live) *actor {
 	return &actor{
-		id: settings.ID, lives: l, live: *settings, since: time.Now(),
+		id: settings.ID, lives: l, settings: *settings, stateChangedAt: time.Now(),
 		transition: make(chan struct{}, 1), vitals: vitals.New(), runLimiter: windowLimiter{limit: maxRuns, window: runsWindow},
 	}
 }
 
 func (a *actor) status() Status {
 	a.mu.Lock()
-	s := Status{Live: a.live, State: a.state, Since: a.since, Session: a.broadcastUUID, Started: a.started}
+	s := Status{Live: a.settings, State: a.state, Since: a.stateChangedAt, Session: a.broadcastUUID, Started: a.startedAt}
 	if a.session != nil {
 		s.Encoder, s.Protocol = a.session.request.Encoder, a.session.request.Protocol
 		s.Fallback, s.SourceName = a.session.request.Fallback, cmp.Or(a.session.presenter, a.session.program)
@@ -106,7 +106,7 @@ func (a *actor) status() Status {
 func (a *actor) liveName() string {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.live.Name
+	return a.settings.Name
 }
 
 // allowRun counts a discontinuity within a session, and reports whether the stream is still within
@@ -144,7 +144,7 @@ func (a *actor) publish(ctx context.Context, settings *Live, r Request) (*Sessio
 	now := time.Now()
 	var (
 		epoch media.Epoch
-		at    media.Position
+		claimedPosition    media.Position
 		open  OpenBroadcast
 
 		uncommitted bool
@@ -152,7 +152,7 @@ func (a *actor) publish(ctx context.Context, settings *Live, r Request) (*Sessio
 		group errgroup.Group // two independent writes, which can share a disk sync
 	)
 	group.Go(func() (err error) {
-		epoch, at, err = a.claim(ctx, settings, r.Fallback)
+		epoch, claimedPosition, err = a.claim(ctx, settings, r.Fallback)
 		return err
 	})
 	group.Go(func() (err error) {
@@ -173,14 +173,14 @@ func (a *actor) publish(ctx context.Context, settings *Live, r Request) (*Sessio
 			return nil, err
 		}
 	}
-	stream, from := a.openStream(ctx, at)
-	if from.Discontinuity && (open.created || stream.Info().Ended) {
-		from = a.dropPreviousBroadcast(ctx, stream, from)
+	stream, startPosition := a.openStream(ctx, claimedPosition)
+	if startPosition.Discontinuity && (open.created || stream.Info().Ended) {
+		startPosition = a.dropPreviousBroadcast(ctx, stream, startPosition)
 	}
 	s := newSession(a, stream, epoch, r, settings.Limits)
 	s.presenter = settings.Presenter
-	s.resumed, s.omitted, s.claimedAt = !open.created && from.Discontinuity, at.Omitted, now
-	s.cutter = a.lives.NewCutter(a.id, epoch, from, output{s})
+	s.resumed, s.omitted, s.claimedAt = !open.created && startPosition.Discontinuity, claimedPosition.Omitted, now
+	s.cutter = a.lives.NewCutter(a.id, epoch, startPosition, output{s})
 	a.startRecording(ctx, &open, stream)
 
 	a.mu.Lock()
@@ -191,10 +191,10 @@ func (a *actor) publish(ctx context.Context, settings *Live, r Request) (*Sessio
 	if !a.state.IsOpen() {
 		a.vitals.ClearHistory()
 	}
-	a.live, a.stream, a.epoch, a.session = open.Live, stream, epoch, s
-	a.broadcastUUID, a.started = open.Session, open.Start
+	a.settings, a.stream, a.epoch, a.session = open.Live, stream, epoch, s
+	a.broadcastUUID, a.startedAt = open.Session, open.Start
 	a.uncommitted, a.standingIn, a.takenOver = uncommitted, false, false
-	a.hadNoMedia = from.PartTarget == 0 // the stream's first chunk sets the part target
+	a.hadNoMedia = startPosition.PartTarget == 0 // the stream's first chunk sets the part target
 	if !r.Fallback {                    // a fallback must not clear the encoder's health findings
 		a.vitals.Connected(now, lowerLimit(settings.Limits.BitRate, r.MaxBitRate))
 	}
@@ -203,15 +203,15 @@ func (a *actor) publish(ctx context.Context, settings *Live, r Request) (*Sessio
 	a.lives.Log.Info("encoder connected", "live", settings.Name, "epoch", epoch.String(), "protocol", r.Protocol, "encoder", r.Encoder,
 		"rehearsal", settings.RehearsalOf != "")
 	if a.lives.OnAir != nil {
-		a.lives.OnAir(Status{Live: a.live, State: Running, Since: a.since, Session: a.broadcastUUID, Started: a.started, FromRehearsal: r.previous != nil})
+		a.lives.OnAir(Status{Live: a.settings, State: Running, Since: a.stateChangedAt, Session: a.broadcastUUID, Started: a.startedAt, FromRehearsal: r.previous != nil})
 	}
 	return s, nil
 }
 
 // displaceEncoder disconnects the current encoder, or returns ErrKeyInUse if that encoder must not
 // be replaced.
-func (a *actor) displaceEncoder(ctx context.Context, settings *Live, fallback bool) error {
-	if fallback {
+func (a *actor) displaceEncoder(ctx context.Context, settings *Live, isFallback bool) error {
+	if isFallback {
 		return a.admitFallback(ctx)
 	}
 	old, err := a.currentSession()
@@ -254,9 +254,9 @@ func (a *actor) currentSession() (*Session, error) {
 // broadcast is not in the register yet.
 func (a *actor) beginBroadcast(ctx context.Context, settings *Live, now time.Time) (open OpenBroadcast, uncommitted bool, err error) {
 	a.mu.Lock()
-	open = OpenBroadcast{Session: a.broadcastUUID, Live: *settings, Start: a.started}
+	open = OpenBroadcast{Session: a.broadcastUUID, Live: *settings, Start: a.startedAt}
 	// The recording settings were fixed when the broadcast started.
-	open.Live.Record, open.Live.Keep = a.live.Record, a.live.Keep
+	open.Live.Record, open.Live.Keep = a.settings.Record, a.settings.Keep
 	isOpen := a.state == Running || a.state == Interrupted
 	uncommitted = a.uncommitted
 	a.mu.Unlock()
@@ -267,22 +267,22 @@ func (a *actor) beginBroadcast(ctx context.Context, settings *Live, now time.Tim
 }
 
 // openStream finds or creates the stream, and returns the position at which the new epoch starts.
-func (a *actor) openStream(ctx context.Context, at media.Position) (*live.Stream, media.Position) {
-	stream := a.lives.Hub.Open(a.id, at)
-	now := stream.Position()
+func (a *actor) openStream(ctx context.Context, claimed media.Position) (*live.Stream, media.Position) {
+	stream := a.lives.Hub.Open(a.id, claimed)
+	current := stream.Position()
 	if a.lives.cluster() == nil {
 		// If the stream is still in memory, its own position is more exact than the position in the
 		// claim.
-		return stream, now
+		return stream, current
 	}
-	if at.Segment > now.Segment && at.DiscontinuitySequence > now.DiscontinuitySequence {
+	if claimed.Segment > current.Segment && claimed.DiscontinuitySequence > current.DiscontinuitySequence {
 		// Other nodes have listed segments that this stream never saw. Drop the locally buffered
 		// segments, so that no sequence number decreases.
 		a.stopRecording(ctx)
 		a.lives.finishShadowRecording(ctx, a.id)
-		stream.Skip(at)
+		stream.Skip(claimed)
 	}
-	return stream, maxPosition(stream.Position(), at)
+	return stream, maxPosition(stream.Position(), claimed)
 }
 
 // dropPreviousBroadcast discards the stream's buffered media and returns the position at which the
@@ -298,20 +298,20 @@ func (a *actor) dropPreviousBroadcast(ctx context.Context, stream *live.Stream, 
 
 // startRecording starts a recording if the stream's settings require it and no recording is
 // running. A failure is only logged, so that the stream continues.
-func (a *actor) startRecording(ctx context.Context, o *OpenBroadcast, stream *live.Stream) {
+func (a *actor) startRecording(ctx context.Context, open *OpenBroadcast, stream *live.Stream) {
 	a.mu.Lock()
-	running := a.recording != nil
+	isRecording := a.recording != nil
 	limitEpoch(a.recording, math.MaxUint64) // remove the limit: the ingest node ends its own recording
 	a.mu.Unlock()
-	if running || !o.Live.Record || a.lives.Recorder == nil {
+	if isRecording || !open.Live.Record || a.lives.Recorder == nil {
 		return
 	}
-	r := a.lives.takeShadowRecording(a.id, o.Session)
+	r := a.lives.takeShadowRecording(a.id, open.Session)
 	limitEpoch(r, math.MaxUint64)
 	if r == nil {
 		var err error
-		if r, err = a.lives.Recorder.Record(ctx, stream, &o.Live, o.Session, stream.Position().Segment); err != nil {
-			a.lives.Log.Error("failed to start recording", "live", o.Live.Name, "error", err)
+		if r, err = a.lives.Recorder.Record(ctx, stream, &open.Live, open.Session, stream.Position().Segment); err != nil {
+			a.lives.Log.Error("failed to start recording", "live", open.Live.Name, "error", err)
 			return
 		}
 	}
@@ -321,9 +321,9 @@ func (a *actor) startRecording(ctx context.Context, o *OpenBroadcast, stream *li
 }
 
 // sessionEnded is called once when a session ends, after its last chunk.
-func (a *actor) sessionEnded(s *Session, d Departure) {
-	a.lives.sessionEnds.WithLabelValues(d.String()).Inc()
-	fallback := s.FallbackFollows()
+func (a *actor) sessionEnded(s *Session, departure Departure) {
+	a.lives.sessionEnds.WithLabelValues(departure.String()).Inc()
+	hasFallback := s.FallbackFollows()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.session != s {
@@ -332,22 +332,22 @@ func (a *actor) sessionEnded(s *Session, d Departure) {
 	now := time.Now()
 	a.session = nil
 	a.delivered.extend(s.delivered)
-	a.vitals.Departed(now, d != Lost)
-	a.sourceLost = d == Lost
-	a.lives.Log.Info("encoder disconnected", "live", a.live.Name, "epoch", s.epoch.String(), "departure", d.String(),
-		"lasted", now.Sub(a.since).Round(time.Second))
+	a.vitals.Departed(now, departure != Lost)
+	a.sourceLost = departure == Lost
+	a.lives.Log.Info("encoder disconnected", "live", a.settings.Name, "epoch", s.epoch.String(), "departure", departure.String(),
+		"lasted", now.Sub(a.stateChangedAt).Round(time.Second))
 	s.stream.Interrupt(s.epoch)
 	a.setState(Interrupted)
 	if s.paused {
-		a.pausedAt = a.since
+		a.pausedAt = a.stateChangedAt
 	}
 	switch {
 	case a.stopped, a.takenOver:
-	case a.live.RehearsalOf != "":
+	case a.settings.RehearsalOf != "":
 		a.scheduleEnd(0, reasonCleanStop)
-	case fallback:
+	case hasFallback:
 		a.scheduleEnd(max(a.lives.Config.Grace, fallbackGrace), reasonLost)
-	case d == Goodbye:
+	case departure == Goodbye:
 		a.scheduleEnd(0, reasonCleanStop)
 	default:
 		a.scheduleEnd(a.lives.Config.Grace, reasonLost)
@@ -395,19 +395,19 @@ func (a *actor) resumeAfterRestart(o *OpenBroadcast) {
 	defer a.mu.Unlock()
 	a.awaitEncoder(o)
 	a.sourceLost = true
-	a.lives.Log.Info("recovered open broadcast; waiting for the encoder to reconnect", "live", a.live.Name, "grace", a.lives.Config.Grace)
+	a.lives.Log.Info("recovered open broadcast; waiting for the encoder to reconnect", "live", a.settings.Name, "grace", a.lives.Config.Grace)
 }
 
 // awaitEncoder puts a broadcast into the Interrupted state, as if its encoder had just been lost,
 // and schedules its end. The caller must hold a.mu.
 func (a *actor) awaitEncoder(o *OpenBroadcast) {
-	a.live, a.hadNoMedia = o.Live, false
-	a.broadcastUUID, a.started = o.Session, o.Start
+	a.settings, a.hadNoMedia = o.Live, false
+	a.broadcastUUID, a.startedAt = o.Session, o.Start
 	a.setState(Interrupted)
 	a.scheduleEnd(a.reconnectTimeout(), reasonLost)
 }
 
-func (a *actor) setState(s State) { a.state, a.since = s, time.Now() }
+func (a *actor) setState(s State) { a.state, a.stateChangedAt = s, time.Now() }
 
 // disconnectEncoder disconnects the encoder, if there is one.
 func (a *actor) disconnectEncoder() {

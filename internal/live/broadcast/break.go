@@ -68,16 +68,16 @@ func (a *actor) extendBreak(reason string) bool {
 	if a.lives.isPaused(a.broadcastUUID) {
 		a.pausedAt = time.Now()
 	}
-	remaining := timeout - time.Since(a.since)
+	remaining := timeout - time.Since(a.stateChangedAt)
 	// If the broadcast was paused after the encoder left, count from the end of the pause instead.
-	if !a.pausedAt.Before(a.since) {
+	if !a.pausedAt.Before(a.stateChangedAt) {
 		remaining = max(timeout, resumeTimeout) - time.Since(a.pausedAt)
 	}
 	if err != nil {
 		remaining = absencePollInterval // check again later, because ending a broadcast cannot be undone
 	}
-	if limit := a.live.Limits.Duration; limit > 0 {
-		remaining = min(remaining, time.Until(a.started.Add(limit)))
+	if limit := a.settings.Limits.Duration; limit > 0 {
+		remaining = min(remaining, time.Until(a.startedAt.Add(limit)))
 	}
 	if remaining <= 0 {
 		return false

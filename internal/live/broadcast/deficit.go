@@ -18,29 +18,29 @@ type mediaTally struct {
 	mediaDuration   time.Duration
 }
 
-func (s *mediaTally) add(c *media.Chunk) {
+func (t *mediaTally) add(c *media.Chunk) {
 	now := time.Now()
-	if s.firstAt.IsZero() {
-		s.track, s.firstAt = c.Track, now
+	if t.firstAt.IsZero() {
+		t.track, t.firstAt = c.Track, now
 	}
-	if c.Track == s.track {
-		s.lastAt, s.mediaDuration = now, s.mediaDuration+c.Length()
+	if c.Track == t.track {
+		t.lastAt, t.mediaDuration = now, t.mediaDuration+c.Length()
 	}
 }
 
 // extend adds the media of the next session. After a pause of maxDeficit or more, the count starts
 // again.
-func (s *mediaTally) extend(next mediaTally) {
+func (t *mediaTally) extend(next mediaTally) {
 	switch {
 	case next.firstAt.IsZero():
 		return
-	case s.firstAt.IsZero(), next.firstAt.Sub(s.lastAt) >= maxDeficit:
-		*s = next
+	case t.firstAt.IsZero(), next.firstAt.Sub(t.lastAt) >= maxDeficit:
+		*t = next
 	default:
-		s.lastAt, s.mediaDuration = next.lastAt, s.mediaDuration+next.mediaDuration
+		t.lastAt, t.mediaDuration = next.lastAt, t.mediaDuration+next.mediaDuration
 	}
-	elapsed := s.lastAt.Sub(s.firstAt)
-	s.mediaDuration = min(max(s.mediaDuration, elapsed-maxDeficit), elapsed+maxDeficit)
+	elapsed := t.lastAt.Sub(t.firstAt)
+	t.mediaDuration = min(max(t.mediaDuration, elapsed-maxDeficit), elapsed+maxDeficit)
 }
 
 // MediaDeficit returns how far the media from a stream's earlier sessions has fallen behind real

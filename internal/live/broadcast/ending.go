@@ -35,9 +35,9 @@ func (a *actor) schedule(d time.Duration, f func()) {
 	t = time.AfterFunc(d, func() {
 		defer a.lives.background.Done()
 		a.mu.Lock()
-		due := a.timer == t && !a.stopped
+		isCurrent := a.timer == t && !a.stopped
 		a.mu.Unlock()
-		if due {
+		if isCurrent {
 			f()
 		}
 	})
@@ -67,8 +67,8 @@ func (a *actor) scheduleEnd(d time.Duration, reason string) {
 // The caller must hold a.mu.
 func (a *actor) scheduleDurationLimit() {
 	a.stopTimer()
-	if limit := a.live.Limits.Duration; limit > 0 {
-		remaining := time.Until(a.started.Add(limit))
+	if limit := a.settings.Limits.Duration; limit > 0 {
+		remaining := time.Until(a.startedAt.Add(limit))
 		if remaining <= 0 || remaining > limit {
 			remaining = limit // the clock is wrong here or on the node that started the broadcast
 		}
@@ -110,16 +110,16 @@ func (a *actor) end(ctx context.Context, reason string) error {
 	}
 	a.setState(Ended)
 	a.sourceLost = a.sourceLost && reason == reasonLost
-	settings, session, started, at := a.live, a.broadcastUUID, a.started, a.since
+	settings, session, started, endedAt := a.settings, a.broadcastUUID, a.startedAt, a.stateChangedAt
 	a.mu.Unlock()
 	if settings.RehearsalOf != "" {
 		a.lives.Log.Info("rehearsal ended", "live", settings.Name)
 	} else {
 		a.lives.broadcastEnds.WithLabelValues(reason).Inc()
-		a.lives.Log.Info("broadcast ended", "live", settings.Name, "reason", reason, "lasted", at.Sub(started).Round(time.Second))
+		a.lives.Log.Info("broadcast ended", "live", settings.Name, "reason", reason, "lasted", endedAt.Sub(started).Round(time.Second))
 	}
 
-	err := a.commitEnd(ctx, session, at)
+	err := a.commitEnd(ctx, session, endedAt)
 	retention := endedRetention
 	// If the encoder was rejected before it sent any media, keep the actor longer, so that the
 	// owner can still see the reason.
@@ -139,11 +139,11 @@ func (a *actor) end(ctx context.Context, reason string) error {
 // or the node gives up. Without quorum it journals the end instead. It returns ErrSuperseded if the
 // broadcast continues on another node.
 func (a *actor) commitEnd(ctx context.Context, session string, at time.Time) error {
-	o, err := a.finishWithRetry(ctx, session, at)
+	outcome, err := a.finishWithRetry(ctx, session, at)
 	if err != nil {
 		return err
 	}
-	o.Rejection, o.Empty = a.vitals.RejectionText(), a.neverStarted(&o)
+	outcome.Rejection, outcome.Empty = a.vitals.RejectionText(), a.neverStarted(&outcome)
 	start := time.Now()
 	backoff := retry.Backoff{Min: minBackoff, Max: maxBackoff}
 	for {
@@ -154,21 +154,21 @@ func (a *actor) commitEnd(ctx context.Context, session string, at time.Time) err
 			uncommitted := a.uncommitted
 			a.mu.Unlock()
 			if uncommitted {
-				return cmp.Or(a.journalEnd(o), err) // its recording will be merged into the other node's broadcast
+				return cmp.Or(a.journalEnd(outcome), err) // its recording will be merged into the other node's broadcast
 			}
 			return err
 		}
 		if err == nil {
 			a.mu.Lock()
-			o.Epoch, o.Rehearsal = a.epoch, a.live.RehearsalOf != ""
+			outcome.Epoch, outcome.Rehearsal = a.epoch, a.settings.RehearsalOf != ""
 			a.mu.Unlock()
-			err = a.lives.Register.End(ctx, a.currentBroadcast(), o)
+			err = a.lives.Register.End(ctx, a.currentBroadcast(), outcome)
 		}
 		if err == nil || ctx.Err() != nil {
 			return err
 		}
 		noQuorum := errors.Is(err, state.ErrNoQuorum) || isQuorumError(err) && time.Since(start) > minTakeoverWait
-		if noQuorum && a.lives.cluster() != nil && a.journalEnd(o) == nil {
+		if noQuorum && a.lives.cluster() != nil && a.journalEnd(outcome) == nil {
 			if ended := a.lives.OnUncommittedEnd; ended != nil {
 				ended(ctx, a.id, session)
 			}
@@ -186,22 +186,22 @@ func (a *actor) commitEnd(ctx context.Context, session string, at time.Time) err
 // error or a full disk may be temporary. After that it returns an Outcome with the error, and the
 // files stay on disk.
 func (a *actor) finishWithRetry(ctx context.Context, session string, at time.Time) (Outcome, error) {
-	o := Outcome{At: at}
-	until := time.Now().Add(finishRetryTimeout)
+	outcome := Outcome{At: at}
+	deadline := time.Now().Add(finishRetryTimeout)
 	backoff := retry.Backoff{Min: minBackoff, Max: maxBackoff}
 	for {
 		var err error
-		if o.Recorded, err = a.finishOrRecover(ctx, session); err == nil {
-			return o, nil
+		if outcome.Recorded, err = a.finishOrRecover(ctx, session); err == nil {
+			return outcome, nil
 		}
-		if o.Recorded != nil || time.Now().After(until) {
+		if outcome.Recorded != nil || time.Now().After(deadline) {
 			a.lives.Log.Error("failed to finalize recording; keeping partial recording", "live", a.liveName(), "session", session, "error", err)
-			o.Error = "The recording could not be finalized: " + err.Error()
-			return o, nil
+			outcome.Error = "The recording could not be finalized: " + err.Error()
+			return outcome, nil
 		}
 		a.lives.Log.Warn("failed to finalize recording; retrying", "live", a.liveName(), "error", err)
 		if backoff.Wait(a.lives.workCtx) != nil {
-			return o, err // the broadcast is ended when the node next starts
+			return outcome, err // the broadcast is ended when the node next starts
 		}
 	}
 }
@@ -209,7 +209,7 @@ func (a *actor) finishWithRetry(ctx context.Context, session string, at time.Tim
 // finishOrRecover finishes the running recording, or recovers one that a previous process left.
 func (a *actor) finishOrRecover(ctx context.Context, session string) (*Recorded, error) {
 	a.mu.Lock()
-	r, isRecorded := a.recording, a.live.Record
+	r, isRecorded := a.recording, a.settings.Record
 	a.mu.Unlock()
 	switch {
 	case r != nil:
@@ -232,7 +232,7 @@ func (a *actor) finishRecording(ctx context.Context) {
 // stopRecording finishes the running recording, if there is one. The caller must hold a.transition.
 func (a *actor) stopRecording(ctx context.Context) {
 	a.mu.Lock()
-	r, name := a.recording, a.live.Name
+	r, name := a.recording, a.settings.Name
 	a.recording = nil
 	a.mu.Unlock()
 	if r == nil {

@@ -14,25 +14,25 @@ const keyframeWait = 10 * time.Second
 // claim. It happens at the next keyframe, and the encoder does not notice it.
 type epochSwitch struct {
 	epoch media.Epoch
-	at    media.Position // where the new epoch starts
-	since time.Time      // when the switch was requested
+	position    media.Position // where the new epoch starts
+	requestedAt time.Time      // when the switch was requested
 }
 
 // switchEpoch switches to a new epoch and a new cutter. It must run on the encoder's goroutine.
-func (s *Session) switchEpoch(n *epochSwitch) error {
-	s.pendingSwitch.CompareAndSwap(n, nil)
+func (s *Session) switchEpoch(pending *epochSwitch) error {
+	s.pendingSwitch.CompareAndSwap(pending, nil)
 	if err := s.cutter.Close(); err != nil {
 		return fmt.Errorf("flush final segment of epoch: %w", err)
 	}
-	s.epoch = n.epoch
-	s.cutter = s.actor.lives.NewCutter(s.actor.id, n.epoch, maxPosition(s.stream.Position(), n.at), output{s})
-	s.actor.lives.Log.Info("provisional stream confirmed by quorum", "live", s.Name(), "epoch", n.epoch.String())
+	s.epoch = pending.epoch
+	s.cutter = s.actor.lives.NewCutter(s.actor.id, pending.epoch, maxPosition(s.stream.Position(), pending.position), output{s})
+	s.actor.lives.Log.Info("provisional stream confirmed by quorum", "live", s.Name(), "epoch", pending.epoch.String())
 	return nil
 }
 
 // canSwitchAt reports whether the next epoch can start at u: a video keyframe, or any unit if there
 // is no video.
-func (s *Session) canSwitchAt(u *media.Unit, n *epochSwitch, now time.Time) bool {
+func (s *Session) canSwitchAt(u *media.Unit, pending *epochSwitch, now time.Time) bool {
 	if len(s.run.Tracks) == 0 {
 		return false // no run has started
 	}
@@ -43,23 +43,23 @@ func (s *Session) canSwitchAt(u *media.Unit, n *epochSwitch, now time.Time) bool
 			continue
 		}
 		if hasVideo = true; t.ID == u.Track {
-			return u.Independent() || now.Sub(n.since) > keyframeWait
+			return u.Independent() || now.Sub(pending.requestedAt) > keyframeWait
 		}
 	}
 	return !hasVideo
 }
 
 // switchAt starts the next epoch at u.
-func (s *Session) switchAt(u *media.Unit, n *epochSwitch) error {
-	if err := s.switchEpoch(n); err != nil {
+func (s *Session) switchAt(u *media.Unit, pending *epochSwitch) error {
+	if err := s.switchEpoch(pending); err != nil {
 		return err
 	}
 	if t := s.track(u.Track); t != nil {
 		s.shift = media.Ticks(u.DTS, t.Timescale)
 	}
-	b := s.run
-	b.Reason, b.Origin = "settled", b.Origin+s.shift
-	if err := s.cutter.Begin(b); err != nil {
+	begin := s.run
+	begin.Reason, begin.Origin = "settled", begin.Origin+s.shift
+	if err := s.cutter.Begin(begin); err != nil {
 		return fmt.Errorf("start segmenter: %w", err)
 	}
 	return nil

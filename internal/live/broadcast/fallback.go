@@ -40,7 +40,7 @@ func (l *Lives) IsLocal(id media.LiveID) bool {
 func (l *Lives) LocalStreams() (ids []media.LiveID) {
 	for _, a := range l.openActors() {
 		a.mu.Lock()
-		if a.live.RehearsalOf == "" {
+		if a.settings.RehearsalOf == "" {
 			ids = append(ids, a.id)
 		}
 		a.mu.Unlock()
@@ -72,7 +72,7 @@ func (l *Lives) NeedsFallback(id media.LiveID) bool {
 	return err == nil && (s == nil || s.stalled())
 }
 
-func (s *Session) hasSentMedia() bool { return s.lastUnit.Load() != 0 }
+func (s *Session) hasSentMedia() bool { return s.lastUnitNanos.Load() != 0 }
 
 // stalled reports whether the source has sent nothing for so long that it counts as absent.
 func (s *Session) stalled() bool {
@@ -107,16 +107,16 @@ func (a *actor) admitFallback(ctx context.Context) error {
 // node that already owns the stream may play the fallback.
 func (a *actor) claimForFallback(ctx context.Context, c Cluster) (media.Epoch, media.Position, error) {
 	a.mu.Lock()
-	last, standingIn, owner := a.epoch, a.standingIn, a.owner
+	lastEpoch, standingIn, owner := a.epoch, a.standingIn, a.owner
 	a.mu.Unlock()
 	if standingIn && owner != "" && !c.Dead(ctx, owner) {
 		return media.Epoch{}, media.Position{}, ErrFallbackNotNeeded
 	}
-	opts := Terms{May: requireNoEncoders}
-	if last.P == 0 { // the last claim was committed, not provisional
-		opts.Last = &last
+	terms := Terms{May: requireNoEncoders}
+	if lastEpoch.P == 0 { // the last claim was committed, not provisional
+		terms.Last = &lastEpoch
 	}
-	e, at, err := c.Take(ctx, a.id, opts) // claim the stream
+	e, at, err := c.Take(ctx, a.id, terms) // claim the stream
 	switch {
 	case errors.Is(err, errOwnerAlive), errors.Is(err, ErrSuperseded):
 		err = ErrFallbackNotNeeded

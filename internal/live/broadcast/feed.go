@@ -48,8 +48,8 @@ func (l *Lives) Connect(ctx context.Context, r Request) (*Feed, error) {
 	f.session.Store(s)
 	s.actor.mu.Lock()
 	defer s.actor.mu.Unlock()
-	if of := s.actor.live.RehearsalOf; of != "" {
-		f.stream, f.rehearsing = of, true
+	if publicID := s.actor.settings.RehearsalOf; publicID != "" {
+		f.stream, f.rehearsing = publicID, true
 	}
 	return f, nil
 }
@@ -113,7 +113,7 @@ func (f *Feed) moveIfDue(current *Session, u *media.Unit) error {
 // poll updates f.pendingMove. The register is read only during a rehearsal, so that a slow read
 // cannot delay a public broadcast.
 func (f *Feed) poll(current *Session, now time.Time) error {
-	var wanted bool
+	var shouldMove bool
 	if f.rehearsing {
 		ctx, cancel := context.WithTimeout(f.lives.workCtx, statusTimeout)
 		defer cancel()
@@ -122,15 +122,15 @@ func (f *Feed) poll(current *Session, now time.Time) error {
 			current.disconnect()
 			return ErrExpelled
 		}
-		wanted = err == nil && settings.RehearsalOf == ""
-	} else if wanted = current.actor.isPaused(); wanted && f.request.Fallback {
+		shouldMove = err == nil && settings.RehearsalOf == ""
+	} else if shouldMove = current.actor.isPaused(); shouldMove && f.request.Fallback {
 		current.disconnect()
 		return ErrExpelled
 	}
-	if !wanted {
+	if !shouldMove {
 		f.pendingMove = nil
 	} else if f.pendingMove == nil {
-		f.pendingMove = &epochSwitch{since: now}
+		f.pendingMove = &epochSwitch{requestedAt: now}
 	}
 	return nil
 }

@@ -34,7 +34,7 @@ type journal struct {
 
 	writeMu sync.Mutex // serializes changes, including their disk writes
 	mu      sync.Mutex
-	all     []journalEntry
+	entries     []journalEntry
 }
 
 func newJournal(dir string) *journal {
@@ -62,18 +62,18 @@ func (j *journal) load() error {
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.all = all
+	j.entries = all
 	return nil
 }
 
 // put adds or replaces a broadcast's entry. On success the entry is on disk.
-func (j *journal) put(p journalEntry) error {
+func (j *journal) put(entry journalEntry) error {
 	return j.update(func(all []journalEntry) []journalEntry {
-		if i := indexOfSession(all, p.Session); i >= 0 {
-			all[i] = p
+		if i := indexOfSession(all, entry.Session); i >= 0 {
+			all[i] = entry
 			return all
 		}
-		return append(all, p)
+		return append(all, entry)
 	})
 }
 
@@ -83,7 +83,7 @@ func (j *journal) drop(session string) error {
 		return nil
 	}
 	return j.update(func(all []journalEntry) []journalEntry {
-		return slices.DeleteFunc(all, func(p journalEntry) bool { return p.Session == session })
+		return slices.DeleteFunc(all, func(entry journalEntry) bool { return entry.Session == session })
 	})
 }
 
@@ -103,7 +103,7 @@ func (j *journal) update(f func([]journalEntry) []journalEntry) error {
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.all = all
+	j.entries = all
 	return nil
 }
 
@@ -111,12 +111,12 @@ func (j *journal) update(f func([]journalEntry) []journalEntry) error {
 func (j *journal) list() []journalEntry {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	return slices.Clone(j.all)
+	return slices.Clone(j.entries)
 }
 
 // listEnded returns the ended broadcasts of a stream, or of all streams if id is "".
 func (j *journal) listEnded(id media.LiveID) []journalEntry {
-	return slices.DeleteFunc(j.list(), func(p journalEntry) bool { return !p.Over || id != "" && p.Live.ID != id })
+	return slices.DeleteFunc(j.list(), func(entry journalEntry) bool { return !entry.Over || id != "" && entry.Live.ID != id })
 }
 
 func (j *journal) get(session string) (journalEntry, bool) {
@@ -129,10 +129,10 @@ func (j *journal) get(session string) (journalEntry, bool) {
 
 // ended reports whether the journal records a broadcast as ended.
 func (j *journal) ended(session string) bool {
-	p, ok := j.get(session)
-	return ok && p.Over
+	entry, ok := j.get(session)
+	return ok && entry.Over
 }
 
 func indexOfSession(all []journalEntry, session string) int {
-	return slices.IndexFunc(all, func(p journalEntry) bool { return p.Session == session })
+	return slices.IndexFunc(all, func(entry journalEntry) bool { return entry.Session == session })
 }

@@ -32,13 +32,13 @@ func (w *watcher) commitJournalAsync(now time.Time) {
 		if err != nil && !isQuorumError(err) && ctx.Err() == nil {
 			w.Log.Warn("failed to commit broadcast; retrying", "error", err)
 		}
-		for _, p := range w.journal.listEnded("") {
-			if p.Into == "" {
+		for _, entry := range w.journal.listEnded("") {
+			if entry.Into == "" {
 				continue
 			}
-			if err := w.mergeRecording(ctx, &p); err != nil && ctx.Err() == nil {
+			if err := w.mergeRecording(ctx, &entry); err != nil && ctx.Err() == nil {
 				// For example, the other broadcast is still being recorded here.
-				w.Log.Debug("cannot merge recordings yet", "session", p.Session, "into", p.Into, "error", err)
+				w.Log.Debug("cannot merge recordings yet", "session", entry.Session, "into", entry.Into, "error", err)
 			}
 		}
 	})
@@ -56,19 +56,19 @@ func (l *Lives) commitJournal(ctx context.Context, id media.LiveID) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	for _, p := range l.journal.listEnded(id) {
-		if p.Into != "" {
+	for _, entry := range l.journal.listEnded(id) {
+		if entry.Into != "" {
 			continue // commitJournalAsync merges its recording
 		}
-		dst, err := l.commitEntry(ctx, &p)
+		mergeTarget, err := l.commitEntry(ctx, &entry)
 		if err != nil {
 			return err
 		}
-		if dst == "" {
-			err = l.journal.drop(p.Session)
+		if mergeTarget == "" {
+			err = l.journal.drop(entry.Session)
 		} else {
-			p.Into = dst
-			err = l.journal.put(p)
+			entry.Into = mergeTarget
+			err = l.journal.put(entry)
 		}
 		if err != nil {
 			return err
@@ -79,8 +79,8 @@ func (l *Lives) commitJournal(ctx context.Context, id media.LiveID) error {
 
 // commitEntry commits an ended broadcast. If the broadcast turns out to be part of another
 // broadcast, commitEntry returns the other broadcast's UUID.
-func (l *Lives) commitEntry(ctx context.Context, p *journalEntry) (dst string, err error) {
-	p.Outcome.Epoch, p.Outcome.Rehearsal = p.Epoch, p.Live.RehearsalOf != ""
+func (l *Lives) commitEntry(ctx context.Context, entry *journalEntry) (mergeTarget string, err error) {
+	entry.Outcome.Epoch, entry.Outcome.Rehearsal = entry.Epoch, entry.Live.RehearsalOf != ""
 	c := l.cluster()
 	if c != nil {
 		timeoutCtx, cancel := context.WithTimeout(ctx, minTakeoverWait)
@@ -89,56 +89,56 @@ func (l *Lives) commitEntry(ctx context.Context, p *journalEntry) (dst string, e
 			return "", err
 		}
 	}
-	if p.Outcome.Rehearsal && !p.Opened {
+	if entry.Outcome.Rehearsal && !entry.Opened {
 		return "", nil // there is nothing to keep
 	}
-	if !p.Opened {
-		return l.openAndEnd(ctx, p)
+	if !entry.Opened {
+		return l.openAndEnd(ctx, entry)
 	}
 	if c != nil {
-		o, err := c.Owner(ctx, p.Live.ID)
+		owner, err := c.Owner(ctx, entry.Live.ID)
 		if err != nil {
 			return "", err
 		}
-		if o.Node != c.Self() && o.Epoch.Compare(p.Epoch) > 0 {
-			l.Log.Info("broadcast continued on another node; not ending it", "live", p.Live.Name)
+		if owner.Node != c.Self() && owner.Epoch.Compare(entry.Epoch) > 0 {
+			l.Log.Info("broadcast continued on another node; not ending it", "live", entry.Live.Name)
 			return "", nil
 		}
 	}
-	return "", l.Register.End(ctx, p.Session, p.Outcome)
+	return "", l.Register.End(ctx, entry.Session, entry.Outcome)
 }
 
 // openAndEnd commits the start and end of a broadcast that the register does not have. If another
 // broadcast of the stream is open or overlaps with the journaled broadcast, openAndEnd commits
 // nothing and returns the other broadcast's UUID.
-func (l *Lives) openAndEnd(ctx context.Context, p *journalEntry) (dst string, err error) {
-	if dst, err = l.findMergeTarget(ctx, p); dst != "" || err != nil {
-		return dst, err
+func (l *Lives) openAndEnd(ctx context.Context, entry *journalEntry) (mergeTarget string, err error) {
+	if mergeTarget, err = l.findMergeTarget(ctx, entry); mergeTarget != "" || err != nil {
+		return mergeTarget, err
 	}
-	settings := p.Live
-	got, err := l.Register.Begin(ctx, &settings, p.Session, p.Start)
+	settings := entry.Live
+	opened, err := l.Register.Begin(ctx, &settings, entry.Session, entry.Start)
 	var refusal *Refusal
 	if errors.As(err, &refusal) && strings.HasPrefix(refusal.Reason, refusalLimitPrefix) {
 		// The broadcast has already happened, so the limit no longer matters.
 		settings.Free = true // exempt from the limits on concurrent streams
-		got, err = l.Register.Begin(ctx, &settings, p.Session, p.Start)
+		opened, err = l.Register.Begin(ctx, &settings, entry.Session, entry.Start)
 	}
 	switch {
 	case errors.As(err, &refusal) && refusal.Reason == refusalNotFound:
 		// the stream is gone, so End discards the recording
-		return "", l.Register.End(ctx, p.Session, p.Outcome)
+		return "", l.Register.End(ctx, entry.Session, entry.Outcome)
 	case errors.As(err, &refusal):
 		l.Log.Error("cluster rejected a broadcast made without quorum; its recording is kept on disk but has no replay",
-			"live", p.Live.Name, "session", p.Session, "reason", refusal.Reason)
+			"live", entry.Live.Name, "session", entry.Session, "reason", refusal.Reason)
 		return "", nil
 	case err != nil:
 		return "", err
-	case got.Session != p.Session:
-		return got.Session, nil
-	case got.Ended:
+	case opened.Session != entry.Session:
+		return opened.Session, nil
+	case opened.Ended:
 		return "", nil
 	}
-	return "", l.Register.End(ctx, p.Session, p.Outcome)
+	return "", l.Register.End(ctx, entry.Session, entry.Outcome)
 }
 
 // Values and prefixes of Refusal.Reason from the register.
@@ -150,17 +150,17 @@ const (
 
 // findMergeTarget returns the UUID of the broadcast into which a journaled broadcast must be
 // merged, or "" if there is none.
-func (l *Lives) findMergeTarget(ctx context.Context, p *journalEntry) (string, error) {
+func (l *Lives) findMergeTarget(ctx context.Context, entry *journalEntry) (string, error) {
 	open, err := l.Register.ListOpen(ctx)
 	if err != nil {
 		return "", err
 	}
 	for i := range open {
-		if o := &open[i]; o.Live.ID == p.Live.ID && o.Session != p.Session && !l.journal.ended(o.Session) {
+		if o := &open[i]; o.Live.ID == entry.Live.ID && o.Session != entry.Session && !l.journal.ended(o.Session) {
 			return o.Session, nil
 		}
 	}
-	return l.Register.FindOverlapping(ctx, &p.Live, p.Start, p.Outcome.At)
+	return l.Register.FindOverlapping(ctx, &entry.Live, entry.Start, entry.Outcome.At)
 }
 
 // Pending returns the number of broadcasts in the journal, which still need to be committed or
@@ -182,9 +182,9 @@ func (l *Lives) EndPending(id media.LiveID) bool {
 
 // pendingEnd returns a stream's latest broadcast that has ended here and waits to be committed.
 func (l *Lives) pendingEnd(id media.LiveID) (last journalEntry, ok bool) {
-	for _, p := range l.journal.listEnded(id) {
-		if p.Into == "" {
-			last, ok = p, true
+	for _, entry := range l.journal.listEnded(id) {
+		if entry.Into == "" {
+			last, ok = entry, true
 		}
 	}
 	return last, ok
@@ -192,15 +192,15 @@ func (l *Lives) pendingEnd(id media.LiveID) (last journalEntry, ok bool) {
 
 // mergeRecording merges a journaled broadcast's recording into the recording that the entry's Into
 // field names. It then removes the entry from the journal.
-func (l *Lives) mergeRecording(ctx context.Context, p *journalEntry) error {
-	if j, ok := l.Recorder.(Joiner); ok {
-		if err := j.Join(ctx, p.Session, p.Into); err != nil {
+func (l *Lives) mergeRecording(ctx context.Context, entry *journalEntry) error {
+	if joiner, ok := l.Recorder.(Joiner); ok {
+		if err := joiner.Join(ctx, entry.Session, entry.Into); err != nil {
 			return err
 		}
-		l.Log.Info("merged recording made without quorum", "live", p.Live.Name,
-			"session", p.Session, "into", p.Into)
+		l.Log.Info("merged recording made without quorum", "live", entry.Live.Name,
+			"session", entry.Session, "into", entry.Into)
 	}
-	return l.journal.drop(p.Session)
+	return l.journal.drop(entry.Session)
 }
 
 // errEnded rejects an encoder for a one-time stream whose broadcast has ended but is still in the
@@ -226,15 +226,15 @@ func (l *Lives) beginWithoutQuorum(ctx context.Context, settings *Live, session 
 }
 
 // resumeUncommitted resumes a broadcast that a previous process started without quorum.
-func (a *actor) resumeUncommitted(p *journalEntry) {
+func (a *actor) resumeUncommitted(entry *journalEntry) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	// This node must claim the stream before it ends the broadcast, just as it must when it holds a
 	// broadcast open for an unreachable owner.
-	a.standingIn, a.owner, a.epoch = a.lives.cluster() != nil, "", media.Epoch{N: p.Epoch.N}
+	a.standingIn, a.owner, a.epoch = a.lives.cluster() != nil, "", media.Epoch{N: entry.Epoch.N}
 	a.uncommitted = true
-	a.awaitEncoder(&p.OpenBroadcast)
-	a.lives.Log.Info("recovered uncommitted broadcast; waiting for the encoder to reconnect", "live", a.live.Name)
+	a.awaitEncoder(&entry.OpenBroadcast)
+	a.lives.Log.Info("recovered uncommitted broadcast; waiting for the encoder to reconnect", "live", a.settings.Name)
 }
 
 // journalUncommitted journals a broadcast whose start is not committed. The caller must hold
@@ -247,11 +247,11 @@ func (a *actor) journalUncommitted(o *OpenBroadcast, e media.Epoch) error {
 // not have to wait for the commit. The caller must hold a.transition.
 func (a *actor) journalEnd(o Outcome) error {
 	a.mu.Lock()
-	p := journalEntry{
-		OpenBroadcast: OpenBroadcast{Session: a.broadcastUUID, Live: a.live, Start: a.started}, Opened: !a.uncommitted, Epoch: a.epoch, Over: true, Outcome: o,
+	entry := journalEntry{
+		OpenBroadcast: OpenBroadcast{Session: a.broadcastUUID, Live: a.settings, Start: a.startedAt}, Opened: !a.uncommitted, Epoch: a.epoch, Over: true, Outcome: o,
 	}
 	a.mu.Unlock()
-	if err := a.lives.journal.put(p); err != nil {
+	if err := a.lives.journal.put(entry); err != nil {
 		return err
 	}
 	a.mu.Lock()
@@ -264,15 +264,15 @@ func (a *actor) journalEnd(o Outcome) error {
 // the recording of the broadcast that continues on another node. The caller must hold a.transition.
 func (a *actor) journalForMerge(ctx context.Context) {
 	a.mu.Lock()
-	session, at := a.broadcastUUID, a.since
+	session, at := a.broadcastUUID, a.stateChangedAt
 	if a.state == Running {
 		at = time.Now() // its session has not closed yet
 	}
 	a.mu.Unlock()
-	o := Outcome{At: at}
+	outcome := Outcome{At: at}
 	var err error
-	if o.Recorded, err = a.finishOrRecover(ctx, session); err == nil {
-		err = a.journalEnd(o)
+	if outcome.Recorded, err = a.finishOrRecover(ctx, session); err == nil {
+		err = a.journalEnd(outcome)
 	}
 	a.mu.Lock()
 	a.recording = nil

@@ -124,12 +124,12 @@ func (l *Lives) Recover(ctx context.Context) error {
 	}
 	c := l.cluster()
 	for i := range open {
-		if p, ok := l.journal.get(open[i].Session); ok {
-			if p.Over {
+		if entry, ok := l.journal.get(open[i].Session); ok {
+			if entry.Over {
 				continue
 			}
 			// The start was committed, but the process stopped before it updated the journal.
-			if err := l.journal.drop(p.Session); err != nil {
+			if err := l.journal.drop(entry.Session); err != nil {
 				return err
 			}
 		}
@@ -152,25 +152,25 @@ func (l *Lives) Recover(ctx context.Context) error {
 			a.resumeAfterRestart(&open[i])
 		}
 	}
-	for _, p := range l.journal.list() {
-		if p.Over {
+	for _, entry := range l.journal.list() {
+		if entry.Over {
 			continue
 		}
-		a, ok := l.ensureActor(&p.Live)
+		a, ok := l.ensureActor(&entry.Live)
 		if !ok {
 			return ErrStopping
 		}
 		if a.isOpen() { // another broadcast is open, so the journaled broadcast is merged into it
-			p.Over, p.Outcome.At = true, time.Now()
-			if p.Outcome.Recorded, err = l.recoverRecording(ctx, p.Session); err != nil {
+			entry.Over, entry.Outcome.At = true, time.Now()
+			if entry.Outcome.Recorded, err = l.recoverRecording(ctx, entry.Session); err != nil {
 				return err
 			}
-			if err := l.journal.put(p); err != nil {
+			if err := l.journal.put(entry); err != nil {
 				return err
 			}
 			continue
 		}
-		a.resumeUncommitted(&p)
+		a.resumeUncommitted(&entry)
 	}
 	return nil
 }

@@ -32,8 +32,8 @@ func (l *Lives) Get(id media.LiveID) (Status, bool) {
 	}
 	if a == nil {
 		// The register lists the stream as live until the end is committed, so check the journal.
-		if p, ok := l.pendingEnd(id); ok && p.Live.Permanent {
-			return Status{Live: p.Live, State: Ended, Since: p.Outcome.At, Session: p.Session, Started: p.Start, Info: live.Info{Live: id}}, true
+		if entry, ok := l.pendingEnd(id); ok && entry.Live.Permanent {
+			return Status{Live: entry.Live, State: Ended, Since: entry.Outcome.At, Session: entry.Session, Started: entry.Start, Info: live.Info{Live: id}}, true
 		}
 		return Status{}, false
 	}
@@ -79,10 +79,10 @@ func (l *Lives) withNodes(s Status) Status {
 	ctx, cancel := context.WithTimeout(l.workCtx, statusTimeout)
 	defer cancel()
 	s.Node = c.Self()
-	if o, err := c.Owner(ctx, s.ID); err == nil {
-		s.Shadow = o.Shadow
+	if owner, err := c.Owner(ctx, s.ID); err == nil {
+		s.Shadow = owner.Shadow
 		if a := l.findActor(s.ID); a != nil && a.isStandingIn() {
-			s.Node = o.Node
+			s.Node = owner.Node
 		}
 	}
 	return s
@@ -103,11 +103,11 @@ func (l *Lives) remoteStatuses() []Status {
 	}
 	var all []Status
 	for i := range open {
-		o, err := c.Owner(ctx, open[i].Live.ID)
-		if err != nil || o.Node == c.Self() || l.journal.ended(open[i].Session) && !c.Alive(o.Node) {
+		owner, err := c.Owner(ctx, open[i].Live.ID)
+		if err != nil || owner.Node == c.Self() || l.journal.ended(open[i].Session) && !c.Alive(owner.Node) {
 			continue
 		}
-		all = append(all, l.remoteStatus(c, &open[i], o))
+		all = append(all, l.remoteStatus(c, &open[i], owner))
 	}
 	return all
 }
@@ -138,12 +138,12 @@ func (l *Lives) cachedOpen(ctx context.Context, c Cluster) ([]OpenBroadcast, err
 }
 
 // remoteStatus builds the status of another node's broadcast from local information.
-func (l *Lives) remoteStatus(c Cluster, o *OpenBroadcast, owner Owner) Status {
+func (l *Lives) remoteStatus(c Cluster, open *OpenBroadcast, owner Owner) Status {
 	s := Status{
-		Live: o.Live, State: Running, Since: o.Start, Session: o.Session, Started: o.Start,
-		Node: owner.Node, Shadow: owner.Shadow, Info: live.Info{Live: o.Live.ID},
+		Live: open.Live, State: Running, Since: open.Start, Session: open.Session, Started: open.Start,
+		Node: owner.Node, Shadow: owner.Shadow, Info: live.Info{Live: open.Live.ID},
 	}
-	if stream, ok := l.Hub.Stream(o.Live.ID); ok {
+	if stream, ok := l.Hub.Stream(open.Live.ID); ok {
 		s.Info = stream.Info()
 		if u := s.Info.Updated; !u.IsZero() && time.Since(u) > staleAfter {
 			s.State, s.Since = Interrupted, u
@@ -170,8 +170,8 @@ func (l *Lives) responsibleNode(ctx context.Context, id media.LiveID) string {
 		if open[i].Live.ID != id {
 			continue
 		}
-		o, err := c.Owner(ctx, id)
-		if node := responsibleFor(c, o); err == nil && node != c.Self() {
+		owner, err := c.Owner(ctx, id)
+		if node := responsibleFor(c, owner); err == nil && node != c.Self() {
 			return node
 		}
 	}

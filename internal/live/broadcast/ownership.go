@@ -36,12 +36,12 @@ func (a *actor) reconnectTimeout() time.Duration {
 
 // claim claims the stream for this node. Without quorum, it makes a provisional claim if
 // Options.Provisional is set.
-func (a *actor) claim(ctx context.Context, settings *Live, fallback bool) (media.Epoch, media.Position, error) {
+func (a *actor) claim(ctx context.Context, settings *Live, isFallback bool) (media.Epoch, media.Position, error) {
 	c := a.lives.cluster()
 	if c == nil {
 		return a.lives.Claims.Claim(ctx, a.id)
 	}
-	if fallback {
+	if isFallback {
 		return a.claimForFallback(ctx, c)
 	}
 	veto := func(others []Encoder) error {
@@ -98,14 +98,14 @@ func (l *Lives) openBroadcast(ctx context.Context, settings *Live, now time.Time
 func (a *actor) checkMayEnd(ctx context.Context, reason string) error {
 	c := a.lives.cluster()
 	a.mu.Lock()
-	standingIn, owner, last, name, uncommitted := a.standingIn, a.owner, a.epoch, a.live.Name, a.uncommitted
+	standingIn, owner, epoch, name, uncommitted := a.standingIn, a.owner, a.epoch, a.settings.Name, a.uncommitted
 	a.mu.Unlock()
 	if c == nil || !standingIn {
 		return nil
 	}
 	err := errOwnerAlive
 	if owner == "" || c.Dead(ctx, owner) {
-		last, _, err = c.Take(ctx, a.id, Terms{Last: &last, May: requireNoEncoders})
+		epoch, _, err = c.Take(ctx, a.id, Terms{Last: &epoch, May: requireNoEncoders})
 	}
 	if uncommitted && reason == reasonEndedByUser && errors.Is(err, state.ErrNoQuorum) {
 		return nil // the broadcast began here before a restart, and no other node knows of it
@@ -122,7 +122,7 @@ func (a *actor) checkMayEnd(ctx context.Context, reason string) error {
 		return fmt.Errorf("claim stream %s from unreachable node: %w", name, err)
 	}
 	a.mu.Lock()
-	a.epoch, a.standingIn = last, false
+	a.epoch, a.standingIn = epoch, false
 	if s, ok := a.lives.Hub.Stream(a.id); ok {
 		a.stream = s
 	}
@@ -170,8 +170,8 @@ func (a *actor) confirmOwnership(ctx context.Context, c Cluster, epoch media.Epo
 	if err := c.Certain(ctx); err != nil { // read barrier
 		return err
 	}
-	o, err := c.Owner(ctx, a.id)
-	if err == nil && o.Node != c.Self() && o.Epoch.Compare(epoch) > 0 {
+	owner, err := c.Owner(ctx, a.id)
+	if err == nil && owner.Node != c.Self() && owner.Epoch.Compare(epoch) > 0 {
 		err = ErrSuperseded
 	}
 	return err
@@ -182,7 +182,7 @@ func (a *actor) confirmOwnership(ctx context.Context, c Cluster, epoch media.Epo
 // NewestWins that also has an encoder on this node. The caller must hold a.transition.
 func (a *actor) settleEpoch(ctx context.Context, c Cluster) error {
 	a.mu.Lock()
-	settings, hasEncoder := a.live, a.session != nil && !a.session.request.Fallback
+	settings, hasEncoder := a.settings, a.session != nil && !a.session.request.Fallback
 	a.mu.Unlock()
 	e, at, err := c.Settle(ctx, a.id, func(others []Encoder) error {
 		for _, o := range others {
@@ -209,7 +209,7 @@ func (a *actor) settleEpoch(ctx context.Context, c Cluster) error {
 func (a *actor) commitOpen(ctx context.Context) error {
 	a.mu.Lock()
 	uncommitted := a.uncommitted
-	o := OpenBroadcast{Session: a.broadcastUUID, Live: a.live, Start: a.started}
+	local := OpenBroadcast{Session: a.broadcastUUID, Live: a.settings, Start: a.startedAt}
 	a.mu.Unlock()
 	if !uncommitted {
 		return nil
@@ -217,56 +217,56 @@ func (a *actor) commitOpen(ctx context.Context) error {
 	if err := a.lives.commitJournal(ctx, a.id); err != nil {
 		return err // otherwise the register would resume the previous broadcast
 	}
-	got, err := a.lives.Register.Begin(ctx, &o.Live, o.Session, o.Start)
+	opened, err := a.lives.Register.Begin(ctx, &local.Live, local.Session, local.Start)
 	var refusal *Refusal
 	switch {
 	case errors.As(err, &refusal):
-		a.lives.Log.Error("cluster rejected a broadcast started without quorum", "live", o.Live.Name, "reason", refusal.Reason)
+		a.lives.Log.Error("cluster rejected a broadcast started without quorum", "live", local.Live.Name, "reason", refusal.Reason)
 		return ErrSuperseded
 	case err != nil:
 		return err
-	case got.Session == o.Session && !got.Ended:
+	case opened.Session == local.Session && !opened.Ended:
 		a.mu.Lock()
 		a.uncommitted = false
 		a.mu.Unlock()
-		return a.lives.journal.drop(o.Session)
+		return a.lives.journal.drop(local.Session)
 	}
-	return a.switchBroadcast(ctx, &got, o.Session)
+	return a.switchBroadcast(ctx, &opened, local.Session)
 }
 
 // switchBroadcast moves the stream from the current broadcast, whose UUID is the last argument, to
 // the target broadcast. If the target has ended, it opens a new broadcast instead. If the current
 // broadcast was never committed, its recording is merged later, so that new media does not have to
 // wait for the merge. The caller must hold a.transition.
-func (a *actor) switchBroadcast(ctx context.Context, o *OpenBroadcast, previousUUID string) error {
-	ended := o.Ended
+func (a *actor) switchBroadcast(ctx context.Context, target *OpenBroadcast, previousUUID string) error {
+	ended := target.Ended
 	if ended {
-		next, err := a.lives.Register.Begin(ctx, &o.Live, uuid.NewString(), time.Now())
+		next, err := a.lives.Register.Begin(ctx, &target.Live, uuid.NewString(), time.Now())
 		if err != nil {
 			return err
 		}
-		o = &next
+		target = &next
 	}
 	if a.isOpen() {
 		a.stopRecording(ctx) // an ended broadcast's recording is already finished
 	}
 	a.mu.Lock()
 	neverCommitted := a.uncommitted && !ended // an ended broadcast was committed, even if this node did not notice
-	part := journalEntry{OpenBroadcast: OpenBroadcast{Session: previousUUID, Live: a.live, Start: a.started}, Epoch: a.epoch, Over: true, Into: o.Session}
+	entry := journalEntry{OpenBroadcast: OpenBroadcast{Session: previousUUID, Live: a.settings, Start: a.startedAt}, Epoch: a.epoch, Over: true, Into: target.Session}
 	a.mu.Unlock()
 	if neverCommitted {
-		if err := a.lives.journal.put(part); err != nil {
+		if err := a.lives.journal.put(entry); err != nil {
 			return err
 		}
 	} else if err := a.lives.journal.drop(previousUUID); err != nil {
 		return err
 	}
 	a.mu.Lock()
-	a.broadcastUUID, a.started, a.uncommitted = o.Session, o.Start, false
+	a.broadcastUUID, a.startedAt, a.uncommitted = target.Session, target.Start, false
 	stream, hasEncoder := a.stream, a.session != nil
 	a.mu.Unlock()
 	if stream != nil && hasEncoder {
-		a.startRecording(ctx, o, stream)
+		a.startRecording(ctx, target, stream)
 	}
 	return nil
 }
@@ -288,7 +288,7 @@ func (a *actor) relinquish(reason string) {
 	}
 	a.takenOver = true
 	a.stopTimer()
-	s, name := a.session, a.live.Name
+	s, name := a.session, a.settings.Name
 	a.mu.Unlock()
 	a.lives.Log.Info("stream released by this node", "live", name, "reason", reason)
 	if s != nil {

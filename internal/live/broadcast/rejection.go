@@ -39,7 +39,7 @@ func (a *actor) neverStarted(o *Outcome) bool {
 		return false
 	}
 	a.mu.Lock()
-	stream, hadNoMedia, isRecorded := a.stream, a.hadNoMedia, a.live.Record
+	stream, hadNoMedia, isRecorded := a.stream, a.hadNoMedia, a.settings.Record
 	a.mu.Unlock()
 	if stream == nil {
 		// After a restart, an empty recording is the only evidence that no media arrived. That

@@ -106,22 +106,22 @@ func (a *actor) checkRollover() {
 // rollover.
 func (a *actor) rollOverIfDue(ctx context.Context) error {
 	a.mu.Lock()
-	r, stream := a.recording, a.stream
+	recording, stream := a.recording, a.stream
 	a.mu.Unlock()
-	if r == nil {
+	if recording == nil {
 		return nil
 	}
-	pending, _ := r.(*splitRecording)
+	pending, _ := recording.(*splitRecording)
 	var policy RolloverPolicy
 	if pending == nil {
-		if r.Progress().Duration < minRolloverLength {
+		if recording.Progress().Duration < minRolloverLength {
 			return nil
 		}
 		var err error
 		if policy, err = a.lives.Rollovers.Policy(ctx, a.id); err != nil {
 			return err
 		}
-		if _, due := splitPoint(stream, r.Progress(), policy); !due {
+		if _, due := splitPoint(stream, recording.Progress(), policy); !due {
 			return nil
 		}
 	}
@@ -132,14 +132,14 @@ func (a *actor) rollOverIfDue(ctx context.Context) error {
 	defer a.unlockTransition()
 	a.mu.Lock()
 	// Roll over only a running broadcast whose start and claim are both committed.
-	settled := a.recording == r && a.state == Running && !a.stopped && !a.takenOver && !a.uncommitted && a.epoch.P == 0
+	settled := a.recording == recording && a.state == Running && !a.stopped && !a.takenOver && !a.uncommitted && a.epoch.P == 0
 	a.mu.Unlock()
 	if !settled || a.isPaused() { // a pause refers to the session UUID, so a rollover would cancel the pause
 		return nil
 	}
 	err := a.checkOwnership(ctx)
 	if err == nil && pending == nil {
-		pending, err = a.split(ctx, r, stream, policy)
+		pending, err = a.split(ctx, recording, stream, policy)
 	}
 	if err != nil || pending == nil {
 		return err
@@ -176,13 +176,13 @@ func splitPoint(stream *live.Stream, p Progress, policy RolloverPolicy) (segment
 // split starts the next recording and truncates the current recording r at the segment where the
 // next recording begins. a.transition must be held.
 func (a *actor) split(ctx context.Context, r Recording, stream *live.Stream, policy RolloverPolicy) (*splitRecording, error) {
-	old, ok := r.(Truncater)
+	truncater, ok := r.(Truncater)
 	segment, due := splitPoint(stream, r.Progress(), policy)
 	if !ok || !due {
 		return nil, nil
 	}
 	a.mu.Lock()
-	settings, session := a.live, a.broadcastUUID
+	settings, session := a.settings, a.broadcastUUID
 	a.mu.Unlock()
 	next, err := a.lives.Recorder.Record(ctx, stream, &settings, NextSession(session), segment)
 	if err != nil {
@@ -195,7 +195,7 @@ func (a *actor) split(ctx context.Context, r Recording, stream *live.Stream, pol
 	a.mu.Lock()
 	a.recording = pending
 	a.mu.Unlock()
-	recorded, err := old.FinishBefore(ctx, segment)
+	recorded, err := truncater.FinishBefore(ctx, segment)
 	if err != nil {
 		a.lives.Log.Error("failed to finalize recording; keeping partial recording", "live", settings.Name, "session", session, "error", err)
 	}
@@ -218,7 +218,7 @@ func awaitFirstSegment(ctx context.Context, r Recording) {
 // commitRollover writes a rollover to the register. The caller must hold a.transition.
 func (a *actor) commitRollover(ctx context.Context, r *splitRecording) error {
 	a.mu.Lock()
-	settings, stream := a.live, a.stream
+	settings, stream := a.settings, a.stream
 	a.mu.Unlock()
 	timeoutCtx, cancel := context.WithTimeout(ctx, rolloverTimeout)
 	defer cancel()
@@ -228,7 +228,7 @@ func (a *actor) commitRollover(ctx context.Context, r *splitRecording) error {
 	}
 	a.mu.Lock()
 	a.broadcastUUID, a.recording = open.Session, r.Recording
-	a.live.Record, a.live.Keep = open.Live.Record, open.Live.Keep
+	a.settings.Record, a.settings.Keep = open.Live.Record, open.Live.Keep
 	a.mu.Unlock()
 	a.lives.rolloverCount.Inc()
 	a.lives.Log.Info("recording rolled over", "live", settings.Name, "length", r.split.Recorded.Duration.Round(time.Second))
@@ -255,9 +255,9 @@ func (a *actor) uncommittedRollover(o *OpenBroadcast) *splitRecording {
 // hold a.transition.
 func (a *actor) adoptRollover(ctx context.Context) {
 	a.mu.Lock()
-	_, pending := a.recording.(*splitRecording)
+	_, isPending := a.recording.(*splitRecording)
 	a.mu.Unlock()
-	if !pending {
+	if !isPending {
 		return
 	}
 	open, err := a.lives.Register.ListOpen(ctx)
@@ -274,16 +274,16 @@ func (a *actor) adoptRollover(ctx context.Context) {
 // finishBeforeNext finishes the previous recording of a shadow (backup node), and returns the
 // segment at which to start recording the given broadcast. After a rollover, it truncates the
 // previous recording at the same segment as the ingest node.
-func (l *Lives) finishBeforeNext(ctx context.Context, shadow *shadowState, o *OpenBroadcast, stream *live.Stream) (from uint64) {
-	r, ok := shadow.recording.(Truncater)
-	if !ok || shadow.session != o.Previous || shadow.stream != stream {
+func (l *Lives) finishBeforeNext(ctx context.Context, shadow *shadowState, open *OpenBroadcast, stream *live.Stream) (from uint64) {
+	truncater, ok := shadow.recording.(Truncater)
+	if !ok || shadow.session != open.Previous || shadow.stream != stream {
 		l.finishShadow(ctx, shadow)
 		return stream.Position().Segment
 	}
 	ctx, cancel := context.WithTimeout(ctx, minTakeoverWait)
 	defer cancel()
-	if _, err := r.FinishBefore(ctx, o.Segment); err != nil {
+	if _, err := truncater.FinishBefore(ctx, open.Segment); err != nil {
 		l.Log.Error("failed to finalize recording; keeping partial recording", "session", shadow.session, "error", err)
 	}
-	return o.Segment
+	return open.Segment
 }

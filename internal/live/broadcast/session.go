@@ -72,9 +72,9 @@ type Session struct {
 	shift            time.Duration // subtracted from timestamps if the cutter started in mid-run
 
 	pendingSwitch atomic.Pointer[epochSwitch]
-	lastUnit      atomic.Int64 // when the last unit came, in nanoseconds after openedAt
+	lastUnitNanos      atomic.Int64 // when the last unit came, in nanoseconds after openedAt
 	openedAt      time.Time
-	expelOnce     *sync.Once
+	disconnectOnce     *sync.Once
 	done          chan struct{} // see Done
 	ended         chan struct{} // closed when the session has ended
 
@@ -87,10 +87,10 @@ func newSession(a *actor, stream *live.Stream, epoch media.Epoch, r Request, lim
 	r.Key, r.previous = "", nil
 	s := &Session{
 		actor: a, stream: stream, epoch: epoch, request: r, key: key, bitRateLimiter: windowLimiter{limit: limits.BitRate * int64(bitRateWindow/time.Second), window: bitRateWindow},
-		done: make(chan struct{}), ended: make(chan struct{}), expelOnce: new(sync.Once),
+		done: make(chan struct{}), ended: make(chan struct{}), disconnectOnce: new(sync.Once),
 	}
 	if previous != nil {
-		s.done, s.expelOnce = previous.done, previous.expelOnce
+		s.done, s.disconnectOnce = previous.done, previous.disconnectOnce
 	}
 	s.alternateLimiter = s.bitRateLimiter
 	s.openedAt = time.Now()
@@ -116,8 +116,8 @@ func (s *Session) Begin(b media.Begin) error {
 	s.actor.lives.Log.Info("media started", "live", s.Name(), "epoch", s.epoch.String(), "reason", b.Reason, "tracks", len(b.Tracks))
 	s.actor.vitals.Begin(b, time.Now())
 	s.run, s.shift = b, 0
-	if n := s.pendingSwitch.Load(); n != nil {
-		if err := s.switchEpoch(n); err != nil {
+	if pending := s.pendingSwitch.Load(); pending != nil {
+		if err := s.switchEpoch(pending); err != nil {
 			return err
 		}
 	}
@@ -136,15 +136,15 @@ func (s *Session) Unit(u media.Unit) error {
 		return err
 	}
 	now := time.Now()
-	s.lastUnit.Store(int64(now.Sub(s.openedAt)))
+	s.lastUnitNanos.Store(int64(now.Sub(s.openedAt)))
 	if !s.flushing {
 		s.actor.vitals.Unit(&u, now)
 	}
 	if !s.flushing && !u.Repeat && !s.bitRateLimiter.allow(int64(len(u.Payload))*8, now) {
 		return fmt.Errorf("more than %d bits in %v: %w", s.bitRateLimiter.limit, bitRateWindow, ErrBitRate)
 	}
-	if n := s.pendingSwitch.Load(); n != nil && s.canSwitchAt(&u, n, now) {
-		if err := s.switchAt(&u, n); err != nil {
+	if pending := s.pendingSwitch.Load(); pending != nil && s.canSwitchAt(&u, pending, now) {
+		if err := s.switchAt(&u, pending); err != nil {
 			return err
 		}
 	}
@@ -196,11 +196,11 @@ func (s *Session) wait(ctx context.Context, d time.Duration) {
 
 // silence returns the time since the last unit, or since the session opened if there was none.
 func (s *Session) silence() time.Duration {
-	return time.Since(s.openedAt) - time.Duration(s.lastUnit.Load())
+	return time.Since(s.openedAt) - time.Duration(s.lastUnitNanos.Load())
 }
 
 // disconnect closes Done, which tells the protocol's server to drop the encoder.
-func (s *Session) disconnect() { s.expelOnce.Do(func() { close(s.done) }) }
+func (s *Session) disconnect() { s.disconnectOnce.Do(func() { close(s.done) }) }
 
 // evict disconnects the encoder and gives it up to d to flush its last media. Later media is
 // dropped, because the caller is about to end the stream or pass it to another encoder.
@@ -235,12 +235,12 @@ func (o output) Begin(i *media.Init) error {
 	}
 	// Compute how many filler segments precede this run. The number must not be lower than the
 	// number that any node has listed.
-	own := o.stream.Position().Omitted
+	local := o.stream.Position().Omitted
 	canFill := o.actor.lives.CanFill
-	i.Fillers, i.CountsFillers = max(o.omitted.Fillers, own.Fillers), canFill == nil || canFill()
+	i.Fillers, i.CountsFillers = max(o.omitted.Fillers, local.Fillers), canFill == nil || canFill()
 	if o.resumed && i.Index == 0 {
 		i.Fillers = max(i.Fillers, o.stream.FillersOnReturn())
-		if own.Away == 0 { // this node has not seen the break itself
+		if local.Away == 0 { // this node has not seen the break itself
 			i.Fillers = max(i.Fillers, live.FillersSince(o.omitted, time.Since(o.claimedAt)))
 		}
 	}

@@ -25,48 +25,48 @@ type shadowState struct {
 // shadowStream relays and records another node's stream, so that its window, sequence numbers and
 // recording survive the loss of that node. epoch is the latest epoch that is known to belong to the
 // broadcast, or 0 if that is uncertain.
-func (l *Lives) shadowStream(ctx context.Context, o *OpenBroadcast, owner string, epoch uint64) {
+func (l *Lives) shadowStream(ctx context.Context, open *OpenBroadcast, owner string, epoch uint64) {
 	l.mu.Lock()
-	shadow := l.shadowStates[o.Live.ID]
+	shadow := l.shadowStates[open.Live.ID]
 	isNew := shadow == nil && !l.closed
 	if isNew {
 		shadow = &shadowState{}
-		l.shadowStates[o.Live.ID] = shadow
+		l.shadowStates[open.Live.ID] = shadow
 	}
 	l.mu.Unlock()
 	if shadow == nil {
 		return
 	}
 	if isNew && l.Shadows != nil {
-		l.Shadows.Hold(o.Live.ID)
+		l.Shadows.Hold(open.Live.ID)
 	}
-	stream, ok := l.Hub.Stream(o.Live.ID)
-	if !ok || !o.Live.Record || l.Recorder == nil {
+	stream, ok := l.Hub.Stream(open.Live.ID)
+	if !ok || !open.Live.Record || l.Recorder == nil {
 		return
 	}
 	l.mu.Lock()
-	old, isRecording := *shadow, shadow.recording != nil && shadow.session == o.Session && shadow.stream == stream
+	previous, isRecording := *shadow, shadow.recording != nil && shadow.session == open.Session && shadow.stream == stream
 	if isRecording && epoch > 0 {
 		limitEpoch(shadow.recording, epoch) // under the lock, so that the limit cannot be set after a handover
 	}
 	l.mu.Unlock()
 	if isRecording {
-		l.backfill(shadow, o.Session, owner)
+		l.backfill(shadow, open.Session, owner)
 		return
 	}
-	if a := l.findActor(o.Live.ID); a != nil && a.hasRecording() {
+	if a := l.findActor(open.Live.ID); a != nil && a.hasRecording() {
 		return
 	}
-	from := l.finishBeforeNext(ctx, &old, o, stream)
-	r, err := l.Recorder.Record(ctx, stream, &o.Live, o.Session, from)
+	from := l.finishBeforeNext(ctx, &previous, open, stream)
+	r, err := l.Recorder.Record(ctx, stream, &open.Live, open.Session, from)
 	if err != nil {
-		l.Log.Error("failed to start backup recording of another node's stream", "live", o.Live.Name, "error", err)
+		l.Log.Error("failed to start backup recording of another node's stream", "live", open.Live.Name, "error", err)
 	}
 	limitEpoch(r, epoch)
 	l.mu.Lock()
-	shadow.session, shadow.stream, shadow.recording = o.Session, stream, r
+	shadow.session, shadow.stream, shadow.recording = open.Session, stream, r
 	// A recording that is only for rewind (Keep > 0) needs no backfill.
-	shadow.firstSegment, shadow.backfilled, shadow.lastAttempt = from, o.Live.Keep > 0, time.Time{}
+	shadow.firstSegment, shadow.backfilled, shadow.lastAttempt = from, open.Live.Keep > 0, time.Time{}
 	l.mu.Unlock()
 }
 
@@ -207,19 +207,19 @@ func (l *Lives) markOrphaned(id media.LiveID) {
 // sweepOrphans removes the orphaned streams that are no longer in use.
 func (l *Lives) sweepOrphans() {
 	l.mu.Lock()
-	var ended []media.LiveID
+	var unused []media.LiveID
 	for id, since := range l.orphans {
 		if time.Since(since) < endedRetention {
 			continue
 		}
 		if l.actors[id] == nil && l.shadowStates[id] == nil {
-			ended = append(ended, id)
+			unused = append(unused, id)
 			continue
 		}
 		delete(l.orphans, id) // in use again; its new actor or shadow will remove it
 	}
 	l.mu.Unlock()
-	for _, id := range ended {
+	for _, id := range unused {
 		if l.InUse != nil && l.InUse(id) {
 			continue
 		}

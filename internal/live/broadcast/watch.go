@@ -33,11 +33,11 @@ func (l *Lives) Run(ctx context.Context) error {
 		return nil
 	}
 	w := watcher{Lives: l}
-	for next := time.Duration(0); retry.Sleep(ctx, next) == nil; {
-		next = checkInterval
+	for delay := time.Duration(0); retry.Sleep(ctx, delay) == nil; {
+		delay = checkInterval
 		w.commitJournalAsync(time.Now())
 		if c := l.cluster(); c != nil {
-			next = w.poll(ctx, c, time.Now())
+			delay = w.poll(ctx, c, time.Now())
 		} else {
 			w.index = l.Cluster.Index()
 			for _, a := range w.openActors() {
@@ -65,13 +65,13 @@ func (w *watcher) poll(ctx context.Context, c Cluster, now time.Time) time.Durat
 		a.checkClaim(ctx, c)
 	}
 	index := c.Index()
-	if due := now.Sub(w.lastCheck) >= checkInterval; due || index != w.index {
+	if timerFired := now.Sub(w.lastCheck) >= checkInterval; timerFired || index != w.index {
 		w.index = index
-		if due {
+		if timerFired {
 			w.lastCheck = now
 		}
 		// Log only the first of several consecutive failures.
-		if err := w.checkAll(ctx, c, actors, due); err != nil != w.failing && ctx.Err() == nil {
+		if err := w.checkAll(ctx, c, actors, timerFired); err != nil != w.failing && ctx.Err() == nil {
 			if w.failing = err != nil; w.failing {
 				w.Log.Error("failed to monitor streams on other nodes; retrying", "error", err)
 			}
@@ -113,12 +113,12 @@ func (a *actor) hasSession() bool {
 
 // checkClaim releases the stream if another node has claimed it with a higher epoch.
 func (a *actor) checkClaim(ctx context.Context, c Cluster) {
-	o, err := c.Owner(ctx, a.id)
+	owner, err := c.Owner(ctx, a.id)
 	if err != nil {
 		return // retried soon; meanwhile, the old epoch fences off new chunks
 	}
 	a.mu.Lock()
-	claimedElsewhere := o.Node != c.Self() && o.Node != "" && o.Epoch.Compare(a.epoch) > 0
+	claimedElsewhere := owner.Node != c.Self() && owner.Node != "" && owner.Epoch.Compare(a.epoch) > 0
 	// Other nodes now drop this node's provisional epoch, but the claimant may have lost its
 	// encoder. Try to commit the claim at once, which decides who keeps the stream.
 	unsettled := claimedElsewhere && a.epoch.P > 0 && a.session != nil
@@ -129,7 +129,7 @@ func (a *actor) checkClaim(ctx context.Context, c Cluster) {
 	case shouldConfirm:
 		a.lives.goBackground(func(ctx context.Context) { a.confirmBroadcast(ctx, c) })
 	case claimedElsewhere && !unsettled:
-		a.relinquish("claimed by " + o.Node)
+		a.relinquish("claimed by " + owner.Node)
 	}
 }
 
@@ -146,34 +146,34 @@ func (w *watcher) checkAll(ctx context.Context, c Cluster, actors []*actor, time
 			w.emptyIndex = w.index
 		}
 	}
-	open := map[string]bool{}
+	openSessions := map[string]bool{}
 	shadowed := map[media.LiveID]bool{}
 	var errs []error
 	for i := range broadcasts {
-		o := &broadcasts[i]
-		open[o.Session] = true
-		if w.journal.ended(o.Session) {
+		open := &broadcasts[i]
+		openSessions[open.Session] = true
+		if w.journal.ended(open.Session) {
 			continue // its end is not committed yet
 		}
-		owner, err := c.Owner(ctx, o.Live.ID)
+		owner, err := c.Owner(ctx, open.Live.ID)
 		if err != nil {
 			errs = append(errs, err)
 			continue
 		}
-		w.updateResponsibility(o, owner, c)
+		w.updateResponsibility(open, owner, c)
 		if owner.Shadow == c.Self() && owner.Node != c.Self() {
-			shadowed[o.Live.ID] = true
+			shadowed[open.Live.ID] = true
 			epoch := owner.Epoch.N
 			if c.Index() != w.index {
 				epoch = 0 // the claim may be newer than the list of open broadcasts
 			}
-			w.shadowStream(ctx, o, owner.Node, epoch)
+			w.shadowStream(ctx, open, owner.Node, epoch)
 		}
 	}
 	w.pruneShadows(ctx, shadowed)
 	for _, a := range actors {
 		w.recheckKey(ctx, a)
-		a.reconcile(ctx, c, open, timerFired)
+		a.reconcile(ctx, c, openSessions, timerFired)
 	}
 	if timerFired {
 		w.sweepOrphans()
@@ -190,7 +190,7 @@ func (w *watcher) recheckKey(ctx context.Context, a *actor) {
 	}
 	a.keyCheckedIndex = w.index
 	a.mu.Lock()
-	s, name := a.session, a.live.Name
+	s, name := a.session, a.settings.Name
 	a.mu.Unlock()
 	if s == nil {
 		return
@@ -205,32 +205,32 @@ func (w *watcher) recheckKey(ctx context.Context, a *actor) {
 
 // updateResponsibility takes over a broadcast if this node has become responsible for it, and
 // releases the broadcast if this node is no longer responsible.
-func (w *watcher) updateResponsibility(o *OpenBroadcast, owner Owner, c Cluster) {
+func (w *watcher) updateResponsibility(open *OpenBroadcast, owner Owner, c Cluster) {
 	responsibleHere := isResponsible(c, owner)
-	a := w.findActor(o.Live.ID)
+	a := w.findActor(open.Live.ID)
 	switch {
 	case a != nil && a.isStandingIn() && !responsibleHere:
 		a.relinquish("ingest node is back or another node has taken over")
 	case !responsibleHere, a != nil && a.isOpen():
 	default:
-		if a, ok := w.ensureActor(&o.Live); ok {
-			a.takeOver(o, owner, owner.Node != c.Self())
+		if a, ok := w.ensureActor(&open.Live); ok {
+			a.takeOver(open, owner, owner.Node != c.Self())
 		}
 	}
 }
 
 // isResponsible reports whether this node is responsible for a stream's open broadcast.
-func isResponsible(c Cluster, o Owner) bool { return responsibleFor(c, o) == c.Self() }
+func isResponsible(c Cluster, owner Owner) bool { return responsibleFor(c, owner) == c.Self() }
 
 // responsibleFor returns the node that is responsible for a stream's open broadcast. It chooses the
 // first reachable node in this order: the owner, the shadow, and the media node with the lowest ID.
 // It returns "" if no such node is reachable.
-func responsibleFor(c Cluster, o Owner) string {
+func responsibleFor(c Cluster, owner Owner) string {
 	switch {
-	case o.Node != "" && c.Alive(o.Node):
-		return o.Node
-	case o.Shadow != "" && c.Alive(o.Shadow):
-		return o.Shadow
+	case owner.Node != "" && c.Alive(owner.Node):
+		return owner.Node
+	case owner.Shadow != "" && c.Alive(owner.Shadow):
+		return owner.Shadow
 	}
 	if all := c.Media(); len(all) > 0 {
 		return all[0]
@@ -247,7 +247,7 @@ func (a *actor) isStandingIn() bool {
 }
 
 // takeOver takes over a broadcast as if its encoder had just been lost.
-func (a *actor) takeOver(o *OpenBroadcast, owner Owner, standingIn bool) {
+func (a *actor) takeOver(open *OpenBroadcast, owner Owner, standingIn bool) {
 	select {
 	case a.transition <- struct{}{}:
 	default:
@@ -256,7 +256,7 @@ func (a *actor) takeOver(o *OpenBroadcast, owner Owner, standingIn bool) {
 	defer a.unlockTransition()
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	ended := a.state == Ended && a.broadcastUUID == o.Session
+	ended := a.state == Ended && a.broadcastUUID == open.Session
 	if a.stopped || a.dropped || a.state == Running || a.state == Interrupted || ended {
 		return
 	}
@@ -265,27 +265,27 @@ func (a *actor) takeOver(o *OpenBroadcast, owner Owner, standingIn bool) {
 	if s, ok := a.lives.Hub.Stream(a.id); ok {
 		a.stream = s
 	}
-	a.recording = a.lives.takeShadowRecording(a.id, o.Session)
+	a.recording = a.lives.takeShadowRecording(a.id, open.Session)
 	limitEpoch(a.recording, owner.Epoch.N)
-	a.awaitEncoder(o)
-	a.lives.Log.Info("ingest node lost; waiting for the encoder to reconnect", "live", a.live.Name, "node", owner.Node)
+	a.awaitEncoder(open)
+	a.lives.Log.Info("ingest node lost; waiting for the encoder to reconnect", "live", a.settings.Name, "node", owner.Node)
 }
 
 // reconcile updates a local broadcast to match the replicated state. It settles a provisional
 // claim, commits an uncommitted start, handles an end by another node, and keeps a shadow assigned.
-func (a *actor) reconcile(ctx context.Context, c Cluster, open map[string]bool, timerFired bool) {
+func (a *actor) reconcile(ctx context.Context, c Cluster, openSessions map[string]bool, timerFired bool) {
 	a.mu.Lock()
 	provisional := a.epoch.P > 0
 	uncommitted := a.uncommitted
-	closed := !uncommitted && !open[a.broadcastUUID]
-	ended := closed && a.standingIn && a.session == nil
+	endedInRegister := !uncommitted && !openSessions[a.broadcastUUID]
+	shouldRelease := endedInRegister && a.standingIn && a.session == nil
 	isOwner := !a.standingIn && !a.stopped && !a.busy
 	checkShadow := isOwner && timerFired && a.session != nil && !provisional
-	shouldConfirm := isOwner && ((provisional || uncommitted) && timerFired || closed)
+	shouldConfirm := isOwner && ((provisional || uncommitted) && timerFired || endedInRegister)
 	a.busy = a.busy || shouldConfirm
 	a.mu.Unlock()
 	switch {
-	case ended:
+	case shouldRelease:
 		a.relinquish("broadcast ended")
 	case shouldConfirm:
 		a.lives.goBackground(func(ctx context.Context) { a.confirmBroadcast(ctx, c) })
@@ -367,23 +367,23 @@ func (a *actor) reopen(ctx context.Context) error {
 		return err
 	}
 	a.mu.Lock()
-	o := OpenBroadcast{Session: a.broadcastUUID, Live: a.live, Start: a.started, Ended: true}
+	local := OpenBroadcast{Session: a.broadcastUUID, Live: a.settings, Start: a.startedAt, Ended: true}
 	hasEncoder := a.session != nil
 	a.mu.Unlock()
 	for i := range open {
-		if open[i].Session == o.Session {
+		if open[i].Session == local.Session {
 			return nil
 		}
 		if open[i].Live.ID == a.id {
 			if r := a.uncommittedRollover(&open[i]); r != nil {
 				return a.commitRollover(ctx, r) // the first attempt to commit the rollover succeeded after all
 			}
-			return a.switchBroadcast(ctx, &open[i], o.Session)
+			return a.switchBroadcast(ctx, &open[i], local.Session)
 		}
 	}
 	if hasEncoder {
 		var refusal *Refusal
-		if err = a.switchBroadcast(ctx, &o, o.Session); errors.As(err, &refusal) {
+		if err = a.switchBroadcast(ctx, &local, local.Session); errors.As(err, &refusal) {
 			return ErrSuperseded // for example, a one-time stream has ended
 		}
 		return err

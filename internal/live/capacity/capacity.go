@@ -59,7 +59,7 @@ type Limiter struct {
 
 	o         Options
 	refused   *prometheus.CounterVec
-	warning   rate.Sometimes
+	warnLimiter   rate.Sometimes
 	firstSeen map[media.LiveID]time.Time // when each running stream was first seen; belongs to Run
 
 	mu         sync.Mutex
@@ -78,7 +78,7 @@ func New(o Options) *Limiter {
 		o.InUse = (&processMemory{threshold: o.Memory / 100 * fullPercent}).inUse
 	}
 	l := &Limiter{
-		o: o, warning: rate.Sometimes{Interval: time.Minute}, starting: map[media.LiveID]time.Time{},
+		o: o, warnLimiter: rate.Sometimes{Interval: time.Minute}, starting: map[media.LiveID]time.Time{},
 		firstSeen: map[media.LiveID]time.Time{}, shedStreams: map[media.LiveID]shedStream{},
 		status: Status{MemoryBudget: o.Memory, Window: o.Window.Window}, cpu: newCPUBudget(),
 	}
@@ -165,7 +165,7 @@ func (l *Limiter) exhaustedBudget(bitRate int64) string {
 // refuse counts a refused viewer or stream, and logs it at most once a minute.
 func (l *Limiter) refuse(resource, budget string) {
 	l.refused.WithLabelValues(resource, budget).Inc()
-	l.warning.Do(func() {
+	l.warnLimiter.Do(func() {
 		l.o.Log.Warn("node is full; see Admin > Delivery", "refused", resource, "budget", budget)
 	})
 }

@@ -24,7 +24,7 @@ const (
 	rampSessions = 4
 	// A client that cannot use a cheaper transport is refused only if both the load and the number
 	// of sessions reach these limits.
-	overload, overloadSessions = 0.75, 32
+	overloadLevel, overloadSessions = 0.75, 32
 )
 
 // cpuBudget admits the sessions of the costly transports.
@@ -75,11 +75,11 @@ func (l *Limiter) HasSpareCPU() bool {
 
 // ReserveCPU admits a WHEP or WebTransport session, which must call release when it ends. The
 // argument is true if the client can use a cheaper transport instead.
-func (l *Limiter) ReserveCPU(optional bool) (release func(), ok bool) {
+func (l *Limiter) ReserveCPU(hasAlternative bool) (release func(), ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	b := &l.cpu
-	if !b.hasSpare() && (optional || b.load >= overload && b.sessions >= overloadSessions) {
+	if !b.hasSpare() && (hasAlternative || b.load >= overloadLevel && b.sessions >= overloadSessions) {
 		return nil, false
 	}
 	b.sessions++

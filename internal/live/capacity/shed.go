@@ -33,33 +33,33 @@ type shedStream struct {
 
 // shedStreamsOverBudget disconnects the newest encoders whose streams do not fit even with the
 // shortest windows. The oldest stream always stays.
-func (l *Limiter) shedStreamsOverBudget(all hubUsage) {
+func (l *Limiter) shedStreamsOverBudget(usage hubUsage) {
 	now := time.Now()
 	maps.DeleteFunc(l.firstSeen, func(id media.LiveID, _ time.Time) bool {
-		_, running := all.running[id]
+		_, running := usage.running[id]
 		return !running
 	})
-	for id := range all.running {
+	for id := range usage.running {
 		if l.firstSeen[id].IsZero() {
 			l.firstSeen[id] = now
 		}
 	}
-	var total int64
+	var totalBytes int64
 	for _, id := range slices.SortedFunc(maps.Keys(l.firstSeen), func(a, b media.LiveID) int {
 		return cmp.Or(l.firstSeen[a].Compare(l.firstSeen[b]), cmp.Compare(a, b))
 	}) {
-		u, percent := all.running[id], int64(streamsPercent)
+		u, percent := usage.running[id], int64(streamsPercent)
 		if u == assumedUsage {
 			continue
 		}
 		if now.Sub(l.firstSeen[id]) > trialPeriod {
 			percent = establishedPercent
 		}
-		need := l.streamSize(u, 0)
-		if total == 0 || total+need <= l.o.Memory/100*percent || !l.shedOne(id, u) {
-			total += need
+		neededBytes := l.streamSize(u, 0)
+		if totalBytes == 0 || totalBytes+neededBytes <= l.o.Memory/100*percent || !l.shedOne(id, u) {
+			totalBytes += neededBytes
 		} else {
-			delete(all.running, id)
+			delete(usage.running, id)
 		}
 	}
 }

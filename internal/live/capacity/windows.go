@@ -61,8 +61,8 @@ func (l *Limiter) totalSize(all hubUsage, window time.Duration) int64 {
 // streamSize is like totalSize for one stream. A window of 0 means the shortest possible.
 func (l *Limiter) streamSize(u live.Usage, window time.Duration) int64 {
 	cfg := l.o.Window
-	untilByteLimit := float64(cfg.Bytes) * 8 / float64(u.MainBitRate)
-	seconds := max(cmp.Or(u.Floor, cfg.Floor).Seconds(), min(window.Seconds(), untilByteLimit))
+	secondsAtByteLimit := float64(cfg.Bytes) * 8 / float64(u.MainBitRate)
+	seconds := max(cmp.Or(u.Floor, cfg.Floor).Seconds(), min(window.Seconds(), secondsAtByteLimit))
 	return int64(float64(u.BitRate) / 8 * (seconds + live.TargetDuration.Seconds())) // plus the open segment
 }
 
@@ -70,10 +70,10 @@ func (l *Limiter) streamSize(u live.Usage, window time.Duration) int64 {
 // but at least Config.Floor.
 func (l *Limiter) fitWindow(all hubUsage) time.Duration {
 	cfg := l.o.Window
-	cut := sort.Search(int((cfg.Window-cfg.Floor)/time.Second), func(seconds int) bool {
+	cutSeconds := sort.Search(int((cfg.Window-cfg.Floor)/time.Second), func(seconds int) bool {
 		return l.totalSize(all, cfg.Window-time.Duration(seconds)*time.Second) <= l.o.Memory/100*windowsPercent
 	})
-	return cfg.Window - time.Duration(cut)*time.Second
+	return cfg.Window - time.Duration(cutSeconds)*time.Second
 }
 
 // AdmitStream reports whether there is memory for a stream. A stream that is already running on
@@ -93,24 +93,24 @@ func (l *Limiter) AdmitStream(id media.LiveID) bool {
 
 // reserveStream reports whether a new stream fits, and if so reserves memory for it until it
 // appears in the hub.
-func (l *Limiter) reserveStream(id media.LiveID, all hubUsage) bool {
+func (l *Limiter) reserveStream(id media.LiveID, usage hubUsage) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	maps.DeleteFunc(l.starting, func(other media.LiveID, since time.Time) bool {
-		_, running := all.running[other]
+		_, running := usage.running[other]
 		return running || other == id || time.Since(since) > startTimeout
 	})
 	for other := range l.starting {
-		all.running[other] = assumedUsage
+		usage.running[other] = assumedUsage
 	}
-	all.endedBytes = 0 // the buffers of ended streams are freed if the memory is needed
-	if n := int64(len(all.running)); n > 0 {
-		others := l.totalSize(all, 0)
-		need := others / n
+	usage.endedBytes = 0 // the buffers of ended streams are freed if the memory is needed
+	if n := int64(len(usage.running)); n > 0 {
+		usedBytes := l.totalSize(usage, 0)
+		neededBytes := usedBytes / n
 		if s, ok := l.shedStreams[id]; ok && time.Since(s.at) < shedRateTTL {
-			need = l.streamSize(s.usage, 0)
+			neededBytes = l.streamSize(s.usage, 0)
 		}
-		if others+need > l.o.Memory/100*streamsPercent {
+		if usedBytes+neededBytes > l.o.Memory/100*streamsPercent {
 			return false
 		}
 	}

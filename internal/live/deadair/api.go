@@ -57,39 +57,39 @@ type Selector struct {
 
 // List returns this node's broadcasts that are audio-only or have a setting. On the Raft leader, it
 // also returns the streams that should always be on the air but have no broadcast on any node.
-func (m *Selector) List(ctx context.Context) (all []Stream, err error) {
-	if err := m.refresh(ctx); err != nil {
+func (sel *Selector) List(ctx context.Context) (all []Stream, err error) {
+	if err := sel.refresh(ctx); err != nil {
 		return nil, err
 	}
-	for _, id := range m.Lives.LocalStreams() {
-		s, ok := m.configs[id]
-		if !ok && m.AudioOnly(id) {
-			s.Seconds = defaultSeconds
+	for _, id := range sel.Lives.LocalStreams() {
+		config, ok := sel.configs[id]
+		if !ok && sel.AudioOnly(id) {
+			config.Seconds = defaultSeconds
 		}
-		if s.Seconds > 0 {
+		if config.Seconds > 0 {
 			all = append(all, Stream{
-				ID: id, Threshold: time.Duration(s.Seconds) * time.Second, HasSource: m.Lives.HasSource(id), Window: m.audioWindow(id),
+				ID: id, Threshold: time.Duration(config.Seconds) * time.Second, HasSource: sel.Lives.HasSource(id), Window: sel.audioWindow(id),
 			})
 		}
 	}
-	for id, s := range m.configs {
-		if !s.Always || s.Seconds == 0 || m.Lives.IsLocal(id) || !m.Cluster.Leads() {
+	for id, config := range sel.configs {
+		if !config.Always || config.Seconds == 0 || sel.Lives.IsLocal(id) || !sel.Cluster.Leads() {
 			continue
 		}
-		if v, ok := m.Library.Video(string(id)); ok && v.State == catalog.WaitingForLive {
-			all = append(all, Stream{ID: id, Threshold: time.Duration(s.Seconds) * time.Second})
+		if v, ok := sel.Library.Video(string(id)); ok && v.State == catalog.WaitingForLive {
+			all = append(all, Stream{ID: id, Threshold: time.Duration(config.Seconds) * time.Second})
 		}
 	}
 	return all, nil
 }
 
 // refresh rereads the streams' settings if the replicated state has changed.
-func (m *Selector) refresh(ctx context.Context) error {
-	index := m.Cluster.Index()
-	if m.configs != nil && index == m.index {
+func (sel *Selector) refresh(ctx context.Context) error {
+	index := sel.Cluster.Index()
+	if sel.configs != nil && index == sel.index {
 		return nil
 	}
-	entries, err := m.Settings.List(ctx, "")
+	entries, err := sel.Settings.List(ctx, "")
 	if err != nil {
 		return err
 	}
@@ -97,17 +97,17 @@ func (m *Selector) refresh(ctx context.Context) error {
 	for _, e := range entries {
 		s := setting{Seconds: defaultSeconds}
 		_, known := configs[e.Stream]
-		if e.Name == settingName && e.Decode(&s) == nil || e.Name == m.ImpliedBy && !known {
+		if e.Name == settingName && e.Decode(&s) == nil || e.Name == sel.ImpliedBy && !known {
 			configs[e.Stream] = s
 		}
 	}
-	m.index, m.configs = index, configs
+	sel.index, sel.configs = index, configs
 	return nil
 }
 
 // audioWindow returns the smallest rendition that has a stream's audio, or nil.
-func (m *Selector) audioWindow(id media.LiveID) *live.Window {
-	stream, ok := m.Hub.Stream(id)
+func (sel *Selector) audioWindow(id media.LiveID) *live.Window {
+	stream, ok := sel.Hub.Stream(id)
 	if !ok {
 		return nil
 	}

@@ -171,11 +171,11 @@ func (m *Monitor) diagnose(ctx context.Context, s Stream, st *streamState) Reaso
 // sample measures the newest segment. If that segment is silent, it measures all audio since the
 // previous sample.
 func (m *Monitor) sample(ctx context.Context, s Stream, st *streamState, now time.Time) error {
-	since := st.silentSince
+	silentSince := st.silentSince
 	st.silentSince, st.silentFor = time.Time{}, 0
 	interval := min(s.Threshold, maxSampleInterval)
-	if quiet, ok := sinceLoudMP3(newestSegments(s.Window, interval)); ok && quiet < interval {
-		st.nextSample = now.Add(interval - quiet)
+	if sinceLoud, ok := sinceLoudMP3(newestSegments(s.Window, interval)); ok && sinceLoud < interval {
+		st.nextSample = now.Add(interval - sinceLoud)
 		return nil
 	}
 	var level Level
@@ -192,10 +192,10 @@ func (m *Monitor) sample(ctx context.Context, s Stream, st *streamState, now tim
 			break
 		}
 	}
-	if level.Audible || since.IsZero() {
-		since = now.Add(-level.TrailingSilence)
+	if level.Audible || silentSince.IsZero() {
+		silentSince = now.Add(-level.TrailingSilence)
 	}
-	st.silentSince, st.silentFor = since, now.Sub(since)
+	st.silentSince, st.silentFor = silentSince, now.Sub(silentSince)
 	if remaining := s.Threshold - st.silentFor; remaining > 0 {
 		st.nextSample = now.Add(min(remaining, maxSampleInterval))
 	}

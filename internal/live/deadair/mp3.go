@@ -15,12 +15,12 @@ const loudPeak = -30
 
 // sinceLoudMP3 finds the last segment that has a loud MP3 frame, and returns the total duration of
 // the segments after it. ok is false if no segment has a loud frame.
-func sinceLoudMP3(segments []*media.Segment) (quiet time.Duration, ok bool) {
+func sinceLoudMP3(segments []*media.Segment) (elapsed time.Duration, ok bool) {
 	for _, s := range slices.Backward(segments) {
 		if hasLoudMP3(s) {
-			return quiet, true
+			return elapsed, true
 		}
-		quiet += s.Duration
+		elapsed += s.Duration
 	}
 	return 0, false
 }

@@ -69,22 +69,22 @@ func (c *Clip) normalize() {
 	for i := range c.Frames {
 		t := &c.Frames[i]
 		t.Time -= first
-		k, ok := tracks[t.Type]
+		stats, ok := tracks[t.Type]
 		if !ok {
-			k.first, k.last = t.Time, t.Time
+			stats.first, stats.last = t.Time, t.Time
 		}
-		k.n, k.first, k.last = k.n+1, min(k.first, t.Time), max(k.last, t.Time)
-		tracks[t.Type] = k
+		stats.n, stats.first, stats.last = stats.n+1, min(stats.first, t.Time), max(stats.last, t.Time)
+		tracks[t.Type] = stats
 	}
-	var ms float64
-	for _, k := range tracks {
+	var longestMillis float64
+	for _, stats := range tracks {
 		length := 1.0 // a single frame has no interval, but time must advance
-		if k.n > 1 {
-			length = max(1, float64(k.last-k.first)*float64(k.n)/float64(k.n-1))
+		if stats.n > 1 {
+			length = max(1, float64(stats.last-stats.first)*float64(stats.n)/float64(stats.n-1))
 		}
-		ms = max(ms, length)
+		longestMillis = max(longestMillis, length)
 	}
-	c.Duration = time.Duration(math.Round(ms)) * time.Millisecond
+	c.Duration = time.Duration(math.Round(longestMillis)) * time.Millisecond
 }
 
 // Has reports whether the clip has frames of type t.
@@ -141,12 +141,12 @@ func filterMetadata(script []byte, only Type) []byte {
 		return script
 	}
 	for i, v := range values {
-		all, ok := v.(amf0.Object)
+		properties, ok := v.(amf0.Object)
 		if !ok {
 			continue
 		}
 		var kept amf0.ECMAArray
-		for _, m := range all {
+		for _, m := range properties {
 			if track := metadataTrack(m.Name); track == 0 || track == only {
 				kept = append(kept, m)
 			}

@@ -42,7 +42,7 @@ func (p *Publisher) Run(ctx context.Context) error {
 		p.Accepted()
 	}
 	m := newMarker()
-	err = pace(ctx, c.Done(), p.Source, func(k Packet) error { return p.send(c, m, k) })
+	err = pace(ctx, c.Done(), p.Source, func(packet Packet) error { return p.send(c, m, packet) })
 	if p.Abort {
 		_ = c.Abort()
 		return err
@@ -54,9 +54,9 @@ func (p *Publisher) Run(ctx context.Context) error {
 	return err
 }
 
-func (p *Publisher) send(c *rtmp.Client, m *marker, k Packet) error {
+func (p *Publisher) send(c *rtmp.Client, m *marker, packet Packet) error {
 	now := time.Now()
-	t := k.Tag
+	t := packet.Tag
 	if p.Mark {
 		var err error
 		if t, err = m.mark(t, now); err != nil {
@@ -71,7 +71,7 @@ func (p *Publisher) send(c *rtmp.Client, m *marker, k Packet) error {
 		return err
 	}
 	if p.Sent != nil {
-		p.Sent(k, now)
+		p.Sent(packet, now)
 	}
 	return nil
 }

@@ -73,8 +73,8 @@ func (t Tag) IsKeyframe() bool {
 
 // enhancedKind returns the packet type of an Enhanced RTMP tag, or the inner packet type of a
 // multitrack tag.
-func (t Tag) enhancedKind(multitrack byte) byte {
-	if t.Data[0]&0x0f == multitrack && len(t.Data) > 1 {
+func (t Tag) enhancedKind(multitrackType byte) byte {
+	if t.Data[0]&0x0f == multitrackType && len(t.Data) > 1 {
 		return t.Data[1] & 0x0f
 	}
 	return t.Data[0] & 0x0f

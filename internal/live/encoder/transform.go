@@ -67,8 +67,8 @@ func Jump(at time.Duration, ms int64) Transform {
 }
 
 // Drop removes the frames of type t in an interval, but keeps their headers and metadata.
-func Drop(t Type, in Interval) Transform {
-	return stateless(func(p *Packet) bool { return p.Type != t || !p.IsFrame() || !in.Contains(p.Due) })
+func Drop(t Type, interval Interval) Transform {
+	return stateless(func(p *Packet) bool { return p.Type != t || !p.IsFrame() || !interval.Contains(p.Due) })
 }
 
 // Late makes a track start only at time d. It drops the track's earlier frames and delays its
@@ -103,11 +103,11 @@ func Late(t Type, d time.Duration) Transform {
 
 // Keep lowers the frame rate by keeping n of every m video frames, plus all keyframes. The result
 // does not decode correctly, so it is only for testing timing.
-func Keep(n, m int, in Interval) Transform {
+func Keep(n, m int, interval Interval) Transform {
 	return stateful(func() func(*Packet) bool {
 		i := -1
 		return func(p *Packet) bool {
-			if p.Type != Video || !p.IsFrame() || !in.Contains(p.Due) {
+			if p.Type != Video || !p.IsFrame() || !interval.Contains(p.Due) {
 				return true
 			}
 			i++
@@ -118,11 +118,11 @@ func Keep(n, m int, in Interval) Transform {
 
 // Thin simulates a variable frame rate by dropping each video frame other than a keyframe with the
 // given probability. The same seed drops the same frames.
-func Thin(probability float64, seed uint64, in Interval) Transform {
+func Thin(probability float64, seed uint64, interval Interval) Transform {
 	return stateful(func() func(*Packet) bool {
 		random := rand.New(rand.NewPCG(seed, 0))
 		return func(p *Packet) bool {
-			if p.Type != Video || !p.IsFrame() || p.IsKeyframe() || !in.Contains(p.Due) {
+			if p.Type != Video || !p.IsFrame() || p.IsKeyframe() || !interval.Contains(p.Due) {
 				return true
 			}
 			return random.Float64() >= probability
@@ -163,7 +163,7 @@ func Freeze(at, length time.Duration, mode ResumeMode) Transform {
 
 // Lag delays sending one track's frames without changing their timestamps, which simulates bad
 // interleaving.
-func Lag(t Type, by time.Duration) Transform {
+func Lag(t Type, delay time.Duration) Transform {
 	return func(src iter.Seq[Packet]) iter.Seq[Packet] {
 		return func(yield func(Packet) bool) {
 			var late []Packet // in order of Due
@@ -181,7 +181,7 @@ func Lag(t Type, by time.Duration) Transform {
 					return
 				}
 				if p.Type == t && p.IsFrame() {
-					p.Due += by
+					p.Due += delay
 					late = append(late, p)
 				} else if !yield(p) {
 					return

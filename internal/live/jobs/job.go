@@ -140,8 +140,8 @@ func (j *Job) retry(ctx context.Context, run func(context.Context, *Job) error, 
 		} else {
 			j.setStatus(Retrying, err)
 			// A camera that is off for a week must not fill the log.
-			if now := j.Status(); before.State != Retrying || before.Reason != now.Reason {
-				log.Warn("stream job failed; retrying", "error", now.Error)
+			if after := j.Status(); before.State != Retrying || before.Reason != after.Reason {
+				log.Warn("stream job failed; retrying", "error", after.Error)
 			}
 		}
 		_ = backoff.Wait(ctx)

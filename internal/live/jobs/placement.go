@@ -36,7 +36,7 @@ func (s *Supervisor) nodeOf(p plan) string {
 	case onIngestNode:
 		return s.cluster.IngestNode(p.Stream)
 	case onNamedNode:
-		return p.pinned
+		return p.pinnedNode
 	}
 	return p.Node
 }
@@ -49,8 +49,8 @@ type reassignment struct {
 
 // reassignments returns the assignments that this node should propose, if it is the leader.
 func (s *Supervisor) reassignments(plans []plan) (moves []reassignment) {
-	missed := s.unavailable
-	s.unavailable = map[string]time.Time{}
+	previouslyUnavailable := s.unavailableSince
+	s.unavailableSince = map[string]time.Time{}
 	if len(plans) == 0 || !s.cluster.Leads() {
 		return nil
 	}
@@ -60,19 +60,19 @@ func (s *Supervisor) reassignments(plans []plan) (moves []reassignment) {
 			continue
 		}
 		if p.Node != "" {
-			since, ok := missed[p.Node]
+			since, ok := previouslyUnavailable[p.Node]
 			if !ok {
 				since = time.Now()
 			}
-			if s.unavailable[p.Node] = since; time.Since(since) < failoverDelay {
+			if s.unavailableSince[p.Node] = since; time.Since(since) < failoverDelay {
 				continue
 			}
 		}
-		to := s.cluster.IngestNode(p.Stream)
-		if !slices.Contains(available, to) {
-			to = rendezvous.Rank(string(p.Stream), available)[0]
+		target := s.cluster.IngestNode(p.Stream)
+		if !slices.Contains(available, target) {
+			target = rendezvous.Rank(string(p.Stream), available)[0]
 		}
-		moves = append(moves, reassignment{p.Entry, to})
+		moves = append(moves, reassignment{p.Entry, target})
 	}
 	return moves
 }

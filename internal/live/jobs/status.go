@@ -28,28 +28,28 @@ func (s *Supervisor) Status(ctx context.Context, stream media.LiveID, name strin
 	if len(p.parts) == 0 {
 		return nil
 	}
-	node, fallback := s.nodeOf(p), Starting
-	var known map[string]Status
+	node, defaultState := s.nodeOf(p), Starting
+	var reported map[string]Status
 	switch {
 	case node == "" && p.placement == onIngestNode:
-		fallback = Waiting
+		defaultState = Waiting
 	case node == "":
 	case node == s.cluster.Self():
-		known = s.localStatus(stream, name)
+		reported = s.localStatus(stream, name)
 		if p.placement == onAnyNode && !s.cluster.Quorum() {
-			fallback = Offline
+			defaultState = Offline
 		}
 	default:
 		var err error
-		if known, err = s.remoteStatus(ctx, node, statusRequest{stream, name}); err != nil {
-			fallback = Offline
+		if reported, err = s.remoteStatus(ctx, node, statusRequest{stream, name}); err != nil {
+			defaultState = Offline
 		}
 	}
 	var all []Status
 	for _, part := range slices.Sorted(maps.Keys(p.parts)) {
-		status, ok := known[part]
+		status, ok := reported[part]
 		if !ok {
-			status = Status{Part: part, State: fallback}
+			status = Status{Part: part, State: defaultState}
 		}
 		status.Node = s.cluster.NodeName(node)
 		all = append(all, status)

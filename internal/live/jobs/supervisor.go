@@ -61,11 +61,11 @@ type Supervisor struct {
 	store   *streamconfig.Store
 	cluster Cluster
 	log     *slog.Logger
-	kinds   map[string]func(streamconfig.Entry) (plan, error)
+	decoders   map[string]func(streamconfig.Entry) (plan, error)
 
 	// Used only by Run's goroutine.
 	lastQuorum  time.Time
-	unavailable map[string]time.Time // by node: since when the leader has seen it unavailable
+	unavailableSince map[string]time.Time // by node: since when the leader has seen it unavailable
 
 	mu    sync.Mutex
 	plans []plan
@@ -81,7 +81,7 @@ type jobID struct {
 type plan struct {
 	streamconfig.Entry
 	placement placement
-	pinned    string // the node's ID if placement is onNamedNode
+	pinnedNode    string // the node's ID if placement is onNamedNode
 	parts     map[string]part
 }
 
@@ -95,13 +95,13 @@ type part struct {
 func New(store *streamconfig.Store, cluster Cluster, log *slog.Logger) *Supervisor {
 	return &Supervisor{
 		store: store, cluster: cluster, log: log,
-		kinds: map[string]func(streamconfig.Entry) (plan, error){}, jobs: map[jobID]*Job{},
+		decoders: map[string]func(streamconfig.Entry) (plan, error){}, jobs: map[jobID]*Job{},
 	}
 }
 
 // Register adds a kind of job.
 func Register[T any](s *Supervisor, spec Spec[T]) {
-	s.kinds[spec.Name] = func(e streamconfig.Entry) (plan, error) {
+	s.decoders[spec.Name] = func(e streamconfig.Entry) (plan, error) {
 		p := plan{Entry: e, parts: map[string]part{}}
 		var setting T
 		if err := e.Decode(&setting); err != nil {
@@ -110,7 +110,7 @@ func Register[T any](s *Supervisor, spec Spec[T]) {
 		if spec.OnIngestNode {
 			p.placement = onIngestNode
 		} else if spec.Node != nil {
-			p.placement, p.pinned = onNamedNode, spec.Node(setting)
+			p.placement, p.pinnedNode = onNamedNode, spec.Node(setting)
 		}
 		values := map[string]T{"": setting}
 		if spec.Split != nil {
@@ -164,7 +164,7 @@ func (s *Supervisor) Run(ctx context.Context) error {
 
 func (s *Supervisor) decode(entries []streamconfig.Entry) (plans []plan) {
 	for _, e := range entries {
-		if decode := s.kinds[e.Name]; decode != nil {
+		if decode := s.decoders[e.Name]; decode != nil {
 			if p, err := decode(e); err != nil {
 				s.log.Error("invalid stream setting", "stream", e.Stream, "error", err)
 			} else if len(p.parts) > 0 {
@@ -186,13 +186,13 @@ func (s *Supervisor) reconcile(ctx context.Context, wg *sync.WaitGroup, plans []
 		streamconfig.Entry
 	}
 	wanted := map[jobID]placed{}
-	continues := map[jobID]bool{} // whether the job is placed on some node, not necessarily this node
+	isPlaced := map[jobID]bool{} // whether the job is placed on some node, not necessarily this node
 	for _, p := range plans {
 		node := s.nodeOf(p)
 		local := node == s.cluster.Self() && (p.placement != onAnyNode || time.Since(s.lastQuorum) < quorumTimeout)
 		for name, part := range p.parts {
 			id := jobID{p.Stream, p.Name, name}
-			continues[id] = node != ""
+			isPlaced[id] = node != ""
 			if local {
 				wanted[id] = placed{part, p.Entry}
 			}
@@ -203,7 +203,7 @@ func (s *Supervisor) reconcile(ctx context.Context, wg *sync.WaitGroup, plans []
 	defer s.mu.Unlock()
 	s.plans = plans
 	for id, j := range s.jobs {
-		if !continues[id] {
+		if !isPlaced[id] {
 			j.cancel(ErrFinished)
 		} else if wanted[id].version != j.version {
 			j.cancel(nil)

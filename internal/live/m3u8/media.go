@@ -75,19 +75,19 @@ func skippable(w *live.Window) int {
 	if !w.Last().Complete {
 		n--
 	}
-	var after time.Duration
-	for n > 0 && after <= SkipUntil {
+	var durationAfter time.Duration
+	for n > 0 && durationAfter <= SkipUntil {
 		n--
-		after += w.Segments[n].Duration
+		durationAfter += w.Segments[n].Duration
 	}
-	if after <= SkipUntil {
+	if durationAfter <= SkipUntil {
 		return 0
 	}
 	return n
 }
 
 // append appends the playlist, omitting the given number of segments at the start.
-func (m *MediaPlaylist) append(dst []byte, skip int) []byte {
+func (m *MediaPlaylist) append(dst []byte, skipCount int) []byte {
 	w := m.Window
 	// EXT-X-SKIP needs version 9 (the draft, section 8), and a playlist must declare the same
 	// version as its delta updates.
@@ -105,21 +105,21 @@ func (m *MediaPlaylist) append(dst []byte, skip int) []byte {
 	dst = append(dst, '\n')
 	dst = appendSequences(dst, w.First())
 	var init *media.Init
-	if skip > 0 {
+	if skipCount > 0 {
 		dst = append(dst, "#EXT-X-SKIP:SKIPPED-SEGMENTS="...)
-		dst = strconv.AppendInt(dst, int64(skip), 10)
+		dst = strconv.AppendInt(dst, int64(skipCount), 10)
 		dst = append(dst, '\n')
-		init = w.Segments[skip-1].Init
+		init = w.Segments[skipCount-1].Init
 	}
-	withParts := firstWithParts(w)
-	for i, s := range w.Segments[skip:] {
+	partsFrom := firstWithParts(w)
+	for i, s := range w.Segments[skipCount:] {
 		if m.NoParts && !s.Complete {
 			break
 		}
 		epoch, index := w.InitName(s)
 		dst = appendSegmentTags(dst, w.Rendition, s, init, epoch, index)
 		init = s.Init
-		if i+skip >= withParts && !m.NoParts {
+		if i+skipCount >= partsFrom && !m.NoParts {
 			dst = appendParts(dst, w.Rendition, s)
 		}
 		if s.Complete {
@@ -190,19 +190,19 @@ func appendSequenceTags(dst []byte, number, discontinuities uint64, discontinuit
 // them by counting.
 func firstWithParts(w *live.Window) int {
 	i := len(w.Segments)
-	for after := time.Duration(0); i > 0 && after < PartListingSpan; i-- {
-		after += w.Segments[i-1].Duration
+	for durationAfter := time.Duration(0); i > 0 && durationAfter < PartListingSpan; i-- {
+		durationAfter += w.Segments[i-1].Duration
 	}
 	return i
 }
 
 // appendSegmentTags appends the tags that precede a segment and its parts. epoch and index name its
 // init segment.
-func appendSegmentTags(dst []byte, r media.RenditionID, s *media.Segment, before *media.Init, epoch media.Epoch, index uint32) []byte {
+func appendSegmentTags(dst []byte, r media.RenditionID, s *media.Segment, previousInit *media.Init, epoch media.Epoch, index uint32) []byte {
 	if s.Discontinuity {
 		dst = append(dst, "#EXT-X-DISCONTINUITY\n"...)
 	}
-	if before == nil || !sameInit(r, before, s.Init) {
+	if previousInit == nil || !sameInit(r, previousInit, s.Init) {
 		dst = appendMap(dst, r, epoch, index)
 	}
 	dst = appendDate(dst, s.Date)

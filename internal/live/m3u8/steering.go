@@ -29,8 +29,8 @@ func IsPathway(s string) bool {
 // that support content steering start with the first pathway, and request the steering manifest
 // from the given server URI. Other players treat the pathways as redundant streams, in order. There
 // must be at least one pathway, and their IDs must differ.
-func AppendSteered(dst []byte, server string, pathways []Pathway, variants ...Variant) []byte {
-	dst = appendSteering(dst, server, pathways)
+func AppendSteered(dst []byte, serverURI string, pathways []Pathway, variants ...Variant) []byte {
+	dst = appendSteering(dst, serverURI, pathways)
 	for i := range pathways {
 		for j := range variants {
 			dst = variants[j].append(dst, &pathways[i])
@@ -39,10 +39,10 @@ func AppendSteered(dst []byte, server string, pathways []Pathway, variants ...Va
 	return dst
 }
 
-func appendSteering(dst []byte, server string, pathways []Pathway) []byte {
+func appendSteering(dst []byte, serverURI string, pathways []Pathway) []byte {
 	dst = append(dst, multivariantHead...)
 	dst = append(dst, `#EXT-X-CONTENT-STEERING:SERVER-URI="`...)
-	dst = append(dst, server...)
+	dst = append(dst, serverURI...)
 	dst = append(dst, '"')
 	return append(pathways[0].append(dst), '\n')
 }
@@ -57,7 +57,7 @@ func (p *Pathway) append(dst []byte) []byte {
 // AppendPathways converts the output of AppendMultivariant, possibly from another node, to the
 // format that AppendSteered writes. It appends nothing and returns false for any other text, or if
 // a variant's URI is not in the playlist's directory.
-func AppendPathways(dst, playlist []byte, server string, pathways []Pathway) ([]byte, bool) {
+func AppendPathways(dst, playlist []byte, serverURI string, pathways []Pathway) ([]byte, bool) {
 	variants, ok := bytes.CutPrefix(playlist, []byte(multivariantHead))
 	if !ok || len(variants) == 0 {
 		return dst, false
@@ -69,7 +69,7 @@ func AppendPathways(dst, playlist []byte, server string, pathways []Pathway) ([]
 			return dst, false
 		}
 	}
-	dst = appendSteering(dst, server, pathways)
+	dst = appendSteering(dst, serverURI, pathways)
 	for i := range pathways {
 		for rest := variants; len(rest) > 0; {
 			var attributes, uri []byte

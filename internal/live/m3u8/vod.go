@@ -68,7 +68,7 @@ func AppendVOD(dst []byte, files []File, longest time.Duration) ([]byte, bool) {
 	// EXT-X-MAP needs version 6 and EXT-X-GAP version 8 (Apple, "About the EXT-X-VERSION tag").
 	// Players reject versions that they do not know, so declare the lowest possible (the draft,
 	// section 6.2.1).
-	version, independent, hasSegments := 6, true, false
+	version, allIndependent, hasSegments := 6, true, false
 	for i := range files {
 		for j := range files[i].Segments {
 			s := &files[i].Segments[j]
@@ -78,7 +78,7 @@ func AppendVOD(dst []byte, files []File, longest time.Duration) ([]byte, bool) {
 				continue
 			}
 			hasSegments = true
-			independent = independent && s.Independent
+			allIndependent = allIndependent && s.Independent
 		}
 	}
 	if !hasSegments {
@@ -87,10 +87,10 @@ func AppendVOD(dst []byte, files []File, longest time.Duration) ([]byte, bool) {
 	// Durations are truncated to microseconds in the playlist too.
 	dst = appendHead(dst, version, max(longest.Truncate(time.Microsecond), time.Second))
 	dst = append(appendSequenceTags(dst, 0, 0, false), "#EXT-X-PLAYLIST-TYPE:VOD\n"...)
-	if independent {
+	if allIndependent {
 		dst = append(dst, "#EXT-X-INDEPENDENT-SEGMENTS\n"...)
 	}
-	first, mapped := true, false
+	first, hasMap := true, false
 	for i := range files {
 		f := &files[i]
 		for j := range f.Segments {
@@ -99,12 +99,12 @@ func AppendVOD(dst []byte, files []File, longest time.Duration) ([]byte, bool) {
 				dst = append(dst, "#EXT-X-DISCONTINUITY\n"...)
 			}
 			if f.TS {
-				if j == 0 && mapped {
+				if j == 0 && hasMap {
 					dst = appendTSMap(dst, f.appendTSName(nil, s))
 				}
-				mapped = false
-			} else if !mapped || j == 0 && !f.SameInit {
-				mapped = true
+				hasMap = false
+			} else if !hasMap || j == 0 && !f.SameInit {
+				hasMap = true
 				dst = append(dst, `#EXT-X-MAP:URI="`...)
 				dst = append(dst, cmp.Or(f.InitURI, f.URI)...)
 				dst = append(dst, `",BYTERANGE="`...)

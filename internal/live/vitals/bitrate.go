@@ -29,19 +29,19 @@ const (
 // rate returns the bit rate of the last n seconds, including the current second, in bit/s. It
 // divides by the elapsed time or the media time, whichever is longer, so that a burst after a stall
 // does not look like a high rate.
-func (s *secondRing) rate(n, start int64) float64 {
-	time := float64(n)
-	if from, ok := s.mediaTime(s.last-n, start); ok {
-		to, _ := s.mediaTime(s.last, start)
-		time = max(time, float64(to-from)/1000)
+func (s *secondRing) rate(n, runStart int64) float64 {
+	seconds := float64(n)
+	if from, ok := s.mediaTime(s.currentSecond-n, runStart); ok {
+		to, _ := s.mediaTime(s.currentSecond, runStart)
+		seconds = max(seconds, float64(to-from)/1000)
 	}
-	return float64(s.sum(n).bytes*8) / time
+	return float64(s.sum(n).bytes*8) / seconds
 }
 
 // mediaTime returns the media time at the end of second n, in milliseconds from an arbitrary
 // origin. Media time does not advance while nothing arrives, and is unknown before the run began.
-func (s *secondRing) mediaTime(n, start int64) (ms int64, ok bool) {
-	for ; n >= start && n > s.last-chartSpan; n-- {
+func (s *secondRing) mediaTime(n, runStart int64) (ms int64, ok bool) {
+	for ; n >= runStart && n > s.currentSecond-chartSpan; n-- {
 		if lead := s.at(n).leadMillis; lead != noLead {
 			return n*1000 + int64(lead), true
 		}
@@ -57,41 +57,41 @@ type collapseDetector struct {
 
 // update reports whether the bit rate has collapsed as of the current second, and returns the
 // current and usual rates. The last argument is the first whole second since the encoder connected.
-func (d *collapseDetector) update(s *secondRing, first int64) (low bool, actual, usual float64) {
+func (d *collapseDetector) update(s *secondRing, firstSecond int64) (low bool, actual, usual float64) {
 	actual = float64(s.sum(collapseSpan).bytes) * 8 / collapseSpan
 	if d.usual > 0 {
-		if s.last-d.since < newNormalSeconds {
+		if s.currentSecond-d.since < newNormalSeconds {
 			return actual < recoveryRatio*d.usual, actual, d.usual
 		}
 		d.usual = 0
 	}
-	n := min(s.last-collapseSpan-first+1, usualSpan)
+	n := min(s.currentSecond-collapseSpan-firstSecond+1, usualSpan)
 	if n < minUsualSpan {
 		return false, actual, 0
 	}
 	var sorted [usualSpan]uint32
 	for i := range n {
-		sorted[i] = s.at(s.last - collapseSpan - i).bytes
+		sorted[i] = s.at(s.currentSecond - collapseSpan - i).bytes
 	}
 	slices.Sort(sorted[:n])
 	usual = float64(sorted[n/2]) * 8
-	best := uint32(0)
+	maxBytes := uint32(0)
 	for i := range int64(collapseSpan) {
-		best = max(best, s.at(s.last-i).bytes)
+		maxBytes = max(maxBytes, s.at(s.currentSecond-i).bytes)
 	}
-	if usual < minCollapseRate || actual >= collapseRatio*usual || float64(best)*8 >= recoveryRatio*usual {
+	if usual < minCollapseRate || actual >= collapseRatio*usual || float64(maxBytes)*8 >= recoveryRatio*usual {
 		return false, actual, usual
 	}
-	d.usual, d.since = usual, s.last
+	d.usual, d.since = usual, s.currentSecond
 	return true, actual, usual
 }
 
 // isLate reports whether media is arriving late or not at all.
-func (s *secondRing) isLate(start int64) bool {
-	n := min(s.last-start+1, usualSpan)
+func (s *secondRing) isLate(runStart int64) bool {
+	n := min(s.currentSecond-runStart+1, usualSpan)
 	if n <= collapseSpan {
 		return false
 	}
-	best, now := s.maxLead(s.last-n+1, n), s.maxLead(s.last-collapseSpan+1, collapseSpan)
-	return now == noLead || int64(best)-int64(now) > lateMillis
+	peakLead, recentLead := s.maxLead(s.currentSecond-n+1, n), s.maxLead(s.currentSecond-collapseSpan+1, collapseSpan)
+	return recentLead == noLead || int64(peakLead)-int64(recentLead) > lateMillis
 }

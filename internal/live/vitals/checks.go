@@ -27,16 +27,16 @@ const (
 // evaluateSecond runs all checks on the second that has just ended.
 func (m *Monitor) evaluateSecond() {
 	s := &m.seconds
-	longest := m.timing.toDuration(m.timing.longest)
+	longest := m.timing.toDuration(m.timing.maxSinceKeyframe)
 	if m.timing.countIrregular(s.current()) {
 		// The frame rate has changed, so the counts of the last few seconds are wrong.
-		for n := max(0, s.last-4); n <= s.last; n++ {
+		for n := max(0, s.currentSecond-4); n <= s.currentSecond; n++ {
 			x := s.at(n)
 			x.missingFrames, x.irregular, x.nonMultiple = 0, 0, 0
 		}
 	}
 	m.checkReconnects()
-	if !m.connected || s.last < m.firstSecond {
+	if !m.connected || s.currentSecond < m.firstSecond {
 		return
 	}
 	m.checkFormat()
@@ -48,20 +48,20 @@ func (m *Monitor) evaluateSecond() {
 }
 
 // secondEnd returns the end of the second being evaluated.
-func (m *Monitor) secondEnd() time.Duration { return time.Duration(m.seconds.last+1) * time.Second }
+func (m *Monitor) secondEnd() time.Duration { return time.Duration(m.seconds.currentSecond+1) * time.Second }
 
 // evaluate records whether rule i holds in this second, and adds a newly raised finding to the
 // history.
 func (m *Monitor) evaluate(i ruleIndex, holds bool, values ...float64) {
 	c := &m.conditions[i]
-	was := c.active
-	if c.update(&rules[i], holds, m.secondEnd(), values...); c.active && !was {
+	wasActive := c.active
+	if c.update(&rules[i], holds, m.secondEnd(), values...); c.active && !wasActive {
 		m.addToHistory(m.finding(i))
 	}
 }
 
 // connectedSeconds returns the number of whole seconds for which the encoder has been connected.
-func (m *Monitor) connectedSeconds() int64 { return m.seconds.last - m.firstSecond + 1 }
+func (m *Monitor) connectedSeconds() int64 { return m.seconds.currentSecond - m.firstSecond + 1 }
 
 func (m *Monitor) checkReconnects() {
 	n := 0
@@ -74,20 +74,20 @@ func (m *Monitor) checkReconnects() {
 }
 
 func (m *Monitor) checkKeyframes(longest time.Duration) {
-	p := &m.timing
+	timing := &m.timing
 	m.evaluate(noKeyframe, longest >= noKeyframeTimeout, longest.Seconds())
-	long := p.longKeyframeInterval(m.seconds.last)
-	m.evaluate(keyframeDistance, long > 0, long.Seconds())
+	meanInterval := timing.longKeyframeInterval(m.seconds.currentSecond)
+	m.evaluate(keyframeDistance, meanInterval > 0, meanInterval.Seconds())
 }
 
 func (m *Monitor) checkFrames() {
 	t := m.seconds.sum(min(frameSpan, m.connectedSeconds()-warmupSeconds))
-	all := float64(t.frames)
-	irregular, odd := float64(t.irregular) > irregularRatio*all, float64(t.nonMultiple) > oddRatio*all
-	m.evaluate(frameRateVariable, t.frames >= frameSpan && irregular, m.timing.rate(), percent(t.irregular, t.frames))
-	ratio := float64(t.missing) / max(1, all+float64(t.missing))
-	missing := ratio >= missingRatio && t.lossySeconds >= missingSeconds || ratio >= severeMissingRatio
-	m.evaluate(framesMissing, missing && !odd, float64(t.missing), 100*ratio)
+	frameCount := float64(t.frames)
+	isIrregular, hasOddIntervals := float64(t.irregular) > irregularRatio*frameCount, float64(t.nonMultiple) > oddRatio*frameCount
+	m.evaluate(frameRateVariable, t.frames >= frameSpan && isIrregular, m.timing.rate(), percent(t.irregular, t.frames))
+	ratio := float64(t.missingFrames) / max(1, frameCount+float64(t.missingFrames))
+	hasMissingFrames := ratio >= missingRatio && t.lossySeconds >= missingSeconds || ratio >= severeMissingRatio
+	m.evaluate(framesMissing, hasMissingFrames && !hasOddIntervals, float64(t.missingFrames), 100*ratio)
 	m.evaluate(bFrames, t.reorderMillis > maxReorderMillis, float64(t.reorderMillis)/1000)
 }
 
@@ -95,33 +95,33 @@ func (m *Monitor) checkTracks() {
 	if m.connectedSeconds() < quietSpan {
 		return
 	}
-	r, t := &m.run, m.seconds.sum(quietSpan)
-	audible := t.audio - t.silent
-	video, audio := r.video.ID != 0, r.audio.ID != 0
+	run, recent := &m.run, m.seconds.sum(quietSpan)
+	realAudioFrames := recent.audioFrames - recent.silentFrames
+	hasVideo, hasAudio := run.video.ID != 0, run.audio.ID != 0
 
 	// The value of the NoVideo finding is 0 for an audio-only encoder, and 1 otherwise.
 	expected := 1.0
-	if r.open && !video && !r.videoExpected {
+	if run.open && !hasVideo && !run.videoExpected {
 		expected = 0
 	}
-	badVideo := t.frames == 0 && m.secondEnd() < m.format.unreadableVideo
-	badAudio := audible == 0 && m.secondEnd() < m.format.unreadableAudio
+	badVideo := recent.frames == 0 && m.secondEnd() < m.format.unreadableVideoUntil
+	badAudio := realAudioFrames == 0 && m.secondEnd() < m.format.unreadableAudioUntil
 	m.evaluate(videoUnreadable, badVideo)
 	m.evaluate(audioUnreadable, badAudio)
 	announced := m.format.announced
-	radio := announced.Audio && !announced.Video
+	announcedAudioOnly := announced.Audio && !announced.Video
 	// Do not report missing video if another finding explains it.
-	explained := badVideo || m.conditions[frameRateLow].active || radio && !r.open
-	m.evaluate(noVideo, !explained && (!r.open || t.frames == 0 && t.audio > 0), expected)
+	explained := badVideo || m.conditions[frameRateLow].active || announcedAudioOnly && !run.open
+	m.evaluate(noVideo, !explained && (!run.open || recent.frames == 0 && recent.audioFrames > 0), expected)
 	// Audio counts as absent if at least three quarters of it is silence that ingest inserted, or
 	// if video arrives without an audio track.
-	quiet := r.open && (audio && t.frames+t.audio > 0 && t.silent >= 3*audible || !audio && t.frames > 0)
+	audioAbsent := run.open && (hasAudio && recent.frames+recent.audioFrames > 0 && recent.silentFrames >= 3*realAudioFrames || !hasAudio && recent.frames > 0)
 	mismatch := announced.Mismatch.Format != ""
-	missing := announced.Audio && !audio && (quiet || radio && !r.open)
+	announcedAudioAbsent := announced.Audio && !hasAudio && (audioAbsent || announcedAudioOnly && !run.open)
 	m.evaluate(audioMismatch, mismatch, float64(announced.Mismatch.PayloadType))
-	m.evaluate(audioMissing, missing && !badAudio && !mismatch, boolToFloat(video))
-	m.evaluate(noAudio, quiet && !badAudio && !mismatch && !missing, boolToFloat(audio))
-	m.evaluate(audioSilent, !quiet && t.audio > 0 && t.audioBytes < int64(silentFrameBytes*t.audio))
+	m.evaluate(audioMissing, announcedAudioAbsent && !badAudio && !mismatch, boolToFloat(hasVideo))
+	m.evaluate(noAudio, audioAbsent && !badAudio && !mismatch && !announcedAudioAbsent, boolToFloat(hasAudio))
+	m.evaluate(audioSilent, !audioAbsent && recent.audioFrames > 0 && recent.audioBytes < int64(silentFrameBytes*recent.audioFrames))
 }
 
 func (m *Monitor) checkClock() {
@@ -131,11 +131,11 @@ func (m *Monitor) checkClock() {
 	}
 	report := func(i ruleIndex, ms, ratio float64) {
 		// Halve the thresholds while the finding is active, so that it does not flicker.
-		minimum := 1.0
+		scale := 1.0
 		if m.conditions[i].active {
-			minimum = 0.5
+			scale = 0.5
 		}
-		m.evaluate(i, ms >= minimum*driftMillis && ratio >= minimum*driftPercent, ratio, ms/1000)
+		m.evaluate(i, ms >= scale*driftMillis && ratio >= scale*driftPercent, ratio, ms/1000)
 	}
 	report(clockSlow, -ms, -ratio)
 	report(clockFast, ms, ratio)
@@ -144,7 +144,7 @@ func (m *Monitor) checkClock() {
 func (m *Monitor) checkBitRate() {
 	s := &m.seconds
 	low, actual, usual := m.collapse.update(s, m.firstSecond)
-	late := s.isLate(m.run.startSecond) || s.sum(frameSpan).missing > 0
+	late := s.isLate(m.run.startSecond) || s.sum(frameSpan).missingFrames > 0
 	m.evaluate(bitRateCollapsed, low, actual, usual, boolToFloat(late))
 	if !m.conditions[bitRateCollapsed].active {
 		m.collapse = collapseDetector{}

@@ -16,21 +16,21 @@ const (
 // drift compares media time with elapsed time, up to the current second, for a run that started in
 // the given second. It returns the difference in milliseconds and in percent, positive if media
 // time is ahead. ok is false if there is too little data.
-func (s *secondRing) drift(start int64) (ms, percent float64, ok bool) {
-	n := min(s.last-start-warmupSeconds+1, driftSpan)
+func (s *secondRing) drift(runStart int64) (ms, percent float64, ok bool) {
+	n := min(s.currentSecond-runStart-warmupSeconds+1, driftSpan)
 	if n < minDriftSpan {
 		return 0, 0, false
 	}
-	from := s.last - n + 1
+	from := s.currentSecond - n + 1
 	head, middle, tail := s.maxLead(from, driftEdge), s.maxLead(from+(n-driftEdge)/2, driftEdge), s.maxLead(from+n-driftEdge, driftEdge)
 	if head == noLead || middle == noLead || tail == noLead {
 		return 0, 0, false
 	}
-	all, first := float64(tail)-float64(head), float64(middle)-float64(head)
+	totalDrift, firstHalfDrift := float64(tail)-float64(head), float64(middle)-float64(head)
 	// Real drift is spread over both halves. A step, such as a pause or a change in network delay,
 	// falls into only one half.
-	if ratio := first / all; all == 0 || ratio < 0.25 || ratio > 0.75 {
+	if ratio := firstHalfDrift / totalDrift; totalDrift == 0 || ratio < 0.25 || ratio > 0.75 {
 		return 0, 0, true
 	}
-	return all, all / 10 / float64(n-driftEdge), true
+	return totalDrift, totalDrift / 10 / float64(n-driftEdge), true
 }

@@ -21,7 +21,7 @@ type formatState struct {
 	intervals [2]time.Duration // between the arrivals of the last three frames
 
 	// Each of these is the time until which the problem is reported.
-	openGOP, unreadableVideo, unreadableAudio, misaligned time.Duration
+	openGOPUntil, unreadableVideoUntil, unreadableAudioUntil, misalignedUntil time.Duration
 }
 
 // Announcement is what an encoder says that it sends.
@@ -55,9 +55,9 @@ func (m *Monitor) Unreadable(k media.Kind, at time.Time) {
 	}
 	m.advance(at)
 	if until := m.now + quietSpan*time.Second; k == media.Video {
-		m.format.unreadableVideo = until
+		m.format.unreadableVideoUntil = until
 	} else {
-		m.format.unreadableAudio = until
+		m.format.unreadableAudioUntil = until
 	}
 }
 
@@ -67,7 +67,7 @@ func (m *Monitor) Misaligned(at time.Time) {
 	defer m.mu.Unlock()
 	if m.connected {
 		m.advance(at)
-		m.format.misaligned = m.now + quietSpan*time.Second
+		m.format.misalignedUntil = m.now + quietSpan*time.Second
 	}
 }
 
@@ -75,7 +75,7 @@ func (m *Monitor) Misaligned(at time.Time) {
 func (m *Monitor) observeFormat(u *media.Unit) {
 	f, r := &m.format, &m.run
 	if m.timing.started {
-		f.intervals = [2]time.Duration{m.now - r.lastVideo, f.intervals[0]}
+		f.intervals = [2]time.Duration{m.now - r.lastVideoAt, f.intervals[0]}
 	}
 	// A GOP is open if frames that follow its non-IDR keyframe are presented before it. Intra
 	// refresh has recovery points too, but no such frames.
@@ -83,7 +83,7 @@ func (m *Monitor) observeFormat(u *media.Unit) {
 	case u.Independent():
 		r.recovering, r.recoveryPTS = !u.Key, u.PTS
 	case r.recovering && u.PTS < r.recoveryPTS:
-		f.openGOP = m.now + openGOPSpan
+		f.openGOPUntil = m.now + openGOPSpan
 	}
 }
 
@@ -95,8 +95,8 @@ func (m *Monitor) checkFormat() {
 		unusual = f.chroma != "4:2:0" || depth != 8
 	}
 	m.evaluate(pixelFormat, unusual, float64(depth))
-	m.evaluate(openGOP, m.secondEnd() < f.openGOP)
-	m.evaluate(trackMisaligned, m.secondEnd() < f.misaligned)
+	m.evaluate(openGOP, m.secondEnd() < f.openGOPUntil)
+	m.evaluate(trackMisaligned, m.secondEnd() < f.misalignedUntil)
 	uses := func(t *media.Track, codecName string) bool { return t.Codec != nil && t.Codec.Name() == codecName }
 	m.evaluate(codecH265, uses(&m.run.video, "H.265"))
 	m.evaluate(codecAV1, uses(&m.run.video, "AV1"))
@@ -105,7 +105,7 @@ func (m *Monitor) checkFormat() {
 
 	// One long interval is a pause or a network stall. Two long intervals in a row, counting the
 	// current interval, indicate a low frame rate.
-	waiting := m.secondEnd() - m.run.lastVideo
+	waiting := m.secondEnd() - m.run.lastVideoAt
 	sparse := f.intervals[0] > sparseInterval && max(f.intervals[1], waiting) > sparseInterval
 	m.evaluate(frameRateLow, sparse && waiting < 3*f.intervals[0], f.intervals[0].Seconds())
 }

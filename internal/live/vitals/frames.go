@@ -22,15 +22,15 @@ const (
 type frameTiming struct {
 	timescale   int64
 	hasPrevious bool  // the run has a previous frame
-	dts         int64 // decode time of the previous frame
+	previousDTS         int64 // decode time of the previous frame
 
 	intervals      [256]uint32 // ring of frame intervals, in ticks
 	count          int         // intervals so far
-	pending        int         // intervals in the current second
+	pendingCount        int         // intervals in the current second
 	medianInterval uint32      // 0 if not yet known
 
 	sinceKeyframe        int64 // media time since the last keyframe, in ticks
-	longest              int64 // the maximum of sinceKeyframe in the current second
+	maxSinceKeyframe              int64 // the maximum of sinceKeyframe in the current second
 	hasKeyframe          bool  // the run has had a keyframe, so the next interval is valid
 	started              bool  // a frame has arrived since the encoder connected
 	keyframeIntervals    [6]keyframeInterval
@@ -40,7 +40,7 @@ type frameTiming struct {
 // keyframeInterval is a keyframe interval and the second in which it ended.
 type keyframeInterval struct {
 	length time.Duration
-	at     int64
+	endSecond     int64
 }
 
 // begin starts a run, whose timestamps are unrelated to the previous run's.
@@ -50,15 +50,15 @@ func (t *frameTiming) begin(timescale uint32) {
 }
 
 // add records a frame that arrived in the given second.
-func (t *frameTiming) add(dts int64, independent bool, at int64) {
+func (t *frameTiming) add(dts int64, independent bool, second int64) {
 	if t.hasPrevious {
-		d := dts - t.dts
+		d := dts - t.previousDTS
 		t.intervals[t.count%len(t.intervals)] = uint32(min(max(d, 0), 1<<32-1))
 		t.count++
-		t.pending = min(t.pending+1, len(t.intervals))
+		t.pendingCount = min(t.pendingCount+1, len(t.intervals))
 		t.sinceKeyframe += d
 	}
-	t.hasPrevious, t.dts = true, dts
+	t.hasPrevious, t.previousDTS = true, dts
 	if !t.started && !independent {
 		// Package ingest/normalize has already waited for noKeyframeTimeout before it passed on
 		// this first frame, which is not a keyframe.
@@ -66,13 +66,13 @@ func (t *frameTiming) add(dts int64, independent bool, at int64) {
 	}
 	t.started = true
 	if !independent {
-		t.longest = max(t.longest, t.sinceKeyframe)
+		t.maxSinceKeyframe = max(t.maxSinceKeyframe, t.sinceKeyframe)
 		return
 	}
 	if t.hasKeyframe {
 		t.lastKeyframeInterval = t.toDuration(t.sinceKeyframe)
 		copy(t.keyframeIntervals[1:], t.keyframeIntervals[:])
-		t.keyframeIntervals[0] = keyframeInterval{t.lastKeyframeInterval, at}
+		t.keyframeIntervals[0] = keyframeInterval{t.lastKeyframeInterval, second}
 	}
 	t.hasKeyframe, t.sinceKeyframe = true, 0
 }
@@ -80,24 +80,24 @@ func (t *frameTiming) add(dts int64, independent bool, at int64) {
 // countIrregular counts the second's missing and irregular frames in s. It reports whether the
 // frame rate has changed, in which case the recent counts are wrong.
 func (t *frameTiming) countIrregular(s *secondStats) (changed bool) {
-	t.longest = t.sinceKeyframe
-	pending := t.pending
-	t.pending = 0
+	t.maxSinceKeyframe = t.sinceKeyframe
+	pending := t.pendingCount
+	t.pendingCount = 0
 	if t.count < minIntervalSamples {
 		return false
 	}
-	before := int64(t.medianInterval)
+	previousMedian := int64(t.medianInterval)
 	t.medianInterval = t.median()
 	usual := int64(t.medianInterval)
-	changed = before > 0 && (usual > before*5/4 || usual < before*3/4) && t.isSteady()
+	changed = previousMedian > 0 && (usual > previousMedian*5/4 || usual < previousMedian*3/4) && t.isSteady()
 	for i := range pending {
-		d := t.recentInterval(i)
-		if t.isRegular(d) {
+		interval := t.recentInterval(i)
+		if t.isRegular(interval) {
 			continue
 		}
 		addSaturating(&s.irregular, 1)
-		multiple := (d + usual/2) / usual
-		if off, tolerance := d-multiple*usual, max(usual/4, t.tolerance()); multiple >= 2 && off <= tolerance && off >= -tolerance {
+		multiple := (interval + usual/2) / usual
+		if deviation, tolerance := interval-multiple*usual, max(usual/4, t.tolerance()); multiple >= 2 && deviation <= tolerance && deviation >= -tolerance {
 			addSaturating(&s.missingFrames, int(min(multiple-1, 1<<16)))
 		} else {
 			addSaturating(&s.nonMultiple, 1)
@@ -126,8 +126,8 @@ func (t *frameTiming) median() uint32 {
 func (t *frameTiming) tolerance() int64 { return max(int64(t.medianInterval)/5, t.timescale/400) }
 
 func (t *frameTiming) isRegular(d int64) bool {
-	off := d - int64(t.medianInterval)
-	return off <= t.tolerance() && off >= -t.tolerance()
+	deviation := d - int64(t.medianInterval)
+	return deviation <= t.tolerance() && deviation >= -t.tolerance()
 }
 
 // isSteady reports whether nearly all recent intervals match the usual interval.
@@ -173,7 +173,7 @@ func (t *frameTiming) currentKeyframeInterval() time.Duration {
 func (t *frameTiming) longKeyframeInterval(now int64) time.Duration {
 	var n, total time.Duration
 	for _, k := range t.keyframeIntervals {
-		if k.length > longKeyframeInterval && now-k.at < keyframeIntervalSpan {
+		if k.length > longKeyframeInterval && now-k.endSecond < keyframeIntervalSpan {
 			n, total = n+1, total+k.length
 		}
 	}

@@ -48,11 +48,11 @@ type Monitor struct {
 // same tracks and continuous timestamps.
 type runState struct {
 	startSecond int64         // the second in which the run started
-	at          time.Duration // when its first unit arrived
+	firstUnitAt          time.Duration // when its first unit arrived
 	started     bool          // a unit has arrived
 	open        bool          // a run is in progress
 	late        bool          // the encoder's clock advanced during a pause, so frames are missing
-	lastVideo   time.Duration // when the last video frame arrived, in any run
+	lastVideoAt   time.Duration // when the last video frame arrived, in any run
 
 	video, audio  media.Track // the ID is 0 if there is no such track
 	videoExpected bool        // the encoder announced video
@@ -79,7 +79,7 @@ func (m *Monitor) Connected(at time.Time, bitRateLimit int64) {
 	}
 	m.advance(at)
 	m.reset()
-	m.connected, m.bitRateLimit, m.firstSecond = true, bitRateLimit, m.seconds.last+1
+	m.connected, m.bitRateLimit, m.firstSecond = true, bitRateLimit, m.seconds.currentSecond+1
 	m.connectedAt, m.rejection = m.now, Finding{}
 }
 
@@ -122,8 +122,8 @@ func (m *Monitor) Begin(b media.Begin, at time.Time) {
 	}
 	m.advance(at)
 	r := runState{
-		open: true, startSecond: m.seconds.last, videoExpected: b.VideoExpected,
-		lastVideo: m.run.lastVideo, late: b.Reason == "late" && m.timing.started,
+		open: true, startSecond: m.seconds.currentSecond, videoExpected: b.VideoExpected,
+		lastVideoAt: m.run.lastVideoAt, late: b.Reason == "late" && m.timing.started,
 	}
 	for _, t := range b.Tracks {
 		switch {
@@ -175,11 +175,11 @@ func (m *Monitor) observeVideo(u *media.Unit, s *secondStats) {
 		addSaturating(&s.keyframes, 1)
 	}
 	if r.late {
-		addSaturating(&s.missingFrames, m.timing.framesLostIn(m.now-r.lastVideo))
+		addSaturating(&s.missingFrames, m.timing.framesLostIn(m.now-r.lastVideoAt))
 		r.late = false
 	}
-	r.lastVideo = m.now
-	m.timing.add(u.DTS, u.Independent(), m.seconds.last)
+	r.lastVideoAt = m.now
+	m.timing.add(u.DTS, u.Independent(), m.seconds.currentSecond)
 	if d := u.PTS - u.DTS; d > 0 {
 		s.reorderMillis = max(s.reorderMillis, uint16(min(d*1000/m.timing.timescale, 1<<16-1)))
 	}
@@ -189,9 +189,9 @@ func (m *Monitor) observeVideo(u *media.Unit, s *secondStats) {
 func (m *Monitor) recordLead(dts int64, timescale uint32, s *secondStats) {
 	r := &m.run
 	if !r.started {
-		r.started, r.at, r.startSecond = true, m.now, m.seconds.last
+		r.started, r.firstUnitAt, r.startSecond = true, m.now, m.seconds.currentSecond
 	}
-	ms := dts*1000/int64(timescale) - (m.now - r.at).Milliseconds()
+	ms := dts*1000/int64(timescale) - (m.now - r.firstUnitAt).Milliseconds()
 	s.leadMillis = max(s.leadMillis, int32(min(max(ms, noLead+1), 1<<31-1)))
 }
 
@@ -200,11 +200,11 @@ func (m *Monitor) recordLead(dts int64, timescale uint32, s *secondStats) {
 func (m *Monitor) advance(at time.Time) {
 	m.now = max(m.now, at.Sub(m.base))
 	now := int64(m.now / time.Second)
-	if now-m.seconds.last > 2*chartSpan { // skip the seconds that would not be kept anyway
-		m.seconds = secondRing{last: now - chartSpan - 1}
+	if now-m.seconds.currentSecond > 2*chartSpan { // skip the seconds that would not be kept anyway
+		m.seconds = secondRing{currentSecond: now - chartSpan - 1}
 		m.seconds.advance()
 	}
-	for m.seconds.last < now {
+	for m.seconds.currentSecond < now {
 		m.evaluateSecond()
 		m.seconds.advance()
 	}

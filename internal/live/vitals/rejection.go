@@ -56,7 +56,7 @@ func (m *Monitor) Reject(r Rejection, at time.Time) {
 	case RejectedBitRate:
 		m.advance(at)
 		from := max(m.connectedAt, (m.now - limitSpan*time.Second).Truncate(time.Second))
-		bytes := m.seconds.sum(m.seconds.last - int64(from/time.Second) + 1).bytes
+		bytes := m.seconds.sum(m.seconds.currentSecond - int64(from/time.Second) + 1).bytes
 		f.Values["actual"] = float64(bytes*8) / max(m.now-from, time.Second).Seconds()
 		f.Values["limit"] = float64(m.bitRateLimit)
 	}

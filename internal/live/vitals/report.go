@@ -54,7 +54,7 @@ func (m *Monitor) Report(at time.Time) Report {
 	}
 	r.Limit = int(m.bitRateLimit)
 	r.FrameRate, r.KeyInterval = m.timing.rate(), m.timing.currentKeyframeInterval()
-	if n := min(5, m.seconds.last-m.firstSecond); n > 0 {
+	if n := min(5, m.seconds.currentSecond-m.firstSecond); n > 0 {
 		for _, s := range r.Samples[max(0, len(r.Samples)-int(n)):] {
 			r.BitRate += s.BitRate
 		}
@@ -78,9 +78,9 @@ func (m *Monitor) finding(i ruleIndex) Finding {
 // samples returns the completed seconds.
 func (m *Monitor) samples() []Sample {
 	s := &m.seconds
-	from := max(0, s.last-chartSpan)
-	all := make([]Sample, 0, s.last-from)
-	for n := from; n < s.last; n++ {
+	from := max(0, s.currentSecond-chartSpan)
+	all := make([]Sample, 0, s.currentSecond-from)
+	for n := from; n < s.currentSecond; n++ {
 		x := s.at(n)
 		all = append(all, Sample{
 			At:      m.base.Add(time.Duration(n) * time.Second),

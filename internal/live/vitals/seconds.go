@@ -29,14 +29,14 @@ type secondStats struct {
 // secondRing is a ring of the most recent seconds.
 type secondRing struct {
 	ring [chartSpan + 1]secondStats
-	last int64 // number of the current second, which is still being counted
+	currentSecond int64 // number of the current second, which is still being counted
 }
 
-func (s *secondRing) current() *secondStats { return &s.ring[s.last%int64(len(s.ring))] }
+func (s *secondRing) current() *secondStats { return &s.ring[s.currentSecond%int64(len(s.ring))] }
 
 // advance opens the next second.
 func (s *secondRing) advance() {
-	s.last++
+	s.currentSecond++
 	*s.current() = secondStats{leadMillis: noLead}
 }
 
@@ -45,7 +45,7 @@ func (s *secondRing) at(n int64) *secondStats { return &s.ring[n%int64(len(s.rin
 
 // sum totals the last n seconds, including the current second.
 func (s *secondRing) sum(n int64) (t totals) {
-	for i := s.last - n + 1; i <= s.last; i++ {
+	for i := s.currentSecond - n + 1; i <= s.currentSecond; i++ {
 		if i < 0 {
 			continue
 		}
@@ -53,9 +53,9 @@ func (s *secondRing) sum(n int64) (t totals) {
 		t.bytes += int64(x.bytes)
 		t.audioBytes += int64(x.audioBytes)
 		t.frames += int(x.frames)
-		t.audio += int(x.audioFrames)
-		t.silent += int(x.silentFrames)
-		t.missing += int(x.missingFrames)
+		t.audioFrames += int(x.audioFrames)
+		t.silentFrames += int(x.silentFrames)
+		t.missingFrames += int(x.missingFrames)
 		t.irregular += int(x.irregular)
 		t.nonMultiple += int(x.nonMultiple)
 		t.reorderMillis = max(t.reorderMillis, int(x.reorderMillis))
@@ -69,7 +69,7 @@ func (s *secondRing) sum(n int64) (t totals) {
 // totals is the sum of several seconds.
 type totals struct {
 	bytes, audioBytes                                      int64
-	frames, audio, silent, missing, irregular, nonMultiple int
+	frames, audioFrames, silentFrames, missingFrames, irregular, nonMultiple int
 	lossySeconds                                           int // seconds with missing frames
 	reorderMillis                                          int // the maximum
 }

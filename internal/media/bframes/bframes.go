@@ -30,11 +30,11 @@ func FrameOffset(chunk []byte) int64 {
 		return 0
 	}
 	u32 := binary.BigEndian.Uint32
-	moof := int64(u32(chunk))
-	if moof < trunSize || moof > int64(len(chunk)) {
+	moofSize := int64(u32(chunk))
+	if moofSize < trunSize || moofSize > int64(len(chunk)) {
 		return 0
 	}
-	trun := chunk[moof-trunSize : moof]
+	trun := chunk[moofSize-trunSize : moofSize]
 	if string(trun[4:8]) != "trun" || u32(trun[8:])&trunOffset == 0 {
 		return 0
 	}

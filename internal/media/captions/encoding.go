@@ -108,24 +108,24 @@ func decodeLines(b []byte, lang string) ([]string, error) {
 		return strings.Split(text, "\n"), nil
 	}
 	lines := strings.Split(text, "\n")
-	firstInvalid, nonASCII := 0, 0
+	firstInvalidLine, nonASCIICount := 0, 0
 	for i, line := range lines {
-		if firstInvalid == 0 && !utf8.ValidString(line) {
-			firstInvalid = i + 1
+		if firstInvalidLine == 0 && !utf8.ValidString(line) {
+			firstInvalidLine = i + 1
 		}
 		if !isASCII(line) {
-			nonASCII++
+			nonASCIICount++
 		}
 	}
-	best, fewest := strings.Split(strings.ToValidUTF8(text, "\ufffd"), "\n"), len(lines)+1
+	best, fewestGarbled := strings.Split(strings.ToValidUTF8(text, "\ufffd"), "\n"), len(lines)+1
 	for _, enc := range legacyEncodings(lang) {
-		if decoded, garbledLines, ok := decodeLegacy(enc, lines, mostlyUTF8(text)); ok && garbledLines < fewest {
-			best, fewest = decoded, garbledLines
+		if decoded, garbledLines, ok := decodeLegacy(enc, lines, mostlyUTF8(text)); ok && garbledLines < fewestGarbled {
+			best, fewestGarbled = decoded, garbledLines
 		}
 	}
 	// Reject the result if more than a tenth of the non-ASCII lines look garbled.
-	if fewest*10 > nonASCII {
-		return best, lineError(firstInvalid, "unrecognized text encoding; check the selected language, or save the file as UTF-8")
+	if fewestGarbled*10 > nonASCIICount {
+		return best, lineError(firstInvalidLine, "unrecognized text encoding; check the selected language, or save the file as UTF-8")
 	}
 	return best, nil
 }

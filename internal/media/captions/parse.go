@@ -41,7 +41,7 @@ const badTiming = "expected a start and end time, such as 00:00:01,000 --> 00:00
 func parse(lines []string) (cues []*cue, err error) {
 	var (
 		current   *cue // nil before the first cue and after an invalid one
-		vtt       bool
+		isVTT       bool
 		numbered  bool // a cue number has been seen
 		inComment bool
 	)
@@ -57,9 +57,9 @@ func parse(lines []string) (cues []*cue, err error) {
 		}
 		startsBlock := i == 0 || strings.TrimSpace(lines[i-1]) == ""
 		awaitsText := current != nil && len(current.text) == 0
-		vtt = vtt || len(cues) == 0 && strings.HasPrefix(line, "WEBVTT")
+		isVTT = isVTT || len(cues) == 0 && strings.HasPrefix(line, "WEBVTT")
 		switch {
-		case vtt && (i == 0 || lines[i-1] == "" || startsBlock && !awaitsText) && metadataBlock.MatchString(line):
+		case isVTT && (i == 0 || lines[i-1] == "" || startsBlock && !awaitsText) && metadataBlock.MatchString(line):
 			inComment = true
 		case isTiming(line):
 			inComment = false
@@ -74,7 +74,7 @@ func parse(lines []string) (cues []*cue, err error) {
 				cues = append(cues, current)
 			}
 		case inComment:
-		case vtt && startsBlock && timingDistance(lines[i:]) == 1: // a cue identifier
+		case isVTT && startsBlock && timingDistance(lines[i:]) == 1: // a cue identifier
 		case cueNumber.MatchString(line) && (startsBlock || numbered):
 			// A line of digits is a SubRip cue number if a timing line follows. Otherwise it may be
 			// text.

@@ -75,9 +75,9 @@ func (w *bitWriter) putICSInfo() {
 
 // putSilentChannel writes an individual_channel_stream, which includes its own ics_info if the
 // argument is true.
-func (w *bitWriter) putSilentChannel(window bool) {
+func (w *bitWriter) putSilentChannel(withICSInfo bool) {
 	w.put(0, 8) // global_gain
-	if window {
+	if withICSInfo {
 		w.putICSInfo()
 	}
 	w.put(0, 1) // pulse_data_present

@@ -18,13 +18,13 @@ func ADTSParameters(data []byte, current *AAC) (*AAC, error) {
 	if !IsADTS(data) {
 		return nil, fmt.Errorf("%w: missing ADTS header", ErrAACUnit)
 	}
-	objectType, rate, channels := data[2]>>6+1, data[2]>>2&15, data[2]&1<<2|data[3]>>6
-	if current != nil && int(rate) < len(aacRates) &&
-		(aacRates[rate] == current.SampleRate() || aacRates[rate] == current.OutputRate()) &&
+	objectType, rateIndex, channels := data[2]>>6+1, data[2]>>2&15, data[2]&1<<2|data[3]>>6
+	if current != nil && int(rateIndex) < len(aacRates) &&
+		(aacRates[rateIndex] == current.SampleRate() || aacRates[rateIndex] == current.OutputRate()) &&
 		(channels == current.asc.ChannelConfig || int(channels) == current.Channels()) {
 		return current, nil
 	}
-	return ParseAAC([]byte{objectType<<3 | rate>>1, rate<<7 | channels<<3})
+	return ParseAAC([]byte{objectType<<3 | rateIndex>>1, rateIndex<<7 | channels<<3})
 }
 
 // CutADTS returns the first raw frame of an ADTS stream and the rest of the stream. Unlike
@@ -33,16 +33,16 @@ func CutADTS(data []byte) (frame, rest []byte, err error) {
 	if !IsADTS(data) {
 		return nil, nil, fmt.Errorf("%w: missing ADTS header", ErrAACUnit)
 	}
-	header := adtsHeaderSize
+	headerSize := adtsHeaderSize
 	if data[1]&1 == 0 {
-		header += 2 // CRC
+		headerSize += 2 // CRC
 	}
 	size := int(data[3]&3)<<11 | int(data[4])<<3 | int(data[5]>>5)
 	switch {
-	case size <= header || size > len(data):
+	case size <= headerSize || size > len(data):
 		return nil, nil, fmt.Errorf("%w: ADTS frame has %d bytes but declares %d", ErrAACUnit, len(data), size)
 	case data[6]&3 != 0:
 		return nil, nil, fmt.Errorf("%w: ADTS frame has several raw data blocks", ErrAACUnit)
 	}
-	return data[header:size:size], data[size:], nil
+	return data[headerSize:size:size], data[size:], nil
 }

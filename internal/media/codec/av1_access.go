@@ -58,7 +58,7 @@ func cutOBU(data []byte) (o obu, rest []byte, err error) {
 // requires (section 2.4): without delimiters and padding, and with the sequence header before each
 // keyframe. The error wraps ErrAV1Unit or ErrAV1Config.
 func (c *AV1) Access(data []byte) (media.Access, error) {
-	var a media.Access
+	var access media.Access
 	active, hasFrame := c, false
 	out := make([]byte, 0, len(data))
 	for len(data) > 0 {
@@ -71,26 +71,26 @@ func (c *AV1) Access(data []byte) (media.Access, error) {
 		case obuTemporalDelimiter, obuTileList, obuPadding:
 			continue
 		case obuSequenceHeader:
-			if a.Next == nil && !bytes.Equal(o.payload, c.header) {
+			if access.Next == nil && !bytes.Equal(o.payload, c.header) {
 				if active, err = newAV1(o.payload); err != nil {
 					return media.Access{}, err
 				}
-				a.Next = active
+				access.Next = active
 			}
 			continue
 		case obuFrame, obuFrameHeader:
 			if !hasFrame && len(o.payload) > 0 {
 				// show_existing_frame = 0, frame_type = KEY_FRAME, show_frame = 1
-				hasFrame, a.Key = true, o.payload[0]>>4 == 1 || active.info.ReducedStillPictureHeader
+				hasFrame, access.Key = true, o.payload[0]>>4 == 1 || active.info.ReducedStillPictureHeader
 			}
 		}
 		out = o.appendTo(out)
 	}
-	if a.Key {
+	if access.Key {
 		out = append(bytes.Clone(active.config[av1CHeaderSize:]), out...)
 	}
 	if hasFrame {
-		a.Payload = out
+		access.Payload = out
 	}
-	return a, nil
+	return access, nil
 }

@@ -39,7 +39,7 @@ func withoutAV1Timing(header []byte) []byte {
 			pos += 32 + 5 + 5
 		}
 	}
-	displayDelay := read(1) == 1
+	hasDisplayDelay := read(1) == 1
 	w.put(0, 2)
 	for range keep(5) + 1 { // operating points
 		keep(12)
@@ -49,7 +49,7 @@ func withoutAV1Timing(header []byte) []byte {
 		if delayBits > 0 && read(1) == 1 {
 			pos += 2*delayBits + 1
 		}
-		if displayDelay && read(1) == 1 {
+		if hasDisplayDelay && read(1) == 1 {
 			pos += 4
 		}
 	}

@@ -48,7 +48,7 @@ func nalType(nal []byte) byte {
 // Errors wrap ErrH264Unit, or ErrH264Config for unusable parameter sets.
 func (c *H264) Access(data []byte) (media.Access, error) {
 	var (
-		a          media.Access
+		access          media.Access
 		sets       h264Sets
 		from, to   int  // range of the kept units, while contiguous
 		needsCopy  bool // the kept units are not contiguous
@@ -64,9 +64,9 @@ func (c *H264) Access(data []byte) (media.Access, error) {
 		switch {
 		case t >= nalSlice && t <= nalIDR:
 			hasPicture = true
-			a.Key = a.Key || t == nalIDR
+			access.Key = access.Key || t == nalIDR
 		case t == nalSEI:
-			a.Recovery = a.Recovery || hasRecoveryPoint(nal)
+			access.Recovery = access.Recovery || hasRecoveryPoint(nal)
 		case t == nalSPS && !containsSet(c.sps, nal):
 			sets.sps = append(sets.sps, nal)
 		case t == nalPPS && !containsSet(c.pps, nal):
@@ -91,19 +91,19 @@ func (c *H264) Access(data []byte) (media.Access, error) {
 		if err != nil {
 			return media.Access{}, err
 		}
-		active, a.Next = next, next
+		active, access.Next = next, next
 	}
 	switch {
 	case !hasPicture:
-		a.Key, a.Recovery = false, false
-	case len(active.extraSets) > 0 && (a.Key || a.Recovery):
-		a.Payload = append(slices.Grow(slices.Clone(active.extraSets), size), copyKept(data, size)...)
+		access.Key, access.Recovery = false, false
+	case len(active.extraSets) > 0 && (access.Key || access.Recovery):
+		access.Payload = append(slices.Grow(slices.Clone(active.extraSets), size), copyKept(data, size)...)
 	case needsCopy:
-		a.Payload = copyKept(data, size)
+		access.Payload = copyKept(data, size)
 	default:
-		a.Payload = data[from:to:to]
+		access.Payload = data[from:to:to]
 	}
-	return a, nil
+	return access, nil
 }
 
 // belongsInSample reports whether a NAL unit belongs in a sample.

@@ -19,10 +19,10 @@ func (c *H264) withNewSets(data []byte, changed h264Sets) (*H264, error) {
 	// earlier parameters.
 	var pps [][]byte
 	for _, p := range c.pps {
-		id, refers, _ := ppsIDs(p)
-		if n := lastPPS(changed.pps, id); n != nil {
-			pps = append(pps, n)
-		} else if hasSPS(sps, refers) {
+		id, referencedSPS, _ := ppsIDs(p)
+		if replacement := lastPPS(changed.pps, id); replacement != nil {
+			pps = append(pps, replacement)
+		} else if hasSPS(sps, referencedSPS) {
 			pps = append(pps, p)
 		}
 	}

@@ -150,22 +150,22 @@ var skipRanges = [4][19]uint32{
 
 // writeCABACSkips encodes a slice of skipped macroblocks (section 9.3.4). Every symbol before the
 // last is the most probable one, so the interval's lower bound stays 0 and only zeros are written.
-func writeCABACSkips(w *syntaxWriter, macroblocks uint32, pairs bool) {
+func writeCABACSkips(w *syntaxWriter, macroblocks uint32, macroblockPairs bool) {
 	w.align(1)
-	width := uint32(510)
+	intervalWidth := uint32(510)
 	narrow := func(by uint32) {
-		if width -= by; width < 256 {
-			width *= 2
+		if intervalWidth -= by; intervalWidth < 256 {
+			intervalWidth *= 2
 			w.u(1, 0)
 		}
 	}
 	for i := range macroblocks {
-		narrow(skipRanges[width>>6&3][min(i, 18)]) // mb_skip_flag = 1
-		if i < macroblocks-1 && (!pairs || i%2 == 1) {
+		narrow(skipRanges[intervalWidth>>6&3][min(i, 18)]) // mb_skip_flag = 1
+		if i < macroblocks-1 && (!macroblockPairs || i%2 == 1) {
 			narrow(2) // end_of_slice_flag = 0
 		}
 	}
-	w.u(9, (width-2)|1) // end_of_slice_flag = 1, ending in rbsp_stop_one_bit
+	w.u(9, (intervalWidth-2)|1) // end_of_slice_flag = 1, ending in rbsp_stop_one_bit
 }
 
 func (c *H264) macroblocks() uint32 {

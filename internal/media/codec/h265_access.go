@@ -42,19 +42,19 @@ func inH265Sample(nal []byte) bool {
 // wraps ErrH265Unit or ErrH265Config.
 func (c *H265) Access(data []byte) (media.Access, error) {
 	var (
-		a          media.Access
+		access          media.Access
 		inBand     h265Sets
-		size, kept int
+		size, keptBytes int
 		hasPicture bool
 	)
 	for nal := range nalUnits(data) {
 		t := h265Type(nal)
 		hasPicture = hasPicture || t < h265.NALUType_VPS_NUT
-		a.Key = a.Key || t >= h265.NALUType_BLA_W_LP && t <= h265.NALUType_IDR_N_LP
-		a.Recovery = a.Recovery || t == h265.NALUType_CRA_NUT
+		access.Key = access.Key || t >= h265.NALUType_BLA_W_LP && t <= h265.NALUType_IDR_N_LP
+		access.Recovery = access.Recovery || t == h265.NALUType_CRA_NUT
 		inBand.add(nal)
 		if size += 4 + len(nal); inH265Sample(nal) {
-			kept += 4 + len(nal)
+			keptBytes += 4 + len(nal)
 		}
 	}
 	if size != len(data) {
@@ -65,21 +65,21 @@ func (c *H265) Access(data []byte) (media.Access, error) {
 		if err != nil {
 			return media.Access{}, err
 		}
-		a.Next = next
+		access.Next = next
 	}
 	switch {
 	case !hasPicture:
-	case kept == size:
-		a.Payload = data
+	case keptBytes == size:
+		access.Payload = data
 	default:
-		a.Payload = make([]byte, 0, kept)
+		access.Payload = make([]byte, 0, keptBytes)
 		for nal := range nalUnits(data) {
 			if inH265Sample(nal) {
-				a.Payload = appendNAL(a.Payload, nal)
+				access.Payload = appendNAL(access.Payload, nal)
 			}
 		}
 	}
-	return a, nil
+	return access, nil
 }
 
 // mergeSets applies in-band parameter sets to the active ones. A new VPS or SPS replaces all sets

@@ -127,11 +127,11 @@ func (c *MP3) Access(data []byte) (media.Access, error) {
 	if h.size != len(data) {
 		return media.Access{}, fmt.Errorf("%w: frame has %d bytes but declares %d", ErrMP3, len(data), h.size)
 	}
-	a := media.Access{Payload: data, Key: true}
+	access := media.Access{Payload: data, Key: true}
 	if h.rate != c.SampleRate() || h.channels != c.Channels() {
-		a.Next, err = asCodec(NewMP3(data))
+		access.Next, err = asCodec(NewMP3(data))
 	}
-	return a, err
+	return access, err
 }
 
 // Silence returns one frame of silence. The caller must not modify it.

@@ -6,7 +6,7 @@ type rbspReader struct {
 	data  []byte
 	zeros int  // consecutive zero bytes just before data
 	cur   byte // the byte that bits are taken from
-	left  int  // bits of cur not yet taken
+	bitsLeft  int  // bits of cur not yet taken
 }
 
 // next returns the next byte, or false at the end of the data.
@@ -29,15 +29,15 @@ func (r *rbspReader) next() (byte, bool) {
 
 // bit returns the next bit, or false at the end of the data.
 func (r *rbspReader) bit() (uint32, bool) {
-	if r.left == 0 {
+	if r.bitsLeft == 0 {
 		b, ok := r.next()
 		if !ok {
 			return 0, false
 		}
-		r.cur, r.left = b, 8
+		r.cur, r.bitsLeft = b, 8
 	}
-	r.left--
-	return uint32(r.cur>>r.left) & 1, true
+	r.bitsLeft--
+	return uint32(r.cur>>r.bitsLeft) & 1, true
 }
 
 // ue reads an unsigned Exp-Golomb code (ITU-T H.264, section 9.1). It returns false if the code is

@@ -44,8 +44,8 @@ func ArtworkCardWithAccent(accent color.RGBA, name string) ([]byte, error) {
 	dst := image.NewRGBA(image.Rect(0, 0, ArtworkSize, ArtworkSize))
 	drawGradient(dst, accent)
 	draw.Draw(dst, image.Rect(0, ArtworkSize-inset/2, ArtworkSize, ArtworkSize), image.NewUniform(accent), image.Point{}, draw.Src)
-	text, whole := fonts.filterSupported(name)
-	if !whole {
+	text, legible := fonts.filterSupported(name)
+	if !legible {
 		text = initials(text)
 	}
 	face, err := fonts.face(fonts.bold, points)

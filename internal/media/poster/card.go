@@ -41,11 +41,11 @@ func CardWithAccent(accent color.RGBA, name, channel string) (Set, error) {
 	}
 	renderLock <- struct{}{}
 	defer func() { <-renderLock }()
-	i, err := drawCard(accent, fonts, name, channel)
+	img, err := drawCard(accent, fonts, name, channel)
 	if err != nil {
 		return Set{}, err
 	}
-	return encodeSet(i)
+	return encodeSet(img)
 }
 
 func drawCard(accent color.RGBA, fonts *fonts, name, channel string) (_ *image.RGBA, err error) {
@@ -88,10 +88,10 @@ func (c *card) drawBackground(seed string) {
 	drawGradient(c.image, c.accent)
 	h := fnv.New64a()
 	_, _ = h.Write([]byte(seed)) // never fails
-	n := h.Sum64()
-	next := func(below uint64) float64 {
-		v := n % below
-		n /= below
+	hash := h.Sum64()
+	next := func(limit uint64) float64 {
+		v := hash % limit
+		hash /= limit
 		return float64(v)
 	}
 	for _, alpha := range []uint8{20, 28, 36} {
@@ -162,16 +162,16 @@ const ellipsis = "…"
 
 // wrapText breaks s into at most the given number of lines, at spaces where possible. If s does not
 // fit, the last line ends in an ellipsis and whole is false.
-func wrapText(face font.Face, s string, width, limit int) (lines []string, whole bool) {
+func wrapText(face font.Face, s string, width, maxLines int) (lines []string, whole bool) {
 	fits := func(s string) bool { return font.MeasureString(face, s).Ceil() <= width }
 	words := strings.Fields(s)
 	for len(words) > 0 {
-		if len(lines) == limit {
-			last := lines[limit-1]
+		if len(lines) == maxLines {
+			last := lines[maxLines-1]
 			if !fits(last + ellipsis) {
 				last = last[:fittingBytes(face, last, width-font.MeasureString(face, ellipsis).Ceil())]
 			}
-			lines[limit-1] = strings.TrimRightFunc(last, unicode.IsSpace) + ellipsis
+			lines[maxLines-1] = strings.TrimRightFunc(last, unicode.IsSpace) + ellipsis
 			return lines, false
 		}
 		line := words[0]
@@ -195,16 +195,16 @@ func wrapText(face font.Face, s string, width, limit int) (lines []string, whole
 // fittingBytes returns how many bytes of s fit in width. It includes at least one rune.
 func fittingBytes(face font.Face, s string, width int) int {
 	var length fixed.Int26_6
-	before := rune(-1)
+	previous := rune(-1)
 	for i, r := range s {
-		if before >= 0 {
-			length += face.Kern(before, r)
+		if previous >= 0 {
+			length += face.Kern(previous, r)
 		}
 		advance, _ := face.GlyphAdvance(r)
 		if length += advance; i > 0 && length.Ceil() > width {
 			return i
 		}
-		before = r
+		previous = r
 	}
 	return len(s)
 }

@@ -36,14 +36,14 @@ func Fill(r io.Reader, fits ...Fit) ([][]byte, error) {
 }
 
 // fill returns src scaled and cropped to f, both as a JPEG file and as an image.
-func (f Fit) fill(src image.Image) (file []byte, created image.Image, err error) {
-	to := image.NewRGBA(image.Rect(0, 0, f.Width, f.Height))
-	draw.Draw(to, to.Bounds(), image.White, image.Point{}, draw.Src)
+func (f Fit) fill(src image.Image) (file []byte, scaled image.Image, err error) {
+	dst := image.NewRGBA(image.Rect(0, 0, f.Width, f.Height))
+	draw.Draw(dst, dst.Bounds(), image.White, image.Point{}, draw.Src)
 	w, h := float64(src.Bounds().Dx()), float64(src.Bounds().Dy())
 	scale := min(w/float64(f.Width), h/float64(f.Height))
-	draw.BiLinear.Scale(to, to.Bounds(), src, centred(src.Bounds(), float64(f.Width)*scale, float64(f.Height)*scale), draw.Over, nil)
-	file, err = encodeWithin(to, f.MaxBytes)
-	return file, to, err
+	draw.BiLinear.Scale(dst, dst.Bounds(), src, centred(src.Bounds(), float64(f.Width)*scale, float64(f.Height)*scale), draw.Over, nil)
+	file, err = encodeWithin(dst, f.MaxBytes)
+	return file, dst, err
 }
 
 // encodeWithin returns a JPEG of the best quality that needs at most limit bytes.

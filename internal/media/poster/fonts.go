@@ -42,21 +42,21 @@ func (f *fonts) face(typeface *sfnt.Font, points float64) (font.Face, error) {
 func (f *fonts) filterSupported(s string) (filtered string, legible bool) {
 	var b strings.Builder
 	var buf sfnt.Buffer
-	var supported, missing, n int
+	var supported, missing, runeCount int
 	for _, r := range s {
-		if n++; n > maxTextRunes {
+		if runeCount++; runeCount > maxTextRunes {
 			break
 		}
-		counts := unicode.IsLetter(r) || unicode.IsDigit(r)
+		isAlphanumeric := unicode.IsLetter(r) || unicode.IsDigit(r)
 		switch {
 		case unicode.IsSpace(r):
 			b.WriteByte(' ')
 		case f.hasGlyph(&buf, r):
 			b.WriteRune(r)
-			if counts {
+			if isAlphanumeric {
 				supported++
 			}
-		case counts:
+		case isAlphanumeric:
 			missing++
 		}
 	}
@@ -67,8 +67,8 @@ func (f *fonts) hasGlyph(buf *sfnt.Buffer, r rune) bool {
 	if !unicode.IsPrint(r) {
 		return false
 	}
-	for _, one := range []*sfnt.Font{f.bold, f.regular} {
-		if i, err := one.GlyphIndex(buf, r); err != nil || i == 0 {
+	for _, typeface := range []*sfnt.Font{f.bold, f.regular} {
+		if i, err := typeface.GlyphIndex(buf, r); err != nil || i == 0 {
 			return false
 		}
 	}

@@ -63,37 +63,37 @@ func withImage[T any](r io.Reader, f func(image.Image) (T, error)) (none T, err 
 
 // decode checks an image's dimensions and then decodes it.
 func decode(b []byte) (image.Image, error) {
-	header, read, orient := jpeg.DecodeConfig, jpeg.Decode, orientation(b)
+	decodeConfig, decodeImage, orient := jpeg.DecodeConfig, jpeg.Decode, orientation(b)
 	switch {
 	case bytes.HasPrefix(b, []byte("\x89PNG")):
-		header, read, orient = png.DecodeConfig, png.Decode, upright
+		decodeConfig, decodeImage, orient = png.DecodeConfig, png.Decode, upright
 	case bytes.HasPrefix(b, []byte("GIF8")):
-		header, read, orient = gif.DecodeConfig, gif.Decode, upright // first frame only
+		decodeConfig, decodeImage, orient = gif.DecodeConfig, gif.Decode, upright // first frame only
 	case bytes.HasPrefix(b, []byte("RIFF")):
-		header, read, orient = webpConfig, webp.Decode, upright
+		decodeConfig, decodeImage, orient = webpConfig, webp.Decode, upright
 	}
 	if n := bytes.Count(b, []byte("\xff\xda")); bytes.HasPrefix(b, []byte("\xff\xd8")) && n > maxScans {
 		return nil, fmt.Errorf("%w (%d scans)", ErrFormat, n)
 	}
-	c, err := header(bytes.NewReader(b))
+	config, err := decodeConfig(bytes.NewReader(b))
 	if err != nil {
 		return nil, fmt.Errorf("%w (%w)", ErrFormat, err)
 	}
 	limit := MaxPixels
-	switch c.ColorModel {
+	switch config.ColorModel {
 	case color.RGBA64Model, color.NRGBA64Model, color.Gray16Model:
 		limit /= 2 // 16-bit pixels need twice the memory
 	}
-	if c.Width < minSide || c.Height < minSide || c.Height > limit/c.Width {
-		return nil, fmt.Errorf("%d x %d pixels: %w", c.Width, c.Height, ErrSize)
+	if config.Width < minSide || config.Height < minSide || config.Height > limit/config.Width {
+		return nil, fmt.Errorf("%d x %d pixels: %w", config.Width, config.Height, ErrSize)
 	}
-	i, err := read(bytes.NewReader(b))
+	img, err := decodeImage(bytes.NewReader(b))
 	if err != nil {
 		return nil, fmt.Errorf("%w (%w)", ErrFormat, err)
 	}
 	// a GIF's first frame can be smaller than its canvas
-	if r := i.Bounds(); r.Dx() < minSide || r.Dy() < minSide {
+	if r := img.Bounds(); r.Dx() < minSide || r.Dy() < minSide {
 		return nil, fmt.Errorf("%d x %d pixels: %w", r.Dx(), r.Dy(), ErrSize)
 	}
-	return orient.apply(i), nil
+	return orient.apply(img), nil
 }

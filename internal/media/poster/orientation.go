@@ -36,7 +36,7 @@ func orientation(b []byte) exifOrientation {
 
 // tiffOrientation reads the tag in the first directory of a TIFF structure.
 func tiffOrientation(b []byte) exifOrientation {
-	const tag, short, entry = 0x0112, 3, 12
+	const tag, typeShort, entrySize = 0x0112, 3, 12
 	if len(b) < 8 {
 		return upright
 	}
@@ -49,8 +49,8 @@ func tiffOrientation(b []byte) exifOrientation {
 		return upright
 	}
 	count := int(order.Uint16(b[at:]))
-	for e := b[at+2:]; count > 0 && len(e) >= entry; e, count = e[entry:], count-1 {
-		if order.Uint16(e) == tag && order.Uint16(e[2:]) == short {
+	for e := b[at+2:]; count > 0 && len(e) >= entrySize; e, count = e[entrySize:], count-1 {
+		if order.Uint16(e) == tag && order.Uint16(e[2:]) == typeShort {
 			if t := exifOrientation(order.Uint16(e[8:])); t >= 1 && t <= 8 {
 				return t
 			}

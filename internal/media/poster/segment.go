@@ -125,18 +125,18 @@ func (b *limitedBuffer) Write(p []byte) (int, error) {
 
 // parsePPM reads a binary PPM image of 8 bits, in the one form that ffmpeg writes.
 func parsePPM(b []byte) (image.Image, error) {
-	var w, h, n int
+	var w, h, headerSize int
 	head := b[:min(len(b), 40)]
 	if got, err := fmt.Sscanf(string(head), "P6\n%d %d\n255\n", &w, &h); err != nil || got != 2 {
 		return nil, fmt.Errorf("invalid image header from ffmpeg: %q", head)
 	}
-	n = len(fmt.Sprintf("P6\n%d %d\n255\n", w, h))
-	if w < 1 || h < 1 || w > maxSide || h > maxSide || len(b) != n+3*w*h {
+	headerSize = len(fmt.Sprintf("P6\n%d %d\n255\n", w, h))
+	if w < 1 || h < 1 || w > maxSide || h > maxSide || len(b) != headerSize+3*w*h {
 		return nil, fmt.Errorf("invalid image from ffmpeg: %d x %d pixels in %d bytes", w, h, len(b))
 	}
-	i := image.NewRGBA(image.Rect(0, 0, w, h))
-	for from, to := b[n:], i.Pix; len(from) > 0; from, to = from[3:], to[4:] {
+	img := image.NewRGBA(image.Rect(0, 0, w, h))
+	for from, to := b[headerSize:], img.Pix; len(from) > 0; from, to = from[3:], to[4:] {
 		to[0], to[1], to[2], to[3] = from[0], from[1], from[2], 0xff
 	}
-	return i, nil
+	return img, nil
 }

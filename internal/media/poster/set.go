@@ -43,15 +43,15 @@ func encodeSet(preview *image.RGBA) (Set, error) {
 	miniature := image.NewRGBA(image.Rect(0, 0, MiniatureWidth, MiniatureHeight))
 	draw.CatmullRom.Scale(miniature, miniature.Bounds(), preview, preview.Bounds(), draw.Src, nil)
 	var s Set
-	for _, one := range []struct {
+	for _, output := range []struct {
 		dst   *[]byte
 		image *image.RGBA
 	}{{&s.Miniature, miniature}, {&s.Preview, preview}} {
 		var b bytes.Buffer
-		if err := jpeg.Encode(&b, one.image, &jpeg.Options{Quality: jpegQuality}); err != nil {
+		if err := jpeg.Encode(&b, output.image, &jpeg.Options{Quality: jpegQuality}); err != nil {
 			return Set{}, fmt.Errorf("encode thumbnail: %w", err)
 		}
-		*one.dst = b.Bytes()
+		*output.dst = b.Bytes()
 	}
 	return s, nil
 }

@@ -126,13 +126,13 @@ func (l *locker) remove(name string) *heldLock {
 // clock or from an older version of Shoal.
 func (l *locker) awaitRelease(ctx context.Context, name string) {
 	var owner string
-	var expires, previous int64
+	var expires, previousExpires int64
 	for renewedAt := time.Now(); time.Since(renewedAt) < leaseDuration; {
 		err := l.reader.Read(ctx, func(q state.Querier) error {
 			return q.QueryRowContext(ctx, `SELECT owner, expires FROM acme_lock WHERE name = ?`, name).Scan(&owner, &expires)
 		})
-		if expires != previous {
-			previous, renewedAt = expires, time.Now()
+		if expires != previousExpires {
+			previousExpires, renewedAt = expires, time.Now()
 		}
 		if err != nil || retry.Sleep(ctx, pollInterval) != nil {
 			return

@@ -127,12 +127,12 @@ func (s *storage) List(ctx context.Context, path string, recursive bool) ([]stri
 
 // Stat describes a file or folder.
 func (s *storage) Stat(ctx context.Context, key string) (certmagic.KeyInfo, error) {
-	i := certmagic.KeyInfo{Key: key, IsTerminal: true}
+	info := certmagic.KeyInfo{Key: key, IsTerminal: true}
 	var modified int64
-	err := s.scanRow(ctx, `SELECT length(content), modified FROM acme_file WHERE key = ?`, key, &i.Size, &modified)
+	err := s.scanRow(ctx, `SELECT length(content), modified FROM acme_file WHERE key = ?`, key, &info.Size, &modified)
 	if errors.Is(err, fs.ErrNotExist) && s.Exists(ctx, key) {
 		return certmagic.KeyInfo{Key: key}, nil
 	}
-	i.Modified = time.UnixMilli(modified)
-	return i, err
+	info.Modified = time.UnixMilli(modified)
+	return info, err
 }

@@ -67,11 +67,11 @@ func (c *Client) request(ctx context.Context, method, path string, body any) (*h
 		return res, nil
 	}
 	defer func() { _ = res.Body.Close() }()
-	var f errorResponse
-	if err := json.NewDecoder(io.LimitReader(res.Body, maxRequestBytes)).Decode(&f); err != nil || f.Error == "" {
+	var failure errorResponse
+	if err := json.NewDecoder(io.LimitReader(res.Body, maxRequestBytes)).Decode(&failure); err != nil || failure.Error == "" {
 		return nil, fmt.Errorf("contact node: unexpected status %s", res.Status)
 	}
-	return nil, errors.New(f.Error)
+	return nil, errors.New(failure.Error)
 }
 
 func (c *Client) call(ctx context.Context, method, path string, body, reply any) error {
@@ -95,8 +95,8 @@ func (c *Client) Status(ctx context.Context, hash bool) (s Status, err error) {
 }
 
 // Token implements Node.
-func (c *Client) Token(ctx context.Context, q TokenRequest) (t Token, err error) {
-	return t, c.call(ctx, http.MethodPost, "/token", q, &t)
+func (c *Client) Token(ctx context.Context, request TokenRequest) (t Token, err error) {
+	return t, c.call(ctx, http.MethodPost, "/token", request, &t)
 }
 
 // Join implements Node.
@@ -135,8 +135,8 @@ func (c *Client) Remove(ctx context.Context, node string) error {
 }
 
 // Revoke implements Node.
-func (c *Client) Revoke(ctx context.Context, q Revoke) (r Revoked, err error) {
-	return r, c.call(ctx, http.MethodPost, "/revoke", q, &r)
+func (c *Client) Revoke(ctx context.Context, request Revoke) (r Revoked, err error) {
+	return r, c.call(ctx, http.MethodPost, "/revoke", request, &r)
 }
 
 // Drain implements Node.

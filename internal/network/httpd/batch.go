@@ -71,8 +71,8 @@ func (c *batchConn) expect(n int) { c.expected.Add(int64(n)) }
 func (c *batchConn) Write(p []byte) (int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	more := c.expected.Add(-int64(len(p))) > 0
-	if !more {
+	expectsMore := c.expected.Add(-int64(len(p))) > 0
+	if !expectsMore {
 		c.expected.Store(0)
 	}
 	if c.buffered+len(p) > batchSize {
@@ -82,7 +82,7 @@ func (c *batchConn) Write(p []byte) (int, error) {
 		return 0, c.err
 	}
 	if c.buf == nil {
-		if !more || len(p) > batchSize {
+		if !expectsMore || len(p) > batchSize {
 			return c.Conn.Write(p)
 		}
 		c.buf = batchPool.Get().(*[batchSize]byte)
@@ -93,7 +93,7 @@ func (c *batchConn) Write(p []byte) (int, error) {
 		}
 	}
 	c.buffered += copy(c.buf[c.buffered:], p)
-	if !more {
+	if !expectsMore {
 		if c.flush(); c.err != nil {
 			return 0, c.err
 		}

@@ -174,13 +174,13 @@ func (f *fastPath) recordResponse(route *directRoute, method string, status int,
 		f.metrics.requests.WithLabelValues(route.prefix, method, strconv.Itoa(status)).Inc()
 		return
 	}
-	p := route.counters[status].Load()
-	if p == nil {
+	counter := route.counters[status].Load()
+	if counter == nil {
 		c := f.metrics.requests.WithLabelValues(route.prefix, method, strconv.Itoa(status))
-		p = &c
-		route.counters[status].Store(p)
+		counter = &c
+		route.counters[status].Store(counter)
 	}
-	(*p).Inc()
+	(*counter).Inc()
 }
 
 // fastConn is a connection served by the fast path. Its goroutine owns all fields except busy.
@@ -232,11 +232,11 @@ func (c *fastConn) serve() (handOver bool) {
 		activity.AddBusy(1)
 		handled, err := c.respond(&r)
 		activity.AddBusy(-1)
-		open := c.fastPath.markIdle(c)
+		keepOpen := c.fastPath.markIdle(c)
 		if !handled {
-			return open
+			return keepOpen
 		}
-		if !open || err != nil || r.close {
+		if !keepOpen || err != nil || r.close {
 			return false
 		}
 		c.buffered = copy(c.buf, c.buf[n:c.buffered])

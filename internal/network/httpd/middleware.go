@@ -57,9 +57,9 @@ func (m *middleware) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	rw := &response{ResponseWriter: w, control: http.NewResponseController(w), timeout: m.writeTimeout, sent: m.sent}
 	defer func() {
 		m.inFlight.Dec()
-		panicked := m.handlePanic(rw, r, recover())
+		mustAbort := m.handlePanic(rw, r, recover())
 		m.recordRequest(rw, r)
-		if panicked {
+		if mustAbort {
 			panic(http.ErrAbortHandler) // the only way to signal a truncated response
 		}
 	}()
@@ -119,7 +119,7 @@ func (p *longBody) Read(b []byte) (int, error) {
 
 // handlePanic converts a panic to a 500. It reports whether the connection must be aborted instead,
 // because the response has started.
-func (m *middleware) handlePanic(w *response, r *http.Request, p any) (panicked bool) {
+func (m *middleware) handlePanic(w *response, r *http.Request, p any) (mustAbort bool) {
 	if p == nil {
 		return false
 	}

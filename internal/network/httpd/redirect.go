@@ -13,13 +13,13 @@ import (
 // handler. Requests from a proxy are never redirected, because the proxy may terminate TLS. If the
 // function argument is not nil, the handler redirects only while that function reports a
 // certificate for the host.
-func RedirectToHTTPS(base string, ready func(name string) bool, pages http.Handler) http.Handler {
+func RedirectToHTTPS(base string, hasCertificate func(name string) bool, next http.Handler) http.Handler {
 	u, err := url.Parse(base)
 	if err != nil || u.Scheme != "https" {
-		return pages
+		return next
 	}
 	if _, err := netip.ParseAddr(u.Hostname()); err == nil {
-		return pages
+		return next
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		name, _, err := net.SplitHostPort(r.Host)
@@ -27,8 +27,8 @@ func RedirectToHTTPS(base string, ready func(name string) bool, pages http.Handl
 			name = r.Host
 		}
 		if r.TLS != nil || r.Method != http.MethodGet && r.Method != http.MethodHead || !strings.EqualFold(name, u.Hostname()) || isProxied(r.Header) ||
-			ready != nil && !ready(u.Hostname()) {
-			pages.ServeHTTP(w, r)
+			hasCertificate != nil && !hasCertificate(u.Hostname()) {
+			next.ServeHTTP(w, r)
 			return
 		}
 		// Browsers would remember a permanent redirect even after the certificate is gone.

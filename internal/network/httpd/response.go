@@ -79,35 +79,35 @@ func (w *response) Write(p []byte) (int, error) {
 	if w.status == 0 {
 		w.status = http.StatusOK
 	}
-	var done int
+	var written int
 	for {
-		next := p[done:min(len(p), done+writeChunkSize)]
+		next := p[written:min(len(p), written+writeChunkSize)]
 		w.beginChunk()
 		n, err := w.ResponseWriter.Write(next)
-		done += n
+		written += n
 		w.count(int64(n))
-		if err != nil || done == len(p) {
-			return done, err
+		if err != nil || written == len(p) {
+			return written, err
 		}
 	}
 }
 
 // ReadFrom sends an *os.File or a FileRange with sendfile where net/http supports it. It extends
 // the write deadline in the same way as Write.
-func (w *response) ReadFrom(r io.Reader) (done int64, err error) {
+func (w *response) ReadFrom(r io.Reader) (written int64, err error) {
 	limit, ok := r.(*io.LimitedReader) // from io.CopyN
 	if !ok {
 		limit = &io.LimitedReader{R: r, N: math.MaxInt64}
 	}
 	var file *os.File
-	part, ok := limit.R.(*FileRange)
+	fileRange, ok := limit.R.(*FileRange)
 	remaining := limit.N
 	if ok {
-		file, remaining = part.file, min(remaining, part.remaining())
+		file, remaining = fileRange.file, min(remaining, fileRange.remaining())
 	} else {
 		file, _ = limit.R.(*os.File)
 	}
-	to, ok := w.ResponseWriter.(io.ReaderFrom)
+	readerFrom, ok := w.ResponseWriter.(io.ReaderFrom)
 	if file == nil || !ok {
 		// Copy through Write, so that a slow source does not use up the write deadline. HTTP/2 has
 		// no sendfile.
@@ -116,24 +116,24 @@ func (w *response) ReadFrom(r io.Reader) (done int64, err error) {
 	if w.status == 0 {
 		w.status = http.StatusOK
 	}
-	for done < remaining {
+	for written < remaining {
 		// Wrap the file directly, because net/http does not use sendfile through two nested
 		// LimitedReaders.
-		next := &io.LimitedReader{R: file, N: min(writeChunkSize, remaining-done)}
+		next := &io.LimitedReader{R: file, N: min(writeChunkSize, remaining-written)}
 		want := next.N
 		w.beginChunk()
-		n, err := to.ReadFrom(next)
-		done += n
+		n, err := readerFrom.ReadFrom(next)
+		written += n
 		limit.N -= n
 		w.count(n)
-		if part != nil {
-			part.pos += n
+		if fileRange != nil {
+			fileRange.pos += n
 		}
 		if err != nil || n < want { // a short count means end of file
-			return done, err
+			return written, err
 		}
 	}
-	return done, nil
+	return written, nil
 }
 
 func (w *response) count(n int64) {

@@ -17,7 +17,7 @@ const AddressesFile = "addresses.json"
 
 // WriteAddresses atomically writes addresses.json to the data directory, for example
 // {"http":"127.0.0.1:8080","rtmp":"127.0.0.1:1935"}. Call it once all listeners are open.
-func WriteAddresses(data string, listeners map[string]net.Addr) error {
+func WriteAddresses(dataDir string, listeners map[string]net.Addr) error {
 	named := make(map[string]string, len(listeners))
 	for name, addr := range listeners {
 		named[name] = Dialable(addr)
@@ -26,7 +26,7 @@ func WriteAddresses(data string, listeners map[string]net.Addr) error {
 	if err != nil {
 		return fmt.Errorf("write addresses file: %w", err)
 	}
-	if err := atomicfile.Write(filepath.Join(data, AddressesFile), append(text, '\n'), 0o644); err != nil {
+	if err := atomicfile.Write(filepath.Join(dataDir, AddressesFile), append(text, '\n'), 0o644); err != nil {
 		return fmt.Errorf("write addresses file: %w", err)
 	}
 	return nil
@@ -34,8 +34,8 @@ func WriteAddresses(data string, listeners map[string]net.Addr) error {
 
 // RemoveAddresses deletes addresses.json if it exists. Call it before listening and when the node
 // stops.
-func RemoveAddresses(data string) error {
-	if err := os.Remove(filepath.Join(data, AddressesFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+func RemoveAddresses(dataDir string) error {
+	if err := os.Remove(filepath.Join(dataDir, AddressesFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("remove addresses file: %w", err)
 	}
 	return nil

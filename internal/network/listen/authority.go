@@ -55,7 +55,7 @@ type Shared func(name, created string) (string, error)
 type localCA struct {
 	dir    string
 	hosts  []string
-	shared Shared
+	sharedSecret Shared
 	now    func() time.Time
 	addrs  func() ([]net.Addr, error)
 	log    *slog.Logger
@@ -79,7 +79,7 @@ func (a *localCA) load() (*loadedCert, error) {
 	if err := os.MkdirAll(a.dir, 0o700); err != nil {
 		return nil, fmt.Errorf("create local CA directory: %w", err)
 	}
-	ca, shared, err := a.loadCA()
+	ca, isShared, err := a.loadCA()
 	if err != nil {
 		return nil, err
 	}
@@ -88,28 +88,28 @@ func (a *localCA) load() (*loadedCert, error) {
 		return nil, err
 	}
 	if leaf := a.loadStored(ca.Leaf, wanted); leaf != nil {
-		return a.withStaleCheck(leaf, ca.Leaf, shared), nil
+		return a.withStaleCheck(leaf, ca.Leaf, isShared), nil
 	}
 	leaf, err := a.issue(ca, wanted)
 	if err != nil {
 		return nil, fmt.Errorf("issue certificate from local CA: %w", err)
 	}
-	return a.withStaleCheck(leaf, ca.Leaf, shared), nil
+	return a.withStaleCheck(leaf, ca.Leaf, isShared), nil
 }
 
 // withStaleCheck pairs leaf with a check that reports when to replace it. The certificate is stale
 // if its CA is temporary, its CA was replaced, or it is no longer usable.
-func (a *localCA) withStaleCheck(leaf *tls.Certificate, ca *x509.Certificate, shared bool) *loadedCert {
+func (a *localCA) withStaleCheck(leaf *tls.Certificate, ca *x509.Certificate, isShared bool) *loadedCert {
 	return &loadedCert{cert: leaf, stale: func() bool {
 		wanted, err := a.wantedNames()
-		return err == nil && (!shared || !a.isUsable(leaf.Leaf, wanted) || a.isReplaced(ca))
+		return err == nil && (!isShared || !a.isUsable(leaf.Leaf, wanted) || a.isReplaced(ca))
 	}}
 }
 
 // isReplaced reports whether the cluster now has another CA, for example because a node was stolen.
 func (a *localCA) isReplaced(ca *x509.Certificate) bool {
-	current, shared, err := a.loadCA()
-	return err == nil && shared && !current.Leaf.Equal(ca)
+	current, isShared, err := a.loadCA()
+	return err == nil && isShared && !current.Leaf.Equal(ca)
 }
 
 // isUsable reports whether leaf covers all wanted names and is in the first half of its lifetime.
@@ -134,27 +134,27 @@ func (a *localCA) loadStored(ca *x509.Certificate, wanted altNames) *tls.Certifi
 // loadCA returns the CA for the configured hosts. Each set of hosts has its own CA, because of the
 // name constraints. If the cluster cannot agree on a CA yet, loadCA returns a temporary, unshared
 // CA, because a browser warning is better than a node that does not start.
-func (a *localCA) loadCA() (_ *tls.Certificate, shared bool, _ error) {
+func (a *localCA) loadCA() (_ *tls.Certificate, isShared bool, _ error) {
 	created, err := a.createCA()
 	if err != nil {
 		return nil, false, fmt.Errorf("create local CA: %w", err)
 	}
 	hosts := slices.Compact(slices.Sorted(slices.Values(a.hosts)))
-	text, err := a.shared(strings.Join(append([]string{"tls.ca"}, hosts...), " "), created)
+	text, err := a.sharedSecret(strings.Join(append([]string{"tls.ca"}, hosts...), " "), created)
 	if err != nil {
 		a.log.Warn("cannot share the local CA with the cluster yet; using this node's own CA, which browsers may not trust", "error", err)
 		text = created
 	}
-	shared = err == nil
+	isShared = err == nil
 	ca, err := tls.X509KeyPair([]byte(text), []byte(text))
 	if err != nil {
 		return nil, false, fmt.Errorf("read local CA: %w", err)
 	}
-	if !shared {
+	if !isShared {
 		return &ca, false, nil
 	}
 	public := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: ca.Certificate[0]})
-	if known, err := os.ReadFile(a.path("ca.pem")); err == nil && bytes.Equal(known, public) {
+	if stored, err := os.ReadFile(a.path("ca.pem")); err == nil && bytes.Equal(stored, public) {
 		return &ca, true, nil
 	}
 	if err := atomicfile.Write(a.path("ca.pem"), public, 0o644); err != nil {
@@ -223,9 +223,9 @@ func createCertificate(template *x509.Certificate, ca *tls.Certificate) (cert, k
 	if err != nil {
 		return nil, nil, err
 	}
-	secret, err := x509.MarshalPKCS8PrivateKey(private)
+	keyDER, err := x509.MarshalPKCS8PrivateKey(private)
 	if err != nil {
 		return nil, nil, err
 	}
-	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: secret}), nil
+	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER}), nil
 }

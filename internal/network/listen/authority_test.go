@@ -28,7 +28,7 @@ func instance() Shared {
 func testAuthority(t *testing.T, c *clock, hosts ...string) *localCA {
 	t.Helper()
 	return &localCA{
-		dir: filepath.Join(t.TempDir(), "tls"), hosts: hosts, shared: instance(), now: c.now, log: slog.New(slog.DiscardHandler),
+		dir: filepath.Join(t.TempDir(), "tls"), hosts: hosts, sharedSecret: instance(), now: c.now, log: slog.New(slog.DiscardHandler),
 		addrs: func() ([]net.Addr, error) {
 			return []net.Addr{
 				&net.IPNet{IP: net.IPv4(127, 0, 0, 1), Mask: net.CIDRMask(8, 32)},
@@ -210,7 +210,7 @@ func TestAuthorityIsShared(t *testing.T) {
 		{"for others", []string{"c.example"}, false},
 	} {
 		a := testAuthority(t, c, tc.hosts...)
-		a.shared = shared
+		a.sharedSecret = shared
 		l, err := a.load()
 		if err != nil {
 			t.Fatal(err)
@@ -228,12 +228,12 @@ func TestAuthorityThatCannotBeUsed(t *testing.T) {
 	c := newClock()
 	t.Run("the nodes cannot agree on one yet", func(t *testing.T) {
 		a, shared := testAuthority(t, c), instance()
-		a.shared = func(string, string) (string, error) { return "", fs.ErrInvalid }
+		a.sharedSecret = func(string, string) (string, error) { return "", fs.ErrInvalid }
 		alone, err := a.load()
 		if err != nil || !alone.stale() {
 			t.Fatalf("the node does not go on: %v", err)
 		}
-		a.shared = shared
+		a.sharedSecret = shared
 		l, err := a.load()
 		if err != nil || l.stale() {
 			t.Fatalf("later: %v", err)

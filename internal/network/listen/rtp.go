@@ -11,8 +11,8 @@ import (
 // ListenRTP opens an even UDP port for RTP and the next one for RTCP (RFC 3550, section 11). An odd
 // port in address is rounded up, and port 0 picks a free pair.
 func ListenRTP(address string) (rtp, rtcp *net.UDPConn, err error) {
-	host, text, err := net.SplitHostPort(address)
-	port, portErr := strconv.Atoi(text)
+	host, portText, err := net.SplitHostPort(address)
+	port, portErr := strconv.Atoi(portText)
 	if err != nil || portErr != nil {
 		return nil, nil, fmt.Errorf("listen for RTP: invalid address %q", address)
 	}

@@ -32,8 +32,8 @@ type TLSConfig struct {
 // Validate reports all invalid fields at once.
 func (c TLSConfig) Validate() error {
 	var errs []error
-	files := c.Cert != "" || c.Key != ""
-	if files && c.LocalCA {
+	usesFiles := c.Cert != "" || c.Key != ""
+	if usesFiles && c.LocalCA {
 		errs = append(errs, errors.New("local_ca cannot be combined with cert and key: choose one certificate source"))
 	}
 	if c.Cert == "" && c.Key != "" {
@@ -42,7 +42,7 @@ func (c TLSConfig) Validate() error {
 	if c.Key == "" && c.Cert != "" {
 		errs = append(errs, errors.New("key is required when cert is set: specify the private key file"))
 	}
-	if c.ACME && (files || c.LocalCA) {
+	if c.ACME && (usesFiles || c.LocalCA) {
 		errs = append(errs, errors.New("acme cannot be combined with local_ca or with cert and key: choose one certificate source"))
 	}
 	if c.ACME && len(c.Hosts) == 0 {
@@ -69,19 +69,19 @@ func (c TLSConfig) Enabled() bool { return c.LocalCA || c.ACME || c.Cert != "" }
 // files are reloaded when they change. Local CA certificates are reissued at half their lifetime or
 // when the machine's addresses change. The first argument is the node's data directory. The Shared
 // function is used only for the local CA. For ACME, use internal/network/acme instead.
-func (c TLSConfig) ServerTLS(data string, shared Shared, log *slog.Logger) (*tls.Config, error) {
-	return c.ServerTLSWithAliases(data, shared, nil, log)
+func (c TLSConfig) ServerTLS(dataDir string, shared Shared, log *slog.Logger) (*tls.Config, error) {
+	return c.ServerTLSWithAliases(dataDir, shared, nil, log)
 }
 
 // ServerTLSWithAliases is like ServerTLS. Certificates of the local CA also cover the .local names
 // and private addresses that the aliases function currently returns.
-func (c TLSConfig) ServerTLSWithAliases(data string, shared Shared, aliases func() []string, log *slog.Logger) (*tls.Config, error) {
+func (c TLSConfig) ServerTLSWithAliases(dataDir string, shared Shared, aliases func() []string, log *slog.Logger) (*tls.Config, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}
 	var source interface{ load() (*loadedCert, error) }
 	if c.LocalCA {
-		source = &localCA{dir: filepath.Join(data, "tls"), hosts: c.Hosts, aliases: aliases, shared: shared, now: time.Now, addrs: net.InterfaceAddrs, log: log}
+		source = &localCA{dir: filepath.Join(dataDir, "tls"), hosts: c.Hosts, aliases: aliases, sharedSecret: shared, now: time.Now, addrs: net.InterfaceAddrs, log: log}
 	} else {
 		source = &certFiles{cert: c.Cert, key: c.Key}
 	}

@@ -99,8 +99,8 @@ func (b *Balancer) Assign(a Assignment) string {
 		return cmp.Or(cmp.Compare(penalty(x), penalty(y)), cmp.Compare(swarmRank[y.Node], swarmRank[x.Node]), cmp.Compare(viewersPerCore[x.Node], viewersPerCore[y.Node]))
 	})
 	if i := slices.IndexFunc(routes, func(route Route) bool { return route.Node == a.Current }); i >= 0 {
-		own, other := routes[i].heldStream(a.Swarm), best.heldStream(a.Swarm)
-		canMerge := swarmRank[best.Node] > swarmRank[a.Current] && other.Delivery.Mesh > 0 && own.Viewers+other.Viewers <= swarmSize
+		currentSwarm, bestSwarm := routes[i].heldStream(a.Swarm), best.heldStream(a.Swarm)
+		canMerge := swarmRank[best.Node] > swarmRank[a.Current] && bestSwarm.Delivery.Mesh > 0 && currentSwarm.Viewers+bestSwarm.Viewers <= swarmSize
 		shouldLeave := routes[i].Draining || canMerge
 		if overloaded(routes[i]) {
 			b.overloadedRequests++
@@ -110,8 +110,8 @@ func (b *Balancer) Assign(a Assignment) string {
 			return a.Current
 		}
 	}
-	if q := b.arrivals[best.Node]; len(q.assigned) < maxArrivals {
-		q.assigned = append(q.assigned, now)
+	if queue := b.arrivals[best.Node]; len(queue.assigned) < maxArrivals {
+		queue.assigned = append(queue.assigned, now)
 	}
 	return best.Node
 }
@@ -141,16 +141,16 @@ func swarmOrder(stream string, routes []Route, freeSlots map[string]int) map[str
 
 // pending returns how many viewers were assigned to a node but are not in its count yet.
 func (b *Balancer) pending(route Route, now time.Time) int {
-	q := b.arrivals[route.Node]
-	if q == nil {
+	queue := b.arrivals[route.Node]
+	if queue == nil {
 		if b.arrivals == nil {
 			b.arrivals = map[string]*arrivals{}
 		}
-		q = &arrivals{reported: route.Viewers}
-		b.arrivals[route.Node] = q
+		queue = &arrivals{reported: route.Viewers}
+		b.arrivals[route.Node] = queue
 	}
-	expired, _ := slices.BinarySearchFunc(q.assigned, now.Add(-arrivalTimeout), time.Time.Compare)
-	arrived := min(route.Viewers-q.reported, len(q.assigned))
-	q.assigned, q.reported = q.assigned[max(expired, arrived):], route.Viewers
-	return len(q.assigned)
+	expired, _ := slices.BinarySearchFunc(queue.assigned, now.Add(-arrivalTimeout), time.Time.Compare)
+	arrived := min(route.Viewers-queue.reported, len(queue.assigned))
+	queue.assigned, queue.reported = queue.assigned[max(expired, arrived):], route.Viewers
+	return len(queue.assigned)
 }

@@ -166,10 +166,10 @@ func (b *Board) Run(ctx context.Context) error {
 // refresh samples and publishes this node's status, and refreshes the member list.
 func (b *Board) refresh(ctx context.Context) {
 	defer b.sumViewers()
-	own := b.sampleLocal()
-	b.local.Store(&own)
+	status := b.sampleLocal()
+	b.local.Store(&status)
 	if b.o.Network != nil {
-		b.o.Network.SetSoft(own.Append(nil)) // publish the encoded status
+		b.o.Network.SetSoft(status.Append(nil)) // publish the encoded status
 	}
 	if b.o.Links != nil {
 		b.rates.sample(b.o.Links(), b.now())
@@ -219,7 +219,7 @@ func (b *Board) sampleLocal() SoftState {
 // cachedStatus is a node's status in raw and decoded form.
 type cachedStatus struct {
 	raw  string
-	soft SoftState
+	status SoftState
 	ok   bool
 }
 
@@ -232,15 +232,15 @@ type statusCache struct {
 func (c *statusCache) get(node string, raw []byte) (SoftState, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	k, ok := c.byNode[node]
-	if !ok || k.raw != string(raw) {
-		k.raw = string(raw)
+	entry, ok := c.byNode[node]
+	if !ok || entry.raw != string(raw) {
+		entry.raw = string(raw)
 		var err error
-		k.soft, err = ParseSoft(raw)
-		k.ok = err == nil
-		c.byNode[node] = k
+		entry.status, err = ParseSoft(raw)
+		entry.ok = err == nil
+		c.byNode[node] = entry
 	}
-	return k.soft, k.ok
+	return entry.status, entry.ok
 }
 
 // retain removes the entries of nodes that are no longer members.

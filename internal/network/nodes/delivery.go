@@ -41,29 +41,29 @@ func (d *Delivery) fields(field uint64) []*int {
 
 // deliveries encodes the streams' Delivery counts as one field. It omits the entries that do not
 // fit in the available bytes.
-func (f *encoder) deliveries(field uint64, all []HeldStream, availableBytes int) {
+func (e *encoder) deliveries(field uint64, all []HeldStream, availableBytes int) {
 	const header, maxEntry = 3, 2 + 5*binary.MaxVarintLen32
-	f.field = f.field[:0]
+	e.field = e.field[:0]
 	for i := range all {
 		fields := all[i].Delivery.fields(field)
-		if slices.ContainsFunc(fields, func(n *int) bool { return *n != 0 }) && header+len(f.field)+maxEntry <= availableBytes {
-			f.field = binary.AppendUvarint(f.field, uint64(i))
+		if slices.ContainsFunc(fields, func(n *int) bool { return *n != 0 }) && header+len(e.field)+maxEntry <= availableBytes {
+			e.field = binary.AppendUvarint(e.field, uint64(i))
 			for _, n := range fields {
-				f.field = binary.AppendUvarint(f.field, clamp(float64(*n), math.MaxInt32))
+				e.field = binary.AppendUvarint(e.field, clamp(float64(*n), math.MaxInt32))
 			}
 		}
 	}
-	if len(f.field) > 0 {
-		f.bytes(field, f.field)
+	if len(e.field) > 0 {
+		e.bytes(field, e.field)
 	}
 }
 
 // deliveries decodes a field written by encoder.deliveries into the streams' Delivery counts.
-func (r *decoder) deliveries(field uint64, all []HeldStream) {
-	next := func() int { return int(r.number(math.MaxInt32)) }
-	for len(r.b) > 0 && !r.failed {
+func (d *decoder) deliveries(field uint64, all []HeldStream) {
+	next := func() int { return int(d.number(math.MaxInt32)) }
+	for len(d.rest) > 0 && !d.failed {
 		i := next()
-		if r.failed = r.failed || i >= len(all); !r.failed {
+		if d.failed = d.failed || i >= len(all); !d.failed {
 			for _, n := range all[i].Delivery.fields(field) {
 				*n = next()
 			}

@@ -28,9 +28,9 @@ type Route struct {
 
 // heldStream returns the node's figures for a stream, or the zero value if the node does not have
 // the stream in memory.
-func (w *Route) heldStream(id string) HeldStream {
-	if i := slices.IndexFunc(w.Held, func(h HeldStream) bool { return h.Live == id }); i >= 0 {
-		return w.Held[i]
+func (r *Route) heldStream(id string) HeldStream {
+	if i := slices.IndexFunc(r.Held, func(h HeldStream) bool { return h.Live == id }); i >= 0 {
+		return r.Held[i]
 	}
 	return HeldStream{}
 }

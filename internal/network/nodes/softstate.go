@@ -129,35 +129,35 @@ const (
 // Append appends the encoding of s, at most MaxSoft bytes, to dst. Values are rounded, so that
 // small fluctuations do not cause the status to be resent.
 func (s *SoftState) Append(dst []byte) []byte {
-	f := encoder{dst: append(dst, softVersion)}
-	f.numbers(fieldLoad, clamp(math.Round(s.Load*100), maxLoad))
-	f.numbers(fieldCores, clamp(float64(s.Cores), maxCores))
+	e := encoder{dst: append(dst, softVersion)}
+	e.numbers(fieldLoad, clamp(math.Round(s.Load*100), maxLoad))
+	e.numbers(fieldCores, clamp(float64(s.Cores), maxCores))
 	if !math.IsNaN(s.Temperature) {
-		f.numbers(fieldTemperature, clamp(math.Round((s.Temperature-absoluteZero)*10), maxTenths))
+		e.numbers(fieldTemperature, clamp(math.Round((s.Temperature-absoluteZero)*10), maxTenths))
 	}
-	f.space(fieldMemory, s.Memory)
-	f.space(fieldDisk, s.Disk)
+	e.space(fieldMemory, s.Memory)
+	e.space(fieldDisk, s.Disk)
 	if s.DiskLow {
-		f.numbers(fieldDiskLow)
+		e.numbers(fieldDiskLow)
 	}
 	if s.Full {
-		f.numbers(fieldFull)
+		e.numbers(fieldFull)
 	}
 	if !s.Started.IsZero() {
-		f.numbers(fieldStarted, clamp(float64(s.Started.Unix()), maxSeconds))
+		e.numbers(fieldStarted, clamp(float64(s.Started.Unix()), maxSeconds))
 	}
-	f.bytes(fieldVersion, []byte(truncateVersion(s.Version)))
-	f.numbers(fieldPorts, uint64(s.RTMPPort), uint64(s.HTTPPort), uint64(s.HTTPSPort))
+	e.bytes(fieldVersion, []byte(truncateVersion(s.Version)))
+	e.numbers(fieldPorts, uint64(s.RTMPPort), uint64(s.HTTPPort), uint64(s.HTTPSPort))
 	if s.HTTPAddr.IsValid() {
-		f.bytes(fieldHTTPAddr, s.HTTPAddr.AsSlice())
+		e.bytes(fieldHTTPAddr, s.HTTPAddr.AsSlice())
 	}
-	f.numbers(fieldViewers, clamp(float64(s.Viewers), maxViewers))
-	held := f.held(s.Held)
-	f.connectivity(s.Connectivity, MaxSoft-(len(f.dst)-len(dst)))
-	f.remoteViewers(s.Told, MaxSoft-(len(f.dst)-len(dst)))
-	f.deliveries(fieldDelivery, held, MaxSoft-(len(f.dst)-len(dst)))
-	f.deliveries(fieldPlayers, held, MaxSoft-(len(f.dst)-len(dst)))
-	return f.dst
+	e.numbers(fieldViewers, clamp(float64(s.Viewers), maxViewers))
+	held := e.held(s.Held)
+	e.connectivity(s.Connectivity, MaxSoft-(len(e.dst)-len(dst)))
+	e.remoteViewers(s.Told, MaxSoft-(len(e.dst)-len(dst)))
+	e.deliveries(fieldDelivery, held, MaxSoft-(len(e.dst)-len(dst)))
+	e.deliveries(fieldPlayers, held, MaxSoft-(len(e.dst)-len(dst)))
+	return e.dst
 }
 
 // clamp limits n to [0, limit]. NaN becomes 0.
@@ -187,27 +187,27 @@ func truncateVersion(s string) string {
 // value.
 type encoder struct{ dst, field []byte }
 
-func (f *encoder) bytes(number uint64, b []byte) {
-	f.dst = binary.AppendUvarint(f.dst, number)
-	f.dst = binary.AppendUvarint(f.dst, uint64(len(b)))
-	f.dst = append(f.dst, b...)
+func (e *encoder) bytes(number uint64, b []byte) {
+	e.dst = binary.AppendUvarint(e.dst, number)
+	e.dst = binary.AppendUvarint(e.dst, uint64(len(b)))
+	e.dst = append(e.dst, b...)
 }
 
-func (f *encoder) numbers(number uint64, values ...uint64) {
-	f.field = f.field[:0]
+func (e *encoder) numbers(number uint64, values ...uint64) {
+	e.field = e.field[:0]
 	for _, v := range values {
-		f.field = binary.AppendUvarint(f.field, v)
+		e.field = binary.AppendUvarint(e.field, v)
 	}
-	f.bytes(number, f.field)
+	e.bytes(number, e.field)
 }
 
-func (f *encoder) space(number uint64, s Space) {
-	f.numbers(number, clamp(float64(s.Free/mib), maxMiB), clamp(float64(s.Total/mib), maxMiB))
+func (e *encoder) space(number uint64, s Space) {
+	e.numbers(number, clamp(float64(s.Free/mib), maxMiB), clamp(float64(s.Total/mib), maxMiB))
 }
 
 // held writes the streams in the node's memory, and returns those that it wrote. It keeps the
 // MaxHeld streams with the highest priority, and omits streams with an invalid UUID.
-func (f *encoder) held(all []HeldStream) (written []HeldStream) {
+func (e *encoder) held(all []HeldStream) (written []HeldStream) {
 	all = slices.DeleteFunc(slices.Clone(all), func(h HeldStream) bool { _, ok := parseUUID(h.Live); return !ok })
 	if len(all) > MaxHeld {
 		slices.SortFunc(all, func(a, b HeldStream) int {
@@ -216,19 +216,19 @@ func (f *encoder) held(all []HeldStream) (written []HeldStream) {
 		all = all[:MaxHeld]
 	}
 	slices.SortFunc(all, func(a, b HeldStream) int { return cmp.Compare(a.Live, b.Live) })
-	f.field = f.field[:0]
+	e.field = e.field[:0]
 	for _, h := range all {
 		id, _ := parseUUID(h.Live)
-		f.field = append(append(f.field, id[:]...), streamFlags(h))
-		f.field = binary.AppendUvarint(f.field, clamp(float64(h.Viewers), maxViewers))
+		e.field = append(append(e.field, id[:]...), streamFlags(h))
+		e.field = binary.AppendUvarint(e.field, clamp(float64(h.Viewers), maxViewers))
 	}
-	f.bytes(fieldHeld, f.field)
-	f.sources(all)
+	e.bytes(fieldHeld, e.field)
+	e.sources(all)
 	return all
 }
 
 // sources writes the upstream node of each stream.
-func (f *encoder) sources(all []HeldStream) {
+func (e *encoder) sources(all []HeldStream) {
 	var nodes, pairs []byte
 	indexes := map[string]uint64{}
 	for i := range all {
@@ -236,19 +236,19 @@ func (f *encoder) sources(all []HeldStream) {
 		if !ok {
 			continue
 		}
-		at, known := indexes[all[i].From]
+		nodeIndex, known := indexes[all[i].From]
 		if !known {
 			if len(indexes) == maxSources {
 				continue
 			}
-			at = uint64(len(indexes))
-			indexes[all[i].From] = at
+			nodeIndex = uint64(len(indexes))
+			indexes[all[i].From] = nodeIndex
 			nodes = append(nodes, id[:]...)
 		}
-		pairs = binary.AppendUvarint(binary.AppendUvarint(pairs, uint64(i)), at)
+		pairs = binary.AppendUvarint(binary.AppendUvarint(pairs, uint64(i)), nodeIndex)
 	}
 	if len(indexes) > 0 {
-		f.bytes(fieldSources, append(append([]byte{byte(len(indexes))}, nodes...), pairs...))
+		e.bytes(fieldSources, append(append([]byte{byte(len(indexes))}, nodes...), pairs...))
 	}
 }
 
@@ -257,23 +257,23 @@ func (f *encoder) sources(all []HeldStream) {
 const maxRemoteCountSize, remoteCountHeaderSize = 16 + 5 + 6, 1 + 2
 
 // remoteViewers writes the remote viewer counts that fit in the available bytes, largest first.
-func (f *encoder) remoteViewers(all []Told, availableBytes int) {
+func (e *encoder) remoteViewers(all []Told, availableBytes int) {
 	all = slices.DeleteFunc(slices.Clone(all), func(t Told) bool { _, ok := parseUUID(t.Video); return !ok })
 	slices.SortFunc(all, func(a, b Told) int { return cmp.Or(-cmp.Compare(a.Viewers, b.Viewers), cmp.Compare(a.Video, b.Video)) })
 	all = all[:min(len(all), max(availableBytes-remoteCountHeaderSize, 0)/maxRemoteCountSize)]
 	if len(all) == 0 {
 		return
 	}
-	f.field = f.field[:0]
+	e.field = e.field[:0]
 	for _, t := range all {
 		id, _ := parseUUID(t.Video)
 		until := uint64(0)
 		if !t.Until.IsZero() {
 			until = clamp(float64(t.Until.Unix()), maxSeconds)
 		}
-		f.field = binary.AppendUvarint(binary.AppendUvarint(append(f.field, id[:]...), clamp(float64(t.Viewers), maxViewers)), until)
+		e.field = binary.AppendUvarint(binary.AppendUvarint(append(e.field, id[:]...), clamp(float64(t.Viewers), maxViewers)), until)
 	}
-	f.bytes(fieldRemoteViewers, f.field)
+	e.bytes(fieldRemoteViewers, e.field)
 }
 
 func streamFlags(h HeldStream) (b byte) {
@@ -293,132 +293,132 @@ func ParseSoft(b []byte) (s SoftState, err error) {
 	if len(b) == 0 || len(b) > MaxSoft || b[0] != softVersion {
 		return SoftState{}, ErrSoft
 	}
-	r := decoder{b: b[1:]}
-	for len(r.b) > 0 && !r.failed {
-		number, length := r.number(math.MaxUint64), r.number(MaxSoft)
-		if r.failed || length > uint64(len(r.b)) {
+	d := decoder{rest: b[1:]}
+	for len(d.rest) > 0 && !d.failed {
+		number, length := d.number(math.MaxUint64), d.number(MaxSoft)
+		if d.failed || length > uint64(len(d.rest)) {
 			return SoftState{}, ErrSoft
 		}
-		field := decoder{b: r.b[:length]}
-		r.b = r.b[length:]
+		field := decoder{rest: d.rest[:length]}
+		d.rest = d.rest[length:]
 		s.decodeField(number, &field)
-		r.failed = field.failed
+		d.failed = field.failed
 	}
-	if r.failed {
+	if d.failed {
 		return SoftState{}, ErrSoft
 	}
 	return s, nil
 }
 
 // decodeField decodes one field. It ignores trailing data, which later releases may add.
-func (s *SoftState) decodeField(number uint64, f *decoder) {
+func (s *SoftState) decodeField(number uint64, d *decoder) {
 	switch number {
 	case fieldLoad:
-		s.Load = float64(f.number(maxLoad)) / 100
+		s.Load = float64(d.number(maxLoad)) / 100
 	case fieldCores:
-		s.Cores = int(f.number(maxCores))
+		s.Cores = int(d.number(maxCores))
 	case fieldTemperature:
-		s.Temperature = float64(int64(f.number(maxTenths))+10*absoluteZero) / 10
+		s.Temperature = float64(int64(d.number(maxTenths))+10*absoluteZero) / 10
 	case fieldMemory:
-		s.Memory = f.space()
+		s.Memory = d.space()
 	case fieldDisk:
-		s.Disk = f.space()
+		s.Disk = d.space()
 	case fieldDiskLow:
 		s.DiskLow = true
 	case fieldFull:
 		s.Full = true
 	case fieldStarted:
-		s.Started = time.Unix(int64(f.number(maxSeconds)), 0).UTC()
+		s.Started = time.Unix(int64(d.number(maxSeconds)), 0).UTC()
 	case fieldVersion:
-		s.Version = printable(f.b)
+		s.Version = printable(d.rest)
 	case fieldPorts:
-		s.RTMPPort, s.HTTPPort, s.HTTPSPort = f.port(), f.port(), f.port()
+		s.RTMPPort, s.HTTPPort, s.HTTPSPort = d.port(), d.port(), d.port()
 	case fieldHTTPAddr:
-		s.HTTPAddr, _ = netip.AddrFromSlice(f.b)
+		s.HTTPAddr, _ = netip.AddrFromSlice(d.rest)
 	case fieldViewers:
-		s.Viewers = int(f.number(maxViewers))
+		s.Viewers = int(d.number(maxViewers))
 	case fieldHeld:
-		s.Held = f.held()
+		s.Held = d.held()
 	case fieldSources:
-		f.sources(s.Held)
+		d.sources(s.Held)
 	case fieldDelivery:
-		f.deliveries(fieldDelivery, s.Held)
+		d.deliveries(fieldDelivery, s.Held)
 	case fieldPlayers:
-		f.deliveries(fieldPlayers, s.Held)
+		d.deliveries(fieldPlayers, s.Held)
 	case fieldConnectivity:
-		s.Connectivity = f.connectivity()
+		s.Connectivity = d.connectivity()
 	case fieldRemoteViewers:
-		s.Told = f.remoteViewers()
+		s.Told = d.remoteViewers()
 	}
 }
 
 // decoder decodes varints and sets failed if one is invalid.
 type decoder struct {
-	b      []byte
+	rest      []byte
 	failed bool
 }
 
-func (r *decoder) number(limit uint64) uint64 {
-	v, n := binary.Uvarint(r.b)
+func (d *decoder) number(limit uint64) uint64 {
+	v, n := binary.Uvarint(d.rest)
 	if n <= 0 || v > limit {
-		r.failed = true
+		d.failed = true
 		return 0
 	}
-	r.b = r.b[n:]
+	d.rest = d.rest[n:]
 	return v
 }
 
-func (r *decoder) port() uint16 { return uint16(r.number(math.MaxUint16)) }
+func (d *decoder) port() uint16 { return uint16(d.number(math.MaxUint16)) }
 
-func (r *decoder) space() Space {
-	free, total := r.number(maxMiB), r.number(maxMiB)
+func (d *decoder) space() Space {
+	free, total := d.number(maxMiB), d.number(maxMiB)
 	return Space{int64(free) * mib, int64(total) * mib}
 }
 
-func (r *decoder) held() []HeldStream {
+func (d *decoder) held() []HeldStream {
 	var all []HeldStream
-	for len(r.b) > 0 && !r.failed {
-		if len(r.b) < 17 || len(all) == MaxHeld {
-			r.failed = true
+	for len(d.rest) > 0 && !d.failed {
+		if len(d.rest) < 17 || len(all) == MaxHeld {
+			d.failed = true
 			break
 		}
-		h := HeldStream{Live: formatUUID([16]byte(r.b)), Owned: r.b[16]&flagOwned != 0, Followed: r.b[16]&flagFollowed != 0}
-		r.b = r.b[17:]
-		h.Viewers = int(r.number(maxViewers))
+		h := HeldStream{Live: formatUUID([16]byte(d.rest)), Owned: d.rest[16]&flagOwned != 0, Followed: d.rest[16]&flagFollowed != 0}
+		d.rest = d.rest[17:]
+		h.Viewers = int(d.number(maxViewers))
 		all = append(all, h)
 	}
 	return all
 }
 
 // sources decodes each stream's upstream node into its From field.
-func (r *decoder) sources(all []HeldStream) {
-	n := int(r.number(maxSources))
-	if r.failed || len(r.b) < 16*n {
-		r.failed = true
+func (d *decoder) sources(all []HeldStream) {
+	n := int(d.number(maxSources))
+	if d.failed || len(d.rest) < 16*n {
+		d.failed = true
 		return
 	}
-	nodes := r.b[:16*n]
-	r.b = r.b[16*n:]
-	for len(r.b) > 0 && !r.failed {
-		live, node := r.number(math.MaxInt32), r.number(math.MaxInt32)
-		if r.failed || live >= uint64(len(all)) || node >= uint64(n) {
-			r.failed = true
+	nodes := d.rest[:16*n]
+	d.rest = d.rest[16*n:]
+	for len(d.rest) > 0 && !d.failed {
+		streamIndex, node := d.number(math.MaxInt32), d.number(math.MaxInt32)
+		if d.failed || streamIndex >= uint64(len(all)) || node >= uint64(n) {
+			d.failed = true
 			return
 		}
-		all[live].From = formatUUID([16]byte(nodes[16*node:]))
+		all[streamIndex].From = formatUUID([16]byte(nodes[16*node:]))
 	}
 }
 
-func (r *decoder) remoteViewers() (all []Told) {
-	for len(r.b) > 0 && !r.failed {
-		if len(r.b) < 16 {
-			r.failed = true
+func (d *decoder) remoteViewers() (all []Told) {
+	for len(d.rest) > 0 && !d.failed {
+		if len(d.rest) < 16 {
+			d.failed = true
 			break
 		}
-		t := Told{Video: formatUUID([16]byte(r.b))}
-		r.b = r.b[16:]
-		t.Viewers = int(r.number(maxViewers))
-		if until := r.number(maxSeconds); until > 0 {
+		t := Told{Video: formatUUID([16]byte(d.rest))}
+		d.rest = d.rest[16:]
+		t.Viewers = int(d.number(maxViewers))
+		if until := d.number(maxSeconds); until > 0 {
 			t.Until = time.Unix(int64(until), 0).UTC()
 		}
 		all = append(all, t)

@@ -25,8 +25,8 @@ func newSystemStats() systemStats { return systemStats{os.DirFS("/"), runtime.Nu
 const maxKernelFileBytes = 64 << 10
 
 // read returns the contents of a small file, or nil if it cannot be opened.
-func (g systemStats) read(name string) []byte {
-	f, err := g.root.Open(name)
+func (st systemStats) read(name string) []byte {
+	f, err := st.root.Open(name)
 	if err != nil {
 		return nil
 	}
@@ -36,18 +36,18 @@ func (g systemStats) read(name string) []byte {
 }
 
 // load returns the one-minute load average per CPU (proc_loadavg(5)), or 0 if unknown.
-func (g systemStats) load() float64 {
-	first, _, _ := bytes.Cut(g.read("proc/loadavg"), []byte(" "))
+func (st systemStats) load() float64 {
+	first, _, _ := bytes.Cut(st.read("proc/loadavg"), []byte(" "))
 	n, err := strconv.ParseFloat(string(first), 64)
-	if err != nil || !(n >= 0) || math.IsInf(n, 0) || g.cores < 1 {
+	if err != nil || !(n >= 0) || math.IsInf(n, 0) || st.cores < 1 {
 		return 0
 	}
-	return n / float64(g.cores)
+	return n / float64(st.cores)
 }
 
 // memory returns the available and total memory (proc_meminfo(5)).
-func (g systemStats) memory() (s Space) {
-	in := bufio.NewScanner(bytes.NewReader(g.read("proc/meminfo")))
+func (st systemStats) memory() (s Space) {
+	in := bufio.NewScanner(bytes.NewReader(st.read("proc/meminfo")))
 	for in.Scan() {
 		name, rest, _ := strings.Cut(in.Text(), ":")
 		number, _, _ := strings.Cut(strings.TrimSpace(rest), " ")
@@ -68,11 +68,11 @@ func (g systemStats) memory() (s Space) {
 // temperature returns the hottest thermal zone's temperature in degrees Celsius (Linux,
 // Documentation/driver-api/thermal/sysfs-api.rst), or NaN if there is none. It ignores the
 // implausible values that disabled zones report.
-func (g systemStats) temperature() float64 {
+func (st systemStats) temperature() float64 {
 	hottest := math.NaN()
-	zones, _ := fs.Glob(g.root, "sys/class/thermal/thermal_zone*/temp")
+	zones, _ := fs.Glob(st.root, "sys/class/thermal/thermal_zone*/temp")
 	for _, zone := range zones {
-		n, err := strconv.ParseInt(strings.TrimSpace(string(g.read(zone))), 10, 64)
+		n, err := strconv.ParseInt(strings.TrimSpace(string(st.read(zone))), 10, 64)
 		if err != nil || n <= -50_000 || n >= 200_000 {
 			continue
 		}

@@ -131,37 +131,37 @@ func behindNAT(announced []string, sourceAddr string, ownAddrs []string) bool {
 }
 
 // connectivity writes c, unless it is nil or does not fit in the available bytes.
-func (f *encoder) connectivity(c *Connectivity, availableBytes int) {
+func (e *encoder) connectivity(c *Connectivity, availableBytes int) {
 	if c == nil {
 		return
 	}
-	f.field = binary.AppendUvarint(f.field[:0], clamp(float64(c.Uplink), maxBitRate))
-	f.field = binary.AppendUvarint(f.field, clamp(float64(c.Ingest), maxBitRate))
+	e.field = binary.AppendUvarint(e.field[:0], clamp(float64(c.Uplink), maxBitRate))
+	e.field = binary.AppendUvarint(e.field, clamp(float64(c.Ingest), maxBitRate))
 	neighbors := c.Neighbors[:min(len(c.Neighbors), maxNeighbors)]
-	f.field = binary.AppendUvarint(f.field, uint64(len(neighbors)))
+	e.field = binary.AppendUvarint(e.field, uint64(len(neighbors)))
 	for _, n := range neighbors {
 		value := clamp(float64(n.RTT/rttStep), maxRTTSteps) << 1
 		if n.BehindNAT {
 			value |= 1
 		}
-		f.field = binary.AppendUvarint(append(f.field, n.Key...), value)
+		e.field = binary.AppendUvarint(append(e.field, n.Key...), value)
 	}
 	const header = 3
-	if header+len(f.field) <= availableBytes {
-		f.bytes(fieldConnectivity, f.field)
+	if header+len(e.field) <= availableBytes {
+		e.bytes(fieldConnectivity, e.field)
 	}
 }
 
-func (r *decoder) connectivity() *Connectivity {
-	c := &Connectivity{Uplink: int64(r.number(maxBitRate)), Ingest: int64(r.number(maxBitRate))}
-	for range r.number(maxNeighbors) {
-		if len(r.b) < keyLength {
-			r.failed = true
+func (d *decoder) connectivity() *Connectivity {
+	c := &Connectivity{Uplink: int64(d.number(maxBitRate)), Ingest: int64(d.number(maxBitRate))}
+	for range d.number(maxNeighbors) {
+		if len(d.rest) < keyLength {
+			d.failed = true
 			break
 		}
-		key := string(r.b[:keyLength])
-		r.b = r.b[keyLength:]
-		value := r.number(maxRTTSteps<<1 | 1)
+		key := string(d.rest[:keyLength])
+		d.rest = d.rest[keyLength:]
+		value := d.number(maxRTTSteps<<1 | 1)
 		c.Neighbors = append(c.Neighbors, Neighbor{key, time.Duration(value>>1) * rttStep, value&1 != 0})
 	}
 	return c

@@ -9,14 +9,14 @@ type viewerCounts map[string]remoteCount
 type remoteCount struct {
 	viewers     int       // on other nodes and remote instances
 	originTotal int       // total reported by the video's origin instance
-	until       time.Time // expiry of that total
+	expiresAt       time.Time // expiry of that total
 
 	delivery Delivery // on other nodes
 }
 
 // sumViewers sums the counts reported by this node and the other reachable nodes.
 func (b *Board) sumViewers() {
-	t := viewerCounts{}
+	counts := viewerCounts{}
 	for _, m := range b.withSelf(*b.members.Load()) {
 		s, ok := b.statusOf(m.ID)
 		if !ok || !b.alive(m.ID) {
@@ -24,37 +24,37 @@ func (b *Board) sumViewers() {
 		}
 		if m.ID != b.o.Self {
 			for _, h := range s.Held {
-				t.add(Told{Video: h.Live, Viewers: h.Viewers})
-				e := t[h.Live]
-				e.delivery = e.delivery.plus(h.Delivery)
-				t[h.Live] = e
+				counts.add(Told{Video: h.Live, Viewers: h.Viewers})
+				entry := counts[h.Live]
+				entry.delivery = entry.delivery.plus(h.Delivery)
+				counts[h.Live] = entry
 			}
 		}
 		for _, count := range s.Told { // counts from remote instances
-			t.add(count)
+			counts.add(count)
 		}
 	}
-	b.remoteViewers.Store(&t)
+	b.remoteViewers.Store(&counts)
 }
 
 // add merges one count into c. A count without an expiry time is added to the sum. A count with an
 // expiry time is the origin instance's total, and replaces an older total.
 func (c viewerCounts) add(count Told) {
-	e := c[count.Video]
+	entry := c[count.Video]
 	switch {
 	case count.Until.IsZero():
-		e.viewers += count.Viewers
-	case count.Until.After(e.until), count.Until.Equal(e.until) && count.Viewers > e.originTotal:
-		e.originTotal, e.until = count.Viewers, count.Until
+		entry.viewers += count.Viewers
+	case count.Until.After(entry.expiresAt), count.Until.Equal(entry.expiresAt) && count.Viewers > entry.originTotal:
+		entry.originTotal, entry.expiresAt = count.Viewers, count.Until
 	}
-	c[count.Video] = e
+	c[count.Video] = entry
 }
 
 // Watching returns a video's total viewer count, given the count on this node. It does no I/O.
 func (b *Board) Watching(video string, local int) int {
-	e := (*b.remoteViewers.Load())[video]
-	if !e.until.IsZero() {
-		return max(e.originTotal, local)
+	entry := (*b.remoteViewers.Load())[video]
+	if !entry.expiresAt.IsZero() {
+		return max(entry.originTotal, local)
 	}
-	return local + e.viewers
+	return local + entry.viewers
 }

@@ -11,12 +11,12 @@ import (
 	"shoal/internal/sys/atomicfile"
 )
 
-// The interval between saves starts at firstSaveInterval and doubles up to lastSaveInterval. Saving
+// The interval between saves starts at firstSaveInterval and doubles up to maxSaveInterval. Saving
 // often at first ensures that ages still increase on a machine that always loses power soon after
 // it starts.
 const (
 	firstSaveInterval = 5 * time.Minute
-	lastSaveInterval  = time.Hour
+	maxSaveInterval  = time.Hour
 )
 
 // Ages measures how long items, such as recordings, have existed, so that they can be deleted by
@@ -71,8 +71,8 @@ func (a *Ages) Update(dates map[string]time.Time) error {
 	isFirstUpdate := a.isNew && a.entries == nil
 	entries := make(map[string]age, len(dates))
 	for key, date := range dates {
-		e, known := a.entries[key]
-		entries[key], a.dirty = e, a.dirty || !known
+		entry, known := a.entries[key]
+		entries[key], a.dirty = entry, a.dirty || !known
 		if isFirstUpdate && Plausible(date) && date.Before(a.trustedUntil) {
 			entries[key] = age{a.trustedUntil.Sub(date), date.Unix() + 1}
 		}
@@ -85,7 +85,7 @@ func (a *Ages) Update(dates map[string]time.Time) error {
 	if !a.dirty || time.Since(a.savedAt) < a.saveInterval {
 		return nil
 	}
-	a.saveInterval = min(2*a.saveInterval, lastSaveInterval)
+	a.saveInterval = min(2*a.saveInterval, maxSaveInterval)
 	return a.Save()
 }
 
@@ -107,16 +107,16 @@ func (a *Ages) advance() {
 	wall, confirmed := a.clock.Confirmed()
 	elapsed := time.Since(a.countedAt)
 	a.countedAt = a.countedAt.Add(elapsed)
-	for key, e := range a.entries {
-		e.Elapsed += elapsed
-		a.dirty = a.dirty || !confirmed || e.Existed == 0
+	for key, entry := range a.entries {
+		entry.Elapsed += elapsed
+		a.dirty = a.dirty || !confirmed || entry.Existed == 0
 		switch {
-		case confirmed && e.Existed == 0:
-			e.Existed = wall.Add(-e.Elapsed).Unix() + 1
+		case confirmed && entry.Existed == 0:
+			entry.Existed = wall.Add(-entry.Elapsed).Unix() + 1
 		case confirmed:
-			e.Elapsed = max(e.Elapsed, wall.Sub(time.Unix(e.Existed, 0)))
+			entry.Elapsed = max(entry.Elapsed, wall.Sub(time.Unix(entry.Existed, 0)))
 		}
-		a.entries[key] = e
+		a.entries[key] = entry
 	}
 }
 

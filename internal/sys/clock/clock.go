@@ -76,8 +76,8 @@ func (r Reading) At(other Reading) time.Time { return r.Wall.Add(other.takenAt.S
 
 // StepSince returns how far the wall clock jumped between an earlier reading and r. A forward jump
 // is positive. It returns 0 if the jump is within Tolerance.
-func (r Reading) StepSince(other Reading) time.Duration {
-	if step := r.Wall.Sub(other.At(r)); step.Abs() > Tolerance {
+func (r Reading) StepSince(earlier Reading) time.Duration {
+	if step := r.Wall.Sub(earlier.At(r)); step.Abs() > Tolerance {
 		return step
 	}
 	return 0

@@ -19,8 +19,8 @@ func DefaultLogConfig() LogConfig { return LogConfig{Level: "info", Format: "tex
 
 // Validate reports all invalid fields at once.
 func (c LogConfig) Validate() error {
-	_, level := parseLevel(c.Level)
-	return errors.Join(level, checkFormat(c.Format))
+	_, levelErr := parseLevel(c.Level)
+	return errors.Join(levelErr, checkFormat(c.Format))
 }
 
 // NewLogger returns a logger that writes to w. It fails if c is invalid.

@@ -27,8 +27,8 @@ const Grid = 250 * time.Millisecond
 // Grid so that they fall on multiples of Grid on the wall clock.
 func Tick(interval time.Duration) <-chan time.Time {
 	ticker, now := time.NewTicker(interval), time.Now()
-	if past := now.Sub(now.Truncate(Grid)); past > 0 && interval%Grid == 0 {
-		time.AfterFunc(Grid-past, func() { ticker.Reset(interval) })
+	if sinceGridPoint := now.Sub(now.Truncate(Grid)); sinceGridPoint > 0 && interval%Grid == 0 {
+		time.AfterFunc(Grid-sinceGridPoint, func() { ticker.Reset(interval) })
 	}
 	return ticker.C
 }
@@ -44,10 +44,10 @@ func Poll(ctx context.Context, interval time.Duration) iter.Seq[struct{}] {
 	return ticks(ctx, interval, true)
 }
 
-func ticks(ctx context.Context, interval time.Duration, atOnce bool) iter.Seq[struct{}] {
+func ticks(ctx context.Context, interval time.Duration, immediately bool) iter.Seq[struct{}] {
 	return func(yield func(struct{}) bool) {
 		tick := Tick(interval)
-		for more := !atOnce || yield(struct{}{}); more; more = ctx.Err() == nil && yield(struct{}{}) {
+		for more := !immediately || yield(struct{}{}); more; more = ctx.Err() == nil && yield(struct{}{}) {
 			select {
 			case <-tick:
 			case <-ctx.Done():

@@ -32,7 +32,7 @@ func seccompFilter() (p []unix.SockFilter) {
 	load := func(offset uint32) {
 		p = append(p, unix.SockFilter{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS, K: offset})
 	}
-	end := func(action uint32) { p = append(p, unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K, K: action}) }
+	ret := func(action uint32) { p = append(p, unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K, K: action}) }
 	const number, architecture = 0, 4 // in struct seccomp_data
 	load(architecture)
 	for _, r := range deniedSyscalls {
@@ -43,10 +43,10 @@ func seccompFilter() (p []unix.SockFilter) {
 		for i, call := range r.calls {
 			p = append(p, unix.SockFilter{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: call, Jt: n - uint8(i)})
 		}
-		end(unix.SECCOMP_RET_ALLOW)
-		end(deny)
+		ret(unix.SECCOMP_RET_ALLOW)
+		ret(deny)
 	}
-	end(deny)
+	ret(deny)
 	return p
 }
 

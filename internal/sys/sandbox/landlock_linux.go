@@ -34,7 +34,7 @@ func landlockVersion() (uintptr, error) {
 // landlockProtects reports whether Landlock alone protects the private directories from a program.
 // Landlock cannot exclude part of an allowed directory, and it cannot deny truncation before
 // version 3 (Linux 6.2).
-func landlockProtects(path string, private []string) (bool, error) {
+func landlockProtects(path string, privateDirs []string) (bool, error) {
 	version, err := landlockVersion()
 	if err != nil {
 		return false, err
@@ -44,7 +44,7 @@ func landlockProtects(path string, private []string) (bool, error) {
 		return false, err
 	}
 	for _, library := range libraryDirs(program) {
-		for _, dir := range private {
+		for _, dir := range privateDirs {
 			if _, ok := relativeTo(library, dir); ok {
 				return false, nil
 			}
@@ -63,7 +63,7 @@ func applyLandlock(cmd *exec.Cmd, devices []string) error {
 	// Start with all the rights of Landlock version 1, and add those of later versions if the
 	// kernel supports them.
 	rules := unix.LandlockRulesetAttr{Handled_access_fs: unix.LANDLOCK_ACCESS_FS_REFER - 1}
-	for _, more := range []struct {
+	for _, addition := range []struct {
 		since   uintptr
 		fs, net uint64
 	}{
@@ -72,17 +72,17 @@ func applyLandlock(cmd *exec.Cmd, devices []string) error {
 		{4, 0, unix.LANDLOCK_ACCESS_NET_BIND_TCP | unix.LANDLOCK_ACCESS_NET_CONNECT_TCP},
 		{5, unix.LANDLOCK_ACCESS_FS_IOCTL_DEV, 0},
 	} {
-		if version >= more.since {
-			rules.Handled_access_fs |= more.fs
-			rules.Handled_access_net |= more.net
+		if version >= addition.since {
+			rules.Handled_access_fs |= addition.fs
+			rules.Handled_access_net |= addition.net
 		}
 	}
 	fd, _, errno := unix.Syscall(unix.SYS_LANDLOCK_CREATE_RULESET, uintptr(unsafe.Pointer(&rules)), unsafe.Sizeof(rules), 0)
 	if errno != 0 {
 		return fmt.Errorf("create Landlock ruleset: %w", errno)
 	}
-	set := os.NewFile(fd, "rules")
-	defer set.Close()
+	rulesetFile := os.NewFile(fd, "rules")
+	defer rulesetFile.Close()
 	// The program may be installed elsewhere, with its own libraries.
 	program, err := filepath.EvalSymlinks(cmd.Path)
 	if err != nil {

@@ -44,7 +44,7 @@ type bindMount struct {
 // There is no procfs, because /proc/PID/root and /proc/PID/fd lead out of the root. Using chroot
 // instead of pivot_root also stops the program from creating a user namespace, in which it would
 // have capabilities again; see EPERM in unshare(2).
-func enterRoot(path string, inputs []*os.File, private, devices []string) error {
+func enterRoot(path string, inputs []*os.File, privateDirs, devices []string) error {
 	program, err := filepath.EvalSymlinks(path)
 	if err != nil {
 		return err
@@ -52,7 +52,7 @@ func enterRoot(path string, inputs []*os.File, private, devices []string) error 
 	// Debian links some of ffmpeg's libraries through /etc/alternatives.
 	visible := slices.Concat(libraryDirs(program), systemFiles, []string{"/etc/alternatives", os.DevNull, program, path},
 		devices, driverFiles(devices))
-	binds, err := openSources(visible, inputs, private)
+	binds, err := openSources(visible, inputs, privateDirs)
 	if err != nil {
 		return err
 	}
@@ -80,7 +80,7 @@ func enterRoot(path string, inputs []*os.File, private, devices []string) error 
 }
 
 // openSources opens what will be mounted. The files stay open until exec.
-func openSources(visible []string, inputs []*os.File, private []string) ([]bindMount, error) {
+func openSources(visible []string, inputs []*os.File, privateDirs []string) ([]bindMount, error) {
 	var binds []bindMount
 	for _, path := range visible {
 		source, err := os.OpenFile(path, unix.O_PATH, 0)
@@ -88,7 +88,7 @@ func openSources(visible []string, inputs []*os.File, private []string) ([]bindM
 			continue // many of the paths exist only on some systems
 		}
 		b := bindMount{source: source, target: path}
-		for _, dir := range private {
+		for _, dir := range privateDirs {
 			if rel, ok := relativeTo(path, dir); ok {
 				b.masked = append(b.masked, rel)
 			}

@@ -60,7 +60,7 @@ func (s *Sandbox) probe(ctx context.Context, path string) (Report, error) {
 	defer cancel()
 	causes := map[protection]error{}
 	wanted := supported
-	landlockSuffices, err := landlockProtects(path, s.private)
+	landlockSuffices, err := landlockProtects(path, s.privateDirs)
 	if err != nil {
 		wanted, causes[landlock] = wanted&^landlock, err
 	}
@@ -85,8 +85,8 @@ func (s *Sandbox) probe(ctx context.Context, path string) (Report, error) {
 			return Report{}, fmt.Errorf("probe sandbox with %s: %w", path, ctx.Err())
 		}
 	}
-	otherUser := active&separateUser != 0 && os.Geteuid() == 0
-	r := Report{active: active, DataProtected: active&mountNamespace != 0 || active&landlock != 0 && landlockSuffices || otherUser}
+	runsAsOtherUser := active&separateUser != 0 && os.Geteuid() == 0
+	r := Report{active: active, DataProtected: active&mountNamespace != 0 || active&landlock != 0 && landlockSuffices || runsAsOtherUser}
 	for bit := protection(1); bit < 1<<numProtections; bit <<= 1 {
 		if active&bit != 0 {
 			r.Active = append(r.Active, bit.String())
@@ -102,7 +102,7 @@ func (s *Sandbox) runVersion(ctx context.Context, path string, protections prote
 	var stderr strings.Builder
 	cmd := exec.CommandContext(ctx, path, "-version")
 	cmd.Env, cmd.Dir, cmd.WaitDelay, cmd.Stderr = []string{"LC_ALL=C"}, "/", time.Second, &stderr
-	p, err := start(cmd, Limits{Memory: 1 << 30, Time: probeTimeout}, protections, s.private...)
+	p, err := start(cmd, Limits{Memory: 1 << 30, Time: probeTimeout}, protections, s.privateDirs...)
 	if err == nil {
 		err = p.Wait()
 	}

@@ -24,7 +24,7 @@ type Limits struct {
 // Sandbox starts programs in isolation. It is safe for concurrent use.
 type Sandbox struct {
 	log     *slog.Logger
-	private []string
+	privateDirs []string
 
 	mu      sync.Mutex // held during a probe, so that other callers wait for its result
 	reports map[string]Report
@@ -32,11 +32,11 @@ type Sandbox struct {
 
 // New returns a Sandbox. The private directories stay hidden even if they are inside a library
 // directory such as /usr.
-func New(log *slog.Logger, private ...string) *Sandbox {
+func New(log *slog.Logger, privateDirs ...string) *Sandbox {
 	s := &Sandbox{log: log, reports: map[string]Report{}}
-	for _, dir := range private {
+	for _, dir := range privateDirs {
 		if abs, err := filepath.Abs(dir); err == nil {
-			s.private = append(s.private, abs)
+			s.privateDirs = append(s.privateDirs, abs)
 		}
 	}
 	return s
@@ -91,7 +91,7 @@ func (s *Sandbox) Start(ctx context.Context, cmd *exec.Cmd, l Limits) (*Process,
 	if err != nil {
 		return nil, err
 	}
-	return start(cmd, l, report.active, s.private...)
+	return start(cmd, l, report.active, s.privateDirs...)
 }
 
 // Wait waits for the program to exit, like exec.Cmd.Wait.

@@ -27,13 +27,13 @@ const (
 // start runs cmd with the given protections. Most protections apply to a thread and are inherited
 // by its children, so start restricts a dedicated thread. That thread must outlive the program,
 // because Pdeathsig kills the program when the thread exits.
-func start(cmd *exec.Cmd, l Limits, protections protection, private ...string) (*Process, error) {
+func start(cmd *exec.Cmd, l Limits, protections protection, privateDirs ...string) (*Process, error) {
 	p := &Process{cmd: cmd, exited: make(chan struct{}), ended: make(chan struct{})}
 	started := make(chan error)
 	go func() {
 		defer close(p.ended)
 		onDisposableThread(func() {
-			err := p.restrictAndStart(l, protections, private)
+			err := p.restrictAndStart(l, protections, privateDirs)
 			started <- err
 			if err == nil {
 				<-p.exited
@@ -69,7 +69,7 @@ func onDisposableThread(f func()) {
 }
 
 // restrictAndStart applies the protections to the calling thread, and starts the program from it.
-func (p *Process) restrictAndStart(l Limits, protections protection, private []string) error {
+func (p *Process) restrictAndStart(l Limits, protections protection, privateDirs []string) error {
 	cmd := p.cmd
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	isRoot := os.Geteuid() == 0
@@ -94,7 +94,7 @@ func (p *Process) restrictAndStart(l Limits, protections protection, private []s
 		return fmt.Errorf("drop capabilities: %w", err)
 	}
 	if protections&mountNamespace != 0 {
-		err = launcher{Protections: protections, Limits: l, Inputs: len(cmd.ExtraFiles), Private: private}.wrap(cmd)
+		err = launcher{Protections: protections, Limits: l, Inputs: len(cmd.ExtraFiles), Private: privateDirs}.wrap(cmd)
 	} else {
 		err = restrict(cmd, l, protections)
 	}
@@ -123,11 +123,11 @@ func lowerPriority(increment int) error {
 
 // capToHardLimit returns n, or the node's own hard limit of a resource if that is lower.
 func capToHardLimit(resource int, n uint64) uint64 {
-	var own unix.Rlimit
-	if unix.Getrlimit(resource, &own) != nil {
+	var limit unix.Rlimit
+	if unix.Getrlimit(resource, &limit) != nil {
 		return n
 	}
-	return min(n, own.Max)
+	return min(n, limit.Max)
 }
 
 // restrict applies Landlock and seccomp to the calling thread, and resource limits to cmd.

@@ -16,21 +16,21 @@ func Nearest(word string, known []string) string {
 // distance returns the edit distance between a and b, counting a swap of adjacent letters as one
 // edit (optimal string alignment).
 func distance(a, b string) int {
-	before, last, row := make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)
+	twoRowsBack, previousRow, row := make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)
 	for j := range row {
 		row[j] = j
 	}
 	for i := 1; i <= len(a); i++ {
-		before, last, row = last, row, before
+		twoRowsBack, previousRow, row = previousRow, row, twoRowsBack
 		row[0] = i
 		for j := 1; j <= len(b); j++ {
-			change := 1
+			substitutionCost := 1
 			if a[i-1] == b[j-1] {
-				change = 0
+				substitutionCost = 0
 			}
-			row[j] = min(last[j]+1, row[j-1]+1, last[j-1]+change)
+			row[j] = min(previousRow[j]+1, row[j-1]+1, previousRow[j-1]+substitutionCost)
 			if i > 1 && j > 1 && a[i-1] == b[j-2] && a[i-2] == b[j-1] {
-				row[j] = min(row[j], before[j-2]+1)
+				row[j] = min(row[j], twoRowsBack[j-2]+1)
 			}
 		}
 	}

@@ -128,15 +128,15 @@ func launch(path string, flags []string, extra ...chromedp.ExecAllocatorOption) 
 	}, flags...) {
 		options = append(options, allocatorFlag(f))
 	}
-	allocated, free := chromedp.NewExecAllocator(context.Background(), append(options, extra...)...)
-	ctx, cancel := chromedp.NewContext(allocated, chromedp.WithErrorf(discardLog))
+	allocatorCtx, cancelAllocator := chromedp.NewExecAllocator(context.Background(), append(options, extra...)...)
+	ctx, cancel := chromedp.NewContext(allocatorCtx, chromedp.WithErrorf(discardLog))
 	stop := func() {
 		closeCtx, done := context.WithTimeout(ctx, 5*time.Second)
 		defer done()
 		_ = chromedp.Cancel(closeCtx) // if this fails, cancel and free kill it
 		cancel()
-		free()
-		chromedp.FromContext(allocated).Allocator.Wait()
+		cancelAllocator()
+		chromedp.FromContext(allocatorCtx).Allocator.Wait()
 	}
 	if err := chromedp.Do(ctx); err != nil {
 		stop()

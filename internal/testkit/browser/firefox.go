@@ -31,14 +31,14 @@ var firefoxPreferences = []string{
 // lists only exceptions and console errors. Only the soak suite installs Firefox.
 func Firefox(tb testing.TB, preferences ...string) *Page {
 	tb.Helper()
-	f := &bidiTab{conn: startFirefox(tb, preferences)}
-	f.page = &Page{tb: tb, ctx: tb.Context(), bidi: f}
-	f.mustCall("session.new", object{"capabilities": object{"alwaysMatch": object{"acceptInsecureCerts": true}}}, nil)
-	f.mustCall("session.subscribe", object{"events": []string{"log.entryAdded"}}, nil)
+	bidi := &bidiTab{conn: startFirefox(tb, preferences)}
+	bidi.page = &Page{tb: tb, ctx: tb.Context(), bidi: bidi}
+	bidi.mustCall("session.new", object{"capabilities": object{"alwaysMatch": object{"acceptInsecureCerts": true}}}, nil)
+	bidi.mustCall("session.subscribe", object{"events": []string{"log.entryAdded"}}, nil)
 	var tab struct{ Context string }
-	f.mustCall("browsingContext.create", object{"type": "tab"}, &tab)
-	f.tab = tab.Context
-	return f.page
+	bidi.mustCall("browsingContext.create", object{"type": "tab"}, &tab)
+	bidi.tab = tab.Context
+	return bidi.page
 }
 
 func startFirefox(tb testing.TB, preferences []string) *websocket.Conn {
@@ -96,8 +96,8 @@ type bidiTab struct {
 }
 
 // call sends a command and decodes its result, recording the events that arrive meanwhile.
-func (f *bidiTab) call(method string, params object, result any) error {
-	if err := f.conn.WriteJSON(object{"id": 1, "method": method, "params": params}); err != nil {
+func (b *bidiTab) call(method string, params object, result any) error {
+	if err := b.conn.WriteJSON(object{"id": 1, "method": method, "params": params}); err != nil {
 		return err
 	}
 	for {
@@ -106,32 +106,32 @@ func (f *bidiTab) call(method string, params object, result any) error {
 			Result        any
 			Params        struct{ Level, Text string }
 		}{Result: result}
-		switch err := f.conn.ReadJSON(&reply); {
+		switch err := b.conn.ReadJSON(&reply); {
 		case err != nil || reply.Type == "success":
 			return err
 		case reply.Type == "error":
 			return errors.New(reply.Message)
 		case reply.Params.Level == "error":
-			f.page.recordError("console: " + reply.Params.Text)
+			b.page.recordError("console: " + reply.Params.Text)
 		}
 	}
 }
 
 // mustCall is like call, but fails the test on an error.
-func (f *bidiTab) mustCall(method string, params object, result any) {
-	f.page.tb.Helper()
-	if err := f.call(method, params, result); err != nil {
-		f.page.tb.Fatalf("%s %v: %v", method, params, err)
+func (b *bidiTab) mustCall(method string, params object, result any) {
+	b.page.tb.Helper()
+	if err := b.call(method, params, result); err != nil {
+		b.page.tb.Fatalf("%s %v: %v", method, params, err)
 	}
 }
 
 // run evaluates a script, awaits its value and returns it if it is a string.
-func (f *bidiTab) run(script string) (string, error) {
+func (b *bidiTab) run(script string) (string, error) {
 	var r struct {
 		Result           struct{ Value any }
 		ExceptionDetails *struct{ Text string }
 	}
-	err := f.call("script.evaluate", object{"expression": script, "target": object{"context": f.tab}, "awaitPromise": true}, &r)
+	err := b.call("script.evaluate", object{"expression": script, "target": object{"context": b.tab}, "awaitPromise": true}, &r)
 	if r.ExceptionDetails != nil {
 		err = errors.New(r.ExceptionDetails.Text)
 	}
@@ -139,24 +139,24 @@ func (f *bidiTab) run(script string) (string, error) {
 	return text, err
 }
 
-func (f *bidiTab) eval(expression string, value any) error {
-	text, err := f.run("Promise.resolve(" + expression + ").then((v) => JSON.stringify(v ?? null))")
+func (b *bidiTab) eval(expression string, value any) error {
+	text, err := b.run("Promise.resolve(" + expression + ").then((v) => JSON.stringify(v ?? null))")
 	if err != nil {
 		return err
 	}
 	return json.Unmarshal([]byte(text), value)
 }
 
-func (f *bidiTab) click(selector string) {
-	f.page.tb.Helper()
+func (b *bidiTab) click(selector string) {
+	b.page.tb.Helper()
 	element := fmt.Sprintf("document.querySelector(%q)", selector)
-	f.page.Wait(time.Minute, element+".checkVisibility()")
-	f.page.Do(element + `.scrollIntoView({block: "nearest"})`)
-	box := Eval[struct{ X, Y, Width, Height float64 }](f.page, element+".getBoundingClientRect()")
+	b.page.Wait(time.Minute, element+".checkVisibility()")
+	b.page.Do(element + `.scrollIntoView({block: "nearest"})`)
+	box := Eval[struct{ X, Y, Width, Height float64 }](b.page, element+".getBoundingClientRect()")
 	mouse := object{"type": "pointer", "id": "mouse", "actions": []object{
 		{"type": "pointerMove", "x": int(box.X + box.Width/2), "y": int(box.Y + box.Height/2)},
 		{"type": "pointerDown", "button": 0},
 		{"type": "pointerUp", "button": 0},
 	}}
-	f.mustCall("input.performActions", object{"context": f.tab, "actions": []object{mouse}}, nil)
+	b.mustCall("input.performActions", object{"context": b.tab, "actions": []object{mouse}}, nil)
 }

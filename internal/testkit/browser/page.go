@@ -103,8 +103,8 @@ func call[P any](ctx context.Context, t *chromedp.Target, c cdp.Command[P, cdp.E
 // Goto navigates to url and waits for the page to load.
 func (p *Page) Goto(url string) {
 	p.tb.Helper()
-	if f := p.bidi; f != nil {
-		f.mustCall("browsingContext.navigate", object{"context": f.tab, "url": url, "wait": "complete"}, nil)
+	if bidi := p.bidi; bidi != nil {
+		bidi.mustCall("browsingContext.navigate", object{"context": bidi.tab, "url": url, "wait": "complete"}, nil)
 		return
 	}
 	p.do("open "+url, chromedp.Navigate(url))
@@ -113,8 +113,8 @@ func (p *Page) Goto(url string) {
 // Reload reloads the page.
 func (p *Page) Reload() {
 	p.tb.Helper()
-	if f := p.bidi; f != nil {
-		f.mustCall("browsingContext.reload", object{"context": f.tab, "wait": "complete"}, nil)
+	if bidi := p.bidi; bidi != nil {
+		bidi.mustCall("browsingContext.reload", object{"context": bidi.tab, "wait": "complete"}, nil)
 		return
 	}
 	p.do("reload", chromedp.Reload())
@@ -234,9 +234,9 @@ func (p *Page) Click(selector string) {
 // Screenshot returns the visible part of the page as a PNG.
 func (p *Page) Screenshot() []byte {
 	p.tb.Helper()
-	if f := p.bidi; f != nil {
+	if bidi := p.bidi; bidi != nil {
 		var shot struct{ Data []byte }
-		f.mustCall("browsingContext.captureScreenshot", object{"context": f.tab}, &shot)
+		bidi.mustCall("browsingContext.captureScreenshot", object{"context": bidi.tab}, &shot)
 		return shot.Data
 	}
 	shot, err := chromedp.Run(p.ctx, chromedp.CaptureScreenshot())

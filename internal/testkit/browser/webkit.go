@@ -41,9 +41,9 @@ func WebKit(tb testing.TB) *Page {
 		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) // lets Xvfb remove its lock file
 		_ = cmd.Wait()
 	})
-	f := &bidiTab{conn: jsonLines{json.NewEncoder(in), json.NewDecoder(out)}}
-	f.page = &Page{tb: tb, ctx: tb.Context(), bidi: f}
-	return f.page
+	bidi := &bidiTab{conn: jsonLines{json.NewEncoder(in), json.NewDecoder(out)}}
+	bidi.page = &Page{tb: tb, ctx: tb.Context(), bidi: bidi}
+	return bidi.page
 }
 
 type jsonLines struct {

@@ -49,8 +49,8 @@ func (c *checker) checkPlaylist(p *playlist) {
 	} else {
 		c.checkControl(p)
 	}
-	if want := uint64(targetDuration / time.Second); p.target < want || p.target > want && !c.classic {
-		c.recordViolation(ruleTarget, "", "TARGETDURATION is %d", p.target)
+	if want := uint64(targetDuration / time.Second); p.targetSeconds < want || p.targetSeconds > want && !c.classic {
+		c.recordViolation(ruleTarget, "", "TARGETDURATION is %d", p.targetSeconds)
 	}
 	minVersion := uint64(6) // EXT-X-MAP
 	for i := range p.segments {
@@ -99,7 +99,7 @@ func (c *checker) checkSegment(p *playlist, s *segment) {
 	if !s.complete() && c.classic {
 		c.recordViolation(ruleClassic, segmentLabel(s), "it is not complete")
 	}
-	if s.duration.Round(time.Second) > time.Duration(p.target)*time.Second {
+	if s.duration.Round(time.Second) > time.Duration(p.targetSeconds)*time.Second {
 		c.recordViolation(ruleExtinf, segmentLabel(s), "EXTINF is %v", s.duration)
 	}
 	c.checkNames(s)
@@ -126,13 +126,13 @@ func (c *checker) checkSegment(p *playlist, s *segment) {
 
 // checkNames checks that file names consist of rendition, epoch and number, without a directory.
 func (c *checker) checkNames(s *segment) {
-	i, ok := m3u8.ParseName(s.init)
-	if !ok || i.Sort != m3u8.InitFile || i.Rendition != c.rendition {
+	initName, ok := m3u8.ParseName(s.init)
+	if !ok || initName.Sort != m3u8.InitFile || initName.Rendition != c.rendition {
 		c.recordViolation(ruleNames, segmentLabel(s), "its init is %q", s.init)
 		return
 	}
 	epoch := s.epoch()
-	if epoch.Compare(i.Epoch) < 0 { // a later epoch may share the init
+	if epoch.Compare(initName.Epoch) < 0 { // a later epoch may share the init
 		c.recordViolation(ruleNames, segmentLabel(s), "%q has the init %q of a later epoch", s.uri, s.init)
 	}
 	if s.complete() {
@@ -165,42 +165,42 @@ func (s *segment) epoch() media.Epoch {
 }
 
 // checkAdjacent checks two segments that follow each other.
-func (c *checker) checkAdjacent(a, b *segment) {
-	end := a.date.Add(a.length())
+func (c *checker) checkAdjacent(previous, next *segment) {
+	end := previous.date.Add(previous.length())
 	switch {
-	case b.discontinuity && b.date.Before(end.Add(-time.Second)):
+	case next.discontinuity && next.date.Before(end.Add(-time.Second)):
 		// After a discontinuity, dates may overlap by less than a second (the draft, section
 		// 6.2.1).
-		c.recordViolation(ruleDate, segmentLabel(b), "it begins %v before the end of the one before", end.Sub(b.date))
+		c.recordViolation(ruleDate, segmentLabel(next), "it begins %v before the end of the one before", end.Sub(next.date))
 	case c.classic: // a classic playlist omits some discontinuities; compareWith checks its dates
-	case !b.discontinuity && b.date.Sub(end).Abs() > maxDateDrift:
-		c.recordViolation(ruleDate, segmentLabel(b), "it begins %v beside the end of the one before", b.date.Sub(end))
+	case !next.discontinuity && next.date.Sub(end).Abs() > maxDateDrift:
+		c.recordViolation(ruleDate, segmentLabel(next), "it begins %v beside the end of the one before", next.date.Sub(end))
 	}
-	if !b.discontinuity && a.init != b.init {
-		c.recordViolation(ruleDiscontinue, segmentLabel(b), "another init (%q) without a discontinuity", b.init)
+	if !next.discontinuity && previous.init != next.init {
+		c.recordViolation(ruleDiscontinue, segmentLabel(next), "another init (%q) without a discontinuity", next.init)
 	}
-	switch x, y := a.epoch(), b.epoch(); {
-	case y.Compare(x) < 0:
-		c.recordViolation(ruleBackwards, segmentLabel(b), "epoch %v follows epoch %v", y, x)
-	case y != x && !b.discontinuity && !c.classic:
-		c.recordViolation(ruleDiscontinue, segmentLabel(b), "epoch %v starts without a discontinuity", y)
+	switch previousEpoch, nextEpoch := previous.epoch(), next.epoch(); {
+	case nextEpoch.Compare(previousEpoch) < 0:
+		c.recordViolation(ruleBackwards, segmentLabel(next), "epoch %v follows epoch %v", nextEpoch, previousEpoch)
+	case nextEpoch != previousEpoch && !next.discontinuity && !c.classic:
+		c.recordViolation(ruleDiscontinue, segmentLabel(next), "epoch %v starts without a discontinuity", nextEpoch)
 	}
 }
 
 // checkListedParts checks that parts are listed for exactly the segments that overlap the last
 // three target durations.
 func (c *checker) checkListedParts(p *playlist) {
-	var after time.Duration
+	var distanceToEnd time.Duration
 	for i := len(p.segments) - 1; i >= 0; i-- {
 		s := &p.segments[i]
-		switch near := after < partsWindow; {
+		switch inWindow := distanceToEnd < partsWindow; {
 		case s.gap:
-		case near && len(s.parts) == 0:
-			c.recordViolation(ruleListedParts, segmentLabel(s), "it has none, but ends %v before the end", after)
-		case !near && len(s.parts) > 0:
-			c.recordViolation(ruleListedParts, segmentLabel(s), "it has some, but ends %v before the end", after)
+		case inWindow && len(s.parts) == 0:
+			c.recordViolation(ruleListedParts, segmentLabel(s), "it has none, but ends %v before the end", distanceToEnd)
+		case !inWindow && len(s.parts) > 0:
+			c.recordViolation(ruleListedParts, segmentLabel(s), "it has some, but ends %v before the end", distanceToEnd)
 		}
-		after += s.length()
+		distanceToEnd += s.length()
 	}
 }
 
@@ -214,9 +214,9 @@ func (c *checker) checkHint(p *playlist) {
 	}
 	n, ok := m3u8.ParseName(p.hint)
 	s := p.last()
-	here := n.Number == s.number && int(n.Part) == len(s.parts) && !s.complete()
-	next := n.Number == s.number+1 && n.Part == 0
-	if !ok || n.Sort != m3u8.PartFile || n.Rendition != c.rendition || !here && !next {
+	inLastSegment := n.Number == s.number && int(n.Part) == len(s.parts) && !s.complete()
+	startsNextSegment := n.Number == s.number+1 && n.Part == 0
+	if !ok || n.Sort != m3u8.PartFile || n.Rendition != c.rendition || !inLastSegment && !startsNextSegment {
 		c.recordViolation(ruleHint, "", "%q after segment %d with %d parts", p.hint, s.number, len(s.parts))
 	}
 }

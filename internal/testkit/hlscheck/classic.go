@@ -24,26 +24,26 @@ type classicFollower struct {
 
 // followClassic reloads the classic playlists once a second, which is more often than players do,
 // until the done channel is closed.
-func (w *session) followClassic(ctx context.Context, done <-chan struct{}) error {
-	u := w.siblingURL(classicFile)
-	variants, err := w.loadMaster(ctx, u)
+func (sess *session) followClassic(ctx context.Context, done <-chan struct{}) error {
+	u := sess.siblingURL(classicFile)
+	variants, err := sess.loadMaster(ctx, u)
 	if err != nil {
 		return err
 	}
-	w.checkSameVariants(variants)
+	sess.checkSameVariants(variants)
 	for _, v := range variants {
 		file, err := resolve(u, v.uri)
 		if err != nil {
 			return fmt.Errorf("variant %q: %w", v.uri, err)
 		}
 		c := &classicFollower{url: file, segments: map[uint64]segment{}}
-		c.checker = checker{rec: w.rec, file: fileName(file), classic: true}
+		c.checker = checker{rec: sess.rec, file: fileName(file), classic: true}
 		c.rendition = renditionOf(strings.TrimPrefix(c.file, "classic-"))
-		w.classics = append(w.classics, c)
+		sess.classics = append(sess.classics, c)
 	}
 	for {
-		for _, c := range w.classics {
-			if err := c.reload(ctx, w.client); err != nil {
+		for _, c := range sess.classics {
+			if err := c.reload(ctx, sess.client); err != nil {
 				return err
 			}
 		}
@@ -58,15 +58,15 @@ func (w *session) followClassic(ctx context.Context, done <-chan struct{}) error
 }
 
 // checkSameVariants compares the classic multivariant playlist with the low-latency one.
-func (w *session) checkSameVariants(classics []variant) {
-	if len(classics) != len(w.variants) {
-		w.rec.recordViolation(ruleMaster, classicFile, "%d variants, the low-latency one has %d", len(classics), len(w.variants))
+func (sess *session) checkSameVariants(classics []variant) {
+	if len(classics) != len(sess.variants) {
+		sess.rec.recordViolation(ruleMaster, classicFile, "%d variants, the low-latency one has %d", len(classics), len(sess.variants))
 		return
 	}
-	for i, v := range w.variants {
+	for i, v := range sess.variants {
 		c := classics[i]
 		if c.uri != "classic-"+v.uri || strings.Join(c.codecs, ",") != strings.Join(v.codecs, ",") || c.resolution != v.resolution {
-			w.rec.recordViolation(ruleMaster, classicFile, "variant %q is not that of %q", c.uri, v.uri)
+			sess.rec.recordViolation(ruleMaster, classicFile, "variant %q is not that of %q", c.uri, v.uri)
 		}
 	}
 }
@@ -107,14 +107,14 @@ func (c *classicFollower) compareWith(f, main *follower) {
 	for i := range f.fetcher.segments {
 		byURI[f.fetcher.segments[i].uri] = &f.fetcher.segments[i]
 	}
-	common, longest := 0, 1
+	commonCount, longest := 0, 1
 	for _, s := range c.segments {
 		names := s.split()
 		longest = max(longest, len(names))
 		if slices.ContainsFunc(names, func(n m3u8.Name) bool { return byURI[n.String()] == nil }) {
 			continue
 		}
-		common++
+		commonCount++
 		first := byURI[names[0].String()]
 		want := first.segment
 		for _, n := range names[1:] {
@@ -139,7 +139,7 @@ func (c *classicFollower) compareWith(f, main *follower) {
 	if slices.ContainsFunc(main.fetcher.segments, func(t fetchedSegment) bool { return !t.startsWithKeyframe() }) {
 		longest = live.MaxGroup
 	}
-	if n := len(f.fetcher.segments); common == 0 && n >= 2*longest {
+	if n := len(f.fetcher.segments); commonCount == 0 && n >= 2*longest {
 		c.recordViolation(ruleClassic, "", "it lists none of the %d segments of %s", n, f.file)
 	}
 }
@@ -158,10 +158,10 @@ func (p *playlist) hasMergedSegments() bool {
 
 // startsWithKeyframe reports whether a segment was fetched, and starts with a keyframe or has no
 // video.
-func (t *fetchedSegment) startsWithKeyframe() bool {
-	if t == nil {
+func (s *fetchedSegment) startsWithKeyframe() bool {
+	if s == nil {
 		return false
 	}
-	i := slices.IndexFunc(t.chunks, func(c chunk) bool { return c.video })
-	return i < 0 || t.chunks[i].independent
+	i := slices.IndexFunc(s.chunks, func(c chunk) bool { return c.video })
+	return i < 0 || s.chunks[i].independent
 }

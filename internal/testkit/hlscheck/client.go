@@ -46,32 +46,32 @@ func (c *client) get(ctx context.Context, u string, useGzip bool, header ...stri
 }
 
 func (c *client) do(ctx context.Context, method, u string, useGzip bool, header ...string) (*response, error) {
-	q, err := http.NewRequestWithContext(ctx, method, u, nil)
+	req, err := http.NewRequestWithContext(ctx, method, u, nil)
 	if err != nil {
 		return nil, err
 	}
-	q.Header.Set("Accept-Encoding", "identity")
+	req.Header.Set("Accept-Encoding", "identity")
 	if useGzip {
-		q.Header.Set("Accept-Encoding", "gzip")
+		req.Header.Set("Accept-Encoding", "gzip")
 	}
 	for i := 0; i < len(header); i += 2 {
-		q.Header.Set(header[i], header[i+1])
+		req.Header.Set(header[i], header[i+1])
 	}
 	r := &response{url: u, began: time.Now()}
-	a, err := c.http.Do(q)
+	res, err := c.http.Do(req)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = a.Body.Close() }()
+	defer func() { _ = res.Body.Close() }()
 	r.answered = time.Now()
-	r.status, r.header = a.StatusCode, a.Header
-	buf := bytes.NewBuffer(make([]byte, 0, min(a.ContentLength, 1<<20)+bytes.MinRead))
-	if _, err := buf.ReadFrom(a.Body); err != nil {
+	r.status, r.header = res.StatusCode, res.Header
+	buf := bytes.NewBuffer(make([]byte, 0, min(res.ContentLength, 1<<20)+bytes.MinRead))
+	if _, err := buf.ReadFrom(res.Body); err != nil {
 		return nil, fmt.Errorf("read %s: %w", u, err)
 	}
 	raw := buf.Bytes()
 	r.body = raw
-	if a.Header.Get("Content-Encoding") == "gzip" {
+	if res.Header.Get("Content-Encoding") == "gzip" {
 		z := gzipReaders.Get().(*gzip.Reader)
 		defer gzipReaders.Put(z)
 		if err := z.Reset(bytes.NewReader(raw)); err != nil {

@@ -15,40 +15,40 @@ import (
 )
 
 // crossChecks compares the renditions with each other once following has ended.
-func (w *session) crossChecks(ctx context.Context) {
-	for _, f := range w.followers {
-		w.checkRenditionReports(f)
-		for _, c := range w.classics {
+func (sess *session) crossChecks(ctx context.Context) {
+	for _, f := range sess.followers {
+		sess.checkRenditionReports(f)
+		for _, c := range sess.classics {
 			if c.rendition == f.rendition {
-				c.compareWith(f, w.followers[0])
+				c.compareWith(f, sess.followers[0])
 			}
 		}
 	}
-	for i := 1; i < len(w.followers); i++ {
-		if !w.variants[i].hasVideo() {
-			w.checkAudioRendition(w.followers[0], w.followers[i])
+	for i := 1; i < len(sess.followers); i++ {
+		if !sess.variants[i].hasVideo() {
+			sess.checkAudioRendition(sess.followers[0], sess.followers[i])
 		}
 	}
-	w.checkVariants(ctx)
-	w.checkSameControl(ctx)
-	w.checkImmutable(ctx)
+	sess.checkVariants(ctx)
+	sess.checkSameControl(ctx)
+	sess.checkImmutable(ctx)
 }
 
 var serverControl = regexp.MustCompile(`#EXT-X-SERVER-CONTROL.*`)
 
 // checkSameControl checks that all variants have the same EXT-X-SERVER-CONTROL (the draft, section
 // 6.2.4).
-func (w *session) checkSameControl(ctx context.Context) {
+func (sess *session) checkSameControl(ctx context.Context) {
 	var first string
-	for _, v := range w.variants {
-		res, err := w.client.get(ctx, w.siblingURL(v.listed), false)
+	for _, v := range sess.variants {
+		res, err := sess.client.get(ctx, sess.siblingURL(v.listed), false)
 		if err != nil || res.status != http.StatusOK {
-			w.rec.recordViolation(ruleMaster, v.listed, "it cannot be loaded (%v)", err)
+			sess.rec.recordViolation(ruleMaster, v.listed, "it cannot be loaded (%v)", err)
 			continue
 		}
 		got := string(serverControl.Find(res.body))
 		if first = cmp.Or(first, got); got != first {
-			w.rec.recordViolation(ruleControl, v.listed, "it has %q, but the first variant has %q", got, first)
+			sess.rec.recordViolation(ruleControl, v.listed, "it has %q, but the first variant has %q", got, first)
 		}
 	}
 }
@@ -59,23 +59,23 @@ func renditionOf(file string) media.RenditionID {
 
 // checkRenditionReports checks that each EXT-X-RENDITION-REPORT that f received referred to a part
 // that existed and was recent.
-func (w *session) checkRenditionReports(f *follower) {
+func (sess *session) checkRenditionReports(f *follower) {
 	for _, r := range f.reported {
-		i := slices.IndexFunc(w.followers, func(o *follower) bool { return o.file == r.uri })
-		if i < 0 || len(w.followers[i].seen) == 0 {
+		i := slices.IndexFunc(sess.followers, func(o *follower) bool { return o.file == r.uri })
+		if i < 0 || len(sess.followers[i].seen) == 0 {
 			continue
 		}
-		seen := w.followers[i].seen
+		seen := sess.followers[i].seen
 		if r.part < 0 {
 			// A report without a part number names the last complete segment. It remains valid
 			// while the next segment is incomplete.
 			if n := slices.IndexFunc(seen, func(s partSighting) bool { return s.segment > r.segment+1 }); n >= 0 {
-				if late := r.at.Sub(seen[n].at); late > r.partTarget+w.opts.Tolerance && !w.opts.Pauses {
-					w.rec.recordViolation(ruleReport, r.uri, "segment %d was complete %v before", r.segment+1, late)
+				if late := r.at.Sub(seen[n].at); late > r.partTarget+sess.opts.Tolerance && !sess.opts.Pauses {
+					sess.rec.recordViolation(ruleReport, r.uri, "segment %d was complete %v before", r.segment+1, late)
 				}
 			}
 			if last := seen[len(seen)-1]; r.segment > last.segment+1+uint64(max(0, r.at.Sub(last.at)/time.Second)) {
-				w.rec.recordViolation(ruleReport, r.uri, "segment %d never was; the last was %d", r.segment, last.segment)
+				sess.rec.recordViolation(ruleReport, r.uri, "segment %d never was; the last was %d", r.segment, last.segment)
 			}
 			continue
 		}
@@ -85,29 +85,29 @@ func (w *session) checkRenditionReports(f *follower) {
 		where := fmt.Sprintf("%s in %s: segment %d part %d", r.uri, f.file, r.segment, r.part)
 		switch {
 		case n < len(seen) && seen[n].segment == r.segment && seen[n].part == r.part:
-			if early := seen[n].at.Sub(r.at); early > w.opts.Tolerance {
-				w.rec.recordViolation(ruleReport, where, "reported %v before it was listed", early)
+			if early := seen[n].at.Sub(r.at); early > sess.opts.Tolerance {
+				sess.rec.recordViolation(ruleReport, where, "reported %v before it was listed", early)
 			}
 		case n == len(seen):
 			last := seen[n-1]
 			// The stream continues after the other follower has stopped, by up to a segment a
 			// second.
 			unseen := uint64(max(0, r.at.Sub(last.at)/time.Second))
-			if r.segment > last.segment+1+unseen || last.at.Sub(r.at) > w.opts.Tolerance {
-				w.rec.recordViolation(ruleReport, where, "it never was; the last was segment %d part %d", last.segment, last.part)
+			if r.segment > last.segment+1+unseen || last.at.Sub(r.at) > sess.opts.Tolerance {
+				sess.rec.recordViolation(ruleReport, where, "it never was; the last was segment %d part %d", last.segment, last.part)
 			}
 			continue
 		case n > 0:
 			// After a pause, a burst of parts can leave the playlist before they are seen.
-			if parts, known := w.followers[i].parts[r.segment]; known && r.part >= parts {
-				w.rec.recordViolation(ruleReport, where, "there are only %d parts", parts)
+			if parts, known := sess.followers[i].parts[r.segment]; known && r.part >= parts {
+				sess.rec.recordViolation(ruleReport, where, "there are only %d parts", parts)
 			}
 			continue
 		}
 		// A report may be one playlist version old.
 		if n+1 < len(seen) {
-			if late := r.at.Sub(seen[n+1].at); late > r.partTarget+w.opts.Tolerance && !w.opts.Pauses {
-				w.rec.recordViolation(ruleReport, where, "the next part was listed %v before", late)
+			if late := r.at.Sub(seen[n+1].at); late > r.partTarget+sess.opts.Tolerance && !sess.opts.Pauses {
+				sess.rec.recordViolation(ruleReport, where, "the next part was listed %v before", late)
 			}
 		}
 	}
@@ -115,73 +115,73 @@ func (w *session) checkRenditionReports(f *follower) {
 
 // checkAudioRendition checks that the audio-only rendition has the main rendition's audio chunks
 // and segment boundaries.
-func (w *session) checkAudioRendition(main, audio *follower) {
+func (sess *session) checkAudioRendition(main, audio *follower) {
 	const maxOffset = 150 * time.Millisecond // a chunk of audio is 60 to 100 ms long
 	byNumber := map[uint64]*fetchedSegment{}
 	for i := range audio.fetcher.segments {
 		byNumber[audio.fetcher.segments[i].number] = &audio.fetcher.segments[i]
 	}
-	common := 0
+	commonCount := 0
 	for i := range main.fetcher.segments {
-		m := &main.fetcher.segments[i]
-		a, ok := byNumber[m.number]
+		mainSegment := &main.fetcher.segments[i]
+		audioSegment, ok := byNumber[mainSegment.number]
 		if !ok {
 			continue
 		}
-		common++
+		commonCount++
 		fault := func(format string, args ...any) {
-			w.rec.recordViolation(ruleAudio, segmentLabel(&m.segment), format, args...)
+			sess.rec.recordViolation(ruleAudio, segmentLabel(&mainSegment.segment), format, args...)
 		}
-		if a.discontinuity != m.discontinuity || a.discSeq != m.discSeq {
-			fault("discontinuity sequence %d, of the main one %d", a.discSeq, m.discSeq)
+		if audioSegment.discontinuity != mainSegment.discontinuity || audioSegment.discSeq != mainSegment.discSeq {
+			fault("discontinuity sequence %d, of the main one %d", audioSegment.discSeq, mainSegment.discSeq)
 		}
-		if d := a.date.Sub(m.date).Abs(); d > maxOffset {
+		if d := audioSegment.date.Sub(mainSegment.date).Abs(); d > maxOffset {
 			fault("it begins %v apart", d)
 		}
-		if d := a.date.Add(a.duration).Sub(m.date.Add(m.duration)).Abs(); d > maxOffset && !w.opts.Pauses {
+		if d := audioSegment.date.Add(audioSegment.duration).Sub(mainSegment.date.Add(mainSegment.duration)).Abs(); d > maxOffset && !sess.opts.Pauses {
 			fault("it ends %v apart", d)
 		}
-		audioChunks := slices.DeleteFunc(slices.Clone(m.chunks), func(c chunk) bool { return c.video })
-		if !slices.EqualFunc(audioChunks, a.chunks, func(x, y chunk) bool { return x.checksum == y.checksum }) {
-			fault("its %d chunks are not the %d of the main one", len(a.chunks), len(audioChunks))
+		audioChunks := slices.DeleteFunc(slices.Clone(mainSegment.chunks), func(c chunk) bool { return c.video })
+		if !slices.EqualFunc(audioChunks, audioSegment.chunks, func(x, y chunk) bool { return x.checksum == y.checksum }) {
+			fault("its %d chunks are not the %d of the main one", len(audioSegment.chunks), len(audioChunks))
 		}
 	}
-	if common == 0 && len(main.fetcher.segments) > 2 {
-		w.rec.recordViolation(ruleAudio, audio.file, "it has none of the main rendition's segment numbers")
+	if commonCount == 0 && len(main.fetcher.segments) > 2 {
+		sess.rec.recordViolation(ruleAudio, audio.file, "it has none of the main rendition's segment numbers")
 	}
 }
 
 // checkVariants checks the multivariant playlist against the media.
-func (w *session) checkVariants(ctx context.Context) {
-	now, err := w.loadMaster(ctx, w.masterURL)
+func (sess *session) checkVariants(ctx context.Context) {
+	current, err := sess.loadMaster(ctx, sess.masterURL)
 	if err != nil {
-		w.rec.recordViolation(ruleMaster, fileName(w.masterURL), "at the end: %v", err)
+		sess.rec.recordViolation(ruleMaster, fileName(sess.masterURL), "at the end: %v", err)
 		return
 	}
-	if len(now) != len(w.variants) && !w.opts.Changes {
-		w.rec.recordViolation(ruleMaster, fileName(w.masterURL), "%d variants became %d", len(w.variants), len(now))
+	if len(current) != len(sess.variants) && !sess.opts.Changes {
+		sess.rec.recordViolation(ruleMaster, fileName(sess.masterURL), "%d variants became %d", len(sess.variants), len(current))
 	}
-	if main := w.followers[0]; main.rendition != media.Main {
-		w.rec.recordViolation(ruleMaster, fileName(w.masterURL), "%q is first", main.file)
+	if main := sess.followers[0]; main.rendition != media.Main {
+		sess.rec.recordViolation(ruleMaster, fileName(sess.masterURL), "%q is first", main.file)
 	}
-	for i := range now {
-		v := &now[i]
-		n := slices.IndexFunc(w.followers, func(f *follower) bool { return f.file == v.uri })
+	for i := range current {
+		v := &current[i]
+		n := slices.IndexFunc(sess.followers, func(f *follower) bool { return f.file == v.uri })
 		if n < 0 {
 			continue
 		}
-		w.checkVariant(v, w.followers[n])
+		sess.checkVariant(v, sess.followers[n])
 	}
-	if init := w.followers[0].lastInit(); init != nil {
-		both := init.video() != nil && len(init.tracks) > 1
+	if init := sess.followers[0].lastInit(); init != nil {
+		hasVideoAndAudio := init.video() != nil && len(init.tracks) > 1
 		audioOnly := 0
-		for i := 1; i < len(now); i++ {
-			if !now[i].hasVideo() {
+		for i := 1; i < len(current); i++ {
+			if !current[i].hasVideo() {
 				audioOnly++
 			}
 		}
-		if audioOnly > 1 || both != (audioOnly == 1) {
-			w.rec.recordViolation(ruleMaster, fileName(w.masterURL), "%d additional audio-only variants, video and audio: %v", audioOnly, both)
+		if audioOnly > 1 || hasVideoAndAudio != (audioOnly == 1) {
+			sess.rec.recordViolation(ruleMaster, fileName(sess.masterURL), "%d additional audio-only variants, video and audio: %v", audioOnly, hasVideoAndAudio)
 		}
 	}
 }
@@ -194,12 +194,12 @@ func (f *follower) lastInit() *initSegment {
 }
 
 // checkVariant checks one variant's BANDWIDTH, CODECS and RESOLUTION against its media.
-func (w *session) checkVariant(v *variant, f *follower) {
+func (sess *session) checkVariant(v *variant, f *follower) {
 	for _, r := range f.fetcher.rates {
 		// Skip short segments, where a single keyframe looks like a peak. The 0.1% margin covers
 		// the rounding of EXTINF and BANDWIDTH.
 		if peak := float64(r.bytes) * 8 / r.duration.Seconds(); r.duration >= time.Second && peak > float64(v.bandwidth)*1.001 {
-			w.rec.recordViolation(ruleMaster, v.uri, "BANDWIDTH is %d, but a segment has %.0f bit/s", v.bandwidth, peak)
+			sess.rec.recordViolation(ruleMaster, v.uri, "BANDWIDTH is %d, but a segment has %.0f bit/s", v.bandwidth, peak)
 		}
 	}
 	init := f.lastInit()
@@ -207,24 +207,24 @@ func (w *session) checkVariant(v *variant, f *follower) {
 		return
 	}
 	if len(v.codecs) != len(init.tracks) {
-		w.rec.recordViolation(ruleMaster, v.uri, "CODECS has %d entries for %d tracks", len(v.codecs), len(init.tracks))
+		sess.rec.recordViolation(ruleMaster, v.uri, "CODECS has %d entries for %d tracks", len(v.codecs), len(init.tracks))
 	}
 	for _, t := range init.tracks {
 		if t.codec != "" && !slices.ContainsFunc(v.codecs, func(c string) bool { return strings.HasPrefix(c, t.codec) }) {
-			w.rec.recordViolation(ruleMaster, v.uri, "CODECS %v lacks %s", v.codecs, t.codec)
+			sess.rec.recordViolation(ruleMaster, v.uri, "CODECS %v lacks %s", v.codecs, t.codec)
 		}
 		if t.width > 0 && v.resolution != "" && v.resolution != fmt.Sprintf("%dx%d", t.width, t.height) {
-			w.rec.recordViolation(ruleMaster, v.uri, "RESOLUTION is %s for %dx%d", v.resolution, t.width, t.height)
+			sess.rec.recordViolation(ruleMaster, v.uri, "RESOLUTION is %s for %dx%d", v.resolution, t.width, t.height)
 		}
 	}
 	if v.hasVideo() != (init.video() != nil) {
-		w.rec.recordViolation(ruleMaster, v.uri, "CODECS %v, video: %v", v.codecs, init.video() != nil)
+		sess.rec.recordViolation(ruleMaster, v.uri, "CODECS %v, video: %v", v.codecs, init.video() != nil)
 	}
 }
 
 // checkImmutable refetches some of each rendition's files to check that they are unchanged.
-func (w *session) checkImmutable(ctx context.Context) {
-	for _, f := range w.followers {
+func (sess *session) checkImmutable(ctx context.Context) {
+	for _, f := range sess.followers {
 		if f.latest == nil {
 			continue
 		}
@@ -244,9 +244,9 @@ func (w *session) checkImmutable(ctx context.Context) {
 			if err != nil {
 				continue
 			}
-			res, err := w.client.getMedia(ctx, u)
+			res, err := sess.client.getMedia(ctx, u)
 			if err != nil || res.status != http.StatusOK {
-				w.rec.recordViolation(ruleImmutable, uri, "it cannot be had again (%v)", err)
+				sess.rec.recordViolation(ruleImmutable, uri, "it cannot be had again (%v)", err)
 			}
 		}
 	}

@@ -49,97 +49,97 @@ type segmentRate struct {
 }
 
 // fetchNew fetches the parts and segments that are new in this version of the playlist.
-func (t *fetcher) fetchNew(ctx context.Context, v playlistVersion) {
-	t.checkHint(v)
+func (f *fetcher) fetchNew(ctx context.Context, v playlistVersion) {
+	f.checkHint(v)
 	for i := range v.p.segments {
 		s := &v.p.segments[i]
-		if !t.started && len(s.parts) > 0 {
-			t.started, t.segment = true, s.number
+		if !f.started && len(s.parts) > 0 {
+			f.started, f.segment = true, s.number
 		}
-		if !t.started || s.number < t.segment {
+		if !f.started || s.number < f.segment {
 			continue
 		}
-		if t.pauses && (s.number > t.segment || s.complete() && len(s.parts) == 0 && !s.gap) {
+		if f.pauses && (s.number > f.segment || s.complete() && len(s.parts) == 0 && !s.gap) {
 			// A resuming encoder can send a burst that is longer than the playlist's window of
 			// parts. Resynchronize at the next part.
-			t.resetTimeline()
-			t.reset(s.number)
+			f.resetTimeline()
+			f.reset(s.number)
 		}
-		if s.number > t.segment {
-			t.checker.recordViolation(ruleFetch, segmentLabel(s), "its parts were never seen after segment %d", t.segment)
-			t.reset(s.number)
+		if s.number > f.segment {
+			f.checker.recordViolation(ruleFetch, segmentLabel(s), "its parts were never seen after segment %d", f.segment)
+			f.reset(s.number)
 		}
-		if !t.begun {
-			t.begun = true
-			t.beginSegment(ctx, s)
+		if !f.begun {
+			f.begun = true
+			f.beginSegment(ctx, s)
 		}
-		for n := t.part; n < len(s.parts); n++ {
-			t.fetchPart(ctx, v, s, n)
-			t.part = n + 1
+		for n := f.part; n < len(s.parts); n++ {
+			f.fetchPart(ctx, v, s, n)
+			f.part = n + 1
 		}
 		if s.complete() {
-			t.endSegment(ctx, s, v.p)
-			t.reset(s.number + 1)
+			f.endSegment(ctx, s, v.p)
+			f.reset(s.number + 1)
 		}
 	}
 }
 
-func (t *fetcher) reset(segment uint64) {
-	t.segment, t.part, t.begun, t.partMissing = segment, 0, false, false
-	t.bytes, t.chunks = nil, nil
+func (f *fetcher) reset(segment uint64) {
+	f.segment, f.part, f.begun, f.partMissing = segment, 0, false, false
+	f.bytes, f.chunks = nil, nil
 }
 
 // resetTimeline resets the expected decode times.
-func (t *fetcher) resetTimeline() { t.nextDTS, t.previousPartEnd = map[uint32]uint64{}, 0 }
+func (f *fetcher) resetTimeline() { f.nextDTS, f.previousPartEnd = map[uint32]uint64{}, 0 }
 
 // beginSegment fetches and checks a segment's init segment, if it is new.
-func (t *fetcher) beginSegment(ctx context.Context, s *segment) {
+func (f *fetcher) beginSegment(ctx context.Context, s *segment) {
 	if s.discontinuity {
-		t.resetTimeline()
-		t.stats.Discontinuities++
+		f.resetTimeline()
+		f.stats.Discontinuities++
 	}
-	if _, ok := t.inits[s.init]; ok {
+	if _, ok := f.inits[s.init]; ok {
 		return
 	}
-	t.inits[s.init] = nil
-	res := t.fetch(ctx, s.init)
+	f.inits[s.init] = nil
+	res := f.fetch(ctx, s.init)
 	if res == nil {
 		return
 	}
 	init, err := parseInit(res.body)
 	if err != nil {
-		t.checker.recordViolation(ruleInit, s.init, "%v", err)
+		f.checker.recordViolation(ruleInit, s.init, "%v", err)
 		return
 	}
 	if !slices.Contains(init.brands, "iso6") {
-		t.checker.recordViolation(ruleInit, s.init, "its brands are %v, without iso6", init.brands)
+		f.checker.recordViolation(ruleInit, s.init, "its brands are %v, without iso6", init.brands)
 	}
-	t.inits[s.init] = init
-	t.client.checkContentType(res, init.video() != nil)
+	f.inits[s.init] = init
+	f.client.checkContentType(res, init.video() != nil)
 }
 
 // fetch returns a file, or records a violation and returns nil.
-func (t *fetcher) fetch(ctx context.Context, uri string) *response {
-	u, err := resolve(t.base, uri)
+func (f *fetcher) fetch(ctx context.Context, uri string) *response {
+	u, err := resolve(f.base, uri)
 	if err != nil {
-		t.checker.recordViolation(ruleFetch, uri, "%v", err)
+		f.checker.recordViolation(ruleFetch, uri, "%v", err)
 		return nil
 	}
-	res, err := t.client.getMedia(ctx, u)
+	res, err := f.client.getMedia(ctx, u)
 	switch {
 	case err != nil:
-		t.checker.recordViolation(ruleFetch, uri, "%v", err)
+		f.checker.recordViolation(ruleFetch, uri, "%v", err)
 	case res.status != http.StatusOK:
-		t.checker.recordViolation(ruleFetch, uri, "it is listed, but answers with status %d", res.status)
+		f.checker.recordViolation(ruleFetch, uri, "it is listed, but answers with status %d", res.status)
 	default:
-		t.stats.Bytes += int64(len(res.body))
+		f.stats.Bytes += int64(len(res.body))
 		return res
 	}
 	return nil
 }
 
 // checkHint checks the response to a preload hint once its outcome is known.
-func (t *fetcher) checkHint(v playlistVersion) {
+func (f *fetcher) checkHint(v playlistVersion) {
 	h := v.hint
 	if h == nil {
 		return
@@ -153,73 +153,73 @@ func (t *fetcher) checkHint(v playlistVersion) {
 	}
 	switch {
 	case h.err != nil:
-		t.checker.recordViolation(ruleHint, h.uri, "%v", h.err)
+		f.checker.recordViolation(ruleHint, h.uri, "%v", h.err)
 	case listed && h.res.status == http.StatusOK:
-		t.stats.HintsTrue++
-		t.client.checkMediaResponse(h.res)
+		f.stats.HintsTrue++
+		f.client.checkMediaResponse(h.res)
 	case !listed && h.res.status == http.StatusNotFound:
-		t.stats.HintsFalse++
-	case t.pauses && (h.res.status == http.StatusServiceUnavailable || h.res.status == http.StatusOK):
+		f.stats.HintsFalse++
+	case f.pauses && (h.res.status == http.StatusServiceUnavailable || h.res.status == http.StatusOK):
 		// The request timed out, or the part came in a burst and is no longer listed.
 	default:
-		t.checker.recordViolation(ruleHint, h.uri, "listed: %v, but the request for it was answered with status %d", listed, h.res.status)
+		f.checker.recordViolation(ruleHint, h.uri, "listed: %v, but the request for it was answered with status %d", listed, h.res.status)
 		return
 	}
-	if h.err == nil && h.res.answered.Sub(v.at) > t.client.tolerance {
-		t.checker.recordViolation(ruleHint, h.uri, "answered %v after the next part was listed", h.res.answered.Sub(v.at))
+	if h.err == nil && h.res.answered.Sub(v.at) > f.client.tolerance {
+		f.checker.recordViolation(ruleHint, h.uri, "answered %v after the next part was listed", h.res.answered.Sub(v.at))
 	}
 }
 
 // fetchPart fetches and checks a part.
-func (t *fetcher) fetchPart(ctx context.Context, v playlistVersion, s *segment, n int) {
-	q := &s.parts[n]
+func (f *fetcher) fetchPart(ctx context.Context, v playlistVersion, s *segment, n int) {
+	pt := &s.parts[n]
 	var res *response
-	if h := v.hint; h != nil && h.uri == q.uri && h.res != nil && h.res.status == http.StatusOK {
+	if h := v.hint; h != nil && h.uri == pt.uri && h.res != nil && h.res.status == http.StatusOK {
 		res = h.res
-		t.stats.Bytes += int64(len(res.body))
+		f.stats.Bytes += int64(len(res.body))
 	} else {
-		res = t.fetch(ctx, q.uri)
+		res = f.fetch(ctx, pt.uri)
 	}
 	if res == nil {
-		t.partMissing = true
+		f.partMissing = true
 		return
 	}
-	t.stats.Parts++
-	if q.independent {
-		t.stats.Independent++
+	f.stats.Parts++
+	if pt.independent {
+		f.stats.Independent++
 	}
-	if q.duration < v.p.partTarget*85/100 {
-		t.stats.ShortParts++
+	if pt.duration < v.p.partTarget*85/100 {
+		f.stats.ShortParts++
 	}
-	t.bytes = append(t.bytes, res.body...)
-	init := t.inits[s.init]
+	f.bytes = append(f.bytes, res.body...)
+	init := f.inits[s.init]
 	if init == nil {
 		return
 	}
-	t.client.checkContentType(res, init.video() != nil)
+	f.client.checkContentType(res, init.video() != nil)
 	chunks, err := parseChunks(init, res.body)
 	if err != nil {
-		t.checker.recordViolation(ruleChunk, partLabel(s, n), "%v", err)
+		f.checker.recordViolation(ruleChunk, partLabel(s, n), "%v", err)
 		return
 	}
-	t.chunks = append(t.chunks, chunks...)
-	t.checkChunks(init, chunks, s, n, v.p.partTarget)
+	f.chunks = append(f.chunks, chunks...)
+	f.checkChunks(init, chunks, s, n, v.p.partTarget)
 }
 
 // checkChunks checks the chunks of part n of a segment. The target is the part's maximum duration.
-func (t *fetcher) checkChunks(init *initSegment, chunks []chunk, s *segment, n int, target time.Duration) {
-	where, q := partLabel(s, n), &s.parts[n]
+func (f *fetcher) checkChunks(init *initSegment, chunks []chunk, s *segment, n int, target time.Duration) {
+	where, pt := partLabel(s, n), &s.parts[n]
 	if !isOrdered(chunks) {
-		t.checker.recordViolation(ruleOrder, where, "chunks are not sorted by start time, audio first")
+		f.checker.recordViolation(ruleOrder, where, "chunks are not sorted by start time, audio first")
 	}
 	var video, audio, videoEnd, audioEnd time.Duration
 	hasKeyframe, independent := false, false
 	for i := range chunks {
 		c := &chunks[i]
-		if due, ok := t.nextDTS[c.track]; ok && due != c.dts {
-			t.checker.recordViolation(ruleTime, where, "track %d goes on at %d, not at %d", c.track, c.dts, due)
+		if expectedDTS, ok := f.nextDTS[c.track]; ok && expectedDTS != c.dts {
+			f.checker.recordViolation(ruleTime, where, "track %d goes on at %d, not at %d", c.track, c.dts, expectedDTS)
 		}
-		t.nextDTS[c.track] = c.dts + c.duration
+		f.nextDTS[c.track] = c.dts + c.duration
 		if c.video {
 			video += c.length()
 			videoEnd = ticks(c.dts+c.duration, c.timescale)
@@ -233,61 +233,61 @@ func (t *fetcher) checkChunks(init *initSegment, chunks []chunk, s *segment, n i
 	if video == 0 {
 		duration, reached = audio, audioEnd
 		// In a stream with video, count only the audio beyond the end of the previous part.
-		if n := audioEnd - t.previousPartEnd; init.video() != nil && t.previousPartEnd > 0 && n > 0 && n <= target {
+		if n := audioEnd - f.previousPartEnd; init.video() != nil && f.previousPartEnd > 0 && n > 0 && n <= target {
 			duration = n
 		}
 		// Audio is independent only in an audio-only stream.
 		hasKeyframe = init.video() == nil
 		independent = hasKeyframe
 	}
-	t.previousPartEnd = max(t.previousPartEnd, reached)
-	if (duration - q.duration).Abs() > time.Millisecond {
-		t.checker.recordViolation(ruleDuration, where, "listed with %v, it holds %v", q.duration, duration)
+	f.previousPartEnd = max(f.previousPartEnd, reached)
+	if (duration - pt.duration).Abs() > time.Millisecond {
+		f.checker.recordViolation(ruleDuration, where, "listed with %v, it holds %v", pt.duration, duration)
 	}
 	switch {
-	case q.independent && !independent:
-		t.checker.recordViolation(ruleIndependent, where, "it says INDEPENDENT, but holds no IDR picture or recovery point")
-	case !q.independent && hasKeyframe:
-		t.checker.recordViolation(ruleIndependent, where, "it holds an IDR picture, but does not say INDEPENDENT")
+	case pt.independent && !independent:
+		f.checker.recordViolation(ruleIndependent, where, "it says INDEPENDENT, but holds no IDR picture or recovery point")
+	case !pt.independent && hasKeyframe:
+		f.checker.recordViolation(ruleIndependent, where, "it holds an IDR picture, but does not say INDEPENDENT")
 	}
 }
 
 // endSegment checks a segment that is complete.
-func (t *fetcher) endSegment(ctx context.Context, s *segment, p *playlist) {
+func (f *fetcher) endSegment(ctx context.Context, s *segment, p *playlist) {
 	if s.gap {
-		if u, err := resolve(t.base, s.uri); err == nil {
-			if res, err := t.client.get(ctx, u, false); err == nil && res.status == http.StatusOK {
-				t.checker.recordViolation(ruleFetch, s.uri, "a gap has media")
+		if u, err := resolve(f.base, s.uri); err == nil {
+			if res, err := f.client.get(ctx, u, false); err == nil && res.status == http.StatusOK {
+				f.checker.recordViolation(ruleFetch, s.uri, "a gap has media")
 			}
 		}
-		t.resetTimeline()
+		f.resetTimeline()
 		return
 	}
-	if t.partMissing || t.part == 0 || t.part != len(s.parts) {
+	if f.partMissing || f.part == 0 || f.part != len(s.parts) {
 		return
 	}
-	res := t.fetch(ctx, s.uri)
+	res := f.fetch(ctx, s.uri)
 	if res == nil {
 		return
 	}
-	t.stats.Segments++
-	if !bytes.Equal(res.body, t.bytes) {
-		t.checker.recordViolation(ruleSegmentBytes, segmentLabel(s), "its %d bytes differ from the %d bytes of its parts", len(res.body), len(t.bytes))
+	f.stats.Segments++
+	if !bytes.Equal(res.body, f.bytes) {
+		f.checker.recordViolation(ruleSegmentBytes, segmentLabel(s), "its %d bytes differ from the %d bytes of its parts", len(res.body), len(f.bytes))
 	}
-	if t.stats.Segments == 1 {
-		t.checkRanges(ctx, s.uri, res.body)
+	if f.stats.Segments == 1 {
+		f.checkRanges(ctx, s.uri, res.body)
 	}
-	t.segments = append(t.segments, fetchedSegment{*s, t.chunks})
-	t.rates = append(t.rates, segmentRate{len(res.body), s.duration})
+	f.segments = append(f.segments, fetchedSegment{*s, f.chunks})
+	f.rates = append(f.rates, segmentRate{len(res.body), s.duration})
 	// A part must remain for three target durations after its tag is removed (the draft, section
 	// 6.2.2). Test this on the newest segment without parts, because its part tags were removed
 	// most recently.
 	for i := len(p.segments) - 1; i >= 0; i-- {
-		if old := &p.segments[i]; len(old.parts) == 0 && !old.gap && old.number >= t.segments[0].number {
+		if old := &p.segments[i]; len(old.parts) == 0 && !old.gap && old.number >= f.segments[0].number {
 			part := firstPart(old.uri)
-			if u, err := resolve(t.base, part); err == nil {
-				if res, err := t.client.get(ctx, u, false); err == nil && res.status != http.StatusOK {
-					t.checker.recordViolation(ruleFetch, part, "status %d, too soon after it was listed", res.status)
+			if u, err := resolve(f.base, part); err == nil {
+				if res, err := f.client.get(ctx, u, false); err == nil && res.status != http.StatusOK {
+					f.checker.recordViolation(ruleFetch, part, "status %d, too soon after it was listed", res.status)
 				}
 			}
 			break
@@ -306,8 +306,8 @@ func firstPart(segment string) string {
 }
 
 // checkRanges checks range requests for a file.
-func (t *fetcher) checkRanges(ctx context.Context, uri string, whole []byte) {
-	u, err := resolve(t.base, uri)
+func (f *fetcher) checkRanges(ctx context.Context, uri string, whole []byte) {
+	u, err := resolve(f.base, uri)
 	if err != nil {
 		return
 	}
@@ -321,14 +321,14 @@ func (t *fetcher) checkRanges(ctx context.Context, uri string, whole []byte) {
 		{fmt.Sprintf("bytes=%d-%d", n/3, n+100), n / 3, n},
 		{"bytes=-7", n - 7, n},
 	} {
-		res, err := t.client.get(ctx, u, false, "Range", r.header)
+		res, err := f.client.get(ctx, u, false, "Range", r.header)
 		if err != nil || res.status != http.StatusPartialContent || !bytes.Equal(res.body, whole[r.from:r.to]) ||
 			res.header.Get("Content-Range") != fmt.Sprintf("bytes %d-%d/%d", r.from, r.to-1, n) {
-			t.checker.recordViolation(ruleRange, uri, "%s is not answered with bytes %d to %d (%v)", r.header, r.from, r.to, err)
+			f.checker.recordViolation(ruleRange, uri, "%s is not answered with bytes %d to %d (%v)", r.header, r.from, r.to, err)
 		}
 	}
-	res, err := t.client.get(ctx, u, false, "Range", fmt.Sprintf("bytes=%d-", n))
+	res, err := f.client.get(ctx, u, false, "Range", fmt.Sprintf("bytes=%d-", n))
 	if err != nil || res.status != http.StatusRequestedRangeNotSatisfiable {
-		t.checker.recordViolation(ruleRange, uri, "a range behind the end is not refused (%v)", err)
+		f.checker.recordViolation(ruleRange, uri, "a range behind the end is not refused (%v)", err)
 	}
 }

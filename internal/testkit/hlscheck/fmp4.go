@@ -99,7 +99,7 @@ func ticks(n uint64, timescale uint32) time.Duration {
 
 // parseChunks parses a sequence of complete chunks, each with one track.
 func parseChunks(init *initSegment, data []byte) ([]chunk, error) {
-	var all []chunk
+	var chunks []chunk
 	r := bytes.NewReader(data)
 	for r.Len() > 0 {
 		from := len(data) - r.Len()
@@ -122,12 +122,12 @@ func parseChunks(init *initSegment, data []byte) ([]chunk, error) {
 			return nil, fmt.Errorf("chunk at %d: %w", from, err)
 		}
 		c.checksum = sha256.Sum256(data[from : len(data)-r.Len()])
-		all = append(all, c)
+		chunks = append(chunks, c)
 	}
-	if len(all) == 0 {
+	if len(chunks) == 0 {
 		return nil, errors.New("no chunk")
 	}
-	return all, nil
+	return chunks, nil
 }
 
 func parseChunk(init *initSegment, f *mp4.Fragment) (c chunk, err error) {

@@ -46,13 +46,13 @@ func Follow(ctx context.Context, master string, opts Options) (*Report, error) {
 		opts.Client = &http.Client{Transport: tr, Timeout: 30 * time.Second}
 	}
 	rec := newRecorder()
-	w := &session{
+	sess := &session{
 		opts: &opts, rec: rec, masterURL: master,
 		client: &client{http: opts.Client, rec: rec, tolerance: opts.Tolerance, checksums: map[string][32]byte{}},
 	}
-	err := w.run(ctx)
+	err := sess.run(ctx)
 	r := &Report{Renditions: map[string]*Stats{}}
-	for _, f := range w.followers {
+	for _, f := range sess.followers {
 		r.Renditions[f.file] = &f.stats
 		r.Ended = r.Ended || f.latest != nil && f.latest.ended
 	}
@@ -72,33 +72,33 @@ type session struct {
 	classics  []*classicFollower
 }
 
-func (w *session) run(ctx context.Context) error {
+func (sess *session) run(ctx context.Context) error {
 	var err error
-	if w.variants, err = w.loadMaster(ctx, w.masterURL); err != nil {
+	if sess.variants, err = sess.loadMaster(ctx, sess.masterURL); err != nil {
 		return err
 	}
-	for _, v := range w.variants {
-		u, err := resolve(w.masterURL, v.uri)
+	for _, v := range sess.variants {
+		u, err := resolve(sess.masterURL, v.uri)
 		if err != nil {
 			return fmt.Errorf("variant %q: %w", v.uri, err)
 		}
-		f := newFollower(w.rec, w.opts, w.client, u)
-		for _, o := range w.variants {
+		f := newFollower(sess.rec, sess.opts, sess.client, u)
+		for _, o := range sess.variants {
 			if o.uri != v.uri {
-				f.others = append(f.others, o.uri)
+				f.otherURIs = append(f.otherURIs, o.uri)
 			}
 		}
-		w.followers = append(w.followers, f)
+		sess.followers = append(sess.followers, f)
 	}
-	deadline := time.Now().Add(w.opts.For)
+	deadline := time.Now().Add(sess.opts.For)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	var all sync.WaitGroup
-	errs := make([]error, len(w.followers)+2)
-	for i, f := range w.followers {
-		all.Go(func() {
+	var followers sync.WaitGroup
+	errs := make([]error, len(sess.followers)+2)
+	for i, f := range sess.followers {
+		followers.Go(func() {
 			if i > 0 {
-				w.awaitPlaylist(ctx, f)
+				sess.awaitPlaylist(ctx, f)
 			}
 			if errs[i] = f.run(ctx, deadline); errs[i] != nil {
 				cancel() // stop the other followers
@@ -107,9 +107,9 @@ func (w *session) run(ctx context.Context) error {
 	}
 	done := make(chan struct{})
 	var auxiliary sync.WaitGroup
-	auxiliary.Go(func() { errs[len(errs)-2] = w.followClassic(ctx, done) })
-	auxiliary.Go(func() { errs[len(errs)-1] = w.probe(ctx) })
-	all.Wait()
+	auxiliary.Go(func() { errs[len(errs)-2] = sess.followClassic(ctx, done) })
+	auxiliary.Go(func() { errs[len(errs)-1] = sess.probe(ctx) })
+	followers.Wait()
 	close(done)
 	auxiliary.Wait()
 	for i, err := range errs {
@@ -123,15 +123,15 @@ func (w *session) run(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	w.crossChecks(ctx)
+	sess.crossChecks(ctx)
 	return nil
 }
 
 // awaitPlaylist waits up to a target duration for a secondary rendition's playlist to appear.
-func (w *session) awaitPlaylist(ctx context.Context, f *follower) {
+func (sess *session) awaitPlaylist(ctx context.Context, f *follower) {
 	until := time.Now().Add(targetDuration)
 	for time.Now().Before(until) {
-		if res, err := w.client.get(ctx, f.url, false); err != nil || res.status != http.StatusNotFound {
+		if res, err := sess.client.get(ctx, f.url, false); err != nil || res.status != http.StatusNotFound {
 			return
 		}
 		if retry.Sleep(ctx, 50*time.Millisecond) != nil {
@@ -141,24 +141,24 @@ func (w *session) awaitPlaylist(ctx context.Context, f *follower) {
 }
 
 // loadMaster fetches and parses a multivariant playlist.
-func (w *session) loadMaster(ctx context.Context, u string) ([]variant, error) {
-	res, err := w.client.get(ctx, u, true)
+func (sess *session) loadMaster(ctx context.Context, u string) ([]variant, error) {
+	res, err := sess.client.get(ctx, u, true)
 	if err != nil {
 		return nil, err
 	}
 	if res.status != http.StatusOK {
 		return nil, fmt.Errorf("%s answers with status %d: %s", fileName(u), res.status, res.body)
 	}
-	w.client.checkPlaylistHeaders(res, false, false, true)
+	sess.client.checkPlaylistHeaders(res, false, false, true)
 	all, err := parseMaster(string(res.body))
 	if err != nil {
-		w.rec.recordViolation(ruleMaster, fileName(u), "%v", err)
+		sess.rec.recordViolation(ruleMaster, fileName(u), "%v", err)
 		return nil, fmt.Errorf("%s does not parse: %w", fileName(u), err)
 	}
 	return all, nil
 }
 
 // siblingURL returns the URL of a file in the multivariant playlist's directory.
-func (w *session) siblingURL(file string) string {
-	return w.masterURL[:strings.LastIndexByte(w.masterURL, '/')+1] + file
+func (sess *session) siblingURL(file string) string {
+	return sess.masterURL[:strings.LastIndexByte(sess.masterURL, '/')+1] + file
 }

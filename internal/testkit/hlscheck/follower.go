@@ -21,7 +21,7 @@ type follower struct {
 	opts   *Options
 	client *client
 	url    string // URL of the playlist
-	others []string // playlist URIs of the other renditions
+	otherURIs []string // playlist URIs of the other renditions
 
 	// Owned by the reloading goroutine until following ends.
 	latest       *playlist // latest version, with deltas merged
@@ -278,8 +278,8 @@ func (f *follower) checkDelta(ctx context.Context, query string, p *playlist) {
 		f.recordViolation(ruleParse, query, "%v", err)
 		return
 	}
-	as, ap := p.position()
-	if bs, bp := whole.position(); as != bs || ap != bp || p.last().complete() != whole.last().complete() || p.ended != whole.ended {
+	deltaSegment, deltaPart := p.position()
+	if fullSegment, fullPart := whole.position(); deltaSegment != fullSegment || deltaPart != fullPart || p.last().complete() != whole.last().complete() || p.ended != whole.ended {
 		return
 	}
 	f.stats.DeltasCompared++
@@ -321,11 +321,11 @@ func (f *follower) checkReportList(p *playlist) {
 	count := map[string]int{}
 	for _, r := range p.reports {
 		count[r.uri]++
-		if r.uri == f.file || !slices.Contains(f.others, r.uri) {
+		if r.uri == f.file || !slices.Contains(f.otherURIs, r.uri) {
 			f.recordViolation(ruleReport, r.uri, "it is not another rendition of the stream")
 		}
 	}
-	for _, o := range f.others {
+	for _, o := range f.otherURIs {
 		// At the start of a stream, the other rendition may have nothing to report yet.
 		if n := count[o]; n > 1 || n == 0 && len(p.segments) > 2 && !f.opts.Changes {
 			f.recordViolation(ruleReport, o, "%d reports at segment %d", n, p.last().number)

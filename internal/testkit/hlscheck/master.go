@@ -37,7 +37,7 @@ func parseMaster(text string) ([]variant, error) {
 	if err != nil {
 		return nil, err
 	}
-	var all []variant
+	var variants []variant
 	var next *variant
 	for n, l := range lines {
 		fail := func(err error) error { return fmt.Errorf("line %d, %q: %w", n+2, l, err) }
@@ -48,7 +48,7 @@ func parseMaster(text string) ([]variant, error) {
 				return nil, fail(errors.New("no EXT-X-STREAM-INF before it"))
 			}
 			next.listed, next.uri = l, strings.TrimSuffix(l, withoutParts)
-			all, next = append(all, *next), nil
+			variants, next = append(variants, *next), nil
 		case next != nil:
 			return nil, fail(errors.New("appears between EXT-X-STREAM-INF and its URI"))
 		case tag == "#EXT-X-VERSION" && n == 0:
@@ -63,10 +63,10 @@ func parseMaster(text string) ([]variant, error) {
 			return nil, fail(errors.New("a tag that a live does not have"))
 		}
 	}
-	if next != nil || len(all) == 0 {
+	if next != nil || len(variants) == 0 {
 		return nil, errors.New("lists no variant, or ends before its URI")
 	}
-	return all, nil
+	return variants, nil
 }
 
 func parseVariant(value string) (*variant, error) {

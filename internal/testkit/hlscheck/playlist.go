@@ -10,7 +10,7 @@ import (
 // playlist is a strictly parsed media playlist.
 type playlist struct {
 	version               uint64
-	target                uint64
+	targetSeconds                uint64
 	partTarget            time.Duration
 	partHoldBack          time.Duration
 	holdBack, skipUntil   time.Duration
@@ -92,65 +92,65 @@ func parsePlaylist(text string) (*playlist, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := playlistParser{p: &playlist{}, once: map[string]bool{}}
+	pp := playlistParser{p: &playlist{}, seenTags: map[string]bool{}}
 	for n, l := range lines {
-		if r.p.ended {
+		if pp.p.ended {
 			return nil, fmt.Errorf("line %d follows EXT-X-ENDLIST", n+2)
 		}
-		if err := r.line(l); err != nil {
+		if err := pp.line(l); err != nil {
 			return nil, fmt.Errorf("line %d, %q: %w", n+2, l, err)
 		}
 	}
-	return r.finish()
+	return pp.finish()
 }
 
 // playlistParser reads the lines of a media playlist.
 type playlistParser struct {
 	p    *playlist
-	once map[string]bool // single-use tags seen so far
+	seenTags map[string]bool // single-use tags seen so far
 
 	open       segment // segment being parsed
 	begun      bool    // a tag of the segment being parsed has been read
 	hasExtinf  bool
 	currentMap string
-	discs      uint64
-	tail       bool // a tag that must follow all segments was seen
+	discontinuityCount      uint64
+	inTrailer       bool // a tag that must follow all segments was seen
 }
 
-func (r *playlistParser) line(l string) error {
+func (pp *playlistParser) line(l string) error {
 	if !strings.HasPrefix(l, "#") {
-		return r.uri(l)
+		return pp.uri(l)
 	}
 	tag, value, _ := strings.Cut(l, ":")
 	switch tag {
 	case "#EXT-X-VERSION", "#EXT-X-TARGETDURATION", "#EXT-X-SERVER-CONTROL", "#EXT-X-PART-INF", "#EXT-X-MEDIA-SEQUENCE",
 		"#EXT-X-DISCONTINUITY-SEQUENCE", "#EXT-X-SKIP":
-		if r.once[tag] {
+		if pp.seenTags[tag] {
 			return errors.New("duplicate tag")
 		}
-		r.once[tag] = true
-		if r.begun || len(r.p.segments) > 0 || r.p.skipped > 0 {
+		pp.seenTags[tag] = true
+		if pp.begun || len(pp.p.segments) > 0 || pp.p.skipped > 0 {
 			return errors.New("the tag follows a segment")
 		}
-		return r.header(tag, value)
+		return pp.header(tag, value)
 	case "#EXT-X-PRELOAD-HINT", "#EXT-X-RENDITION-REPORT", "#EXT-X-ENDLIST":
-		r.tail = true
-		return r.trailer(tag, value)
+		pp.inTrailer = true
+		return pp.trailer(tag, value)
 	}
-	if r.tail {
+	if pp.inTrailer {
 		return errors.New("the tag of a segment stands behind those of the end")
 	}
-	r.begun = true
-	return r.media(tag, value)
+	pp.begun = true
+	return pp.media(tag, value)
 }
 
-func (r *playlistParser) header(tag, value string) (err error) {
-	p := r.p
+func (pp *playlistParser) header(tag, value string) (err error) {
+	p := pp.p
 	switch tag {
 	case "#EXT-X-VERSION":
 		p.version, err = parseInteger(value)
 	case "#EXT-X-TARGETDURATION":
-		p.target, err = parseInteger(value)
+		p.targetSeconds, err = parseInteger(value)
 		p.hasTarget = true
 	case "#EXT-X-MEDIA-SEQUENCE":
 		p.sequence, err = parseInteger(value)
@@ -166,7 +166,7 @@ func (r *playlistParser) header(tag, value string) (err error) {
 		}
 	case "#EXT-X-SERVER-CONTROL":
 		p.lowLatency, p.hasControl = true, true
-		return r.control(value)
+		return pp.control(value)
 	case "#EXT-X-SKIP":
 		p.lowLatency = true
 		var a attributes
@@ -182,7 +182,7 @@ func (r *playlistParser) header(tag, value string) (err error) {
 	return err
 }
 
-func (r *playlistParser) control(value string) error {
+func (pp *playlistParser) control(value string) error {
 	a, err := parseAttributes(value, nil, []string{"CAN-BLOCK-RELOAD", "PART-HOLD-BACK", "HOLD-BACK", "CAN-SKIP-UNTIL"})
 	if err != nil {
 		return err
@@ -190,7 +190,7 @@ func (r *playlistParser) control(value string) error {
 	if err := a.require("CAN-BLOCK-RELOAD", "PART-HOLD-BACK", "HOLD-BACK", "CAN-SKIP-UNTIL"); err != nil {
 		return err
 	}
-	p := r.p
+	p := pp.p
 	var errs [4]error
 	p.canBlock, errs[0] = a.flag("CAN-BLOCK-RELOAD")
 	p.partHoldBack, errs[1] = parseSeconds(a["PART-HOLD-BACK"])
@@ -199,8 +199,8 @@ func (r *playlistParser) control(value string) error {
 	return errors.Join(errs[:]...)
 }
 
-func (r *playlistParser) media(tag, value string) (err error) {
-	s := &r.open
+func (pp *playlistParser) media(tag, value string) (err error) {
+	s := &pp.open
 	if len(s.parts) > 0 && tag != "#EXT-X-PART" && tag != "#EXTINF" {
 		return errors.New("the tag follows a part of its segment")
 	}
@@ -218,10 +218,10 @@ func (r *playlistParser) media(tag, value string) (err error) {
 		if err := a.require("URI"); err != nil {
 			return err
 		}
-		if a["URI"] == r.currentMap {
+		if a["URI"] == pp.currentMap {
 			return errors.New("the same init again")
 		}
-		r.currentMap = a["URI"]
+		pp.currentMap = a["URI"]
 	case "#EXT-X-PROGRAM-DATE-TIME":
 		if !s.date.IsZero() {
 			return errors.New("duplicate tag")
@@ -230,17 +230,17 @@ func (r *playlistParser) media(tag, value string) (err error) {
 	case "#EXT-X-GAP":
 		s.gap = true
 	case "#EXT-X-PART":
-		r.p.lowLatency = true
-		return r.part(value)
+		pp.p.lowLatency = true
+		return pp.part(value)
 	case "#EXTINF":
-		if r.hasExtinf {
+		if pp.hasExtinf {
 			return errors.New("duplicate tag")
 		}
 		duration, ok := strings.CutSuffix(value, ",")
 		if !ok {
 			return errors.New("no comma, or a title")
 		}
-		r.hasExtinf = true
+		pp.hasExtinf = true
 		s.duration, err = parseSeconds(duration)
 	default:
 		return errors.New("a tag that a live does not have")
@@ -248,7 +248,7 @@ func (r *playlistParser) media(tag, value string) (err error) {
 	return err
 }
 
-func (r *playlistParser) part(value string) error {
+func (pp *playlistParser) part(value string) error {
 	a, err := parseAttributes(value, []string{"URI"}, []string{"DURATION", "INDEPENDENT"})
 	if err != nil {
 		return err
@@ -256,7 +256,7 @@ func (r *playlistParser) part(value string) error {
 	if err := a.require("URI", "DURATION"); err != nil {
 		return err
 	}
-	if r.hasExtinf {
+	if pp.hasExtinf {
 		return errors.New("a part follows its segment's EXTINF")
 	}
 	p := part{uri: a["URI"]}
@@ -266,36 +266,36 @@ func (r *playlistParser) part(value string) error {
 	if p.independent, err = a.flag("INDEPENDENT"); err != nil {
 		return err
 	}
-	r.open.parts = append(r.open.parts, p)
+	pp.open.parts = append(pp.open.parts, p)
 	return nil
 }
 
-func (r *playlistParser) uri(l string) error {
-	if r.tail {
+func (pp *playlistParser) uri(l string) error {
+	if pp.inTrailer {
 		return errors.New("a segment behind the tags of the end")
 	}
-	if !r.hasExtinf {
+	if !pp.hasExtinf {
 		return errors.New("a segment without EXTINF")
 	}
-	r.open.uri = l
-	r.close()
+	pp.open.uri = l
+	pp.close()
 	return nil
 }
 
 // close completes the segment being parsed.
-func (r *playlistParser) close() {
-	s := r.open
+func (pp *playlistParser) close() {
+	s := pp.open
 	if s.discontinuity {
-		r.discs++
+		pp.discontinuityCount++
 	}
-	s.number = r.p.sequence + uint64(r.p.skipped+len(r.p.segments))
-	s.discSeq, s.init = r.p.discontinuities+r.discs, r.currentMap
-	r.p.segments = append(r.p.segments, s)
-	r.open, r.begun, r.hasExtinf = segment{}, false, false
+	s.number = pp.p.sequence + uint64(pp.p.skipped+len(pp.p.segments))
+	s.discSeq, s.init = pp.p.discontinuities+pp.discontinuityCount, pp.currentMap
+	pp.p.segments = append(pp.p.segments, s)
+	pp.open, pp.begun, pp.hasExtinf = segment{}, false, false
 }
 
-func (r *playlistParser) trailer(tag, value string) error {
-	p := r.p
+func (pp *playlistParser) trailer(tag, value string) error {
+	p := pp.p
 	switch tag {
 	case "#EXT-X-ENDLIST":
 		if value != "" {
@@ -337,15 +337,15 @@ func (r *playlistParser) trailer(tag, value string) error {
 	return nil
 }
 
-func (r *playlistParser) finish() (*playlist, error) {
-	p := r.p
+func (pp *playlistParser) finish() (*playlist, error) {
+	p := pp.p
 	switch {
-	case r.hasExtinf:
+	case pp.hasExtinf:
 		return nil, errors.New("ends after EXTINF")
-	case r.begun && len(r.open.parts) == 0:
+	case pp.begun && len(pp.open.parts) == 0:
 		return nil, errors.New("ends with tags that belong to no segment")
-	case r.begun:
-		r.close()
+	case pp.begun:
+		pp.close()
 	}
 	switch {
 	case !p.hasTarget || !p.hasSequence || !p.hasDisc || p.version == 0:

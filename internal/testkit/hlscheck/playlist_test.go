@@ -35,7 +35,7 @@ func TestParsePlaylist(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if p.version != 9 || p.target != 2 || p.partTarget != 210*time.Millisecond || p.partHoldBack != 630*time.Millisecond ||
+	if p.version != 9 || p.targetSeconds != 2 || p.partTarget != 210*time.Millisecond || p.partHoldBack != 630*time.Millisecond ||
 		p.holdBack != 6*time.Second || p.skipUntil != 12*time.Second || !p.canBlock || p.sequence != 100 || p.discontinuities != 4 ||
 		p.hint != "main-8-102.1.mp4" || p.ended || len(p.reports) != 1 || p.reports[0] != (report{"audio.m3u8", 102, 1}) {
 		t.Errorf("got %+v", p)

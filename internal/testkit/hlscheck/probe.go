@@ -8,12 +8,12 @@ import (
 )
 
 // probe sends invalid requests, and valid requests that must be answered without blocking.
-func (w *session) probe(ctx context.Context) error {
-	u, err := resolve(w.masterURL, w.variants[0].uri)
+func (sess *session) probe(ctx context.Context) error {
+	u, err := resolve(sess.masterURL, sess.variants[0].uri)
 	if err != nil {
 		return err
 	}
-	res, err := w.client.get(ctx, u, false)
+	res, err := sess.client.get(ctx, u, false)
 	if err != nil {
 		return err
 	}
@@ -21,54 +21,54 @@ func (w *session) probe(ctx context.Context) error {
 	if err != nil || p.ended {
 		return nil // the follower reports parse errors, and ended playlists ignore directives
 	}
-	far := p.last().number + 50
+	futureSegment := p.last().number + 50
 	epoch := p.last().epoch().String()
-	part := func(n uint64, part int) string { return w.siblingURL(fmt.Sprintf("main-%s-%d.%d.mp4", epoch, n, part)) }
+	part := func(n uint64, part int) string { return sess.siblingURL(fmt.Sprintf("main-%s-%d.%d.mp4", epoch, n, part)) }
 	for _, t := range []struct {
 		method, url string
 		status      int
 	}{
 		{"GET", u + "?_HLS_part=1", 400},
-		{"GET", u + fmt.Sprintf("?_HLS_msn=%d", far), 400},
+		{"GET", u + fmt.Sprintf("?_HLS_msn=%d", futureSegment), 400},
 		{"GET", u + "?_HLS_msn=-1", 400},
 		{"GET", u + "?_HLS_msn=nothing", 400},
 		{"GET", u + fmt.Sprintf("?_HLS_msn=%d&_HLS_part=x", p.last().number), 400},
-		{"GET", w.siblingURL("nothing.m3u8"), 404},
-		{"GET", w.siblingURL("main-nothing.mp4"), 404},
-		{"GET", part(far, 0), 404},
+		{"GET", sess.siblingURL("nothing.m3u8"), 404},
+		{"GET", sess.siblingURL("main-nothing.mp4"), 404},
+		{"GET", part(futureSegment, 0), 404},
 		{"GET", part(p.last().number, 999), 404},
-		{"GET", w.siblingURL(fmt.Sprintf("main-999999-%d.0.mp4", p.last().number)), 404},
+		{"GET", sess.siblingURL(fmt.Sprintf("main-999999-%d.0.mp4", p.last().number)), 404},
 		{"POST", u, 405},
 		{"HEAD", u, 200},
 		{"OPTIONS", u, 204},
 	} {
-		res, err := w.client.do(ctx, t.method, t.url, false)
+		res, err := sess.client.do(ctx, t.method, t.url, false)
 		if err != nil {
 			return err
 		}
 		where := t.method + " " + fileName(t.url)
 		if res.status != t.status {
-			w.rec.recordViolation(ruleErrors, where, "status %d, not %d", res.status, t.status)
+			sess.rec.recordViolation(ruleErrors, where, "status %d, not %d", res.status, t.status)
 		}
-		if res.elapsed() > w.opts.Tolerance {
-			w.rec.recordViolation(ruleErrors, where, "it took %v", res.elapsed())
+		if res.elapsed() > sess.opts.Tolerance {
+			sess.rec.recordViolation(ruleErrors, where, "it took %v", res.elapsed())
 		}
 		switch {
 		case t.method == "POST" && res.header.Get("Allow") == "":
-			w.rec.recordViolation(ruleErrors, where, "it does not say what is allowed")
+			sess.rec.recordViolation(ruleErrors, where, "it does not say what is allowed")
 		case t.method == "HEAD" && (len(res.body) > 0 || res.header.Get("Content-Length") == ""):
-			w.rec.recordViolation(ruleErrors, where, "a body, or no Content-Length")
+			sess.rec.recordViolation(ruleErrors, where, "a body, or no Content-Length")
 		case t.method == "OPTIONS" && (res.header.Get("Access-Control-Allow-Origin") != "*" ||
 			!strings.Contains(res.header.Get("Access-Control-Allow-Headers"), "Range")):
-			w.rec.recordViolation(ruleErrors, where, "pages of other sites may not ask for ranges")
+			sess.rec.recordViolation(ruleErrors, where, "pages of other sites may not ask for ranges")
 		}
 	}
-	return w.probeRollOver(ctx, u, p)
+	return sess.probeRollOver(ctx, u, p)
 }
 
 // probeRollOver checks that a blocking request for a part beyond the end of a complete segment is
 // treated as a request for part 0 of the next segment.
-func (w *session) probeRollOver(ctx context.Context, u string, p *playlist) error {
+func (sess *session) probeRollOver(ctx context.Context, u string, p *playlist) error {
 	n := len(p.segments) - 1
 	if !p.segments[n].complete() {
 		n--
@@ -78,16 +78,16 @@ func (w *session) probeRollOver(ctx context.Context, u string, p *playlist) erro
 	}
 	s := &p.segments[n]
 	query := fmt.Sprintf("?_HLS_msn=%d&_HLS_part=999", s.number)
-	res, err := w.client.get(ctx, u+query, false)
+	res, err := sess.client.get(ctx, u+query, false)
 	if err != nil {
 		return err
 	}
-	if res.status == http.StatusServiceUnavailable && w.opts.Pauses {
+	if res.status == http.StatusServiceUnavailable && sess.opts.Pauses {
 		return nil
 	}
 	q, err := parsePlaylist(string(res.body))
 	if err != nil || res.status != http.StatusOK || !q.hasReached(s.number+1, 0) && !q.ended {
-		w.rec.recordViolation(ruleBlocking, query, "status %d, without part 0 of the next segment (%v)", res.status, err)
+		sess.rec.recordViolation(ruleBlocking, query, "status %d, without part 0 of the next segment (%v)", res.status, err)
 	}
 	return nil
 }

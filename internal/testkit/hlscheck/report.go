@@ -93,7 +93,7 @@ const maxPerRule = 10
 // recorder collects violations. Safe for concurrent use.
 type recorder struct {
 	mu          sync.Mutex
-	all         []Violation
+	recorded         []Violation
 	seen        map[[2]string]bool // by rule and location, so that a lasting fault counts once
 	countByRule map[string]int
 }
@@ -113,13 +113,13 @@ func (r *recorder) recordViolation(rule, where, format string, args ...any) {
 		r.seen[key] = true
 	}
 	if r.countByRule[rule]++; r.countByRule[rule] <= maxPerRule {
-		r.all = append(r.all, Violation{rule, where, fmt.Sprintf(format, args...)})
+		r.recorded = append(r.recorded, Violation{rule, where, fmt.Sprintf(format, args...)})
 	}
 }
 
 func (r *recorder) violations() ([]Violation, map[string]int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	slices.SortStableFunc(r.all, func(a, b Violation) int { return cmp.Compare(a.Rule, b.Rule) })
-	return r.all, r.countByRule
+	slices.SortStableFunc(r.recorded, func(a, b Violation) int { return cmp.Compare(a.Rule, b.Rule) })
+	return r.recorded, r.countByRule
 }

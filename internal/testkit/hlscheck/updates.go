@@ -3,60 +3,60 @@ package hlscheck
 import "time"
 
 // checkUpdate checks what changed from one version of a playlist to the next.
-func (c *checker) checkUpdate(a, b *playlist) {
-	if b.sequence < a.sequence {
-		c.recordViolation(ruleBackwards, "", "MEDIA-SEQUENCE went from %d to %d", a.sequence, b.sequence)
+func (c *checker) checkUpdate(before, after *playlist) {
+	if after.sequence < before.sequence {
+		c.recordViolation(ruleBackwards, "", "MEDIA-SEQUENCE went from %d to %d", before.sequence, after.sequence)
 	}
-	if b.discontinuities < a.discontinuities {
-		c.recordViolation(ruleDiscontinue, "", "it went from %d to %d", a.discontinuities, b.discontinuities)
+	if after.discontinuities < before.discontinuities {
+		c.recordViolation(ruleDiscontinue, "", "it went from %d to %d", before.discontinuities, after.discontinuities)
 	}
-	if an, ap := a.position(); !b.hasReached(an, ap) {
-		bn, bp := b.position()
+	if an, ap := before.position(); !after.hasReached(an, ap) {
+		bn, bp := after.position()
 		c.recordViolation(ruleBackwards, "the end", "it ended with segment %d part %d, then with %d part %d", an, ap, bn, bp)
 	}
-	if a.target != b.target && !(c.classic && (a.hasMergedSegments() || b.hasMergedSegments())) || a.partTarget != b.partTarget {
-		c.recordViolation(ruleTarget, "", "they went from %d and %v to %d and %v", a.target, a.partTarget, b.target, b.partTarget)
+	if before.targetSeconds != after.targetSeconds && !(c.classic && (before.hasMergedSegments() || after.hasMergedSegments())) || before.partTarget != after.partTarget {
+		c.recordViolation(ruleTarget, "", "they went from %d and %v to %d and %v", before.targetSeconds, before.partTarget, after.targetSeconds, after.partTarget)
 	}
-	if a.partHoldBack != b.partHoldBack || a.holdBack != b.holdBack || a.skipUntil != b.skipUntil || a.canBlock != b.canBlock {
+	if before.partHoldBack != after.partHoldBack || before.holdBack != after.holdBack || before.skipUntil != after.skipUntil || before.canBlock != after.canBlock {
 		c.recordViolation(ruleControl, "", "EXT-X-SERVER-CONTROL changed")
 	}
-	if b.sequence > a.sequence && !b.ended {
+	if after.sequence > before.sequence && !after.ended {
 		var length time.Duration
-		for i := range b.segments {
-			length += b.segments[i].length()
+		for i := range after.segments {
+			length += after.segments[i].length()
 		}
 		if length < 3*targetDuration {
 			c.recordViolation(ruleWindow, "", "segments were removed, and %v is left", length)
 		}
 	}
-	for i := range a.segments {
-		if s, t := &a.segments[i], b.find(a.segments[i].number); t != nil {
-			c.checkUnchanged(s, t, b)
+	for i := range before.segments {
+		if s, t := &before.segments[i], after.find(before.segments[i].number); t != nil {
+			c.checkUnchanged(s, t, after)
 		}
 	}
 }
 
 // checkUnchanged checks that a segment is unchanged between two versions of a playlist. The first
 // argument is the earlier version of the segment.
-func (c *checker) checkUnchanged(s, t *segment, b *playlist) {
+func (c *checker) checkUnchanged(before, after *segment, b *playlist) {
 	switch {
-	case s.discSeq != t.discSeq || s.discontinuity != t.discontinuity:
-		c.recordViolation(ruleDiscontinue, segmentLabel(s), "its number went from %d to %d, its tag from %v to %v", s.discSeq, t.discSeq, s.discontinuity, t.discontinuity)
-	case s.init != t.init || !s.date.Equal(t.date) || s.gap != t.gap && s.complete():
-		c.recordViolation(ruleChanged, segmentLabel(s), "it was %v; it is %v", s, t)
-	case s.complete() && (s.uri != t.uri || s.duration != t.duration):
-		c.recordViolation(ruleChanged, segmentLabel(s), "it was %v; it is %v", s, t)
+	case before.discSeq != after.discSeq || before.discontinuity != after.discontinuity:
+		c.recordViolation(ruleDiscontinue, segmentLabel(before), "its number went from %d to %d, its tag from %v to %v", before.discSeq, after.discSeq, before.discontinuity, after.discontinuity)
+	case before.init != after.init || !before.date.Equal(after.date) || before.gap != after.gap && before.complete():
+		c.recordViolation(ruleChanged, segmentLabel(before), "it was %v; it is %v", before, after)
+	case before.complete() && (before.uri != after.uri || before.duration != after.duration):
+		c.recordViolation(ruleChanged, segmentLabel(before), "it was %v; it is %v", before, after)
 	}
-	if len(t.parts) == 0 {
+	if len(after.parts) == 0 {
 		return // checkListedParts checks this
 	}
-	if len(t.parts) < len(s.parts) || s.complete() && len(s.parts) > 0 && len(t.parts) != len(s.parts) {
-		c.recordViolation(ruleChanged, segmentLabel(s), "it had %d parts and has %d", len(s.parts), len(t.parts))
+	if len(after.parts) < len(before.parts) || before.complete() && len(before.parts) > 0 && len(after.parts) != len(before.parts) {
+		c.recordViolation(ruleChanged, segmentLabel(before), "it had %d parts and has %d", len(before.parts), len(after.parts))
 		return
 	}
-	for n := range s.parts {
-		if s.parts[n] != t.parts[n] {
-			c.recordViolation(ruleChanged, partLabel(s, n), "it was %v, it is %v", s.parts[n], t.parts[n])
+	for n := range before.parts {
+		if before.parts[n] != after.parts[n] {
+			c.recordViolation(ruleChanged, partLabel(before, n), "it was %v, it is %v", before.parts[n], after.parts[n])
 		}
 	}
 }
@@ -87,7 +87,7 @@ func (p *playlist) next() (segment uint64, part int) {
 // reports, which depend on when each playlist was written.
 func (p *playlist) equal(o *playlist) bool {
 	if p.sequence != o.sequence || p.discontinuities != o.discontinuities || p.hint != o.hint || p.ended != o.ended ||
-		p.version != o.version || p.target != o.target || p.partTarget != o.partTarget || p.partHoldBack != o.partHoldBack ||
+		p.version != o.version || p.targetSeconds != o.targetSeconds || p.partTarget != o.partTarget || p.partHoldBack != o.partHoldBack ||
 		len(p.segments) != len(o.segments) {
 		return false
 	}

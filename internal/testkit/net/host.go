@@ -132,11 +132,11 @@ func (h *Host) enter() error {
 	if err != nil {
 		return err
 	}
-	var entered error
-	if err := raw.Control(func(fd uintptr) { entered = unix.Setns(int(fd), unix.CLONE_NEWNET) }); err != nil {
+	var setnsErr error
+	if err := raw.Control(func(fd uintptr) { setnsErr = unix.Setns(int(fd), unix.CLONE_NEWNET) }); err != nil {
 		return err
 	}
-	return entered
+	return setnsErr
 }
 
 // Dial connects from the host; address is an IP address with a port.

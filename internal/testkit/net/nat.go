@@ -51,28 +51,28 @@ func (n *nat) clearMappings() {
 }
 
 // portsOffset returns the offset of a packet's two ports, or false if it cannot be translated.
-func portsOffset(p []byte) (at int, ok bool) {
-	at = int(p[0]&0xf) * 4
+func portsOffset(p []byte) (offset int, ok bool) {
+	offset = int(p[0]&0xf) * 4
 	fragment := binary.BigEndian.Uint16(p[6:]) & 0x1fff // only the first fragment has ports
-	if at < 20 || fragment != 0 {
+	if offset < 20 || fragment != 0 {
 		return 0, false
 	}
 	switch p[9] {
 	case tcp:
-		return at, len(p) >= at+20
+		return offset, len(p) >= offset+20
 	case udp:
-		return at, len(p) >= at+8
+		return offset, len(p) >= offset+8
 	}
 	return 0, false
 }
 
 // translateOut translates an outbound packet and reports whether the packet could be translated.
 func (n *nat) translateOut(p []byte, now time.Time) bool {
-	at, ok := portsOffset(p)
+	offset, ok := portsOffset(p)
 	if !ok || [4]byte(p[12:16]) != n.inside {
 		return false
 	}
-	from := port{p[9], binary.BigEndian.Uint16(p[at:])}
+	from := port{p[9], binary.BigEndian.Uint16(p[offset:])}
 	m := n.byInside[from]
 	if m == nil || now.Sub(m.lastUsed) > natIdleTimeout {
 		if m != nil {
@@ -85,26 +85,26 @@ func (n *nat) translateOut(p []byte, now time.Time) bool {
 	m.lastUsed = now
 	var to peer
 	copy(to[:4], p[16:20])
-	copy(to[4:], p[at+2:at+4])
+	copy(to[4:], p[offset+2:offset+4])
 	m.contacted[to] = true
-	rewrite(p, at, 12, at, n.outside, m.outside)
+	rewrite(p, offset, 12, offset, n.outside, m.outside)
 	return true
 }
 
 // translateIn translates an inbound packet. It returns false if no mapping allows it.
 func (n *nat) translateIn(p []byte, now time.Time) bool {
-	at, ok := portsOffset(p)
+	offset, ok := portsOffset(p)
 	if !ok {
 		return false
 	}
-	m := n.byOutside[port{p[9], binary.BigEndian.Uint16(p[at+2:])}]
+	m := n.byOutside[port{p[9], binary.BigEndian.Uint16(p[offset+2:])}]
 	var from peer
 	copy(from[:4], p[12:16])
-	copy(from[4:], p[at:at+2])
+	copy(from[4:], p[offset:offset+2])
 	if m == nil || now.Sub(m.lastUsed) > natIdleTimeout || !m.contacted[from] {
 		return false
 	}
-	rewrite(p, at, 16, at+2, n.inside, m.inside)
+	rewrite(p, offset, 16, offset+2, n.inside, m.inside)
 	return true
 }
 

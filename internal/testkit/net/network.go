@@ -199,14 +199,14 @@ func (n *Network) Close() error {
 		return nil
 	}
 	close(n.stop)
-	var all []error
+	var errs []error
 	for _, h := range hosts {
 		if err := h.close(); err != nil {
-			all = append(all, fmt.Errorf("host %s: %w", h.Name, err))
+			errs = append(errs, fmt.Errorf("host %s: %w", h.Name, err))
 		}
 	}
 	n.wg.Wait()
-	return errors.Join(all...)
+	return errors.Join(errs...)
 }
 
 // readBufferSize is the read buffer size, which exceeds the MTU.
@@ -216,12 +216,12 @@ const readBufferSize = 2 << 10
 func (n *Network) read(h *Host) {
 	b := make([]byte, readBufferSize)
 	for {
-		k, err := h.tun.Read(b)
+		size, err := h.tun.Read(b)
 		if err != nil {
 			return
 		}
-		if k >= 20 && b[0]>>4 == 4 {
-			n.send(h, append([]byte(nil), b[:k]...), time.Now())
+		if size >= 20 && b[0]>>4 == 4 {
+			n.send(h, append([]byte(nil), b[:size]...), time.Now())
 		}
 	}
 }

@@ -26,12 +26,12 @@ func openTUN(a netip.Addr) (_ *os.File, err error) {
 			_ = unix.Close(fd)
 		}
 	}()
-	q, err := unix.NewIfreq("tun0")
+	req, err := unix.NewIfreq("tun0")
 	if err != nil {
 		return nil, err
 	}
-	q.SetUint16(unix.IFF_TUN | unix.IFF_NO_PI)
-	if err := unix.IoctlIfreq(fd, unix.TUNSETIFF, q); err != nil {
+	req.SetUint16(unix.IFF_TUN | unix.IFF_NO_PI)
+	if err := unix.IoctlIfreq(fd, unix.TUNSETIFF, req); err != nil {
 		return nil, fmt.Errorf("make tun0: %w", err)
 	}
 	if err := configure(a); err != nil {
@@ -42,29 +42,29 @@ func openTUN(a netip.Addr) (_ *os.File, err error) {
 
 // configure sets up lo and tun0 in the thread's namespace (netdevice(7)).
 func configure(a netip.Addr) error {
-	s, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
+	sock, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = unix.Close(s) }()
-	set := func(name string, what uint, fill func(*unix.Ifreq) error) (*unix.Ifreq, error) {
-		q, err := unix.NewIfreq(name)
+	defer func() { _ = unix.Close(sock) }()
+	set := func(name string, request uint, fill func(*unix.Ifreq) error) (*unix.Ifreq, error) {
+		req, err := unix.NewIfreq(name)
 		if err == nil {
-			err = fill(q)
+			err = fill(req)
 		}
 		if err == nil {
-			err = unix.IoctlIfreq(s, what, q)
+			err = unix.IoctlIfreq(sock, request, req)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("configure %s (%#x): %w", name, what, err)
+			return nil, fmt.Errorf("configure %s (%#x): %w", name, request, err)
 		}
-		return q, nil
+		return req, nil
 	}
 	flags := func(f uint16) func(*unix.Ifreq) error {
-		return func(q *unix.Ifreq) error { q.SetUint16(f); return nil }
+		return func(req *unix.Ifreq) error { req.SetUint16(f); return nil }
 	}
 	address := func(ip [4]byte) func(*unix.Ifreq) error {
-		return func(q *unix.Ifreq) error { return q.SetInet4Addr(ip[:]) }
+		return func(req *unix.Ifreq) error { return req.SetInet4Addr(ip[:]) }
 	}
 	for _, step := range []struct {
 		name string
@@ -74,18 +74,18 @@ func configure(a netip.Addr) error {
 		{"lo", unix.SIOCSIFFLAGS, flags(unix.IFF_UP)},
 		{"tun0", unix.SIOCSIFADDR, address(a.As4())},
 		{"tun0", unix.SIOCSIFNETMASK, address([4]byte{255, 255, 255, 0})},
-		{"tun0", unix.SIOCSIFMTU, func(q *unix.Ifreq) error { q.SetUint32(mtu); return nil }},
+		{"tun0", unix.SIOCSIFMTU, func(req *unix.Ifreq) error { req.SetUint32(mtu); return nil }},
 		{"tun0", unix.SIOCSIFFLAGS, flags(unix.IFF_UP | unix.IFF_MULTICAST)},
 	} {
 		if _, err := set(step.name, step.what, step.fill); err != nil {
 			return err
 		}
 	}
-	q, err := set("tun0", unix.SIOCGIFINDEX, func(*unix.Ifreq) error { return nil })
+	req, err := set("tun0", unix.SIOCGIFINDEX, func(*unix.Ifreq) error { return nil })
 	if err != nil {
 		return err
 	}
-	if err := addDefaultRoute(q.Uint32()); err != nil {
+	if err := addDefaultRoute(req.Uint32()); err != nil {
 		return fmt.Errorf("route to tun0: %w", err)
 	}
 	return nil
@@ -93,28 +93,28 @@ func configure(a netip.Addr) error {
 
 // addDefaultRoute adds a default route through an interface (rtnetlink(7), RTM_NEWROUTE).
 func addDefaultRoute(index uint32) error {
-	s, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC, unix.NETLINK_ROUTE)
+	sock, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC, unix.NETLINK_ROUTE)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = unix.Close(s) }()
+	defer func() { _ = unix.Close(sock) }()
 	order := binary.NativeEndian
-	m := make([]byte, 0, 36)
-	m = order.AppendUint32(m, 36) // struct nlmsghdr: length, type, flags, sequence, sender
-	m = order.AppendUint16(m, unix.RTM_NEWROUTE)
-	m = order.AppendUint16(m, unix.NLM_F_REQUEST|unix.NLM_F_CREATE|unix.NLM_F_ACK)
-	m = order.AppendUint32(m, 1)
-	m = order.AppendUint32(m, 0)
+	msg := make([]byte, 0, 36)
+	msg = order.AppendUint32(msg, 36) // struct nlmsghdr: length, type, flags, sequence, sender
+	msg = order.AppendUint16(msg, unix.RTM_NEWROUTE)
+	msg = order.AppendUint16(msg, unix.NLM_F_REQUEST|unix.NLM_F_CREATE|unix.NLM_F_ACK)
+	msg = order.AppendUint32(msg, 1)
+	msg = order.AppendUint32(msg, 0)
 	// struct rtmsg, with a destination prefix length of 0
-	m = append(m, unix.AF_INET, 0, 0, 0, unix.RT_TABLE_MAIN, unix.RTPROT_BOOT, unix.RT_SCOPE_LINK, unix.RTN_UNICAST, 0, 0, 0, 0)
-	m = order.AppendUint16(m, 8) // struct rtattr: length, type; the interface's number
-	m = order.AppendUint16(m, unix.RTA_OIF)
-	m = order.AppendUint32(m, index)
-	if err := unix.Sendto(s, m, 0, &unix.SockaddrNetlink{Family: unix.AF_NETLINK}); err != nil {
+	msg = append(msg, unix.AF_INET, 0, 0, 0, unix.RT_TABLE_MAIN, unix.RTPROT_BOOT, unix.RT_SCOPE_LINK, unix.RTN_UNICAST, 0, 0, 0, 0)
+	msg = order.AppendUint16(msg, 8) // struct rtattr: length, type; the interface's number
+	msg = order.AppendUint16(msg, unix.RTA_OIF)
+	msg = order.AppendUint32(msg, index)
+	if err := unix.Sendto(sock, msg, 0, &unix.SockaddrNetlink{Family: unix.AF_NETLINK}); err != nil {
 		return err
 	}
 	answer := make([]byte, 4096)
-	n, _, err := unix.Recvfrom(s, answer, 0)
+	n, _, err := unix.Recvfrom(sock, answer, 0)
 	switch {
 	case err != nil:
 		return err

@@ -96,11 +96,11 @@ func (a *Account) Call(ctx context.Context, method, path string, body, reply any
 
 func (a *Account) roundTrip(ctx context.Context, method, path string, body any) (int, []byte, error) {
 	var content io.Reader
-	kind := ""
+	contentType := ""
 	switch b := body.(type) {
 	case nil:
 	case url.Values:
-		content, kind = strings.NewReader(b.Encode()), "application/x-www-form-urlencoded"
+		content, contentType = strings.NewReader(b.Encode()), "application/x-www-form-urlencoded"
 	case Files:
 		var form bytes.Buffer
 		w := multipart.NewWriter(&form)
@@ -116,27 +116,27 @@ func (a *Account) roundTrip(ctx context.Context, method, path string, body any) 
 		if err := w.Close(); err != nil {
 			return 0, nil, err
 		}
-		content, kind = &form, w.FormDataContentType()
+		content, contentType = &form, w.FormDataContentType()
 	case []byte:
-		content, kind = bytes.NewReader(b), http.DetectContentType(b)
+		content, contentType = bytes.NewReader(b), http.DetectContentType(b)
 	default:
 		text, err := json.Marshal(body)
 		if err != nil {
 			return 0, nil, err
 		}
-		content, kind = bytes.NewReader(text), "application/json"
+		content, contentType = bytes.NewReader(text), "application/json"
 	}
-	q, err := http.NewRequestWithContext(ctx, method, a.node.URL(path), content)
+	req, err := http.NewRequestWithContext(ctx, method, a.node.URL(path), content)
 	if err != nil {
 		return 0, nil, err
 	}
-	if kind != "" {
-		q.Header.Set("Content-Type", kind)
+	if contentType != "" {
+		req.Header.Set("Content-Type", contentType)
 	}
 	if a.token != "" {
-		q.Header.Set("Authorization", "Bearer "+a.token)
+		req.Header.Set("Authorization", "Bearer "+a.token)
 	}
-	res, err := a.node.http.Do(q)
+	res, err := a.node.http.Do(req)
 	if err != nil {
 		return 0, nil, err
 	}
@@ -148,14 +148,14 @@ func (a *Account) roundTrip(ctx context.Context, method, path string, body any) 
 // Send sends an API request with a streamed body, and returns the response regardless of its
 // status. The caller must close its body.
 func (a *Account) Send(ctx context.Context, method, path string, header http.Header, body io.Reader, length int64) (*http.Response, error) {
-	q, err := http.NewRequestWithContext(ctx, method, a.node.URL(path), body)
+	req, err := http.NewRequestWithContext(ctx, method, a.node.URL(path), body)
 	if err != nil {
 		return nil, err
 	}
-	q.ContentLength = length
+	req.ContentLength = length
 	for name, values := range header {
-		q.Header[http.CanonicalHeaderKey(name)] = values
+		req.Header[http.CanonicalHeaderKey(name)] = values
 	}
-	q.Header.Set("Authorization", "Bearer "+a.token)
-	return a.node.http.Do(q)
+	req.Header.Set("Authorization", "Bearer "+a.token)
+	return a.node.http.Do(req)
 }

@@ -66,13 +66,13 @@ func (n *Node) awaitRestart(began time.Time) {
 
 // Await polls the check function until it returns nil or ctx ends.
 func Await(ctx context.Context, what string, check func() error) error {
-	var last error
+	var checkErr error
 	for delay := 20 * time.Millisecond; ; delay = min(delay*3/2, 250*time.Millisecond) {
-		if last = check(); last == nil {
+		if checkErr = check(); checkErr == nil {
 			return nil
 		}
 		if err := retry.Sleep(ctx, delay); err != nil {
-			return errors.Join(fmt.Errorf("wait until %s: %w", what, err), last)
+			return errors.Join(fmt.Errorf("wait until %s: %w", what, err), checkErr)
 		}
 	}
 }

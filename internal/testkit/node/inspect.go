@@ -40,11 +40,11 @@ const (
 
 // Get fetches a URL.
 func (n *Node) Get(ctx context.Context, url string) (status int, body []byte, err error) {
-	q, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return 0, nil, err
 	}
-	res, err := n.http.Do(q)
+	res, err := n.http.Do(req)
 	if err != nil {
 		return 0, nil, err
 	}
@@ -104,13 +104,13 @@ func (n *Node) Metric(ctx context.Context, name string, labels ...string) (float
 	}
 	var sum float64
 	for _, m := range families[name].GetMetric() {
-		has := map[string]string{}
+		values := map[string]string{}
 		for _, l := range m.GetLabel() {
-			has[l.GetName()] = l.GetValue()
+			values[l.GetName()] = l.GetValue()
 		}
 		matches := true
 		for i := 0; i < len(labels); i += 2 {
-			matches = matches && has[labels[i]] == labels[i+1]
+			matches = matches && values[labels[i]] == labels[i+1]
 		}
 		if matches {
 			sum += m.GetCounter().GetValue() + m.GetGauge().GetValue() + m.GetUntyped().GetValue()

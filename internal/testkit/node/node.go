@@ -241,9 +241,9 @@ func (n *Node) finish() {
 func (n *Node) checkNoPanics() {
 	n.tb.Helper()
 	text := n.log.String()
-	for _, sign := range []string{"panic", "DATA RACE", "fatal error"} {
-		if strings.Contains(text, sign) {
-			n.tb.Errorf("the node's log contains a %s\n%s", sign, text)
+	for _, marker := range []string{"panic", "DATA RACE", "fatal error"} {
+		if strings.Contains(text, marker) {
+			n.tb.Errorf("the node's log contains a %s\n%s", marker, text)
 			return
 		}
 	}

@@ -112,9 +112,9 @@ func (c *Crowd) Follow(node, actor string) {
 func (c *Crowd) Delivered(kind string) (subjects, repeats int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, all := range c.delivered {
-		for what, n := range all {
-			if strings.HasPrefix(what, kind+" ") {
+	for _, counts := range c.delivered {
+		for key, n := range counts {
+			if strings.HasPrefix(key, kind+" ") {
 				subjects, repeats = subjects+1, repeats+n-1
 			}
 		}

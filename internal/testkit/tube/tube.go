@@ -68,11 +68,11 @@ type Tube struct {
 	*actorstest.Instance
 	tb     testing.TB
 	client *fetch.Client // for PeerTube's own fetches
-	web    *http.Client  // for requests that tests send
+	httpClient    *http.Client  // for requests that tests send
 	rules  activitypub.Rules
 
 	mu        sync.Mutex
-	heard     []Heard
+	received     []Heard
 	faults    []string
 	owners    map[string]string             // owning account of each known video
 	actors    map[string]*activitypub.Actor // cache by ID
@@ -96,7 +96,7 @@ func New(tb testing.TB, roots string) *Tube {
 	tb.Cleanup(t.client.Close)
 	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: pool}, MaxIdleConnsPerHost: 64}
 	tb.Cleanup(transport.CloseIdleConnections)
-	t.web = &http.Client{Transport: transport}
+	t.httpClient = &http.Client{Transport: transport}
 	tb.Cleanup(t.awaitProcessed)
 	t.Handle("/inbox", t.serveInbox)
 	t.Handle(thumbnailPath, func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, jpegMagic) })
@@ -121,7 +121,7 @@ func Roots(tb testing.TB) string {
 func (t *Tube) Heard(kind, object string) (all []Heard) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for _, h := range t.heard {
+	for _, h := range t.received {
 		if (kind == "" || h.Type == kind) && (object == "" || h.Object.ID() == object) {
 			all = append(all, h)
 		}
@@ -159,10 +159,10 @@ const (
 
 // Signed builds an inbox request signed as an actor of this instance. A document of type []byte is
 // sent unchanged, and any other value is encoded as JSON.
-func (t *Tube) Signed(inbox, actor string, doc any, how SignMode) *http.Request {
+func (t *Tube) Signed(inbox, actor string, doc any, mode SignMode) *http.Request {
 	t.tb.Helper()
 	key, now := actorstest.Key(), time.Now()
-	switch how {
+	switch mode {
 	case Forged:
 		key = actorstest.Other()
 	case Late:
@@ -188,7 +188,7 @@ func (t *Tube) PostActivity(inbox, actor string, doc any) int {
 
 // Send sends r unchanged and returns the response status, or 0 if there is no response.
 func (t *Tube) Send(r *http.Request) int {
-	res, err := t.web.Do(r)
+	res, err := t.httpClient.Do(r)
 	if err != nil {
 		return 0
 	}
@@ -227,8 +227,8 @@ func (t *Tube) publish(name string, change func(*activitypub.VideoFacts)) *activ
 		t.tb.Fatal(err)
 	}
 	t.Give(v.ID, v)
-	for _, at := range []string{v.Likes, v.Dislikes} {
-		t.Give(at, t.Collection(at, 0, false))
+	for _, collectionURL := range []string{v.Likes, v.Dislikes} {
+		t.Give(collectionURL, t.Collection(collectionURL, 0, false))
 	}
 	return v
 }
@@ -253,11 +253,11 @@ func (t *Tube) serveInbox(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusForbidden)
 		return
 	}
-	before, done := t.processed, make(chan struct{})
+	previous, done := t.processed, make(chan struct{})
 	t.processed = done
 	go func() {
 		defer close(done)
-		<-before
+		<-previous
 		t.process(h)
 	}()
 	w.WriteHeader(http.StatusNoContent)
@@ -273,7 +273,7 @@ func (t *Tube) process(h Heard) {
 		t.faults = append(t.faults, err.Error())
 		return
 	}
-	t.heard = append(t.heard, h)
+	t.received = append(t.received, h)
 }
 
 // signedHeaders lists the headers that PeerTube signs and requires to be signed.
@@ -337,8 +337,8 @@ func (t *Tube) checkActivity(ctx context.Context, a *activitypub.Activity, inbox
 			return nil, fmt.Errorf("PeerTube wants an %s in the follower's own inbox", a.Type)
 		}
 	case activitypub.TypeAnnounce:
-		by, err := t.actor(ctx, a.Actor)
-		if err != nil || by.Type != activitypub.TypeApplication && by.Type != activitypub.TypeGroup {
+		sender, err := t.actor(ctx, a.Actor)
+		if err != nil || sender.Type != activitypub.TypeApplication && sender.Type != activitypub.TypeGroup {
 			return nil, fmt.Errorf("only an instance and a channel may share: %s, %w", a.Actor, err)
 		}
 		o, err := t.get(ctx, a.Object.ID())
@@ -370,26 +370,26 @@ func (t *Tube) checkVideo(ctx context.Context, v *activitypub.Video) error {
 		return err
 	}
 	owner := ""
-	for _, at := range v.AttributedTo {
-		channel, err := t.actor(ctx, at.ID)
+	for _, ref := range v.AttributedTo {
+		channel, err := t.actor(ctx, ref.ID)
 		if err != nil {
 			return err
 		}
 		if channel.Type != activitypub.TypeGroup {
 			continue
 		}
-		for _, at := range channel.AttributedTo {
-			if by, err := t.actor(ctx, at.ID); err == nil && by.Type == activitypub.TypePerson {
-				owner = by.ID
+		for _, ref := range channel.AttributedTo {
+			if account, err := t.actor(ctx, ref.ID); err == nil && account.Type == activitypub.TypePerson {
+				owner = account.ID
 			}
 		}
 	}
 	if owner == "" {
 		return fmt.Errorf("%s: PeerTube finds no channel of an account", v.ID)
 	}
-	for _, at := range []string{v.Likes, v.Dislikes} {
-		if c, err := t.collection(ctx, at); err != nil || c.TotalItems == nil {
-			return fmt.Errorf("%s has no totalItems: %w", at, err)
+	for _, ref := range []string{v.Likes, v.Dislikes} {
+		if c, err := t.collection(ctx, ref); err != nil || c.TotalItems == nil {
+			return fmt.Errorf("%s has no totalItems: %w", ref, err)
 		}
 	}
 	for _, p := range v.Icon {

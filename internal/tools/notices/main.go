@@ -87,8 +87,8 @@ func modules(root string) ([]licensedModule, error) {
 	if err != nil {
 		return nil, fmt.Errorf("list the binary's packages: %w: %s", err, stderr.String())
 	}
-	found := map[string]map[string]bool{} // by module: the directories of its linked packages, and their parents
-	dirs := map[string]string{}
+	packageDirs := map[string]map[string]bool{} // by module: the directories of its linked packages, and their parents
+	moduleDirs := map[string]string{}
 	for dec := json.NewDecoder(bytes.NewReader(out)); ; {
 		var p listedPackage
 		if err := dec.Decode(&p); errors.Is(err, io.EOF) {
@@ -100,25 +100,25 @@ func modules(root string) ([]licensedModule, error) {
 			continue
 		}
 		name := p.Module.Path + " " + p.Module.Version
-		if found[name] == nil {
-			found[name] = map[string]bool{}
+		if packageDirs[name] == nil {
+			packageDirs[name] = map[string]bool{}
 		}
-		dirs[name] = p.Module.Dir
+		moduleDirs[name] = p.Module.Dir
 		for dir := p.Dir; strings.HasPrefix(dir, p.Module.Dir); dir = filepath.Dir(dir) {
-			found[name][dir] = true
+			packageDirs[name][dir] = true
 		}
 	}
 	var mods []licensedModule
-	for _, name := range slices.Sorted(maps.Keys(found)) {
-		texts, err := licences(slices.Sorted(maps.Keys(found[name])))
+	for _, name := range slices.Sorted(maps.Keys(packageDirs)) {
+		texts, err := licences(slices.Sorted(maps.Keys(packageDirs[name])))
 		if err == nil && len(texts) == 0 {
-			texts, err = headerLicence(name, dirs[name])
+			texts, err = headerLicence(name, moduleDirs[name])
 		}
 		if err != nil {
 			return nil, fmt.Errorf("read the licence of %s: %w", name, err)
 		}
 		if len(texts) == 0 {
-			return nil, fmt.Errorf("%s has no licence in %s: it cannot be shipped", name, dirs[name])
+			return nil, fmt.Errorf("%s has no licence in %s: it cannot be shipped", name, moduleDirs[name])
 		}
 		mods = append(mods, licensedModule{name, texts})
 	}
@@ -166,14 +166,14 @@ const goAuthors = "golang.org/x/"
 
 func groupByLicence(mods []licensedModule) []licenceGroup {
 	var groups []licenceGroup
-	for _, w := range mods {
-		names := []string{w.name}
-		i := slices.IndexFunc(groups, func(g licenceGroup) bool { return slices.Equal(g.texts, w.texts) })
+	for _, m := range mods {
+		names := []string{m.name}
+		i := slices.IndexFunc(groups, func(g licenceGroup) bool { return slices.Equal(g.texts, m.texts) })
 		if i < 0 {
-			if strings.HasPrefix(w.name, goAuthors) {
+			if strings.HasPrefix(m.name, goAuthors) {
 				names = append([]string{"the Go standard library and runtime"}, names...)
 			}
-			groups = append(groups, licenceGroup{names, w.texts})
+			groups = append(groups, licenceGroup{names, m.texts})
 			continue
 		}
 		groups[i].names = append(groups[i].names, names...)

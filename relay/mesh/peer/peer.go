@@ -88,9 +88,9 @@ func Run(ctx context.Context, o Options) error {
 	return run(ctx, webNode{socket, client, playlist}, o, nil)
 }
 
-func run(ctx context.Context, n upstream, o Options, slots func() int) error {
+func run(ctx context.Context, node upstream, o Options, slots func() int) error {
 	o.WebRTC = cmp.Or(o.WebRTC, webrtc.NewAPI())
-	p := &peer{opts: o, node: n, slots: slots, links: map[wire.PeerID]*link{}, started: time.Now(), tasks: make(chan func())}
+	p := &peer{opts: o, node: node, slots: slots, links: map[wire.PeerID]*link{}, started: time.Now(), tasks: make(chan func())}
 	p.ctx, p.stop = context.WithCancelCause(ctx)
 	var host scheduler.Host = p
 	if o.Intercept != nil {
@@ -101,7 +101,7 @@ func run(ctx context.Context, n upstream, o Options, slots func() int) error {
 	p.workers.Go(p.read)
 	p.loop()
 
-	n.close()
+	node.close()
 	for id := range p.links {
 		host.Disconnect(id)
 	}

@@ -54,7 +54,7 @@ func RunRelay(ctx context.Context, conn net.Conn, o RelayOptions) error {
 type relayNode struct {
 	conn  net.Conn
 	lines *rpc.Conn
-	local func(context.Context, wire.Part) ([]byte, error)
+	fetchLocal func(context.Context, wire.Part) ([]byte, error)
 }
 
 func (n relayNode) receive(u *wire.Update) error { return n.lines.Receive(u) }
@@ -68,5 +68,5 @@ func (n relayNode) send(r wire.Request) error {
 func (n relayNode) fetch(ctx context.Context, part wire.Part) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
 	defer cancel()
-	return n.local(ctx, part)
+	return n.fetchLocal(ctx, part)
 }

@@ -129,10 +129,10 @@ func (s *Scheduler) handle(now time.Duration, l *link, f wire.Frame) bool {
 			s.sendControl(l, wire.Miss, f.Seq)
 		}
 	case wire.Miss:
-		if p == nil || p.pulling != l {
+		if p == nil || p.pullingFrom != l {
 			return false
 		}
-		p.pulling = nil
+		p.pullingFrom = nil
 		s.repair(now, p)
 	}
 	return true

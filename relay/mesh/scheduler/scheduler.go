@@ -30,7 +30,7 @@ const (
 	pushGrace  = 300 * time.Millisecond // a parent may push this long after the fetch time
 	maxStrikes = 3                      // consecutive parts that a parent may fail to push
 
-	retention      = 4 * time.Second
+	retentionPeriod      = 4 * time.Second
 	connectTimeout = 8 * time.Second
 	reportInterval = 2 * time.Second
 
@@ -77,13 +77,13 @@ type part struct {
 	announcedAt time.Duration
 	fetchAt     time.Duration // when to fetch it from the node if it is still missing
 	fetching    bool
-	pulling     *link // the neighbor that has yet to answer a Pull for the part
+	pullingFrom     *link // the neighbor that has yet to answer a Pull for the part
 	parent      *link // the neighbor that is expected to push the part
 }
 
 // New returns a Scheduler that fetches from the node until it has a route.
 func New(host Host) *Scheduler {
-	return &Scheduler{host: host, banned: map[wire.PeerID]wire.Reason{}, upload: upload{slots: initialSlots, limit: wire.MaxSlots}}
+	return &Scheduler{host: host, banned: map[wire.PeerID]wire.Reason{}, upload: upload{slots: initialSlots, maxSlots: wire.MaxSlots}}
 }
 
 // AllowUpload sets whether parts may be sent to other peers. The default is false.
@@ -94,10 +94,10 @@ func (s *Scheduler) AllowUpload(allow bool) { s.upload.allowed = allow }
 // transfers are acknowledged in time.
 func (s *Scheduler) LimitSlots(n int) {
 	u := &s.upload
-	if u.probeDelay == 0 || u.slots >= u.limit {
+	if u.probeDelay == 0 || u.slots >= u.maxSlots {
 		u.slots = n
 	}
-	u.slots, u.limit, u.relay = min(u.slots, n), n, true
+	u.slots, u.maxSlots, u.isRelay = min(u.slots, n), n, true
 }
 
 // SetRoute applies a route from the node, opening and closing links to match it.
@@ -167,14 +167,14 @@ func (s *Scheduler) Tick(now time.Duration) {
 
 // checkParts discards expired parts and runs the timers of the remaining parts.
 func (s *Scheduler) checkParts(now time.Duration) {
-	for len(s.parts) > 0 && now-s.parts[0].announcedAt >= retention {
+	for len(s.parts) > 0 && now-s.parts[0].announcedAt >= retentionPeriod {
 		s.parts[0] = part{}
 		s.parts, s.settledParts = s.parts[1:], max(s.settledParts-1, 0)
 	}
 	if len(s.parts) == 0 {
 		return
 	}
-	s.dueAt = s.parts[0].announcedAt + retention
+	s.dueAt = s.parts[0].announcedAt + retentionPeriod
 	for i := s.settledParts; i < len(s.parts); i++ {
 		p := &s.parts[i]
 		s.checkParent(now, p)
@@ -213,11 +213,11 @@ func (s *Scheduler) report(now time.Duration) {
 			}
 		}
 	}
-	used := 0
+	usedSlots := 0
 	for _, position := range s.route {
-		used += len(position.Children)
+		usedSlots += len(position.Children)
 	}
-	s.host.Request(wire.Request{Report: &wire.Report{Slots: s.upload.adjust(now, used), Received: s.receivedBytes}})
+	s.host.Request(wire.Request{Report: &wire.Report{Slots: s.upload.adjust(now, usedSlots), Received: s.receivedBytes}})
 	s.receivedBytes, s.reportAt = 0, now+reportInterval
 }
 
@@ -227,12 +227,12 @@ func (s *Scheduler) repair(now time.Duration, p *part) {
 	case p.data != nil || p.fetching:
 	case now >= p.fetchAt:
 		s.Hurry(p.Seq)
-	case now >= p.fetchAt-pullLead && (p.pulling == nil || !p.pulling.open):
+	case now >= p.fetchAt-pullLead && (p.pullingFrom == nil || !p.pullingFrom.open):
 		for _, l := range s.links {
 			if !l.open || l == p.parent || slices.Contains(s.position(p).Children, l.id) || l.transfer(p.Seq).pullSent {
 				continue
 			}
-			p.pulling, l.transfer(p.Seq).pullSent = l, true
+			p.pullingFrom, l.transfer(p.Seq).pullSent = l, true
 			s.sendControl(l, wire.Pull, p.Seq)
 			return
 		}

@@ -26,10 +26,10 @@ const (
 // acknowledged. The number grows while transfers are prompt and shrinks when they queue.
 type upload struct {
 	allowed              bool
-	slots, limit         int           // the slots to offer, and their maximum; see wire.MaxSlots
+	slots, maxSlots         int           // the slots to offer, and their maximum; see wire.MaxSlots
 	samples, lateSamples int           // transfers since the last adjustment, and how many of them were late
 	lateIntervals        int           // consecutive report intervals with too many late transfers
-	relay                bool          // the peer is a relay; see Scheduler.LimitSlots
+	isRelay                bool          // the peer is a relay; see Scheduler.LimitSlots
 	pulls                int           // Pulls received in this report interval
 	probeAt              time.Duration // slots may not grow before this time
 	probeDelay           time.Duration
@@ -52,11 +52,11 @@ func (u *upload) sample(now time.Duration, t *transfer) bool {
 // admitPull counts a neighbor's Pull, and reports whether it may be served.
 func (u *upload) admitPull() bool {
 	u.pulls++
-	return u.allowed && u.pulls <= min(u.slots, max(maxPulls, u.limit/2))
+	return u.allowed && u.pulls <= min(u.slots, max(maxPulls, u.maxSlots/2))
 }
 
 // adjust ends a report interval and returns the slots to offer, given the number in use.
-func (u *upload) adjust(now time.Duration, used int) int {
+func (u *upload) adjust(now time.Duration, usedSlots int) int {
 	u.pulls = 0
 	if !u.allowed {
 		return 0
@@ -65,9 +65,9 @@ func (u *upload) adjust(now time.Duration, used int) int {
 	// 1/6 were late.
 	if u.samples >= minSamples || u.lateSamples >= minSamples/2 {
 		if u.lateSamples*5 > u.samples*2 {
-			u.shrink(now, used)
+			u.shrink(now, usedSlots)
 		} else if u.lateSamples*6 <= u.samples && now >= u.probeAt {
-			u.slots, u.probeDelay = min(max(u.slots, used+max(2, u.limit/6)), u.limit), u.probeDelay/2
+			u.slots, u.probeDelay = min(max(u.slots, usedSlots+max(2, u.maxSlots/6)), u.maxSlots), u.probeDelay/2
 		}
 		if u.lateSamples*5 <= u.samples*2 {
 			u.lateIntervals = 0
@@ -75,18 +75,18 @@ func (u *upload) adjust(now time.Duration, used int) int {
 		u.samples, u.lateSamples = 0, 0
 	}
 	if now >= u.probeAt {
-		u.slots = max(u.slots, min(1, u.limit))
+		u.slots = max(u.slots, min(1, u.maxSlots))
 	}
 	return u.slots
 }
 
 // shrink gives up a third of the slots after a late report interval.
-func (u *upload) shrink(now time.Duration, used int) {
-	if u.lateIntervals++; u.relay && u.probeDelay == 0 && u.lateIntervals <= relayPatience {
+func (u *upload) shrink(now time.Duration, usedSlots int) {
+	if u.lateIntervals++; u.isRelay && u.probeDelay == 0 && u.lateIntervals <= relayPatience {
 		return
 	}
-	if !u.relay || now >= u.probeAt { // for a relay, one long delay counts as one failure
+	if !u.isRelay || now >= u.probeAt { // for a relay, one long delay counts as one failure
 		u.probeDelay = min(max(2*u.probeDelay, minProbeDelay), maxProbeDelay)
 	}
-	u.slots, u.probeAt = min(u.slots, used)*2/3, now+u.probeDelay
+	u.slots, u.probeAt = min(u.slots, usedSlots)*2/3, now+u.probeDelay
 }

@@ -100,7 +100,7 @@ func arrange(now time.Duration, vertices []*vertex) {
 	for _, v := range vertices {
 		v.trimChildren(v.capacity())
 		if v.seeksLocal {
-			v.network.open = vacancies{}
+			v.network.vacancies = vacancies{}
 		}
 	}
 	var open vacancies
@@ -132,16 +132,16 @@ type vacancies struct {
 }
 
 // offer adds v as a possible parent, both to this list and to the list of v's own network.
-func (o *vacancies) offer(v *vertex) {
-	o.add(v)
+func (vs *vacancies) offer(v *vertex) {
+	vs.add(v)
 	if v.seeksLocal {
-		v.network.open.add(v)
+		v.network.vacancies.add(v)
 	}
 }
 
 // improve gives v a parent if it has none. If v has a parent, improve may move it to a parent on
 // its own network or to a parent much closer to the root.
-func (o *vacancies) improve(now time.Duration, v *vertex) {
+func (vs *vacancies) improve(now time.Duration, v *vertex) {
 	maxDepth := v.depth() - minGain
 	if v.parent == nil {
 		maxDepth = wire.MaxDepth - v.height()
@@ -150,16 +150,16 @@ func (o *vacancies) improve(now time.Duration, v *vertex) {
 	switch {
 	case v.isolated, v.isRelay:
 	case v.seeksLocal && v.hasLocalParent():
-		parent = v.network.open.find(v, maxDepth)
+		parent = v.network.vacancies.find(v, maxDepth)
 	case v.seeksLocal:
 		// Keep an uploader off the deepest level, where it could not have children.
-		parent = v.network.open.find(v, wire.MaxDepth-max(v.height(), min(v.capacity(), 1)))
+		parent = v.network.vacancies.find(v, wire.MaxDepth-max(v.height(), min(v.capacity(), 1)))
 		if parent != nil {
 			break
 		}
 		fallthrough
 	default:
-		parent = o.find(v, maxDepth)
+		parent = vs.find(v, maxDepth)
 	}
 	if parent == nil {
 		return
@@ -169,26 +169,26 @@ func (o *vacancies) improve(now time.Duration, v *vertex) {
 	}
 	v.detach()
 	v.parent, v.moveAt, parent.children = parent, now+moveInterval, append(parent.children, v)
-	o.offer(v)
+	vs.offer(v)
 }
 
-func (o *vacancies) add(v *vertex) {
+func (vs *vacancies) add(v *vertex) {
 	depth := v.depth()
 	if depth < wire.MaxDepth && v.hasRoom() {
-		o.free[depth] = append(o.free[depth], v)
+		vs.free[depth] = append(vs.free[depth], v)
 	}
 	if v.nonUploadingChild() != nil {
-		o.displaceable[depth] = append(o.displaceable[depth], v)
+		vs.displaceable[depth] = append(vs.displaceable[depth], v)
 	}
 }
 
 // find returns the shallowest possible parent for v, or nil. As its child, v would have a depth of
 // at most maxDepth. An uploading peer may displace a peer that does not upload.
-func (o *vacancies) find(v *vertex, maxDepth int) (parent *vertex) {
+func (vs *vacancies) find(v *vertex, maxDepth int) (parent *vertex) {
 	for depth := 0; depth < maxDepth && parent == nil; depth++ {
-		parent = chooseParent(&o.free[depth], v, func(p *vertex) bool { return p.hasRoom() && p.depth() == depth })
+		parent = chooseParent(&vs.free[depth], v, func(p *vertex) bool { return p.hasRoom() && p.depth() == depth })
 		if parent == nil && v.capacity() > 0 {
-			parent = chooseParent(&o.displaceable[depth], v, func(p *vertex) bool { return p.nonUploadingChild() != nil && p.depth() == depth })
+			parent = chooseParent(&vs.displaceable[depth], v, func(p *vertex) bool { return p.nonUploadingChild() != nil && p.depth() == depth })
 		}
 	}
 	return parent
@@ -198,7 +198,7 @@ func (o *vacancies) find(v *vertex, maxDepth int) (parent *vertex) {
 // other tree, so that the other parents can supply missing parts if this parent fails. Among such
 // peers, the shortest round-trip time wins. It also removes stale entries from the list.
 func chooseParent(list *[]*vertex, v *vertex, valid func(*vertex) bool) (found *vertex) {
-	repeated := false // found is already v's parent in another tree
+	foundIsParentElsewhere := false // found is already v's parent in another tree
 	for i := 0; i < min(len(*list), maxCandidates); {
 		p := (*list)[i]
 		if !valid(p) {
@@ -207,8 +207,8 @@ func chooseParent(list *[]*vertex, v *vertex, valid func(*vertex) bool) (found *
 			continue
 		}
 		isParentElsewhere := v.isChildOf(p.member)
-		if (found == nil || repeated && !isParentElsewhere || repeated == isParentElsewhere && p.rtt < found.rtt) && v.mayHaveParent(p) {
-			found, repeated = p, isParentElsewhere
+		if (found == nil || foundIsParentElsewhere && !isParentElsewhere || foundIsParentElsewhere == isParentElsewhere && p.rtt < found.rtt) && v.mayHaveParent(p) {
+			found, foundIsParentElsewhere = p, isParentElsewhere
 		}
 		i++
 	}

@@ -16,7 +16,7 @@ const (
 type network struct {
 	name string
 	size int
-	open vacancies // in the tree that is being arranged
+	vacancies vacancies // in the tree that is being arranged
 }
 
 // SetNetwork records which network a peer is on. Peers prefer parents on their own network, so that

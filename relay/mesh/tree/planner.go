@@ -57,7 +57,7 @@ type member struct {
 type drop struct {
 	at, ttl         time.Duration
 	expired         bool // the TTL has passed; the record is kept only to lengthen the next drop's TTL
-	failure         bool // the other peer was this peer's parent
+	lostParent         bool // the other peer was this peer's parent
 	reportedByChild bool // the other peer was a child, and reported the drop
 }
 
@@ -108,22 +108,22 @@ func (p *Planner) Report(id wire.PeerID, r wire.Report) {
 // Drop removes the links between two peers at the reporter's request, and reports whether they were
 // linked.
 func (p *Planner) Drop(now time.Duration, reporter, other wire.PeerID) bool {
-	a, b := p.byID[reporter], p.byID[other]
-	if a == nil || b == nil {
+	reporting, reported := p.byID[reporter], p.byID[other]
+	if reporting == nil || reported == nil {
 		return false
 	}
-	wasChild, wasParent := a.leaveParent(b), b.leaveParent(a)
+	wasChild, wasParent := reporting.leaveParent(reported), reported.leaveParent(reporting)
 	if !wasChild && !wasParent {
 		return false
 	}
 	ttl := dropTTL
-	if a.isRelay || b.isRelay {
-		ttl = min(max(2*a.drops[other].ttl, relayDropTTL), dropTTL)
+	if reporting.isRelay || reported.isRelay {
+		ttl = min(max(2*reporting.drops[other].ttl, relayDropTTL), dropTTL)
 	}
-	a.drops[other] = drop{at: now, ttl: ttl, failure: wasChild}
+	reporting.drops[other] = drop{at: now, ttl: ttl, lostParent: wasChild}
 	// A child that has never received a part may be unreachable itself, so its report does not
 	// count against the parent.
-	b.drops[reporter] = drop{at: now, ttl: ttl, failure: wasParent, reportedByChild: wasChild && a.hasReceived}
+	reported.drops[reporter] = drop{at: now, ttl: ttl, lostParent: wasParent, reportedByChild: wasChild && reporting.hasReceived}
 	return true
 }
 
@@ -169,7 +169,7 @@ func (m *member) applyDropLimits(now time.Duration) {
 			m.drops[id] = d
 			continue
 		}
-		if d.failure {
+		if d.lostParent {
 			failures++
 		}
 		if d.reportedByChild {
@@ -190,13 +190,13 @@ func (m *member) applyDropLimits(now time.Duration) {
 // updateRoute copies the member's current positions into m.route, and reports whether any changed.
 func (m *member) updateRoute() (changed bool) {
 	for tree := range m.vertices {
-		v, old := &m.vertices[tree], m.route[tree]
+		v, previous := &m.vertices[tree], m.route[tree]
 		position := wire.Position{Depth: v.depth()}
 		if v.parent != nil {
 			position.Parent = v.parent.id
 		}
-		sameChildren := slices.EqualFunc(v.children, old.Children, func(c *vertex, id wire.PeerID) bool { return c.id == id })
-		if sameChildren && position.Parent == old.Parent && position.Depth == old.Depth {
+		sameChildren := slices.EqualFunc(v.children, previous.Children, func(c *vertex, id wire.PeerID) bool { return c.id == id })
+		if sameChildren && position.Parent == previous.Parent && position.Depth == previous.Depth {
 			continue
 		}
 		for _, child := range v.children {

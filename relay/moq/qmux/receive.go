@@ -107,7 +107,7 @@ func (s *Stream) receive(f frame) error {
 	case s.readErr != nil:
 	case f.kind == frameResetStream:
 		s.unread, s.readErr = nil, errReset
-	case s.read+uint64(len(s.unread)+len(f.data)) > s.maxRead:
+	case s.readBytes+uint64(len(s.unread)+len(f.data)) > s.maxRead:
 		return fmt.Errorf("%w: flow control limit exceeded", ErrProtocol)
 	default:
 		s.unread = append(s.unread, f.data...)

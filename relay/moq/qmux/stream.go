@@ -15,8 +15,8 @@ type Stream struct {
 	id   uint64
 
 	// Guarded by conn.mu.
-	sent, maxSent uint64
-	read, maxRead uint64
+	sentBytes, maxSent uint64
+	readBytes, maxRead uint64
 	unread        []byte
 	readErr       error  // set when no more data will arrive
 	stopped       bool   // the client wants no more data
@@ -33,10 +33,10 @@ func (s *Stream) Read(b []byte) (int, error) {
 		err = s.readErr
 	}
 	n := copy(b, s.unread)
-	s.unread, s.read = s.unread[n:], s.read+uint64(n)
+	s.unread, s.readBytes = s.unread[n:], s.readBytes+uint64(n)
 	var credit []byte
-	if s.readErr == nil && s.maxRead-s.read < receiveWindow/2 {
-		s.maxRead = s.read + receiveWindow
+	if s.readErr == nil && s.maxRead-s.readBytes < receiveWindow/2 {
+		s.maxRead = s.readBytes + receiveWindow
 		credit = encode(frameMaxStreamData, s.id, s.maxRead)
 	}
 	c.mu.Unlock()
@@ -76,7 +76,7 @@ func (s *Stream) Queue(buffers [][]byte, fin bool) (n int, err error) {
 	for _, b := range buffers {
 		total += len(b)
 	}
-	credit := func() int { return int(min(c.maxSent-c.sent, s.maxSent-s.sent, maxPayload)) }
+	credit := func() int { return int(min(c.maxSent-c.sentBytes, s.maxSent-s.sentBytes, maxPayload)) }
 	for n < total && err == nil {
 		c.mu.Lock()
 		err = c.waitForCredit(context.Background(), func() bool { return credit() > 0 || s.stopped || s.closed })
@@ -92,9 +92,9 @@ func (s *Stream) Queue(buffers [][]byte, fin bool) (n int, err error) {
 			for n < total && credit() > 0 {
 				size := min(credit(), total-n)
 				var head [32]byte
-				c.enqueue(websocket.BinaryMessage, appendNumbers(head[:0], frameStream|flagOffset|flagLength, s.id, s.sent, uint64(size)), size)
+				c.enqueue(websocket.BinaryMessage, appendNumbers(head[:0], frameStream|flagOffset|flagLength, s.id, s.sentBytes, uint64(size)), size)
 				buffers = c.queue.take(buffers, size)
-				c.sent, s.sent, n = c.sent+uint64(size), s.sent+uint64(size), n+size
+				c.sentBytes, s.sentBytes, n = c.sentBytes+uint64(size), s.sentBytes+uint64(size), n+size
 			}
 		})
 	}
@@ -121,9 +121,9 @@ func (s *Stream) end(reset bool) {
 	case s.closed || s.conn.err != nil:
 		return
 	case reset || s.stopped:
-		frames = encode(frameResetStream, s.id, 0, s.sent)
+		frames = encode(frameResetStream, s.id, 0, s.sentBytes)
 	default:
-		frames = encode(frameStream|flagOffset|flagLength|flagFin, s.id, s.sent, 0)
+		frames = encode(frameStream|flagOffset|flagLength|flagFin, s.id, s.sentBytes, 0)
 	}
 	if reset && s.readErr == nil {
 		s.unread, s.readErr = nil, errReset

@@ -38,11 +38,11 @@ func Dial(ctx context.Context, t *quic.Transport, config *tls.Config, node strin
 		}()
 	}
 	var first Conn
-	failure := fmt.Errorf("no answer from UDP %s", strings.Join(addresses, ", "))
+	dialErr := fmt.Errorf("no answer from UDP %s", strings.Join(addresses, ", "))
 	for range addresses {
 		switch r := <-results; {
 		case errors.Is(r.err, ErrImpostor):
-			failure = ErrImpostor
+			dialErr = ErrImpostor
 		case r.err != nil:
 		case first.Conn == nil:
 			first.Conn = r.conn
@@ -52,7 +52,7 @@ func Dial(ctx context.Context, t *quic.Transport, config *tls.Config, node strin
 		}
 	}
 	if first.Conn == nil {
-		return first, failure
+		return first, dialErr
 	}
 	return first, nil
 }
@@ -69,12 +69,12 @@ func dialAddress(ctx context.Context, t *quic.Transport, config *tls.Config, add
 	if err != nil {
 		return nil, err
 	}
-	to := &net.UDPAddr{IP: ips[0], Port: port}
+	addr := &net.UDPAddr{IP: ips[0], Port: port}
 	for _, ip := range ips {
 		if ip.To4() != nil {
-			to.IP = ip
+			addr.IP = ip
 			break
 		}
 	}
-	return t.Dial(ctx, to, config, dialConfig)
+	return t.Dial(ctx, addr, config, dialConfig)
 }

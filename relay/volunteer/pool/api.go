@@ -81,16 +81,16 @@ func (p *Pool) Operations() []api.Operation {
 
 // Status combines what all reachable nodes know about the relays.
 func (p *Pool) Status(ctx context.Context) (Status, error) {
-	status := Status{Obstacle: p.o.Obstacle(), Relays: []RelayStatus{}}
+	status := Status{Obstacle: p.opts.Obstacle(), Relays: []RelayStatus{}}
 	stored, err := p.setting(ctx)
 	if err != nil || stored == nil || len(stored.Relays) == 0 {
 		return status, err
 	}
-	peers := p.o.Peers()
+	peers := p.opts.Peers()
 	views := make([]map[string]RelayStatus, len(peers))
 	var calls sync.WaitGroup
 	for i, node := range peers {
-		calls.Go(func() { _ = statusCall.Call(ctx, p.o.Open, node, struct{}{}, &views[i]) }) // skip unreachable nodes
+		calls.Go(func() { _ = statusCall.Call(ctx, p.opts.Open, node, struct{}{}, &views[i]) }) // skip unreachable nodes
 	}
 	calls.Wait()
 	views = append(views, p.view())
@@ -108,12 +108,12 @@ func (p *Pool) Status(ctx context.Context) (Status, error) {
 // received bytes over all connections.
 func (r *RelayStatus) merge(view RelayStatus) {
 	r.Problem = cmp.Or(r.Problem, view.Problem)
-	near, far := r.Connection, view.Connection
-	if near == nil || far != nil && far.RTT < near.RTT {
-		near, far = far, near
+	nearest, other := r.Connection, view.Connection
+	if nearest == nil || other != nil && other.RTT < nearest.RTT {
+		nearest, other = other, nearest
 	}
-	if r.Connection = near; far != nil {
-		near.ReceivedBytes += far.ReceivedBytes
+	if r.Connection = nearest; other != nil {
+		nearest.ReceivedBytes += other.ReceivedBytes
 	}
 }
 
@@ -134,7 +134,7 @@ func (p *Pool) view() map[string]RelayStatus {
 		r, stats := s.report.Load(), s.conn.ConnectionStats()
 		host, _, _ := net.SplitHostPort(s.conn.RemoteAddr().String())
 		view[id] = RelayStatus{Problem: p.problems[id], Connection: &RelayConnection{
-			Since: s.since, Address: host, RTT: stats.SmoothedRTT.Seconds(), ReceivedBytes: int64(stats.BytesSent),
+			Since: s.connectedAt, Address: host, RTT: stats.SmoothedRTT.Seconds(), ReceivedBytes: int64(stats.BytesSent),
 			Version: r.Version, UploadLimit: r.UploadLimit, RemoteViewers: r.RemoteViewers, LocalViewers: r.LocalViewers,
 			SentBytes: r.RemoteBytes + r.LocalBytes,
 		}}

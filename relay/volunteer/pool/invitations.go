@@ -50,11 +50,11 @@ func HasRelays(ctx context.Context, settings *siteconfig.Store) (bool, error) {
 // Invite creates an invitation for a new relay. The name identifies the relay to administrators.
 // The host is an additional host name that the relay can use to reach this node, and may be "".
 func (p *Pool) Invite(ctx context.Context, name, host string, now time.Time) (link.Invitation, error) {
-	if p.o.Port == 0 {
+	if p.opts.Port == 0 {
 		return link.Invitation{}, errStandalone
 	}
 	secret := link.NewSecret()
-	stored, err := siteconfig.Update(ctx, p.o.Settings, settingName, func(old *setting) (setting, error) {
+	stored, err := siteconfig.Update(ctx, p.opts.Settings, settingName, func(old *setting) (setting, error) {
 		// The first invitation creates a new cluster key. An administrator can therefore replace a
 		// compromised key by revoking every relay.
 		if old == nil || len(old.Relays) == 0 {
@@ -76,7 +76,7 @@ func (p *Pool) Invite(ctx context.Context, name, host string, now time.Time) (li
 // may be behind NAT.
 func (p *Pool) addresses(host string) []string {
 	var public, private []string
-	for _, n := range p.o.Nodes() {
+	for _, n := range p.opts.Nodes() {
 		for _, a := range n.Addresses {
 			h, _, _ := net.SplitHostPort(a)
 			if ip := net.ParseIP(h); ip.IsPrivate() || ip.IsLoopback() {
@@ -86,12 +86,12 @@ func (p *Pool) addresses(host string) []string {
 			}
 		}
 	}
-	return link.Addresses(slices.Concat([]string{net.JoinHostPort(host, strconv.Itoa(p.o.Port))}, public, private))
+	return link.Addresses(slices.Concat([]string{net.JoinHostPort(host, strconv.Itoa(p.opts.Port))}, public, private))
 }
 
 // Revoke withdraws an invitation. Each node disconnects the relay once it has applied the change.
 func (p *Pool) Revoke(ctx context.Context, id string) error {
-	_, err := siteconfig.Update(ctx, p.o.Settings, settingName, func(old *setting) (setting, error) {
+	_, err := siteconfig.Update(ctx, p.opts.Settings, settingName, func(old *setting) (setting, error) {
 		if !old.has(id) {
 			return setting{}, errNotFound
 		}

@@ -66,7 +66,7 @@ type Options struct {
 
 // Pool holds the relays that are connected to a node. It is safe for concurrent use.
 type Pool struct {
-	o        Options
+	opts        Options
 	setting  func(context.Context) (*setting, error)
 	sent     prometheus.Counter
 	rejected *prometheus.CounterVec
@@ -88,7 +88,7 @@ type Pool struct {
 func New(o Options) *Pool {
 	f := obs.Must(o.Metrics)
 	p := &Pool{
-		o: o, setting: siteconfig.Cached[setting](o.Settings, settingName),
+		opts: o, setting: siteconfig.Cached[setting](o.Settings, settingName),
 		recruitedAt: map[link.Join]time.Time{}, sessions: map[string]*session{}, problems: map[string]string{},
 		sent:     f.Counter("shoal_relays_sent_bytes_total", "Bytes sent to volunteers' relays."),
 		rejected: f.CounterVec("shoal_relays_rejected_total", "Relay connections that this node closed, by reason.", "reason"),
@@ -107,7 +107,7 @@ func (p *Pool) TLS(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		return nil, err
 	case s == nil:
 		return nil, errors.New("no relay has been invited")
-	case hello.ServerName != "" && hello.ServerName != p.o.Self:
+	case hello.ServerName != "" && hello.ServerName != p.opts.Self:
 		return nil, errors.New("the relay is looking for another node")
 	}
 	return s.Secret.TLS("")
@@ -149,13 +149,13 @@ func (p *Pool) review(ctx context.Context, sessions []*session) {
 
 // directive builds the part of a directive that is the same for all relays.
 func (p *Pool) directive() *link.Directive {
-	d := &link.Directive{Node: p.o.Self}
-	for _, n := range p.o.Nodes() {
+	d := &link.Directive{Node: p.opts.Self}
+	for _, n := range p.opts.Nodes() {
 		d.Nodes = append(d.Nodes, link.Peer{ID: n.ID, Addresses: link.Addresses(n.Addresses)})
 	}
-	for _, s := range p.o.Streams() {
-		if p.o.Gate.Admit(s.ID, "") == relay.Open && len(d.Streams) < link.MaxStreams {
-			s.First, _ = relay.FirstSegment(p.o.Gate, s.ID)
+	for _, s := range p.opts.Streams() {
+		if p.opts.Gate.Admit(s.ID, "") == relay.Open && len(d.Streams) < link.MaxStreams {
+			s.First, _ = relay.FirstSegment(p.opts.Gate, s.ID)
 			d.Streams = append(d.Streams, s)
 		}
 	}

@@ -30,7 +30,7 @@ func joinOf(n mesh.Need) link.Join { return link.Join{Stream: n.Stream, Renditio
 func (p *Pool) recruit(sessions []*session) {
 	now := time.Now()
 	maps.DeleteFunc(p.recruitedAt, func(_ link.Join, at time.Time) bool { return now.Sub(at) > recruitInterval })
-	for _, need := range p.o.Mesh.Needs() {
+	for _, need := range p.opts.Mesh.Needs() {
 		join := joinOf(need)
 		if _, recently := p.recruitedAt[join]; recently {
 			continue
@@ -59,19 +59,19 @@ func (p *Pool) recruit(sessions []*session) {
 // its upload evenly among its swarms. The result is 0 if the relay is in this swarm, has recently
 // left it, or is in too many swarms.
 func (s *session) capacity(need mesh.Need, now time.Time) int {
-	report, joined, excluded := s.report.Load(), 0, false
+	report, swarmCount, excluded := s.report.Load(), 0, false
 	for join, value := range s.swarms.Range {
 		switch until := value.(time.Time); {
 		case until.IsZero():
-			joined++
+			swarmCount++
 		case now.After(until):
 			s.swarms.Delete(join)
 			continue
 		}
 		excluded = excluded || join == joinOf(need)
 	}
-	if joined = max(joined, report.Swarms); excluded || joined >= link.MaxSwarms {
+	if swarmCount = max(swarmCount, report.Swarms); excluded || swarmCount >= link.MaxSwarms {
 		return 0
 	}
-	return link.Slots(report.UploadLimit/int64(joined+1), need.BitRate) / wire.Trees
+	return link.Slots(report.UploadLimit/int64(swarmCount+1), need.BitRate) / wire.Trees
 }

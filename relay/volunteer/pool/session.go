@@ -34,8 +34,8 @@ type session struct {
 	pool       *Pool
 	id         string
 	conn       link.Conn
-	since      time.Time
-	limit      *rate.Limiter
+	connectedAt      time.Time
+	limiter      *rate.Limiter
 	report     atomic.Pointer[link.Report]
 	directives chan *link.Directive // holds the newest directive that has not been sent
 	joins      chan mesh.Need
@@ -48,8 +48,8 @@ type session struct {
 // from Pool.TLS.
 func (p *Pool) Serve(c *quic.Conn) {
 	s := &session{
-		pool: p, id: link.PeerID(c.ConnectionState().TLS), conn: link.Conn{Conn: c}, since: time.Now(),
-		limit: rate.NewLimiter(messageRate, messageBurst), directives: make(chan *link.Directive, 1), joins: make(chan mesh.Need, link.MaxSwarms),
+		pool: p, id: link.PeerID(c.ConnectionState().TLS), conn: link.Conn{Conn: c}, connectedAt: time.Now(),
+		limiter: rate.NewLimiter(messageRate, messageBurst), directives: make(chan *link.Directive, 1), joins: make(chan mesh.Need, link.MaxSwarms),
 	}
 	switch invited, err := p.setting(c.Context()); {
 	case err != nil:
@@ -76,16 +76,16 @@ func (p *Pool) noteRejection(id string, cause error) {
 		p.problems[id] = e.ErrorMessage
 		p.mu.Unlock()
 		if !repeated {
-			p.o.Log.Warn("disconnected a relay that violated the protocol", "relay", id, "reason", e.ErrorMessage)
+			p.opts.Log.Warn("disconnected a relay that violated the protocol", "relay", id, "reason", e.ErrorMessage)
 		}
 	}
 }
 
 func (s *session) run() {
 	ctx := s.conn.Context()
-	opening, cancel := context.WithTimeout(ctx, controlTimeout)
+	acceptCtx, cancel := context.WithTimeout(ctx, controlTimeout)
 	defer cancel()
-	stream, err := s.conn.Accept(opening)
+	stream, err := s.conn.Accept(acceptCtx)
 	if err != nil {
 		return
 	}
@@ -105,12 +105,12 @@ func (s *session) run() {
 	var tasks sync.WaitGroup
 	tasks.Go(func() { s.write(control, &tasks) })
 	tasks.Go(func() { s.acceptRequests(&tasks) })
-	var counted uint64
+	var countedBytes uint64
 	for more := true; more; {
 		more = s.readReport(control)
 		sent := s.conn.ConnectionStats().BytesSent
-		s.pool.sent.Add(float64(sent - counted))
-		counted = sent
+		s.pool.sent.Add(float64(sent - countedBytes))
+		countedBytes = sent
 	}
 	s.conn.Close(link.CodeBye, "the relay has stopped reporting")
 	tasks.Wait()
@@ -126,7 +126,7 @@ func (s *session) readReport(control *rpc.Conn) bool {
 }
 
 func (s *session) allow() bool {
-	ok := s.limit.Allow()
+	ok := s.limiter.Allow()
 	if !ok {
 		s.conn.Reject(errFlood)
 	}
@@ -139,7 +139,7 @@ func (s *session) acceptRequests(tasks *sync.WaitGroup) {
 		if err != nil || !s.allow() {
 			return
 		}
-		tasks.Go(func() { s.pool.o.ServeMedia(s.id, stream, s.pool.o.Gate, s.conn.Reject) })
+		tasks.Go(func() { s.pool.opts.ServeMedia(s.id, stream, s.pool.opts.Gate, s.conn.Reject) })
 	}
 }
 
@@ -184,7 +184,7 @@ func (s *session) serveSwarm(need mesh.Need) {
 	if sendJoin(stream, join) != nil {
 		return
 	}
-	if err := s.pool.o.Mesh.ServeRelay(stream, need, s.report.Load().Dialed); errors.Is(err, mesh.ErrViolation) {
+	if err := s.pool.opts.Mesh.ServeRelay(stream, need, s.report.Load().Dialed); errors.Is(err, mesh.ErrViolation) {
 		s.conn.Reject(err)
 	}
 }

@@ -85,11 +85,11 @@ func (t trees) next(streams []link.Stream, all []candidate) trees {
 
 // planTree returns the position of each relay that receives a stream. Relays keep their previous
 // parents where possible.
-func planTree(stream media.LiveID, all []candidate, previousTree map[string]position) map[string]position {
+func planTree(stream media.LiveID, allRelays []candidate, previousTree map[string]position) map[string]position {
 	// Index 0 of relays and members stands for the node.
 	relays, members, index := []candidate{{}}, []fanout.Member{{Slots: rootSlots}}, map[string]int{}
 	complaints := map[string]int{}
-	for _, c := range all {
+	for _, c := range allRelays {
 		if i := slices.IndexFunc(c.report.Places, func(p link.Place) bool { return p.Stream == stream }); i >= 0 {
 			index[c.id] = len(relays)
 			relays, members = append(relays, c), append(members, fanout.Member{Slots: c.report.Places[i].Slots})
@@ -122,17 +122,17 @@ func planTree(stream media.LiveID, all []candidate, previousTree map[string]posi
 
 	positions := map[string]position{}
 	for i := 1; i < len(relays); i++ {
-		own := positions[relays[i].id]
+		pos := positions[relays[i].id]
 		for at := i; at > 0; at = parents[at] {
-			own.depth++
+			pos.depth++
 		}
 		if parents[i] > 0 {
-			own.parent = new(relays[parents[i]].peer())
-			parent := positions[own.parent.ID]
+			pos.parent = new(relays[parents[i]].peer())
+			parent := positions[pos.parent.ID]
 			parent.children = append(parent.children, relays[i].peer())
-			positions[own.parent.ID] = parent
+			positions[pos.parent.ID] = parent
 		}
-		positions[relays[i].id] = own
+		positions[relays[i].id] = pos
 	}
 	return positions
 }

@@ -129,9 +129,9 @@ func (r *Register) toLive(ctx context.Context, v *catalog.Video) (broadcast.Live
 		Free:   v.Live.Declared,
 		Limits: broadcast.Limits{Duration: settings.Live.MaxDuration, BitRate: settings.Live.MaxBitRate},
 	}
-	replay := v.Live.SaveReplay && settings.Replays.Allowed
-	l.Record = replay || settings.Replays.DVR > 0
-	if !replay {
+	savesReplay := v.Live.SaveReplay && settings.Replays.Allowed
+	l.Record = savesReplay || settings.Replays.DVR > 0
+	if !savesReplay {
 		l.Keep = settings.Replays.DVR
 	}
 	return l, &settings, nil
@@ -143,16 +143,16 @@ func (r *Register) Begin(ctx context.Context, l *broadcast.Live, session string,
 	if err != nil {
 		return broadcast.OpenBroadcast{}, fmt.Errorf("read the settings: %w", err)
 	}
-	n := catalog.NewSession{UUID: session, Video: string(l.ID), At: r.clusterTime(at), MaxLives: settings.Live.MaxLives, MaxUser: settings.Live.MaxUser, NoReplay: !settings.Replays.Allowed}
+	request := catalog.NewSession{UUID: session, Video: string(l.ID), At: r.clusterTime(at), MaxLives: settings.Live.MaxLives, MaxUser: settings.Live.MaxUser, NoReplay: !settings.Replays.Allowed}
 	if l.Free {
-		n.MaxLives, n.MaxUser = catalog.Unlimited, catalog.Unlimited
+		request.MaxLives, request.MaxUser = catalog.Unlimited, catalog.Unlimited
 	}
-	s, err := r.catalog.BeginSession(ctx, n)
+	s, err := r.catalog.BeginSession(ctx, request)
 	var refused *state.Refusal
 	switch {
 	case errors.As(err, &refused):
-		limit := errors.Is(err, catalog.ErrLimitLives) || errors.Is(err, catalog.ErrLimitUserLives)
-		return broadcast.OpenBroadcast{}, &broadcast.Refusal{Reason: refused.Code, Text: refused.Text, Limit: limit}
+		isLimit := errors.Is(err, catalog.ErrLimitLives) || errors.Is(err, catalog.ErrLimitUserLives)
+		return broadcast.OpenBroadcast{}, &broadcast.Refusal{Reason: refused.Code, Text: refused.Text, Limit: isLimit}
 	case err != nil:
 		return broadcast.OpenBroadcast{}, fmt.Errorf("open a broadcast: %w", err)
 	}
@@ -171,19 +171,19 @@ func toOpen(s *catalog.Session, l broadcast.Live, settings *catalog.Settings) br
 }
 
 // End implements broadcast.Register.
-func (r *Register) End(ctx context.Context, session string, o broadcast.Outcome) error {
-	e := catalog.EndSession{UUID: session, At: r.clusterTime(o.At), Error: o.Error, ReplayUUID: uuid.NewString(), Epoch: o.Epoch}
-	if k := o.Recorded; k != nil && k.Duration > 0 {
-		e.Recording = &catalog.Recording{
-			Session: session, Duration: k.Duration, Bytes: k.Bytes,
-			Width: k.Width, Height: k.Height, Rate: k.FrameRate, HasVideo: k.Video, HasAudio: k.Audio,
+func (r *Register) End(ctx context.Context, session string, outcome broadcast.Outcome) error {
+	request := catalog.EndSession{UUID: session, At: r.clusterTime(outcome.At), Error: outcome.Error, ReplayUUID: uuid.NewString(), Epoch: outcome.Epoch}
+	if recorded := outcome.Recorded; recorded != nil && recorded.Duration > 0 {
+		request.Recording = &catalog.Recording{
+			Session: session, Duration: recorded.Duration, Bytes: recorded.Bytes,
+			Width: recorded.Width, Height: recorded.Height, Rate: recorded.FrameRate, HasVideo: recorded.Video, HasAudio: recorded.Audio,
 		}
-		if k.Lost > 0 && e.Error == "" {
-			e.Error = lostMediaText(k.Lost)
+		if recorded.Lost > 0 && request.Error == "" {
+			request.Error = lostMediaText(recorded.Lost)
 		}
 	}
-	e.Error, e.Empty, e.ReplayName = cmp.Or(e.Error, o.Rejection), o.Empty, r.replayName(ctx, session)
-	replay, err := r.catalog.EndSession(ctx, e)
+	request.Error, request.Empty, request.ReplayName = cmp.Or(request.Error, outcome.Rejection), outcome.Empty, r.replayName(ctx, session)
+	replay, err := r.catalog.EndSession(ctx, request)
 	switch {
 	case errors.Is(err, catalog.ErrNotFound): // the stream was deleted while it was live
 		r.discard(session)
@@ -196,7 +196,7 @@ func (r *Register) End(ctx context.Context, session string, o broadcast.Outcome)
 	}
 	// Discard a recording that produced no replay. If it could not be read at all, keep it for
 	// inspection instead.
-	if replay == nil && (o.Recorded != nil || o.Error == "") {
+	if replay == nil && (outcome.Recorded != nil || outcome.Error == "") {
 		r.discard(session)
 	}
 	return nil

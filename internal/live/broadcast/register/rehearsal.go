@@ -41,14 +41,14 @@ func (r Rehearsals) ByKey(ctx context.Context, key string) (broadcast.Live, erro
 	if err != nil {
 		return l, err
 	}
-	e, err := r.Catalog.Event(ctx, string(l.ID))
+	event, err := r.Catalog.Event(ctx, string(l.ID))
 	if err != nil {
 		return broadcast.Live{}, err
 	}
-	if e.Rehearsing() || e.Paused {
+	if event.Rehearsing() || event.Paused {
 		return rehearsalOf(l), nil
 	}
-	l.Released = e.Rehearsal
+	l.Released = event.Rehearsal
 	return l, nil
 }
 
@@ -61,14 +61,14 @@ func (r Rehearsals) Begin(ctx context.Context, l *broadcast.Live, session string
 	if err != nil {
 		return broadcast.OpenBroadcast{}, fmt.Errorf("read settings: %w", err)
 	}
-	n := catalog.NewSession{UUID: session, Video: string(l.RehearsalOf), At: r.clusterTime(at), MaxLives: settings.Live.MaxLives, MaxUser: settings.Live.MaxUser}
+	request := catalog.NewSession{UUID: session, Video: string(l.RehearsalOf), At: r.clusterTime(at), MaxLives: settings.Live.MaxLives, MaxUser: settings.Live.MaxUser}
 	if l.Free {
-		n.MaxLives, n.MaxUser = catalog.Unlimited, catalog.Unlimited
+		request.MaxLives, request.MaxUser = catalog.Unlimited, catalog.Unlimited
 	}
-	open, err := r.Catalog.BeginRehearsal(ctx, n)
+	open, err := r.Catalog.BeginRehearsal(ctx, request)
 	if refused, ok := errors.AsType[*state.Refusal](err); ok {
-		limit := errors.Is(err, catalog.ErrLimitLives) || errors.Is(err, catalog.ErrLimitUserLives)
-		return broadcast.OpenBroadcast{}, &broadcast.Refusal{Reason: refused.Code, Text: refused.Text, Limit: limit}
+		isLimit := errors.Is(err, catalog.ErrLimitLives) || errors.Is(err, catalog.ErrLimitUserLives)
+		return broadcast.OpenBroadcast{}, &broadcast.Refusal{Reason: refused.Code, Text: refused.Text, Limit: isLimit}
 	} else if err != nil {
 		return broadcast.OpenBroadcast{}, fmt.Errorf("open rehearsal: %w", err)
 	}
@@ -76,11 +76,11 @@ func (r Rehearsals) Begin(ctx context.Context, l *broadcast.Live, session string
 }
 
 // End implements broadcast.Register.
-func (r Rehearsals) End(ctx context.Context, session string, o broadcast.Outcome) error {
-	if o.Rehearsal {
+func (r Rehearsals) End(ctx context.Context, session string, outcome broadcast.Outcome) error {
+	if outcome.Rehearsal {
 		return r.Catalog.EndRehearsal(ctx, session)
 	}
-	return r.Register.End(ctx, session, o)
+	return r.Register.End(ctx, session, outcome)
 }
 
 // ListOpen implements broadcast.Register.

@@ -39,74 +39,74 @@ type Rollovers struct {
 }
 
 // Policy implements broadcast.Rollovers.
-func (r *Rollovers) Policy(ctx context.Context, id media.LiveID) (p broadcast.RolloverPolicy, err error) {
+func (r *Rollovers) Policy(ctx context.Context, id media.LiveID) (policy broadcast.RolloverPolicy, err error) {
 	v, err := r.Register.catalog.Video(ctx, string(id))
 	if err != nil || v.Live == nil || !v.Live.SaveReplay {
-		return p, err
+		return policy, err
 	}
 	settings, err := r.Register.catalog.Settings(ctx)
 	if err != nil {
-		return p, err
+		return policy, err
 	}
 	if ok, err := r.Catalog.CanRollOver(ctx); err != nil || !ok {
-		return p, err
+		return policy, err
 	}
-	if p.Length, err = r.Length(ctx, id); err != nil {
-		return p, err
+	if policy.Length, err = r.Length(ctx, id); err != nil {
+		return policy, err
 	}
-	p.MaxBytes = settings.Replays.MaxReplayBytes()
-	var show, over bool
+	policy.MaxBytes = settings.Replays.MaxReplayBytes()
+	var isShow, mustRollOver bool
 	if r.Register.Shows != nil {
-		if show, over, err = r.Register.Shows.Recording(ctx, id); err != nil {
-			return p, err
+		if isShow, mustRollOver, err = r.Register.Shows.Recording(ctx, id); err != nil {
+			return policy, err
 		}
 	}
 	switch {
-	case over:
-		p.Length = time.Second // roll over as soon as possible
-	case show:
-		p.Length = maxShowLength
-	case p.Length > 0: // the stream has its own setting
+	case mustRollOver:
+		policy.Length = time.Second // roll over as soon as possible
+	case isShow:
+		policy.Length = maxShowLength
+	case policy.Length > 0: // the stream has its own setting
 	case v.Live.Permanent:
-		p.Length = DefaultRollover
+		policy.Length = DefaultRollover
 	default:
-		p.Length = DefaultOneOffRollover
+		policy.Length = DefaultOneOffRollover
 		// Keep a one-off event in one replay for as long as it fits in the total size limit for
 		// replays. v.Published is the time at which the broadcast started.
 		if time.Since(r.Register.monotonicTime(v.Published)) < DefaultOneOffRollover {
-			p.MaxBytes = max(settings.Replays.MaxBytes, 0)
+			policy.MaxBytes = max(settings.Replays.MaxBytes, 0)
 		}
 	}
-	return p, nil
+	return policy, nil
 }
 
 // RollOver implements broadcast.Rollovers.
-func (r *Rollovers) RollOver(ctx context.Context, l *broadcast.Live, s *broadcast.Split) (broadcast.OpenBroadcast, error) {
+func (r *Rollovers) RollOver(ctx context.Context, l *broadcast.Live, split *broadcast.Split) (broadcast.OpenBroadcast, error) {
 	settings, err := r.Register.catalog.Settings(ctx)
 	if err != nil {
 		return broadcast.OpenBroadcast{}, fmt.Errorf("read settings: %w", err)
 	}
-	k := &s.Recorded
-	roll := catalog.Rollover{
-		Session: s.Session, Next: broadcast.NextSession(s.Session), Segment: s.Segment, At: r.Register.clusterTime(s.At), NoReplay: !settings.Replays.Allowed,
-		ReplayName: r.Register.replayName(ctx, s.Session),
+	recorded := &split.Recorded
+	rollover := catalog.Rollover{
+		Session: split.Session, Next: broadcast.NextSession(split.Session), Segment: split.Segment, At: r.Register.clusterTime(split.At), NoReplay: !settings.Replays.Allowed,
+		ReplayName: r.Register.replayName(ctx, split.Session),
 		Recording: catalog.Recording{
-			Duration: k.Duration, Bytes: k.Bytes, Width: k.Width, Height: k.Height, Rate: k.FrameRate, HasVideo: k.Video, HasAudio: k.Audio,
+			Duration: recorded.Duration, Bytes: recorded.Bytes, Width: recorded.Width, Height: recorded.Height, Rate: recorded.FrameRate, HasVideo: recorded.Video, HasAudio: recorded.Audio,
 		},
 	}
-	if k.Lost > 0 {
-		roll.Error = lostMediaText(k.Lost)
+	if recorded.Lost > 0 {
+		rollover.Error = lostMediaText(recorded.Lost)
 	}
-	replay, err := r.Catalog.RollOver(ctx, roll)
+	replay, err := r.Catalog.RollOver(ctx, rollover)
 	if err != nil {
 		return broadcast.OpenBroadcast{}, err
 	}
 	if replay == nil {
-		r.Register.discard(s.Session)
+		r.Register.discard(split.Session)
 	} else {
 		r.OnReplay(replay.UUID)
 	}
-	next, err := r.Catalog.Session(ctx, roll.Next)
+	next, err := r.Catalog.Session(ctx, rollover.Next)
 	if err != nil {
 		return broadcast.OpenBroadcast{}, fmt.Errorf("read next session: %w", err)
 	}
@@ -117,12 +117,12 @@ func (r *Rollovers) RollOver(ctx context.Context, l *broadcast.Live, s *broadcas
 // o.Start to the start of the whole broadcast, because the duration limit applies to the whole
 // broadcast.
 func (r *Register) withContinuation(ctx context.Context, o broadcast.OpenBroadcast) (broadcast.OpenBroadcast, error) {
-	k, err := r.catalog.Continuation(ctx, o.Session)
+	continuation, err := r.catalog.Continuation(ctx, o.Session)
 	if err != nil {
 		return broadcast.OpenBroadcast{}, err
 	}
-	if k.Previous != "" {
-		o.Previous, o.Segment, o.Start = k.Previous, k.Segment, k.FirstStart
+	if continuation.Previous != "" {
+		o.Previous, o.Segment, o.Start = continuation.Previous, continuation.Segment, continuation.FirstStart
 	}
 	o.Start = r.monotonicTime(o.Start)
 	return o, nil

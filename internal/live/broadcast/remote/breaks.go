@@ -40,10 +40,10 @@ func (ctl *Controller) Interrupted(s *broadcast.Status) bool {
 	node, id, session := s.Node, s.ID, s.Session
 	c := &ctl.breaks
 	c.mu.Lock()
-	maps.DeleteFunc(c.entries, func(_ string, a breakEntry) bool { return time.Since(a.fetchedAt) > breakCacheTime })
-	a, ok := c.entries[session]
+	maps.DeleteFunc(c.entries, func(_ string, entry breakEntry) bool { return time.Since(entry.fetchedAt) > breakCacheTime })
+	entry, ok := c.entries[session]
 	if !ok {
-		a = breakEntry{time.Now(), sync.OnceValue(func() bool {
+		entry = breakEntry{time.Now(), sync.OnceValue(func() bool {
 			ctx, cancel := context.WithTimeout(context.Background(), breakTimeout)
 			defer cancel()
 			h, err := ctl.fetchHealth(ctx, node, id)
@@ -52,8 +52,8 @@ func (ctl *Controller) Interrupted(s *broadcast.Status) bool {
 		if c.entries == nil {
 			c.entries = map[string]breakEntry{}
 		}
-		c.entries[session] = a
+		c.entries[session] = entry
 	}
 	c.mu.Unlock()
-	return a.interrupted()
+	return entry.interrupted()
 }

@@ -27,7 +27,7 @@ type Client struct {
 	stream uint32 // message stream ID from createStream
 
 	closeSoon atomic.Bool
-	closing   sync.Once
+	closeOnce   sync.Once
 	done      chan struct{} // closed when reading from the server has ended
 	err       error         // why reading ended; set before done is closed
 }
@@ -324,7 +324,7 @@ func (c *Client) Err() error {
 // server to close the connection. It is safe to call more than once, and after Abort.
 func (c *Client) Close() error {
 	var err error
-	c.closing.Do(func() {
+	c.closeOnce.Do(func() {
 		_ = c.conn.SetWriteDeadline(time.Now().Add(closeTimeout))
 		err = errors.Join(c.sendClosing("FCUnpublish", 6, nil, c.target.Key), c.sendClosing("deleteStream", 7, nil, float64(c.stream)))
 		if halfCloser, ok := c.conn.(interface{ CloseWrite() error }); ok && err == nil {
@@ -348,7 +348,7 @@ func (c *Client) sendClosing(name string, transaction float64, args ...any) erro
 // Abort closes the connection with a TCP reset, so that the server sees a lost encoder.
 func (c *Client) Abort() error {
 	var err error
-	c.closing.Do(func() {
+	c.closeOnce.Do(func() {
 		if tcp, ok := c.conn.(*net.TCPConn); ok {
 			_ = tcp.SetLinger(0)
 		}

@@ -53,7 +53,7 @@ type lastHeader struct {
 	message
 	size  int
 	delta uint32
-	first bool // it was a full header, so delta is not set
+	wasFull bool // it was a full header, so delta is not set
 }
 
 func newWriter(o Options) *writer {
@@ -66,11 +66,11 @@ const extendedTimestamp = 0xffffff
 // append appends the chunks of one message to b.
 func (w *writer) append(b []byte, m message) []byte {
 	cs := chunkStream(m.typ)
-	format, field := w.header(cs, m)
+	format, timestamp := w.header(cs, m)
 	b = append(b, format<<6|cs)
-	short := min(field, extendedTimestamp)
+	shortTimestamp := min(timestamp, extendedTimestamp)
 	if format < 3 {
-		b = append(b, byte(short>>16), byte(short>>8), byte(short))
+		b = append(b, byte(shortTimestamp>>16), byte(shortTimestamp>>8), byte(shortTimestamp))
 	}
 	if format < 2 {
 		b = append(b, byte(len(m.body)>>16), byte(len(m.body)>>8), byte(len(m.body)), byte(m.typ))
@@ -78,8 +78,8 @@ func (w *writer) append(b []byte, m message) []byte {
 	if format < 1 {
 		b = binary.LittleEndian.AppendUint32(b, m.stream)
 	}
-	if short == extendedTimestamp {
-		b = binary.BigEndian.AppendUint32(b, field)
+	if shortTimestamp == extendedTimestamp {
+		b = binary.BigEndian.AppendUint32(b, timestamp)
 	}
 	for body := m.body; ; {
 		n := min(len(body), w.chunkSize)
@@ -88,8 +88,8 @@ func (w *writer) append(b []byte, m message) []byte {
 			return b
 		}
 		b = append(b, 3<<6|cs)
-		if short == extendedTimestamp && !w.shortType3 {
-			b = binary.BigEndian.AppendUint32(b, field)
+		if shortTimestamp == extendedTimestamp && !w.shortType3 {
+			b = binary.BigEndian.AppendUint32(b, timestamp)
 		}
 	}
 }
@@ -97,19 +97,19 @@ func (w *writer) append(b []byte, m message) []byte {
 // header returns the shortest sufficient header format (section 5.3.1.2) and its time field, which
 // is absolute in a full header and otherwise a delta. The message after a full header always states
 // its delta, because receivers disagree on the default.
-func (w *writer) header(cs byte, m message) (format byte, field uint32) {
-	l, known := w.last[cs]
-	now := &lastHeader{message: message{typ: m.typ, stream: m.stream, time: m.time}, size: len(m.body), first: true}
-	w.last[cs] = now
-	if w.fullHeaders || !known || l.stream != m.stream || m.time < l.time {
+func (w *writer) header(cs byte, m message) (format byte, timestamp uint32) {
+	previous, known := w.last[cs]
+	current := &lastHeader{message: message{typ: m.typ, stream: m.stream, time: m.time}, size: len(m.body), wasFull: true}
+	w.last[cs] = current
+	if w.fullHeaders || !known || previous.stream != m.stream || m.time < previous.time {
 		return 0, m.time
 	}
-	now.first, now.delta = false, m.time-l.time
+	current.wasFull, current.delta = false, m.time-previous.time
 	switch {
-	case l.typ != m.typ || l.size != now.size:
-		return 1, now.delta
-	case l.first || l.delta != now.delta || now.delta >= extendedTimestamp:
-		return 2, now.delta
+	case previous.typ != m.typ || previous.size != current.size:
+		return 1, current.delta
+	case previous.wasFull || previous.delta != current.delta || current.delta >= extendedTimestamp:
+		return 2, current.delta
 	}
-	return 3, now.delta
+	return 3, current.delta
 }

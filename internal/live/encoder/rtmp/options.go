@@ -84,11 +84,11 @@ func ParseURL(s string) (Target, error) {
 		return Target{}, fmt.Errorf("%w: %w", ErrURL, err)
 	}
 	path := strings.TrimPrefix(u.EscapedPath(), "/")
-	cut := strings.LastIndexByte(path, '/')
-	if u.Scheme != "rtmp" || u.Hostname() == "" || cut <= 0 || cut == len(path)-1 {
+	lastSlash := strings.LastIndexByte(path, '/')
+	if u.Scheme != "rtmp" || u.Hostname() == "" || lastSlash <= 0 || lastSlash == len(path)-1 {
 		return Target{}, ErrURL
 	}
-	t := Target{Addr: u.Host, App: path[:cut], Key: path[cut+1:]}
+	t := Target{Addr: u.Host, App: path[:lastSlash], Key: path[lastSlash+1:]}
 	if u.Port() == "" {
 		t.Addr = net.JoinHostPort(u.Hostname(), "1935")
 	}

@@ -20,7 +20,7 @@ const (
 // reader reassembles messages from chunks. It is not safe for concurrent use.
 type reader struct {
 	r         *bufio.Reader
-	n         uint32 // bytes read, modulo 2^32, as acknowledgements count them
+	bytesRead         uint32 // bytes read, modulo 2^32, as acknowledgements count them
 	chunkSize int
 	streams   map[uint32]*partialMessage
 }
@@ -38,7 +38,7 @@ func newReader(r io.Reader) *reader {
 
 func (r *reader) read(b []byte) error {
 	n, err := io.ReadFull(r.r, b)
-	r.n += uint32(n)
+	r.bytesRead += uint32(n)
 	return err
 }
 

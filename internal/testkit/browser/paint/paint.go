@@ -100,10 +100,10 @@ func (p *frameSource) draw(n int) {
 			}
 		}
 	}
-	at := n * 4 % (width - 20)
+	barX := n * 4 % (width - 20)
 	for y := 2 * block; y < height; y++ {
 		for x := range 20 {
-			p.buf[y*width+at+x] = 200
+			p.buf[y*width+barX+x] = 200
 		}
 	}
 }
@@ -166,14 +166,14 @@ func Read(p *browser.Page) Seen {
 
 // Delays returns the sorted latencies of the frames, given their send times by number.
 func (s Seen) Delays(sent map[int]time.Time) []time.Duration {
-	var all []time.Duration
+	var delays []time.Duration
 	for _, f := range s.Frames {
 		if at, ok := sent[f.Number]; ok {
-			all = append(all, f.At.Sub(at))
+			delays = append(delays, f.At.Sub(at))
 		}
 	}
-	slices.Sort(all)
-	return all
+	slices.Sort(delays)
+	return delays
 }
 
 // LatencyOverTime yields the offset and median latency of each interval since the first frame.
