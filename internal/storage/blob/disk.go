@@ -12,8 +12,8 @@ type Disk struct {
 // broadcasts. It holds several minutes of any stream.
 const maxHeadroom = 1 << 30
 
-// Spare returns the free space beyond the reserve and the headroom for running broadcasts. If it is
-// negative, broadcasts that run around the clock start to delete their oldest replays.
+// Spare returns the free bytes beyond the reserve and the headroom for running broadcasts. If the
+// result is negative, package retention deletes the oldest replays of 24/7 broadcasts.
 func (d Disk) Spare() int64 { return d.Free - d.Reserve - min(maxHeadroom, d.Total/20) }
 
 // Disk returns the disk's current space. The result is cached for a second.

@@ -5,6 +5,6 @@
 //	posters/<video>/<version>-thumbnail.jpg and -preview.jpg
 //
 // A session is one recorded broadcast or upload, named by its UUID. Paths are built only from
-// validated UUIDs and numbers. The package does not parse recordings or know which video they
-// belong to, and deletes a recording only when asked.
+// validated UUIDs and numbers. The package does not parse recordings and does not know their
+// videos. It deletes a recording only when the caller requests it.
 package blob

@@ -19,15 +19,15 @@ import (
 // PosterSize is one of the sizes in which a video's thumbnail is stored.
 type PosterSize string
 
-// The sizes match PeerTube's.
+// The thumbnail sizes, which match those of PeerTube.
 const (
 	Thumbnail PosterSize = "thumbnail" // 280x157
 	Preview   PosterSize = "preview"   // 850x480
 )
 
 const (
-	// keptPosters is the number of versions kept: the newest version, and the previous version for
-	// pages that still refer to it.
+	// keptPosters is the number of thumbnail versions that are kept. The previous version is kept
+	// beside the newest, because open pages may still refer to it.
 	keptPosters   = 2
 	maxPosterSize = 4 << 20
 	posterExt     = ".jpg"

@@ -32,9 +32,9 @@ func (s *Store) Create(session string, write func(dir string) error) error {
 	return errors.Join(atomicfile.Sync(s.recordings), s.MarkFinished(session))
 }
 
-// StagingDir returns the directory that receives a recording's missing segments from other nodes,
-// whether or not it exists. It survives a restart, so that transfers can resume. StagingDir returns
-// ErrName if session is not a UUID.
+// StagingDir returns the path of a recording's staging directory, which may not exist yet. Missing
+// segments from other nodes are received there. The directory survives a restart, so that transfers
+// can resume. StagingDir returns ErrName if session is not a UUID.
 func (s *Store) StagingDir(session string) (string, error) {
 	if err := checkUUID(session); err != nil {
 		return "", err
@@ -81,6 +81,7 @@ func (s *Store) VideosWithPosters() ([]string, error) { return listIDs(s.posters
 // listIDs lists the UUIDs that follow prefix in the names of the recordings' directories.
 func (s *Store) listIDs(prefix string) ([]string, error) { return listIDs(s.recordings, prefix) }
 
+// listIDs lists the UUIDs of the subdirectories of dir whose name is prefix followed by a UUID.
 func listIDs(dir, prefix string) ([]string, error) {
 	files, err := os.ReadDir(dir)
 	if err != nil {

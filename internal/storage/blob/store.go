@@ -32,7 +32,8 @@ const (
 	// maxCachedRecordings is the number of cached recordings. Each uses a few KB and no file
 	// descriptor.
 	maxCachedRecordings = 64
-	// diskCacheTTL is how long the free space is cached. Each recorder asks several times a second.
+	// diskCacheTTL is how long the free space is cached. Each recorder queries the free space
+	// several times a second.
 	diskCacheTTL = time.Second
 	// growthCacheTTL is how long the sizes of growing recordings are cached.
 	growthCacheTTL = 2 * time.Second
@@ -53,7 +54,7 @@ type Store struct {
 	statfs              func(dir string) (free, total int64, err error)
 
 	mu               sync.Mutex
-	sizes            map[string]int64 // of recordings, by session
+	sizes            map[string]int64 // size of each recording in bytes, by session
 	growing          map[string]bool  // sessions that a recorder is writing
 	growthMeasuredAt time.Time        // when the growing recordings were last measured
 	openCache        *simplelru.LRU[string, *recording.Recording]
@@ -266,12 +267,12 @@ func (s *Store) measureGrowing() {
 type Orphan struct {
 	Session  string
 	Bytes    int64
-	Modified time.Time // of its directory
+	Modified time.Time // modification time of the recording's directory
 }
 
-// Orphans lists the recordings for which isKnown returns false, except those being written. They
-// are left for an administrator to review, because a catalog restored from a backup may lack
-// recordings that are still wanted.
+// Orphans lists the recordings for which isKnown returns false, except those being written. Such
+// recordings are left for an administrator to review, because a catalog restored from a backup may
+// lack recordings that are still wanted.
 func (s *Store) Orphans(isKnown func(session string) bool) ([]Orphan, error) {
 	files, err := os.ReadDir(s.recordings)
 	if err != nil {

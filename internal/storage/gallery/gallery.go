@@ -1,9 +1,11 @@
 // Package gallery manages video thumbnails. It captures a frame when a stream goes live or a replay
 // is created, stores the images that users upload, and serves both kinds. A video without a
-// thumbnail gets a title card, which is drawn on demand.
+// thumbnail gets a title card: a placeholder image that shows the video's name and is drawn on
+// demand.
 //
 // Run captures thumbnails one at a time. A failure does not affect the stream. Package
-// internal/media/poster does the image processing.
+// internal/media/poster does the image processing. "Poster" is an older term for a thumbnail. A
+// video's Poster field is the version of its thumbnail, or 0 if it has no thumbnail.
 package gallery
 
 import (
@@ -27,7 +29,8 @@ import (
 )
 
 const (
-	// queueSize is the size of the capture queue, enough for every stream of a busy evening.
+	// queueSize is the capacity of the capture queue. It is large enough for many streams to start
+	// at the same time.
 	queueSize = 64
 	// firstSegmentTimeout is the timeout for a stream's first complete segment.
 	firstSegmentTimeout = 15 * time.Second
@@ -61,7 +64,8 @@ type Streams interface {
 // Clip is an init segment and a segment that starts with a keyframe.
 type Clip struct{ Init, Segment []byte }
 
-// Clips returns a clip of a recording from whichever node has it. The segment is nil without video.
+// Clips reads a clip of a recording from any node that stores the recording. The returned segment
+// is nil if the recording has no video.
 type Clips interface {
 	Clip(ctx context.Context, session string) (init, segment []byte, err error)
 }
@@ -77,7 +81,7 @@ type Gallery struct {
 	queue   chan string // UUIDs of videos
 	accent  func() (color.RGBA, bool)
 
-	renderMu sync.Mutex // one card at a time; taken before mu
+	renderMu sync.Mutex // serializes the drawing of title cards; locked before mu
 
 	mu        sync.Mutex
 	cardCache map[string]poster.Set
@@ -97,7 +101,7 @@ func New(c Catalog, s Store, streams Streams, clips Clips, box *sandbox.Sandbox,
 func (g *Gallery) UseAccent(accent func() (color.RGBA, bool)) { g.accent = accent }
 
 // Want queues a thumbnail capture for a starting stream or a replay. The capture is skipped if the
-// video already has a thumbnail. It does not block.
+// video already has a thumbnail. Want does not block.
 func (g *Gallery) Want(uuid string) {
 	select {
 	case g.queue <- uuid:
@@ -131,7 +135,8 @@ func (g *Gallery) Run(ctx context.Context) error {
 // errNotPublic postpones the thumbnail of a running stream until the stream is public.
 var errNotPublic = errors.New("stream is not public")
 
-// capture generates a thumbnail and logs failures. It returns false if it must be called again.
+// capture generates a thumbnail and logs failures. It returns false if the stream is not public
+// yet, in which case the caller must try again later.
 func (g *Gallery) capture(ctx context.Context, uuid string) (done bool) {
 	switch err := g.generate(ctx, uuid); {
 	case err == nil, ctx.Err() != nil, errors.Is(err, catalog.ErrNotFound):
@@ -152,6 +157,8 @@ func (g *Gallery) generate(ctx context.Context, uuid string) error {
 	if err != nil || v.Poster != 0 {
 		return err
 	}
+	// A live stream in the Published state is on air. It may still become public, so the capture is
+	// postponed instead of dropped.
 	if !v.AllowsFrameCapture() {
 		if v.State == catalog.Published {
 			return errNotPublic
@@ -217,13 +224,16 @@ func (g *Gallery) assign(ctx context.Context, uuid string, set poster.Set) error
 	return err
 }
 
-// awaitFirstSegment waits for a stream's first complete segment that starts with a keyframe.
+// awaitFirstSegment waits for a stream's first complete segment that starts with a keyframe. It
+// returns an empty Clip if the stream has no video or has ended. If the catalog lists the stream as
+// live, an ended stream in memory is from an earlier broadcast, so the wait continues.
 func (g *Gallery) awaitFirstSegment(ctx context.Context, id media.LiveID, running bool) (Clip, error) {
 	cutoff, err := g.catalog.Cutoff(ctx, string(id))
 	if err != nil {
 		return Clip{}, err
 	}
-	firstAllowed, _ := cutoff.FirstSegment() // earlier segments belong to a withdrawn replay
+	// Segments before firstAllowed were split off into a replay that viewers may no longer watch.
+	firstAllowed, _ := cutoff.FirstSegment()
 	timeout := time.NewTimer(firstSegmentTimeout)
 	defer timeout.Stop()
 	poll := time.NewTicker(500 * time.Millisecond)
@@ -298,8 +308,8 @@ func (g *Gallery) put(uuid string, set poster.Set) (version int64, err error) {
 	return version, nil
 }
 
-// Get returns a version of a video's thumbnail as a JPEG, or a title card if version is 0 or
-// unavailable.
+// Get returns a version of a video's thumbnail as a JPEG. It returns a title card if the version is
+// 0 or unavailable. If preview is true, it returns the larger of the two sizes.
 func (g *Gallery) Get(v *catalog.Video, version int64, preview bool) ([]byte, error) {
 	size := blob.Thumbnail
 	if preview {

@@ -11,8 +11,8 @@ import (
 	"shoal/internal/storage/blob"
 )
 
-// uploadMark is a JPEG comment that is put at the end of each thumbnail that a user chose. Because
-// it is in the file, it reaches every replica.
+// uploadMark is a JPEG comment that marks a thumbnail as uploaded by a user. It is appended to the
+// image file itself, so every replica of the file has the mark.
 const uploadMark = "\xff\xfe\x00\x0auploaded" + endOfImage
 
 // endOfImage is JPEG's EOI marker.
@@ -25,7 +25,7 @@ func markUploaded(set poster.Set) poster.Set {
 }
 
 // IsUploaded reports whether a user chose a video's thumbnail. It returns false for a captured
-// frame, and also if the origin is unknown.
+// frame, and also if the thumbnail's origin is unknown.
 func (g *Gallery) IsUploaded(v *catalog.Video) bool {
 	path, err := g.store.Poster(v.UUID, v.Poster, blob.Thumbnail)
 	if err != nil {

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// dialTimeout is the timeout for connecting, and headerTimeout the timeout for the response
+	// dialTimeout is the timeout for connecting, and headerTimeout is the timeout for the response
 	// header.
 	dialTimeout   = 10 * time.Second
 	headerTimeout = time.Minute
@@ -34,7 +34,7 @@ type Bucket struct {
 	secure         bool
 	partSize       int64 // part size for multipart uploads
 	transport      *http.Transport
-	redactor       *strings.Replacer // removes the keys from server messages
+	redactor       *strings.Replacer // removes the access and secret keys from server messages
 	sent, received prometheus.Counter
 }
 
@@ -108,7 +108,8 @@ type stallContext struct {
 func newStallContext(ctx context.Context) *stallContext {
 	r := &stallContext{}
 	r.Context, r.cancel = context.WithCancelCause(ctx)
-	// The server may take longer before the first byte, which the transport limits.
+	// The first timeout is longer than stallTimeout, because it includes connecting and waiting for
+	// the response header. The transport limits both of those steps.
 	r.stall = time.AfterFunc(dialTimeout+headerTimeout, func() { r.cancel(ErrStalled) })
 	return r
 }
@@ -126,7 +127,8 @@ func (r *stallContext) end() {
 func (b *Bucket) Check(ctx context.Context) error {
 	r := newStallContext(ctx)
 	defer r.end()
-	// A HEAD response would have no body to explain an error.
+	// List objects instead of sending HEAD, because a HEAD response has no body to explain an
+	// error.
 	for o := range b.core.ListObjectsIter(r, b.bucket, minio.ListObjectsOptions{Prefix: b.prefix, MaxKeys: 1}) {
 		if o.Err != nil {
 			return fmt.Errorf("check S3 bucket: %w", b.translateError(r, o.Err))
@@ -202,7 +204,7 @@ func (b *Bucket) read(r *stallContext, name string, limit int64) ([]byte, error)
 	return data, err
 }
 
-// progressReader is a reader that reports its progress to a request.
+// progressReader restarts a request's stall timer after each read.
 type progressReader struct {
 	io.Reader
 	request *stallContext
@@ -237,9 +239,9 @@ func (b *Bucket) List(ctx context.Context, prefix string, visit func(name string
 	return nil
 }
 
-// Remove deletes all objects whose names start with prefix, if there are any, and aborts their
-// multipart uploads. It also deletes their versions, and returns ErrVersionsKept if the server
-// deletes the objects but refuses to delete the versions.
+// Remove deletes all objects whose names start with prefix, together with their old versions and
+// incomplete multipart uploads. It is not an error if no object matches. Remove returns
+// ErrVersionsKept if the server deletes the objects but refuses to delete the versions.
 func (b *Bucket) Remove(ctx context.Context, prefix string) error {
 	versionsErr := b.removeVersions(ctx, prefix)
 	if versionsErr != nil && !errors.Is(versionsErr, ErrVersionsKept) {

@@ -9,11 +9,11 @@ import (
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 )
 
-// Config identifies a bucket. The zero value means that there is none.
+// Config identifies a bucket. The zero value means that no bucket is configured.
 type Config struct {
 	Endpoint  string // http or https URL without a path; "" for no bucket
 	Bucket    string
-	Region    string // "" to ask the server for it
+	Region    string // if empty, the region is requested from the server
 	AccessKey string
 	SecretKey string // never logged or shown
 	Prefix    string // prepended to all names; empty or ending in a slash

@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// partSize is the part size of multipart uploads, unless that would need more than maxParts.
-	// An interruption loses at most one part.
+	// partSize is the part size of multipart uploads, in bytes. Larger parts are used if an object
+	// would otherwise need more than maxParts parts. An interruption loses at most one part.
 	partSize = 16 << 20
 	// maxParts is below S3's limit of 10,000.
 	maxParts = 9000
@@ -26,10 +26,10 @@ const (
 // contentType is used for all objects, so that browsers do not render them.
 const contentType = "application/octet-stream"
 
-// Put uploads the first size bytes of a source, and returns once the server has confirmed them. A
-// large object is sent in parts. Put skips the parts that remain on the server from an interrupted
-// Put of the same bytes, even in another process. If throttle is not nil, it is called for every 64
-// KiB or less, and can abort the transfer with an error.
+// Put uploads size bytes from the start of source, and returns once the server has confirmed them.
+// A large object is sent in parts. If an earlier upload of the same bytes was interrupted, even in
+// another process, Put skips the parts that the server already has. If throttle is not nil, Put
+// calls it after reading each block of at most 64 KiB. An error from throttle aborts the transfer.
 func (b *Bucket) Put(ctx context.Context, name string, source io.ReaderAt, size int64, throttle func(ctx context.Context, n int) error) error {
 	p := &upload{Bucket: b, key: b.prefix + name, source: source, size: size, throttle: throttle}
 	p.request = newStallContext(ctx)
@@ -60,13 +60,14 @@ type upload struct {
 	source    io.ReaderAt
 	size      int64
 	throttle  func(context.Context, int) error
-	sourceErr error // from the source or throttle; the library would obscure it
+	sourceErr error // error from source or throttle, which the client library would obscure
 }
 
-// send uploads whatever is missing and returns the object's expected entity tag. The tag is empty
-// for a multipart upload, because servers compute it in different ways. For a multipart upload, the
-// server instead checks each part against its Content-MD5.
+// send uploads the data that the server lacks, and returns the object's expected entity tag. The
+// tag is empty for a multipart upload, because servers compute such tags in different ways. In that
+// case the server checks each part against its Content-MD5 header instead.
 func (p *upload) send() (tag string, err error) {
+	// For a very large object, use the smallest whole number of MiB that stays within maxParts.
 	part := max(p.partSize, (p.size/maxParts+1<<20)>>20<<20)
 	if p.size <= part {
 		sum, err := p.digest(0, p.size)
@@ -108,7 +109,8 @@ func (p *upload) send() (tag string, err error) {
 	return "", err
 }
 
-// digest returns the MD5 of a range of the source, with which the server verifies the upload.
+// digest returns the MD5 checksum of a range of the source. The server uses the checksum to verify
+// the upload.
 func (p *upload) digest(at, size int64) ([]byte, error) {
 	h := md5.New()
 	n, err := io.Copy(h, &progressReader{Reader: io.NewSectionReader(p.source, at, size), request: p.request})
@@ -167,7 +169,7 @@ func (p *upload) findInterrupted() (id string, uploaded map[int]minio.ObjectPart
 	for marker := 0; ; {
 		page, err := p.core.ListObjectParts(p.request, p.bucket, p.key, last.UploadID, marker, 1000)
 		if errors.Is(p.translateError(p.request, err), ErrNotFound) {
-			return "", nil, nil // it has just been aborted
+			return "", nil, nil // the interrupted upload has just been aborted
 		}
 		if err != nil {
 			return "", nil, err

@@ -37,8 +37,9 @@ func (b *Bucket) removeVersions(ctx context.Context, prefix string) error {
 	return context.Cause(r)
 }
 
-// versionError returns nil if the server has no versioning, an ordinary error if a retry may help,
-// and ErrVersionsKept otherwise, as with a missing permission or Object Lock.
+// versionError classifies a failure to list or delete versions. It returns nil if the server does
+// not support versioning, and an ordinary error if a retry may help. For any other failure, such as
+// a missing permission or S3 Object Lock, it returns ErrVersionsKept.
 func (b *Bucket) versionError(r *stallContext, err error) error {
 	_, network := errors.AsType[net.Error](err)
 	switch status := minio.ToErrorResponse(err).StatusCode; {

@@ -11,8 +11,8 @@ import (
 
 const (
 	// An alternate (see IsAlternate) is offered for download only if little of its media is
-	// missing. The limit is maxMissing, or maxMissingPercent of the main rendition's duration if
-	// that is longer.
+	// missing. The limit is the longer of maxMissing and maxMissingPercent of the main rendition's
+	// duration.
 	maxMissing        = 5 * time.Second
 	maxMissingPercent = 2
 
@@ -21,8 +21,8 @@ const (
 	durationTolerance = 50 * time.Millisecond
 )
 
-// IsAlternate reports whether a rendition is an additional video quality. It has the main
-// rendition's segment numbers and timeline, but may lack any of the segments.
+// IsAlternate reports whether a rendition is an additional video quality. Such an alternate shares
+// the main rendition's segment numbers and timeline, but may lack any of the segments.
 func IsAlternate(id media.RenditionID) bool { return id != media.Main && id != media.AudioOnly }
 
 // Quality describes an alternate that can be downloaded.
@@ -30,7 +30,7 @@ type Quality struct {
 	Width  int   `json:"width"`
 	Height int   `json:"height"`
 	FPS    int   `json:"fps"`  // rounded; 0 if unknown
-	Size   int64 `json:"size"` // of its MP4, in bytes
+	Size   int64 `json:"size"` // size of the MP4 download in bytes
 }
 
 // Qualities returns the alternates that are nearly complete, largest first. Downloads are named by
@@ -60,13 +60,14 @@ func (r *Recording) Qualities() (all []Quality) {
 	return all
 }
 
-// Aligned pairs the main rendition's segments from one keyframe to the next with the matching
-// segments of another rendition.
+// Aligned pairs one keyframe interval of the main rendition with the matching segments of another
+// rendition.
 type Aligned struct {
 	// Timeline holds the main rendition's segments, which determine the position, duration and
 	// discontinuities.
 	Timeline Merged
-	// Own holds the requested rendition's segments for the same period, or nil if it has none.
+	// Own holds the requested rendition's segments for the same period, or nil if that rendition
+	// lacks them.
 	Own Merged
 }
 
@@ -83,7 +84,7 @@ func (r *Recording) Aligned(id media.RenditionID) iter.Seq2[Aligned, error] {
 		}
 		next, stop := iter.Pull2(r.Merged(id))
 		defer stop()
-		aligned, _, more := next() // an unreadable run is a hole like any other
+		aligned, _, more := next() // ignore errors: an unreadable run counts as missing segments
 		for m, err := range r.Merged(media.Main) {
 			a := Aligned{Timeline: m}
 			if err == nil {
@@ -107,8 +108,9 @@ func compareStart(a, b Merged) int {
 	return cmp.Or(a[0].Run.Epoch.Compare(b[0].Run.Epoch), cmp.Compare(a[0].Number, b[0].Number))
 }
 
-// UnbrokenFrom returns the oldest segment number from which a rendition is recorded without a
-// missing segment. It returns false if the rendition has no runs.
+// UnbrokenFrom returns the number of the first segment after a rendition's last hole. From that
+// segment to the end of the recording, no segment is missing. The result ok is false if the
+// rendition has no runs.
 func (r *Recording) UnbrokenFrom(id media.RenditionID) (first uint64, ok bool) {
 	for _, run := range slices.Backward(r.Runs(id)) {
 		if ok && run.First+uint64(r.Len(run)) < first {

@@ -6,15 +6,20 @@ import (
 	"math"
 )
 
-// assembly merges a segment's chunks into one fragment: a moof with one trun per track, and an mdat
-// with the samples track by track. A download has one fragment and one sidx reference per segment,
-// because seeking players such as ffmpeg read one moof per reference, and ffmpeg mishandles several
-// trun boxes in a track. An assembly reuses its buffers.
+// assembly merges the chunks of one segment into a single MP4 fragment for the download. The
+// fragment has a moof box with one trun box per track, and an mdat box with the samples grouped by
+// track.
+//
+// Chunks are merged for two reasons. When seeking, players such as ffmpeg read only one moof per
+// sidx reference, and the download has one reference per segment. Also, ffmpeg mishandles several
+// trun boxes in one track.
+//
+// An assembly can be reused for the next segment, and keeps its buffers.
 type assembly struct {
 	tracks []assembledTrack
 	chunks []placedChunk // in mdat order
 	head   []byte        // the moof and the mdat header
-	size   int64         // of the whole fragment
+	size   int64         // size of the whole fragment in bytes
 }
 
 // assembledTrack is one track of an assembly.
@@ -35,7 +40,7 @@ type timedSample struct {
 type placedChunk struct {
 	srcOffset    int64 // offset of its samples in the file
 	dstOffset    int64 // offset in the assembly, including any parameter sets
-	size         int64 // of its samples
+	size         int64 // total size of the chunk's samples in bytes
 	hasParamSets bool  // parameter sets precede the samples
 }
 
@@ -49,8 +54,9 @@ const (
 	trunEntrySize = 16
 )
 
-// assemblySize returns the total size of the fragments for the segments counted in t, given the
-// number of tracks and the size of the parameter sets before each keyframe.
+// assemblySize returns the total size in bytes of the fragments for the segments counted in t. The
+// other arguments are the number of tracks, and the size of the parameter sets that are inserted
+// before each keyframe.
 func assemblySize(t tally, tracks, paramSets int) int64 {
 	overheadPerFragment := int64(boxHeaderSize + mfhdBytes + tracks*trafBytes + boxHeaderSize)
 	return t.mediaSegments*overheadPerFragment + t.samples*trunEntrySize + t.payload + t.keyframes*int64(paramSets)
@@ -96,9 +102,9 @@ func (a *assembly) begin(p *downloadPiece) {
 	}
 }
 
-// addChunk adds a chunk whose samples are at offset src in the file. The result is true if the
-// chunk starts with a video keyframe. If paramSets is true, parameter sets are inserted before such
-// a keyframe.
+// addChunk adds a chunk whose samples are at the given offset in the media file. It reports whether
+// the chunk starts with a video keyframe. If the last argument is true, parameter sets are inserted
+// before such a keyframe.
 func (a *assembly) addChunk(c *scannedChunk, src int64, paramSets bool) (isKeyframe bool, err error) {
 	for i := range a.tracks {
 		t := &a.tracks[i]

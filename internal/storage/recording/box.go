@@ -16,8 +16,8 @@ type box struct {
 
 func (b box) body() []byte { return b.all[boxHeaderSize:] }
 
-// parseBoxes splits b into boxes. It rejects 64-bit sizes and boxes that extend to the end of the
-// file, which Shoal never writes.
+// parseBoxes splits b into boxes. It rejects 64-bit sizes and the size 0 ("until the end of the
+// file"), because Shoal never writes them.
 func parseBoxes(b []byte) ([]box, error) {
 	var all []box
 	for len(b) > 0 {

@@ -10,7 +10,7 @@ import (
 const copyStep = 1 << 20
 
 // CopyTo writes the runs of r into a new recording in dir. If r is a section, it must consist of
-// whole runs. It verifies the media, and skips runs with a corrupt index. It calls the check
+// whole runs. CopyTo verifies the media, and skips runs with a corrupt index. It calls the check
 // function after each megabyte, and stops if the function returns an error.
 func (r *Recording) CopyTo(dir string, check func() error) error {
 	runs, _, err := r.Listings()
@@ -25,6 +25,7 @@ func (r *Recording) CopyTo(dir string, check func() error) error {
 	return nil
 }
 
+// copyRun copies one whole run, described by p, into the recording in dir.
 func (r *Recording) copyRun(dir string, p *Piece, check func() error) error {
 	from, err := r.Media(p.Run)
 	if err != nil {

@@ -5,13 +5,14 @@
 // that share an init segment, and is stored in two append-only files. NAME.mp4 is a fragmented MP4
 // with the init segment and the segments, byte for byte as they were served. NAME.idx has a header
 // and a fixed-size entry per segment. Each entry is written after the media that it describes, so
-// indexed media always exists. Nothing else is needed to read a recording, and it can be read while
-// it grows.
+// indexed media always exists. These files are enough to read a recording, even while it grows.
 //
 // A Section selects part of a recording, for a trimmed video. A Listing is a run's index without
-// its media, and a Piece is a range of segments to copy from another replica. The "download" is the
-// single file that MP4 generates.
+// its media, and a Piece is a range of segments to copy from another replica. In this package,
+// "download" means the single MP4 file that Recording.MP4 generates from all runs of a rendition.
 //
-// Files are treated as untrusted input, so inconsistent contents cause errors. Package
-// segmenter/recorder decides what is recorded, and internal/storage/blob deletes recordings.
+// A segment consists of chunks, each of which is one moof and mdat pair. An epoch is a number that
+// increases whenever a node claims the stream. Files are treated as untrusted input, so
+// inconsistent contents cause errors. Package segmenter/recorder decides what is recorded, and
+// internal/storage/blob deletes recordings.
 package recording

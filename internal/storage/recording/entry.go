@@ -12,8 +12,8 @@ import (
 // whole run, and any segment can be located in a download without reading the others.
 type entry struct {
 	Segment
-	counts      tally         // of the segment; counts.mediaSegments is 1, or 0 for a gap
-	priorCounts tally         // of all earlier segments in the run
+	counts      tally         // totals of this segment; counts.mediaSegments is 1, or 0 for a gap
+	priorCounts tally         // totals of all earlier segments in the run
 	minDTS      time.Duration // lowest decode time of the run so far
 	maxEnd      time.Duration // latest end of a chunk in the run so far, including Run.overhang
 	peakBitRate uint32        // highest bit rate of a segment in the run so far, in bit/s
@@ -50,8 +50,8 @@ const (
 	flagIndependent   = 1 << 1
 )
 
-// Limits per segment, which bound a download's memory use. They are over ten times what 2.5 s at
-// 120 fps needs.
+// Limits per segment, which bound a download's memory use. They are more than ten times the counts
+// in a 2.5 s segment at 120 fps.
 const (
 	maxChunks  = 8 << 10
 	maxSamples = 16 << 10
@@ -90,6 +90,7 @@ func (e *entry) append(dst []byte, i int) []byte {
 	return le.AppendUint32(dst, entryChecksum(dst[at:], i))
 }
 
+// entryChecksum returns the CRC-32C of an encoded entry and of its position i in the index.
 func entryChecksum(b []byte, i int) uint32 {
 	var at [8]byte
 	binary.LittleEndian.PutUint64(at[:], uint64(i))
@@ -126,7 +127,7 @@ func parseEntry(b []byte, i int, r *Run) (entry, error) {
 }
 
 // inRange reports whether the entry's values are in range, and thus safe to compute with. The
-// checksum does not protect against a crafted file.
+// checksum alone is not enough, because a crafted file can have valid checksums.
 func (e *entry) inRange() bool {
 	const maxValue = math.MaxInt64 / 4
 	within := func(n, limit int64) bool { return n >= 0 && n <= limit }
@@ -141,10 +142,10 @@ func (e *entry) inRange() bool {
 
 func abs(d time.Duration) time.Duration { return max(d, -d) }
 
-// accumulate computes the running totals from the previous entry, which may be nil. On entry,
-// e.minDTS and e.maxEnd must cover the segment's own chunks.
+// accumulate computes the running totals from the previous entry, which is nil for a run's first
+// segment. The caller must already have set e.minDTS and e.maxEnd from the segment's own chunks.
 func (e *entry) accumulate(last *entry) {
-	// the rate of shorter segments is unreliable
+	// Ignore the bit rate of segments shorter than a second, because it is unreliable.
 	if d := e.Duration.Seconds(); e.Duration >= time.Second {
 		e.peakBitRate = uint32(min(float64(e.Size)*8/d, math.MaxUint32))
 	}

@@ -13,7 +13,9 @@ func (m *MP4) Fingerprint() string {
 	h.Write(m.head)
 	for i := range m.pieces {
 		p := &m.pieces[i]
-		// A sidx reference to a group of segments never spans two runs.
+		// Hash a run boundary only if it affects the download's bytes. That is the case at a
+		// discontinuity. It is also the case if sidx references cover several segments, because a
+		// reference never spans two runs.
 		if i == 0 || p.segmentsPerRef > 1 || !p.continues(&m.pieces[i-1]) {
 			fmt.Fprintln(h, p.run.Epoch, p.run.Index, p.run.First, p.offset, p.shift, p.begin, p.segmentsPerRef)
 		}
@@ -23,7 +25,7 @@ func (m *MP4) Fingerprint() string {
 	return fmt.Sprintf("%x", h.Sum(nil)[:12])
 }
 
-// continues reports whether p and the piece before it could have been stored as one run.
+// continues reports whether p and the preceding downloadPiece could have been stored as one run.
 func (p *downloadPiece) continues(before *downloadPiece) bool {
 	return !p.run.Discontinuity && p.run.Epoch == before.run.Epoch && p.run.Index == before.run.Index &&
 		p.run.First == before.last.Number+1

@@ -8,14 +8,15 @@ import (
 	"shoal/internal/media"
 )
 
-// Format names the video and audio codecs of media that a player can play as one file, such as
-// "avc1" and "mp4a.40.2". Resolution, video profile and sample rate may change within it. A missing
-// track has the name "".
+// Format is a pair of video and audio codecs, such as "avc1" and "mp4a.40.2". Players can play
+// media of one Format as a single file, even if the resolution, video profile or sample rate
+// changes. The codec of a missing track is "".
 type Format struct {
 	Video string `json:"video,omitempty"`
 	Audio string `json:"audio,omitempty"`
 }
 
+// codecNames maps the codec identifiers in a Format to their common names.
 var codecNames = map[string]string{
 	"avc1": "H.264", "hvc1": "H.265", "av01": "AV1",
 	"mp4a.40.2": "AAC", "mp4a.40.5": "HE-AAC", "mp4a.40.29": "HE-AAC v2", "mp4a.40.34": "MP3", "opus": "Opus",
@@ -60,21 +61,23 @@ func (r *Recording) Formats() (all []Format) {
 		if slices.ContainsFunc(all, func(o Format) bool { return o.includes(f) }) || r.Len(run) == 0 {
 			continue
 		}
+		// Look for a compatible format, whose codecs match wherever both formats have the track.
 		i := slices.IndexFunc(all, func(o Format) bool {
 			return (f.Video == "" || o.Video == "" || f.Video == o.Video) && (f.Audio == "" || o.Audio == "" || f.Audio == o.Audio)
 		})
 		if i < 0 {
 			all = append(all, f)
 		} else {
-			all[i] = Format{max(all[i].Video, f.Video), max(all[i].Audio, f.Audio)} // equal, or one is empty
+			all[i] = Format{max(all[i].Video, f.Video), max(all[i].Audio, f.Audio)} // max picks the non-empty codec
 		}
 	}
 	return all
 }
 
 // SourceDuration returns the duration of the main rendition's media that came from the stream's
-// source. It leaves out the fallback, which is the video that plays while the source is away. It
-// also leaves out the runs that belong to the given format, which may be the zero Format.
+// source. It leaves out the fallback, which is the video that plays while the source is
+// disconnected. It also leaves out the runs that belong to the given format, which may be the zero
+// Format.
 func (r *Recording) SourceDuration(excluded Format) (d time.Duration) {
 	for _, run := range r.Runs(media.Main) {
 		if run.Feed != FeedFallback && !excluded.includes(run.format()) {
@@ -84,8 +87,9 @@ func (r *Recording) SourceDuration(excluded Format) (d time.Duration) {
 	return d
 }
 
-// selects reports whether a section with this format includes a run. For a run of another
-// rendition, the decision follows the main rendition's run that covers its first segment.
+// selects reports whether a section with this format includes a run. The last argument lists the
+// runs of the main rendition. A run of another rendition is included if the main rendition is
+// included at that run's first segment.
 func (f Format) selects(run *Run, main []Run) bool {
 	if f == (Format{}) {
 		return true

@@ -27,7 +27,7 @@ const (
 )
 
 // Size limits in bytes. The smallest chunk is a moof with its required boxes and an empty mdat.
-// maxMoof is far more than one video frame or 100 ms of audio needs.
+// maxMoof is far larger than the moof of one video frame or of 100 ms of audio.
 const (
 	minMoof  = boxHeaderSize + 16 + boxHeaderSize + 16 + 20 + 20
 	minChunk = minMoof + boxHeaderSize
@@ -38,9 +38,9 @@ const (
 type fragment struct {
 	track       uint32
 	dts         int64
-	dtsOffset   int   // of dts in the moof, in bytes
-	duration    int64 // of all samples, in the track's timescale
-	payload     int64 // bytes of all samples
+	dtsOffset   int   // byte offset of dts within the moof
+	duration    int64 // total duration of the samples, in the track's timescale
+	payload     int64 // total size of the samples in bytes
 	samples     int
 	independent bool // the first sample is a sync sample
 
@@ -66,6 +66,7 @@ func parseFragment(b []byte) (f fragment, err error) {
 	return f, nil
 }
 
+// parse fills in f from the moof box b.
 func (f *fragment) parse(b []byte) error {
 	// Accept only moof{mfhd traf{tfhd tfdt trun}}, the layout that a download can rewrite.
 	if len(b) < minMoof || string(b[4:8]) != "moof" || string(b[12:16]) != "mfhd" || string(b[28:32]) != "traf" {

@@ -22,19 +22,22 @@ import (
 	"shoal/internal/media/repack"
 )
 
-// HashCache is the file in a recording's folder that caches the hashes of merged, retimed and
-// MPEG-TS segments, which cannot be derived from the index. It may be missing or damaged. Each
-// record is a key, the hash, and a CRC-32C of both. The key is a hash of the stored segments'
-// hashes and of how they are transformed (see Merged.cacheKey), so no record ever goes stale.
+// HashCache is the name of a cache file in a recording's directory. Players use SHA-256 hashes to
+// verify segments from peers. The index has the hash of each stored segment, but some segments are
+// served in another form: merged, retimed or converted to MPEG-TS. This file caches the hashes of
+// those forms. It may be missing or damaged.
+//
+// Each record consists of a key, the hash, and a CRC-32C of both. The key is derived from the
+// stored segments' hashes and from the transformation (see Merged.cacheKey), so a record never goes
+// stale.
 const HashCache = "merged.sha256"
 
 const hashRecordSize = 2*sha256.Size + crc32.Size
 
 type digest = [sha256.Size]byte
 
-// cacheKey returns the HashCache key of m in the form in which m is served. In that form, the shift
-// is subtracted from the decode times, and the media is converted to MPEG-TS if the run uses
-// MPEG-TS.
+// cacheKey returns the HashCache key for m as it is served. When m is served, shift is subtracted
+// from its decode times, and the media is converted to MPEG-TS if Run.UsesTS is true.
 func (m Merged) cacheKey(shift time.Duration) digest {
 	var b []byte
 	if ts := m[0].Run.UsesTS(); ts || shift != 0 {
@@ -63,10 +66,10 @@ func hashRecord(key, sum digest) []byte {
 	return binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 
-// shrinkHashCache drops the older half of a cache that has outgrown any rewind playlist. Such a
-// recording can run for months.
+// shrinkHashCache drops the older records from a HashCache file that has grown beyond the needs of
+// any rewind (DVR) playlist. A recording that exists only for rewinding can run for months.
 func shrinkHashCache(dir string) {
-	const limit = 1 << 20 // bytes; half holds four hours of 2 s segments
+	const limit = 1 << 20 // in bytes; the half that is kept covers four hours of 2 s segments
 	path := filepath.Join(dir, HashCache)
 	if b, err := os.ReadFile(path); err == nil && len(b) > limit {
 		_ = os.WriteFile(path, b[len(b)-limit/2:], 0o640)
@@ -94,10 +97,11 @@ type Hasher struct {
 	*hashState
 }
 
-// hashState is shared by the concurrent Hashers of a recording and its views, and freed when unused.
+// hashState holds the hashes in memory. All Hashers of a recording and of its sections share one
+// hashState, which is garbage-collected when no Hasher uses it.
 type hashState struct {
-	cached   func() map[digest]digest
-	computed sync.Map // digest to digest
+	cached   func() map[digest]digest // reads the HashCache file once
+	computed sync.Map                 // cache key to hash, for hashes computed after the file was read
 	flights  singleflight.Group
 }
 
@@ -117,8 +121,8 @@ func (r *Recording) Hasher() *Hasher {
 	return &Hasher{r, state}
 }
 
-// Sum returns the SHA-256 of m, or of its MPEG-TS form if its run UsesTS. It reads the media if the
-// hash is not cached.
+// Sum returns the SHA-256 of m, or of its MPEG-TS form if Run.UsesTS is true for its run. It reads
+// the media if the hash is not cached.
 func (h *Hasher) Sum(m Merged) ([sha256.Size]byte, error) {
 	shift := h.rec.Shift(m[0].Run)
 	if len(m) == 1 && shift == 0 && !m[0].Run.UsesTS() {
@@ -156,17 +160,19 @@ func hashOf(run *Run, media io.Reader) (digest, error) {
 	return digest(state.Sum(nil)), err
 }
 
-// runningHash fills the cache while a run is written, so that no viewer has to wait for a hash to
-// be computed.
+// runningHash fills the HashCache file while a run is being written, so that no viewer has to wait
+// for a hash to be computed. It hashes the segments of the current keyframe interval as they
+// arrive.
 type runningHash struct {
 	dir      string
 	segments Merged
-	state    hash.Hash // of segments
+	state    hash.Hash // hash of the segments collected so far
 }
 
-// add is called for each segment that was recorded. hash is the segment's hash state, which add
-// keeps and continues. add reads from the file only if the segment must be merged or converted. At
-// that point the segment's bytes are still in the page cache.
+// add is called for each recorded segment, with the hash state of that segment alone. If the
+// segment starts a new merged segment, add keeps that state and continues it. Otherwise add reads
+// the segment from the file, in order to merge or convert it. Such a read is cheap, because the
+// bytes are still in the page cache.
 func (r *runningHash) add(s RunSegment, hash hash.Hash, file io.ReaderAt) {
 	if s.Run.UsesTS() && s.Size > 0 {
 		if sum, err := hashOf(s.Run, io.NewSectionReader(file, s.Offset, s.Size)); err == nil {
@@ -192,8 +198,8 @@ func (r *runningHash) flush() {
 	r.segments = r.segments[:0]
 }
 
-// FillHashCache computes the hashes that the cache lacks, until ctx ends, and returns the cache's
-// contents. It skips what cannot be read.
+// FillHashCache computes the hashes that the HashCache file lacks, and returns the file's contents.
+// It skips unreadable segments, and stops computing when ctx ends.
 func (r *Recording) FillHashCache(ctx context.Context) []byte {
 	h := r.Hasher()
 	for m := range r.allMerged() {
@@ -205,11 +211,12 @@ func (r *Recording) FillHashCache(ctx context.Context) []byte {
 	return b
 }
 
-// PrepareHashes caches the hashes of a section that the recorder could not have cached. These are
-// the hashes of segments that are retimed because the start was trimmed, and the hashes of MP3
-// segments that an older release recorded. It first drops the cached hashes for earlier trims. To
-// leave disk bandwidth for live streams, it sleeps after each segment for as long as the hashing
-// took. It skips media that cannot be read.
+// PrepareHashes caches the segment hashes that the recorder could not compute in advance. There are
+// two cases: segments that are retimed because the video's start was trimmed, and MP3 segments that
+// an older release recorded.
+//
+// PrepareHashes first drops the cached hashes of earlier trims. To leave disk bandwidth for live
+// streams, it sleeps after each segment for as long as the hashing took. It skips unreadable media.
 func (r *Recording) PrepareHashes(ctx context.Context) error {
 	view, err := r.Retimed()
 	if err != nil || view.shift == 0 && !slices.ContainsFunc(view.Runs(media.Main), func(run Run) bool { return run.UsesTS() }) {
@@ -251,7 +258,8 @@ func (r *Recording) PrepareHashes(ctx context.Context) error {
 	return nil
 }
 
-// allMerged returns the merged segments of all renditions, without those whose index cannot be read.
+// allMerged iterates over the merged segments of all renditions. It skips runs whose index cannot
+// be read.
 func (r *Recording) allMerged() iter.Seq[Merged] {
 	return func(yield func(Merged) bool) {
 		for _, id := range r.Renditions() {

@@ -14,7 +14,7 @@ import (
 type index struct {
 	run Run
 	f   *os.File
-	n   int // number of entries at the last call to count
+	n   int // number of entries at the last call to updateCount
 }
 
 // readHeader reads and validates an index header.
@@ -28,7 +28,8 @@ func readHeader(f io.ReaderAt, name Name) (Run, error) {
 	return parseHeader(b, name)
 }
 
-// openIndex opens the index of a run whose header has already been read.
+// openIndex opens the index of a run whose header has already been read. If a Section includes only
+// part of the run, the index exposes only the entries of that part.
 func openIndex(dir string, run *Run) (*index, error) {
 	name := run.Name
 	if run.cut != nil {
@@ -47,7 +48,7 @@ func openIndex(dir string, run *Run) (*index, error) {
 
 func (x *index) close() { _ = x.f.Close() }
 
-// updateCount sets x.n to the number of complete entries.
+// updateCount sets x.entryCount to the number of complete entries.
 func (x *index) updateCount() error {
 	if x.run.cut != nil {
 		x.n = x.run.cut.n
@@ -62,14 +63,14 @@ func (x *index) updateCount() error {
 		return nil
 	}
 	if _, err := x.readEntry(x.n - 1); errors.Is(err, ErrDamaged) {
-		x.n-- // still being written; readers report any other damage
+		x.n-- // the last entry is still being written; other damage is reported when it is read
 	} else if err != nil {
 		return err
 	}
 	return nil
 }
 
-// countEntries returns the number of whole entries in an index file of this size.
+// countEntries returns the number of whole entries in an index file, based on its size.
 func countEntries(info fs.FileInfo) int { return int(max(0, info.Size()-headerSize) / entrySize) }
 
 // readEntry reads entry i.
@@ -97,7 +98,7 @@ func (x *index) parse(b []byte, i int) (entry, error) {
 	return parseEntry(b, i, &x.run)
 }
 
-// last reads the last entry. ok is false if there is none.
+// last reads the last entry. ok is false if the index is empty.
 func (x *index) last() (e entry, ok bool, err error) {
 	if x.n == 0 {
 		return e, false, nil

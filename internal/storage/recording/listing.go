@@ -11,7 +11,8 @@ import (
 	"shoal/internal/media"
 )
 
-// MaxListing is the maximum size of an encoded Listing in bytes. It holds about 200,000 segments.
+// MaxListing is the maximum size of an encoded Listing in bytes. That is enough for about 200,000
+// segments.
 const MaxListing = 32 << 20
 
 // Listing is a run's index without its media. Another node uses it to find out which segments are
@@ -22,7 +23,7 @@ type Listing struct {
 }
 
 // Listings reads the indexes of all runs. It skips empty runs. It also skips runs with a corrupt
-// index, and returns their number.
+// index, and counts them in damagedCount.
 func (r *Recording) Listings() (all []Listing, damagedCount int, err error) {
 	for _, id := range r.Renditions() {
 		for _, run := range r.Runs(id) {
@@ -163,7 +164,8 @@ func truncateRun(dir string, run *Run, n int) (err error) {
 	return os.Truncate(path+mediaExt, e.end())
 }
 
-// readRange reads size bytes at the given offset. A short read is ErrDamaged.
+// readRange reads size bytes at the given offset. If the file is too short, the error wraps
+// ErrDamaged.
 func readRange(f io.ReaderAt, offset, size int64) ([]byte, error) {
 	b := make([]byte, size)
 	_, err := f.ReadAt(b, offset)

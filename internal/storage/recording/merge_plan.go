@@ -7,12 +7,13 @@ import (
 )
 
 // Piece is a range of segments that one replica has and another lacks. It is added as a separate
-// run, so that existing files keep their contents and the names that viewers know.
+// run, so that existing files keep their names and contents. Viewers may already have loaded those
+// files.
 type Piece struct {
 	Run  Run    // the new run
 	From string // name of the source run
 
-	entries []entry // as indexed in the source run
+	entries []entry // the segments' entries, with the offsets and totals of the source run
 }
 
 // Len returns the number of segments.
@@ -61,11 +62,13 @@ func (m *Merge) Bytes() (n int64) {
 // PlanMerge compares two replicas, and returns the changes that complete the local replica with
 // segments from the remote replica. It does no I/O.
 //
-// Segments with the same number are identical on all nodes, except for the last few on a node that
-// crashed, where Repair guessed the boundaries. If two segments with the same number differ, the
-// run with more media wins.
+// Segments with the same number are identical on all nodes, with one exception: after a crash,
+// Repair has to guess the boundaries of the last few segments. If two segments with the same number
+// differ, the run with more media wins.
 func PlanMerge(local, remote []Listing) Merge {
 	var m Merge
+	// Group the runs by init segment. Element 0 holds the local runs, and element 1 the remote
+	// runs.
 	inits := map[Name][2][]runPrefix{}
 	for side, all := range [...][]Listing{local, remote} {
 		for i := range all {
@@ -90,7 +93,8 @@ func PlanMerge(local, remote []Listing) Merge {
 	return m
 }
 
-// runPrefix is a run of which only the first n segments count.
+// runPrefix is the leading part of a run, given as a number of segments. Planning lowers that
+// number to discard the run's later segments.
 type runPrefix struct {
 	*Listing
 	n int
@@ -109,7 +113,8 @@ func (m *Merge) planForInit(local, remote []runPrefix) {
 	}
 	slices.SortFunc(local, byFirst)
 	slices.SortFunc(remote, byFirst)
-	// Runs overlap if a crash came between adding a piece and making its cut.
+	// Local runs overlap if an earlier merge crashed after adding a Piece but before applying its
+	// Cut. Shorten the earlier run in that case.
 	for i := range local {
 		for j := i + 1; j < len(local); j++ {
 			if local[i].n > 0 && local[j].Run.First < local[i].end() {
@@ -136,8 +141,8 @@ func (m *Merge) planForInit(local, remote []runPrefix) {
 	}
 }
 
-// resolveConflict finds the first segment that differs between two runs. It then cuts one of the
-// runs at that segment, namely the run that has less media from there on.
+// resolveConflict finds the first segment that differs between two runs. It compares how much media
+// each run has from that segment on, and cuts the run with less media at that segment.
 func resolveConflict(local, remote *runPrefix) {
 	for n := max(local.Run.First, remote.Run.First); n < min(local.end(), remote.end()); n++ {
 		i, j := int(n-local.Run.First), int(n-remote.Run.First)
@@ -154,8 +159,9 @@ func resolveConflict(local, remote *runPrefix) {
 	}
 }
 
-// addMissing adds pieces for the segments of the remote run f that are neither in the local runs
-// nor in an earlier piece.
+// addMissing adds pieces for those segments of the remote run that no local run has. The map holds
+// the numbers of the segments in earlier pieces. addMissing skips those segments and updates the
+// map.
 func (m *Merge) addMissing(local []runPrefix, remote *runPrefix, taken map[uint64]bool) {
 	covered := func(n uint64) bool {
 		return taken[n] || slices.ContainsFunc(local, func(h runPrefix) bool { return n >= h.Run.First && n < h.end() })
@@ -182,7 +188,8 @@ func (r *runPrefix) piece(from, to int, local []runPrefix) Piece {
 		p.Run.Piece = pieceAt(p.Run.First)
 		p.Run.Discontinuity = p.entries[0].Discontinuity
 	}
-	// Earlier versions numbered pieces sequentially, so the name may belong to another run.
+	// Older releases numbered pieces sequentially, so a different local run may already have this
+	// piece number. Use the next free number in that case.
 	for slices.ContainsFunc(local, func(h runPrefix) bool { return h.Run.Piece == p.Run.Piece && h.Run.First != p.Run.First }) && p.Run.Piece < math.MaxUint32 {
 		p.Run.Piece++
 	}

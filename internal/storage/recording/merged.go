@@ -31,7 +31,8 @@ func (s *RunSegment) Follows(previous *RunSegment) bool {
 		s.Run.Epoch == previous.Run.Epoch && s.Run.Index == previous.Run.Index
 }
 
-// Merged is one or more consecutive segments that players load as one.
+// Merged is one or more consecutive segments that players load as a single file. It normally
+// extends from one keyframe to the next.
 type Merged []RunSegment
 
 // Size returns the length in bytes.
@@ -61,9 +62,9 @@ func (m Merged) hasRoom() bool {
 	return len(m) > 0 && len(m) < m3u8.MaxMerged && m[0].Independent && m[0].Size > 0 && m.Size() < maxMergedBytes
 }
 
-// Merged iterates over a rendition from keyframe to keyframe. The boundaries do not depend on how
-// the segments are spread over runs. Each value is valid only until the next iteration. An
-// unreadable index yields an error, and the iteration continues with the next run.
+// Merged iterates over a rendition's segments, grouped from one keyframe to the next. The groups do
+// not depend on how the segments are spread over runs. Each value is valid only until the next
+// iteration. An unreadable index yields an error, and the iteration continues with the next run.
 func (r *Recording) Merged(id media.RenditionID) iter.Seq2[Merged, error] {
 	return func(yield func(Merged, error) bool) {
 		var m Merged
@@ -94,7 +95,8 @@ func (r *Recording) Merged(id media.RenditionID) iter.Seq2[Merged, error] {
 	}
 }
 
-// FindMerged returns the segments of a merged file, and reports whether all were recorded.
+// FindMerged returns the segments that a merged segment's file name refers to. It returns false
+// unless all of those segments were recorded without a break.
 func (r *Recording) FindMerged(name m3u8.Name) (Merged, bool) {
 	var m Merged
 	for i, n := range name.Split() {
@@ -119,11 +121,12 @@ func (r *Recording) Init(run Run) ([]byte, error) {
 // OpenMerged returns the bytes of m, which may span runs. The caller must close the result.
 func (r *Recording) OpenMerged(m Merged) Media { return &mergedReader{rec: r, segments: m} }
 
-// mergedReader keeps the most recently read run open. It is not safe for concurrent use.
+// mergedReader reads the bytes of a Merged from the runs' media files. It keeps the most recently
+// read file open, and is not safe for concurrent use.
 type mergedReader struct {
 	rec      *Recording
 	segments Merged
-	run      string // name of the run that file belongs to; empty if none is open
+	run      string // name of the open file's run; empty if no file is open
 	file     Media
 }
 
@@ -134,7 +137,7 @@ func (r *mergedReader) ReadAt(p []byte, at int64) (n int, err error) {
 			continue
 		}
 		if r.run != s.Run.Name {
-			_ = r.Close() // it was only read
+			_ = r.Close() // closing a read-only file cannot lose data
 			if r.file, err = r.rec.Media(*s.Run); err != nil {
 				return n, err
 			}

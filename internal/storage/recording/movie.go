@@ -27,7 +27,7 @@ type trackInit struct {
 // movieInit is a parsed init segment.
 type movieInit struct {
 	ftyp, mvhd []byte // whole boxes
-	timescale  uint32 // of mvhd
+	timescale  uint32 // from the mvhd box
 	tracks     []trackInit
 }
 
@@ -40,6 +40,7 @@ func parseInit(b []byte) (*movieInit, error) {
 	return m, nil
 }
 
+// read fills in m from the init segment b.
 func (m *movieInit) read(b []byte) error {
 	top, err := parseBoxes(b)
 	if err != nil {
@@ -89,8 +90,8 @@ func (m *movieInit) read(b []byte) error {
 	return nil
 }
 
-// parseTimescale returns the timescale of an mvhd or mdhd box, which start alike (ISO/IEC 14496-12,
-// sections 8.2.2 and 8.4.2).
+// parseTimescale returns the timescale of an mvhd or mdhd box. Both boxes start with the same
+// fields (ISO/IEC 14496-12, sections 8.2.2 and 8.4.2).
 func parseTimescale(b box) (uint32, error) {
 	at := 20
 	if len(b.all) > boxHeaderSize && b.all[boxHeaderSize] == 1 {
@@ -114,6 +115,7 @@ func trackIDOffset(tkhd box) (at int, err error) {
 	return at, nil
 }
 
+// parseTrak parses a trak box. It leaves the trex field for the caller to set.
 func parseTrak(b box) (t trackInit, err error) {
 	t.trak = b.all
 	tkhd, err := findBox(b.body(), "tkhd")
@@ -235,7 +237,7 @@ type trackMapping struct {
 // parameterSets returns the parameter sets of an H.264 or H.265 sample entry (ISO/IEC 14496-15,
 // section 5.3.3.1), each prefixed with its length as in a sample.
 func parameterSets(entry []byte) ([]byte, error) {
-	// offset in a visual sample entry (ISO/IEC 14496-12, section 12.1.3)
+	// The offset of the child boxes in a visual sample entry (ISO/IEC 14496-12, section 12.1.3).
 	const children = boxHeaderSize + 78
 	if string(entry[4:boxHeaderSize]) == "hvc1" && len(entry) >= children {
 		return h265ParameterSets(entry[children:])
@@ -294,7 +296,7 @@ func h265ParameterSets(children []byte) (paramSets []byte, err error) {
 	return paramSets, nil
 }
 
-// header returns the ftyp and moov boxes for a movie of the given length.
+// header returns the ftyp and moov boxes for a movie of the given duration.
 func (m *movie) header(length time.Duration) ([]byte, error) {
 	mehd := append(make([]byte, 0, 12), 1, 0, 0, 0)
 	mehd = binary.BigEndian.AppendUint64(mehd, uint64(ticksCeil(length, m.timescale)))
@@ -315,8 +317,8 @@ func (m *movie) header(length time.Duration) ([]byte, error) {
 	return append(bytes.Clone(m.ftyp), buildBox("moov", body...)...), nil
 }
 
-// trak returns the trak box of the first run that had the track, with the new track ID and all
-// sample entries.
+// trak builds the track's trak box. It copies the box from the track's first run, and replaces the
+// track ID and the sample entries.
 func (t *outTrack) trak() ([]byte, error) {
 	stsd := append(make([]byte, 0, 8), 0, 0, 0, 0)
 	stsd = binary.BigEndian.AppendUint32(stsd, uint32(len(t.entries)))
@@ -339,8 +341,8 @@ func (t *outTrack) trak() ([]byte, error) {
 	})
 }
 
-// rewriteBox rebuilds a container box. For each child, f returns its replacement, or nil to recurse
-// into it.
+// rewriteBox rebuilds a container box. It calls the function for each child box. The function
+// returns the child's replacement, or nil to make rewriteBox recurse into the child.
 func rewriteBox(b []byte, f func(path string, b box) ([]byte, error)) ([]byte, error) {
 	var walk func(path string, b []byte) ([]byte, error)
 	walk = func(path string, b []byte) ([]byte, error) {

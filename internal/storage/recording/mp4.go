@@ -14,12 +14,12 @@ import (
 var ErrEmpty = errors.New("nothing was recorded")
 
 // MP4 is a virtual file that contains a whole rendition: ftyp, moov, a sidx index for seeking, and
-// all segments, with decode times made continuous across runs. Its size is computed from the
-// indexes, and its bytes are generated as they are read. It is immutable and safe for concurrent
-// use, and excludes anything recorded after it was created.
+// all segments, with decode times made continuous across runs. It is what users download. Its size
+// is computed from the indexes, and its bytes are generated as they are read. It is immutable and
+// safe for concurrent use, and excludes anything recorded after it was created.
 type MP4 struct {
 	dir      string
-	remote   RemoteMedia // see Recording
+	remote   RemoteMedia // nil if the media is in dir
 	head     []byte      // ftyp and moov
 	sidx     []sidx      // one per track
 	pieces   []downloadPiece
@@ -32,17 +32,17 @@ type MP4 struct {
 type downloadPiece struct {
 	run          Run
 	segmentCount int // number of segments
-	last         entry
-	start        time.Duration  // of the first segment, on the run's clock
+	last         entry // the run's last index entry
+	start        time.Duration  // decode time of the first segment, as recorded
 	mappings     []trackMapping // one per track
 	paramSets    []byte         // parameter sets to insert before each keyframe
 
-	offset int64         // of the first segment, from the start of the media
-	size   int64         // of all segments, in the download
+	offset int64         // of the first segment in bytes, from the start of the download's media
+	size   int64         // bytes that the segments take up in the download
 	seq    int64         // sequence number of the first fragment
 	shift  time.Duration // added to decode times
-	begin  time.Duration // on the download's clock
-	end    time.Duration // where the next piece begins, or the last one ends
+	begin  time.Duration // start time within the download
+	end    time.Duration // start time of the next piece; for the last piece, its end time
 
 	segmentsPerRef int // segments per sidx reference
 	firstReference int // index of its first sidx reference
@@ -134,7 +134,7 @@ func (m *MP4) layOut() (media int64, err error) {
 		p.begin, p.end = p.shift+p.last.minDTS, p.shift+p.last.maxEnd
 		if i > 0 {
 			if p.continues(&m.pieces[i-1]) {
-				p.begin = p.shift + p.start // as on a replica that stores both in one run
+				p.begin = p.shift + p.start // match a replica that stores both pieces as one run
 			}
 			m.pieces[i-1].end = p.begin
 		}
@@ -154,9 +154,9 @@ func (m *MP4) layOut() (media int64, err error) {
 }
 
 // chooseParamSets decides whether keyframes get in-band parameter sets. Each fragment names its
-// sample entry, but ffmpeg, and therefore Chromium, ignores that. If the video has several sample
-// entries, every keyframe of every run must carry its parameter sets, because after a seek the
-// decoder still has the parameter sets from its previous position.
+// sample entry, but ffmpeg (and therefore Chromium) ignores that field. After a seek, the decoder
+// thus keeps the parameter sets from its previous position. If the video has several sample
+// entries, every keyframe of every run must therefore carry its own parameter sets.
 func (p *downloadPiece) chooseParamSets() {
 	for _, mapping := range p.mappings {
 		if len(mapping.track.entries) > 1 && mapping.paramSets != nil {

@@ -25,12 +25,12 @@ const (
 type Name struct {
 	Rendition media.RenditionID
 	Epoch     media.Epoch
-	Index     uint32 // of the init segment within its epoch
+	Index     uint32 // number of the init segment within its epoch
 	Piece     uint32 // 0 for an init segment's first run; otherwise its first segment number
 }
 
-// String returns the init segment's name (see m3u8.Name) without its extension, followed by the
-// piece unless that is 0.
+// String returns the init segment's name (see m3u8.Name) without its extension, followed by a dot
+// and n.Piece if n.Piece is not 0.
 func (n Name) String() string {
 	init := m3u8.Name{Sort: m3u8.InitFile, Rendition: n.Rendition, Epoch: n.Epoch, Number: uint64(n.Index)}.String()
 	s := strings.TrimSuffix(init, mediaExt)
@@ -43,7 +43,8 @@ func (n Name) String() string {
 // ParseName is the inverse of String, and accepts no other spelling.
 func ParseName(s string) (Name, bool) {
 	stem, piece := s, uint64(0)
-	// An epoch's node ID may contain dots, so only a dot after the last dash starts a piece.
+	// An epoch's node ID may contain dots, so only a dot after the last dash introduces a piece
+	// number.
 	if at, dash := strings.LastIndexByte(s, '.'), strings.LastIndexByte(s, '-'); at > dash {
 		var ok bool
 		if piece, ok = m3u8.ParseNumber(s[at+1:], math.MaxUint32); !ok || piece == 0 {

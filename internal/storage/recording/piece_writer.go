@@ -21,8 +21,8 @@ type PieceWriter struct {
 	receivedBytes int64 // bytes received so far
 }
 
-// OpenPieceWriter starts or resumes receiving p in the given staging directory, which it creates if
-// necessary.
+// OpenPieceWriter starts or resumes receiving p in the given staging directory. It creates the
+// directory if necessary.
 func OpenPieceWriter(staging string, p *Piece) (*PieceWriter, error) {
 	if err := os.MkdirAll(staging, 0o750); err != nil {
 		return nil, fmt.Errorf("create recording staging directory: %w", err)
@@ -129,7 +129,7 @@ func (pw *PieceWriter) writeIndex(path string) (err error) {
 	for i := range p.entries {
 		e := p.entries[i]
 		e.Offset -= shift
-		e.priorCounts, e.peakBitRate = tally{}, 0 // these refer to the source's run
+		e.priorCounts, e.peakBitRate = tally{}, 0 // these running totals refer to the source run
 		if err := w.verifyEntry(s, &e); err != nil {
 			return err
 		}
@@ -177,8 +177,8 @@ func checkInit(f *os.File, size int64) error {
 	return nil
 }
 
-// ApplyCuts makes the merge's cuts to the recording in dir. Its pieces must already have been
-// added.
+// ApplyCuts truncates the runs of the recording in dir as listed in m.Cuts. The caller must already
+// have added m.Pieces to the recording.
 func (m *Merge) ApplyCuts(dir string) error {
 	for _, c := range m.Cuts {
 		if err := truncateRun(dir, &c.Run, c.N); err != nil {

@@ -28,8 +28,9 @@ func (s Section) FilterListings(all []Listing) []Listing {
 }
 
 // Fragments yields those segments of the run that lie in the section, and skips gaps. The read
-// function must return the requested bytes of the run's media file. An error ends the sequence. The
-// caller must leave out other formats, with Section.FilterListings.
+// function must return the requested bytes of the run's media file. An error ends the sequence.
+// Fragments ignores the section's format, so the caller must first remove the runs of other formats
+// with Section.FilterListings.
 func (l *Listing) Fragments(s Section, read func(offset, size int64) ([]byte, error)) iter.Seq2[Fragment, error] {
 	return func(yield func(Fragment, error) bool) {
 		f := Fragment{StartsRun: true}

@@ -11,8 +11,8 @@ import (
 const readBufferSize = 128 << 10
 
 // Reader is an io.ReadSeekCloser over an MP4, for http.ServeContent. It keeps two files open and
-// uses about 200 KB of memory, whatever the length. A Reader is not safe for concurrent use, but an
-// MP4 can have any number of them.
+// uses about 200 KB of memory, whatever the length of the recording. A Reader is not safe for
+// concurrent use, but an MP4 can have any number of Readers.
 type Reader struct {
 	m   *MP4
 	pos int64
@@ -24,13 +24,13 @@ type Reader struct {
 	scan  scanner
 
 	// The current segment.
-	segmentIndex  int   // its position in the piece, or -1
+	segmentIndex  int   // position in the piece, or -1 if no segment is loaded
 	segmentOffset int64 // its offset from the start of the media
 	assembly      assembly
-	chunk         int // the assembly's most recently read chunk
+	chunk         int // index of the most recently read chunk in assembly.chunks
 
 	buffer       []byte // buffered bytes of the media file
-	bufferOffset int64  // their offset in the file
+	bufferOffset int64  // offset of buffer in the media file
 }
 
 // Open returns a Reader at the start of the MP4. Files are opened on demand, and the caller must
@@ -220,8 +220,8 @@ func (r *Reader) fill(c *placedChunk, at int64) error {
 	if skip := c.srcOffset + at - r.bufferOffset; skip >= 0 && skip < int64(len(r.buffer)) {
 		return nil
 	}
-	// Reading through the small audio chunks between two video chunks is cheap. Reading through the
-	// video between two audio chunks is not, so the distance is limited.
+	// Reading past the small audio chunks between two video chunks is cheap. Reading past the video
+	// between two audio chunks is expensive, so read-ahead stops at a gap of this many bytes.
 	const gap = 4 << 10
 	want := c.size - at
 	end := c.srcOffset + c.size

@@ -22,14 +22,14 @@ type Recording struct {
 	dir    string
 	remote RemoteMedia // nil if the media is in dir
 
-	parent        *Recording // set for a section, whose runs never change
+	parent        *Recording // the whole recording if this is a section; a section's runs never change
 	section       Section
 	shift         time.Duration // see Shift
-	unshiftedFrom media.Epoch   // the first epoch without that shift; zero if there is none
+	unshiftedFrom media.Epoch   // shift does not apply from this epoch on; zero if it applies to all
 
 	mu         sync.Mutex
 	headers    map[string]Run // cached headers, by name
-	runs       []Run          // in order
+	runs       []Run          // sorted by compareRuns
 	dirModTime time.Time      // the directory's modification time when it was last listed
 	listedAt   time.Time      // when it was last listed
 	hasher     weak.Pointer[hashState]
@@ -108,8 +108,9 @@ func listRuns(dir string) ([]Name, error) {
 	return names, nil
 }
 
-// compareRuns orders the runs of one init segment by their first segment, because a piece added
-// later may hold earlier media.
+// compareRuns orders runs by name, except that runs with the same init segment are ordered by their
+// first segment. The piece number is not reliable for that, because a piece that was added later
+// may hold earlier media.
 func compareRuns(a, b Run) int {
 	n, o := a.name(), b.name()
 	n.Piece, o.Piece = 0, 0
@@ -234,7 +235,8 @@ func (r *Recording) segmentByNumber(run Run, number uint64) (Segment, bool) {
 	return e.Segment, err == nil
 }
 
-// FindInit returns a run whose first InitSize bytes are the given init segment.
+// FindInit returns a run that uses the init segment with the given rendition, epoch and index. The
+// init segment is the first InitSize bytes of the run's media file.
 func (r *Recording) FindInit(id media.RenditionID, e media.Epoch, index uint32) (Run, bool) {
 	for _, run := range r.Runs(id) {
 		if run.Epoch == e && run.Index == index {
@@ -244,8 +246,8 @@ func (r *Recording) FindInit(id media.RenditionID, e media.Epoch, index uint32) 
 	return Run{}, false
 }
 
-// File opens a run's local media file. The caller must close it. It stays readable even if the
-// recording is deleted.
+// File opens a run's local media file. The caller must close the file, which stays readable even if
+// the recording is deleted.
 func (r *Recording) File(run Run) (*os.File, error) {
 	f, err := os.Open(filepath.Join(r.dir, run.Name+mediaExt))
 	if err != nil {
@@ -254,10 +256,10 @@ func (r *Recording) File(run Run) (*os.File, error) {
 	return f, nil
 }
 
-// Extent measures a run, or all runs of a rendition.
+// Extent holds the size and duration of a run, or of all runs of a rendition.
 type Extent struct {
 	Segments int
-	Bytes    int64         // of media, including init segments
+	Bytes    int64         // size of the media, including init segments
 	Duration time.Duration // from the first decode time to the end of the longest track
 	Peak     int           // highest bit rate of a segment, in bit/s
 }
@@ -299,7 +301,7 @@ func (r *Recording) ExtentOf(run Run) (Extent, error) {
 	return Extent{Segments: x.n, Bytes: e.end(), Duration: e.maxEnd - e.minDTS, Peak: int(min(int64(e.peakBitRate), 1<<31-1))}, nil
 }
 
-// Duration returns a rendition's duration, which is that of its MP4.
+// Duration returns a rendition's duration, which equals the duration of its MP4 download.
 func (r *Recording) Duration(id media.RenditionID) time.Duration { return r.Extent(id).Duration }
 
 // Bytes returns the total size of the recording's files.

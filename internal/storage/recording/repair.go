@@ -29,8 +29,9 @@ func (r *RepairReport) Clean() bool {
 	return r.Segments == 0 && r.BytesCut == 0 && len(r.Removed) == 0 && len(r.Damaged) == 0
 }
 
-// verifiedSegments is the number of final segments that Repair verifies, which is more than are
-// recorded between two syncs. After a power failure, the index on disk may be ahead of the media.
+// verifiedSegments is the number of segments that Repair verifies at the end of each run. After a
+// power failure, the index on disk may list media that was never synced. Fewer segments than this
+// are recorded between two syncs.
 const verifiedSegments = 12
 
 // Repair recovers the recording in dir after a crash. It truncates partly written data and indexes
@@ -71,6 +72,7 @@ func Repair(dir string) (RepairReport, error) {
 	return report, atomicfile.Sync(dir)
 }
 
+// hasIndex reports whether files contains the index of the run named stem.
 func hasIndex(files []fs.DirEntry, stem string) bool {
 	for _, f := range files {
 		if f.Name() == stem+indexExt {
@@ -110,15 +112,16 @@ func repairRun(dir string, n Name, report *RepairReport) error {
 	return errors.Join(err, file.Close(), index.Close())
 }
 
-// hasNoChunks reports whether a media file has no chunks, as after a crash before the index header
-// was on disk.
+// hasNoChunks reports whether a media file has no chunks. A crash leaves such a file if it happens
+// before the index header has reached the disk.
 func hasNoChunks(f *os.File) bool {
 	b := make([]byte, 64<<10)
 	n, err := f.ReadAt(b, 0)
 	return errors.Is(err, io.EOF) && !bytes.Contains(b[:n], []byte("moof"))
 }
 
-// repair recovers the run whose files w has open. Afterwards w.n is 0 if it has no complete chunks.
+// repair recovers the run in the Writer's open files. Afterwards, w.entryCount is 0 if the run has
+// no complete chunks.
 func (w *Writer) repair(n Name, report *RepairReport) error {
 	var err error
 	if w.run, err = readHeader(w.index, n); err != nil {
@@ -158,9 +161,9 @@ func (w *Writer) repair(n Name, report *RepairReport) error {
 	return w.Rollback()
 }
 
-// findValidPrefix sets w.n and w.last to the valid prefix of the index. It verifies the last
-// entries against the media, oldest first, and stops at the first mismatch. The media after that is
-// scanned again.
+// findValidPrefix sets w.entryCount and w.last to the valid prefix of the index. It verifies the
+// last entries against the media, oldest first, and stops at the first mismatch. The caller then
+// rebuilds the later entries from the media.
 func (w *Writer) findValidPrefix(s *scanner, n int, size int64) error {
 	x := &index{run: w.run, f: w.index, n: n}
 	for ; n > 0; n-- {
@@ -199,10 +202,11 @@ func (w *Writer) findValidPrefix(s *scanner, n int, size int64) error {
 	return nil
 }
 
-// Segment lengths for recovered media, whose original boundaries are unknown; see segmenter/cutter.
+// Segment durations for recovered media, whose original boundaries are unknown. They approximate
+// the rules of segmenter/cutter.
 const (
-	keyframeCutAfter = 1900 * time.Millisecond // at a keyframe
-	forcedCutAfter   = 2400 * time.Millisecond // at any frame
+	keyframeCutAfter = 1900 * time.Millisecond // after this duration, a keyframe starts a new segment
+	forcedCutAfter   = 2400 * time.Millisecond // after this duration, any frame starts a new segment
 )
 
 // recover groups the complete chunks after the last entry into segments and indexes them.
@@ -277,6 +281,7 @@ func (o *recoveredSegment) addChunk(c *trackChunk, offset int64) {
 		o.hasVideo = true
 		o.start, o.duration, o.independent = c.start, 0, c.independent
 	}
+	// A segment's duration is measured on its video, or on its audio if there is no video.
 	if c.isVideo == o.hasVideo {
 		o.duration += c.length
 	}
@@ -286,11 +291,12 @@ func (o *recoveredSegment) addChunk(c *trackChunk, offset int64) {
 	o.e.Size += c.size
 }
 
-// entry returns the segment's index entry. first is set for the first segment of the run.
+// entry returns the segment's index entry. The last argument is true for the first segment of the
+// run.
 func (o *recoveredSegment) entry(run *Run, number uint64, first bool) entry {
 	e := o.e
 	length := o.duration
-	// the video stopped but the audio continued
+	// If the video stopped but the audio continued, use the audio's duration.
 	if all := e.maxEnd - o.start; all > length+time.Second {
 		length = all
 	}

@@ -9,9 +9,10 @@ import (
 	"shoal/internal/media"
 )
 
-// Retimed returns a view of a section whose media starts at decode time 0. It returns r itself if
-// the section has neither a start nor a format. The view's indexes keep the recorded times, and
-// its changed runs get new names, because their bytes are cached by name.
+// Retimed returns a view of a section in which the media starts at decode time 0. It returns r
+// itself if the section sets neither From nor Format. Only the media is rewritten; the view's
+// indexes keep the recorded times. Runs with rewritten media get new names, because caches identify
+// a run's bytes by its name.
 func (r *Recording) Retimed() (*Recording, error) {
 	if r.section.From == (Position{}) && r.section.Format == (Format{}) {
 		return r, nil
@@ -41,6 +42,7 @@ func (r *Recording) Retimed() (*Recording, error) {
 			if run.cut == nil {
 				run.cut = &runCut{source: run, n: r.Len(run)}
 			}
+			// Derive a piece number that no recorded run has, as cutRun does.
 			run.Piece = 1<<31 | crc32.Checksum(fmt.Appendf(nil, "%s %d", run.Name, view.shift), castagnoli)
 			run.Name = run.name().String()
 		}
@@ -88,7 +90,7 @@ func (s retimedFiles) Open(name string) (Media, error) {
 	}
 	x, err := openIndex(s.section.dir, &run)
 	if err != nil {
-		_ = f.Close() // it was only opened
+		_ = f.Close() // closing a read-only file cannot lose data
 		return nil, err
 	}
 	return &retimedFile{Media: f, index: x, scan: scanner{f: f}, shift: s.view.Shift(&run)}, nil
@@ -135,7 +137,8 @@ func (f *retimedFile) ReadAt(p []byte, offset int64) (int, error) {
 	return n, readErr
 }
 
-// loadSegment makes the segment that contains an offset the current one.
+// loadSegment finds the segment that contains the given file offset, and computes the patches for
+// its chunks.
 func (f *retimedFile) loadSegment(at int64) error {
 	i, err := f.index.search(f.index.n, func(e *entry) bool { return e.end() > at })
 	if err != nil {

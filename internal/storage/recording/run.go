@@ -30,9 +30,9 @@ type Run struct {
 	First uint64 `json:"first"`
 	// Discontinuity is set if the first segment does not continue the previous run.
 	Discontinuity bool `json:"discontinuity"`
-	// Feed says whether the media came from the stream's source (FeedSource) or from the fallback
-	// that plays in its absence (FeedFallback). It is empty if an older release segmented or copied
-	// the run.
+	// Feed is the origin of the media: either the stream's source (FeedSource), or the fallback
+	// video that plays while the source is disconnected (FeedFallback). Feed is empty if an older
+	// release segmented or copied the run.
 	Feed string `json:"feed,omitempty"`
 	// Date is the wall-clock time that corresponds to Start, a decode time on the epoch's clock.
 	Date  time.Time     `json:"date"`
@@ -43,7 +43,7 @@ type Run struct {
 	Tracks   []Track `json:"tracks"`
 
 	Width, Height      int     `json:"-"` // of the video, in pixels; 0 if unknown
-	FrameRate          float64 `json:"-"` // of the video, as declared; 0 if unknown
+	FrameRate          float64 `json:"-"` // as declared by the encoder; 0 if unknown
 	HasVideo, HasAudio bool    `json:"-"`
 
 	cut *runCut // set if a Section includes only a part of the recorded run
@@ -63,7 +63,7 @@ type Track struct {
 // Segment is one segment of a run. Its times match those in the live playlists.
 type Segment struct {
 	Number uint64 // media sequence number
-	Offset int64  // of its first byte in the media file
+	Offset int64  // position of the segment's first byte in the media file
 	// Size is 0 for a gap, a period in which the rendition had no media (EXT-X-GAP).
 	Size          int64
 	Start         time.Duration // decode time on the epoch's clock
@@ -85,7 +85,9 @@ func RunOf(r media.RenditionID, s *media.Segment) Run {
 	}
 	if s.Init.Reason == media.ReasonFallback {
 		run.Feed = FeedFallback
-	} else if s.Init.CountsFillers { // only releases that count fillers mark the fallback
+	} else if s.Init.CountsFillers {
+		// Older releases set neither CountsFillers nor ReasonFallback. CountsFillers therefore
+		// proves that fallback media would have been marked.
 		run.Feed = FeedSource
 	}
 	for i := range s.Init.Tracks {
@@ -105,14 +107,15 @@ func RunOf(r media.RenditionID, s *media.Segment) Run {
 	return run
 }
 
-// pieceAt returns the Piece of a run whose first segment is not the first of its init segment.
+// pieceAt returns Run.Piece for a run that starts at the given segment number. It applies to every
+// run of an init segment except the first run.
 func pieceAt(first uint64) uint32 { return uint32(min(first, math.MaxUint32)) }
 
 func (r *Run) name() Name {
 	return Name{Rendition: r.Rendition, Epoch: r.Epoch, Index: r.Index, Piece: r.Piece}
 }
 
-// deriveFields fills in the derived fields.
+// deriveFields sets the fields that the header does not store, such as Name and Width.
 func (r *Run) deriveFields() {
 	r.Name = r.name().String()
 	if v := r.track(media.Video); v != nil {
@@ -121,9 +124,10 @@ func (r *Run) deriveFields() {
 	r.HasAudio = r.track(media.Audio) != nil
 }
 
-// overhang returns how much later a chunk's last frame is presented than it is decoded, which
-// extends the run. A download starts the next run after that. Only H.265 counts: H.264 runs end
-// with repeated frames that cover the difference, and other codecs have no composition offsets.
+// overhang returns the time between decoding and presenting a chunk's last frame. That time extends
+// the run, so a download starts the next run correspondingly later. The result is 0 except for
+// H.265. H.264 runs end with repeated frames that cover the delay, and other codecs have no
+// composition offsets.
 func (r *Run) overhang(f *fragment) time.Duration {
 	v := r.track(media.Video)
 	if v == nil || f.track != v.ID || !strings.Contains(r.Codecs, "hvc1") {
@@ -132,7 +136,8 @@ func (r *Run) overhang(f *fragment) time.Duration {
 	return media.Ticks(int64(max(0, f.sample(f.samples-1).offset)), v.Timescale)
 }
 
-// UsesTS reports whether replays list the run's segments as MPEG-TS.
+// UsesTS reports whether replay playlists offer the run's segments as MPEG-TS instead of MP4. That
+// is the case for MP3 without video.
 func (r *Run) UsesTS() bool { return len(r.Tracks) == 1 && m3u8.UsesTS(r.Rendition, r.Codecs) }
 
 // track returns the first track of kind k, or nil.

@@ -14,8 +14,8 @@ type scanner struct {
 // scannedChunk is a chunk's parsed header.
 type scannedChunk struct {
 	fragment       // valid until the next chunk is read
-	moof     int64 // size of the moof
-	size     int64 // of moof and mdat
+	moof     int64 // size of the moof box in bytes
+	size     int64 // size of the moof and mdat boxes together
 }
 
 // readChunkHeader reads the header of the chunk at the given offset. The chunk must end at or

@@ -27,7 +27,8 @@ type Section struct {
 	To   Position `json:"to,omitzero"`   // the segment after the last; zero for the end
 	// Format, if set, leaves out the runs with other codecs.
 	Format Format `json:"format,omitzero"`
-	// Modified is when the section was chosen, in Unix milliseconds. It differs for each choice.
+	// Modified is when the section was chosen, in Unix milliseconds. It changes with every trim, so
+	// it also serves as a version.
 	Modified int64 `json:"modified,omitempty"`
 }
 
@@ -39,6 +40,7 @@ func (s Section) Contains(p Position) bool {
 // segmentRange returns the positions [from, to) of the segments that the section includes, within a
 // run of n segments.
 func (s Section) segmentRange(run *Run, n int) (from, to int) {
+	// This function counts the run's segments that come before p.
 	before := func(p Position) int {
 		switch c := run.Epoch.Compare(p.Epoch); {
 		case c < 0:
@@ -57,7 +59,8 @@ func (s Section) segmentRange(run *Run, n int) (from, to int) {
 // Section returns a read-only view that behaves like a recording of only the selected segments.
 // Nothing is copied, and no method of the view returns other media.
 //
-// A run that is cut gets a new name, because its bytes are cached by name.
+// A run that is only partly included gets a new name, because caches identify a run's bytes by its
+// name.
 func (r *Recording) Section(s Section) (*Recording, error) {
 	if s == (Section{}) {
 		return r, nil
@@ -72,7 +75,7 @@ func (r *Recording) Section(s Section) (*Recording, error) {
 			}
 			run, ok, err := r.cutRun(run, s)
 			if errors.Is(err, ErrDamaged) {
-				continue // the rest can be played
+				continue // skip the damaged run; the other runs can still be played
 			} else if err != nil {
 				return nil, fmt.Errorf("trim recording: %w", err)
 			}
@@ -115,7 +118,8 @@ func (r *Recording) cutRun(run Run, s Section) (_ Run, ok bool, err error) {
 	return run, true, nil
 }
 
-// Whole returns the recording that r is a section of, or r itself.
+// Whole returns the recording from which the section r was taken. If r is not a section, it returns
+// r.
 func (r *Recording) Whole() *Recording { return cmp.Or(r.parent, r) }
 
 // Version returns a suffix for cache keys and entity tags that distinguishes the sections of one
@@ -130,7 +134,7 @@ func (r *Recording) Version() string {
 // CutPoint is a segment boundary of the main rendition.
 type CutPoint struct {
 	Position
-	Time     time.Duration // in the MP4
+	Time     time.Duration // playback time in the MP4 download
 	Keyframe bool          // a section can start here
 }
 

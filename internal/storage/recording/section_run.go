@@ -8,16 +8,17 @@ import (
 	"shoal/internal/media"
 )
 
-// runCut describes a run that a section includes only in part: the range of the recorded run's
-// segments that remains.
+// runCut is the range of a recorded run's segments that a Section includes. It exists only for a
+// run that is partly included or retimed.
 type runCut struct {
 	source  Run   // the recorded run
-	skip, n int   // number of segments before the range, and in it
-	first   entry // of the range, as recorded
-	size    int64 // of the n segments, in bytes
+	skip, n int   // number of segments before the range, and number within the range
+	first   entry // first entry of the range, as recorded
+	size    int64 // total size of the range's segments in bytes
 }
 
-// parse reads the entry at position i of the cut run, as if the run had been recorded that way.
+// parse decodes the entry at position i of the range. It adjusts the offset and the running totals
+// as if the recorded run had started with the range.
 func (c *runCut) parse(b []byte, i int) (entry, error) {
 	e, err := parseEntry(b, c.skip+i, &c.source)
 	if err != nil || c.skip == 0 {

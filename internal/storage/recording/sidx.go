@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// maxReferences is the capacity of a sidx box: 36 hours of 2 s segments. The format allows nested
-// sidx boxes, but ffmpeg rejects them, so in longer recordings each reference covers several
-// segments.
+// maxReferences is the maximum number of references in a sidx box, which is enough for 36 hours of
+// 2 s segments. In longer recordings, each reference covers several segments. The format also
+// allows nested sidx boxes, but ffmpeg rejects them.
 const maxReferences = 65535
 
 // sidx is one track's segment index (ISO/IEC 14496-12, section 8.16.3), with which a player seeks
@@ -31,8 +31,9 @@ const (
 // size returns the length of the box in bytes.
 func (s *sidx) size() int64 { return sidxHeaderSize + int64(s.references)*sidxReferenceSize }
 
-// planSidx groups the segments into about limit references or fewer, assigns each piece its range,
-// and returns a sidx for each track. A reference never spans two pieces.
+// planSidx returns a sidx for each track, and assigns each piece its range of references. It groups
+// the segments so that the number of references stays within about the given limit. A reference
+// never spans two pieces.
 func planSidx(pieces []downloadPiece, tracks []*outTrack, limit int) []sidx {
 	total := int64(0)
 	for i := range pieces {

@@ -9,9 +9,9 @@ import (
 
 // Summary is the description of a recording that the catalog stores.
 type Summary struct {
-	Duration           time.Duration // of the main rendition
-	Bytes              int64         // of all files
-	Width, Height      int           // of the tallest run; 0 without video
+	Duration           time.Duration // duration of the main rendition
+	Bytes              int64         // total size of all files
+	Width, Height      int           // highest resolution among the runs; 0 without video
 	Rate               int           // frames per second, rounded; 0 if unknown
 	HasVideo, HasAudio bool
 }

@@ -10,10 +10,10 @@ import (
 	"shoal/internal/media"
 )
 
-// TrimOldest deletes a rendition's oldest runs, as long as the remaining runs are longer than the
-// duration to keep. It is for recordings that exist only for rewinding (DVR), and returns the
-// number of bytes freed. It does not compare the dates of different runs, because the clock may
-// have been stepped between them.
+// TrimOldest deletes a rendition's oldest runs, as long as the remaining runs last longer than
+// minDuration. It returns the number of bytes freed, and is meant for recordings that exist only
+// for rewinding (DVR). It does not compare the dates of different runs, because the clock may have
+// been stepped between them.
 func TrimOldest(dir string, id media.RenditionID, minDuration time.Duration) (int64, error) {
 	r, err := Open(dir)
 	if err != nil {
@@ -42,7 +42,7 @@ func TrimOldest(dir string, id media.RenditionID, minDuration time.Duration) (in
 	return freed, nil
 }
 
-// runDuration is the time that a run covers, or 0 if it is empty or unreadable.
+// runDuration returns a run's duration, or 0 if the run is empty or unreadable.
 func (r *Recording) runDuration(run Run) time.Duration {
 	x, err := openIndex(r.dir, &run)
 	if err != nil {

@@ -16,21 +16,22 @@ import (
 // ErrOrder means that a segment does not follow the previous one.
 var ErrOrder = errors.New("segment out of order")
 
-// Writer writes one run. It is not safe for concurrent use. After Flush or EndSegment fails, the
-// caller can retry it or call Rollback.
+// Writer writes one run. The "open segment" is the segment that is currently receiving parts. A
+// Writer is not safe for concurrent use. After Flush or EndSegment fails, the caller can retry it
+// or call Rollback.
 type Writer struct {
 	run   Run
 	media *os.File
 	index *os.File
 
-	end    int64  // end of the media written so far
+	end    int64  // file offset at which the written media ends
 	n      int    // number of entries written
 	last   *entry // the last entry written, or nil
 	dirty  bool   // written to since the last Sync
 	buffer []byte // for encoding entries
 
 	openEntry     entry     // the open segment; only Size, counts, minDTS and maxEnd are set
-	hash          hash.Hash // of the open segment so far
+	hash          hash.Hash // SHA-256 state of the open segment
 	segmentErr    error     // why the open segment cannot be recorded
 	batch         [][]byte  // chunks that have not been written yet
 	bufferedBytes int64     // total size of batch
@@ -64,8 +65,8 @@ func Create(dir string, run Run, init []byte) (*Writer, error) {
 	return w, nil
 }
 
-// create creates the run's files, with a piece number above those of all existing runs, so that the
-// number of a trimmed run is never reused.
+// create creates the run's files. The piece number is higher than that of any existing run with the
+// same init segment, so that the name of a run deleted by TrimOldest is never reused.
 func (w *Writer) create(dir string) error {
 	names, err := listRuns(dir)
 	if err != nil {
@@ -214,8 +215,8 @@ func (w *Writer) dropBuffered() {
 }
 
 // EndSegment completes the open segment: it flushes the media and then writes the index entry. It
-// returns ErrOrder if s is not segment NextNumber or not all of its parts were added. It also fails
-// if the chunks are not in segmenter/cmaf's format or there are too many.
+// returns ErrOrder if s.Number is not NextNumber, or if some parts of s were not added. It also
+// fails if the segment has too many chunks, or if a chunk is not in the format of segmenter/cmaf.
 func (w *Writer) EndSegment(s *media.Segment) error {
 	if s.Number != w.NextNumber() || int64(s.Size) != w.openEntry.Size {
 		return fmt.Errorf("record segment %d (%d bytes): expected segment %d (%d bytes): %w", s.Number, s.Size, w.NextNumber(), w.openEntry.Size, ErrOrder)

@@ -16,19 +16,26 @@ import (
 	"shoal/internal/storage/objects"
 )
 
-// Archive is the holder name of the S3 bucket's replicas. No node has this ID.
+// Archive identifies the S3 bucket wherever a node ID is expected, such as in Replica.Node. No node
+// has this ID. In this package, "archive" always means the bucket.
 const Archive = "s3"
 
 // Bucket is an object store for recordings, such as objects.Bucket. Errors for missing objects must
 // wrap fs.ErrNotExist.
 type Bucket interface {
+	// Check verifies that the bucket is reachable with the configured credentials.
 	Check(ctx context.Context) error
-	// Put resumes an interrupted upload of the same bytes.
+	// Put uploads an object. It resumes an interrupted upload of the same bytes.
 	Put(ctx context.Context, name string, from io.ReaderAt, size int64, throttle func(ctx context.Context, n int) error) error
+	// PutBytes uploads a small object.
 	PutBytes(ctx context.Context, name string, data []byte) error
+	// Get reads a byte range of an object.
 	Get(ctx context.Context, name string, offset, size int64) ([]byte, error)
+	// Read reads a whole object of at most limit bytes.
 	Read(ctx context.Context, name string, limit int64) ([]byte, error)
+	// List calls the function for every object whose name starts with prefix.
 	List(ctx context.Context, prefix string, each func(name string, size int64) error) error
+	// Remove deletes all objects whose names start with prefix.
 	Remove(ctx context.Context, prefix string) error
 }
 
@@ -56,8 +63,8 @@ var thumbnailSizes = [...]blob.PosterSize{blob.Preview, blob.Thumbnail}
 // errBackingOff means that requests are backing off after a recent failure.
 var errBackingOff = errors.New("S3 bucket temporarily unavailable")
 
-// thumbnailQueueSize is the size of the thumbnail upload queue. The next audit finds the thumbnails
-// that did not fit into the queue.
+// thumbnailQueueSize is the size of the thumbnail upload queue. The next audit (see Manager.audit)
+// finds the thumbnails that did not fit into the queue.
 const thumbnailQueueSize = 256
 
 // archive holds the S3 bucket and this node's state for uploading to it and reading from it. It is
@@ -75,12 +82,12 @@ type archive struct {
 	ctx            context.Context
 	cancel         context.CancelFunc
 
-	// These belong to RunArchive.
+	// Only RunArchive's goroutine uses these fields.
 	checked           bool            // Bucket.Check has succeeded
-	lastAudit         time.Time       // zero while another node maintains the bucket
+	lastAudit         time.Time       // zero while another node is responsible for audits and deletions
 	deletedUpTo       int64           // deletions are done up to this time, in Unix milliseconds
-	deletedAtCursor   map[string]bool // deletions that were already processed at deletedUpTo
-	deletionsIndex    uint64          // the state's index when deletions were last applied
+	deletedAtCursor   map[string]bool // finished deletions that a query from deletedUpTo may return again
+	deletionsIndex    uint64          // the Raft index when deletions were last applied
 	lastPass          passInputs
 	retries           map[string]retryState
 	pendingThumbnails map[thumbnail]bool

@@ -23,8 +23,9 @@ const (
 
 func (op operation) String() string { return [...]string{"read", "upload", "delete"}[op] }
 
-// maxRejectedDelay bounds the delay between uploads that the server rejects. It is long because
-// some servers check their quota only after receiving the whole recording.
+// maxRejectedDelay is the maximum backoff after the server has rejected an upload. It is long
+// because each attempt is costly: some servers check their quota only after receiving the whole
+// recording.
 const maxRejectedDelay = 6 * time.Hour
 
 // probeName is the temporary object that confirmRecovery writes.
@@ -37,8 +38,9 @@ type backoff struct {
 	rejected bool // the server is reachable, but refuses uploads
 }
 
-// do runs a request and records its result, or returns errBackingOff if op is backing off. Success
-// clears only a read failure; confirmRecovery clears write and delete failures.
+// do runs a request and records its result, or returns errBackingOff if op is backing off. A
+// successful request resets only the backoff for reads. Only confirmRecovery resets the backoff for
+// writes and deletions.
 func (a *archive) do(ctx context.Context, op operation, f func(context.Context) error) error {
 	if a.backingOff(op) {
 		return errBackingOff
@@ -75,6 +77,7 @@ func (a *archive) confirmRecovery(ctx context.Context) error {
 	return nil
 }
 
+// markWorking resets the backoff of op, and logs the recovery once all operations work again.
 func (a *archive) markWorking(op operation) {
 	a.mu.Lock()
 	failed := a.backoff[op].delay > 0
@@ -89,7 +92,8 @@ func (a *archive) markWorking(op operation) {
 	}
 }
 
-// markFailed doubles the delay of op. It logs the first failure and any change in its kind.
+// markFailed doubles the backoff delay of op. It logs the first failure, and logs again if the
+// server changes between being unreachable and rejecting uploads.
 func (a *archive) markFailed(op operation, err error) {
 	rejected := op == opWrite &&
 		(errors.Is(err, objects.ErrFull) || errors.Is(err, objects.ErrDenied) || errors.Is(err, objects.ErrDamaged))

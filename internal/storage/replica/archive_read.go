@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// maxOpenRecordings is the number of bucket recordings that can be open at once. Their indexes
-	// are cached on disk, at about 100 KB per hour.
+	// maxOpenRecordings is the maximum number of recordings in the bucket that are open at once.
+	// Their indexes are cached on disk, at about 100 KB per hour.
 	maxOpenRecordings = 32
 	// maxBlocks is the number of blocks cached in memory for viewers to share. maxBlockReads limits
 	// concurrent block downloads.
@@ -34,10 +34,10 @@ const (
 // ErrUnreachable means that a recording is available only from the bucket, which is not responding.
 var ErrUnreachable = errors.New("the S3 bucket that stores the recording is unreachable")
 
-// Open opens a recording for reading. It normally uses the local replica. If the bucket has a
-// complete replica and no reachable node does, it uses the bucket's replica and downloads the media
-// on demand. It returns blob.ErrNotFound if neither has the recording, and ErrUnreachable if the
-// bucket does not respond.
+// Open opens a recording for reading. It normally uses the local replica. If the only reachable
+// complete replica is in the bucket, Open uses that replica and downloads the media on demand. It
+// returns blob.ErrNotFound if neither this node nor the bucket has the recording, and
+// ErrUnreachable if the bucket does not respond.
 func (c *Manager) Open(session string) (*recording.Recording, error) {
 	at, ok := c.onlyInBucket(session)
 	if !ok {
@@ -56,8 +56,8 @@ func (c *Manager) Open(session string) (*recording.Recording, error) {
 	return nil, fmt.Errorf("%w: %w", ErrUnreachable, err)
 }
 
-// onlyInBucket reports whether the bucket has a complete replica and no reachable node does. The
-// returned time identifies the version of the bucket's replica.
+// onlyInBucket reports whether the only reachable complete replica is in the bucket. The returned
+// time identifies the version of the bucket's replica.
 func (c *Manager) onlyInBucket(session string) (version time.Time, ok bool) {
 	if c.archive == nil {
 		return version, false
@@ -70,7 +70,7 @@ func (c *Manager) onlyInBucket(session string) (version time.Time, ok bool) {
 		case o.Node == c.self:
 			if _, err := c.store.Open(session); err == nil {
 				return version, false
-			} // otherwise its files are gone, and Run has not noticed yet
+			} // otherwise the local files are gone, and Run has not noticed yet
 		case c.network.Alive(o.Node):
 			return version, false
 		}
@@ -84,13 +84,14 @@ type bucketRecording struct {
 	session  string
 	at       time.Time     // Replica.At of the replica that was opened
 	ready    chan struct{} // closed once the fields below are set
-	failedAt time.Time     // when opening failed; zero if it did not
+	failedAt time.Time     // when opening failed; zero after a success
 	err      error
 	manifest *manifest
 	rec      *recording.Recording
 }
 
-// open opens a recording in the bucket. Concurrent callers share one attempt.
+// open opens a recording in the bucket. The time argument is the current Replica.At; a cached
+// recording with another time is opened again. Concurrent callers share one attempt.
 func (a *archive) open(session string, at time.Time) (*recording.Recording, error) {
 	a.mu.Lock()
 	f, cached := a.opened.Get(session)
@@ -107,7 +108,7 @@ func (a *archive) open(session string, at time.Time) (*recording.Recording, erro
 	}
 	a.mu.Unlock()
 	if evicted != "" {
-		_ = os.RemoveAll(filepath.Join(a.indexDir, evicted)) // reads in progress on it end early
+		_ = os.RemoveAll(filepath.Join(a.indexDir, evicted)) // this interrupts running reads of the evicted recording
 	}
 	if mustLoad {
 		ctx, cancel := context.WithTimeout(a.ctx, bucketOpenTimeout)

@@ -16,14 +16,14 @@ import (
 	"shoal/internal/storage/blob"
 )
 
-// auditInterval is the interval at which the bucket is listed and compared with the state. That
-// takes one request per thousand objects.
+// auditInterval is the interval at which the bucket is listed and compared with the replicated
+// state. An audit takes one request per thousand objects.
 const auditInterval = 24 * time.Hour
 
 // RunArchive maintains the bucket's replicas until ctx ends. It uploads the complete local
-// recordings that are assigned to this node. On one node of the cluster it also deletes removed
-// recordings. It is separate from Run, so that a slow bucket does not delay replication between
-// nodes.
+// recordings that are assigned to this node. One node of the cluster also audits the bucket and
+// removes deleted recordings from it. It is separate from Run, so that a slow bucket does not delay
+// replication between nodes.
 func (c *Manager) RunArchive(ctx context.Context) error {
 	a := c.archive
 	if a == nil {
@@ -68,6 +68,7 @@ func (c *Manager) archivePass(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	// Only the first-ranked node audits the bucket and applies deletions.
 	if len(nodes) == 0 || rendezvous.Rank(Archive, nodes)[0] != c.self {
 		a.lastAudit = time.Time{}
 	} else if a.lastAudit.IsZero() || c.now().Sub(a.lastAudit) >= auditInterval {
@@ -102,7 +103,7 @@ func (c *Manager) eligibleNodes(ctx context.Context) (ids []string, err error) {
 }
 
 // applyBucketDeletions removes the objects of all recordings and videos that were deleted since the
-// last call. It does nothing unless this node maintains the bucket.
+// last call. It does nothing unless this node is responsible for the bucket's audits and deletions.
 func (c *Manager) applyBucketDeletions(ctx context.Context) error {
 	a := c.archive
 	index := c.state.Index()
@@ -132,8 +133,8 @@ func (c *Manager) applyBucketDeletions(ctx context.Context) error {
 	return nil
 }
 
-// deleteFromBucket deletes a UUID's objects, unless the catalog still has such a recording or
-// video.
+// deleteFromBucket deletes the objects of the recording or video with the given UUID, unless the
+// catalog still lists that recording or video.
 func (c *Manager) deleteFromBucket(ctx context.Context, uuid string) error {
 	if _, err := c.catalog.Recording(ctx, uuid); errors.Is(err, catalog.ErrNotFound) {
 		if err := c.archive.remove(ctx, recordingPrefix(uuid)); err != nil {
@@ -167,8 +168,8 @@ func (c *Manager) uploadThumbnails(ctx context.Context) error {
 	return nil
 }
 
-// uploadDue uploads the recordings that are assigned to this node. An unreadable recording backs
-// off, and a bucket failure ends the pass.
+// uploadDue uploads the recordings that are assigned to this node. If a local recording cannot be
+// read, it is skipped and retried later. A failure of the bucket ends the pass.
 func (c *Manager) uploadDue(ctx context.Context, nodes []string) error {
 	a := c.archive
 	inputs := passInputs{index: c.state.Index(), nodes: strings.Join(nodes, " "), at: c.now()}
@@ -185,7 +186,8 @@ func (c *Manager) uploadDue(ctx context.Context, nodes []string) error {
 	if a.backingOff(opWrite) {
 		return nil
 	}
-	// A recording that does not fit must not hold up smaller ones.
+	// Try recently rejected recordings last, so that a recording too large for the bucket does not
+	// hold up smaller recordings.
 	slices.SortStableFunc(sessions, func(x, y string) int { return a.rejectedAt[x].Compare(a.rejectedAt[y]) })
 	for _, session := range sessions {
 		t := a.retries[session]
@@ -273,10 +275,10 @@ func (c *Manager) shouldUpload(session string, replicas []Replica, nodes []strin
 	return !archived.Complete || newest.At.After(archived.At) && newest.Bytes != archived.Bytes
 }
 
-// audit lists the bucket and compares it with the state. It unregisters missing or incomplete
-// replicas so that they are uploaded again, applies deletions that were missed, and queues missing
-// thumbnails. It keeps objects that the state does not mention, because a catalog restored from a
-// backup may lack recordings that are still wanted.
+// audit lists the bucket and compares it with the replicated state. It unregisters missing or
+// incomplete replicas so that they are uploaded again, applies deletions that were missed, and
+// queues missing thumbnails. It keeps objects that the state does not mention, because a catalog
+// restored from a backup may lack recordings that are still wanted.
 func (c *Manager) audit(ctx context.Context) error {
 	a := c.archive
 	_, latest, err := c.deletedSince(ctx, 0)
@@ -335,7 +337,8 @@ type bucketUsage struct {
 	hasManifest bool
 }
 
-// reconcileBucket reconciles the bucket's registered replicas with its listing.
+// reconcileBucket compares the bucket's registered replicas with the objects that the bucket
+// actually stores. It handles damaged replicas and removes the objects of deleted recordings.
 func (c *Manager) reconcileBucket(ctx context.Context, stored map[string]*bucketUsage) error {
 	registered := map[string]int64{}
 	err := c.eachReplica(ctx, func(o Replica) { registered[o.Session] = o.Bytes }, `WHERE node = ? ORDER BY session`, Archive)
@@ -362,7 +365,7 @@ func (c *Manager) reconcileBucket(ctx context.Context, stored map[string]*bucket
 }
 
 // markDamaged causes a damaged replica in the bucket to be uploaded again. If no node has a
-// complete replica, it keeps what is left and logs an error.
+// complete replica, it keeps the remaining objects and logs an error.
 func (c *Manager) markDamaged(ctx context.Context, session string) error {
 	all, err := c.replicasOf(ctx, session)
 	if err != nil {
@@ -382,7 +385,8 @@ func (c *Manager) markDamaged(ctx context.Context, session string) error {
 	return nil
 }
 
-// purgeIfDeleted deletes a UUID's objects if it has a tombstone.
+// purgeIfDeleted deletes the objects of a recording or video if the replicated state has a
+// tombstone (a deletion record) for its UUID.
 func (c *Manager) purgeIfDeleted(ctx context.Context, uuid string) error {
 	deleted, err := c.isDeleted(ctx, uuid)
 	if err != nil || !deleted {
@@ -391,7 +395,8 @@ func (c *Manager) purgeIfDeleted(ctx context.Context, uuid string) error {
 	return c.deleteFromBucket(ctx, uuid)
 }
 
-// queueMissingThumbnails queues the replays' thumbnails that the bucket lacks.
+// queueMissingThumbnails queues the replays' thumbnails that the bucket lacks. The map holds the
+// newest thumbnail version in the bucket, by video.
 func (c *Manager) queueMissingThumbnails(ctx context.Context, thumbnails map[string]int64) error {
 	for after := ""; ; {
 		batch, err := c.catalog.Recordings(ctx, after, batchSize)
@@ -412,7 +417,7 @@ func (c *Manager) queueMissingThumbnails(ctx context.Context, thumbnails map[str
 				continue
 			}
 			for _, size := range thumbnailSizes {
-				// fetches it from another node if necessary
+				// Poster fetches the thumbnail from another node if necessary.
 				if _, err := c.Poster(v.UUID, v.Poster, size); err == nil {
 					c.archive.pendingThumbnails[thumbnail{v.UUID, v.Poster, ""}] = true
 				}

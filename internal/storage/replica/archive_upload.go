@@ -70,9 +70,9 @@ func (c *Manager) uploadRecording(ctx context.Context, session string) error {
 	return nil
 }
 
-// loadManifest returns the bucket's manifest. If the bucket has segments that this node lacks,
-// loadManifest marks the local replica as incomplete and fails, so that the local replica is
-// completed from the bucket before any object in the bucket is replaced.
+// loadManifest returns the recording's manifest from the bucket. If the bucket has segments that
+// this node lacks, loadManifest marks the local replica as incomplete and fails. The local replica
+// is then completed from the bucket before any object in the bucket is replaced.
 func (c *Manager) loadManifest(ctx context.Context, session string, local []recording.Listing) (*manifest, error) {
 	s := &bucketSource{ctx: ctx, archive: c.archive}
 	remote, err := s.listings(session, local)
@@ -159,8 +159,8 @@ func (c *Manager) putRun(ctx context.Context, session string, o runOutline, l *r
 	return &r, c.archive.put(ctx, indexObject(session, o.Run), index)
 }
 
-// putMedia uploads a run's media, unless the bucket still has it from an earlier attempt that
-// failed at a later step.
+// putMedia uploads a run's media, unless an earlier attempt already uploaded it and failed only
+// afterwards.
 func (a *archive) putMedia(ctx context.Context, name string, o runOutline, from io.ReaderAt, size int64, throttle func(context.Context, int) error) error {
 	if a.uploaded[name] == o {
 		found := false
@@ -179,8 +179,8 @@ func (a *archive) putMedia(ctx context.Context, name string, o runOutline, from 
 	return err
 }
 
-// uploadThumbnail uploads the sizes of a thumbnail that the bucket lacks, and deletes all but its
-// two newest versions.
+// uploadThumbnail uploads the sizes of a thumbnail that the bucket lacks, and deletes all but the
+// two newest versions of the video's thumbnail.
 func (c *Manager) uploadThumbnail(ctx context.Context, p thumbnail) error {
 	if deleted, err := c.isDeleted(ctx, p.video); deleted || err != nil {
 		return err

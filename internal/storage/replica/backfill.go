@@ -13,7 +13,8 @@ import (
 // backfillTimeout is the time limit for one call to Catch. The next call resumes the transfer.
 const backfillTimeout = time.Hour
 
-// errNoLocalData means that the local recording has no segments to prepend to yet.
+// errNoLocalData means that the local recording has no segments yet, so the end of the missing
+// range is unknown.
 var errNoLocalData = errors.New("no local data for the recording yet")
 
 // Catch backfills the start of a running recording that this node joined late. The last argument is
@@ -102,8 +103,8 @@ func firstSegmentFrom(local []recording.Listing, before uint64) (first uint64, o
 	return first, ok
 }
 
-// piecesBefore returns the missing pieces that end before segment limit, with no cuts to existing
-// runs.
+// piecesBefore plans a merge that only adds the missing pieces before the given segment number. The
+// merge never truncates existing runs.
 func piecesBefore(local, remote []recording.Listing, limit uint64) recording.Merge {
 	m := recording.PlanMerge(local, remote)
 	var pieces []recording.Piece

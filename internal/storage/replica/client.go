@@ -20,11 +20,11 @@ type peer struct {
 	node   string
 	conn   net.Conn
 	reader *bufio.Reader
-	stop   func() bool // stops closing conn when the context ends
+	stop   func() bool // cancels the callback that closes conn when the context ends
 	buf    []byte
 }
 
-// dial opens a stream to node, which is closed when ctx ends.
+// dial opens a stream to a node. The stream is closed when ctx ends.
 func (c *Manager) dial(ctx context.Context, node string) (*peer, error) {
 	dialCtx, done := context.WithTimeout(ctx, openTimeout)
 	defer done()
@@ -51,7 +51,7 @@ func (p *peer) request(r request, limit int64, consume func([]byte) error) error
 	return nil
 }
 
-// exchange is request without the node's name in errors.
+// exchange implements the request method, which only adds the node's name to errors.
 func (p *peer) exchange(r request, limit int64, consume func([]byte) error) error {
 	if err := p.conn.SetDeadline(time.Now().Add(stallTimeout)); err != nil {
 		return err

@@ -10,7 +10,7 @@ import (
 	"shoal/cluster/state"
 )
 
-// Refusals.
+// Errors with which the replicated state refuses this package's commands.
 var (
 	// ErrGone means that the recording was deleted, so its replica must not be kept.
 	ErrGone = &state.Refusal{Code: "copy_gone", Text: "This recording was deleted."}
@@ -19,8 +19,9 @@ var (
 	ErrNeeded = &state.Refusal{Code: "copy_needed", Text: "This replica cannot be removed because the recording has too few others."}
 )
 
-// tombstoneTTL is how long tombstones are kept for offline nodes. A node that was offline for
-// longer keeps the deleted recordings, and reports them at startup.
+// tombstoneTTL is how long tombstones are kept. A tombstone records that a recording or video was
+// deleted, so that offline nodes can delete their files when they return. A node that was offline
+// for longer keeps the deleted recordings, and reports them at startup.
 const tombstoneTTL = 180 * 24 * time.Hour
 
 // Register adds the package's tables and commands to reg.
@@ -54,7 +55,7 @@ type Replica struct {
 	At       time.Time // cluster time of the last update; strictly increasing
 }
 
-// putReplica registers or updates a replica.
+// putReplica is the Raft command that registers or updates a replica.
 type putReplica struct {
 	Session string `json:"session"`
 	Node    string `json:"node"`
@@ -77,12 +78,13 @@ func (p putReplica) Apply(tx *state.Tx) (any, error) {
 	return nil, err
 }
 
-// dropReplica unregisters a replica.
+// dropReplica is the Raft command that unregisters a replica.
 type dropReplica struct {
 	Session string `json:"session"`
 	Node    string `json:"node"`
-	// Keep lists the holders whose replicas must still be complete. If any of them is not, the
-	// result is ErrNeeded. Keep is empty if this replica is already lost.
+	// Keep lists the holders whose replicas must still be complete. If any of those replicas is
+	// missing or incomplete, the result is ErrNeeded. Keep is empty if this replica is already
+	// lost.
 	Keep []string `json:"keep,omitempty"`
 }
 
@@ -103,8 +105,9 @@ func (d dropReplica) Apply(tx *state.Tx) (any, error) {
 	return nil, err
 }
 
-// putTombstone stores tombstones for deleted recordings or videos' thumbnails, and unregisters
-// their replicas.
+// putTombstone is the Raft command that stores tombstones for deleted recordings and videos. It
+// also unregisters the recordings' replicas and removes expired tombstones. A video's tombstone
+// makes the nodes delete its thumbnails.
 type putTombstone struct {
 	UUIDs []string `json:"uuids"`
 }
@@ -127,7 +130,7 @@ func (f putTombstone) Apply(tx *state.Tx) (any, error) {
 	return nil, nil
 }
 
-// forgetNode unregisters all replicas of a node.
+// forgetNode is the Raft command that unregisters all replicas of a node.
 type forgetNode struct {
 	Node string `json:"node"`
 }
@@ -146,7 +149,7 @@ func hasTombstone(ctx context.Context, q state.Querier, uuid string) (deleted bo
 	return deleted, nil
 }
 
-// isDeleted reports whether a recording or a video's thumbnails have a tombstone.
+// isDeleted reports whether the UUID of a recording or video has a tombstone.
 func (c *Manager) isDeleted(ctx context.Context, uuid string) (bool, error) {
 	return state.Get(ctx, c.state, func(q state.Querier) (bool, error) {
 		return hasTombstone(ctx, q, uuid)
@@ -187,6 +190,7 @@ func (c *Manager) localSessions(ctx context.Context) (all []string, err error) {
 	return all, err
 }
 
+// eachReplica calls visit for each replica that the SQL clause selects.
 func (c *Manager) eachReplica(ctx context.Context, visit func(Replica), where string, args ...any) error {
 	return c.state.Read(ctx, func(q state.Querier) error {
 		return state.Each(ctx, q, "replicas", func(r state.Row) error {

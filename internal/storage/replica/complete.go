@@ -12,9 +12,11 @@ import (
 // ErrIncomplete means that another node may have segments that this node lacks.
 var ErrIncomplete = errors.New("other nodes may have more of the recording")
 
-// OpenComplete is like Open, for a caller that derives new recordings from the result. It returns
-// ErrIncomplete while the recording is Truncated, and while any node is offline, because that node
-// may have recorded segments that it never registered. On a witness it returns blob.ErrNotFound.
+// OpenComplete is like Open, but fails unless the replica is known to be complete. It is meant for
+// callers that derive new recordings from the result. It returns ErrIncomplete while Truncated
+// reports true. It also returns ErrIncomplete while any node is offline, because that node may have
+// recorded segments without registering them. On a witness (a node that stores no media), it
+// returns blob.ErrNotFound.
 func (c *Manager) OpenComplete(ctx context.Context, session string) (*recording.Recording, error) {
 	if _, err := c.allPeers(ctx); err != nil {
 		return nil, err

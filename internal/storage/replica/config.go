@@ -15,8 +15,8 @@ type Config struct {
 	Rate int64 `yaml:"copy_rate"`
 }
 
-// DefaultConfig returns two replicas and 4 MiB/s. That copies an hour at 6 Mbit/s in 11 minutes,
-// using a third of a board's 100 Mbit/s.
+// DefaultConfig returns two replicas and 4 MiB/s. At that rate, an hour of 6 Mbit/s video is copied
+// in 11 minutes, using a third of a 100 Mbit/s link.
 func DefaultConfig() Config { return Config{Copies: 2, Rate: 4 << 20} }
 
 // Validate reports all errors in c.

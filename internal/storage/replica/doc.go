@@ -3,16 +3,18 @@
 // which replica. Each node fetches or removes replicas to reach the configured number.
 //
 // A recording is identified by its session, the UUID of the broadcast or upload. A replica is
-// registered when its broadcast ends, updated when it has been completed from other nodes, and
-// unregistered when it is removed. A running broadcast causes no writes to the state. Missing
-// segments are found by comparing indexes, and are added as further runs (see recording.PlanMerge).
-// A node removes its replica only if enough other replicas are complete and their holders have just
-// confirmed that they contain all of its segments. The last replica is never removed.
+// registered in the replicated state when its broadcast ends. The record is updated when missing
+// segments have been fetched from other nodes, and deleted when the replica is removed. A running
+// broadcast causes no writes to the state. Missing segments are found by comparing indexes, and are
+// added as further runs, the files that make up a recording (see recording.PlanMerge). A node
+// removes its replica only if enough other replicas are complete. Immediately before the removal,
+// it verifies that those replicas contain every local segment. The last replica is never removed.
 //
-// An S3-compatible bucket can be a holder, named "s3". One node uploads each recording, and
-// finishes with a manifest of block checksums. If no node has a recording, any node reads it from
-// the bucket block by block. Once a day, one node compares the bucket with the state.
+// An S3-compatible bucket can be a holder, named "s3". One node uploads each recording, followed by
+// a manifest of block checksums. If no node has a recording, any node reads it from the bucket
+// block by block. Once a day, one node compares the bucket with the state.
 //
-// The caller runs Run and RunArchive on a goroutine each, and the transport calls Handle for each
-// stream. A recording that the state does not mention is never deleted.
+// The caller starts Manager.Run and Manager.RunArchive in separate goroutines, and the cluster's
+// transport calls Manager.Handle for each incoming stream. A recording that the state does not
+// mention is never deleted.
 package replica

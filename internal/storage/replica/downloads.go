@@ -26,8 +26,8 @@ const (
 	maxClip = 16 << 20
 )
 
-// Movies provides the download sizes and sample clips of recordings, wherever they are stored. It
-// is safe for concurrent use.
+// Movies provides the sizes of recordings' MP4 downloads ("movies"), and short clips from which
+// thumbnails are captured. The recordings may be stored on any node. It is safe for concurrent use.
 type Movies struct {
 	manager     *Manager
 	bucketReads *rate.Limiter
@@ -36,13 +36,13 @@ type Movies struct {
 	sizes map[string]cachedSizes // by session
 }
 
-// NewMovies returns a Movies that uses c.
+// NewMovies returns a Movies that reads recordings through the given Manager.
 func NewMovies(c *Manager) *Movies {
 	return &Movies{manager: c, sizes: map[string]cachedSizes{}, bucketReads: rate.NewLimiter(rate.Every(bucketSizeInterval), 1)}
 }
 
-// downloadSize returns the size of a recording's MP4 download: the main rendition, or the
-// audio-only one if there is no video.
+// downloadSize returns the size in bytes of a recording's MP4 download. The download contains the
+// main rendition, or the audio-only rendition if the recording has no video.
 func downloadSize(rec *recording.Recording) (int64, error) {
 	r := media.Main
 	if !rec.Summary().HasVideo && slices.Contains(rec.Renditions(), media.AudioOnly) {
@@ -55,10 +55,10 @@ func downloadSize(rec *recording.Recording) (int64, error) {
 	return m.Size(), nil
 }
 
-// Clip returns an init segment and a media segment from which to capture a thumbnail. It goes a
-// third of the way into the longest replica, and picks the next segment that starts with a
-// keyframe. The segment is nil if the recording has no video. Clip returns blob.ErrNotFound if no
-// reachable node has the recording. Requests to other nodes have timeouts.
+// Clip returns an init segment and a media segment from which to capture a thumbnail. It uses the
+// longest replica, and picks the first keyframe segment after about a third of the recording. The
+// segment is nil if the recording has no video. Clip returns blob.ErrNotFound if no reachable node
+// has the recording. Requests to other nodes have timeouts.
 func (m *Movies) Clip(ctx context.Context, session string) (init, segment []byte, err error) {
 	node, _, ok := m.manager.Best(ctx, session)
 	if !ok {

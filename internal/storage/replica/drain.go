@@ -27,9 +27,10 @@ type Remaining struct {
 	Thumbnails int   // counting each size separately
 }
 
-// Drain waits until every local recording is complete on a reachable, non-draining node or in the
-// bucket, and hands the thumbnails to other nodes. The node must already be marked as draining, so
-// that the others fetch their replicas. If progress is not nil, it is called after each count.
+// Drain prepares this node to leave the cluster. It waits until every local recording is complete
+// in the bucket or on a reachable node that is not draining. It also copies the thumbnails to other
+// nodes. This node must already be marked as draining, so that the other nodes fetch its
+// recordings. If progress is not nil, Drain calls it periodically with the remaining work.
 //
 // Drain waits for recordings that are being written, but ignores finished recordings that belong to
 // no video. It returns ErrAlone if no node can take over, or the context's error.

@@ -25,14 +25,14 @@ type Export struct {
 
 // File is a file of a recording.
 type File struct {
-	Name  string // SESSION/FILE
+	Name  string // path in the form SESSION/FILE
 	Bytes int64
 }
 
 // OfflineError reports recordings whose complete replicas are all unreachable.
 type OfflineError struct {
 	Recordings int
-	Nodes      []string // IDs, or Archive
+	Nodes      []string // the unreachable holders: node IDs, or Archive for the bucket
 }
 
 func (e *OfflineError) Error() string {
@@ -111,8 +111,9 @@ func (c *Manager) export(ctx context.Context, session string, wantDuration time.
 	return best, nil
 }
 
-// possibleHolders lists the registered holders of a recording, the bucket last. Until a complete
-// replica is registered, any media node may have a replica.
+// possibleHolders lists the other holders that may have a recording, with the bucket last. These
+// are normally the registered holders. Until a complete replica is registered, any media node may
+// have a replica.
 func (c *Manager) possibleHolders(session string, members []Node) (ids []string) {
 	replicas := c.cachedReplicas(session)
 	anyComplete := slices.ContainsFunc(replicas, func(o Replica) bool { return o.Complete })
@@ -158,8 +159,9 @@ func filesOf(session string, runs []recording.Listing) (files []File) {
 	return files
 }
 
-// Fetch calls add for each file, with a function that streams its content. It adds nothing if the
-// recording has been deleted meanwhile.
+// Fetch calls the add function for each file of the recording, passing the file's name and a
+// function that writes its contents. If the recording has been deleted meanwhile, Fetch adds no
+// files and returns nil.
 func (e *Export) Fetch(ctx context.Context, add func(name string, write func(io.Writer) error) error) error {
 	src, runs, err := e.manager.openHolder(ctx, e.holder, e.Session)
 	if err != nil {

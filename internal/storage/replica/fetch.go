@@ -12,8 +12,9 @@ import (
 )
 
 const (
-	// fetchTimeSlice is how long a fetch runs before the next pass, so that a large recording does
-	// not delay small recordings and deletions. The fetch then resumes where it stopped.
+	// fetchTimeSlice is how long a fetch may run before it yields to the next reconciliation pass,
+	// so that a large recording does not delay small recordings and deletions. The fetch then
+	// resumes where it stopped.
 	fetchTimeSlice = 20 * time.Second
 	// diskReserve is the disk space that must remain free after a fetch.
 	diskReserve = 64 << 20
@@ -26,16 +27,16 @@ var errTimeSliceUsed = errors.New("replication is incomplete")
 // errNoSpace means that there is not enough disk space for a fetch.
 var errNoSpace = errors.New("not enough disk space for a recording replica: delete videos or add a node")
 
-// holderRuns lists the runs that another holder has of a recording.
+// holderRuns lists the runs in another holder's replica of a recording.
 type holderRuns struct {
 	node string
 	runs []recording.Listing
 }
 
-// syncReplica compares the local replica with others, fetches the missing segments and registers
-// the replica. It queries the holders in s.from, best first. For actionSync, it also queries all
-// other reachable media nodes, which may have unregistered replicas. It returns errTimeSliceUsed if
-// fetchTimeSlice runs out first.
+// syncReplica compares the local replica with other replicas, fetches the missing segments and
+// registers the local replica. It queries the holders in step.sourceNodes, best first. For
+// actionSync, it also queries all other reachable media nodes, which may have unregistered
+// replicas. It returns errTimeSliceUsed if fetchTimeSlice runs out first.
 func (c *Manager) syncReplica(ctx context.Context, input *planInput, s *step) error {
 	if err := c.repairOnce(input.session); err != nil {
 		return err
@@ -113,8 +114,8 @@ func (c *Manager) repairOnce(session string) error {
 
 // queryHolders queries the holders for their runs. It skips holders that do not have the recording.
 // It also skips holders that are still recording, because they register their replicas later. The
-// list starts with the required holders, which have registered replicas. A failed query counts as
-// an error only for a required holder.
+// first requiredCount holders have registered replicas. A failed query counts as an error only for
+// one of those holders.
 func (c *Manager) queryHolders(ctx context.Context, session string, local []recording.Listing, nodes []string, requiredCount int) (all []holderRuns, failed error) {
 	for i, node := range nodes {
 		remote, err := c.queryHolder(ctx, session, local, node)
@@ -128,6 +129,7 @@ func (c *Manager) queryHolders(ctx context.Context, session string, local []reco
 	return all, failed
 }
 
+// queryHolder returns the indexes of one holder's runs. It reuses the local listings that match.
 func (c *Manager) queryHolder(ctx context.Context, session string, local []recording.Listing, node string) ([]recording.Listing, error) {
 	p, err := c.openHolderSource(ctx, node)
 	if err != nil {
@@ -138,7 +140,7 @@ func (c *Manager) queryHolder(ctx context.Context, session string, local []recor
 }
 
 // isRedundant reports whether the local replica is unregistered and enough other replicas contain
-// all of it.
+// all of its segments.
 func (c *Manager) isRedundant(input *planInput, local []recording.Listing, remotes []holderRuns) bool {
 	if len(local) == 0 || input.replicaOn(c.self) != nil {
 		return false
@@ -198,7 +200,8 @@ func (c *Manager) fetchPiece(ctx context.Context, p source, session, dir, stagin
 			break
 		}
 		offset, n := piece.SourceOffset(pw.Received())
-		// Request about a second's worth at a time, so that fetchTimeSlice is kept at any rate.
+		// Request about one second of data at a time, so that even a slow transfer notices the end
+		// of fetchTimeSlice.
 		n = min(n, maxRead, max(maxBlock, c.cfg.Rate))
 		err = p.media(session, piece.From, offset, n, func(b []byte) error {
 			c.metrics.received.Add(float64(len(b)))
@@ -218,11 +221,11 @@ func (c *Manager) fetchPiece(ctx context.Context, p source, session, dir, stagin
 }
 
 // registerReplica registers the local replica if it is new or has changed, and corrects the catalog
-// if the recording is longer than the catalog says. The last argument is the error of the preceding
-// fetch, if any. registerReplica returns that error after it has registered the replica.
+// if the recording is longer than the duration stored there. The last argument is the error of the
+// preceding fetch, if any. registerReplica returns that error after it has registered the replica.
 func (c *Manager) registerReplica(ctx context.Context, input *planInput, local []recording.Listing, remotes []holderRuns, changed bool, fetchErr error) error {
 	own := input.replicaOn(c.self)
-	// a failed query does not make a complete replica incomplete
+	// A replica that was complete stays complete even if a query failed.
 	complete := fetchErr == nil || own != nil && own.Complete
 	for i := range remotes {
 		if m := recording.PlanMerge(local, remotes[i].runs); !m.Empty() {
@@ -271,8 +274,8 @@ func (c *Manager) registerReplica(ctx context.Context, input *planInput, local [
 	return nil
 }
 
-// removeLocal removes the local replica, after checking that each holder in s.keep has all of its
-// segments.
+// removeLocal removes the local replica, after checking that each holder in step.keep has all of
+// its segments.
 func (c *Manager) removeLocal(ctx context.Context, input *planInput, s *step) error {
 	local, err := c.listings(input.session)
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 )
 
 // Fragments yields the segments of a finished recording in order, from whichever node or bucket has
-// it. It reads the given rendition, or the main rendition if the given rendition was not recorded.
-// An error ends the sequence.
+// it. If the requested rendition was not recorded, it reads the main rendition. An error ends the
+// sequence.
 func (c *Manager) Fragments(ctx context.Context, session string, id media.RenditionID) iter.Seq2[recording.Fragment, error] {
 	return func(yield func(recording.Fragment, error) bool) {
 		src, all, err := c.openSource(ctx, session)

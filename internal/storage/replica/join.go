@@ -14,8 +14,9 @@ import (
 var errInProgress = errors.New("recording is in progress")
 
 // Join merges a local source recording into a local destination recording, and then removes the
-// source. It is used for a broadcast that was split in two because one part ran without quorum. It
-// does nothing if the source is empty. After an error, neither recording has lost any segments.
+// source. It is needed when part of a broadcast ran while the cluster had no quorum, and was
+// therefore recorded under a separate session. It does nothing if the source is empty. After an
+// error, neither recording has lost any segments.
 func (c *Manager) Join(ctx context.Context, from, dst string) error {
 	if c.isGrowing(from) || c.isGrowing(dst) {
 		return fmt.Errorf("append recording %s to %s: %w", from, dst, errInProgress)

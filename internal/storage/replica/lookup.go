@@ -16,14 +16,14 @@ import (
 const (
 	// lookupTimeout is the timeout for a lookup during a media request.
 	lookupTimeout = 2 * time.Second
-	// proxyAttempts is the number of nodes to which a request is proxied in turn.
+	// proxyAttempts is the maximum number of nodes that are tried for one request.
 	proxyAttempts = 3
 	// maxCachedLookups is the number of sessions whose replicas are cached, at about 200 bytes
 	// each.
 	maxCachedLookups = 4096
 )
 
-// lookupCache caches replica lookups until the state's index changes.
+// lookupCache caches replica lookups until the replicated state changes.
 type lookupCache struct {
 	mu       sync.Mutex
 	index    uint64
@@ -59,8 +59,8 @@ func (c *Manager) cachedReplicas(session string) []Replica {
 	return all
 }
 
-// Better reports whether another reachable node has a complete replica of a recording while this
-// node does not.
+// Better reports whether another node can serve a recording better than this node. That is the case
+// if a reachable node has a complete replica and this node has no complete replica.
 func (c *Manager) Better(session string) bool {
 	better := false
 	for _, o := range c.cachedReplicas(session) {
@@ -87,6 +87,8 @@ func (c *Manager) Holders(sessions []string) []string {
 	found := map[string]holder{}
 	for _, session := range sessions {
 		replicas := c.cachedReplicas(session)
+		// A running broadcast has no registered replicas. Treat the replica on the best recording
+		// node as complete, so that it sorts first.
 		if len(replicas) == 0 && c.Running != nil {
 			for i, node := range c.Running(session) {
 				replicas = append(replicas, Replica{Session: session, Node: node, Complete: i == 0})
@@ -113,9 +115,9 @@ func (c *Manager) Holders(sessions []string) []string {
 	return ids
 }
 
-// Pass proxies a request to a node that has the sessions' recordings. It returns false, having
-// written nothing, if no node can serve the request or if another node has already proxied the
-// request to this node.
+// Pass proxies a request to a node that has the sessions' recordings. It returns false if no node
+// can serve the request, or if the request was itself proxied from another node. In that case
+// nothing has been written to w.
 func (c *Manager) Pass(w http.ResponseWriter, r *http.Request, sessions []string) bool {
 	if c.forwarder == nil || len(sessions) == 0 {
 		return false
@@ -133,9 +135,9 @@ func (c *Manager) Pass(w http.ResponseWriter, r *http.Request, sessions []string
 	return false
 }
 
-// Best queries all reachable nodes, including this one, and returns the longest replica of a
-// recording, or false if there is none. It is used to end a broadcast whose node has died. It waits
-// for the slowest response, at most 3 s.
+// Best finds the longest replica of a recording, and returns its node and summary. ok is false if
+// no node has the recording. Best queries all reachable nodes, including this node, and waits up to
+// 3 s for their responses. It is used to end a broadcast whose ingest node has failed.
 func (c *Manager) Best(ctx context.Context, session string) (node string, best recording.Summary, ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
@@ -180,7 +182,7 @@ type peerSummary struct {
 	err  error
 }
 
-// summaries asks nodes concurrently what they have of a recording.
+// summaries requests the summary of a recording from the given nodes concurrently.
 func (c *Manager) summaries(ctx context.Context, session string, nodes []string) []peerSummary {
 	all := make([]peerSummary, len(nodes))
 	var wg sync.WaitGroup
@@ -194,7 +196,7 @@ func (c *Manager) summaries(ctx context.Context, session string, nodes []string)
 	return all
 }
 
-// summary asks one node what it has of a recording.
+// summary requests the summary of a recording from one node.
 func (c *Manager) summary(ctx context.Context, node, session string) (recording.Summary, error) {
 	p, err := c.dial(ctx, node)
 	if err != nil {

@@ -26,13 +26,15 @@ const Service = "copy"
 // Node is a member of the cluster.
 type Node struct {
 	ID       string
-	Media    bool // stores recordings, unlike a witness
-	Draining bool
+	Media    bool // the node stores recordings; false for a witness, which only votes
+	Draining bool // the node is handing over its recordings before it leaves the cluster
 }
 
 // Network connects to the other nodes. The cluster's transport implements it.
 type Network interface {
+	// Alive reports whether a node is reachable.
 	Alive(node string) bool
+	// Open opens a stream to a service on a node.
 	Open(ctx context.Context, node, service string) (net.Conn, error)
 }
 
@@ -45,7 +47,8 @@ type Catalog interface {
 	Video(ctx context.Context, ref string) (catalog.Video, error)
 }
 
-// Store holds this node's files; blob.Store implements it.
+// Store holds this node's files; blob.Store implements it and documents its methods. A "poster" is
+// a video's thumbnail.
 type Store interface {
 	Recording(session string) (dir string, err error)
 	Open(session string) (*recording.Recording, error)
@@ -83,8 +86,8 @@ type Options struct {
 	Network   Network
 	Forwarder Forwarder // if nil, requests are not proxied
 	Sections  Sections  // may be nil if nothing is trimmed
-	// Bucket, if set, stores a replica of every recording. Indexes is a cache directory for the
-	// indexes of recordings that are played from it. New empties that directory.
+	// Bucket, if set, stores a replica of every recording. Indexes is a directory that caches the
+	// indexes of recordings played from the bucket. New empties that directory.
 	Bucket  Bucket
 	Indexes string
 	Log     *slog.Logger
@@ -93,7 +96,8 @@ type Options struct {
 
 // Manager maintains this node's share of the replicas. It is safe for concurrent use.
 type Manager struct {
-	// Running, if set before first use, lists the nodes that are recording a running broadcast, best first.
+	// Running lists the nodes that are recording a live broadcast, best first. It is optional, and
+	// must be set before the Manager is used.
 	Running func(session string) []string
 
 	self      string
@@ -116,7 +120,7 @@ type Manager struct {
 	serveSlots chan struct{} // semaphore for requests being served
 	fetchSlots chan struct{} // semaphore for thumbnail fetches
 
-	// These belong to Run.
+	// Only Run's goroutine uses these fields.
 	lastPass             passInputs
 	deletedUpTo          int64                    // deletions are done up to this time, in Unix milliseconds
 	lastAlive            map[string]time.Time     // when each node was last alive
@@ -125,7 +129,7 @@ type Manager struct {
 	repaired             map[string]bool          // recordings repaired since startup
 	failing              bool                     // the last pass failed and was logged
 
-	knownComplete *lru.Cache[string, struct{}] // see lacksSegments
+	knownComplete *lru.Cache[string, struct{}] // cached negative results of lacksSegments
 
 	mu                sync.Mutex
 	retries           map[string]retryState // backoff, by session
@@ -210,8 +214,8 @@ func (c *Manager) RemovePosters(video string) error {
 	return errors.Join(c.store.RemovePosters(video), c.commitTombstone(video))
 }
 
-// commitTombstone commits a tombstone for a session or video, which makes all nodes delete its
-// files.
+// commitTombstone records the deletion of a session or video in the replicated state. All nodes
+// then delete its files. A single node without a bucket needs no tombstone.
 func (c *Manager) commitTombstone(uuid string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), deleteTimeout)
 	defer cancel()

@@ -19,21 +19,22 @@ const blockSize = 1 << 20
 // 5.4 bytes each.
 const maxManifest = 8 << 20
 
-// manifest describes a recording in the bucket. It is uploaded last, and the replica does not exist
-// without it.
+// manifest describes a recording in the bucket. It is uploaded last, and the replica counts as
+// missing until then.
 type manifest struct {
 	Version int           `json:"version"`
 	Session string        `json:"session"`
 	Block   int64         `json:"block"`
 	Runs    []manifestRun `json:"runs"`
-	// Hashes is the recording.HashCache file. Without it, a node reads all media to list the hashes.
+	// Hashes is the contents of the recording.HashCache file. Without it, a node would have to
+	// download all media to compute the segment hashes.
 	Hashes []byte `json:"hashes,omitempty"`
 }
 
 // manifestRun describes one run in a manifest.
 type manifestRun struct {
 	runOutline
-	Bytes int64  `json:"bytes"` // of the media file
+	Bytes int64  `json:"bytes"` // size of the media file
 	Sums  []byte `json:"sums"`  // big-endian CRC-32C of each block
 }
 

@@ -6,6 +6,7 @@ import (
 	"shoal/internal/sys/obs"
 )
 
+// metrics holds the metrics for replication between nodes.
 type metrics struct {
 	received, sent                     prometheus.Counter
 	merged, removed, failed, corrected prometheus.Counter
@@ -26,6 +27,7 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 	return m, f.Err()
 }
 
+// archiveMetrics holds the metrics for the S3 bucket.
 type archiveMetrics struct {
 	working, waiting prometheus.Gauge
 	put, failed      prometheus.Counter

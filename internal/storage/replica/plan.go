@@ -15,10 +15,12 @@ type nodeStatus struct {
 	recentlyAlive bool // alive now or within offlineGrace, so it may just be restarting
 }
 
-// countsTowardTarget reports whether a replica on this node counts toward the target.
+// countsTowardTarget reports whether a replica on this node counts toward the configured number of
+// replicas.
 func (s *nodeStatus) countsTowardTarget() bool { return s.Media && !s.Draining && s.recentlyAlive }
 
-// planInput is one node's knowledge of a recording and its possible holders.
+// planInput holds everything that this node knows about a recording and its possible holders. Its
+// plan method decides whether this node must fetch, complete or remove a replica.
 type planInput struct {
 	self        string
 	targetCount int
@@ -35,14 +37,16 @@ type action uint8
 
 const (
 	actionNone action = iota
-	// actionUnregister: this node has a registered replica but no files.
+	// actionUnregister removes this node's replica from the replicated state, because its files are
+	// missing.
 	actionUnregister
-	// actionSync: compare the local replica with the others, complete it and register it.
+	// actionSync compares the local replica with the other replicas, completes it and registers it.
 	actionSync
-	// actionFetch: there are too few replicas, so create a replica here, unless the nodes in
-	// step.preferredNodes can store it.
+	// actionFetch creates a replica on this node, because there are too few replicas. It is skipped
+	// if enough nodes in step.preferredNodes can store the recording.
 	actionFetch
-	// actionRemove: there are too many replicas, so remove the local one after verifying step.keep.
+	// actionRemove removes the local replica, because there are too many replicas. The replicas in
+	// step.keep are verified first.
 	actionRemove
 )
 
@@ -149,9 +153,10 @@ func (v *planInput) sources() []string {
 	return ids
 }
 
-// hasNewerReplica reports whether a reachable node has a replica that is newer than this node's
-// replica and has not been compared with it yet. A larger replica also counts, because its node may
-// have been offline when this node's replica was registered.
+// hasNewerReplica reports whether the local replica must be compared with the replica of another
+// reachable node. That is the case if the other replica is newer and has not been compared yet. A
+// larger replica also counts, because its node may have been offline when this node's replica was
+// registered.
 func (v *planInput) hasNewerReplica(own *Replica) bool {
 	return slices.ContainsFunc(v.replicas, func(c Replica) bool {
 		n := v.node(c.Node)
@@ -178,7 +183,7 @@ func (v *planInput) planRemoval(s *step) {
 	}
 }
 
-// ranked returns the nodes for which f is true, in order of preference for this recording.
+// ranked returns the nodes that match the predicate, in order of preference for this recording.
 func (v *planInput) ranked(f func(*nodeStatus) bool) []string {
 	var all []string
 	for i := range v.nodes {

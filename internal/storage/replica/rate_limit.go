@@ -23,8 +23,9 @@ func newRateLimiter(bytesPerSecond int64) *rateLimiter {
 
 // wait blocks until the rate allows n more bytes, or returns the context's error.
 func (l *rateLimiter) wait(ctx context.Context, n int) error {
-	// WaitN is unsuitable here. It rejects blocks larger than the burst, and it fails ahead of a
-	// deadline with an error that callers would mistake for a failed transfer.
+	// Limiter.WaitN is unsuitable here. It rejects blocks larger than the burst size. It also fails
+	// early if the wait would pass the context's deadline, and callers would mistake that error for
+	// a failed transfer.
 	var ahead time.Duration
 	for step := l.limiter.Burst(); n > 0; n -= step {
 		ahead = l.limiter.ReserveN(time.Now(), min(n, step)).Delay()

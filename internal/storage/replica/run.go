@@ -15,20 +15,22 @@ import (
 )
 
 const (
-	// pollInterval is the polling interval. A poll is cheap if nothing has changed.
+	// pollInterval is the interval at which Run and RunArchive look for work. A poll is cheap if
+	// nothing has changed.
 	pollInterval = 10 * time.Second
-	// fullPassInterval is the interval between full passes when nothing has changed.
+	// fullPassInterval is the interval at which all recordings are checked even if nothing has
+	// changed. One such check is called a pass.
 	fullPassInterval = time.Minute
-	// offlineGrace is how long a node may be offline before its replicas are replaced. A restart
-	// takes less.
+	// offlineGrace is how long a node may be offline before its replicas are replaced. It is longer
+	// than a restart takes.
 	offlineGrace = time.Minute
 	// replicateDelay is how long a recording may have too few replicas before a new replica is
 	// created. Other nodes that recorded it may be about to register their replicas.
 	replicateDelay = 10 * time.Second
 	// batchSize is the number of recordings read from the catalog at once.
 	batchSize = 500
-	// maxCapacityChecks limits the recordings per pass for which this node checks whether
-	// higher-ranked nodes can take them.
+	// maxCapacityChecks limits the calls of shouldFetch per pass. Each call asks other nodes
+	// whether they have room for a recording.
 	maxCapacityChecks = 16
 )
 
@@ -47,7 +49,7 @@ type retryState struct {
 // passInputs holds the inputs of a pass, so that the next pass can be skipped if they are
 // unchanged.
 type passInputs struct {
-	index uint64 // of the replicated state
+	index uint64 // Raft index of the replicated state
 	nodes string // the members and their liveness, as text
 	local string // the local recordings' sessions, as text
 	at    time.Time
@@ -79,7 +81,7 @@ func (c *Manager) Run(ctx context.Context) error {
 }
 
 // reconcile checks all recordings and takes the necessary steps, but stops when a fetch has run for
-// fetchTimeSlice. more reports whether another pass should follow at once.
+// fetchTimeSlice. The boolean result is true if another pass should follow at once.
 func (c *Manager) reconcile(ctx context.Context) (more bool, err error) {
 	index := c.state.Index()
 	members, err := c.members(ctx)
@@ -269,9 +271,9 @@ func (c *Manager) comparedAt(replicas []Replica) map[string]time.Time {
 	return at
 }
 
-// sweepOrphans handles local recordings that belong to no video. It removes recordings that were
-// deleted or produced no replay. It keeps recordings that the state does not mention, and
-// recordings whose broadcast ended with an error.
+// sweepOrphans handles the given local recordings, which belong to no video. It removes a recording
+// if it was deleted or its broadcast produced no replay. It keeps a recording if the replicated
+// state does not mention it, or if its broadcast ended with an error.
 func (c *Manager) sweepOrphans(ctx context.Context, local map[string]bool) error {
 	registered, err := c.localSessions(ctx)
 	if err != nil {
@@ -294,6 +296,8 @@ func (c *Manager) sweepOrphans(ctx context.Context, local map[string]bool) error
 		if _, err := c.catalog.Recording(ctx, session); !errors.Is(err, catalog.ErrNotFound) {
 			continue
 		}
+		// Only the recordings of videos are registered, so a registered orphan's video has been
+		// deleted.
 		remove := own[session] || !unknown && s.Replay == "" && s.Error == ""
 		if !remove {
 			if remove, err = c.isDeleted(ctx, session); err != nil {
@@ -311,8 +315,8 @@ func (c *Manager) sweepOrphans(ctx context.Context, local map[string]bool) error
 	return c.removeStale(ctx, registered)
 }
 
-// removeStale removes the staging directories and this node's replica records of recordings that
-// belong to no video.
+// removeStale cleans up after recordings that belong to no video. It removes their staging
+// directories and unregisters this node's replicas of them.
 func (c *Manager) removeStale(ctx context.Context, registered []string) error {
 	pending, err := c.store.StagedSessions()
 	if err != nil {
@@ -335,8 +339,8 @@ func (c *Manager) removeStale(ctx context.Context, registered []string) error {
 	return nil
 }
 
-// runSteps takes the steps, ordered by action, urgency and size. It returns early when a fetch has
-// run for fetchTimeSlice.
+// runSteps executes the steps, ordered by action, then by the number of missing replicas, then by
+// size. It returns early when a fetch has run for fetchTimeSlice.
 func (c *Manager) runSteps(ctx context.Context, steps []plannedStep) (more bool, err error) {
 	slices.SortStableFunc(steps, func(a, b plannedStep) int {
 		return cmp.Or(cmp.Compare(a.action, b.action), cmp.Compare(b.missingReplicas, a.missingReplicas), cmp.Compare(a.bytes, b.bytes))
@@ -347,6 +351,8 @@ func (c *Manager) runSteps(ctx context.Context, steps []plannedStep) (more bool,
 			return false, ctx.Err()
 		}
 		t := &steps[i]
+		// If enough nodes rank higher than this node, leave the fetch to them unless they lack
+		// space.
 		if t.action == actionFetch && len(t.preferredNodes) >= t.missingReplicas {
 			if checksLeft--; checksLeft < 0 {
 				continue
@@ -394,6 +400,7 @@ func (c *Manager) shouldFetch(ctx context.Context, t *plannedStep) bool {
 	return capable < t.missingReplicas
 }
 
+// peerCanStore asks a node whether it could store a recording of the given size in bytes.
 func (c *Manager) peerCanStore(ctx context.Context, node, session string, size int64) bool {
 	p, err := c.dial(ctx, node)
 	if err != nil {

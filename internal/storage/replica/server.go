@@ -15,7 +15,7 @@ import (
 )
 
 // maxConcurrentRequests limits concurrent requests from other nodes. Each request uses about 150
-// KB. A small cluster has fewer nodes than this limit.
+// KB. The limit exceeds the number of nodes in a typical cluster.
 const maxConcurrentRequests = 16
 
 // Handle is the transport's handler for Service. It serves requests until the stream ends, and then
@@ -54,7 +54,7 @@ func (c *Manager) serve(conn net.Conn, r *request) error {
 	return c.respond(conn, bytes.NewReader(b), int64(len(b)), err)
 }
 
-// respond sends size bytes of body, or the error code for err if that is not nil.
+// respond sends size bytes of body, or an error code if err is not nil.
 func (c *Manager) respond(conn net.Conn, body io.Reader, size int64, err error) error {
 	a := responseHeader{Size: size}
 	switch {

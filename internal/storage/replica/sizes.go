@@ -9,25 +9,26 @@ import (
 	"shoal/internal/storage/recording"
 )
 
-// bucketSizeInterval limits how often a recording's index is downloaded from S3 only to learn its
-// sizes, because a single feed asks for the sizes of many recordings.
+// bucketSizeInterval is the minimum interval between index downloads from S3 that serve only to
+// compute file sizes. Without this limit, one RSS feed would cause a download for each of its
+// recordings.
 const bucketSizeInterval = 5 * time.Second
 
 // FileSizes holds the lengths in bytes of a recording's MP4 downloads, or zeros if they are unknown.
 type FileSizes struct {
 	Main  int64 `json:"main"`
-	Audio int64 `json:"audio"` // of the audio-only download, if the main one has video
+	Audio int64 `json:"audio"` // size of the audio-only download; 0 unless the main download has video
 	// Qualities are the downloads in other resolutions.
 	Qualities []recording.Quality `json:"qualities,omitempty"`
 	// MP3 reports that the recording has MP3 without video.
 	MP3 bool `json:"mp3,omitempty"`
 }
 
-// cachedSizes is the result of a remote lookup, with the replicas and section for which it is
-// valid.
+// cachedSizes is the result of a remote lookup. It stays valid until the recording's replicas or
+// its section change.
 type cachedSizes struct {
 	FileSizes
-	replicas []Replica // these change when the recording does
+	replicas []Replica // a change to the recording also changes its replicas
 	section  recording.Section
 	at       time.Time
 }
@@ -75,7 +76,7 @@ func (m *Movies) remoteSizes(session string, section recording.Section) FileSize
 		return m.bucketSizes(ctx, session)
 	}
 	holders := m.manager.Holders([]string{session})
-	if len(holders) == 0 && len(m.manager.cachedReplicas(session)) == 0 { // a replay is announced before its replicas are recorded
+	if len(holders) == 0 && len(m.manager.cachedReplicas(session)) == 0 { // a new replay has no registered replicas yet
 		if node, _, ok := m.manager.Best(ctx, session); ok {
 			holders = []string{node}
 		}
@@ -98,7 +99,8 @@ func (m *Movies) bucketSizes(ctx context.Context, session string) FileSizes {
 	if !m.bucketReads.Allow() {
 		return FileSizes{}
 	}
-	// Open is shared with viewers and cannot be canceled. It ends by its own timeout or on shutdown.
+	// Viewers share the attempt to open the recording, so it cannot be canceled. The attempt ends
+	// after bucketOpenTimeout or on shutdown at the latest.
 	result := make(chan FileSizes, 1)
 	go func() {
 		defer close(result)

@@ -36,12 +36,12 @@ func (p *peer) media(session, run string, offset, size int64, consume func([]byt
 	return p.request(request{Type: requestBytes, Session: session, Run: run, Offset: offset, Size: size}, size, consume)
 }
 
-// bucketSource is the bucket as a source.
+// bucketSource implements source for the S3 bucket.
 type bucketSource struct {
 	ctx     context.Context
 	archive *archive
 	cached  *manifest
-	last    struct { // the last block, which a slow fetch consumes in pieces
+	last    struct { // the last downloaded block, because a slow fetch reads it in several calls
 		run  string
 		i    int64
 		data []byte
@@ -80,6 +80,8 @@ func (s *bucketSource) listings(session string, local []recording.Listing) ([]re
 	return all, nil
 }
 
+// listing returns the index of one run in the bucket. It downloads the index only if no local
+// listing has the same outline.
 func (s *bucketSource) listing(session string, r *manifestRun, local []recording.Listing, outlines []runOutline) (recording.Listing, error) {
 	for i := range outlines {
 		if outlines[i] == r.runOutline {

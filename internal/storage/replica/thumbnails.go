@@ -12,16 +12,19 @@ import (
 )
 
 const (
-	// maxThumbnailFetches limits concurrent thumbnail fetches. One list of videos requests dozens.
+	// maxThumbnailFetches limits concurrent thumbnail fetches. A single page of videos requests
+	// dozens of thumbnails.
 	maxThumbnailFetches = 4
 	// thumbnailTimeout is the timeout for fetching a thumbnail while a viewer waits.
 	thumbnailTimeout = 2 * time.Second
-	// missingTTL is how long a failed thumbnail fetch is cached, and maxMissing limits that cache.
+	// missingTTL is how long a failed thumbnail fetch is cached, and maxMissing is the maximum
+	// number of cached failures.
 	missingTTL = 30 * time.Second
 	maxMissing = 1024
 )
 
-// thumbnail identifies one size of one version of a video's thumbnail.
+// thumbnail identifies one size of one version of a video's thumbnail. An empty size stands for all
+// sizes.
 type thumbnail struct {
 	video   string
 	version int64
@@ -43,7 +46,7 @@ func (c *Manager) Poster(video string, version int64, size blob.PosterSize) (str
 	case c.fetchSlots <- struct{}{}:
 		defer func() { <-c.fetchSlots }()
 	default:
-		return "", err // the caller shows a title card for now
+		return "", err // too many fetches; the caller shows a placeholder for now
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), thumbnailTimeout)
 	defer cancel()
@@ -59,8 +62,8 @@ func (c *Manager) Poster(video string, version int64, size blob.PosterSize) (str
 	return c.store.Poster(video, version, size)
 }
 
-// PutPoster stores a thumbnail and replicates it to as many nodes as a recording, because a
-// thumbnail that a user chose cannot be regenerated. A node that does not have the thumbnail
+// PutPoster stores a thumbnail and replicates it. A thumbnail gets as many replicas as a recording,
+// because an uploaded thumbnail cannot be regenerated. A node that does not have the thumbnail
 // fetches it on the first request.
 func (c *Manager) PutPoster(video string, version int64, size blob.PosterSize, jpeg []byte) error {
 	if err := c.store.PutPoster(video, version, size, jpeg); err != nil {
@@ -132,8 +135,9 @@ func (c *Manager) thumbnailsInUse(ctx context.Context) (all []thumbnail, err err
 	return all, nil
 }
 
-// fetchReplayThumbnail fetches the thumbnail of a recording's replay, so that it is stored wherever
-// the recording is. Failures are ignored, because a missing thumbnail is fetched on first request.
+// fetchReplayThumbnail fetches the thumbnail of a recording's replay, so that every node with the
+// recording also has the thumbnail. Failures are ignored, because a missing thumbnail is fetched on
+// first request.
 func (c *Manager) fetchReplayThumbnail(ctx context.Context, session string) {
 	s, err := c.catalog.Session(ctx, session)
 	if err != nil || s.Replay == "" {
@@ -148,7 +152,7 @@ func (c *Manager) fetchReplayThumbnail(ctx context.Context, session string) {
 	}
 }
 
-// shouldFetchThumbnail reports whether no fetch of p has failed within missingTTL.
+// shouldFetchThumbnail reports whether no fetch of the thumbnail has failed within missingTTL.
 func (c *Manager) shouldFetchThumbnail(p thumbnail) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -156,7 +160,8 @@ func (c *Manager) shouldFetchThumbnail(p thumbnail) bool {
 	return !ok || c.now().Sub(at) >= missingTTL
 }
 
-// fetchThumbnail copies a thumbnail from another node or the bucket, and reports whether it did.
+// fetchThumbnail copies a thumbnail from another node or the bucket, and reports whether it
+// succeeded.
 func (c *Manager) fetchThumbnail(ctx context.Context, p thumbnail) bool {
 	if _, ok := c.store.Free(); !ok {
 		return false

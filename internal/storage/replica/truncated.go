@@ -15,9 +15,9 @@ import (
 // durations of complete replicas differ slightly.
 const durationTolerance = 500 * time.Millisecond
 
-// Truncated reports whether this node lacks some or all of a finished recording while the rest may
-// exist elsewhere, as after a failover or a restart. Unlike Better, it also counts nodes that are
-// offline or have not registered their replica yet. It takes up to lookupTimeout.
+// Truncated reports whether this node lacks segments of a finished recording that another node may
+// have. That can happen after a failover or a restart. Unlike Better, it also counts nodes that are
+// offline or have not registered their replica yet. It blocks for up to 2 s (lookupTimeout).
 func (c *Manager) Truncated(session string) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 	defer cancel()
@@ -54,8 +54,9 @@ func (c *Manager) Truncated(session string) bool {
 }
 
 // lacksSegments asks the reachable nodes whether they have segments that the local replica lacks.
-// The given summary describes the local replica. A negative result is cached until the set of nodes
-// or the recording's replicated state changes, as it does when a node registers more segments.
+// The given summary describes the local replica. The last argument is the recording's replicated
+// state as text, which changes when a node registers more segments. A negative result is cached
+// until that text or the set of reachable nodes changes.
 func (c *Manager) lacksSegments(ctx context.Context, session string, actual recording.Summary, state string) (bool, error) {
 	peers, err := c.reachablePeers(ctx)
 	if err != nil {

@@ -21,7 +21,7 @@ const (
 	requestOutline        = "outline" // a runOutline for each of a session's runs, as JSON
 	requestIndex          = "index"   // a run's Listing
 	requestBytes          = "bytes"   // Size bytes of a run's media file, from Offset
-	requestSummary        = "summary" // a session's Summary, as JSON; works while it grows
+	requestSummary        = "summary" // a session's Summary, as JSON, even while it is recorded
 	requestCanStore       = "able"    // whether the node could store a session's recording
 	requestThumbnail      = "picture" // a video's thumbnail
 	requestFetchThumbnail = "take"    // makes the node fetch a video's thumbnail
@@ -31,8 +31,8 @@ const (
 )
 
 const (
-	maxLine  = 4 << 10
-	maxBlock = 64 << 10
+	maxLine  = 4 << 10  // bytes in a request or a response header
+	maxBlock = 64 << 10 // bytes in one block of a response body
 	// maxRuns limits the runs in an outline. An encoder that reconnects every 10 s for a day
 	// creates about 17,000.
 	maxRuns      = 32 << 10
@@ -57,7 +57,8 @@ type request struct {
 	Version    int64  `json:"version,omitempty"`
 	PosterSize string `json:"picture,omitempty"`
 	Growing    bool   `json:"growing,omitempty"` // also return the outline of a growing recording
-	// Section limits the answers that describe a video: its sizes and its clip.
+	// Section is the part of the recording that remains after trimming. It applies to requests for
+	// sizes and clips.
 	Section recording.Section `json:"section,omitzero"`
 }
 
@@ -95,7 +96,8 @@ func (h *responseHeader) err() error {
 	return fmt.Errorf("remote node error: %s", h.Error)
 }
 
-// runOutline identifies a run's contents without its index.
+// runOutline is a short summary of a run. Nodes compare outlines first, and transfer a run's index
+// only if the outlines differ.
 type runOutline struct {
 	Run      string `json:"run"`
 	Segments int    `json:"segments"`

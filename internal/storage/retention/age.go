@@ -43,8 +43,8 @@ func (e *Enforcer) replayAges(ctx context.Context) (map[string]time.Duration, er
 	return ages, nil
 }
 
-// warnUnsaved logs a failure to save the ages. It is not returned, because a full disk must not
-// keep old replays from being deleted.
+// warnUnsaved logs a failure to save the ages. The error is not passed on, because a full disk must
+// not keep old replays from being deleted.
 func (e *Enforcer) warnUnsaved(err error) {
 	if err != nil {
 		e.log.Warn("failed to save the age of replays; they may be kept longer", "error", err)

@@ -9,9 +9,9 @@ import (
 	"shoal/internal/storage/blob"
 )
 
-// continuousAfter is how long a broadcast must last to count as continuous. Only the replays of
-// continuous broadcasts are deleted to free disk space. The replays of a long event are never
-// deleted for that reason.
+// continuousAfter is how long a broadcast must last to count as continuous, like a 24/7 camera.
+// Only the replays of continuous broadcasts are deleted to free disk space. The replays of a long
+// event are never deleted for that reason.
 const continuousAfter = 24 * time.Hour
 
 // RunningRecordings gives an Enforcer access to the broadcasts that are being recorded.
@@ -32,8 +32,9 @@ type RunningRecordings struct {
 	KeepsAllReplays func(ctx context.Context, stream string) (bool, error)
 }
 
-// TrackRunning makes the size limit include running recordings, and lets continuous broadcasts
-// replace their oldest replays when the disk is nearly full. It must be called before Run.
+// TrackRunning makes the size limit include running recordings, and lets the Enforcer delete the
+// oldest replays of continuous broadcasts when the disk is nearly full. It must be called before
+// Run.
 func (e *Enforcer) TrackRunning(r RunningRecordings) { e.running = &r }
 
 // Wake makes Run apply the limits now. It does not block.
@@ -44,9 +45,10 @@ func (e *Enforcer) Wake() {
 	}
 }
 
-// reservedBytes returns how much of the size limit the running recordings need. At a rollover, a
-// long broadcast starts a new replay. A recording that follows a rollover is expected to grow a
-// little larger than the previous recording, so that space is freed in advance.
+// reservedBytes returns how much of the size limit the running recordings need. A long broadcast
+// periodically finishes its replay and starts a new recording, which is called a rollover. The new
+// recording reserves slightly more than the size of the previous recording, so that the space is
+// freed in advance.
 func (e *Enforcer) reservedBytes(ctx context.Context, limits catalog.ReplayLimits) (bytes int64, err error) {
 	if e.running == nil {
 		return 0, nil
@@ -69,8 +71,8 @@ func (e *Enforcer) reservedBytes(ctx context.Context, limits catalog.ReplayLimit
 	return bytes, nil
 }
 
-// FreeDisk deletes the oldest replays of the continuous broadcasts that this node is recording, until
-// the disk has room again.
+// FreeDisk deletes old replays until the disk has room again. It deletes only the replays of
+// continuous broadcasts that this node is recording, oldest first.
 func (e *Enforcer) FreeDisk(ctx context.Context, now time.Time) error {
 	if e.running == nil || shortfall(e.running.Store.Disk()) == 0 {
 		return nil
@@ -105,13 +107,14 @@ func (e *Enforcer) freeDiskOf(ctx context.Context, stream string, now time.Time)
 		reclaimable += e.running.Store.Size(rolled[i].UUID)
 	}
 	if reclaimable <= disk.Reserve {
-		return nil // other files fill the disk, and recording would stay paused
+		return nil // other files fill the disk, so deleting replays would not resume recording
 	}
-	// Count the bytes: some file systems report freed space only later.
+	// Add up the deleted bytes instead of querying the disk again, because some file systems report
+	// freed space only after a delay.
 	for i, missingBytes := 0, shortfall(disk); i < len(rolled) && missingBytes > 0; i++ {
 		size := e.running.Store.Size(rolled[i].UUID)
 		if size == 0 {
-			continue // it is stored on other nodes
+			continue // this replay is stored only on other nodes
 		}
 		missingBytes -= size
 		v, err := e.running.Catalog.Video(ctx, rolled[i].Replay)
@@ -126,8 +129,8 @@ func (e *Enforcer) freeDiskOf(ctx context.Context, stream string, now time.Time)
 }
 
 // deletableSessions lists the sessions whose replays may be deleted for disk space, oldest first. A
-// one-time stream keeps its newest replay, which may be most of an event that ran for just over a
-// day.
+// stream that is not permanent keeps its newest replay. If an event ran for just over a day, that
+// replay may contain most of the event.
 func (e *Enforcer) deletableSessions(ctx context.Context, stream string, now time.Time) ([]catalog.Session, error) {
 	rolled, err := e.running.Catalog.RolledSessions(ctx, stream, continuousAfter, now)
 	if err != nil || len(rolled) == 0 {

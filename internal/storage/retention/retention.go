@@ -16,8 +16,8 @@ import (
 	"shoal/internal/storage/blob"
 )
 
-// checkInterval is the interval at which the limits are checked. That costs two reads if there is
-// nothing to do.
+// checkInterval is the interval at which the limits are checked. A check costs two database reads
+// if there is nothing to delete.
 const checkInterval = time.Minute
 
 // Catalog is the part of the catalog that this package uses.
@@ -44,7 +44,8 @@ type Store interface {
 
 // Enforcer deletes replays that exceed the age limit or the size limit, and unused recordings.
 type Enforcer struct {
-	// Uncommitted, if set before Run, reports whether a broadcast is waiting for quorum.
+	// Uncommitted, if set before Run, reports whether a broadcast is not in the catalog yet because
+	// the cluster had no quorum. The recording of such a broadcast is not an orphan.
 	Uncommitted func(session string) bool
 
 	catalog   Catalog
@@ -109,8 +110,9 @@ func (e *Enforcer) Run(ctx context.Context) error {
 	}
 }
 
-// Sweep deletes the recordings of broadcasts that ended without a replay or an error, which a
-// shutdown can leave behind. It logs recordings that the catalog does not know, and keeps them.
+// Sweep deletes the recordings of broadcasts that ended without an error but produced no replay. A
+// shutdown can leave such recordings behind. It logs recordings that the catalog does not know, and
+// keeps them.
 func (e *Enforcer) Sweep(ctx context.Context) error {
 	var failed error
 	orphans, bytes := 0, int64(0)
@@ -127,6 +129,7 @@ func (e *Enforcer) Sweep(ctx context.Context) error {
 			failed = err
 			return true
 		}
+		// Keep the recording if the broadcast is still running, has a replay, or failed.
 		return s.End.IsZero() || s.Replay != "" || s.Error != ""
 	})
 	if err := errors.Join(err, failed); err != nil {
@@ -146,6 +149,7 @@ func (e *Enforcer) Sweep(ctx context.Context) error {
 	return nil
 }
 
+// remove deletes a recording and reports whether it succeeded. It logs a failure.
 func (e *Enforcer) remove(session string) bool {
 	err := e.store.Remove(session)
 	if err != nil {

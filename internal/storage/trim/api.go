@@ -21,12 +21,14 @@ type Routes struct {
 	Replicas *replica.Manager
 }
 
+// trimChange is the request body that sets a trim.
 type trimChange struct {
 	Start         int64 `json:"start" rule:"min=0,max=31536000000" doc:"Milliseconds into the original. It moves forward to a keyframe."`
 	End           int64 `json:"end" rule:"min=0,max=31536000000" doc:"Milliseconds into the original, or 0 for its end. It moves back to a segment boundary."`
 	KeepThumbnail *bool `json:"keepThumbnail" doc:"By default an uploaded thumbnail is kept, and a captured frame is replaced."`
 }
 
+// trimReply describes a video's current trim and its possible cut points.
 type trimReply struct {
 	Start             int64   `json:"start" doc:"Milliseconds into the original."`
 	End               int64   `json:"end"`
@@ -54,7 +56,8 @@ func (t Routes) Operations() []api.Operation {
 	return all
 }
 
-// proxyToHolder runs a call on a node that has the video's recording.
+// proxyToHolder wraps a handler, so that the request is proxied to another node if this node lacks
+// all or part of the video's recording.
 func (t Routes) proxyToHolder(run func(*api.Call) error) func(*api.Call) error {
 	return func(c *api.Call) error {
 		if len(c.Video.Recordings) != 1 {
@@ -91,6 +94,7 @@ func recordingUnavailable() error {
 	return api.Errorf(http.StatusServiceUnavailable, "The recording is still being copied, or is on a server that cannot be reached. Try again later.")
 }
 
+// get returns the video's current trim and its possible cut points.
 func (t Routes) get(c *api.Call, _, _ *api.None) (reply trimReply, err error) {
 	rec, err := t.open(c)
 	if err != nil {
@@ -118,6 +122,7 @@ func (t Routes) get(c *api.Call, _, _ *api.None) (reply trimReply, err error) {
 	return reply, err
 }
 
+// put changes the video's trim, and replies like get.
 func (t Routes) put(c *api.Call, _ *api.None, b *trimChange) (trimReply, error) {
 	rec, err := t.open(c)
 	if err != nil {
@@ -132,6 +137,7 @@ func (t Routes) put(c *api.Call, _ *api.None, b *trimChange) (trimReply, error) 
 	return t.get(c, nil, nil)
 }
 
+// original serves the untrimmed recording as an MP4 file.
 func (t Routes) original(c *api.Call) error {
 	rec, err := t.open(c)
 	if err != nil {

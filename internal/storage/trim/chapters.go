@@ -26,11 +26,13 @@ func parseTimestamp(line string) (at time.Duration, rest string, ok bool) {
 	return at, line[strings.IndexAny(line, " \t"):], true
 }
 
-// shiftChapters moves a description's chapters by offset. It removes chapters that then end before
-// 0, or start at or after the given length. The last argument is the duration of the whole
-// recording. If any timestamp lies beyond that duration, the description is returned unchanged,
-// because the timestamps are then not chapters. They might be times of day, such as a programme
-// that starts at 19:30.
+// shiftChapters adds offset to the chapter timestamps in a description. It removes chapters that
+// then end before 0, or start after the end of the trimmed video. The last two arguments are the
+// durations of the trimmed video and of the whole recording.
+//
+// If any timestamp lies beyond the whole recording, the description is returned unchanged. The
+// timestamps are then not chapters but probably times of day, as in a schedule that starts at
+// 19:30.
 func shiftChapters(description string, offset, length, recordingLength time.Duration) string {
 	lines := strings.SplitAfter(description, "\n")
 	count := 0
@@ -66,9 +68,10 @@ func shiftChapters(description string, offset, length, recordingLength time.Dura
 	return strings.TrimRight(strings.Join(lines, ""), "\r\n")
 }
 
-// remapChapters converts the times of a description's chapters with f, which must never decrease,
-// and removes the chapters that are left without a duration. Like shiftChapters, it changes nothing
-// if any timestamp lies beyond the recording's duration, which is the last argument.
+// remapChapters converts the times of a description's chapters with the given function, which must
+// preserve their order. It removes chapters whose duration becomes zero. Like shiftChapters, it
+// changes nothing if any timestamp lies beyond the recording's duration, which is the last
+// argument.
 func remapChapters(description string, f func(time.Duration) time.Duration, recordingLength time.Duration) string {
 	lines := strings.SplitAfter(description, "\n")
 	next := f(recordingLength).Round(time.Second)

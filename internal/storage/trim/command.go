@@ -16,9 +16,9 @@ func Register(reg *state.Registry) {
 	reg.AddSince(7, splitReplay{})
 }
 
-// tables is the schema. A row stays when its trim is removed, so that the video's modification time
-// never goes back. The trigger keeps a trimmed video's duration when the catalog learns of a longer
-// replica.
+// tables is the schema. A row is kept when its trim is undone, so that the video's modification
+// time never decreases. The catalog updates a video's duration when a longer replica is found, and
+// the trigger reverts that update for a trimmed video.
 const tables = `
 CREATE TABLE trim (
 	session TEXT PRIMARY KEY REFERENCES recording ON DELETE CASCADE,
@@ -84,12 +84,14 @@ func (c setTrim) Apply(tx *state.Tx) (any, error) {
 	for _, t := range c.DropThumbnails {
 		exec(`UPDATE video SET poster = 0 WHERE id = ? AND poster = ?`, t[0], t[1])
 	}
-	// Remote instances fetch the video and its captions again, even if the duration is the same.
+	// Make remote instances fetch the video and its captions again, even if the duration is the
+	// same. The news table is the log of changes that are sent to remote instances.
 	exec(`UPDATE caption SET updated = ? WHERE video_id = ?`, now, video)
 	exec(`UPDATE news SET seq = (SELECT max(seq) + 1 FROM news) WHERE gone = 0 AND video = (SELECT uuid FROM video WHERE id = ?)`, video)
-	// The end of the broadcast may still be in memory. No video has an access version of -1, so
-	// this update withholds the buffered media in the same way as a change of privacy does (see
-	// catalog.Cutoff), but without revoking any token.
+	// Nodes may still hold the end of the broadcast in memory, including media that was just
+	// trimmed away. That media is served only while broadcast_end.access matches the video's access
+	// version (see catalog.Cutoff). No video has version -1, so this update withholds the media
+	// without revoking any token.
 	exec(`UPDATE broadcast_end SET access = -1 WHERE video_id = (SELECT s.video_id FROM session s WHERE s.uuid = ?
 		AND NOT EXISTS (SELECT 1 FROM session later WHERE later.video_id = s.video_id AND later.id > s.id))`, c.Session)
 	return nil, err

@@ -17,7 +17,7 @@ const snapTolerance = 100 * time.Millisecond
 // ErrEmpty is returned for a range without a keyframe and a whole segment.
 var ErrEmpty = errors.New("nothing would be left of the video")
 
-// Thumbnails is implemented by gallery.Gallery.
+// Thumbnails inspects and captures video thumbnails. gallery.Gallery implements it.
 type Thumbnails interface {
 	// IsUploaded reports whether a user chose the video's thumbnail.
 	IsUploaded(*catalog.Video) bool
@@ -25,7 +25,7 @@ type Thumbnails interface {
 	Want(uuid string)
 }
 
-// Editor changes trims.
+// Editor sets a video's trim, and updates the video's chapters and thumbnails to match.
 type Editor struct {
 	*Store
 	Catalog    *catalog.Catalog
@@ -35,13 +35,15 @@ type Editor struct {
 // Request describes the part of a recording to keep.
 type Request struct {
 	Start, End time.Duration // End is 0 for the end of the recording
-	// KeepThumbnail overrides the default, which is to replace a captured frame when media is removed.
+	// KeepThumbnail says whether to keep the thumbnail when media is removed. If it is nil, an
+	// uploaded thumbnail is kept and a captured frame is replaced.
 	KeepThumbnail *bool
 }
 
 // Set trims a video to at most the requested range. rec must be the video's whole recording. The
-// start moves forward to a keyframe and the end back to a segment boundary. The error is ErrEmpty,
-// catalog.ErrNotFound, or state.ErrNotYet until all nodes support trimming.
+// start moves forward to a keyframe and the end moves back to a segment boundary. Set returns
+// ErrEmpty if nothing would remain, catalog.ErrNotFound if the video was deleted, and
+// state.ErrNotYet until all nodes support trimming.
 func (e *Editor) Set(ctx context.Context, v *catalog.Video, rec *recording.Recording, r Request) error {
 	session := v.Recordings[0].Session
 	old, err := e.Get(ctx, session)
@@ -86,9 +88,10 @@ func (e *Editor) Set(ctx context.Context, v *catalog.Video, rec *recording.Recor
 }
 
 // staleThumbnails lists the thumbnails that a trim must drop, as pairs of video ID and version. The
-// list has the video's own thumbnail, unless that thumbnail is to be kept. It also has the
-// thumbnail of the video's permanent stream, if that thumbnail was captured during this broadcast.
-// If the stream loses its thumbnail while it is live, the second result is the stream's UUID.
+// list has the video's own thumbnail, unless that thumbnail is to be kept. If the video is a replay
+// of a permanent stream, the list also has the stream's thumbnail, provided that it was captured
+// during this broadcast. If the stream loses its thumbnail while it is live, the second result is
+// the stream's UUID.
 func (e *Editor) staleThumbnails(ctx context.Context, v *catalog.Video, keep *bool) (all [][2]int64, runningStream string) {
 	if keep == nil && !e.Thumbnails.IsUploaded(v) || keep != nil && !*keep {
 		all = append(all, [2]int64{v.ID, v.Poster})
@@ -98,6 +101,7 @@ func (e *Editor) staleThumbnails(ctx context.Context, v *catalog.Video, keep *bo
 		return all, "" // an upload has no session, and the stream may have been deleted
 	}
 	live, err := e.Catalog.Video(ctx, s.Video)
+	// Poster is the thumbnail's version, which is its creation time in Unix milliseconds.
 	if captured := time.UnixMilli(live.Poster); err == nil && captured.After(s.Start) && captured.Before(s.End) && !e.Thumbnails.IsUploaded(&live) {
 		all = append(all, [2]int64{live.ID, live.Poster})
 		if live.State == catalog.Published {
@@ -107,7 +111,8 @@ func (e *Editor) staleThumbnails(ctx context.Context, v *catalog.Video, keep *bo
 	return all, runningStream
 }
 
-// snapToCutPoints returns the longest trim within start and end.
+// snapToCutPoints returns the trim that keeps as much as possible of the range from start to end.
+// The first two arguments are the recording's cut points and duration.
 func snapToCutPoints(points []recording.CutPoint, recorded, start, end time.Duration) (t Trim, err error) {
 	first := 0
 	if start > snapTolerance {

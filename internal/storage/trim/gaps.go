@@ -6,19 +6,18 @@ import (
 	"shoal/internal/storage/recording"
 )
 
-// Gap is a period of a recording that is left out of a replay because it has another format (see
-// Splitter).
+// Gap is a period of a recording that a replay leaves out, because the period uses different codecs
+// (see Splitter).
 type Gap struct {
-	Start  time.Duration `json:"start"` // in the whole recording
+	Start  time.Duration `json:"start"` // time in the whole recording
 	Length time.Duration `json:"length"`
 }
 
 // Gaps lists a replay's gaps, which are in order and do not overlap.
 type Gaps []Gap
 
-// findGaps returns the periods of a recording that one of its formats lacks. The arguments are the
-// cut points and the duration of the whole recording, and the cut points and the duration of the
-// format that is kept.
+// findGaps returns the periods that are left out when a recording is limited to one format. It
+// compares the cut points and duration of the whole recording with those of the kept format.
 func findGaps(whole, kept []recording.CutPoint, wholeEnd, keptEnd time.Duration) (gaps Gaps) {
 	var removed time.Duration
 	add := func(before, after time.Duration) {

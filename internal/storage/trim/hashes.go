@@ -13,25 +13,26 @@ import (
 	"shoal/internal/sys/retry"
 )
 
-// hashInterval is how soon after a trim its segments are hashed.
+// hashInterval is the interval at which PrepareHashes looks for new trims.
 const hashInterval = 2 * time.Second
 
-// Files is implemented by blob.Store.
+// Files provides this node's recordings. blob.Store implements it.
 type Files interface {
 	Sessions() ([]string, error)
 	Recording(session string) (dir string, err error)
 	Open(session string) (*recording.Recording, error)
 }
 
-// hashedVersion identifies what was hashed of a recording. It is zero for a recording that was
-// never trimmed.
+// hashedVersion identifies the version of a recording whose segments were hashed. It is zero for a
+// recording that was never trimmed.
 type hashedVersion struct {
-	modified int64 // of the trim
-	size     int64 // of the replica, which can be completed later
+	modified int64 // the trim's Section.Modified
+	size     int64 // the replica's size in bytes, which grows if the replica is completed later
 }
 
 // PrepareHashes hashes the segments of this node's replays, one replay at a time, until ctx ends.
-// Trimming the start changes every segment, and PeerTube's player waits for all their hashes.
+// Trimming the start changes the timestamps in every segment, and therefore every hash. The hashes
+// are computed in advance because PeerTube's player waits for all of them.
 func (s *Store) PrepareHashes(ctx context.Context, files Files, log *slog.Logger) error {
 	done := map[string]hashedVersion{}
 	tick := retry.Tick(hashInterval)
@@ -65,7 +66,7 @@ func (s *Store) hashChanged(ctx context.Context, files Files, done map[string]ha
 	for _, session := range local {
 		current := hashedVersion{modified: modified[session]}
 		if dir, err := files.Recording(session); err == nil && current.modified != 0 {
-			current.size, _ = recording.Size(dir) // hash reports what cannot be read
+			current.size, _ = recording.Size(dir) // s.hash reports read errors below
 		}
 		if old, ok := done[session]; ok && old == current || ctx.Err() != nil {
 			continue

@@ -11,8 +11,9 @@ import (
 
 var errNoSpace = errors.New("not enough free disk space")
 
-// commit copies each part of a split replay into a recording of its own, and proposes c. Several
-// nodes may do so at once. The first command wins, and the other nodes remove their copies.
+// commit copies each part of a split replay into a separate recording, and then proposes the split
+// command. Several nodes may do this at the same time. The first command wins, and the other nodes
+// remove their copies.
 func (s *Splitter) commit(ctx context.Context, rec *recording.Recording, c splitReplay) error {
 	err := s.copyParts(ctx, rec, c.Parts)
 	if err == nil {
@@ -22,7 +23,8 @@ func (s *Splitter) commit(ctx context.Context, rec *recording.Recording, c split
 		s.Replicas.Wake()
 		return nil
 	}
-	// If the command is applied later after all, restorePart copies the parts again.
+	// Remove the copies. A proposal that timed out may still be applied later, in which case
+	// restorePart copies the parts again.
 	for _, p := range c.Parts {
 		if _, lookup := s.Catalog.Recording(context.WithoutCancel(ctx), p.Session); errors.Is(lookup, catalog.ErrNotFound) {
 			err = errors.Join(err, s.Files.Remove(p.Session))
@@ -31,8 +33,9 @@ func (s *Splitter) commit(ctx context.Context, rec *recording.Recording, c split
 	return err
 }
 
-// restorePart copies a part from its origin again if no node has it, for example because the node
-// that created it was lost before the part was replicated.
+// restorePart recreates a part of a split replay from the original recording if no node has the
+// part. That happens, for example, if the node that created the part was lost before replicating
+// it.
 func (s *Splitter) restorePart(ctx context.Context, session string, t Trim) error {
 	if lost, err := s.Replicas.IsLost(ctx, session); !lost {
 		return err
@@ -50,7 +53,7 @@ func (s *Splitter) restorePart(ctx context.Context, session string, t Trim) erro
 }
 
 // copyParts writes the parts' recordings, and fills in their durations, sizes and tracks. It never
-// takes the space that running broadcasts need.
+// uses the disk space that running broadcasts need.
 func (s *Splitter) copyParts(ctx context.Context, rec *recording.Recording, parts []replayPart) error {
 	var views []*recording.Recording
 	var size int64

@@ -13,10 +13,12 @@ import (
 )
 
 // chooseFormat returns the format that the original replay keeps, and that format's summary. It
-// chooses the format with the most media from the stream's source. Media from the stream's fallback
-// only breaks ties. The last argument is true if some runs do not record whether they came from the
-// source or the fallback. In that case chooseFormat picks the first format that may have come from
-// the source, because a fallback never starts a broadcast.
+// chooses the format with the most media from the stream's source. Media from the fallback, the
+// video that plays while the source is disconnected, only breaks ties.
+//
+// The last argument is true if some runs do not record whether they came from the source or the
+// fallback. In that case chooseFormat picks the first format that may have come from the source,
+// because a broadcast never starts with the fallback.
 func chooseFormat(rec *recording.Recording, section recording.Section, unmarked bool) (kept recording.Format, longest recording.Summary, err error) {
 	var maxDuration time.Duration
 	for _, section.Format = range rec.Formats() {
@@ -34,7 +36,7 @@ func chooseFormat(rec *recording.Recording, section recording.Section, unmarked 
 	return kept, longest, nil
 }
 
-// timeline is one format of a recording, without the others.
+// timeline describes a recording that is limited to one format.
 type timeline struct {
 	points []recording.CutPoint
 	length time.Duration
@@ -49,8 +51,8 @@ func (l timeline) convertChapters(description string, start, recorded time.Durat
 	return remapChapters(description, func(t time.Duration) time.Duration { return l.gaps.ToReplayTime(start+t) - moved }, recorded), moved
 }
 
-// planSplit returns the command that splits a replay by format. The parts that it lists have not
-// been copied yet. A format that only the fallback has is left out.
+// planSplit returns the command that splits a replay by format. The caller must still copy the
+// media of the command's parts. No part is created for a format that occurs only in fallback media.
 func planSplit(v *catalog.Video, rec *recording.Recording, old Trim) (c splitReplay, err error) {
 	unmarked := slices.ContainsFunc(rec.Runs(media.Main), func(r recording.Run) bool { return r.Feed == "" })
 	kept, longest, err := chooseFormat(rec, old.Section, unmarked)
@@ -64,7 +66,9 @@ func planSplit(v *catalog.Video, rec *recording.Recording, old Trim) (c splitRep
 	c = splitReplay{
 		Trim:     setTrim{Session: v.Recordings[0].Session, Duration: longest.Duration, OldDescription: v.Description},
 		Modified: old.Section.Modified, Kept: tracksOf(longest),
-		Private: old.Start+old.End > 0 || unmarked, // the parts are not trimmed, and may be the fallback
+		// The new parts are private if they could reveal media that the owner trimmed away, or if
+		// they may consist of fallback media.
+		Private: old.Start+old.End > 0 || unmarked,
 	}
 	base, start := old.baseDescription(v, recorded)
 	for _, f := range rec.Formats() {

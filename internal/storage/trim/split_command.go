@@ -12,7 +12,8 @@ import (
 
 var errTrimChanged = &state.Refusal{Code: "constraint", Text: "The video was trimmed while it was being split."}
 
-// splitReplay limits a replay to one format, and creates a video for each of the other formats.
+// splitReplay is the Raft command that limits a replay to one format, and creates a video for each
+// of the other formats.
 type splitReplay struct {
 	Trim setTrim `json:"trim"`
 	// Modified is the Section.Modified of the trim from which the split was planned.
@@ -30,12 +31,12 @@ type replayPart struct {
 	Duration time.Duration `json:"duration"`
 	Bytes    int64         `json:"bytes"`
 	Tracks   trackInfo     `json:"tracks"`
-	// Section is the part's encoded storedSection, with its format, gaps and origin. Naming the
-	// format makes its media start at time 0 (see recording.Recording.Retimed).
+	// Section is the part's encoded storedSection, with its format, gaps and origin. Setting the
+	// format makes the part's media start at time 0 (see recording.Recording.Retimed).
 	Section     string `json:"section,omitempty"`
 	Description string `json:"description,omitempty"` // with the part's chapters
 
-	format recording.Format // only known to the proposer
+	format recording.Format // not encoded, so it is set only on the proposing node
 }
 
 // trackInfo describes the video and audio of a recording.
@@ -77,7 +78,8 @@ func (c splitReplay) Apply(tx *state.Tx) (any, error) {
 		if p.Section == "" {
 			continue
 		}
-		// Captions keep the times of the whole recording, and are served without the gaps.
+		// Copy the captions to the part. They keep the times of the whole recording, and the gaps
+		// are removed when the captions are served.
 		if _, err := tx.Exec(`INSERT INTO caption (video_id, language, updated, body) SELECT part.video_id, language, updated, body
 			FROM caption c JOIN recording r ON r.video_id = c.video_id, recording part
 			WHERE r.session = ? AND part.session = ? ORDER BY language`, c.Trim.Session, p.Session); err != nil {

@@ -16,13 +16,14 @@ import (
 )
 
 const (
-	// scanInterval is how soon a new replay is checked. A scan is skipped if the state is unchanged.
+	// scanInterval is the interval at which Run looks for new replays. A scan is skipped if the
+	// replicated state is unchanged.
 	scanInterval = time.Second
 
 	minRetryDelay, maxRetryDelay = 5 * time.Second, time.Hour
 )
 
-// Replicas is implemented by replica.Manager.
+// Replicas opens recordings wherever they are stored. replica.Manager implements it.
 type Replicas interface {
 	Open(session string) (*recording.Recording, error)
 	OpenComplete(ctx context.Context, session string) (*recording.Recording, error)
@@ -30,9 +31,10 @@ type Replicas interface {
 	Wake()
 }
 
-// Splitter turns a replay whose codec changes into one replay per format, because most players stop
-// at such a change. It checks the recordings on this node, and the recordings that viewers play
-// from the bucket. All exported fields are required.
+// Splitter turns a replay whose codec changes into one replay per format (combination of codecs),
+// because most players stop at such a change. The additional replays are called parts. It checks
+// the recordings on this node, and the recordings that viewers play from the bucket. All exported
+// fields are required.
 type Splitter struct {
 	*Editor
 	Files    *blob.Store
@@ -76,7 +78,8 @@ func (s *Splitter) Run(ctx context.Context) error {
 	}
 }
 
-// scan checks the local recordings that are new or have grown, and the parts on other nodes.
+// scan checks the local recordings that are new or have grown, and all parts of earlier splits,
+// including those on other nodes.
 func (s *Splitter) scan(ctx context.Context) {
 	local, err := s.Files.Sessions()
 	parts, partsErr := s.partSessions(ctx)
@@ -107,7 +110,8 @@ func (s *Splitter) check(ctx context.Context, session string) {
 			s.checked[session] = current
 		}
 	}
-	if err == nil || errors.Is(err, catalog.ErrNotFound) || errors.Is(err, blob.ErrNotFound) || ctx.Err() != nil { // not a replay, or not here
+	// The not-found errors mean that the recording is not a replay, or is not on this node.
+	if err == nil || errors.Is(err, catalog.ErrNotFound) || errors.Is(err, blob.ErrNotFound) || ctx.Err() != nil {
 		delete(s.failed, session)
 		return
 	}
@@ -120,7 +124,7 @@ func (s *Splitter) check(ctx context.Context, session string) {
 	}
 }
 
-// split splits a session's replay by format, if the part that viewers see has a codec change.
+// split splits a session's replay by format, if the range that viewers see has a codec change.
 func (s *Splitter) split(ctx context.Context, session string, old Trim) error {
 	v, err := s.Catalog.VideoOfRecording(ctx, session)
 	if err != nil || len(v.Recordings) != 1 || old.Section.Format != (recording.Format{}) {
@@ -139,7 +143,8 @@ func (s *Splitter) split(ctx context.Context, session string, old Trim) error {
 		return err
 	}
 	// Before anything is copied, propose an empty split command to find out whether the cluster can
-	// accept such a command.
+	// accept such a command. A cluster that is ready rejects the empty command with
+	// catalog.ErrNotFound.
 	if _, err := s.proposer.Propose(ctx, splitReplay{}); !errors.Is(err, catalog.ErrNotFound) {
 		return fmt.Errorf("cluster is not ready: %w", err)
 	}

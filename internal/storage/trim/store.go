@@ -1,10 +1,11 @@
 // Package trim hides the start and the end of a recorded video without changing its files.
 //
 // A trim is a row in the replicated state. Every node applies it when it opens the recording for a
-// viewer (see recording.Section), so it covers replicas, the bucket and restored backups alike, and
-// can be changed or removed at any time.
+// viewer (see recording.Section), so the trim applies equally to replicas, the S3 bucket and
+// restored backups. It can be changed or undone at any time.
 //
-// The same row limits a replay whose codec changes to one format (see Splitter).
+// If a replay's codecs change during the broadcast, the same row also limits the replay to one
+// combination of codecs (see Splitter).
 package trim
 
 import (
@@ -20,14 +21,14 @@ import (
 
 const (
 	lookupTimeout = 10 * time.Second
-	maxCached     = 4096 // sections
+	maxCached     = 4096 // number of sections in the Store's cache
 )
 
 // Trim is the part of a recording that its video shows. The zero value shows all of it.
 type Trim struct {
 	Section    recording.Section
-	Start, End time.Duration // in the recording; End is 0 if the end is not trimmed
-	Gaps       Gaps          // where other formats were; Start and End do not count them
+	Start, End time.Duration // times in the recording; End is 0 if the end is not trimmed
+	Gaps       Gaps          // periods with other codecs; Start and End exclude these periods
 	Origin     string        // for a part of a split replay, the session of the original replay
 
 	// description is the video's description as its owner last wrote it, and descriptionStart is
@@ -49,7 +50,9 @@ func (s storedSection) encode() string {
 	return string(b)
 }
 
-// baseDescription returns the description as its owner last wrote it, and Start at that time.
+// baseDescription returns the description as the video's owner last wrote it, before a trim shifted
+// its chapters. It also returns the trim's Start at that time. The last argument is the duration of
+// the whole recording.
 func (t Trim) baseDescription(v *catalog.Video, recorded time.Duration) (string, time.Duration) {
 	if shiftChapters(t.description, t.descriptionStart-t.Start, v.Duration, recorded) != v.Description {
 		return v.Description, t.Start // edited since the last trim
@@ -72,7 +75,7 @@ type Store struct {
 	lookups  chan string // sessions that were recently looked up, for the Splitter
 
 	mu       sync.Mutex
-	index    uint64 // state index at which the sections were read
+	index    uint64 // Raft index at which the cached sections were read
 	sections map[string]recording.Section
 }
 
@@ -98,15 +101,15 @@ func (s *Store) Get(ctx context.Context, session string) (t Trim, err error) {
 	return t, state.RowError(err, "trim", nil)
 }
 
-// partSessions returns the sessions that have an Origin.
+// partSessions returns the sessions of all parts that a Splitter has created.
 func (s *Store) partSessions(ctx context.Context) ([]string, error) {
 	return state.Get(ctx, s.reader, func(q state.Querier) ([]string, error) {
 		return state.List(ctx, q, "parts of replays", state.Column[string], `SELECT session FROM trim WHERE instr(section, '"origin":')`)
 	})
 }
 
-// Section returns the part of a session's recording that viewers may see. It answers from memory
-// until the state changes.
+// Section returns the part of a session's recording that viewers may see. The result is cached
+// until the replicated state changes.
 func (s *Store) Section(session string) (recording.Section, error) {
 	index := s.reader.Index()
 	s.mu.Lock()

@@ -6,12 +6,12 @@ import (
 	"time"
 )
 
-// agesFile holds how long unfinished and failed uploads have been waiting. Their timestamps are
-// unreliable after a restart, because the clock may have been wrong.
+// agesFile is the name of the file that stores the ages of unfinished and failed uploads. Ages are
+// stored because timestamps are unreliable after a restart, because the clock may have been wrong.
 const agesFile = ".ages"
 
-// ageKey returns the file's key in agesFile. The key changes when data arrives or the file is
-// complete, which resets the age. The caller must hold Uploads.mu.
+// ageKey returns the file's key in agesFile. The key changes when data arrives or the file becomes
+// complete. A new key resets the age. The caller must hold Uploads.mu.
 func (f *file) ageKey() string { return fmt.Sprintf("%s/%d/%t", f.Video.UUID, f.received, f.Whole) }
 
 // restoreAge recomputes a file's timestamps from its stored age after a restart.

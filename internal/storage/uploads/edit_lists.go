@@ -10,9 +10,9 @@ import (
 	"strings"
 )
 
-// maxHiddenAudio and maxHiddenVideo are the most packets that an edit list may hide in a stream
-// that is copied. Even untrimmed files hide a few: the audio encoder's priming and padding, and a
-// last frame that is lost to rounding.
+// maxHiddenAudio and maxHiddenVideo limit the packets that an MP4 edit list may hide. A stream with
+// more hidden packets is transcoded instead of copied. Even untrimmed files hide a few packets: the
+// audio encoder's priming and padding, and a last frame that is lost to rounding.
 const maxHiddenAudio, maxHiddenVideo = 4, 1
 
 var errScanLimit = errors.New("packets exceed the size limit")
@@ -39,6 +39,7 @@ func (u *Uploads) countHidden(ctx context.Context, file *os.File, fileSize int64
 			if budget -= size; budget < 0 {
 				return errScanLimit
 			}
+			// The flag D marks a packet that the decoder must discard.
 			if strings.Contains(fields[3], "D") {
 				hidden[index]++
 			}
@@ -46,7 +47,7 @@ func (u *Uploads) countHidden(ctx context.Context, file *os.File, fileSize int64
 		return lines.Err()
 	})
 	if errors.Is(err, errScanLimit) {
-		err = nil // copying stops at the same limit, and tells the owner why
+		err = nil // the conversion stops at the same limit, and reports the reason to the owner
 	}
 	return hidden, err
 }

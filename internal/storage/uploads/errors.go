@@ -2,7 +2,7 @@ package uploads
 
 import "shoal/cluster/state"
 
-// Refusals, with messages for the user.
+// Errors that reject an upload request. Their texts are shown to the user.
 var (
 	ErrNoFFmpeg   = &state.Refusal{Code: "upload_no_ffmpeg", Text: "Uploads are unavailable because ffmpeg is not installed on the server. Contact an administrator."}
 	ErrTooLarge   = &state.Refusal{Code: "upload_too_large", Text: "The file is too large. The maximum size is 64 GB."}

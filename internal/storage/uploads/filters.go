@@ -7,12 +7,13 @@ import (
 	"time"
 )
 
-// frameRate returns the output frame rate for the fps filter, which accepts no expressions before
-// ffmpeg 5.0.
+// frameRate returns the output frame rate for the fps filter. The rate is computed here because
+// that filter accepts no expressions before ffmpeg 5.0.
 func (t *probedStream) frameRate() string {
 	text, rate := t.BaseRate, parseRatio(t.BaseRate)
-	// The base rate may be the rate of the container's clock, or may count fields instead of
-	// frames.
+	// The base rate may be the rate of the container's clock, or may count interlaced fields
+	// instead of frames. Use the mean rate if the base rate is missing, implausibly high, or twice
+	// the mean rate.
 	if mean := parseRatio(t.MeanRate); rate == 0 || mean > 0 && rate > 210 || mean >= 20 && math.Abs(rate-2*mean) < 0.1 {
 		text, rate = t.MeanRate, mean
 	}
@@ -27,8 +28,8 @@ func (t *probedStream) frameRate() string {
 
 // interleaveArgs returns the output options that keep transcoded video and audio in order. ffmpeg 4
 // encodes all repeats of a long-lasting frame at once, and its muxer waits only 10 s for the audio
-// that belongs between them. Waiting without a limit is unsafe if the audio ends early, because the
-// muxer would hold the remaining video in memory.
+// that belongs between them. The options make the muxer wait without a limit. They are omitted if
+// the audio ends early, because the muxer would then hold the remaining video in memory.
 func (s *probeResult) interleaveArgs(audio *probedStream) []string {
 	end := max(parseProbeTime(audio.Start)+parseProbeTime(audio.Duration), parseProbeTime(audio.Tags.Duration))
 	endsEarly := audio.Duration+audio.Tags.Duration != "" && end < s.duration()-time.Minute
@@ -56,8 +57,9 @@ var hdrLuminance = map[string]string{
 
 func (t *probedStream) isHDR() bool { return hdrLuminance[t.Transfer] != "" }
 
-// toneMap returns filters, with a leading comma, that convert HDR to BT.709, or "" for other video.
-// It uses lookup tables because ffmpeg's tonemap filter needs zscale, which many builds lack.
+// toneMap returns the filters that convert HDR video to BT.709, with a leading comma. It returns ""
+// for other video. The filters use lookup tables because ffmpeg's tonemap filter needs zscale,
+// which many builds lack.
 func (t *probedStream) toneMap() string {
 	if !t.isHDR() {
 		return ""

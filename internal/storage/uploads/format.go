@@ -69,7 +69,7 @@ func detectFileFormat(f *os.File) (string, error) {
 	switch {
 	case format != "":
 		return format, nil
-	case offset > 0 && !adts: // the audio follows junk, or has not been received yet
+	case offset > 0 && !adts: // an ID3 tag was found, but the audio follows junk or has not arrived yet
 		return "mp3", nil
 	}
 	return "", ErrFormat

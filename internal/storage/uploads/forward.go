@@ -9,7 +9,8 @@ import (
 	"shoal/internal/network/httpd"
 )
 
-// IDParam is the query parameter that identifies a resumable upload as ID.NODE.
+// IDParam is the query parameter that identifies a resumable upload. Its value is the upload's ID,
+// a dot, and the ID of the node that stores the file.
 const IDParam = "upload_id"
 
 // ForwardToOwner wraps the upload routes, so that a request goes to the node that stores its file.

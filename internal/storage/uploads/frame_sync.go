@@ -10,8 +10,8 @@ import (
 // sniffSize is how many bytes are searched for MPEG frames.
 const sniffSize = 16 << 10
 
-// readHead returns the first bytes after any ID3v2 tags, and their offset. Tag editors prepend
-// these tags to other formats than MP3, too.
+// readHead returns the first bytes after any ID3v2 tags, and their offset. Tag editors also prepend
+// such tags to formats other than MP3.
 func readHead(r io.ReaderAt) (head []byte, offset int64, err error) {
 	const maxTags, headerSize, hasFooter = 16, 10, 0x10
 	buf := make([]byte, sniffSize)
@@ -35,8 +35,8 @@ func readHead(r io.ReaderAt) (head []byte, offset int64, err error) {
 }
 
 // detectMidFrameFormat recognizes an MP3 or transport stream that starts in the middle of a frame.
-// Frames must fill the rest of head, so that an unsupported container with MP3 audio does not
-// match.
+// All remaining bytes must be valid frames, so that an unsupported container with MP3 audio does
+// not match.
 func detectMidFrameFormat(head []byte) string {
 	const maxFrame = 1441
 	head = bytes.TrimLeft(head, "\x00")
@@ -51,7 +51,8 @@ func detectMidFrameFormat(head []byte) string {
 	return ""
 }
 
-// allFrames reports whether b is a run of frames. frameSize returns 0 for an invalid header.
+// allFrames reports whether b consists of consecutive valid frames, optionally followed by an ID3v1
+// tag. frameSize returns 0 for an invalid header.
 func allFrames(b []byte, frameSize func([]byte) int) bool {
 	const minFrames = 5
 	frames := 0

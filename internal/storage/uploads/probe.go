@@ -37,7 +37,8 @@ func ffmpegInstalled() bool {
 	return err1 == nil && err2 == nil
 }
 
-// probeResult is ffprobe's description of a file.
+// probeResult is ffprobe's description of a file. Its unexported fields hold decisions about how to
+// convert the file.
 type probeResult struct {
 	Streams []probedStream `json:"streams"`
 	Format  struct {
@@ -50,9 +51,9 @@ type probeResult struct {
 	Packets []struct {
 		Stream int    `json:"stream_index"`
 		Flags  string `json:"flags"`
-	} `json:"packets"` // only the first few
+	} `json:"packets"` // only the first packets of the file
 
-	hidden map[int]int // see countHidden; nil until it has run
+	hidden map[int]int // packets hidden by edit lists, by stream index; nil until countHidden has run
 
 	asMP3        bool // store an audio file as MP3
 	transcodeAll bool // transcode all streams
@@ -154,8 +155,9 @@ func (s *probeResult) duration() time.Duration {
 	return time.Duration(min(seconds, math.MaxInt32) * float64(time.Second))
 }
 
-// canCopyVideo reports whether a video stream can be copied: browsers can decode it, it has square
-// pixels, and it has no rotation, which FLV would lose.
+// canCopyVideo reports whether a video stream can be copied without transcoding. Browsers must be
+// able to decode it, and it must have square pixels. It must also have no rotation, because the
+// intermediate FLV format would lose the rotation.
 func (t *probedStream) canCopyVideo() bool {
 	rotated := t.Tags.Rotate != "" && t.Tags.Rotate != "0"
 	for _, s := range t.SideData {
@@ -172,7 +174,7 @@ func (s *probeResult) copiesVideo(t *probedStream) bool {
 }
 
 // hasHiddenPackets reports whether a stream starts with packets that were trimmed away. Phones
-// leave them in the file and only mark where playback starts.
+// leave such packets in the file and only mark where playback starts.
 func (s *probeResult) hasHiddenPackets(t *probedStream) bool {
 	for _, p := range s.Packets {
 		if p.Stream == t.Index {
@@ -196,8 +198,8 @@ func (t *probedStream) canCopyAudio() bool {
 	return t.Codec == "aac" && t.Profile == "LC" && t.Channels <= 2 && slices.Contains([]string{"44100", "48000"}, t.SampleRate)
 }
 
-// ffmpegArgs returns ffmpeg's arguments for a file. copied reports whether any stream is copied
-// instead of transcoded.
+// ffmpegArgs returns ffmpeg's arguments for a file. The boolean result reports whether any stream
+// is copied instead of transcoded.
 func (s *probeResult) ffmpegArgs(format string) (args []string, copied bool, err error) {
 	video, audio := s.defaultStream("video"), s.defaultStream("audio")
 	switch {
@@ -213,8 +215,8 @@ func (s *probeResult) ffmpegArgs(format string) (args []string, copied bool, err
 	args = append([]string{"-hide_banner", "-nostdin", "-v", "error", "-threads", ffmpegThreads}, inputArgs(format)...)
 	audioInput := "0:"
 	if video != nil && audio != nil && !s.copiesVideo(video) {
-		// With its own input, audio is not buffered while ffmpeg waits for a frame that may be an
-		// hour away.
+		// Open the file a second time for the audio. With a single input, ffmpeg would buffer the
+		// audio while it waits for the next video frame, which may be an hour later.
 		args, audioInput = append(args, inputArgs(format)...), "1:"
 		args = append(args, s.interleaveArgs(audio)...)
 	}
@@ -252,11 +254,13 @@ func (s *probeResult) ffmpegArgs(format string) (args []string, copied bool, err
 	return append(args, "-flvflags", "no_duration_filesize", "-f", "flv", "pipe:1"), copied, nil
 }
 
-// ffmpegThreads leaves half of the CPUs to live streams.
+// ffmpegThreads is the number of threads that ffmpeg may use. It leaves half of the CPUs to live
+// streams.
 var ffmpegThreads = strconv.Itoa(max(1, runtime.NumCPU()/2))
 
 // x264Args encodes video that every browser can play, with a keyframe every 2 s. scaleFilter scales
-// to even dimensions, square pixels and at most 1080p, which a board transcodes in about real time.
+// to even dimensions, square pixels and at most 1080p. A Raspberry Pi-class board transcodes that
+// size in about real time.
 const (
 	x264Args = "-c:v libx264 -preset veryfast -crf 23 -maxrate 6M -bufsize 12M -profile:v high -pix_fmt yuv420p " +
 		"-force_key_frames expr:gte(t,n_forced*2) -sc_threshold 0"
@@ -265,7 +269,8 @@ const (
 )
 
 // Players stall when there are no frames, but a screen recording can hold one frame for minutes.
-// fpsFilter repeats each frame until the next, and padFilter repeats the last one indefinitely.
+// fpsFilter repeats each frame until the next frame is due, and padFilter repeats the last frame
+// indefinitely.
 const (
 	fpsFilter = ",fps=start_time=0:fps="
 	padFilter = ",tpad=stop=-1:stop_mode=clone"

@@ -37,8 +37,9 @@ const (
 	timeLimitFactor, baseTimeLimit, maxTimeLimit = 4, time.Hour, 30 * time.Hour
 )
 
-// Run processes uploaded files until ctx ends. Each lane works on one file, and the lanes take
-// turns. Work that is interrupted restarts from the beginning at the next start.
+// Run processes uploaded files until ctx ends. Each lane (a queue for files that need a similar
+// amount of work) processes one file, and the lanes take turns. If the node stops, interrupted work
+// starts over after the restart.
 func (u *Uploads) Run(ctx context.Context) error {
 	tick, check := time.NewTicker(timeSlice), time.NewTicker(checkInterval)
 	defer tick.Stop()
@@ -83,10 +84,11 @@ func (u *Uploads) Run(ctx context.Context) error {
 	}
 }
 
-// transcodeMemory is what ffmpeg needs to transcode 1080p, with some headroom.
+// transcodeMemory is the memory in bytes that ffmpeg needs to transcode 1080p, with some headroom.
 const transcodeMemory = 512 << 20
 
-// reserveNext returns a file that can start now and reserves its lane, or returns nil.
+// reserveNext returns a file that can start now and reserves its lane. It returns nil if no file
+// can start.
 func (u *Uploads) reserveNext() (*file, lane) {
 	complete, free := u.queuedFiles(), u.FreeMemory()
 	u.mu.Lock()
@@ -95,7 +97,7 @@ func (u *Uploads) reserveNext() (*file, lane) {
 	for _, f := range complete {
 		l := f.lane
 		if l >= laneQuick && heavy && free > 0 && free < transcodeMemory {
-			continue // paused jobs still hold their memory
+			continue // too little memory for another transcode; paused jobs do not free memory
 		}
 		if !f.busy && !u.laneBusy[l] {
 			u.startCount++
@@ -184,8 +186,8 @@ func (u *Uploads) isNodeLost(node string) bool {
 	return ok && u.Now().Sub(since) >= nodeLostAfter
 }
 
-// process takes the next step for a file: probing it if it is in laneUnprobed, and otherwise
-// converting and publishing it. After an error, the file stays queued.
+// process performs the next step for a file. It probes a file in laneUnprobed, and converts and
+// publishes any other file. After an error, the file stays queued.
 func (u *Uploads) process(ctx context.Context, f *file, l lane) error {
 	u.mu.Lock()
 	meta, receivedAt := f.Metadata, f.lastDataAt
@@ -195,7 +197,7 @@ func (u *Uploads) process(ctx context.Context, f *file, l lane) error {
 	if err == nil {
 		var upload catalog.Upload
 		if upload, err = u.Catalog.Upload(ctx, video); err == nil && upload.Session != meta.Video.Session {
-			err = catalog.ErrNotFound // another node has taken it over
+			err = catalog.ErrNotFound // another node has taken over the upload
 		}
 	}
 	switch {
@@ -213,7 +215,7 @@ func (u *Uploads) process(ctx context.Context, f *file, l lane) error {
 			return err
 		}
 	}
-	if meta.Film == nil {
+	if meta.Film == nil { // the file has not been converted yet
 		if err := u.probeOrConvert(ctx, f, l, &meta); err != nil || meta.Film == nil {
 			return err
 		}
@@ -235,8 +237,8 @@ func (u *Uploads) process(ctx context.Context, f *file, l lane) error {
 	return nil
 }
 
-// probeOrConvert probes a file, or converts it and stores the finished recording in meta.Film. A
-// file that has failed or was deleted is cleaned up, and leaves meta.Film nil.
+// probeOrConvert probes a file, or converts it and stores the finished recording in meta.Film. If
+// the conversion fails or the video was deleted, probeOrConvert cleans up and leaves meta.Film nil.
 func (u *Uploads) probeOrConvert(ctx context.Context, f *file, l lane, meta *Metadata) (err error) {
 	jobCtx, done := u.cancelOnDelete(ctx, meta.Video.UUID)
 	var summary recording.Summary
@@ -273,7 +275,7 @@ func (u *Uploads) probeOrConvert(ctx context.Context, f *file, l lane, meta *Met
 }
 
 // cancelOnDelete returns a context that is canceled when the video is deleted, so that a deleted
-// video does not delay other files. The caller must call done.
+// video does not delay other files. The caller must call the returned function when the job ends.
 func (u *Uploads) cancelOnDelete(ctx context.Context, video string) (jobCtx context.Context, done func()) {
 	jobCtx, cancel := context.WithCancel(ctx)
 	stopped := make(chan struct{})
@@ -292,8 +294,8 @@ func (u *Uploads) cancelOnDelete(ctx context.Context, video string) (jobCtx cont
 	}
 }
 
-// fail records why a file could not be processed, for its owner. Unless the file itself is at
-// fault, it is kept for a retry.
+// fail records why a file could not be processed, as a message for its owner. The file is kept for
+// a retry unless its contents caused the failure.
 func (u *Uploads) fail(ctx context.Context, f *file, meta *Metadata, reason error) error {
 	text := "Processing failed because of a server error. Try again. If it still fails, ask an administrator to check the server log."
 	srcErr, refusal := badFileError(""), (*state.Refusal)(nil)
@@ -356,8 +358,8 @@ func (u *Uploads) assignLane(ctx context.Context, f *file) error {
 	return nil
 }
 
-// UnevenError is the error of Options.Record for media on which players would stall, because its
-// timestamps jump or a frame lasts too long.
+// UnevenError is returned by Options.Record if the media's timestamps jump or a frame lasts too
+// long. Players would stall on such media.
 type UnevenError struct {
 	End time.Duration // where the media ends
 }
@@ -407,6 +409,7 @@ func (u *Uploads) convert(ctx context.Context, f *file, meta *Metadata) (summary
 	case err == nil || ctx.Err() != nil || errors.Is(err, errRemoved) || errors.Is(err, ErrNoSpace) || errors.Is(err, catalog.ErrQuota) || errors.As(err, &srcErr):
 		return summary, err
 	case errors.As(err, &uneven):
+		// Give up if full transcoding with padding has already been tried.
 		if !copied && f.probed.padUntil > 0 {
 			return summary, errors.Join(errUneven, err)
 		}
@@ -452,7 +455,8 @@ func (u *Uploads) record(ctx context.Context, f *file, file *os.File, args []str
 	return summary, u.Store.MarkFinished(session)
 }
 
-// errRemoved means that the video was deleted during processing, or its file during replication.
+// errRemoved means that the video was deleted during processing, or that its file was deleted
+// during replication.
 var errRemoved = errors.New("video was deleted")
 
 // limitedOutput reads ffmpeg's output. It fails if the video is deleted, the owner's quota is

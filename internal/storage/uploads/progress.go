@@ -10,7 +10,7 @@ import (
 // Stage is the processing status of an uploaded file.
 type Stage string
 
-// The stages.
+// The stages of processing.
 const (
 	Waiting     Stage = "waiting" // queued behind other files
 	Working     Stage = "working"
@@ -24,9 +24,9 @@ const (
 // has the file.
 type Progress struct {
 	Stage Stage
-	Done  float64       // from 0 to 1; 0 if unknown
-	Left  time.Duration // estimated; 0 if unknown
-	Until time.Time     // the deadline for retrying a failed file; zero if that is impossible
+	Done  float64       // completed fraction, from 0 to 1; 0 if unknown
+	Left  time.Duration // estimated remaining time; 0 if unknown
+	Until time.Time     // deadline for retrying a failed file; zero if it cannot be retried
 	Node  string        // the name of the node that has the file
 }
 
@@ -93,7 +93,7 @@ func (u *Uploads) Again(ctx context.Context, video string) error {
 	if err := u.Catalog.RetryUpload(ctx, video); err != nil {
 		return err
 	}
-	f, meta, err := u.findFailed(video, true) // failLost reports a file that has just been removed
+	f, meta, err := u.findFailed(video, true) // if the file has just been removed, failLost marks the upload as failed
 	if err != nil {
 		return err
 	}

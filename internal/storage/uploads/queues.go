@@ -13,8 +13,8 @@ import (
 type lane int
 
 const (
-	laneUnprobed lane = iota // not probed yet
-	laneNoVideo              // no video to transcode
+	laneUnprobed lane = iota // files that ffprobe has not examined yet
+	laneNoVideo              // audio files, and files whose video is only copied
 	laneQuick
 	laneMedium
 	laneLong
@@ -22,10 +22,11 @@ const (
 )
 
 const (
-	// maxQuickDuration and maxMediumDuration are the longest durations in their lanes. A board
-	// transcodes in about real time.
+	// maxQuickDuration and maxMediumDuration are the longest media durations in laneQuick and
+	// laneMedium. On a Raspberry Pi-class board, transcoding takes about as long as the media
+	// lasts.
 	maxQuickDuration, maxMediumDuration = 10 * time.Minute, 2 * time.Hour
-	// timeSlice is how long one job runs before the next gets a turn.
+	// timeSlice is how long one job runs before the next job gets a turn.
 	timeSlice = 20 * time.Second
 )
 
@@ -54,15 +55,15 @@ type job struct {
 	worker
 	timeLimit time.Duration // limit on its running time
 	cancel    context.CancelCauseFunc
-	bytes     atomic.Int64 // output so far
+	bytes     atomic.Int64 // bytes of output so far
 
 	// guarded by scheduler.mu
 	runTime, idleTime time.Duration
 	runningSince      time.Time // when it last started running; zero while paused
-	lastOutput        int64
+	lastOutput        int64     // bytes of output at the end of the previous time slice
 }
 
-// scheduler time-slices the jobs. The first job runs and the others are paused. All are paused
+// scheduler time-slices the jobs. The first job runs and the others are paused. All jobs are paused
 // while live streams need the CPU. A new job runs at once. Time limits count only the time for
 // which a job runs.
 type scheduler struct {
@@ -79,7 +80,7 @@ var (
 // stallTimeout is how long ffmpeg may run without producing output.
 const stallTimeout = 10 * time.Minute
 
-// add makes j, whose process has just started, the first job.
+// add puts a job whose process has just started at the front of the queue.
 func (s *scheduler) add(j *job, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -91,7 +92,7 @@ func (s *scheduler) add(j *job, now time.Time) {
 	}
 }
 
-// remove removes a finished job and resumes the next.
+// remove removes a finished job and resumes the next job.
 func (s *scheduler) remove(j *job, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -104,7 +105,8 @@ func (s *scheduler) remove(j *job, now time.Time) {
 	s.resumeFirst(now)
 }
 
-// rotate ends a time slice and enforces the time limits. pause is set if live streams need the CPU.
+// rotate ends a time slice and enforces the time limits. The last argument is true if live streams
+// need the CPU, which pauses all jobs.
 func (s *scheduler) rotate(now time.Time, pause bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -146,7 +148,7 @@ func (s *scheduler) pauseFirst(now time.Time) {
 
 func (s *scheduler) pause(j *job, now time.Time) {
 	if err := j.Pause(); err != nil {
-		return // it keeps running, and the kernel shares the CPU
+		return // the job keeps running, and the kernel shares the CPU
 	}
 	j.runTime, j.runningSince = j.runTime+now.Sub(j.runningSince), time.Time{}
 }

@@ -23,7 +23,8 @@ import (
 const Service = "upload"
 
 const (
-	// Responses. Any other line is an error message.
+	// The receiver's responses. replySend requests the file, and replyStored confirms that the
+	// receiver has it. Any other line is an error message.
 	replySend, replyStored = "go on", "has it"
 
 	// replicateDelay is how long after its arrival a file is replicated. Most files are processed
@@ -37,7 +38,8 @@ const (
 	replicationRate = 4 << 20
 )
 
-// The largest message is an upload's Metadata, which is mostly the video's description.
+// replication holds the protocol limits of Service. The largest message is an upload's Metadata,
+// which is mostly the video's description.
 var replication = rpc.Service{Timeout: 30 * time.Second, Streaming: true, MaxSize: 256 << 10}
 
 // replicateNext replicates the file that has gone longest without a confirmed replica.
@@ -69,6 +71,8 @@ func (u *Uploads) nextUnreplicated() (f *file, meta Metadata) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for _, o := range u.files {
+		// Consider complete files that still await conversion and are due for replication. Prefer
+		// the file that was checked longest ago, and then the oldest file.
 		if o.Whole && o.Film == nil && o.Failed.IsZero() && u.Now().Sub(o.lastDataAt) >= replicateDelay && u.Now().Sub(o.replicaCheckedAt) >= replicaCheckInterval &&
 			(f == nil || cmp.Or(o.replicaCheckedAt.Compare(f.replicaCheckedAt), o.lastDataAt.Compare(f.lastDataAt)) < 0) {
 			f, meta = o, o.Metadata
@@ -137,6 +141,8 @@ func (u *Uploads) Handle(_ string, stream net.Conn) {
 	_ = c.Send(rpc.Line(reply)) // the sender treats no response as a failure
 }
 
+// receiveReplica reads an upload's Metadata from the connection, and then requests and stores its
+// file. It returns nil at once if this node already has the file.
 func (u *Uploads) receiveReplica(c *rpc.Conn) error {
 	var meta Metadata
 	if err := c.Receive(&meta); err != nil {
@@ -168,7 +174,7 @@ func (u *Uploads) receiveReplica(c *rpc.Conn) error {
 	f := &file{Metadata: meta, path: filepath.Join(u.Folder, meta.Video.UUID), received: meta.Size, lastDataAt: u.Now()}
 	to, err := os.OpenFile(f.path+fileExt, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
-		// it may already be arriving on another stream
+		// The file exists if the same replica is already arriving on another stream.
 		return fmt.Errorf("receive upload replica: %w", err)
 	}
 	_, err = io.CopyN(to, c, meta.Size)
@@ -185,8 +191,8 @@ func (u *Uploads) receiveReplica(c *rpc.Conn) error {
 	return nil
 }
 
-// takeOverLost takes over the uploads of lost nodes from their replicas, and deletes replicas that
-// are no longer needed.
+// takeOverLost continues the uploads of lost nodes, using this node's replicas of their files. It
+// also deletes replicas that are no longer needed.
 func (u *Uploads) takeOverLost(ctx context.Context) error {
 	u.mu.Lock()
 	all := slices.SortedFunc(maps.Values(u.replicas), func(a, b *file) int { return a.lastDataAt.Compare(b.lastDataAt) })
@@ -201,7 +207,7 @@ func (u *Uploads) takeOverLost(ctx context.Context) error {
 
 // takeOver is like takeOverLost for one replica.
 func (u *Uploads) takeOver(ctx context.Context, f *file) error {
-	meta, lost := f.Metadata, u.isNodeLost(f.Of)
+	meta, lost := f.Metadata, u.isNodeLost(f.Of) // f.Of is the node that owns the upload
 	v, err := u.Catalog.Video(ctx, meta.Video.UUID)
 	var upload catalog.Upload
 	if err == nil {
@@ -211,6 +217,8 @@ func (u *Uploads) takeOver(ctx context.Context, f *file) error {
 		upload, err = u.Catalog.TakeOverUpload(ctx, meta.Video.UUID, meta.Of, u.Self)
 	}
 	switch {
+	// The replica is obsolete if its video was deleted or published, a third node has taken over,
+	// or processing failed on an owner that is not lost.
 	case errors.Is(err, catalog.ErrNotFound) || err == nil && (v.State == catalog.Published || upload.Node != meta.Of && upload.Node != u.Self || v.State == catalog.ProcessingFailed && !lost):
 		u.mu.Lock()
 		delete(u.replicas, meta.Video.UUID)
@@ -223,7 +231,7 @@ func (u *Uploads) takeOver(ctx context.Context, f *file) error {
 	u.Log.Info("taking over upload from unreachable node", "video", meta.Video.UUID, "node", meta.Of)
 	meta.Of, meta.Video.Node, meta.Video.Session = "", u.Self, upload.Session
 	if err := saveMetadata(f.path, &meta); err != nil {
-		return err // the next check sees that this node owns it
+		return err // the next check sees that this node owns the upload, and retries
 	}
 	u.mu.Lock()
 	f.Metadata = meta

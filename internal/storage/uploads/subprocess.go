@@ -23,7 +23,8 @@ type subprocess struct {
 	stderr cappedBuffer
 }
 
-// commandFor prepares a program whose only input is file, which args must name as sandbox.Path(0).
+// commandFor prepares a program whose only input is the given file. The arguments must refer to the
+// file as sandbox.Path(0).
 func commandFor(ctx context.Context, file *os.File, name string, args []string) (*subprocess, error) {
 	path, err := exec.LookPath(name)
 	if err != nil {
@@ -35,7 +36,7 @@ func commandFor(ctx context.Context, file *os.File, name string, args []string) 
 }
 
 // Resource limits for converting a file and for probing a file. The memory is enough for 8K; 4K
-// needs less than half.
+// needs less than half as much.
 var (
 	convertLimits = sandbox.Limits{Memory: 1 << 30, Time: 4 * maxTimeLimit, Nice: 19}
 	probeLimits   = sandbox.Limits{Memory: 1 << 30, Time: 2 * probeTimeout, Nice: 15}

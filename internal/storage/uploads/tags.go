@@ -19,7 +19,8 @@ const minName, maxName = 3, 120
 var (
 	// placeholder matches what CD rippers write for an unknown artist or title.
 	placeholder = regexp.MustCompile(`(?i)^(unknown( artist| title)?|no artist|(audio ?)?track ?\d+)$`)
-	// otherCodePage matches text such as Cyrillic or Japanese that was read as Latin-1.
+	// otherCodePage matches text in another encoding, such as Cyrillic or Japanese, that was
+	// misread as Latin-1.
 	otherCodePage = regexp.MustCompile(`[\x{80}-\x{ff}]{4}|([\x{80}-\x{9f}].){3}`)
 )
 
@@ -30,7 +31,8 @@ type trackTags struct {
 	AlbumArtist tag `json:"album_artist"`
 }
 
-// tag is a tag's text on one line. It contains utf8.RuneError if its encoding is unknown.
+// tag is the text of a metadata tag, reduced to one line. It contains utf8.RuneError if its
+// encoding is unknown.
 type tag string
 
 // UnmarshalJSON repairs the encoding. ID3v1 and WAV tags declare no encoding, and many programs
@@ -44,7 +46,7 @@ func (t *tag) UnmarshalJSON(data []byte) error {
 		return err
 	}
 	switch raw, err := charmap.ISO8859_1.NewEncoder().String(text); {
-	case err != nil: // it was not read as Latin-1
+	case err != nil: // the text has characters beyond Latin-1, so it was decoded correctly
 	case utf8.ValidString(raw):
 		text = raw
 	case otherCodePage.MatchString(text):
@@ -59,7 +61,8 @@ func (t *tag) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// taggedName returns "Artist - Title" from a file's tags, or "" if the file's name is likely to be better.
+// taggedName returns "Artist - Title" from a file's tags. It returns "" if the tags are missing or
+// garbled, in which case the file name is the better title.
 func (s *probeResult) taggedName(format string) string {
 	tags := s.Format.Tags
 	if audio := s.defaultStream("audio"); format == "ogg" && audio != nil {

@@ -16,16 +16,16 @@ import (
 )
 
 const (
-	// measuredLength is the number of seconds at the start of a file over which its loudness is
-	// measured.
+	// measuredLength limits the loudness measurement to the start of a file. It is in seconds, as
+	// an argument for ffmpeg.
 	measuredLength = "1200"
 	measureTimeout = 30 * time.Minute
-	// gateLoudness is what ffmpeg reports for silence, in LUFS (ITU-R BS.1770).
+	// gateLoudness is the loudness that ffmpeg reports for silence, in LUFS (ITU-R BS.1770).
 	gateLoudness = -70
 )
 
-// describeTrack names a video after its tags if that was requested, and measures the loudness of
-// an audio file. A failure does not fail the upload.
+// describeTrack renames a video after the file's artist and title tags, if the uploader requested
+// that. For an audio file, it also measures the loudness. A failure does not fail the upload.
 func (u *Uploads) describeTrack(ctx context.Context, file *os.File, format string, s *probeResult, n *catalog.NewUpload) {
 	if name := s.taggedName(format); n.NameFromTags && name != "" {
 		v, err := u.Catalog.Video(ctx, n.UUID)

@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// checkSize rejects a file that is smaller than its headers declare. ffmpeg would convert the part
-// that is there and report success.
+// checkSize rejects a file that is smaller than its headers declare. ffmpeg would convert such a
+// truncated file and report success.
 func checkSize(file *os.File, format string) error {
 	info, err := file.Stat()
 	if err != nil {
@@ -30,8 +30,9 @@ func checkSize(file *os.File, format string) error {
 	return nil
 }
 
-// declaredSize returns the minimum size of a complete file whose head is at offset. It returns 0 if
-// the file declares no size, for example because a recorder was interrupted.
+// declaredSize returns the minimum size of a complete file, according to its headers. The last two
+// arguments are the results of readHead. It returns 0 if the file declares no size, for example
+// because a recorder was interrupted.
 func declaredSize(r io.ReaderAt, format string, head []byte, offset int64) int64 {
 	if len(head) < 64 {
 		return 0
@@ -42,7 +43,8 @@ func declaredSize(r io.ReaderAt, format string, head []byte, offset int64) int64
 	case "matroska":
 		return matroskaSize(head)
 	case "avi", "wav":
-		// Programs that write to a pipe put in a placeholder near 2 or 4 GiB.
+		// Programs that write to a pipe cannot know the size, and declare a placeholder near 2 or 4
+		// GiB instead. Ignore such sizes.
 		if size := int64(binary.LittleEndian.Uint32(head[4:])); (size+1<<20)%(1<<31) > 2<<20 || size < 1<<30 {
 			return size
 		}
@@ -50,7 +52,8 @@ func declaredSize(r io.ReaderAt, format string, head []byte, offset int64) int64
 		const hasFramesAndBytes = 3
 		i := max(bytes.Index(head[:48], []byte("Xing")), bytes.Index(head[:48], []byte("Info")))
 		if i > 0 && head[i+7]&hasFramesAndBytes == hasFramesAndBytes {
-			// The count may include tags that have since been removed.
+			// The Xing header's byte count may include tags that have since been removed, so allow
+			// the file to be slightly smaller.
 			return int64(binary.BigEndian.Uint32(head[i+12:])) * 15 / 16
 		}
 	}
@@ -81,7 +84,7 @@ func mp4Size(r io.ReaderAt, offset int64) (end int64) {
 			indexed = true
 		case "moof":
 			if !indexed {
-				return 0 // recorders write fragments so that the file survives a crash
+				return 0 // a fragmented file from an interrupted recorder is usable as it is
 			}
 		}
 	}
@@ -104,7 +107,7 @@ func matroskaSize(head []byte) int64 {
 }
 
 // checkDuration rejects a result that is much shorter than the file declares. This detects
-// truncated files in formats that declare no size, and copies whose missing part is filled with
+// truncated files in formats that declare no size, and incomplete copies that were padded with
 // zeros. It uses the audio's duration, because the last frame of a video may last for any time.
 func (s *probeResult) checkDuration(format string, got time.Duration) error {
 	audio := s.defaultStream("audio")
@@ -113,7 +116,7 @@ func (s *probeResult) checkDuration(format string, got time.Duration) error {
 	}
 	var want time.Duration
 	switch video := s.defaultStream("video") != nil; { // without video, gaps in the audio are removed
-	case format == "flac", format == "mov" && video && audio.Frames != "": // fragmented MP4 has no count
+	case format == "flac", format == "mov" && video && audio.Frames != "": // fragmented MP4 has no frame count
 		want = parseProbeTime(audio.Duration)
 	case format == "matroska" && video:
 		want = parseProbeTime(audio.Tags.Duration) - parseProbeTime(audio.Start)

@@ -30,8 +30,8 @@ const (
 	// MaxSize is the maximum size of a file in bytes.
 	MaxSize = 64 << 30
 	// maxIncompletePerUser limits a user's incomplete uploads. maxFilesPerUser limits all of a
-	// user's files on this node, and maxUploads limits the files of all users together. A file
-	// costs only disk space.
+	// user's files on this node, and maxUploads limits the files of all users together. The limits
+	// can be generous, because a waiting file uses only disk space.
 	maxIncompletePerUser = 10
 	maxFilesPerUser      = 40
 	maxUploads           = 200
@@ -75,8 +75,9 @@ type Options struct {
 	Catalog Catalog
 	Store   Store
 	Sandbox *sandbox.Sandbox // for ffmpeg
-	// Record records FLV with H.264 and AAC into dir, as if it came from an encoder, and reports
-	// its progress to the callback. It returns *UnevenError if the media is not one continuous run.
+	// Record converts an FLV stream with H.264 and AAC to a recording in dir, as if the stream came
+	// from an encoder. It calls the last argument with the media time reached so far. It returns
+	// *UnevenError if the media's timestamps are not continuous.
 	Record func(ctx context.Context, flv io.Reader, dir string, at func(time.Duration)) (recording.Summary, error)
 	// Alive reports whether another node is reachable. NameOf returns a node's display name.
 	Alive  func(node string) bool
@@ -86,7 +87,7 @@ type Options struct {
 	Busy       func() bool
 	FreeMemory func() int64
 	// ReplicaCandidates returns the nodes that can store a replica of a file, best first. Open
-	// opens a stream to such a node's Handle.
+	// opens a stream to Service on such a node.
 	ReplicaCandidates func() []string
 	Open              func(ctx context.Context, node string) (net.Conn, error)
 	// OnCover receives the cover art of a file, before its video is published.
@@ -128,13 +129,13 @@ type file struct {
 	lastDataAt   time.Time // when data last arrived
 	busy         bool      // being probed or converted
 	lane         lane
-	length       time.Duration // as declared by the file
+	length       time.Duration // media duration that the file declares
 	startedAt    time.Time     // when the conversion started; zero if none is running
 
 	replicaNode      string    // the node with the replica; owned by replicateNext
 	replicaCheckedAt time.Time // when the replica was last checked; owned by replicateNext
 
-	probed   *probeResult // set before lane; read by the goroutine that works on the file
+	probed   *probeResult // set before the lane is assigned; read by the file's worker goroutine
 	progress atomic.Int64 // conversion progress, in nanoseconds of media
 }
 
@@ -145,8 +146,9 @@ type Metadata struct {
 	Video catalog.NewUpload
 	// Whole is set once the file is complete and its video is in the catalog.
 	Whole bool
-	// Film is the finished recording. It is kept here until it has definitely been committed to the
-	// catalog. The commit can take minutes, but converting the file again could take hours.
+	// Film is the finished recording, or nil if the file has not been converted yet. It is stored
+	// here because committing it to the catalog can take minutes, and a failure during that time
+	// must not repeat hours of conversion.
 	Film *catalog.Recording `json:",omitempty"`
 	// Failed is when processing failed, for a file that is kept for a retry.
 	Failed time.Time `json:",omitzero"`
@@ -168,7 +170,8 @@ func New(o Options) (*Uploads, error) {
 	for _, e := range all {
 		if id, ok := strings.CutSuffix(e.Name(), fileExt); ok {
 			if _, err := os.Stat(filepath.Join(o.Folder, id+metadataExt)); errors.Is(err, fs.ErrNotExist) {
-				// a replica that was arriving when the node stopped
+				// A file without metadata is a replica that was still arriving when the node
+				// stopped.
 				_ = os.Remove(filepath.Join(o.Folder, e.Name()))
 			}
 			continue
@@ -218,8 +221,9 @@ func saveMetadata(path string, meta *Metadata) error {
 
 func (f *file) remove() { _ = errors.Join(os.Remove(f.path+fileExt), os.Remove(f.path+metadataExt)) }
 
-// Begin starts an upload of size bytes for a user and returns its ID. It validates v at once. If v
-// has no channel, v is ignored and Complete must supply the video's details.
+// Begin starts an upload of size bytes for a user and returns its ID. It validates the video's
+// details at once. If the details have no channel, Begin ignores them and the caller must pass the
+// details to Complete.
 func (u *Uploads) Begin(ctx context.Context, user, size int64, v catalog.NewUpload) (id string, err error) {
 	if !ffmpegInstalled() {
 		return "", ErrNoFFmpeg
@@ -347,7 +351,7 @@ func (u *Uploads) lookup(user int64, id string) (*file, Metadata, error) {
 	return f, f.Metadata, nil
 }
 
-// Have returns the number of bytes received so far and the upload's total size.
+// Have returns an upload's progress: the number of bytes received so far, and the total size.
 func (u *Uploads) Have(user int64, id string) (received, size int64, err error) {
 	f, meta, err := u.lookup(user, id)
 	if err != nil {
@@ -459,8 +463,8 @@ func (u *Uploads) checkPartial(ctx context.Context, f *file, meta *Metadata, fro
 }
 
 // Complete finishes an upload, queues it for processing and returns its video. It is idempotent. If
-// v is not nil, it replaces the details given to Begin, and the file's size is the number of bytes
-// received.
+// the last argument is not nil, it replaces the video details given to Begin. In that case the
+// bytes received so far are taken as the whole file.
 func (u *Uploads) Complete(ctx context.Context, user int64, id string, v *catalog.NewUpload) (catalog.Video, error) {
 	f, meta, err := u.lookup(user, id)
 	if err != nil {
@@ -542,9 +546,9 @@ func (u *Uploads) discard(f *file) {
 	f.remove()
 }
 
-// queuedFiles returns the complete files that await processing, starting with the user who was
-// served longest ago, and with each user's oldest file. It also deletes abandoned uploads and
-// failed files that have expired.
+// queuedFiles returns the complete files that await processing. The user who was served longest ago
+// comes first, and each user's files are ordered oldest first. It also deletes abandoned uploads
+// and failed files that have expired.
 func (u *Uploads) queuedFiles() []*file {
 	free, ok := u.Store.Free()
 	u.mu.Lock()
