@@ -14,6 +14,7 @@ import (
 	"shoal/internal/catalog/comments"
 )
 
+// abuseOperations lists the routes for abuse reports, which PeerTube's API calls "abuses".
 func (a *API) abuseOperations() []api.Operation {
 	return []api.Operation{
 		handle(api.Operation{ID: "listAbuses", Method: "GET", Path: "/abuses", Access: api.Moderator, Summary: "List abuse reports."}, a.getAbuses),
@@ -38,7 +39,7 @@ type abusesQuery struct {
 	PredefinedReason string `json:"predefinedReason" rule:"line,max=40"`
 }
 
-// reportKindNames maps the subjects of reports to PeerTube's names.
+// reportKindNames maps each kind of reported content to its name in PeerTube's API.
 var reportKindNames = map[moderation.Kind]string{moderation.OfVideo: "video", moderation.OfComment: "comment", moderation.OfAccount: "account"}
 
 func (q *abusesQuery) filter() moderation.ReportFilter {
@@ -72,7 +73,8 @@ func (c *call) listAbuses(q *abusesQuery, f moderation.ReportFilter, asModerator
 	return tryPageReply(&q.page, total, all, func(r *moderation.Report) (shape.Abuse, error) { return c.abuseOf(r, asModerator) })
 }
 
-// abuseOf converts a report, including its subject if that still exists.
+// abuseOf converts a report to its API form. It includes the reported video or comment if that
+// content still exists. If asModerator is false, the fields for moderators are left out.
 func (c *call) abuseOf(r *moderation.Report, asModerator bool) (s shape.Abuse, err error) {
 	s = shape.Abuse{
 		ID: r.ID, Reason: r.Text, PredefinedReasons: api.NotNil(r.Categories), State: shape.Named(shape.Moderated, int64(r.State)),
@@ -88,8 +90,8 @@ func (c *call) abuseOf(r *moderation.Report, asModerator bool) (s shape.Abuse, e
 		if err != nil && !errors.Is(err, catalog.ErrNotFound) {
 			return s, err
 		}
-		// The video's ID may have been guessed, or the video may have been hidden since the report,
-		// so reveal nothing.
+		// Reveal nothing about a video that the caller may not list. The reporter may have guessed
+		// its ID, or the video may have been hidden since the report.
 		if err != nil || !c.CanList(&v) {
 			s.Shoal = shape.AbuseExtra{Kind: s.Shoal.Kind}
 			if r.About.Kind == moderation.OfVideo {
@@ -128,6 +130,8 @@ func (c *call) abuseOf(r *moderation.Report, asModerator bool) (s shape.Abuse, e
 	return s, err
 }
 
+// abuseVideo describes a reported video. A negative start or end time means that the reporter gave
+// no time.
 func (c *call) abuseVideo(r *moderation.Report, n moderation.Counts) (*shape.AbuseVideo, error) {
 	seconds := func(n int64) *int64 {
 		if n < 0 {
@@ -149,7 +153,8 @@ func (c *call) abuseVideo(r *moderation.Report, n moderation.Counts) (*shape.Abu
 	return s, nil
 }
 
-// accountOrStub returns the named account, or a stub with only the name if it is not stored.
+// accountOrStub returns the named account, or a stub with only the name if the catalog does not
+// have the account.
 func (c *call) accountOrStub(name string) (*shape.Account, error) {
 	a, err := c.api.catalog.Account(c.Context(), name)
 	if errors.Is(err, catalog.ErrNotFound) {
@@ -200,8 +205,8 @@ func (a *API) postAbuse(c *call, _ *None, b *shape.NewAbuse) (reply shape.Create
 	return reply, err
 }
 
-// checkCanReportComment rejects a comment that the caller cannot see, because its ID can be guessed
-// and the report would reveal its text.
+// checkCanReportComment rejects a comment that the caller cannot see, because comment IDs can be
+// guessed and the report would reveal the comment's text.
 func (c *call) checkCanReportComment(comment int64) error {
 	r, err := c.api.Remarks.Comment(c.Context(), comment)
 	if err != nil {
@@ -221,6 +226,7 @@ func (a *API) putAbuse(c *call, _ *None, b *shape.AbuseChange) (None, error) {
 	if b.State != nil {
 		c.Audit("", strings.ToLower(shape.Moderated[*b.State])+": "+c.report.About.Title)
 	}
+	// Judge updates the report's state and the moderators' note.
 	_, err := a.Moderator.Moderation.Judge(c.Context(), c.report.ID, optionalEnum[moderation.State](b.State), b.ModerationComment)
 	return None{}, err
 }
@@ -247,6 +253,7 @@ func (a *API) postMessage(c *call, _ *None, b *shape.NewAbuseMessage) (reply sha
 	if err := a.commentLimiter.allow(c.User.ID, c.Now); err != nil {
 		return reply, err
 	}
+	// Say adds the message to the report.
 	m, err := a.Moderator.Moderation.Say(c.Context(), c.report.ID, moderation.Message{
 		Writer: c.User.Name, Moderator: c.report.Reporter != c.User.Name, Text: b.Message,
 	})

@@ -26,6 +26,7 @@ func (a *API) getSettings(c *call, _ *None, _ *None) (shape.Settings, error) {
 	return settingsOf(&s), err
 }
 
+// settingsOf converts the instance's settings to their API form.
 func settingsOf(s *catalog.Settings) shape.Settings {
 	return shape.Settings{
 		Name: s.Name, Short: s.Short, Description: s.Description, Terms: s.Terms, Language: s.Language, SetUp: s.SetUp,
@@ -92,8 +93,8 @@ func (a *API) putSetUp(c *call, _ *None, b *shape.SetUp) (None, error) {
 	return None{}, a.catalog.UpdateSettings(c.Context(), s)
 }
 
-// setUpFirstChannel creates the admin's channel during setup, or sets its display name if it
-// exists, and makes it the default.
+// setUpFirstChannel creates the admin's channel during setup, and makes it the default channel. If
+// the admin already has a channel of that name, only its display name is updated.
 func (a *API) setUpFirstChannel(c *call, ch *shape.SetUpChannel) error {
 	existing, err := a.catalog.Channel(c.Context(), ch.Name)
 	switch {

@@ -13,8 +13,8 @@ import (
 	"shoal/internal/storage/trim"
 )
 
-// These aliases keep the released names of types that are now declared in package api or in the
-// package that implements their feature.
+// These aliases exist for compatibility with earlier releases. The types have moved to package api
+// or to the package that implements their feature.
 type (
 	AdminCall[In, Out any]           = api.AdminCall[In, Out]
 	AnySetting                       = api.Routes

@@ -31,12 +31,12 @@ type API struct {
 
 	listeners Listeners
 
-	passwordHashSlots *api.Slots // for hashing video passwords
+	passwordHashSlots *api.Slots // limits concurrent hashing of video passwords
 	signupLimiter     addressLimiter
 	commentLimiter    *userLimiter // limits comments, ratings and reports
 	lookupLimiter     *userLimiter // limits remote lookups
 	avatarLimiter     *userLimiter // limits avatar and banner uploads
-	createLimiter     *userLimiter // limits the creation of replicated content
+	createLimiter     *userLimiter // limits the creation of streams, channels, playlists and captions
 }
 
 // MaxBody is the largest body in bytes that an operation accepts, apart from uploads (see
@@ -44,7 +44,7 @@ type API struct {
 const MaxBody = api.MaxText + 2*api.MaxImage + api.FormOverhead
 
 // passwordSlots limits the requests that hash video passwords at once. Each request hashes one
-// password at a time, which leaves the rest of auth's queue for logins.
+// password at a time, so the rest of package auth's hashing queue stays free for logins.
 const passwordSlots = 2
 
 // Prefixes are the paths at which an API must be mounted.
@@ -113,7 +113,8 @@ func (a *API) jobStatus(ctx context.Context, stream media.LiveID, name string) (
 	return all
 }
 
-// allOperations lists all operations.
+// allOperations lists all routes that the API serves by itself. The function peertube puts routes
+// under /api/v1, and api.Native puts them under /api/v1/shoal.
 func (a *API) allOperations() []api.Operation {
 	return slices.Concat(
 		peertube(a.oauthOperations()...), peertube(a.meOperations()...), peertube(a.subscriptionOperations()...), peertube(a.notificationOperations()...), peertube(a.userOperations()...),

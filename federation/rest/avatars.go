@@ -27,6 +27,8 @@ type bannerBody struct {
 	File *schema.File `json:"bannerfile" rule:"required" doc:"A JPEG or PNG of at most 4 MB, in a multipart body. Center-cropped to a 6:1 aspect ratio."`
 }
 
+// avatarOperations lists the routes that set and delete avatars and banners. An avatars.Slot
+// identifies an image by its owner and kind, and API.Faces is the store of these images.
 func (a *API) avatarOperations() []api.Operation {
 	account := func(c *call) avatars.Slot {
 		return avatars.Slot{OwnerType: avatars.Account, Owner: c.User.Account.ID, Kind: avatars.Avatar}
@@ -69,6 +71,7 @@ func pickAvatar(slotOf func(*call) avatars.Slot) func(*call, *None, *avatarBody)
 	}
 }
 
+// pickBanner is like pickAvatar, for a banner.
 func pickBanner(slotOf func(*call) avatars.Slot) func(*call, *None, *bannerBody) (shape.Banners, error) {
 	return func(c *call, _ *None, b *bannerBody) (shape.Banners, error) {
 		all, err := c.putImage(slotOf(c), b.File, "bannerfile")
@@ -76,7 +79,8 @@ func pickBanner(slotOf func(*call) avatars.Slot) func(*call, *None, *bannerBody)
 	}
 }
 
-// discardReply discards f's reply, as PeerTube does for the instance's images.
+// discardReply wraps a handler so that its response has no body. PeerTube responds that way when
+// the instance's images are set.
 func discardReply[B, R any](f func(*call, *None, *B) (R, error)) func(*call, *None, *B) (None, error) {
 	return func(c *call, q *None, b *B) (None, error) {
 		_, err := f(c, q, b)
@@ -84,6 +88,7 @@ func discardReply[B, R any](f func(*call, *None, *B) (R, error)) func(*call, *No
 	}
 }
 
+// deleteImage returns the handler that deletes the image in the slot that slotOf selects.
 func deleteImage(slotOf func(*call) avatars.Slot) func(*call, *None, *None) (None, error) {
 	return func(c *call, _, _ *None) (None, error) { return None{}, c.api.Faces.Drop(c.Context(), slotOf(c)) }
 }
@@ -138,8 +143,8 @@ func (c *call) imageSizes(slot avatars.Slot, remoteURL string, updated time.Time
 	return []shape.Image{}
 }
 
-// loadAvatars returns all local avatars and banners, loaded once per request. If that fails, the
-// reply has no images rather than failing.
+// loadAvatars returns all local avatars and banners, loaded once per request. If loading fails, the
+// request still succeeds, and its reply has no images.
 func (c *call) loadAvatars() map[avatars.Slot]avatars.Image {
 	if c.avatars == nil {
 		all, err := c.api.Faces.All(c.Context())
@@ -152,7 +157,8 @@ func (c *call) loadAvatars() map[avatars.Slot]avatars.Image {
 	return c.avatars
 }
 
-// imagePath returns the path of a small size of an avatar or the largest size of a banner, or "".
+// imagePath returns the path of one size of an image: the second smallest size of an avatar, or the
+// largest size of a banner. It returns "" if the slot has no image.
 func (c *call) imagePath(slot avatars.Slot, remoteURL string) string {
 	all := c.imageSizes(slot, remoteURL, time.Time{})
 	switch {
@@ -165,7 +171,7 @@ func (c *call) imagePath(slot avatars.Slot, remoteURL string) string {
 }
 
 // remoteImagePath returns the path at which this node proxies a remote avatar or banner. The path
-// changes when url does.
+// contains a hash of the remote URL, so it changes when the image changes.
 func remoteImagePath(slot avatars.Slot, url string) string {
 	prefix, ownerKind := links.Avatars, "account"
 	if slot.Kind == avatars.Banner {
@@ -239,6 +245,8 @@ func (c *call) remoteImageFile(k avatars.Kind, ownerKind, number string) (api.Ra
 		return api.Raw{}, errNoImage
 	}
 	cache := cacheForever
+	// The requested path is outdated if the image has changed. Cache the response only briefly
+	// then.
 	if remoteImagePath(slot, url) != c.Request.URL.Path {
 		cache = "public, max-age=60"
 	}

@@ -12,6 +12,9 @@ import (
 	"shoal/internal/network/httpd"
 )
 
+// blockOperations lists the routes for blocks and mutes. A block is set by a moderator and applies
+// to the whole instance. A mute is a user's personal block. Both share their handlers, whose first
+// argument is true for a mute.
 func (a *API) blockOperations() []api.Operation {
 	return []api.Operation{
 		handle(api.Operation{ID: "listAccountBlocks", Method: "GET", Path: "/server/blocklist/accounts", Access: api.Moderator, Summary: "List blocked accounts."}, a.getAccountBlocks(false)),
@@ -125,6 +128,8 @@ func (c *call) block(b moderation.Block, personal bool) (None, error) {
 	c.Audit(blockTarget(&b), b.Reason)
 	b.Owner, b.Setter = c.blockOwner(personal), c.User.Name
 	m := c.api.Moderator
+	// Without federation, and for a mute, storing the block is enough. Otherwise the moderation
+	// service (Office) also removes the target's videos and follows.
 	if personal || m.Office == nil {
 		_, err := m.Moderation.Block(c.Context(), b)
 		return None{}, err

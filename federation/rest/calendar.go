@@ -19,6 +19,7 @@ const typeCalendar = "text/calendar" // UTF-8 by default (RFC 5545, section 3.1.
 // eventLength is how long an event appears in calendars. Streams have no scheduled end.
 const eventLength = time.Hour
 
+// getCalendar serves a stream's scheduled start times as an iCalendar file.
 func (a *API) getCalendar(c *call, _, _ *None) (api.Raw, error) {
 	v := &c.Video
 	e, err := a.catalog.Event(c.Context(), v.UUID)
@@ -40,7 +41,8 @@ func (a *API) getCalendar(c *call, _, _ *None) (api.Raw, error) {
 func buildCalendar(v *catalog.Video, starts []time.Time, page string) []byte {
 	cal := ics.NewCalendarFor("Shoal")
 	for i, start := range starts {
-		// The UID stays the same when a time changes, so that importing again moves the event.
+		// The UID stays the same when a time changes, so that importing the file again moves the
+		// existing event.
 		e := cal.AddEvent(fmt.Sprintf("%s-%d", v.UUID, i+1))
 		e.SetDtStampTime(v.Updated)
 		e.SetSequence(int(max(0, v.Updated.Sub(v.Created)/time.Second)))
@@ -56,7 +58,8 @@ func buildCalendar(v *catalog.Video, starts []time.Time, page string) []byte {
 	return []byte(cal.Serialize(ics.WithNewLineWindows))
 }
 
-// calendarText removes the control characters that TEXT cannot hold (RFC 5545, section 3.3.11).
+// calendarText removes the control characters that an iCalendar TEXT value cannot contain (RFC
+// 5545, section 3.3.11).
 func calendarText(s string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) && r != '\n' && r != '\t' {

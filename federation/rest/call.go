@@ -15,7 +15,8 @@ type call struct {
 	*api.Call
 	api *API
 
-	// The resource that the path names, if it is one of this package's subjects.
+	// The resource that {id} names in the path. At most one is set, depending on the route's
+	// Subject.
 	playlist     playlists.Playlist
 	report       moderation.Report
 	registration moderation.Request
@@ -31,7 +32,7 @@ type call struct {
 	followerCounts map[string]int
 }
 
-// callOf returns the call that New attaches to each request.
+// callOf returns this package's state for a request. New sets up that state for every request.
 func callOf(c *api.Call) *call { return c.State.(*call) }
 
 // handle is api.Handle for a handler that takes a call.

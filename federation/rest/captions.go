@@ -92,6 +92,7 @@ func (c *call) captionText() ([]byte, error) {
 	form := multipart.NewReader(http.MaxBytesReader(c.Writer, c.Request.Body, captions.MaxText+api.FormOverhead), params["boundary"])
 	for range api.MaxParts {
 		part, err := form.NextRawPart()
+		// A bare io.EOF marks the end of the form, whereas a wrapped EOF means a truncated body.
 		if err == io.EOF { //nolint:errorlint // bare at the last boundary; wrapped where a body ends before it
 			break
 		}
@@ -144,7 +145,8 @@ func (a *API) getCaptionFile(c *call, _ *None, _ *None) (api.Raw, error) {
 	return api.Raw{Data: text, Cache: cache}, err
 }
 
-// trimOf returns the parts that the owner has cut from a replay, or the zero Trim.
+// trimOf returns a video's trim, which describes the part of the recording that viewers see. It
+// returns the zero Trim for an untrimmed video.
 func (c *call) trimOf(v *catalog.Video) (trim.Trim, error) {
 	if c.api.Trims == nil || len(v.Recordings) == 0 {
 		return trim.Trim{}, nil

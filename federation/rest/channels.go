@@ -37,6 +37,7 @@ func (a *API) getChannels(c *call, q *channelsQuery, _ *None) (shape.Page[shape.
 	return c.listChannels(q, "", catalog.LocalOnly)
 }
 
+// listChannels returns a page of one account's channels, or of all channels if the account is "".
 func (c *call) listChannels(q *channelsQuery, account string, locality catalog.Locality) (shape.Page[shape.Channel], error) {
 	f := catalog.ChannelFilter{Locality: locality, Account: account, Search: q.Search, Sort: q.Sort}
 	if q.Sort == "match" || q.Sort == "-match" {

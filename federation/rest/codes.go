@@ -48,8 +48,12 @@ const (
 	codeQuota            = "quota_reached"
 )
 
+// unreachableRetryAfter is the Retry-After value for a request that failed because a remote
+// instance did not respond.
 const unreachableRetryAfter = 2 * time.Minute
 
+// errorMap tells package api how to respond to a refusal, which is an error with a code and a
+// message for the user (see state.Refusal).
 var errorMap = api.ErrorMap{Statuses: refusalStatuses, Codes: peertubeCodes}
 
 // refusalStatuses maps refusal codes to HTTP statuses. The default is 400.

@@ -14,18 +14,23 @@ import (
 	"shoal/internal/catalog/comments"
 )
 
-// Remarks is the store of comments and ratings. comments.Store implements it locally, and
-// discussion.Discussion also federates the changes.
+// Remarks is the store of comments and ratings. comments.Store implements it without federation.
+// discussion.Discussion implements it too, and sends the changes to remote instances.
 type Remarks interface {
+	// Threads returns a page of a video's top-level comments, and their total number.
 	Threads(ctx context.Context, video string, by comments.Viewer, order comments.Order, start, count int) ([]comments.Comment, int, error)
+	// Thread returns a top-level comment and all of its replies.
 	Thread(ctx context.Context, video string, thread int64, by comments.Viewer) ([]comments.Comment, error)
+	// List returns a page of comments across videos, and the total number of matches.
 	List(context.Context, comments.Filter) ([]comments.Listed, int, error)
 	Comment(ctx context.Context, id int64) (comments.Comment, error)
+	// Count returns the number of all comments and the number of local comments.
 	Count(context.Context) (all, local int, err error)
 	// Tallies returns the comment and rating counts of videos, by UUID.
 	Tallies(ctx context.Context, videos ...string) (map[string]comments.Tally, error)
 	RatingOf(ctx context.Context, video string, by comments.Author) (comments.Rating, error)
 
+	// Put adds a comment.
 	Put(context.Context, comments.NewComment) (comments.Comment, error)
 	Approve(ctx context.Context, id int64, approval string) (comments.Comment, error)
 	Delete(ctx context.Context, id int64) (comments.Comment, error)
@@ -129,8 +134,8 @@ func (c *call) commentOf(r *comments.Comment, v *catalog.Video) shape.Comment {
 	return s
 }
 
-// commentAuthor returns a comment's author as an account. A remote author has an avatar only if its
-// videos are stored here.
+// commentAuthor returns a comment's author as an account. A remote author has an avatar only if the
+// catalog has the account, which is the case if this instance lists the author's videos.
 func (c *call) commentAuthor(author *comments.Author) *catalog.Account {
 	a := catalog.Account{ID: author.ID, Name: author.Name, DisplayName: author.Display, URL: author.URL}
 	if a.URL != "" {
@@ -308,8 +313,8 @@ func (c *call) listComments(q *commentsQuery, owner string) (shape.Page[shape.Co
 	all, total, err := c.api.Remarks.List(c.Context(), f)
 	return pageReply(&q.page, false, total, all, func(l *comments.Listed) shape.Comment {
 		s := c.commentOf(&l.Comment, &catalog.Video{ID: l.VideoID, UUID: l.Video})
-		// Only moderators and the videos' owner get this list, so they may delete any comment in
-		// it.
+		// This list is available only to moderators and to the owner of the videos, who may delete
+		// any comment in it. Comments on remote videos (Elsewhere) cannot be approved here.
 		s.MayDelete, s.MayApprove = true, !l.Elsewhere
 		s.CommentOnVideo = &shape.VideoName{ID: l.VideoID, UUID: l.Video, Name: l.VideoName}
 		return s
@@ -338,7 +343,7 @@ func (a *API) getRating(c *call, _ *None, _ *None) (shape.Rating, error) {
 	return reply, err
 }
 
-// loadTallies loads the comment and rating counts of videos into c.tallies, in one call.
+// loadTallies loads the comment and rating counts of videos into c.tallies, with a single query.
 func (c *call) loadTallies(videos []catalog.Video) (err error) {
 	names := make([]string, len(videos))
 	for i := range videos {

@@ -9,10 +9,12 @@ import (
 	"shoal/internal/catalog/siteconfig"
 )
 
-// setUpChannelSetting holds the ID of the channel that was named in the initial setup.
+// setUpChannelSetting is the key of the site setting that holds the default channel's ID. The admin
+// names that channel during the initial setup.
 const setUpChannelSetting = "setupChannel"
 
-// makeDefault puts a channel first in its owner's list, where clients look for the default channel.
+// makeDefault makes a channel its owner's default. channelsOf then lists it first, because clients
+// treat the first channel as the default.
 func (c *call) makeDefault(ch *catalog.Channel) error {
 	if c.api.SiteConfig == nil {
 		return nil
@@ -20,7 +22,7 @@ func (c *call) makeDefault(ch *catalog.Channel) error {
 	if err := c.api.SiteConfig.Set(c.Context(), setUpChannelSetting, ch.ID); !errors.Is(err, state.ErrNotYet) {
 		return err
 	}
-	return nil // setup must work during a rolling upgrade
+	return nil // some nodes do not support the setting yet, but setup must still work
 }
 
 // channelsOf lists a user's channels. The default channel comes first, and the others follow,

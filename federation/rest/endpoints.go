@@ -11,7 +11,8 @@ import (
 	"shoal/internal/catalog/auth"
 )
 
-// Endpoint tells the studio how to publish or play a stream with one protocol.
+// Endpoint describes how to publish or play a stream with one protocol. The studio, which is the
+// page where an owner manages a stream, displays these settings.
 type Endpoint struct {
 	Protocol string
 	Listener netip.AddrPort // zero for a protocol that runs over the site's HTTP server
@@ -20,14 +21,15 @@ type Endpoint struct {
 
 // Field is a value to copy into an encoder or player.
 type Field struct {
-	// Name selects the label; see shape.EndpointField.
+	// Name selects the label that the UI shows; see shape.EndpointField.
 	Name string
 	// Value may contain {host}, {port}, {addr} (host:port), {origin} (the site's URL), {uuid} and
 	// {key}. Placeholders are not expanded in the field named "passphrase".
 	Value string
 }
 
-// endpoints fills in the endpoints for the stream in the request's path.
+// endpoints returns the endpoints of c.Video, with their placeholders filled in. The list is empty
+// if the caller may not see the stream key.
 func (c *call) endpoints() []shape.Endpoint {
 	all := []shape.Endpoint{}
 	if c.api.Endpoints == nil || !c.CanHoldKey(&c.Video) {

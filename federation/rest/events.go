@@ -17,6 +17,9 @@ const codeAlreadyLive = "already_live"
 // releaseTimeout bounds how long postEnd waits for the stream to return to rehearsal.
 const releaseTimeout = 3 * time.Second
 
+// eventOperations lists the routes for planned broadcasts ("events"): rehearsals and start times.
+// In a rehearsal, only the stream's managers can watch the encoder's media. Pressing Go live ends
+// the rehearsal, which the code calls releasing the stream.
 func (a *API) eventOperations() []api.Operation {
 	return []api.Operation{
 		handle(api.Operation{ID: "goLive", Method: "POST", Path: "/studio/{id}/release", Subject: api.LiveSubject, Access: api.Owner, Summary: "Go live: end the rehearsal and broadcast from the encoder's next keyframe, or as soon as it connects."}, a.postRelease),
@@ -26,6 +29,7 @@ func (a *API) eventOperations() []api.Operation {
 	}
 }
 
+// postRelease handles Go live.
 func (a *API) postRelease(c *call, _, _ *None) (None, error) {
 	if err := c.CheckConfigure(); err != nil {
 		return None{}, err
@@ -36,6 +40,7 @@ func (a *API) postRelease(c *call, _, _ *None) (None, error) {
 	return None{}, c.setReleased(c.Context(), true)
 }
 
+// deleteRelease undoes Go live, provided that the broadcast has not started yet.
 func (a *API) deleteRelease(c *call, _, _ *None) (None, error) {
 	if c.onAir(&c.Video) {
 		return None{}, api.CodeErrorf(http.StatusConflict, codeAlreadyLive, "The broadcast has already started. End it to return to rehearsal.")
@@ -44,7 +49,8 @@ func (a *API) deleteRelease(c *call, _, _ *None) (None, error) {
 }
 
 // setReleased records whether the owner has pressed Go live. Until then, the encoder's media goes
-// to a private rehearsal instead of a broadcast. It does nothing for a stream without rehearsals.
+// to a private rehearsal instead of a broadcast. setReleased does nothing if rehearsals are off for
+// the stream.
 func (c *call) setReleased(ctx context.Context, released bool) error {
 	return c.api.Offline.SetReleased(ctx, &c.Video, c.Caller().ID, released)
 }
@@ -58,7 +64,8 @@ func (c *call) onAir(v *catalog.Video) bool {
 	return v.State == catalog.Published
 }
 
-// mayRehearse reports whether a stream is waiting for its next broadcast, or is paused.
+// mayRehearse reports whether a rehearsal can be running for a stream. That is the case while the
+// stream waits for its next broadcast, and while it is paused.
 func (c *call) mayRehearse(v *catalog.Video) bool {
 	return v.Live != nil && (c.paused(v) || !c.onAir(v) && (v.State == catalog.WaitingForLive || v.Live.Permanent))
 }
@@ -69,9 +76,10 @@ func (c *call) paused(v *catalog.Video) bool {
 	return err == nil && e.Paused
 }
 
-// eventChange validates the event settings of a request: rehearsal, absence timeout and start
-// times. It returns nil if the request would not change the existing settings, so that clients that
-// send empty values keep working during a rolling upgrade.
+// eventChange validates the event settings of a request: the rehearsal flag, the start times, and
+// how long a broadcast waits for an absent encoder. It returns nil if the request would not change
+// the existing settings. Clients that send empty values therefore keep working during a rolling
+// upgrade, before all nodes support events.
 func (c *call) eventChange(b *shape.LiveChange, old catalog.Event) (*catalog.EventChange, error) {
 	var e catalog.EventChange
 	if b.Rehearsal != nil && *b.Rehearsal != old.Rehearsal {
@@ -139,8 +147,8 @@ type breakReporter interface {
 	Interrupted(*broadcast.Status) bool
 }
 
-// addEventStatus adds a waiting stream's next start time to l, and marks an interruption as a break
-// if the stream allows breaks.
+// addEventStatus adds the next start time to the reply for a waiting stream. If the stream allows
+// breaks and its broadcast is interrupted, it marks the interruption as a break.
 func (c *call) addEventStatus(l *shape.Live, v *catalog.Video, s *broadcast.Status) error {
 	if !v.IsLive {
 		return nil
@@ -160,8 +168,8 @@ func (c *call) addEventStatus(l *shape.Live, v *catalog.Video, s *broadcast.Stat
 }
 
 // rehearsalStatus returns the status of a stream's rehearsal, if the rehearsal is more recent than
-// any broadcast. The enabled argument is true if the stream is set to rehearse. If it is false and
-// this node knows of no rehearsal, other nodes are not asked.
+// any broadcast. The last argument is true if rehearsals are on for the stream. If rehearsals are
+// off and this node knows of no rehearsal, other nodes are not queried.
 func (c *call) rehearsalStatus(v *catalog.Video, enabled bool) (broadcast.Status, bool) {
 	id := catalog.RehearsalID(v.LiveID())
 	if _, known := c.api.Lives.Get(id); !known && !enabled || !c.mayRehearse(v) {
@@ -184,11 +192,12 @@ func (c *call) addRehearsalHealth(s *shape.Studio) error {
 	}
 	since, session, recording := s.Since, s.Session, s.Recording
 	s.Samples = s.Samples[:0]
-	if session != nil { // without a broadcast, the findings explain why it did not start
+	if session != nil { // without a broadcast, keep the findings, which explain why none started
 		s.Findings = s.Findings[:0]
 	}
 	c.addBroadcastHealth(s, &status)
 	s.RehearsalRunning = status.State == broadcast.Running
+	// Unless a rehearsal before the broadcast is running, keep showing the broadcast's own details.
 	if !s.RehearsalRunning || s.Paused {
 		s.Since, s.Session, s.Recording = since, session, recording
 	}
@@ -217,6 +226,7 @@ func (c *call) selectPreview() {
 	}
 }
 
+// upcomingQuery is the query for listing streams that are waiting to start.
 type upcomingQuery struct {
 	Start   int    `json:"start" rule:"min=0,max=10000000" default:"0" doc:"Number of results to skip."`
 	Channel string `json:"channel" rule:"line,max=320" doc:"Name of a channel, which may be remote."`

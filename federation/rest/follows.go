@@ -40,8 +40,9 @@ type followsQuery struct {
 // followStates maps follow states to PeerTube's names.
 var followStates = map[follows.State]string{follows.Pending: "pending", follows.Accepted: "accepted", follows.Rejected: "rejected"}
 
-// followFilter converts a query to a filter. The empty result is true if nothing can match. Callers
-// other than admins see only the accepted follows of the instance actor.
+// followFilter converts a query to a filter. The boolean result is true if no follow can match.
+// Callers other than admins see only the accepted follows of the actor that represents the instance
+// itself.
 func (c *call) followFilter(q *followsQuery) (f follows.Filter, empty bool) {
 	f = follows.Filter{Search: q.Search, Type: q.ActorType, Old: !strings.HasPrefix(q.Sort, "-")}
 	f.Start, f.Count = q.bounds()
@@ -67,7 +68,7 @@ func (c *call) listFollows(q *followsQuery, outgoing bool) (reply shape.Page[sha
 	switch {
 	case empty || c.api.Follows == nil:
 	case outgoing:
-		f.Quiet = new(bool) // omit follows for users' subscriptions, which are private
+		f.Quiet = new(bool) // false: omit the private follows that exist only for users' subscriptions
 		list, total, err = c.api.Follows.Following(c.Context(), f)
 	default:
 		list, total, err = c.api.Follows.Followers(c.Context(), f)
@@ -90,7 +91,7 @@ func (a *API) getFollowers(c *call, q *followsQuery, _ *None) (shape.Page[shape.
 // maxScore is PeerTube's score for a follow without delivery failures.
 const maxScore = 10_000
 
-// followOf converts a follow. outgoing is set if the follower is local.
+// followOf converts a follow to its API form. outgoing is true if the follower is local.
 func (c *call) followOf(f *follows.Follow, outgoing bool) shape.Follow {
 	r := f.Remote
 	remote := shape.FollowActor{ID: f.ID, URL: r.URL, Name: r.Name, Host: r.Host, Avatars: []shape.Image{}, CreatedAt: f.Created, UpdatedAt: f.Created}
@@ -105,6 +106,8 @@ func (c *call) followOf(f *follows.Follow, outgoing bool) shape.Follow {
 	return s
 }
 
+// postFollowing follows each host and handle in the request. It continues after a refusal, and
+// reports all refusals together.
 func (a *API) postFollowing(c *call, _ *None, b *shape.NewFollows) (None, error) {
 	switch {
 	case a.Flows == nil:
@@ -140,7 +143,8 @@ func (a *API) postFollowing(c *call, _ *None, b *shape.NewFollows) (None, error)
 const maxFollowsPerRequest = 100
 
 // followsFromPath returns the follows of the remote actor in the path, given as "name@host". If the
-// path has only a host, it returns the follows of all actors on that host.
+// path has only a host, it returns the follows of all actors on that host. The list function
+// selects between outgoing follows and followers.
 func (c *call) followsFromPath(list func(follows.Filter) ([]follows.Follow, int, error)) ([]follows.Follow, error) {
 	f := follows.Filter{Host: c.Request.PathValue("id"), Count: maxFollowsPerRequest}
 	if name, host, ok := strings.Cut(f.Host, "@"); ok {
@@ -197,6 +201,7 @@ func (a *API) deleteFollower(c *call, _ *None, _ *None) (None, error) {
 				return err
 			}
 		}
+		// Delete the record, so that the follower can send a new request.
 		return a.Follows.Unfollowed(c.Context(), f.Remote.URL, f.Local, "")
 	})
 }

@@ -16,25 +16,29 @@ import (
 type Listeners struct {
 	HTTP  netip.AddrPort
 	HTTPS netip.AddrPort // zero if HTTPS is off
-	// LocalCA means that browsers warn about the certificate, unless their users have installed the CA.
+	// LocalCA is true if the HTTPS certificate comes from the cluster's own certificate authority.
+	// Browsers warn about such a certificate unless their users have installed the authority.
 	LocalCA bool
 }
 
-// UseListeners lets the API choose origins that work for guests and for cameras. It must be called
-// before the first request.
+// UseListeners lets the API choose suitable origins: an origin that viewers' phones can open, and
+// an HTTPS origin for pages that use the camera. It must be called before the first request.
 func (a *API) UseListeners(l Listeners) { a.listeners = l }
 
 // guestOrigin returns the origin for the links and QR codes that viewers ("guests") open on their
 // own devices. Their phones do not trust a private certificate authority and may not resolve a
-// local host name, so such an origin is replaced with plain HTTP and an IP address.
+// local host name, so an origin that depends on either is replaced with plain HTTP and an IP
+// address.
 func (c *call) guestOrigin() api.Origin {
 	o, l := c.shareOrigin(), c.api.listeners
 	name := o.Hostname()
 	ip, _ := netip.ParseAddr(name)
 	localName := !ip.IsValid() && listen.IsLocalName(name) && !isLoopback(name)
-	// Only the node's own HTTPS port can be known to be untrusted, because a proxy's certificate is
-	// unknown.
+	// The certificate is known to be untrusted only on the node's own HTTPS port. Any other port
+	// belongs to a proxy, whose certificate the node cannot see.
 	untrusted := o.Scheme == "https" && portOf(o) == l.HTTPS.Port() && (l.LocalCA || localName || ip.IsPrivate())
+	// Keep the origin if it already works for guests, if there is no HTTP listener to use instead,
+	// or if the request came through a proxy.
 	if !untrusted && !(localName && o.Scheme == "http") || !l.HTTP.IsValid() || c.Request.Header.Get("X-Forwarded-For") != "" {
 		return o
 	}
@@ -52,7 +56,7 @@ func (c *call) guestOrigin() api.Origin {
 }
 
 // addressForGuests returns the IP address at which the caller's network reaches the node. It
-// returns the zero Addr to a caller outside that network.
+// returns the zero Addr if the caller is not on a local network.
 func (c *call) addressForGuests() netip.Addr {
 	var local netip.Addr
 	if a, ok := c.Context().Value(http.LocalAddrContextKey).(interface{ AddrPort() netip.AddrPort }); ok {
@@ -102,6 +106,7 @@ func (c *call) secureOrigin() string {
 
 var defaultPorts = map[string]uint16{"http": 80, "https": 443}
 
+// portOf returns an origin's port, or the default port of its scheme.
 func portOf(o api.Origin) uint16 {
 	if port, err := strconv.ParseUint((&url.URL{Host: o.Host}).Port(), 10, 16); err == nil {
 		return uint16(port)

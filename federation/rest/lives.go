@@ -15,6 +15,8 @@ import (
 	"shoal/internal/media"
 )
 
+// liveOperations lists PeerTube's routes for live streams. PeerTube calls a stream a "live", and
+// one broadcast of a stream a "session".
 func (a *API) liveOperations() []api.Operation {
 	return []api.Operation{
 		handle(api.Operation{ID: "createLive", Method: "POST", Path: "/videos/live", Access: api.User, Images: true, Summary: "Create a live stream."}, a.postLive),
@@ -48,8 +50,8 @@ func (a *API) postLive(c *call, _ *None, b *shape.NewLive) (shape.CreatedVideo, 
 	n.Original, n.Poster = b.OriginallyAt.Pointer(), change.Poster
 	v, err := a.catalog.CreateLive(c.Context(), n)
 	if err != nil && v.UUID != "" {
-		// The stream was created without its event settings, and would broadcast what should be a
-		// rehearsal. Delete it.
+		// The stream was created, but saving its rehearsal and schedule settings failed. Delete the
+		// stream, because it would otherwise publish media that was meant as a private rehearsal.
 		return shape.CreatedVideo{}, errors.Join(err, a.endAndDelete(context.WithoutCancel(c.Context()), &v))
 	} else if err != nil {
 		a.removeFiles(catalog.Removed{Videos: []string{n.UUID}})
@@ -58,7 +60,8 @@ func (a *API) postLive(c *call, _ *None, b *shape.NewLive) (shape.CreatedVideo, 
 	return shape.CreatedVideo{Video: videoID(&v)}, nil
 }
 
-// newLive validates a request to create a stream against the instance's settings.
+// newLive validates a request to create a stream against the instance's settings, and converts it
+// for the catalog.
 func (c *call) newLive(b *shape.NewLive, settings *catalog.Settings) (n catalog.NewLive, err error) {
 	if !settings.Live.Enabled {
 		return n, api.CodeErrorf(http.StatusForbidden, codeLiveDisabled, "Live streaming is disabled on this instance.")
@@ -104,10 +107,9 @@ func replayStatus(v *catalog.Video) shape.ReplayStatus {
 	return shape.ReplayStatus{ReplayFollowsStream: !v.Live.ReplayExplicit, ReplayMorePublic: v.ReplayMorePublic()}
 }
 
-// endInterruptedIfMorePublic ends the broadcast of a permanent stream whose encoder has
-// disconnected, if newPrivacy is more public than the stream's current privacy. The owner considers
-// that broadcast over. Unless its end is committed first, its media and its replay would take on
-// the new privacy.
+// endInterruptedIfMorePublic ends an interrupted broadcast before a permanent stream becomes more
+// public. A broadcast is interrupted when its encoder has disconnected, and the owner then
+// considers it over. If it stayed open, its media and its replay would get the new privacy.
 func (c *call) endInterruptedIfMorePublic(newPrivacy *catalog.Privacy) error {
 	v := &c.Video
 	if newPrivacy == nil || v.Live == nil || !v.Live.Permanent || !newPrivacy.MorePublicThan(v.Privacy) {
@@ -124,7 +126,7 @@ func valueOr[T any](p *T, fallback T) T {
 	return *p
 }
 
-// optionalEnum converts an optional number of a request to the type of its constants.
+// optionalEnum converts an optional number in a request to the enum type T.
 func optionalEnum[T ~int](n *int64) *T {
 	if n == nil {
 		return nil
@@ -170,7 +172,8 @@ func (a *API) getLive(c *call, _ *None, _ *None) (shape.LiveVideo, error) {
 // maxRTMPURLs limits the RTMP URLs shown for this node.
 const maxRTMPURLs = 8
 
-// rtmpURLs returns this node's RTMP URLs, starting with the host that the request used.
+// rtmpURLs returns this node's RTMP URLs, starting with the host that the client used for this
+// request.
 func (c *call) rtmpURLs() []string {
 	names := []string{c.Origin.Hostname()}
 	if bound := c.api.RTMPAddr.Unmap(); bound.IsValid() && !bound.IsUnspecified() {

@@ -10,6 +10,7 @@ import (
 	"shoal/internal/catalog/auth"
 )
 
+// meOperations lists the routes for the logged-in user's own account.
 func (a *API) meOperations() []api.Operation {
 	return []api.Operation{
 		handle(api.Operation{ID: "getMe", Method: "GET", Path: "/users/me", Access: api.User, Summary: "Get the current user."}, a.getMe),
@@ -50,7 +51,8 @@ func (a *API) putMe(c *call, _ *None, b *shape.MeChange) (None, error) {
 	return None{}, err
 }
 
-// wrongPasswordAs401 converts a wrong password to the 401 that PeerTube's clients expect.
+// wrongPasswordAs401 converts a wrong-password error to status 401, which PeerTube's clients
+// expect.
 func wrongPasswordAs401(err error) error {
 	if errors.Is(err, auth.ErrInvalidCredentials) {
 		return api.CodeErrorf(http.StatusUnauthorized, codeInvalidGrant, "Current password is incorrect.")

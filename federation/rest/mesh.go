@@ -11,7 +11,8 @@ import (
 // Mesh is the node's signaling service for the viewer mesh, in which browsers share a stream peer
 // to peer.
 type Mesh interface {
-	// Offer returns the path of a stream's mesh, or "" if the viewer cannot join it.
+	// Offer returns the path of the WebSocket for joining a stream's mesh, or "" if the viewer
+	// cannot join. preferred is true if the player should join by default.
 	Offer(r *http.Request, id media.LiveID) (path string, preferred bool)
 	// STUN returns the URI of the node's STUN server for a viewer, or "".
 	STUN(r *http.Request) string
@@ -30,8 +31,8 @@ func (c *call) meshOffer() *shape.Mesh {
 	return &shape.Mesh{URL: path, Preferred: preferred}
 }
 
-// swarmOffer is like meshOffer for a replay or an upload, which viewers share under the same
-// conditions as a live stream.
+// swarmOffer is like meshOffer, for a replay or an upload. Viewers share such videos through a
+// tracker, under the same conditions as a live stream.
 func (c *call) swarmOffer() *shape.Swarm {
 	v := &c.Video
 	if c.api.Mesh == nil || v.IsLive || v.Remote != nil || links.Playlist(v) == "" {

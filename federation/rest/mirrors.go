@@ -11,6 +11,8 @@ import (
 	"shoal/internal/catalog"
 )
 
+// redundancyOperations lists the routes for mirroring videos between instances, which PeerTube
+// calls "redundancy".
 func (a *API) redundancyOperations() []api.Operation {
 	return []api.Operation{
 		handle(api.Operation{ID: "updateRedundancy", Method: "PUT", Path: "/server/redundancy/{id}", Subject: followSubject, Access: api.Admin, Summary: "Enable or disable mirroring of a followed instance's live streams and newest videos."}, a.putRedundancy),
@@ -18,6 +20,7 @@ func (a *API) redundancyOperations() []api.Operation {
 	}
 }
 
+// mirroredQuery is PeerTube's query for listing mirrored videos.
 type mirroredQuery struct {
 	page
 	Target string `json:"target" rule:"required" enum:"my-videos,remote-videos"`
@@ -40,6 +43,8 @@ func (a *API) getMirroredVideos(c *call, q *mirroredQuery, _ *None) (shape.Page[
 	return pageReply(&q.page, false, len(all), all[min(q.Start, len(all)):min(q.Start+q.Count, len(all))], c.mirroredVideo), err
 }
 
+// mirroredVideo converts a video and its mirrors to their API form. Only a remote video has a URL;
+// its mirror is this instance.
 func (c *call) mirroredVideo(v *mirrors.Mirrored) shape.MirroredVideo {
 	out := shape.MirroredVideo{ID: v.ID, UUID: v.UUID, Name: v.Name, URL: cmp.Or(v.URL, c.absolute("/videos/watch/"+v.UUID))}
 	out.Redundancies.Files = []shape.Mirror{}
@@ -64,6 +69,7 @@ func (a *API) putRedundancy(c *call, _ *None, b *shape.RedundancyChange) (None, 
 	if b.Allowed == nil {
 		return None{}, api.Invalid("redundancyAllowed", "is required")
 	}
+	// These phrases are stored in the audit log. logPhrases converts them for display.
 	host, text := all[0].Remote.Host, "its videos are carried here"
 	if !*b.Allowed {
 		text = "its videos are carried here no more"
@@ -72,7 +78,8 @@ func (a *API) putRedundancy(c *call, _ *None, b *shape.RedundancyChange) (None, 
 	return None{}, a.Mirrors.Help(c.Context(), host, *b.Allowed) // enable or disable mirroring
 }
 
-// markMirrored marks the hosts that this instance mirrors in a list of outgoing follows.
+// markMirrored sets HostRedundancyAllowed in each outgoing follow whose host is mirrored by this
+// instance.
 func (c *call) markMirrored(list []shape.Follow) error {
 	if c.api.Mirrors == nil || len(list) == 0 {
 		return nil

@@ -19,22 +19,27 @@ import (
 
 // Moderator holds the dependencies of the moderation endpoints.
 type Moderator struct {
+	// Moderation stores reports, blocks, registration requests and the audit log.
 	Moderation *moderation.Moderation
+	// Flags looks up the content that a report refers to. "Flag" is ActivityPub's term for a
+	// report.
 	Flags      *moderation.Flags
-	// Office is nil if federation is disabled.
+	// Office applies decisions that affect remote instances. It is nil if federation is disabled.
 	Office Office
-	// Comments may be nil.
+	// Comments removes the comments of purged accounts. It may be nil.
 	Comments moderation.Comments
 }
 
-// Office is the moderation service for decisions that affect remote instances. Remove deletes a
-// remote account's videos, Admit approves or rejects an instance, and Pass forwards a report to the
-// content's origin. moderation.Office implements it.
+// Office is the moderation service for decisions that affect remote instances. moderation.Office
+// implements it.
 type Office interface {
 	Block(context.Context, moderation.Block) (moderation.Block, error)
 	Unblock(context.Context, moderation.Block) error
+	// Remove deletes a remote account's videos and returns their number.
 	Remove(ctx context.Context, account string) (int, error)
+	// Admit approves or rejects an instance.
 	Admit(ctx context.Context, host string, s moderation.State) error
+	// Pass forwards a report to the instance from which the content came.
 	Pass(ctx context.Context, report int64, by string) error
 }
 
@@ -70,6 +75,7 @@ func (c *call) audit() error {
 		}
 	}
 	about, text := c.describeSubject()
+	// A Deed is an audit log entry, and Note appends it to the log.
 	d := moderation.Deed{Who: c.User.Name, Deed: c.Op.ID, About: cmp.Or(c.AuditTarget, about), Text: cmp.Or(c.AuditText, text)}
 	if c.Op.Subject == api.VideoSubject || c.Op.Subject == api.LiveSubject {
 		d.Account = c.Video.Channel.Account.Name
@@ -85,7 +91,7 @@ func (c *call) audit() error {
 }
 
 // describeSubject returns the audit log's target for the resource in the path, such as "video
-// UUID". It also returns the resource's title, if it has one.
+// UUID". It also returns the resource's title, if there is one.
 func (c *call) describeSubject() (about, text string) {
 	switch c.Op.Subject {
 	case nil:
@@ -124,6 +130,7 @@ func loadReport(base *api.Call, ref string) error {
 	return nil
 }
 
+// loadRegistration loads the registration request that the path names.
 func loadRegistration(base *api.Call, ref string) error {
 	id, err := strconv.ParseInt(ref, 10, 64)
 	if err != nil {
@@ -141,6 +148,8 @@ func (a *API) postForward(c *call, _ *None, _ *None) (None, error) {
 	return None{}, a.Moderator.Office.Pass(c.Context(), c.report.ID, c.User.Account.Name) // forward the report
 }
 
+// postPurge removes all videos and comments of a local or remote account, and optionally blocks the
+// account. A remote account that is not in the catalog can still have comments.
 func (a *API) postPurge(c *call, _ *None, b *shape.Purge) (removed shape.Purged, err error) {
 	name := c.LocalName(strings.TrimPrefix(c.Request.PathValue("id"), "@"))
 	c.Audit("account "+name, b.Reason)
@@ -294,7 +303,8 @@ func (a *API) getAuditLog(c *call, q *deedsQuery, _ *None) (shape.Page[shape.Dee
 	}), err
 }
 
-// logPhrases maps the phrases stored for policy changes to their display text.
+// logPhrases maps the phrases that the audit log stores for policy changes to their display text.
+// The stored phrases must stay the same, because existing log entries contain them.
 var logPhrases = strings.NewReplacer(
 	"its videos are carried here no more", "mirroring disabled",
 	"its videos are carried here", "mirroring enabled",

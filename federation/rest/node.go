@@ -63,6 +63,8 @@ func (a *API) playbackOperations() []api.Operation {
 	}
 }
 
+// getLives lists the running streams and the streams defined in the configuration file, most
+// recently started first.
 func (a *API) getLives(c *call, _ *None, _ *None) (shape.Lives, error) {
 	all := shape.Lives{Lives: []shape.Live{}}
 	var err error
@@ -90,13 +92,15 @@ func (a *API) getLives(c *call, _ *None, _ *None) (shape.Lives, error) {
 	return all, nil
 }
 
-// addLive appends a stream to the list if the stream exists and may be listed for the caller.
+// addLive appends a stream to the list if the stream exists and may be listed for the caller. The
+// last argument is false if the stream has no recent broadcast status.
 func (a *API) addLive(c *call, list *shape.Lives, id string, status *broadcast.Status, known bool) error {
 	v, err := a.catalog.Video(c.Context(), id)
 	if err != nil {
 		return catalog.IgnoreNotFound(err) // deleted in the meantime
 	}
-	// A remote instance can give its video the ID of a rehearsal.
+	// Skip rehearsals explicitly. They are not in the catalog, but a remote instance could give one
+	// of its videos the ID of a rehearsal.
 	if status.RehearsalOf != "" || !c.CanList(&v) || slices.Contains(c.muted.Accounts, v.Channel.Account.Name) {
 		return nil
 	}
@@ -107,6 +111,7 @@ func (a *API) addLive(c *call, list *shape.Lives, id string, status *broadcast.S
 	return err
 }
 
+// getPlayback returns everything that the web player needs to play a stream, replay or upload.
 func (a *API) getPlayback(c *call, q *shownQuery, _ *None) (shape.Live, error) {
 	if q.Preview {
 		c.selectPreview()
@@ -135,8 +140,8 @@ func (a *API) getPlayback(c *call, q *shownQuery, _ *None) (shape.Live, error) {
 }
 
 // lastReplay returns the UUID of the replay of a stream's last broadcast. It returns "" if the
-// caller may neither list nor manage that replay. A public stream must not reveal the link to an
-// unlisted replay.
+// caller may neither list nor manage that replay. The check is needed because a public stream must
+// not reveal the link to an unlisted replay.
 func (c *call) lastReplay(live *catalog.Video) (string, error) {
 	s, err := c.api.catalog.SessionOf(c.Context(), live.UUID)
 	if err != nil || s.Replay == "" {
@@ -149,6 +154,8 @@ func (c *call) lastReplay(live *catalog.Video) (string, error) {
 	return v.UUID, nil
 }
 
+// postUnlock exchanges a video's password for a media token. For a video without passwords, it
+// issues a token if the caller may watch the video.
 func (a *API) postUnlock(c *call, _ *None, b *shape.Unlock) (shape.Token, error) {
 	if c.Video.Privacy != catalog.Protected {
 		if err := c.CheckVideo(&c.Video, c.Request.PathValue("id")); err != nil {

@@ -62,7 +62,8 @@ func (a *API) postReadAll(c *call, _ *None, _ *None) (None, error) {
 	return None{}, a.Notices.ReadAll(c.Context(), c.recipient())
 }
 
-// notificationOf converts a notification, including its subject if that still exists.
+// notificationOf converts a notification, including the video, comment or other item that it refers
+// to, if that item still exists.
 func (c *call) notificationOf(n *notices.Notice) (s shape.Notification, err error) {
 	s = shape.Notification{ID: n.ID, Type: int64(n.Kind), Read: n.Read, CreatedAt: n.At, UpdatedAt: n.At}
 	var v *shape.NoticedVideo
@@ -97,8 +98,9 @@ func (c *call) notificationOf(n *notices.Notice) (s shape.Notification, err erro
 	return s, err
 }
 
-// notificationVideo returns a video's summary, or nil if it is deleted or hidden from the caller.
-// The rule is stricter for a reported video, whose ID the reporter may have guessed.
+// notificationVideo returns a video's summary, or nil if it is deleted or hidden from the caller. A
+// reported video is returned only to a moderator or to a caller who may list it, because the
+// reporter may have guessed its ID.
 func (c *call) notificationVideo(ref string, isReport bool) (*shape.NoticedVideo, error) {
 	v, err := c.api.catalog.Video(c.Context(), ref)
 	switch {
@@ -113,6 +115,8 @@ func (c *call) notificationVideo(ref string, isReport bool) (*shape.NoticedVideo
 	}, nil
 }
 
+// notificationComment describes the comment in a notification. It returns nil if the comment was
+// deleted.
 func (c *call) notificationComment(n *notices.Notice, v *shape.NoticedVideo) (*shape.NoticedComment, error) {
 	r, err := c.api.Remarks.Comment(c.Context(), n.Ref)
 	if errors.Is(err, comments.ErrNotFound) || r.State == comments.Deleted {
@@ -123,6 +127,8 @@ func (c *call) notificationComment(n *notices.Notice, v *shape.NoticedVideo) (*s
 	}, err
 }
 
+// notificationAbuse describes the report in a notification, with the reported content if the caller
+// may see it.
 func (c *call) notificationAbuse(id int64) (*shape.NoticedAbuse, error) {
 	r, err := c.api.Moderator.Moderation.ReportByID(c.Context(), id)
 	if err != nil {
@@ -150,6 +156,8 @@ func (c *call) notificationAbuse(id int64) (*shape.NoticedAbuse, error) {
 	return s, err
 }
 
+// notificationFollow describes the follow in a notification. In the Notice, Who is the remote actor
+// and Name is the local instance, account or channel.
 func (c *call) notificationFollow(n *notices.Notice) (*shape.NoticedFollow, error) {
 	remote, err := c.accountOrStub(n.Who)
 	if err != nil {
@@ -180,15 +188,16 @@ func (c *call) notificationFollow(n *notices.Notice) (*shape.NoticedFollow, erro
 	return s, err
 }
 
-// notificationSetting is one of PeerTube's notification settings with the kinds that it controls. A
-// setting without kinds is for notifications that Shoal never sends.
+// notificationSetting is one of PeerTube's notification settings, with the kinds of notification
+// that it controls. If the list of kinds is empty, Shoal never sends such notifications.
 type notificationSetting struct {
 	name  string
 	value **int64
 	kinds []notices.Kind
 }
 
-// notificationSettingFields lists the notification settings, each with a pointer to its field in n.
+// notificationSettingFields lists the notification settings, each with a pointer to its field in
+// the given struct.
 func notificationSettingFields(n *shape.Notifications) []notificationSetting {
 	return []notificationSetting{
 		{"newCommentOnMyVideo", &n.NewCommentOnMyVideo, []notices.Kind{notices.NewComment}},
@@ -212,12 +221,14 @@ func notificationSettingFields(n *shape.Notifications) []notificationSetting {
 	}
 }
 
-// The bits of a setting.
+// The bits of a notification setting's value.
 const (
 	notifyWeb   = 1
 	notifyEmail = 2 // not supported
 )
 
+// notificationSettings returns the caller's notification settings. The store keeps only the kinds
+// that a user has turned off ("unwanted").
 func (c *call) notificationSettings() (*shape.Notifications, error) {
 	unwanted, err := c.api.Notices.Unwanted(c.Context(), c.User.ID)
 	s := &shape.Notifications{}

@@ -69,6 +69,8 @@ func (a *API) postToken(c *call, _ *None, b *shape.TokenGrant) (shape.OAuthToken
 	}, nil
 }
 
+// grant verifies the password or refresh token of a request, and returns new access and refresh
+// tokens.
 func (a *API) grant(c *call, b *shape.TokenGrant) (auth.Pair, error) {
 	missing := func(name string) error {
 		return api.CodeErrorf(http.StatusBadRequest, codeInvalidRequest, "Missing parameter: `"+name+"`")

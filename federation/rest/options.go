@@ -40,9 +40,9 @@ type Options struct {
 	// Full reports whether this node would refuse a new viewer of a video. May be nil.
 	Full     func(*catalog.Video) bool
 	Audience *audience.Audience // viewer counts
-	Lives    Lives              // running broadcasts
+	Lives    Lives              // running broadcasts of live streams
 	Posters  Posters            // thumbnails
-	Storage  Storage
+	Storage  Storage            // disk usage and file deletion
 	// Remarks stores comments and ratings, and Faces stores avatars and banners.
 	Remarks   Remarks
 	Faces     *avatars.Store
@@ -51,8 +51,8 @@ type Options struct {
 	Trims     *trim.Store // may be nil
 	Plugins   *plugins.Store
 	Webhooks  *webhooks.Store
-	// Offline lets users go live while the node has no quorum. Isolated reports whether the node
-	// has no quorum. Both may be nil.
+	// Offline lets users go live while the node is cut off from the cluster's quorum. Isolated
+	// reports whether the node is currently cut off. Both may be nil.
 	Offline  *offline.Store
 	Isolated func() bool
 	// FirstAdmin lets the first visitor claim the admin account. It is nil unless the node is an
@@ -91,8 +91,8 @@ type Options struct {
 	// FloatingIP returns the cluster's floating IP, or the zero Addr if no node holds it. May be
 	// nil.
 	FloatingIP func() netip.Addr
-	// Board reports the status of the machine, and may be nil. BoardControl changes its settings.
-	// It is nil unless the node is an appliance, and requires Board.
+	// Board reports the status of the machine, and may be nil. BoardControl changes the machine's
+	// settings. BoardControl is nil unless the node is an appliance, and requires Board.
 	Board        Board
 	BoardControl BoardControl
 	// Mesh lets viewers share streams peer to peer. May be nil.
@@ -107,13 +107,15 @@ type Options struct {
 	Ways func() []Way
 	// Servers assigns viewers to the cluster's nodes. May be nil.
 	Servers Servers
-	// WHEP returns the path of a stream's WHEP endpoint, or the reason why it has none. May be nil.
+	// WHEP returns the path of a stream's WHEP endpoint, or the reason why WHEP (WebRTC playback)
+	// is unavailable. May be nil.
 	WHEP func(media.LiveID) (path, unavailable string)
-	// MoQ returns a stream's moq-lite (Media over QUIC) endpoints for a viewer, or nil. May be nil.
+	// MoQ returns a stream's moq-lite (Media over QUIC) endpoints for a viewer, or nil if there are
+	// none. The function may be nil.
 	MoQ func(r *http.Request, id media.LiveID, query string) *shape.MoQ
 	// Delivery returns a stream's viewers by transport, on all nodes. May be nil.
 	Delivery func(media.LiveID) nodes.Delivery
-	// Elsewhere refreshes remote videos. May be nil.
+	// Elsewhere refreshes the metadata of videos from remote instances. May be nil.
 	Elsewhere Elsewhere
 	// Views counts local viewers of remote videos, and Assets proxies their images and captions.
 	// Both may be nil.
@@ -134,12 +136,13 @@ type Options struct {
 	Follows    Follows
 	Flows      Flows
 	Deliveries Deliveries
-	// Stranded explains to admins why federation is suspended, or is "".
+	// Stranded is the reason why federation is suspended, as shown to admins. It is "" if
+	// federation is not suspended.
 	Stranded string
 	// Mirrors manages video mirrors. It is nil if federation is disabled.
 	Mirrors *mirrors.Mirrors
-	// Carried returns the local playlist path of a mirrored video, or "" to play it from its
-	// origin. May be nil.
+	// Carried returns the local playlist path of a mirrored video, or "" if the video must be
+	// played from its origin. May be nil.
 	Carried   func(uuid string) string
 	Moderator Moderator
 	// Uploads accepts video files. If it is nil, uploads are disabled.
@@ -148,7 +151,7 @@ type Options struct {
 	Updates Updates
 	// Declared lists the streams defined in the configuration file.
 	Declared []media.LiveID
-	// Encoders are shown to everyone, including their stream keys. Set it only in demo mode.
+	// Encoders lists streams whose keys are shown to every visitor. Set it only in demo mode.
 	Encoders []Encoder
 }
 
@@ -197,9 +200,10 @@ type Storage interface {
 	RemovePosters(video string) error
 }
 
-// Elsewhere refreshes remote videos. intake.Intake implements it.
+// Elsewhere refreshes the metadata of videos from remote instances. intake.Intake implements it.
 type Elsewhere interface {
-	// Look records that a video is being viewed. It does not block.
+	// Look records that a video is being viewed, and queues a refresh if its metadata is stale. It
+	// does not block.
 	Look(v *catalog.Video)
 }
 
@@ -219,9 +223,9 @@ type Assets interface {
 
 // Downloads describes replays as single MP4 files.
 type Downloads interface {
-	// Size returns the length in bytes of a replay's file as served by this node, wherever the
-	// recording is stored, or 0 if it is unknown. It is called for every video in a reply, so it
-	// should answer from memory.
+	// Size returns the size in bytes of a replay's file as this node serves it, or 0 if the size is
+	// unknown. The recording may be stored on any node. Size is called for every video in a reply,
+	// so it should answer from memory.
 	Size(v *catalog.Video) int64
 }
 
@@ -232,16 +236,16 @@ type Follows interface {
 	Following(context.Context, follows.Filter) ([]follows.Follow, int, error)
 	// Count returns a local actor's numbers of followers and follows.
 	Count(ctx context.Context, local string) (followers, following int, err error)
-	// HowMany returns the follower counts of local channels. Stands returns the state of the
-	// follows of remote actors, by ID.
+	// HowMany returns the follower counts of local channels, by name.
 	HowMany(ctx context.Context, locals ...string) (map[string]int, error)
+	// Stands returns the state of this instance's follow of each remote actor, by actor ID.
 	Stands(ctx context.Context, actors ...string) (map[string]follows.State, error)
 	// Unfollowed removes a remote follower of a local actor.
 	Unfollowed(ctx context.Context, remote, local, activity string) error
 }
 
-// Flows changes follows and notifies the remote actor. flows.Flows implements it. A rejected
-// request returns a *state.Refusal.
+// Flows runs the ActivityPub follow protocol: it changes a follow and notifies the remote actor.
+// flows.Flows implements it. A rejected request returns a *state.Refusal.
 type Flows interface {
 	FollowHost(ctx context.Context, host string) (follows.Follow, error)
 	FollowActor(ctx context.Context, handle string) (follows.Follow, error)
@@ -254,8 +258,9 @@ type Flows interface {
 type Nodes interface {
 	// Picture returns a snapshot of the status of all nodes.
 	Picture(context.Context) (nodes.Picture, error)
-	// Watching returns a video's viewers on all nodes and remote instances, given the number on
-	// this node. It is called for every video in a reply, so it should answer from memory.
+	// Watching returns a video's viewers on all nodes and remote instances, given the number of
+	// viewers on this node. Watching is called for every video in a reply, so it should answer from
+	// memory.
 	Watching(video string, local int) int
 }
 
@@ -266,10 +271,10 @@ type Node interface {
 
 // NodeStatus is the status of a node's replicated state.
 type NodeStatus struct {
-	Node     string
-	Leader   string // "" while there is none
-	Term     uint64
-	Applied  uint64
+	Node     string // this node's ID
+	Leader   string // the leader's ID, or "" while there is no leader
+	Term     uint64 // current Raft term
+	Applied  uint64 // index of the last applied Raft log entry
 	DiskFull bool
 	Error    string // why the node cannot accept writes, or ""
 	Started  time.Time

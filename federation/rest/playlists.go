@@ -52,6 +52,7 @@ type newPlaylist struct {
 	ChannelID   *int64 `json:"videoChannelId" rule:"min=1" doc:"Required for a public playlist."`
 }
 
+// playlistChange is the request to update a playlist.
 type playlistChange struct {
 	DisplayName *string                  `json:"displayName" rule:"line,min=1,max=120"`
 	Description schema.Clearable[string] `json:"description" rule:"max=1000"`
@@ -60,7 +61,7 @@ type playlistChange struct {
 }
 
 // findPlaylist loads the playlist that ref names and checks the caller's access. Moderators have
-// access to other users' playlists, except Watch later.
+// access to other users' playlists, except the built-in Watch later playlist.
 func (c *call) findPlaylist(ref string) error {
 	p, err := c.api.Playlists.Get(c.Context(), ref)
 	if err != nil {
@@ -69,10 +70,10 @@ func (c *call) findPlaylist(ref string) error {
 	c.playlist = p
 	canManage := c.User != nil && (c.User.Account.ID == p.Account || auth.CanModerate(*c.User) && !p.Later)
 	switch {
-	case p.URL != "" && c.Op.Access == api.Owner:
+	case p.URL != "" && c.Op.Access == api.Owner: // only a remote playlist has a URL
 		return api.Errorf(http.StatusForbidden, "Playlists from remote instances cannot be modified.")
 	case canManage:
-	case !p.SharedAs(ref):
+	case !p.SharedAs(ref): // private, or unlisted and requested by its guessable numeric ID
 		return playlists.ErrNotFound
 	case c.Op.Access == api.Owner:
 		return api.Errorf(http.StatusForbidden, "You don't have permission to manage another user's content.")
@@ -80,6 +81,7 @@ func (c *call) findPlaylist(ref string) error {
 	return nil
 }
 
+// listPlaylists returns a page of the playlists that match both the query and the filter.
 func (c *call) listPlaylists(q *playlistsQuery, f playlists.Filter) (shape.Page[shape.Playlist], error) {
 	f.Search, f.Sort = q.Search, q.Sort
 	if q.Type != 0 {
@@ -185,7 +187,7 @@ func (a *API) getPlaylistVideos(c *call, q *page, _ *None) (shape.Page[shape.Pla
 	for i := range all {
 		v, err := a.catalog.Video(c.Context(), strconv.FormatInt(all[i].Video, 10))
 		switch {
-		case err != nil || auth.CanWatch(c.Caller(), &v) != auth.Open: // it may have just been deleted
+		case err != nil || auth.CanWatch(c.Caller(), &v) != auth.Open: // an error means that the video has just been deleted
 			kinds[i] = elementPrivate
 		case slices.Contains(muted.Accounts, v.Channel.Account.Name) || v.Remote != nil && slices.Contains(muted.Hosts, strings.ToLower(v.Remote.Host)):
 			kinds[i] = elementUnavailable
@@ -201,7 +203,7 @@ func (a *API) getPlaylistVideos(c *call, q *page, _ *None) (shape.Page[shape.Pla
 		shown[i] = shape.PlaylistElement{ID: e.ID, Position: e.Position, Start: e.Start, Stop: e.Stop, Type: kinds[i]}
 		if kinds[i] == elementRegular {
 			v := c.videoSummary(&videos[i])
-			// playlists also contain waiting and ended streams
+			// Include the state, because playlists also contain waiting and ended streams.
 			state := shape.Named(shape.States, int64(videos[i].State))
 			v.State, shown[i].Video = &state, &v
 		}
@@ -239,6 +241,7 @@ func (a *API) postPlaylistOrder(c *call, _ *None, b *shape.PlaylistOrder) (None,
 	return None{}, a.Playlists.Move(c.Context(), c.playlist.ID, b.From, b.Count, *b.After)
 }
 
+// playlistPlacesQuery lists the videos to look for in the caller's playlists.
 type playlistPlacesQuery struct {
 	VideoIDs []int64 `json:"videoIds" rule:"required,max=100"`
 }

@@ -12,7 +12,8 @@ import (
 	"shoal/internal/api"
 )
 
-// floatingIP returns the cluster's floating IP while a node holds it.
+// floatingIP returns the cluster's floating IP, an address that moves to a working node. The
+// boolean is false while no node holds the address.
 func (c *call) floatingIP() (netip.Addr, bool) {
 	if c.api.FloatingIP == nil {
 		return netip.Addr{}, false
@@ -22,8 +23,8 @@ func (c *call) floatingIP() (netip.Addr, bool) {
 }
 
 // preferredFloatingIP returns the floating IP if it should replace the request's host in URLs for
-// other devices. A DNS name or a public address is not replaced, because its users may be outside
-// the local network.
+// other devices. A DNS name or a public address is not replaced, because clients that use it may be
+// outside the local network.
 func (c *call) preferredFloatingIP() (netip.Addr, bool) {
 	addr, ok := c.floatingIP()
 	if !ok || c.api.PublicURL != "" {
@@ -46,8 +47,8 @@ func (c *call) shareOrigin() api.Origin {
 	return api.Origin{Scheme: c.Origin.Scheme, Host: strings.TrimSuffix(net.JoinHostPort(addr.String(), port), ":")}
 }
 
-// withFloatingIP adds the floating IP's RTMP URL to a list. It goes first if the floating IP is
-// preferred, and second otherwise.
+// withFloatingIP adds the floating IP's RTMP URL to a list. The URL is placed first if
+// preferredFloatingIP reports true, and second otherwise.
 func (c *call) withFloatingIP(urls []string) []string {
 	addr, ok := c.floatingIP()
 	if !ok {
@@ -60,8 +61,8 @@ func (c *call) withFloatingIP(urls []string) []string {
 	return slices.Insert(urls, index, "rtmp://"+net.JoinHostPort(addr.String(), strconv.Itoa(c.api.RTMPPort))+"/live")
 }
 
-// reachableRTMP returns a node's RTMP URLs. A loopback URL names the client's own machine, so it is
-// listed only if the client also connected over loopback.
+// reachableRTMP returns those RTMP URLs of a node that the client can reach. A loopback URL names
+// the client's own machine, so it is listed only if the client also connected over loopback.
 func (c *call) reachableRTMP(w Way) (urls []string) {
 	for _, text := range w.RTMP {
 		if u, err := url.Parse(text); err == nil && (!isLoopback(u.Hostname()) || isLoopback(c.Origin.Hostname())) {
@@ -84,13 +85,13 @@ func (c *call) backupServers() []shape.BackupServer {
 	return all
 }
 
-// Way holds the addresses at which encoders and viewers reach a media node. Draining nodes have no
-// Way.
+// Way holds the addresses at which encoders and viewers reach a media node. A draining node, which
+// is about to leave service, has no Way.
 type Way struct {
-	Node string
+	Node string // node ID
 	Name string // display name
-	Self bool
-	Site string
+	Self bool   // true for this node
+	Site string // name of the node's local network, or ""
 	URL  string   // URL for viewers, or ""
 	RTMP []string // rtmp://host:port, in order of preference
 }

@@ -55,8 +55,8 @@ func (c *call) userLimitReached(r *moderation.Rules) (bool, error) {
 	return stats.Users >= r.MostUsers, err
 }
 
-// validateSignup validates a registration and hashes its password. Hashing is expensive, so it is
-// rate-limited per address.
+// validateSignup validates a registration and hashes its password. Hashing is expensive, so
+// registrations are rate-limited per IP address.
 func (c *call) validateSignup(b *shape.Register) (n catalog.NewUser, err error) {
 	if auth.CheckPassword(b.Password) != nil {
 		return n, api.Invalid("password", "must have 6 to 255 characters")
@@ -160,7 +160,8 @@ func (a *API) acceptRegistration(c *call, _ *None, b *shape.Decision) (None, err
 	}
 	ctx, cancel := c.detachedContext()
 	defer cancel()
-	// The salted hash identifies a user that an earlier attempt created before it failed.
+	// An earlier attempt may have created the user and then failed. Such a user has the request's
+	// salted password hash, and must not be created again.
 	if _, hash, err := a.catalog.UserByName(ctx, r.Name); err != nil || hash != r.Password {
 		if _, err := a.catalog.CreateUser(ctx, catalog.NewUser{
 			Name: r.Name, Email: r.Email, Display: r.Display, PasswordHash: r.Password, Role: catalog.RegularUser,
@@ -187,7 +188,7 @@ const (
 	// a household, or a school class that registers in several groups.
 	signupsPerAddress, signupWindow = 10, time.Hour
 	// signupsPerSite is the limit for an IPv6 /48. One ISP customer may own a whole /48, and its
-	// 65,536 networks could otherwise fill the table.
+	// 65,536 networks could otherwise fill the addressLimiter's table.
 	signupsPerSite = 30
 	// maxSignupAddresses limits the number of tracked addresses.
 	maxSignupAddresses = 4096

@@ -18,8 +18,8 @@ func (c *call) refreshIfStale() {
 	}
 }
 
-// viewers returns a video's current viewers on all nodes and instances. It is 0 for a remote video
-// that is not live.
+// viewers returns a video's current viewers on all nodes and instances. The count is 0 for a remote
+// video that is not live.
 func (c *call) viewers(v *catalog.Video) (local int) {
 	switch {
 	case v.Remote == nil:
@@ -33,8 +33,8 @@ func (c *call) viewers(v *catalog.Video) (local int) {
 	return c.api.Nodes.Watching(v.UUID, local)
 }
 
-// renderRemote converts a remote video for the web UI. It plays from its origin, or from this node
-// if it is mirrored.
+// renderRemote converts a remote video for the web UI. The video plays from its origin instance, or
+// from this node if this instance mirrors it.
 func (c *call) renderRemote(v *catalog.Video) shape.Live {
 	r := v.Remote
 	l := shape.Live{
@@ -73,8 +73,8 @@ func remoteFiles(v *catalog.Video) []shape.VideoFile {
 	}}
 }
 
-// remoteThumbnail serves a remote video's thumbnail or preview, or a briefly cached placeholder if
-// that is unavailable.
+// remoteThumbnail serves a remote video's thumbnail or preview. If the image is unavailable, it
+// serves a placeholder with a short cache lifetime.
 func (a *API) remoteThumbnail(c *call, v *catalog.Video, preview bool, cache string) (api.Raw, error) {
 	url := v.Remote.Thumbnail
 	if preview {

@@ -62,8 +62,9 @@ func (c *call) channelActor(ch *catalog.Channel) shape.Actor {
 	return s
 }
 
-// actor returns the fields common to accounts and channels. path is the URL prefix of a local
-// actor. url is set only for a remote actor, whose name includes its host.
+// actor returns the fields common to accounts and channels. The last two arguments are the URL of a
+// remote actor ("" for a local actor), and the path prefix of a local actor's URL. A remote actor's
+// name has the form name@host.
 func (c *call) actor(id int64, name, display, url, path string) shape.Actor {
 	a := shape.Actor{ID: id, Name: name, DisplayName: display, URL: c.Origin.String() + path + name, Host: c.Origin.Host}
 	if url != "" {
@@ -215,7 +216,7 @@ func (c *call) addSharing(v *catalog.Video, d *shape.VideoDetails) error {
 	return nil
 }
 
-// absolute converts a path to a URL. It returns "" for "".
+// absolute converts a path to a URL. It returns "" for an empty path.
 func (c *call) absolute(path string) string {
 	if path == "" {
 		return ""
@@ -223,9 +224,9 @@ func (c *call) absolute(path string) string {
 	return c.Origin.String() + path
 }
 
-// streamingPlaylists returns the HLS playlist for third-party players, if there is one. For a
-// remote video it is the origin's playlist. The URL has no media token, because PeerTube's clients
-// add that.
+// streamingPlaylists returns the HLS playlist for third-party players, or an empty list if the
+// video has no playlist. For a remote video it returns the origin's playlist. The URL has no media
+// token, because PeerTube's clients add the token themselves.
 func (c *call) streamingPlaylists(v *catalog.Video) []shape.StreamingPlaylist {
 	playlistURL := c.absolute(links.Playlist(v))
 	if v.Remote != nil {
@@ -246,7 +247,8 @@ func (c *call) streamingPlaylists(v *catalog.Video) []shape.StreamingPlaylist {
 	return []shape.StreamingPlaylist{p}
 }
 
-// videoFile describes a replay's MP4 file. If size is 0, it is estimated from the recordings.
+// videoFile describes a replay's MP4 file. If the given size is 0, the size is estimated from the
+// recordings.
 func (c *call) videoFile(v *catalog.Video, size int64) shape.VideoFile {
 	f := shape.VideoFile{ID: v.ID}
 	for _, r := range v.Recordings {

@@ -36,7 +36,7 @@ func (c *call) renderLive(v *catalog.Video) (shape.Live, error) {
 }
 
 // renderLiveWithStatus is like renderLive, for a local video whose broadcast status the caller
-// already has. The known argument is false if the stream has not been live recently.
+// already has. The last argument is false if the stream has not been live recently.
 func (c *call) renderLiveWithStatus(v *catalog.Video, s *broadcast.Status, known bool) (shape.Live, error) {
 	l := shape.Live{
 		UUID: v.UUID, ShortUUID: catalog.ShortUUID(v.UUID), Alias: v.Alias, Name: v.Name, Description: v.Description,
@@ -78,7 +78,8 @@ func (c *call) renderLiveWithStatus(v *catalog.Video, s *broadcast.Status, known
 // addBroadcastDetails adds the details of the current or most recent broadcast. playlistDir is the
 // directory of its playlists, and query holds any media token.
 func (c *call) addBroadcastDetails(l *shape.Live, s *broadcast.Status, playlistDir, query string) error {
-	// Only the ingest node knows whether the recording works, but any node can serve it.
+	// Rewind needs a recording. Only the ingest node knows whether recording works, so other nodes
+	// assume that it does if recording is enabled. Any node can serve the recording.
 	remote := c.api.shortNodeID() != "" && s.Node != "" && !strings.HasPrefix(s.Node, c.api.shortNodeID())
 	if (s.Recording.On || s.Record && remote) && (s.State == broadcast.Running || s.State == broadcast.Interrupted) {
 		settings, err := c.api.catalog.Settings(c.Context())
@@ -150,7 +151,8 @@ func (c *call) tokenQuery(v *catalog.Video) (string, error) {
 // tokenQueryString returns the query string for a media token.
 func tokenQueryString(token string) string { return "?" + m3u8.TokenKey + "=" + url.QueryEscape(token) }
 
-// stateOf returns the value of shape.Live.State.
+// stateOf returns the value of shape.Live.State for a local video. The last argument is false if
+// the stream has no recent broadcast status, in which case the catalog's state decides.
 func stateOf(v *catalog.Video, s *broadcast.Status, known bool) string {
 	switch {
 	case !v.IsLive:

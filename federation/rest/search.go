@@ -51,6 +51,7 @@ type searchQuery struct {
 	UUIDs         []string   `json:"uuids" rule:"max=100" item:"line,max=36"`
 }
 
+// searchCatalogVideos searches the videos that this instance knows, without using a search index.
 func (a *API) searchCatalogVideos(c *call, q *searchQuery, _ *None) (shape.Page[shape.Video], error) {
 	if q.Sort == "" && q.Search != "" {
 		q.Sort = "-match"
@@ -66,7 +67,7 @@ func (a *API) searchCatalogVideos(c *call, q *searchQuery, _ *None) (shape.Page[
 	return c.listVideos(&q.videosQuery, func(f *catalog.VideoFilter) {
 		f.UUIDs = uuids
 		if len(uuids) > 0 {
-			// a stream requested by UUID is found even while it is offline
+			// A stream that is requested by UUID is found even while it is offline.
 			f.States = []catalog.VideoState{catalog.Published, catalog.WaitingForLive, catalog.LiveEnded}
 		}
 		f.Published = catalog.Span{From: valueOr(q.StartDate, time.Time{}), Until: valueOr(q.EndDate, time.Time{})}
@@ -84,8 +85,8 @@ func isHTTPURL(text string) bool {
 // nilUUID is a UUID that matches no video.
 const nilUUID = "00000000-0000-0000-0000-000000000000"
 
-// findVideoByURL returns the UUID of the local or remote video at a URL, or nilUUID. Only logged-in
-// users can trigger an import.
+// findVideoByURL returns the UUID of the local or remote video at a URL, or nilUUID if there is no
+// such video. An unknown remote video is imported, but only for a logged-in user.
 func (c *call) findVideoByURL(text string) (string, error) {
 	text = strings.TrimSpace(text)
 	u, err := url.Parse(text)
@@ -96,6 +97,7 @@ func (c *call) findVideoByURL(text string) (string, error) {
 		v, err := c.api.catalog.Video(c.Context(), lastPathSegment(u.Path))
 		return orNilUUID(v.UUID, err)
 	}
+	// VideoElsewhere looks up a remote video that is already in the catalog.
 	if v, err := c.api.catalog.VideoElsewhere(c.Context(), text); c.User == nil || c.api.Finder == nil || !errors.Is(err, catalog.ErrNotFound) {
 		return orNilUUID(v.UUID, err)
 	}
@@ -124,6 +126,7 @@ func orNilUUID(uuid string, err error) (string, error) {
 	return uuid, err
 }
 
+// searchCatalogChannels is like searchCatalogVideos, for channels.
 func (a *API) searchCatalogChannels(c *call, q *channelsQuery, _ *None) (shape.Page[shape.Channel], error) {
 	if _, _, ok := activitypub.ParseHandle(q.Search); !ok && !isHTTPURL(q.Search) {
 		return c.listChannels(q, "", catalog.All)
@@ -141,7 +144,7 @@ func (a *API) searchCatalogChannels(c *call, q *channelsQuery, _ *None) (shape.P
 	return pageReply(&q.page, false, 1, []catalog.Channel{ch}[min(q.Start, 1):], c.channelOf), nil
 }
 
-// parseHandle parses "name", "name@host" or a URL. host is "" for this instance.
+// parseHandle parses "name", "name@host" or a URL. The returned host is "" for this instance.
 func (c *call) parseHandle(text string) (name, host string) {
 	name, host, _ = strings.Cut(text, "@")
 	if isHTTPURL(text) {
@@ -181,8 +184,8 @@ func (c *call) findChannel(text string) (catalog.Channel, error) {
 	return ch, err
 }
 
-// stubChannel returns a stub for a remote channel that is not in the catalog, because the catalog
-// has none of its videos.
+// stubChannel returns a stub for a remote channel that is not in the catalog. The catalog stores a
+// remote channel only if it has some of the channel's videos.
 func stubChannel(name, display, url string, since time.Time) catalog.Channel {
 	if display == "" {
 		display, _, _ = strings.Cut(name, "@")

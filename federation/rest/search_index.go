@@ -16,9 +16,11 @@ import (
 	"shoal/internal/api"
 )
 
-// SearchIndex searches the fediverse. *search.Service implements it.
+// SearchIndex searches the fediverse through an external index, such as Sepia Search.
+// *search.Service implements it.
 type SearchIndex interface {
-	// IndexURL returns "" if fediverse search is off. origin is the URL of this instance.
+	// IndexURL returns the URL of the index, or "" if fediverse search is off. The origin argument
+	// is the URL of this instance.
 	IndexURL(ctx context.Context, origin string) (string, error)
 	Search(context.Context, sepia.Kind, *sepia.Query) (sepia.Page, error)
 	// Picture downloads a thumbnail or an avatar.
@@ -39,6 +41,7 @@ type searchTarget struct {
 	SearchTarget string `json:"searchTarget" enum:",local,search-index" doc:"search-index searches the fediverse, and falls back to local results if the index is off or unavailable."`
 }
 
+// channelSearchQuery is PeerTube's channel search query.
 type channelSearchQuery struct {
 	channelsQuery
 	searchTarget
@@ -46,6 +49,7 @@ type channelSearchQuery struct {
 	Handles []string `json:"handles" rule:"max=100" item:"line,max=400" doc:"Only with searchTarget=search-index."`
 }
 
+// playlistSearchQuery is PeerTube's playlist search query.
 type playlistSearchQuery struct {
 	playlistsQuery
 	searchTarget
@@ -130,7 +134,8 @@ func (c *call) fullHandles(names []string) []string {
 	return names
 }
 
-// imageSigner holds the key that limits the image proxy to URLs from search results.
+// imageSigner is an HMAC key that signs the URLs of images in search results. The image proxy
+// fetches only signed URLs, so clients cannot make it fetch arbitrary URLs.
 type imageSigner []byte
 
 func (c *call) imageSigner() (imageSigner, error) {
@@ -148,6 +153,7 @@ func (key imageSigner) path(url string) string {
 	return searchImagePath + base64.RawURLEncoding.EncodeToString(append(mac.Sum(nil)[:imageMACSize], url...))
 }
 
+// imageMACSize is the length in bytes of the truncated signature in an image's path.
 const imageMACSize = 16
 
 func (a *API) searchImageOperations() []api.Operation {
@@ -157,6 +163,8 @@ func (a *API) searchImageOperations() []api.Operation {
 	}, a.getSearchImage)}
 }
 
+// getSearchImage is the image proxy. It verifies the signature in the path, and serves the remote
+// image.
 func (a *API) getSearchImage(c *call, _, _ *None) (api.Raw, error) {
 	file := c.Request.PathValue("file")
 	signed, err := base64.RawURLEncoding.DecodeString(file)

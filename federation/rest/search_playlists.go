@@ -15,6 +15,8 @@ import (
 // playlistPath matches the paths of a playlist on PeerTube and captures its UUID or short UUID.
 var playlistPath = regexp.MustCompile(`^/(?:w/p|videos/watch/playlist|video-playlists(?:/embed)?)/([\w-]{20,36})/?$`)
 
+// searchCatalogPlaylists searches the playlists that this instance knows. If the search term is a
+// URL, it looks up the playlist at that URL.
 func (a *API) searchCatalogPlaylists(c *call, q *playlistsQuery, _ *None) (page shape.Page[shape.Playlist], err error) {
 	if !isHTTPURL(q.Search) {
 		return c.listPlaylists(q, playlists.Filter{})
@@ -28,8 +30,8 @@ func (a *API) searchCatalogPlaylists(c *call, q *playlistsQuery, _ *None) (page 
 	return tryPageReply(&q.page, len(found), found[min(q.Start, len(found)):], c.playlistOf)
 }
 
-// playlistByURL returns a public playlist, or playlists.ErrNotFound. For a logged-in user, it first
-// imports or refreshes the playlist if it is remote.
+// playlistByURL returns the public playlist at a URL, or playlists.ErrNotFound. If the playlist is
+// remote and the caller is logged in, the playlist is first imported or refreshed.
 func (c *call) playlistByURL(text string) (p playlists.Playlist, err error) {
 	u, err := url.Parse(strings.TrimSpace(text))
 	if err != nil || !playlistPath.MatchString(u.Path) {
@@ -52,6 +54,8 @@ func (c *call) playlistByURL(text string) (p playlists.Playlist, err error) {
 	if p, err = c.api.Playlists.Get(c.Context(), uuid); err != nil {
 		return p, err
 	}
+	// A remote playlist must come from the host in the URL, and a local URL must name a public
+	// playlist.
 	if activitypub.SameHost(p.URL, id) || local && (p.Privacy == catalog.Public || p.Privacy == catalog.RemotePublic) {
 		return p, nil
 	}

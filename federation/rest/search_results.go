@@ -6,11 +6,14 @@ import (
 	"shoal/federation/search/sepia"
 )
 
+// isHandle reports whether a search term has the form name@host.
 func isHandle(text string) bool {
 	_, _, ok := activitypub.ParseHandle(text)
 	return ok
 }
 
+// searchAllVideos searches the fediverse index or the local catalog, as the query requests.
+// searchAllChannels and searchAllPlaylists work the same way.
 func (a *API) searchAllVideos(c *call, q *searchQuery, _ *None) (shape.Page[shape.Video], error) {
 	query := sepia.Query{
 		Search: q.Search, Start: q.Start, Count: q.Count, Sort: q.Sort, Host: q.Host, UUIDs: q.UUIDs,
@@ -38,8 +41,8 @@ func (a *API) searchAllPlaylists(c *call, q *playlistSearchQuery, _ *None) (shap
 // lists, because a search index sorts by relevance by default.
 func (c *call) indexSort() string { return c.Request.URL.Query().Get("sort") }
 
-// The following functions convert results of the index. Their images are served by this node, so
-// that remote instances do not see who searches.
+// The following functions convert results from the search index to their API form. This node
+// proxies the results' images, so that remote instances cannot see who is searching.
 
 func (c *call) indexedVideo(signer imageSigner, item sepia.Item) shape.Video {
 	v := item.(*sepia.Video)

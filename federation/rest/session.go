@@ -15,6 +15,8 @@ import (
 	"shoal/internal/catalog/avatars"
 )
 
+// sessionOperations lists the routes for the web UI's login sessions, which keep their tokens in
+// cookies.
 func (a *API) sessionOperations() []api.Operation {
 	return []api.Operation{
 		handle(api.Operation{ID: "logIn", Method: "POST", Path: "/session", SkipAuth: true, Summary: "Log in from a browser. Tokens are returned as HttpOnly cookies."}, a.postSession),
@@ -89,7 +91,7 @@ func (a *API) deleteSession(c *call, _ *None, _ *None) (None, error) {
 func (a *API) putPassword(c *call, _ *None, b *shape.Password) (None, error) {
 	err := c.changePassword(b.Current, b.New, "new", catalog.UserChange{})
 	if errors.Is(err, auth.ErrInvalidCredentials) {
-		// Not 401, because the session is still valid.
+		// Respond with 403 instead of 401, because the login session is still valid.
 		err = api.CodeErrorf(http.StatusForbidden, codeInvalidGrant, "Current password is incorrect.")
 	}
 	return None{}, err
@@ -104,6 +106,8 @@ func (c *call) setPassword(password string) error {
 	if err != nil {
 		return err
 	}
+	// KeepToken is the hash of the caller's token, which stays valid when the other tokens are
+	// revoked.
 	sum := sha256.Sum256([]byte(auth.FromRequest(c.Request)))
 	off := false
 	_, err = c.api.catalog.UpdateUser(c.Context(), c.User.ID, catalog.UserChange{
@@ -118,7 +122,8 @@ func (c *call) unsynchronizedTime() *time.Time {
 	if c.api.BoardControl == nil || !auth.CanAdminister(c.Caller()) {
 		return nil
 	}
-	// Every admin page waits for this, so an unresponsive shoal-helper process must not block it.
+	// Every admin page waits for this request. The status comes from the appliance's shoal-helper
+	// process, so limit the wait in case that process hangs.
 	ctx, cancel := context.WithTimeout(c.Context(), 3*time.Second)
 	defer cancel()
 	b := c.api.Board.Status(ctx)

@@ -9,11 +9,13 @@ import (
 	"shoal/internal/catalog/playlists"
 )
 
+// getStats returns the instance's statistics in PeerTube's format.
 func (a *API) getStats(c *call, _ *None, _ *None) (shape.Stats, error) {
 	n, err := a.catalog.Stats(c.Context())
 	if err != nil {
 		return shape.Stats{}, err
 	}
+	// Elsewhere is the number of videos from remote instances.
 	s := shape.Stats{
 		TotalUsers: n.Users, TotalAdmins: n.Admins, TotalModerators: n.Moderators,
 		TotalLocalVideos: n.Videos, TotalVideos: n.Videos + n.Elsewhere, TotalLocalVideoViews: n.Views, TotalLocalVideoFilesSize: n.Bytes,
@@ -54,6 +56,7 @@ func (a *API) mirrorStats(ctx context.Context) ([]shape.Redundancies, error) {
 	return []shape.Redundancies{r}, err
 }
 
+// addInboxStats adds the counts of received ActivityPub activities.
 func addInboxStats(s *shape.Stats, in inbox.Stats) {
 	count := func(kind string) (successes, errors int) { return in.Successes[kind], in.Errors[kind] }
 	s.TotalCreateMessagesSuccesses, s.TotalCreateMessagesErrors = count(activitypub.TypeCreate)

@@ -16,6 +16,8 @@ import (
 
 const codeLiveNotRunning = "live_not_running"
 
+// studioOperations lists the routes of the studio, the page where an owner monitors and controls a
+// stream.
 func (a *API) studioOperations() []api.Operation {
 	return []api.Operation{
 		handle(api.Operation{ID: "getStudio", Method: "GET", Path: "/studio/{id}", Subject: api.LiveSubject, Access: api.Owner, Summary: "Get a stream's status, health and settings for the studio."}, a.getStudio),
@@ -100,6 +102,7 @@ func (c *call) addBroadcastHealth(s *shape.Studio, b *broadcast.Status) {
 	}
 }
 
+// findingOf converts a problem that was detected in the encoder's media to its API form.
 func findingOf(f vitals.Finding) shape.Finding {
 	return shape.Finding{
 		Code: f.Code, Severity: string(f.Severity), Since: f.Since.Round(time.Millisecond), Values: f.Values, Text: vitals.Text(f),
@@ -119,7 +122,7 @@ func (a *API) postEnd(c *call, _ *None, _ *None) (None, error) {
 	if errors.Is(err, broadcast.ErrNotRunning) {
 		return None{}, api.CodeErrorf(http.StatusConflict, codeLiveNotRunning, "The stream is not live.")
 	}
-	if errors.Is(err, state.ErrNoQuorum) { // an unreachable node has the broadcast, which stays open
+	if errors.Is(err, state.ErrNoQuorum) { // the broadcast continues on an unreachable node, so undo the return to rehearsal
 		err = errors.Join(err, c.setReleased(c.Context(), true))
 	}
 	return None{}, err
@@ -133,6 +136,6 @@ func (a *API) postKey(c *call, _ *None, _ *None) (shape.StreamKey, error) {
 	if err != nil {
 		return shape.StreamKey{}, err
 	}
-	a.Lives.Expel(v.LiveID())
+	a.Lives.Expel(v.LiveID()) // disconnect any encoder that uses the old key
 	return shape.StreamKey{StreamKey: v.Live.Key}, nil
 }

@@ -61,8 +61,8 @@ func (a *API) getSubscriptions(c *call, q *subscriptionsQuery, _ *None) (shape.P
 	return pageReply(&q.page, false, total, shown, func(s *shape.Subscription) shape.Subscription { return *s }), err
 }
 
-// subscribedChannels returns the channels of subscriptions, with stubs for remote ones that are not
-// in the catalog.
+// subscribedChannels returns the channels of subscriptions, with stubs for remote channels that are
+// not in the catalog.
 func (c *call) subscribedChannels(all ...subscriptions.Subscription) ([]catalog.Channel, error) {
 	names := make([]string, len(all))
 	for i := range all {
@@ -123,8 +123,8 @@ func (a *API) postSubscription(c *call, _ *None, b *shape.NewSubscription) (None
 	return None{}, a.Subscriptions.Subscribe(c.Context(), c.User.ID, ch)
 }
 
-// channelToFollow finds a channel by name, "name@host" or URL. It looks up an unknown remote
-// channel on its host.
+// channelToFollow finds a channel by name, "name@host" or URL. If a remote channel is not in the
+// catalog, it is fetched from its instance.
 func (c *call) channelToFollow(text string) (found subscriptions.Channel, err error) {
 	text = strings.TrimPrefix(strings.TrimSpace(text), "@")
 	name, host := c.parseHandle(text)
@@ -147,7 +147,7 @@ func (c *call) channelToFollow(text string) (found subscriptions.Channel, err er
 	}
 	remote, err := c.api.Finder.FindChannel(c.Context(), text)
 	switch {
-	case remote != nil && remote.Type == activitypub.TypeGroup: // even if importing its videos failed
+	case remote != nil && remote.Type == activitypub.TypeGroup: // a channel; subscribe even if importing its videos failed
 		return subscriptions.Channel{Name: remote.PreferredUsername + "@" + activitypub.HostOf(remote.ID), URL: remote.ID}, nil
 	case c.Context().Err() != nil:
 		return found, err
@@ -241,9 +241,9 @@ func (a *API) postFeedToken(c *call, _ *None, _ *None) (shape.ScopedTokens, erro
 	return shape.ScopedTokens{FeedToken: token}, err
 }
 
-// loadFollowerCounts sets c.followers to the follower counts of local channels. Each count is the
-// sum of local subscribers and remote followers. Remote channels get no count, because their totals
-// are unknown and local subscriptions are private.
+// loadFollowerCounts sets c.followerCounts to the follower counts of local channels. Each count is
+// the sum of local subscribers and remote followers. Remote channels get no count, because their
+// totals are unknown and local subscriptions are private.
 func (c *call) loadFollowerCounts(channels ...catalog.Channel) error {
 	var names []string
 	for i := range channels {

@@ -24,9 +24,9 @@ func (a *API) thumbnailOperations() []api.Operation {
 	}
 }
 
-// thumbnailPath returns the path of a video's thumbnail or preview for the caller. The images need
-// a token whenever the media needs one. If a token or password admitted the caller, the token is
-// appended to the path.
+// thumbnailPath returns the path of a video's thumbnail or preview for the caller. If a video's
+// media requires a token, its images require the token too. The token is therefore appended to the
+// path if the caller gained access with a token or password.
 func (c *call) thumbnailPath(v *catalog.Video, preview bool) string {
 	path := links.Picture(v, preview)
 	if c.Grant.Token != "" && v.UUID == c.Video.UUID {
@@ -36,7 +36,7 @@ func (c *call) thumbnailPath(v *catalog.Video, preview bool) string {
 }
 
 // videoOfFile returns the video whose thumbnail or captions are requested. If the caller may not
-// see them, it returns notFound, so as not to reveal that the video exists.
+// see the video, it returns the given not-found error, so that the video's existence stays secret.
 func (c *call) videoOfFile(uuid string, notFound *api.Error) (catalog.Video, error) {
 	v, err := c.api.catalog.Video(c.Context(), uuid)
 	if err == nil && auth.NeedsToken(&v) && auth.CanWatch(c.Caller(), &v) != auth.Open {
@@ -69,8 +69,8 @@ func (a *API) thumbnailHandler(preview bool) func(*call, *None, *None) (api.Raw,
 		if err != nil {
 			return api.Raw{}, errNoImage
 		}
-		// For an outdated or not yet replicated version, serve the current one with a short cache
-		// lifetime.
+		// If the requested version is outdated or not yet replicated to this node, serve the
+		// current version (the video's Poster field) with a short cache lifetime.
 		cache := cacheForever
 		if version != v.Poster || version == 0 {
 			version, cache = v.Poster, "public, max-age=60"
@@ -109,14 +109,15 @@ func (a *API) putPoster(c *call, q *posterQuery, b *api.ImageBody) (shape.Poster
 	return shape.Poster{Poster: links.Picture(&v, true), Changed: true}, nil
 }
 
-// frameStore is implemented by Posters that distinguish captured frames from uploads.
+// frameStore is implemented by an Options.Posters that distinguishes captured frames from uploaded
+// images.
 type frameStore interface {
 	PutFrame(uuid string, img io.Reader) (version int64, err error)
 }
 
 // storeThumbnail stores a video's thumbnail. The field argument is the image's field name in the
-// request body, or "" if the image is the whole body. The captured argument is true for a frame
-// that was captured automatically.
+// request body, or "" if the image is the whole body. The last argument is true for a frame that
+// was captured automatically.
 func (c *call) storeThumbnail(video string, img []byte, field string, captured bool) (version int64, err error) {
 	put := c.api.Posters.Put
 	if frames, ok := c.api.Posters.(frameStore); ok && captured {
@@ -138,7 +139,8 @@ func (c *call) storeThumbnail(video string, img []byte, field string, captured b
 	return version, nil
 }
 
-// addThumbnailChange stores the thumbnail in t, if any, and adds its version to change.
+// addThumbnailChange stores the thumbnail from a request, if the request has one, and records its
+// version in the VideoChange.
 func (c *call) addThumbnailChange(change *catalog.VideoChange, t *shape.VideoText, video string) error {
 	file, field := t.Preview, "previewfile"
 	if file == nil {

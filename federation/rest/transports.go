@@ -5,7 +5,9 @@ import (
 	"shoal/internal/media"
 )
 
-// addTransports offers WHEP and moq-lite for a running stream, if this node can serve them.
+// addTransports adds the URLs of the low-latency alternatives to HLS: WHEP (WebRTC) and moq-lite
+// (Media over QUIC). It adds them only for a running stream that this node can serve in those ways.
+// The query string holds any media token.
 func (c *call) addTransports(l *shape.Live, query string) {
 	if l.State != "live" {
 		return
@@ -20,8 +22,8 @@ func (c *call) addTransports(l *shape.Live, query string) {
 	}
 }
 
-// viewersByTransport counts a stream's viewers by transport. Viewers that no other transport
-// reports count as HLS.
+// viewersByTransport counts a stream's viewers by transport. All viewers that the other transports
+// do not account for are counted as HLS viewers.
 func (c *call) viewersByTransport(l *shape.Live) (d shape.Delivery) {
 	id := media.LiveID(l.UUID)
 	if c.api.Delivery != nil {

@@ -34,7 +34,8 @@ const (
 	MakingPath = "/api/v1/videos/{id}/transcoding"
 )
 
-// IsUpload reports whether a request's body is a file upload, whose size the handler limits.
+// IsUpload reports whether a request's body is a file upload. MaxBody does not apply to such a
+// request, because its handler limits the size.
 func IsUpload(r *http.Request) bool {
 	path := strings.TrimSuffix(r.URL.Path, "/")
 	return (path == ResumablePath || path == appliance.BundlePath) && r.Method == http.MethodPut || path == multipartUploadPath && r.Method == http.MethodPost
@@ -99,7 +100,8 @@ var uploadStatuses = map[string]int{
 	uploads.ErrNoFFmpeg.Code: http.StatusServiceUnavailable, uploads.ErrProcessing.Code: http.StatusConflict,
 }
 
-// uploadError converts an upload's refusal to an API error. Other errors are returned unchanged.
+// uploadError converts an error listed in uploadStatuses to an API error. Other errors are returned
+// unchanged.
 func uploadError(err error) error {
 	refusal := (*state.Refusal)(nil)
 	if !errors.As(err, &refusal) || uploadStatuses[refusal.Code] == 0 {
@@ -112,6 +114,7 @@ func uploadError(err error) error {
 	return f
 }
 
+// postUpload starts a resumable upload.
 func (a *API) postUpload(c *call, _ *None, b *shape.NewUpload) (None, error) {
 	if err := a.checkUploadsEnabled(); err != nil {
 		return None{}, err
@@ -164,6 +167,8 @@ var (
 	contentRange = regexp.MustCompile(`^bytes (?:(\d{1,15})-(\d{1,15})|\*)/(\d{1,15}|\*)$`)
 )
 
+// putUpload receives a chunk of a resumable upload, or reports the upload's progress. Once the
+// whole file has arrived, it creates the video.
 func (a *API) putUpload(c *call) error {
 	if err := a.checkUploadsEnabled(); err != nil {
 		return err
@@ -194,7 +199,8 @@ func (a *API) putUpload(c *call) error {
 			c.Writer.Header().Set("Range", fmt.Sprintf("bytes=0-%d", received-1))
 		}
 		c.Writer.Header().Set("Cache-Control", "no-store")
-		// Status 308 means "Resume Incomplete" in Google's resumable upload protocol
+		// Status 308 means "Resume Incomplete" in Google's resumable upload protocol, which
+		// PeerTube's clients use.
 		c.Writer.WriteHeader(http.StatusPermanentRedirect)
 		return nil
 	}
@@ -247,8 +253,8 @@ func (a *API) postMultipartUpload(c *call) error {
 	if size < 0 {
 		return api.Errorf(http.StatusLengthRequired, "Set the Content-Length header or use a resumable upload.")
 	}
-	// Begin the upload before reading the form, so that the limit on concurrent uploads also bounds
-	// the thumbnails in memory.
+	// Begin the upload before reading the form, so that the limit on concurrent uploads also limits
+	// the number of thumbnails held in memory.
 	id, err := a.Uploads.Begin(c.Context(), c.User.ID, size, catalog.NewUpload{})
 	if err != nil {
 		return uploadError(err)
@@ -259,6 +265,7 @@ func (a *API) postMultipartUpload(c *call) error {
 	textBytes := int64(0)
 	for form, n := multipart.NewReader(c.Request.Body, params["boundary"]), 0; ; n++ {
 		part, err := form.NextRawPart()
+		// A bare io.EOF marks the end of the form, whereas a wrapped EOF means a truncated body.
 		if err == io.EOF { //nolint:errorlint // bare at the last boundary; wrapped where a body ends before it
 			break
 		}
@@ -331,12 +338,12 @@ func (c *call) completeWithThumbnail(id string, n *catalog.NewUpload, image []by
 	return c.Respond(shape.CreatedVideo{Video: videoID(&v)})
 }
 
-// uploadChunkSize is the chunk size suggested to clients. It limits what is resent after a broken
-// connection.
+// uploadChunkSize is the chunk size suggested to clients. It limits how much data is sent again
+// after a broken connection.
 const uploadChunkSize = 16 << 20
 
-// uploadFailure returns the reason why processing an upload failed, or "" if it did not fail or the
-// caller cannot manage the video.
+// uploadFailure returns the reason why processing an upload failed, or "" if it did not fail. It
+// also returns "" if the caller cannot manage the video.
 func (c *call) uploadFailure(v *catalog.Video) string {
 	if v.State != catalog.ProcessingFailed || !c.CanManage(v) {
 		return ""

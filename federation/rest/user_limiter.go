@@ -7,12 +7,13 @@ import (
 	"shoal/internal/sys/keyed"
 )
 
-// userLimiter is a token bucket per user, for actions that are replicated to every node.
+// userLimiter is a token bucket per user, for actions whose results are stored on every node.
 type userLimiter struct{ users *keyed.Limiter[int64] }
 
-// Every node stores what users create, and public content leaves a permanent entry in the change
-// log even after deletion. A user may therefore create createBurst playlists, streams, channels and
-// captions in a burst, and then one per createInterval.
+// Every node stores what users create, and public content leaves a permanent entry in the
+// federation's change log even after deletion. Creating playlists, streams, channels and captions
+// is therefore rate-limited. A user may create createBurst items in a burst, and then one item per
+// createInterval.
 const (
 	createBurst    = 100
 	createInterval = 30 * time.Second

@@ -94,6 +94,8 @@ func (a *API) postUser(c *call, _ *None, b *shape.NewUser) (reply shape.CreatedU
 		Name: b.Username, Email: b.Email, Role: role, MustChange: true,
 		Quota: valueOr(b.VideoQuota, settings.Users.Quota), DailyQuota: valueOr(b.VideoQuotaDaily, settings.Users.DailyQuota),
 	}
+	// Set the channel's handle only if it differs from the default, because older nodes cannot
+	// apply a command with a custom handle.
 	if name := valueOr(b.ChannelName, ""); name != b.Username+"_channel" {
 		n.Channel = name
 	}
@@ -140,6 +142,7 @@ func (a *API) deleteUser(c *call, _ *None, _ *None) (None, error) {
 	removed, err := a.catalog.DeleteUser(ctx, c.TargetUser.ID)
 	if err == nil {
 		a.removeFiles(removed)
+		// Forget deletes the user's mutes.
 		err = a.Moderator.Moderation.Forget(ctx, c.TargetUser.ID)
 	}
 	return None{}, err

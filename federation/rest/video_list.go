@@ -17,8 +17,8 @@ type page struct {
 	Count int `json:"count" rule:"min=0,max=100" default:"15"`
 }
 
-// bounds returns start and count for the catalog. count is at least 1, because the catalog treats 0
-// as its default of 15.
+// bounds returns the offset and page size for a catalog query. The size is at least 1, because the
+// catalog would replace 0 with its default of 15.
 func (p *page) bounds() (start, count int) { return p.Start, max(p.Count, 1) }
 
 // pageReply builds the reply to a list request, passing each item to convert. The list holds the
@@ -66,8 +66,8 @@ type videosQuery struct {
 // states, such as waiting and ended streams (packages/models/src/videos/video-include.enum.ts).
 const includeUnpublished = 1
 
-// videoFilter converts a query to a catalog filter. The result empty is true if no video can match
-// the query.
+// videoFilter converts a query to a catalog filter. The boolean result is true if no video can
+// match the query.
 func (c *call) videoFilter(q *videosQuery) (f catalog.VideoFilter, empty bool, err error) {
 	f = catalog.VideoFilter{
 		Viewer: c.Viewer(), IsLive: q.IsLive, Search: q.Search, Sort: q.Sort,
@@ -98,12 +98,13 @@ func (c *call) videoFilter(q *videosQuery) (f catalog.VideoFilter, empty bool, e
 	if f.Muted, err = c.mutes(); err != nil {
 		return f, false, err
 	}
+	// Every video here is served as HLS, and no video has what PeerTube calls web video files.
 	excludesAll := q.HasHLSFiles != nil && !*q.HasHLSFiles || q.HasWebVideoFiles != nil && *q.HasWebVideoFiles
 	return f, excludesAll, nil
 }
 
-// localityFilter converts PeerTube's isLocal. If it is absent, both local and remote videos are
-// listed.
+// localityFilter converts PeerTube's isLocal parameter. If the parameter is absent, both local and
+// remote videos are listed.
 func localityFilter(local *bool) catalog.Locality {
 	switch {
 	case local == nil:

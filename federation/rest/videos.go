@@ -150,7 +150,7 @@ func (c *call) checkCanMove(id int64) error {
 	return err
 }
 
-// channelForID returns the channel for a body's channelId.
+// channelForID returns the channel that the channelId field of a request body names.
 func (c *call) channelForID(id int64) (catalog.Channel, error) {
 	ch, err := c.api.catalog.ChannelByID(c.Context(), id)
 	if errors.Is(err, catalog.ErrNotFound) {
@@ -159,8 +159,9 @@ func (c *call) channelForID(id int64) (catalog.Channel, error) {
 	return ch, err
 }
 
-// hashPasswords hashes the given passwords if a video is or becomes password protected, and returns
-// nil if there is nothing to change. A video that becomes protected needs at least one password.
+// hashPasswords hashes the given passwords if a video is or becomes password protected. The last
+// two arguments are the video's privacy before and after the request. The result is nil if the
+// passwords do not change. A video that becomes protected needs at least one password.
 func (c *call) hashPasswords(given *[]string, previous, next catalog.Privacy) ([]string, error) {
 	if next != catalog.Protected {
 		return nil, nil
@@ -229,6 +230,8 @@ func (c *call) tokenReply() (shape.Token, error) {
 	return shape.Token{Token: token, Expires: expires}, err
 }
 
+// postView records a player's heartbeat (an audience.Sign), from which views and current viewers
+// are counted.
 func (a *API) postView(c *call, _ *None, b *shape.View) (None, error) {
 	s := audience.Sign{
 		Video: c.Video.UUID, Duration: c.Video.Duration, From: a.audience.Address(api.RemoteAddr(c.Request)),
@@ -242,7 +245,7 @@ func (a *API) postView(c *call, _ *None, b *shape.View) (None, error) {
 	case c.Video.Remote == nil:
 		a.audience.Watch(s, c.Now)
 	case a.Views != nil:
-		a.Views.Watch(s) // its origin counts the view
+		a.Views.Watch(s) // a remote video's origin instance counts the view
 	}
 	return None{}, nil
 }

@@ -1,4 +1,6 @@
-// Package schema provides aliases for compatibility. New code imports internal/api/schema.
+// Package schema holds aliases for package internal/api/schema, which validates requests and
+// generates the OpenAPI document. The aliases keep code for earlier releases compiling. New code
+// should import internal/api/schema.
 package schema
 
 import (
@@ -8,7 +10,8 @@ import (
 	"shoal/internal/api/schema"
 )
 
-// Aliases of the types in internal/api/schema.
+// Aliases of the types in internal/api/schema. Book is the generator of OpenAPI schemas, and a
+// Mistake is a validation error.
 type (
 	Book             = schema.Generator
 	Clearable[T any] = schema.Clearable[T]

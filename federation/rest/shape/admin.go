@@ -2,7 +2,7 @@ package shape
 
 import "time"
 
-// Settings are the instance-wide settings.
+// Settings are the instance-wide settings. Short is the instance's short description.
 type Settings struct {
 	Name        string         `json:"name" rule:"required,line,min=1,max=50"`
 	Short       string         `json:"short" rule:"required,line,max=250"`

@@ -8,7 +8,8 @@ import (
 	"shoal/internal/live/capacity"
 )
 
-// Aliases of types that are declared with their routes.
+// These types have moved to the packages that implement their routes. The aliases exist for
+// compatibility with earlier releases.
 type (
 	Capacity     = capacity.Report
 	Uplink       = capacity.Uplink

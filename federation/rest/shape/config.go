@@ -15,7 +15,7 @@ type Runners struct {
 	RemoteRunners Enabled `json:"remoteRunners"`
 }
 
-// EnabledRunners is a feature flag with its Runners.
+// EnabledRunners combines a feature flag with the feature's setting for remote runners.
 type EnabledRunners struct {
 	Enabled
 	Runners

@@ -33,7 +33,7 @@ type NewFollows struct {
 	Handles []string `json:"handles" rule:"max=50" item:"line,min=1,max=255" doc:"Account or channel handles (name@host)."`
 }
 
-// Federation is the instance's federation status.
+// Federation is the instance's federation status. Trouble is the reason why delivery is paused.
 type Federation struct {
 	On      bool    `json:"on" doc:"Whether federation is enabled."`
 	Host    string  `json:"host" doc:"The hostname that remote instances follow; empty if federation is disabled."`

@@ -52,7 +52,7 @@ var PlaylistKinds = map[int64]string{1: "Regular", 2: "Watch later"}
 // Policies are PeerTube's comment policies, by ID.
 var Policies = map[int64]string{1: "Enabled", 2: "Disabled", 3: "Requires approval"}
 
-// Named returns id with its label.
+// Named returns the Constant for an ID, with its label from the given map.
 func Named(labels map[int64]string, id int64) Constant {
 	label, ok := labels[id]
 	if !ok {

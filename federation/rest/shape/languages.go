@@ -1,6 +1,7 @@
 package shape
 
-// Languages maps the ISO 639-1 codes, and a few others that videos need, to their English names.
+// Languages maps the ISO 639-1 codes, and a few other language tags that videos use, to their
+// English names.
 var Languages = map[string]string{
 	"aa": "Afar", "ab": "Abkhazian", "ae": "Avestan", "af": "Afrikaans", "ak": "Akan", "am": "Amharic", "an": "Aragonese",
 	"ar": "Arabic", "as": "Assamese", "av": "Avaric", "ay": "Aymara", "az": "Azerbaijani", "ba": "Bashkir",

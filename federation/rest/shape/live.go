@@ -38,7 +38,8 @@ type LiveSchedule struct {
 	StartAt time.Time `json:"startAt" rule:"required"`
 }
 
-// EventSettings say how a stream's broadcasts start and end.
+// EventSettings control how a stream's broadcasts start and end. In a rehearsal, the encoder's
+// media stays private until the owner releases it with Go live.
 type EventSettings struct {
 	Rehearsal      bool  `json:"rehearsal" doc:"Each broadcast must be released with Go live."`
 	Rehearsing     bool  `json:"rehearsing" doc:"The next broadcast has not been released."`
@@ -72,7 +73,8 @@ type LiveVideo struct {
 	Shoal          LiveExtra       `json:"shoal"`
 }
 
-// LiveExtra holds Shoal's additions to LiveVideo.
+// LiveExtra holds Shoal's additions to LiveVideo. Takeover is the policy for a second encoder; see
+// LiveChange.
 type LiveExtra struct {
 	RTMPURLs []string `json:"rtmpUrls" doc:"All RTMP URLs of the cluster in order of preference, starting with this node's. Empty unless the user can manage the stream."`
 	Takeover int64    `json:"takeover"`
@@ -81,7 +83,8 @@ type LiveExtra struct {
 	EventSettings
 }
 
-// ReplayStatus relates the privacy of the next replay to that of its stream.
+// ReplayStatus describes how the privacy of a stream's next replay relates to the stream's own
+// privacy.
 type ReplayStatus struct {
 	ReplayFollowsStream bool `json:"replayFollowsStream" doc:"The replay gets the privacy and passwords that the stream has when the broadcast ends."`
 	ReplayMorePublic    bool `json:"replayMorePublic" doc:"The replay will be more public than the stream. Clients should warn the owner."`

@@ -2,7 +2,7 @@ package shape
 
 import "time"
 
-// Moderated are PeerTube's states of reports and registration requests, by ID.
+// Moderated holds PeerTube's labels for the states of reports and registration requests, by ID.
 var Moderated = map[int64]string{1: "Pending", 2: "Rejected", 3: "Accepted"}
 
 // Abuse is an abuse report. Fields for moderators are omitted for other users.
@@ -51,7 +51,7 @@ type AbuseComment struct {
 	} `json:"video"`
 }
 
-// AbuseExtra holds Shoal's additions to Abuse.
+// AbuseExtra holds Shoal's additions to Abuse. Passed is the time when the report was forwarded.
 type AbuseExtra struct {
 	Kind    string     `json:"kind" enum:"video,comment,account"`
 	Title   string     `json:"title" doc:"The title or text excerpt at the time of the report."`
@@ -99,7 +99,7 @@ type AbuseMessage struct {
 	CreatedAt   time.Time `json:"createdAt"`
 }
 
-// NewAbuseMessage adds a message.
+// NewAbuseMessage is the request to add a message to a report.
 type NewAbuseMessage struct {
 	Message string `json:"message" rule:"required,min=2,max=3000"`
 }
@@ -189,7 +189,8 @@ type Decision struct {
 	ModerationResponse string `json:"moderationResponse" rule:"max=3000"`
 }
 
-// ModerationRules are the admin's moderation settings.
+// ModerationRules are the admin's moderation settings. MostUsers is the maximum number of users,
+// and NewHosts makes new instances wait for approval.
 type ModerationRules struct {
 	Registration string `json:"registration" rule:"required" enum:"closed,approval,open" doc:"Registration policy: closed, approval required, or open."`
 	MostUsers    int    `json:"mostUsers" rule:"required,min=0,max=1000000" doc:"Registration closes when the instance reaches this number of users."`

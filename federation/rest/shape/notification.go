@@ -52,7 +52,8 @@ type NoticedComment struct {
 	Held     bool         `json:"heldForReview" doc:"Whether the comment is awaiting the caller's approval."`
 }
 
-// NoticedAbuse is a report in a notification, with its subject if that still exists.
+// NoticedAbuse is a report in a notification, with the reported content if that content still
+// exists.
 type NoticedAbuse struct {
 	ID      int64                `json:"id"`
 	State   int64                `json:"state" doc:"1 pending, 2 rejected, 3 accepted."`
@@ -67,8 +68,8 @@ type NoticedAbuseComment struct {
 	Video    NoticedVideo `json:"video"`
 }
 
-// NoticedFollow is a new follower of the caller or the instance, or the instance's automatic
-// follow-back.
+// NoticedFollow is a follow in a notification. Either the caller or the instance has a new
+// follower, or the instance has automatically followed another instance back.
 type NoticedFollow struct {
 	ID        int64         `json:"id"`
 	Follower  Actor         `json:"follower"`
@@ -76,7 +77,7 @@ type NoticedFollow struct {
 	Following NoticedActors `json:"following"`
 }
 
-// NoticedActors is the followed actor.
+// NoticedActors is the account, channel or instance that is followed in a NoticedFollow.
 type NoticedActors struct {
 	Type        string `json:"type" enum:"account,channel,instance"`
 	Name        string `json:"name"`
@@ -123,5 +124,6 @@ type Notifications struct {
 	NewPluginVersion              *int64 `json:"newPluginVersion" rule:"min=0,max=3"`
 }
 
-// NotificationsChange updates the settings that are present.
+// NotificationsChange is the request to update notification settings. Omitted settings stay
+// unchanged.
 type NotificationsChange struct{ Notifications }

@@ -42,7 +42,7 @@ type Redundancies struct {
 	TotalSize       *int64 `json:"totalSize"`
 }
 
-// ActivityPub counts incoming activities.
+// ActivityPub counts the activities that remote instances have sent, by type and result.
 type ActivityPub struct {
 	TotalMessagesProcessed             int `json:"totalActivityPubMessagesProcessed"`
 	TotalMessagesSuccesses             int `json:"totalActivityPubMessagesSuccesses"`

@@ -2,7 +2,8 @@ package shape
 
 import "time"
 
-// Studio is the status, health and settings of a stream, as shown to its manager.
+// Studio is the status, health and settings of a stream, as shown to users who can manage it.
+// Declared is true for a stream defined in the configuration file.
 type Studio struct {
 	Live          Live            `json:"live"`
 	RTMPURL       string          `json:"rtmpUrl"`

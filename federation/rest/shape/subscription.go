@@ -16,7 +16,7 @@ type NewSubscription struct {
 	URI string `json:"uri" rule:"required,line,min=1,max=500" doc:"Channel handle (name or name@host) or URL."`
 }
 
-// SubscriptionsAsked lists the channels to check for a subscription.
+// SubscriptionsAsked is the query that checks whether the caller subscribes to the listed channels.
 type SubscriptionsAsked struct {
 	URIs []string `json:"uris" rule:"max=100" item:"line,max=500" doc:"Channel handles: name or name@host."`
 }

@@ -46,7 +46,7 @@ type Video struct {
 	// EmbedURL is set only in the results of a search index, whose videos are embedded from other
 	// instances.
 	EmbedURL string `json:"embedUrl,omitempty" format:"uri"`
-	// These three are set only in lists for users who can manage the video.
+	// The next three fields are set only in lists for users who can manage the video.
 	State          *Constant `json:"state,omitempty"`
 	WaitTranscoded *bool     `json:"waitTranscoding,omitempty"`
 	Blacklisted    *bool     `json:"blacklisted,omitempty"`
@@ -77,7 +77,7 @@ type VideoDetails struct {
 	Shoal              VideoExtra          `json:"shoal"`
 }
 
-// VideoExtra holds Shoal's additions to VideoDetails.
+// VideoExtra holds Shoal's additions to VideoDetails. Unmade is the error of a failed upload.
 type VideoExtra struct {
 	Alias         string `json:"alias" doc:"A short name for use in URLs; empty if not set."`
 	LowLatencyURL string `json:"lowLatencyUrl" doc:"The low-latency playlist, with a token if required. Empty unless the stream is live."`
@@ -86,8 +86,8 @@ type VideoExtra struct {
 	Unmade        string `json:"unmade,omitempty" doc:"The reason processing failed. Visible only to users who can manage the video."`
 }
 
-// NewTranscoding is the request to process an upload again. Shoal treats both of PeerTube's types
-// alike.
+// NewTranscoding is the request to process an upload again. Shoal treats both of PeerTube's
+// transcoding types alike.
 type NewTranscoding struct {
 	Kind  string `json:"transcodingType" rule:"required" enum:"hls,web-video"`
 	Force bool   `json:"forceTranscoding" doc:"Ignored."`

@@ -34,7 +34,8 @@ type Lives struct {
 	Lives []Live `json:"lives"`
 }
 
-// Live is a live stream, replay or upload as the web UI shows it.
+// Live is a video as the web UI's player shows it. Despite the name, it can be a live stream, a
+// replay or an upload.
 type Live struct {
 	UUID         string     `json:"uuid" format:"uuid"`
 	ShortUUID    string     `json:"shortUUID"`
@@ -99,13 +100,14 @@ type Download struct {
 	URL    string `json:"url"`
 }
 
-// Mesh describes how to join a stream's viewer mesh.
+// Mesh describes how to join a stream's viewer mesh, in which browsers share the stream peer to
+// peer.
 type Mesh struct {
 	URL       string `json:"url" doc:"Path of the mesh WebSocket. Append a slash and the rendition."`
 	Preferred bool   `json:"preferred" doc:"Whether to join unless the viewer has chosen otherwise."`
 }
 
-// Swarm describes how to share a replay through p2p-media-loader.
+// Swarm describes how viewers share a replay peer to peer, using the p2p-media-loader library.
 type Swarm struct {
 	ID         string `json:"id" doc:"The loader's swarmId. As in PeerTube, it is the public URL of the playlist."`
 	TrackerURL string `json:"trackerUrl" doc:"Path of the tracker's WebSocket."`
@@ -192,7 +194,8 @@ type Poster struct {
 	Changed bool   `json:"changed" doc:"false if auto was set and the frame was ignored."`
 }
 
-// AccessLink opens a password-protected video until its passwords are changed.
+// AccessLink opens a password-protected video without the password. It stays valid until the
+// video's passwords are changed.
 type AccessLink struct {
 	// Fragment is appended to the URL of the video's watch or embed page.
 	Fragment string `json:"fragment"`
