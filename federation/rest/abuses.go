@@ -75,72 +75,72 @@ func (c *call) listAbuses(q *abusesQuery, f moderation.ReportFilter, asModerator
 
 // abuseOf converts a report to its API form. It includes the reported video or comment if that
 // content still exists. If asModerator is false, the fields for moderators are left out.
-func (c *call) abuseOf(r *moderation.Report, asModerator bool) (s shape.Abuse, err error) {
-	s = shape.Abuse{
-		ID: r.ID, Reason: r.Text, PredefinedReasons: api.NotNil(r.Categories), State: shape.Named(shape.Moderated, int64(r.State)),
-		CreatedAt: r.Created, UpdatedAt: r.Updated, CountMessages: r.Messages,
-		Shoal: shape.AbuseExtra{Kind: reportKindNames[r.About.Kind], Title: r.About.Title, Account: r.About.Account, URL: r.About.URL, Passed: shape.Time(r.Passed)},
+func (c *call) abuseOf(report *moderation.Report, asModerator bool) (reply shape.Abuse, err error) {
+	reply = shape.Abuse{
+		ID: report.ID, Reason: report.Text, PredefinedReasons: api.NotNil(report.Categories), State: shape.Named(shape.Moderated, int64(report.State)),
+		CreatedAt: report.Created, UpdatedAt: report.Updated, CountMessages: report.Messages,
+		Shoal: shape.AbuseExtra{Kind: reportKindNames[report.About.Kind], Title: report.About.Title, Account: report.About.Account, URL: report.About.URL, Passed: shape.Time(report.Passed)},
 	}
-	if !asModerator && r.About.Kind != moderation.OfAccount {
-		video := r.About.Ref
-		if r.About.Kind == moderation.OfComment {
-			video = r.About.Video
+	if !asModerator && report.About.Kind != moderation.OfAccount {
+		video := report.About.Ref
+		if report.About.Kind == moderation.OfComment {
+			video = report.About.Video
 		}
 		v, err := c.api.catalog.Video(c.Context(), video)
 		if err != nil && !errors.Is(err, catalog.ErrNotFound) {
-			return s, err
+			return reply, err
 		}
 		// Reveal nothing about a video that the caller may not list. The reporter may have guessed
 		// its ID, or the video may have been hidden since the report.
 		if err != nil || !c.CanList(&v) {
-			s.Shoal = shape.AbuseExtra{Kind: s.Shoal.Kind}
-			if r.About.Kind == moderation.OfVideo {
-				s.Video = &shape.AbuseVideo{Deleted: err != nil}
+			reply.Shoal = shape.AbuseExtra{Kind: reply.Shoal.Kind}
+			if report.About.Kind == moderation.OfVideo {
+				reply.Video = &shape.AbuseVideo{Deleted: err != nil}
 			} else {
-				s.Comment = &shape.AbuseComment{Deleted: err != nil}
+				reply.Comment = &shape.AbuseComment{Deleted: err != nil}
 			}
-			return s, nil
+			return reply, nil
 		}
 	}
-	if s.FlaggedAccount, err = c.accountOrStub(r.About.Account); err != nil {
-		return s, err
+	if reply.FlaggedAccount, err = c.accountOrStub(report.About.Account); err != nil {
+		return reply, err
 	}
-	n, err := c.api.Moderator.Moderation.Counts(c.Context(), r)
+	counts, err := c.api.Moderator.Moderation.Counts(c.Context(), report)
 	if err != nil {
-		return s, err
+		return reply, err
 	}
 	if asModerator {
-		s.ModerationComment, s.CountReportsForReporter, s.CountReportsForReportee = &r.Note, &n.Reporter, &n.Account
-		if s.ReporterAccount, err = c.accountOrStub(r.Reporter); err != nil {
-			return s, err
+		reply.ModerationComment, reply.CountReportsForReporter, reply.CountReportsForReportee = &report.Note, &counts.Reporter, &counts.Account
+		if reply.ReporterAccount, err = c.accountOrStub(report.Reporter); err != nil {
+			return reply, err
 		}
 	}
-	switch r.About.Kind {
+	switch report.About.Kind {
 	case moderation.OfVideo:
-		s.Video, err = c.abuseVideo(r, n)
+		reply.Video, err = c.abuseVideo(report, counts)
 	case moderation.OfComment:
-		id, _ := strconv.ParseInt(r.About.Ref, 10, 64) // Ref was formatted from a number
-		s.Comment = &shape.AbuseComment{ID: id, Text: r.About.Title, Account: s.FlaggedAccount}
-		s.Comment.Video.UUID = r.About.Video
-		if f := c.api.Moderator.Flags; f != nil {
-			_, e := f.Comment(c.Context(), id, "")
-			s.Comment.Deleted = errors.Is(e, catalog.ErrNotFound)
+		id, _ := strconv.ParseInt(report.About.Ref, 10, 64) // Ref was formatted from a number
+		reply.Comment = &shape.AbuseComment{ID: id, Text: report.About.Title, Account: reply.FlaggedAccount}
+		reply.Comment.Video.UUID = report.About.Video
+		if flags := c.api.Moderator.Flags; flags != nil {
+			_, lookupErr := flags.Comment(c.Context(), id, "")
+			reply.Comment.Deleted = errors.Is(lookupErr, catalog.ErrNotFound)
 		}
 	}
-	return s, err
+	return reply, err
 }
 
 // abuseVideo describes a reported video. A negative start or end time means that the reporter gave
 // no time.
-func (c *call) abuseVideo(r *moderation.Report, n moderation.Counts) (*shape.AbuseVideo, error) {
+func (c *call) abuseVideo(report *moderation.Report, n moderation.Counts) (*shape.AbuseVideo, error) {
 	seconds := func(n int64) *int64 {
 		if n < 0 {
 			return nil
 		}
 		return &n
 	}
-	s := &shape.AbuseVideo{UUID: r.About.Ref, Name: r.About.Title, StartAt: seconds(r.Start), EndAt: seconds(r.Until), CountReports: n.Same, NthReport: n.Nth}
-	v, err := c.api.catalog.Video(c.Context(), r.About.Ref)
+	s := &shape.AbuseVideo{UUID: report.About.Ref, Name: report.About.Title, StartAt: seconds(report.Start), EndAt: seconds(report.Until), CountReports: n.Same, NthReport: n.Nth}
+	v, err := c.api.catalog.Video(c.Context(), report.About.Ref)
 	if errors.Is(err, catalog.ErrNotFound) {
 		s.Deleted = true
 		return s, nil
@@ -168,7 +168,7 @@ func (c *call) accountOrStub(name string) (*shape.Account, error) {
 }
 
 func (a *API) postAbuse(c *call, _ *None, b *shape.NewAbuse) (reply shape.CreatedAbuse, err error) {
-	r := moderation.Report{Reporter: c.User.Name, Text: b.Reason, Categories: b.PredefinedReasons, Start: -1, Until: -1}
+	report := moderation.Report{Reporter: c.User.Name, Text: b.Reason, Categories: b.PredefinedReasons, Start: -1, Until: -1}
 	switch {
 	case b.Video != nil && b.Comment == nil && b.Account == nil:
 		ref := strconv.FormatInt(b.Video.ID, 10)
@@ -179,13 +179,13 @@ func (a *API) postAbuse(c *call, _ *None, b *shape.NewAbuse) (reply shape.Create
 		if access := auth.CanWatch(*c.User, &v); access == auth.Closed {
 			return reply, api.Errorf(http.StatusNotFound, "Video not found")
 		}
-		r.About = moderation.Video(&v)
-		r.Start, r.Until = valueOr(b.Video.StartAt, -1), valueOr(b.Video.EndAt, -1)
+		report.About = moderation.Video(&v)
+		report.Start, report.Until = valueOr(b.Video.StartAt, -1), valueOr(b.Video.EndAt, -1)
 	case b.Comment != nil && b.Video == nil && b.Account == nil:
 		if err := c.checkCanReportComment(b.Comment.ID); err != nil {
 			return reply, err
 		}
-		if r.About, err = a.Moderator.Flags.Comment(c.Context(), b.Comment.ID, ""); err != nil {
+		if report.About, err = a.Moderator.Flags.Comment(c.Context(), b.Comment.ID, ""); err != nil {
 			return reply, api.NotFound(err, "Comment not found")
 		}
 	case b.Account != nil && b.Video == nil && b.Comment == nil:
@@ -193,30 +193,30 @@ func (a *API) postAbuse(c *call, _ *None, b *shape.NewAbuse) (reply shape.Create
 		if err != nil {
 			return reply, api.NotFound(err, "Account not found")
 		}
-		r.About = moderation.Subject{Kind: moderation.OfAccount, Ref: account.Name, Title: account.DisplayName, Account: account.Name, URL: account.URL}
+		report.About = moderation.Subject{Kind: moderation.OfAccount, Ref: account.Name, Title: account.DisplayName, Account: account.Name, URL: account.URL}
 	default:
 		return reply, api.Invalid("video", "is required unless comment or account is set; specify exactly one of the three")
 	}
 	if err := a.commentLimiter.allow(c.User.ID, c.Now); err != nil {
 		return reply, err
 	}
-	r, err = a.Moderator.Moderation.Report(c.Context(), r)
-	reply.Abuse.ID = r.ID
+	report, err = a.Moderator.Moderation.Report(c.Context(), report)
+	reply.Abuse.ID = report.ID
 	return reply, err
 }
 
 // checkCanReportComment rejects a comment that the caller cannot see, because comment IDs can be
 // guessed and the report would reveal the comment's text.
-func (c *call) checkCanReportComment(comment int64) error {
-	r, err := c.api.Remarks.Comment(c.Context(), comment)
+func (c *call) checkCanReportComment(id int64) error {
+	comment, err := c.api.Remarks.Comment(c.Context(), id)
 	if err != nil {
 		return err
 	}
-	v, err := c.api.catalog.Video(c.Context(), r.Video)
+	v, err := c.api.catalog.Video(c.Context(), comment.Video)
 	if err != nil {
 		return api.NotFound(err, "Comment not found")
 	}
-	if auth.CanWatch(*c.User, &v) == auth.Closed || v.Comments == commentsOff || c.isHidden(&r, &v) {
+	if auth.CanWatch(*c.User, &v) == auth.Closed || v.Comments == commentsOff || c.isHidden(&comment, &v) {
 		return comments.ErrNotFound
 	}
 	return nil

@@ -46,34 +46,34 @@ func settingsOf(s *catalog.Settings) shape.Settings {
 func seconds(d time.Duration) int64 { return int64(d / time.Second) }
 
 func (a *API) putSettings(c *call, _ *None, b *shape.Settings) (shape.Settings, error) {
-	s, err := a.catalog.Settings(c.Context())
+	settings, err := a.catalog.Settings(c.Context())
 	if err != nil {
 		return shape.Settings{}, err
 	}
-	s.Name, s.Short, s.Description, s.Terms, s.Language, s.SetUp = b.Name, b.Short, b.Description, b.Terms, b.Language, b.SetUp
-	s.Live = catalog.LiveLimits{
+	settings.Name, settings.Short, settings.Description, settings.Terms, settings.Language, settings.SetUp = b.Name, b.Short, b.Description, b.Terms, b.Language, b.SetUp
+	settings.Live = catalog.LiveLimits{
 		Enabled: b.Live.Enabled, MaxLives: b.Live.MaxLives, MaxUser: b.Live.MaxUser,
 		MaxDuration: time.Duration(b.Live.MaxDuration) * time.Second, MaxBitRate: b.Live.MaxBitRate,
 	}
-	s.Replays = catalog.ReplayLimits{
+	settings.Replays = catalog.ReplayLimits{
 		Allowed: b.Replays.Allowed, MaxBytes: b.Replays.MaxBytes,
 		MaxAge: time.Duration(b.Replays.MaxAge) * time.Second, DVR: time.Duration(b.Replays.DVR) * time.Second,
 	}
-	s.Users = catalog.UserDefaults{Quota: b.Users.Quota, DailyQuota: b.Users.DailyQuota}
-	s.Follows = catalog.FollowRules{Approve: b.Follows.Approve, Back: b.Follows.Back}
-	s.Sharing = catalog.Sharing(b.Sharing)
-	if err := a.catalog.UpdateSettings(c.Context(), s); err != nil {
+	settings.Users = catalog.UserDefaults{Quota: b.Users.Quota, DailyQuota: b.Users.DailyQuota}
+	settings.Follows = catalog.FollowRules{Approve: b.Follows.Approve, Back: b.Follows.Back}
+	settings.Sharing = catalog.Sharing(b.Sharing)
+	if err := a.catalog.UpdateSettings(c.Context(), settings); err != nil {
 		return shape.Settings{}, err
 	}
-	return settingsOf(&s), nil
+	return settingsOf(&settings), nil
 }
 
 func (a *API) putSetUp(c *call, _ *None, b *shape.SetUp) (None, error) {
-	s, err := a.catalog.Settings(c.Context())
+	settings, err := a.catalog.Settings(c.Context())
 	if err != nil {
 		return None{}, err
 	}
-	if s.SetUp {
+	if settings.SetUp {
 		return None{}, api.CodeErrorf(http.StatusConflict, api.CodeAlreadySetUp, "Setup is already complete. Make further changes in the settings.")
 	}
 	if b.Channel != nil {
@@ -87,10 +87,10 @@ func (a *API) putSetUp(c *call, _ *None, b *shape.SetUp) (None, error) {
 		}
 	}
 	if b.Sharing != nil {
-		s.Sharing = catalog.Sharing(*b.Sharing)
+		settings.Sharing = catalog.Sharing(*b.Sharing)
 	}
-	s.Name, s.Short, s.Replays.Allowed, s.SetUp = b.InstanceName, b.Short, b.Replays, true
-	return None{}, a.catalog.UpdateSettings(c.Context(), s)
+	settings.Name, settings.Short, settings.Replays.Allowed, settings.SetUp = b.InstanceName, b.Short, b.Replays, true
+	return None{}, a.catalog.UpdateSettings(c.Context(), settings)
 }
 
 // setUpFirstChannel creates the admin's channel during setup, and makes it the default channel. If
@@ -140,9 +140,9 @@ func (a *API) getStorage(c *call, _ *None, _ *None) (shape.Storage, error) {
 }
 
 func (a *API) getStatus(c *call, _ *None, _ *None) (shape.Status, error) {
-	n := a.Node.Status()
+	status := a.Node.Status()
 	return shape.Status{
-		Node: n.Node, Leader: n.Leader, Term: n.Term, Applied: n.Applied, DiskFull: n.DiskFull, Error: n.Error,
-		Uptime: c.Now.Sub(n.Started).Seconds(), Version: a.Version,
+		Node: status.Node, Leader: status.Leader, Term: status.Term, Applied: status.Applied, DiskFull: status.DiskFull, Error: status.Error,
+		Uptime: c.Now.Sub(status.Started).Seconds(), Version: a.Version,
 	}, nil
 }

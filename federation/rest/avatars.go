@@ -120,12 +120,12 @@ func (c *call) putImage(slot avatars.Slot, file *schema.File, field string) ([]s
 
 // localImageSizes returns the sizes of a local avatar or banner, smallest first, because old
 // clients use the first entry.
-func (c *call) localImageSizes(f avatars.Image) []shape.Image {
-	fits := f.Kind.Sizes()
-	all := make([]shape.Image, len(fits))
-	for i, fit := range fits {
-		path := links.Face(f, fit.Width)
-		all[len(fits)-1-i] = shape.Image{Path: path, FileURL: c.absolute(path), Width: fit.Width, Height: fit.Height, CreatedAt: f.Updated, UpdatedAt: f.Updated}
+func (c *call) localImageSizes(img avatars.Image) []shape.Image {
+	sizes := img.Kind.Sizes()
+	all := make([]shape.Image, len(sizes))
+	for i, size := range sizes {
+		path := links.Face(img, size.Width)
+		all[len(sizes)-1-i] = shape.Image{Path: path, FileURL: c.absolute(path), Width: size.Width, Height: size.Height, CreatedAt: img.Updated, UpdatedAt: img.Updated}
 	}
 	return all
 }
@@ -134,8 +134,8 @@ func (c *call) localImageSizes(f avatars.Image) []shape.Image {
 // remote, and "" otherwise.
 func (c *call) imageSizes(slot avatars.Slot, remoteURL string, updated time.Time) []shape.Image {
 	if remoteURL != "" {
-		path, fit := remoteImagePath(slot, remoteURL), slot.Kind.Sizes()[0]
-		return []shape.Image{{Path: path, FileURL: c.absolute(path), Width: fit.Width, Height: fit.Height, CreatedAt: updated, UpdatedAt: updated}}
+		path, size := remoteImagePath(slot, remoteURL), slot.Kind.Sizes()[0]
+		return []shape.Image{{Path: path, FileURL: c.absolute(path), Width: size.Width, Height: size.Height, CreatedAt: updated, UpdatedAt: updated}}
 	}
 	if img, ok := c.loadAvatars()[slot]; ok {
 		return c.localImageSizes(img)
@@ -191,11 +191,11 @@ var (
 )
 
 // imageFile returns the handler that serves avatars or banners.
-func (a *API) imageFile(k avatars.Kind) func(*call, *None, *None) (api.Raw, error) {
+func (a *API) imageFile(kind avatars.Kind) func(*call, *None, *None) (api.Raw, error) {
 	return func(c *call, _ *None, _ *None) (api.Raw, error) {
 		name := c.Request.PathValue("file")
 		if m := remoteImageName.FindStringSubmatch(name); m != nil {
-			return c.remoteImageFile(k, m[1], m[2])
+			return c.remoteImageFile(kind, m[1], m[2])
 		}
 		m := localImageName.FindStringSubmatch(name)
 		if m == nil {
@@ -205,7 +205,7 @@ func (a *API) imageFile(k avatars.Kind) func(*call, *None, *None) (api.Raw, erro
 		if err != nil {
 			return api.Raw{}, errNoImage
 		}
-		data, err := a.Faces.File(c.Context(), m[1], k, width)
+		data, err := a.Faces.File(c.Context(), m[1], kind, width)
 		if errors.Is(err, avatars.ErrNotFound) {
 			return api.Raw{}, errNoImage
 		}
@@ -217,30 +217,30 @@ func (a *API) imageFile(k avatars.Kind) func(*call, *None, *None) (api.Raw, erro
 const cacheForever = "public, max-age=31536000, immutable"
 
 // remoteImageFile serves the current avatar or banner of a remote account or channel.
-func (c *call) remoteImageFile(k avatars.Kind, ownerKind, number string) (api.Raw, error) {
-	id, err := strconv.ParseInt(number, 10, 64)
+func (c *call) remoteImageFile(imageKind avatars.Kind, ownerKind, ownerID string) (api.Raw, error) {
+	id, err := strconv.ParseInt(ownerID, 10, 64)
 	if err != nil || c.api.Assets == nil {
 		return api.Raw{}, errNoImage
 	}
-	slot, url := avatars.Slot{OwnerType: avatars.Account, Owner: id, Kind: k}, ""
+	slot, url := avatars.Slot{OwnerType: avatars.Account, Owner: id, Kind: imageKind}, ""
 	if ownerKind == "channel" {
 		slot.OwnerType = avatars.Channel
 		var ch catalog.Channel
 		ch, err = c.api.catalog.ChannelByID(c.Context(), id)
-		if url = ch.Avatar; k == avatars.Banner {
+		if url = ch.Avatar; imageKind == avatars.Banner {
 			url = ch.Banner
 		}
 	} else {
 		var owner catalog.Account
 		owner, err = c.api.catalog.AccountByID(c.Context(), id)
-		if k == avatars.Avatar {
+		if imageKind == avatars.Avatar {
 			url = owner.Avatar
 		}
 	}
 	if err != nil {
 		return api.Raw{}, api.NotFound(err, errNoImage.Detail)
 	}
-	data, kind, err := c.api.Assets.Picture(c.Context(), url)
+	data, contentType, err := c.api.Assets.Picture(c.Context(), url)
 	if err != nil {
 		return api.Raw{}, errNoImage
 	}
@@ -250,5 +250,5 @@ func (c *call) remoteImageFile(k avatars.Kind, ownerKind, number string) (api.Ra
 	if remoteImagePath(slot, url) != c.Request.URL.Path {
 		cache = "public, max-age=60"
 	}
-	return api.Raw{Data: data, Cache: cache, Type: kind}, nil
+	return api.Raw{Data: data, Cache: cache, Type: contentType}, nil
 }

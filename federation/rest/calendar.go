@@ -29,16 +29,16 @@ func (a *API) getCalendar(c *call, _, _ *None) (api.Raw, error) {
 	if len(e.Schedules) == 0 {
 		return api.Raw{}, api.Errorf(http.StatusNotFound, "This video has no scheduled start time.")
 	}
-	page := c.absolute("/w/" + v.UUID)
+	pageURL := c.absolute("/w/" + v.UUID)
 	if v.Remote != nil {
-		page = v.Remote.Page
+		pageURL = v.Remote.Page
 	}
 	c.Writer.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": catalog.ShortUUID(v.UUID) + ".ics"}))
-	return api.Raw{Data: buildCalendar(v, e.Schedules, page), Cache: "private, no-store"}, nil
+	return api.Raw{Data: buildCalendar(v, e.Schedules, pageURL), Cache: "private, no-store"}, nil
 }
 
 // buildCalendar returns an RFC 5545 file with one event per start time.
-func buildCalendar(v *catalog.Video, starts []time.Time, page string) []byte {
+func buildCalendar(v *catalog.Video, starts []time.Time, pageURL string) []byte {
 	cal := ics.NewCalendarFor("Shoal")
 	for i, start := range starts {
 		// The UID stays the same when a time changes, so that importing the file again moves the
@@ -49,8 +49,8 @@ func buildCalendar(v *catalog.Video, starts []time.Time, page string) []byte {
 		e.SetStartAt(start)
 		e.SetEndAt(start.Add(eventLength))
 		e.SetSummary(calendarText(v.Name))
-		e.SetDescription(calendarText(strings.TrimSpace(v.Description + "\n\n" + page)))
-		e.SetURL(strings.ReplaceAll(calendarText(page), "\n", ""))
+		e.SetDescription(calendarText(strings.TrimSpace(v.Description + "\n\n" + pageURL)))
+		e.SetURL(strings.ReplaceAll(calendarText(pageURL), "\n", ""))
 		if v.Privacy != catalog.Public && v.Remote == nil {
 			e.SetClass(ics.ClassificationPrivate)
 		}

@@ -44,14 +44,14 @@ func (a *API) getCaptions(c *call, _ *None, _ *None) (reply shape.Page[shape.Cap
 		return reply, err
 	}
 	if r := c.Video.Remote; r != nil {
-		for _, p := range r.Captions {
-			all = append(all, catalog.Caption{Language: p.Language, Updated: c.Video.Updated})
+		for _, caption := range r.Captions {
+			all = append(all, catalog.Caption{Language: caption.Language, Updated: c.Video.Updated})
 		}
 	}
 	query, err := c.tokenQuery(&c.Video)
-	return pageReply(&page{Count: 1}, false, len(all), all, func(p *catalog.Caption) shape.Caption {
-		path := links.Caption(&c.Video, p.Language) + query
-		return shape.Caption{Language: shape.Spoken(p.Language), Path: path, FileURL: c.absolute(path), UpdatedAt: p.Updated}
+	return pageReply(&page{Count: 1}, false, len(all), all, func(caption *catalog.Caption) shape.Caption {
+		path := links.Caption(&c.Video, caption.Language) + query
+		return shape.Caption{Language: shape.Spoken(caption.Language), Path: path, FileURL: c.absolute(path), UpdatedAt: caption.Updated}
 	}), err
 }
 
@@ -63,17 +63,17 @@ func (a *API) putCaption(c *call) error {
 	if err != nil {
 		return err
 	}
-	clean, err := captions.Convert(text, c.Request.PathValue("language"))
+	vtt, err := captions.Convert(text, c.Request.PathValue("language"))
 	if errors.Is(err, captions.ErrFormat) {
 		return api.Invalid("captionfile", "is invalid: "+err.Error())
 	}
 	if err != nil {
 		return err
 	}
-	if clean, err = c.untrimCaptions(clean); err != nil {
+	if vtt, err = c.untrimCaptions(vtt); err != nil {
 		return err
 	}
-	packed, err := captions.Pack(clean)
+	packed, err := captions.Pack(vtt)
 	if err != nil {
 		return err
 	}
@@ -85,8 +85,8 @@ func (a *API) putCaption(c *call) error {
 
 // captionText reads the uploaded caption file from a multipart form or the raw body.
 func (c *call) captionText() ([]byte, error) {
-	kind, params, err := mime.ParseMediaType(c.Request.Header.Get("Content-Type"))
-	if err != nil || kind != api.TypeMultipart || params["boundary"] == "" {
+	mediaType, params, err := mime.ParseMediaType(c.Request.Header.Get("Content-Type"))
+	if err != nil || mediaType != api.TypeMultipart || params["boundary"] == "" {
 		return api.ReadAtMost(c.Request.Body, captions.MaxText)
 	}
 	form := multipart.NewReader(http.MaxBytesReader(c.Writer, c.Request.Body, captions.MaxText+api.FormOverhead), params["boundary"])

@@ -114,24 +114,24 @@ func (a *API) getThreads(c *call, q *threadsQuery, _ *None) (shape.Threads, erro
 }
 
 // commentOf converts a comment on v.
-func (c *call) commentOf(r *comments.Comment, v *catalog.Video) shape.Comment {
-	s := shape.Comment{
-		ID: r.ID, URL: r.URL, Text: r.Text, ThreadID: r.Thread, VideoID: v.ID, CreatedAt: r.Created, UpdatedAt: r.Updated,
-		IsDeleted: r.State == comments.Deleted, Held: r.State == comments.Held, AuthorReplies: r.OwnerReplies, Replies: r.Replies, AutomaticTags: []string{},
+func (c *call) commentOf(comment *comments.Comment, v *catalog.Video) shape.Comment {
+	reply := shape.Comment{
+		ID: comment.ID, URL: comment.URL, Text: comment.Text, ThreadID: comment.Thread, VideoID: v.ID, CreatedAt: comment.Created, UpdatedAt: comment.Updated,
+		IsDeleted: comment.State == comments.Deleted, Held: comment.State == comments.Held, AuthorReplies: comment.OwnerReplies, Replies: comment.Replies, AutomaticTags: []string{},
 	}
-	if r.ReplyTo != 0 {
-		s.InReplyTo = &r.ReplyTo
+	if comment.ReplyTo != 0 {
+		reply.InReplyTo = &comment.ReplyTo
 	}
-	if s.URL == "" {
-		s.URL = c.Origin.String() + "/videos/watch/" + r.Video + "/comments/" + strconv.FormatInt(r.ID, 10)
+	if reply.URL == "" {
+		reply.URL = c.Origin.String() + "/videos/watch/" + comment.Video + "/comments/" + strconv.FormatInt(comment.ID, 10)
 	}
-	if s.IsDeleted {
-		s.DeletedAt = &r.Updated
-		return s
+	if reply.IsDeleted {
+		reply.DeletedAt = &comment.Updated
+		return reply
 	}
-	account := c.accountActor(c.commentAuthor(&r.Author))
-	s.Account, s.MayDelete, s.MayApprove = &account, c.mayDelete(r, v), c.CanManage(v)
-	return s
+	account := c.accountActor(c.commentAuthor(&comment.Author))
+	reply.Account, reply.MayDelete, reply.MayApprove = &account, c.mayDelete(comment, v), c.CanManage(v)
+	return reply
 }
 
 // commentAuthor returns a comment's author as an account. A remote author has an avatar only if the
@@ -148,17 +148,17 @@ func (c *call) commentAuthor(author *comments.Author) *catalog.Account {
 
 // mayDelete reports whether the caller is the comment's author, manages the video or is a
 // moderator.
-func (c *call) mayDelete(r *comments.Comment, v *catalog.Video) bool {
+func (c *call) mayDelete(comment *comments.Comment, v *catalog.Video) bool {
 	if c.User == nil {
 		return false
 	}
-	return r.Author.URL == "" && r.Author.Name == c.User.Account.Name || c.CanManage(v) || auth.CanModerate(*c.User)
+	return comment.Author.URL == "" && comment.Author.Name == c.User.Account.Name || c.CanManage(v) || auth.CanModerate(*c.User)
 }
 
 // auditIfModerating adds an audit log entry if the caller owns neither the comment nor the video.
-func (c *call) auditIfModerating(r *comments.Comment) {
-	if (r.Author.URL != "" || r.Author.Name != c.User.Account.Name) && !auth.Owns(*c.User, &c.Video) {
-		c.Audit("comment "+strconv.FormatInt(r.ID, 10), r.Text)
+func (c *call) auditIfModerating(comment *comments.Comment) {
+	if (comment.Author.URL != "" || comment.Author.Name != c.User.Account.Name) && !auth.Owns(*c.User, &c.Video) {
+		c.Audit("comment "+strconv.FormatInt(comment.ID, 10), comment.Text)
 	}
 }
 
@@ -168,27 +168,27 @@ func (c *call) commentFromPath() (comments.Comment, error) {
 	if err != nil {
 		return comments.Comment{}, comments.ErrNotFound
 	}
-	r, err := c.api.Remarks.Comment(c.Context(), id)
-	if err == nil && (r.Video != c.Video.UUID || c.isHidden(&r, &c.Video)) {
+	comment, err := c.api.Remarks.Comment(c.Context(), id)
+	if err == nil && (comment.Video != c.Video.UUID || c.isHidden(&comment, &c.Video)) {
 		err = comments.ErrNotFound
 	}
-	return r, err
+	return comment, err
 }
 
 // isHidden reports whether a comment is held for review and therefore hidden from the caller.
-func (c *call) isHidden(r *comments.Comment, v *catalog.Video) bool {
-	return r.State == comments.Held && !c.CanManage(v) && (c.User == nil || r.Author.Name != c.User.Account.Name)
+func (c *call) isHidden(comment *comments.Comment, v *catalog.Video) bool {
+	return comment.State == comments.Held && !c.CanManage(v) && (c.User == nil || comment.Author.Name != c.User.Account.Name)
 }
 
 func (a *API) getThread(c *call, _ *None, _ *None) (shape.CommentTree, error) {
-	r, err := c.commentFromPath()
+	comment, err := c.commentFromPath()
 	if err != nil {
 		return shape.CommentTree{}, err
 	}
 	if c.Video.Comments == commentsOff {
 		return shape.CommentTree{}, comments.ErrNotFound
 	}
-	all, err := a.Remarks.Thread(c.Context(), c.Video.UUID, r.Thread, c.commentViewer())
+	all, err := a.Remarks.Thread(c.Context(), c.Video.UUID, comment.Thread, c.commentViewer())
 	if err != nil {
 		return shape.CommentTree{}, err
 	}
@@ -201,9 +201,9 @@ func (a *API) getThread(c *call, _ *None, _ *None) (shape.CommentTree, error) {
 
 // commentTree returns a comment with its replies, omitting deleted comments that have no replies.
 // The recursion ends because a reply is always newer than its parent.
-func (c *call) commentTree(r *comments.Comment, replies map[int64][]*comments.Comment) shape.CommentTree {
-	t := shape.CommentTree{Comment: c.commentOf(r, &c.Video), Children: []shape.CommentTree{}}
-	for _, reply := range replies[r.ID] {
+func (c *call) commentTree(comment *comments.Comment, replies map[int64][]*comments.Comment) shape.CommentTree {
+	t := shape.CommentTree{Comment: c.commentOf(comment, &c.Video), Children: []shape.CommentTree{}}
+	for _, reply := range replies[comment.ID] {
 		if child := c.commentTree(reply, replies); !child.Comment.IsDeleted || len(child.Children) > 0 {
 			t.Children = append(t.Children, child)
 		}
@@ -239,45 +239,45 @@ func (c *call) postComment(text string, parentID int64) (reply shape.CreatedComm
 	if err := c.api.commentLimiter.allow(c.User.ID, c.Now); err != nil {
 		return reply, err
 	}
-	r, err := c.api.Remarks.Put(c.Context(), comments.NewComment{
+	comment, err := c.api.Remarks.Put(c.Context(), comments.NewComment{
 		Video: c.Video.UUID, ReplyTo: parentID, Author: c.author(), Text: text, Held: c.Video.Comments == commentsApproval && !c.CanManage(&c.Video),
 	})
 	if err != nil {
 		return reply, err
 	}
-	reply.Comment = c.commentOf(&r, &c.Video)
+	reply.Comment = c.commentOf(&comment, &c.Video)
 	return reply, nil
 }
 
 func (a *API) deleteComment(c *call, _ *None, _ *None) (None, error) {
-	r, err := c.commentFromPath()
+	comment, err := c.commentFromPath()
 	if err != nil {
 		return None{}, err
 	}
-	if r.State == comments.Deleted {
+	if comment.State == comments.Deleted {
 		return None{}, nil
 	}
-	if !c.mayDelete(&r, &c.Video) {
+	if !c.mayDelete(&comment, &c.Video) {
 		return None{}, api.Errorf(http.StatusForbidden, "Only the author, the video's owner or a moderator can delete this comment.")
 	}
-	c.auditIfModerating(&r)
-	_, err = a.Remarks.Delete(c.Context(), r.ID)
+	c.auditIfModerating(&comment)
+	_, err = a.Remarks.Delete(c.Context(), comment.ID)
 	return None{}, err
 }
 
 func (a *API) postApprove(c *call, _ *None, _ *None) (None, error) {
-	r, err := c.commentFromPath()
+	comment, err := c.commentFromPath()
 	if err != nil {
 		return None{}, err
 	}
 	if !c.CanManage(&c.Video) {
 		return None{}, api.Errorf(http.StatusForbidden, "Only the video's owner or a moderator can approve this comment.")
 	}
-	if r.State != comments.Held {
+	if comment.State != comments.Held {
 		return None{}, nil
 	}
-	c.auditIfModerating(&r)
-	_, err = a.Remarks.Approve(c.Context(), r.ID, "")
+	c.auditIfModerating(&comment)
+	_, err = a.Remarks.Approve(c.Context(), comment.ID, "")
 	return None{}, err
 }
 
@@ -345,10 +345,10 @@ func (a *API) getRating(c *call, _ *None, _ *None) (shape.Rating, error) {
 
 // loadTallies loads the comment and rating counts of videos into c.tallies, with a single query.
 func (c *call) loadTallies(videos []catalog.Video) (err error) {
-	names := make([]string, len(videos))
+	uuids := make([]string, len(videos))
 	for i := range videos {
-		names[i] = videos[i].UUID
+		uuids[i] = videos[i].UUID
 	}
-	c.tallies, err = c.api.Remarks.Tallies(c.Context(), names...)
+	c.tallies, err = c.api.Remarks.Tallies(c.Context(), uuids...)
 	return err
 }

@@ -80,45 +80,45 @@ func (c *call) paused(v *catalog.Video) bool {
 // how long a broadcast waits for an absent encoder. It returns nil if the request would not change
 // the existing settings. Clients that send empty values therefore keep working during a rolling
 // upgrade, before all nodes support events.
-func (c *call) eventChange(b *shape.LiveChange, old catalog.Event) (*catalog.EventChange, error) {
-	var e catalog.EventChange
-	if b.Rehearsal != nil && *b.Rehearsal != old.Rehearsal {
-		e.Rehearsal = b.Rehearsal
+func (c *call) eventChange(b *shape.LiveChange, current catalog.Event) (*catalog.EventChange, error) {
+	var change catalog.EventChange
+	if b.Rehearsal != nil && *b.Rehearsal != current.Rehearsal {
+		change.Rehearsal = b.Rehearsal
 	}
-	if s := b.AbsenceTimeout; s != nil && *s != seconds(old.Absence) {
-		e.Absence = new(time.Duration(*s) * time.Second)
+	if s := b.AbsenceTimeout; s != nil && *s != seconds(current.Absence) {
+		change.Absence = new(time.Duration(*s) * time.Second)
 	}
-	if b.Schedules.Set && len(b.Schedules.Value)+len(old.Schedules) > 0 {
+	if b.Schedules.Set && len(b.Schedules.Value)+len(current.Schedules) > 0 {
 		starts := make([]time.Time, len(b.Schedules.Value))
 		for i, s := range b.Schedules.Value {
 			starts[i] = s.StartAt
 		}
-		e.Schedules = &starts
+		change.Schedules = &starts
 	}
-	if e == (catalog.EventChange{}) {
+	if change == (catalog.EventChange{}) {
 		return nil, nil
 	}
-	if err := e.Validate(); err != nil {
+	if err := change.Validate(); err != nil {
 		return nil, err
 	}
 	ok, err := c.api.catalog.HasEvents(c.Context())
 	if err == nil && !ok {
 		err = state.ErrNotYet
 	}
-	return &e, err
+	return &change, err
 }
 
 // eventChangeForUpdate is like eventChange, for a request that updates c.Video.
 func (c *call) eventChangeForUpdate(b *shape.LiveChange) (*catalog.EventChange, error) {
-	old, err := c.api.catalog.Event(c.Context(), c.Video.UUID)
+	current, err := c.api.catalog.Event(c.Context(), c.Video.UUID)
 	if err != nil {
 		return nil, err
 	}
-	e, err := c.eventChange(b, old)
-	if err == nil && e != nil && e.Rehearsal != nil {
+	change, err := c.eventChange(b, current)
+	if err == nil && change != nil && change.Rehearsal != nil {
 		err = c.CheckConfigure() // turning rehearsal off publishes a running rehearsal
 	}
-	return e, err
+	return change, err
 }
 
 // schedules returns a video's start times in PeerTube's form.
@@ -149,20 +149,20 @@ type breakReporter interface {
 
 // addEventStatus adds the next start time to the reply for a waiting stream. If the stream allows
 // breaks and its broadcast is interrupted, it marks the interruption as a break.
-func (c *call) addEventStatus(l *shape.Live, v *catalog.Video, s *broadcast.Status) error {
+func (c *call) addEventStatus(reply *shape.Live, v *catalog.Video, status *broadcast.Status) error {
 	if !v.IsLive {
 		return nil
 	}
 	e, err := c.api.catalog.Event(c.Context(), v.UUID)
-	breaks := e.Absence > 0 || e.Paused
-	if lives, ok := c.api.Lives.(breakReporter); ok && breaks && lives.Interrupted(s) {
-		l.State = broadcast.Interrupted.String()
+	allowsBreaks := e.Absence > 0 || e.Paused
+	if lives, ok := c.api.Lives.(breakReporter); ok && allowsBreaks && lives.Interrupted(status) {
+		reply.State = broadcast.Interrupted.String()
 	}
-	if breaks && l.State == broadcast.Interrupted.String() {
-		l.OnBreak, l.BreakMessage = true, e.BreakMessage
+	if allowsBreaks && reply.State == broadcast.Interrupted.String() {
+		reply.OnBreak, reply.BreakMessage = true, e.BreakMessage
 	}
 	if v.State == catalog.WaitingForLive {
-		l.ScheduledAt = shape.Time(e.NextStart(c.Now))
+		reply.ScheduledAt = shape.Time(e.NextStart(c.Now))
 	}
 	return err
 }
@@ -170,9 +170,9 @@ func (c *call) addEventStatus(l *shape.Live, v *catalog.Video, s *broadcast.Stat
 // rehearsalStatus returns the status of a stream's rehearsal, if the rehearsal is more recent than
 // any broadcast. The last argument is true if rehearsals are on for the stream. If rehearsals are
 // off and this node knows of no rehearsal, other nodes are not queried.
-func (c *call) rehearsalStatus(v *catalog.Video, enabled bool) (broadcast.Status, bool) {
+func (c *call) rehearsalStatus(v *catalog.Video, rehearsalsOn bool) (broadcast.Status, bool) {
 	id := catalog.RehearsalID(v.LiveID())
-	if _, known := c.api.Lives.Get(id); !known && !enabled || !c.mayRehearse(v) {
+	if _, known := c.api.Lives.Get(id); !known && !rehearsalsOn || !c.mayRehearse(v) {
 		return broadcast.Status{}, false
 	}
 	s, ok := c.api.inspect(c.Context(), id)
@@ -185,28 +185,28 @@ func (c *call) rehearsalStatus(v *catalog.Video, enabled bool) (broadcast.Status
 
 // addRehearsalHealth adds the health of a rehearsal's encoder. It does not change the stream's
 // state, which still shows what viewers see.
-func (c *call) addRehearsalHealth(s *shape.Studio) error {
-	status, ok := c.rehearsalStatus(&c.Video, s.Rehearsal || s.Paused)
+func (c *call) addRehearsalHealth(studio *shape.Studio) error {
+	status, ok := c.rehearsalStatus(&c.Video, studio.Rehearsal || studio.Paused)
 	if !ok {
 		return nil
 	}
-	since, session, recording := s.Since, s.Session, s.Recording
-	s.Samples = s.Samples[:0]
+	since, session, recording := studio.Since, studio.Session, studio.Recording
+	studio.Samples = studio.Samples[:0]
 	if session != nil { // without a broadcast, keep the findings, which explain why none started
-		s.Findings = s.Findings[:0]
+		studio.Findings = studio.Findings[:0]
 	}
-	c.addBroadcastHealth(s, &status)
-	s.RehearsalRunning = status.State == broadcast.Running
+	c.addBroadcastHealth(studio, &status)
+	studio.RehearsalRunning = status.State == broadcast.Running
 	// Unless a rehearsal before the broadcast is running, keep showing the broadcast's own details.
-	if !s.RehearsalRunning || s.Paused {
-		s.Since, s.Session, s.Recording = since, session, recording
+	if !studio.RehearsalRunning || studio.Paused {
+		studio.Since, studio.Session, studio.Recording = since, session, recording
 	}
-	if !s.RehearsalRunning {
+	if !studio.RehearsalRunning {
 		return nil
 	}
 	var format shape.Live
 	err := c.addBroadcastDetails(&format, &status, "", "")
-	l := &s.Live
+	l := &studio.Live
 	l.Width, l.Height, l.VideoCodec, l.AudioCodec = format.Width, format.Height, format.VideoCodec, format.AudioCodec
 	return err
 }

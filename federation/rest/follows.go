@@ -93,8 +93,8 @@ const maxScore = 10_000
 
 // followOf converts a follow to its API form. outgoing is true if the follower is local.
 func (c *call) followOf(f *follows.Follow, outgoing bool) shape.Follow {
-	r := f.Remote
-	remote := shape.FollowActor{ID: f.ID, URL: r.URL, Name: r.Name, Host: r.Host, Avatars: []shape.Image{}, CreatedAt: f.Created, UpdatedAt: f.Created}
+	actor := f.Remote
+	remote := shape.FollowActor{ID: f.ID, URL: actor.URL, Name: actor.Name, Host: actor.Host, Avatars: []shape.Image{}, CreatedAt: f.Created, UpdatedAt: f.Created}
 	local := shape.FollowActor{URL: c.Origin.String() + "/accounts/" + f.Local, Name: f.Local, Host: c.Origin.Host, Avatars: []shape.Image{}, CreatedAt: f.Created, UpdatedAt: f.Created}
 	if f.Local == activitypub.InstanceName {
 		local.Avatars, _ = c.instanceImages()
@@ -117,15 +117,15 @@ func (a *API) postFollowing(c *call, _ *None, b *shape.NewFollows) (None, error)
 	}
 	c.Audit("instance "+strings.Join(slices.Concat(b.Hosts, b.Handles), ", "), "")
 	var refused []string
-	var last *state.Refusal
+	var lastRefusal *state.Refusal
 	follow := func(all []string, send func(context.Context, string) (follows.Follow, error)) error {
 		for _, item := range all {
 			_, err := send(c.Context(), item)
-			if err != nil && !errors.As(err, &last) {
+			if err != nil && !errors.As(err, &lastRefusal) {
 				return err
 			}
 			if err != nil {
-				refused = append(refused, last.Text)
+				refused = append(refused, lastRefusal.Text)
 			}
 		}
 		return nil
@@ -134,7 +134,7 @@ func (a *API) postFollowing(c *call, _ *None, b *shape.NewFollows) (None, error)
 		return None{}, err
 	}
 	if len(refused) > 0 {
-		return None{}, api.CodeErrorf(http.StatusBadRequest, last.Code, strings.Join(refused, " "))
+		return None{}, api.CodeErrorf(http.StatusBadRequest, lastRefusal.Code, strings.Join(refused, " "))
 	}
 	return None{}, nil
 }

@@ -30,27 +30,27 @@ func (a *API) UseListeners(l Listeners) { a.listeners = l }
 // local host name, so an origin that depends on either is replaced with plain HTTP and an IP
 // address.
 func (c *call) guestOrigin() api.Origin {
-	o, l := c.shareOrigin(), c.api.listeners
-	name := o.Hostname()
+	origin, listeners := c.shareOrigin(), c.api.listeners
+	name := origin.Hostname()
 	ip, _ := netip.ParseAddr(name)
-	localName := !ip.IsValid() && listen.IsLocalName(name) && !isLoopback(name)
+	isLocalName := !ip.IsValid() && listen.IsLocalName(name) && !isLoopback(name)
 	// The certificate is known to be untrusted only on the node's own HTTPS port. Any other port
 	// belongs to a proxy, whose certificate the node cannot see.
-	untrusted := o.Scheme == "https" && portOf(o) == l.HTTPS.Port() && (l.LocalCA || localName || ip.IsPrivate())
+	untrusted := origin.Scheme == "https" && portOf(origin) == listeners.HTTPS.Port() && (listeners.LocalCA || isLocalName || ip.IsPrivate())
 	// Keep the origin if it already works for guests, if there is no HTTP listener to use instead,
 	// or if the request came through a proxy.
-	if !untrusted && !(localName && o.Scheme == "http") || !l.HTTP.IsValid() || c.Request.Header.Get("X-Forwarded-For") != "" {
-		return o
+	if !untrusted && !(isLocalName && origin.Scheme == "http") || !listeners.HTTP.IsValid() || c.Request.Header.Get("X-Forwarded-For") != "" {
+		return origin
 	}
 	if !ip.IsValid() && !isLoopback(name) {
 		if ip = c.addressForGuests(); !ip.IsValid() {
-			return o
+			return origin
 		}
 		name = ip.String()
 	}
-	port := portOf(o) // keep the request's port, which may be forwarded to the listener
+	port := portOf(origin) // keep the request's port, which may be forwarded to the listener
 	if untrusted {
-		port = l.HTTP.Port()
+		port = listeners.HTTP.Port()
 	}
 	return newOrigin("http", name, port)
 }

@@ -33,75 +33,75 @@ func (a *API) getConfig(c *call, _ *None, _ *None) (shape.Config, error) {
 	if err != nil {
 		return shape.Config{}, err
 	}
-	s := a.fixedConfig()
-	s.Instance.Name, s.Instance.ShortDescription = settings.Name, settings.Short
-	s.Instance.Avatars, s.Instance.Banners = c.instanceImages()
-	s.Live.Enabled.Enabled = settings.Live.Enabled && a.RTMPPort != 0
-	s.Live.AllowReplay = settings.Replays.Allowed
-	s.Live.MaxDuration = -1
+	config := a.fixedConfig()
+	config.Instance.Name, config.Instance.ShortDescription = settings.Name, settings.Short
+	config.Instance.Avatars, config.Instance.Banners = c.instanceImages()
+	config.Live.Enabled.Enabled = settings.Live.Enabled && a.RTMPPort != 0
+	config.Live.AllowReplay = settings.Replays.Allowed
+	config.Live.MaxDuration = -1
 	if d := settings.Live.MaxDuration; d > 0 {
-		s.Live.MaxDuration = d.Milliseconds()
+		config.Live.MaxDuration = d.Milliseconds()
 	}
-	s.Live.MaxInstanceLives, s.Live.MaxUserLives = settings.Live.MaxLives, settings.Live.MaxUser
+	config.Live.MaxInstanceLives, config.Live.MaxUserLives = settings.Live.MaxLives, settings.Live.MaxUser
 	p2p := shape.Enabled{Enabled: settings.Sharing != catalog.SharingOff}
-	s.Tracker, s.Defaults.P2P.Webapp, s.Defaults.P2P.Embed = p2p, p2p, p2p
-	s.User.VideoQuota, s.User.VideoQuotaDaily = settings.Users.Quota, settings.Users.DailyQuota
+	config.Tracker, config.Defaults.P2P.Webapp, config.Defaults.P2P.Embed = p2p, p2p, p2p
+	config.User.VideoQuota, config.User.VideoQuotaDaily = settings.Users.Quota, settings.Users.DailyQuota
 	rules, err := a.Moderator.Moderation.Rules(c.Context())
 	if err != nil {
-		return s, err
+		return config, err
 	}
-	full, err := c.userLimitReached(&rules)
+	atUserLimit, err := c.userLimitReached(&rules)
 	if err != nil {
-		return s, err
+		return config, err
 	}
-	s.Signup.Allowed.Allowed = rules.Registration != moderation.Closed && !full
-	s.Signup.AllowedForCurrentIP, s.Signup.RequiresApproval = s.Signup.Allowed.Allowed, rules.Registration == moderation.Approval
-	if s.Search.SearchIndex.URL, err = c.searchIndexURL(); err != nil {
-		return s, err
+	config.Signup.Allowed.Allowed = rules.Registration != moderation.Closed && !atUserLimit
+	config.Signup.AllowedForCurrentIP, config.Signup.RequiresApproval = config.Signup.Allowed.Allowed, rules.Registration == moderation.Approval
+	if config.Search.SearchIndex.URL, err = c.searchIndexURL(); err != nil {
+		return config, err
 	}
-	s.Search.SearchIndex.Enabled.Enabled = s.Search.SearchIndex.URL != ""
-	s.Shoal.DVRSeconds, s.Shoal.Language = int64(settings.Replays.DVR/time.Second), settings.Language
-	return s, nil
+	config.Search.SearchIndex.Enabled.Enabled = config.Search.SearchIndex.URL != ""
+	config.Shoal.DVRSeconds, config.Shoal.Language = int64(settings.Replays.DVR/time.Second), settings.Language
+	return config, nil
 }
 
 // fixedConfig returns the part of the configuration that no setting changes. PeerTube features that
 // Shoal lacks are disabled.
-func (a *API) fixedConfig() (s shape.Config) {
-	s.Defaults.Publish.DownloadEnabled = true
-	s.Defaults.Publish.CommentsPolicy, s.Defaults.Publish.CommentsEnabled = commentsOn, true
-	s.Defaults.Publish.Privacy = int64(catalog.Public)
-	s.Webadmin.Configuration.Edition.Allowed = true
-	s.Instance.DefaultNSFWPolicy = "blur"
-	s.Instance.DefaultClientRoute = "/"
-	s.Plugin.Registered, s.Plugin.RegisteredExternalAuths, s.Plugin.RegisteredIDAndPass = []string{}, []string{}, []string{}
-	s.Theme.Registered, s.Theme.Default = []string{}, "default"
-	s.ServerVersion = compatibleVersion
-	s.Transcoding.Profiles = noTranscoding()
-	s.Transcoding.HLS.Enabled = true // all playback uses HLS
-	s.Live.LatencySetting.Enabled = true
-	s.Live.Transcoding.Profiles = noTranscoding()
-	s.Live.RTMP.Port = a.RTMPPort
+func (a *API) fixedConfig() (config shape.Config) {
+	config.Defaults.Publish.DownloadEnabled = true
+	config.Defaults.Publish.CommentsPolicy, config.Defaults.Publish.CommentsEnabled = commentsOn, true
+	config.Defaults.Publish.Privacy = int64(catalog.Public)
+	config.Webadmin.Configuration.Edition.Allowed = true
+	config.Instance.DefaultNSFWPolicy = "blur"
+	config.Instance.DefaultClientRoute = "/"
+	config.Plugin.Registered, config.Plugin.RegisteredExternalAuths, config.Plugin.RegisteredIDAndPass = []string{}, []string{}, []string{}
+	config.Theme.Registered, config.Theme.Default = []string{}, "default"
+	config.ServerVersion = compatibleVersion
+	config.Transcoding.Profiles = noTranscoding()
+	config.Transcoding.HLS.Enabled = true // all playback uses HLS
+	config.Live.LatencySetting.Enabled = true
+	config.Live.Transcoding.Profiles = noTranscoding()
+	config.Live.RTMP.Port = a.RTMPPort
 	imageExts := []string{".png", ".jpg", ".jpeg"}
-	s.Avatar.File.Extensions, s.Avatar.File.Size.Max = imageExts, api.MaxImage
-	s.Banner.File = s.Avatar.File
-	s.Video.Image.Extensions = imageExts
-	s.Video.Image.Size.Max = api.MaxImage
-	s.Video.File.Extensions = []string{}
+	config.Avatar.File.Extensions, config.Avatar.File.Size.Max = imageExts, api.MaxImage
+	config.Banner.File = config.Avatar.File
+	config.Video.Image.Extensions = imageExts
+	config.Video.Image.Size.Max = api.MaxImage
+	config.Video.File.Extensions = []string{}
 	if a.Uploads != nil {
-		s.Video.File.Extensions = []string{".mp4", ".m4v", ".mov", ".mkv", ".webm", ".avi", ".ts", ".mts", ".m2ts", ".flv", ".mp3", ".m4a", ".ogg", ".ogv", ".flac", ".wav"}
+		config.Video.File.Extensions = []string{".mp4", ".m4v", ".mov", ".mkv", ".webm", ".avi", ".ts", ".mts", ".m2ts", ".flv", ".mp3", ".m4a", ".ogg", ".ogv", ".flac", ".wav"}
 	}
-	s.Client.Videos.ResumableUpload.MaxChunkSize = uploadChunkSize
-	s.VideoCaption.File.Extensions = []string{".vtt", ".srt"}
-	s.VideoCaption.File.Size.Max = captions.MaxText
-	s.VideoChannels.MaxPerUser = maxChannels
-	s.Trending.Videos.IntervalDays = 7
-	s.Trending.Videos.Algorithms.Enabled, s.Trending.Videos.Algorithms.Default = []string{"most-viewed"}, "most-viewed"
-	s.BroadcastMessage.Level = "info"
-	s.Views.Videos.WatchingInterval.Anonymous = audience.HeartbeatInterval.Milliseconds()
-	s.Views.Videos.WatchingInterval.Users = audience.HeartbeatInterval.Milliseconds()
-	s.Signup.MinimumAge = 16
-	s.Shoal.Version = a.Version
-	return s
+	config.Client.Videos.ResumableUpload.MaxChunkSize = uploadChunkSize
+	config.VideoCaption.File.Extensions = []string{".vtt", ".srt"}
+	config.VideoCaption.File.Size.Max = captions.MaxText
+	config.VideoChannels.MaxPerUser = maxChannels
+	config.Trending.Videos.IntervalDays = 7
+	config.Trending.Videos.Algorithms.Enabled, config.Trending.Videos.Algorithms.Default = []string{"most-viewed"}, "most-viewed"
+	config.BroadcastMessage.Level = "info"
+	config.Views.Videos.WatchingInterval.Anonymous = audience.HeartbeatInterval.Milliseconds()
+	config.Views.Videos.WatchingInterval.Users = audience.HeartbeatInterval.Milliseconds()
+	config.Signup.MinimumAge = 16
+	config.Shoal.Version = a.Version
+	return config
 }
 
 func (c *call) instanceImages() (avatar, banner []shape.Image) {
@@ -117,12 +117,12 @@ func (a *API) getAbout(c *call, _ *None, _ *None) (s shape.About, err error) {
 	if err != nil {
 		return s, err
 	}
-	i := &s.Instance
-	i.Name, i.ShortDescription, i.Description, i.Terms = settings.Name, settings.Short, settings.Description, settings.Terms
-	i.Languages, i.Categories = []string{}, []int64{}
+	instance := &s.Instance
+	instance.Name, instance.ShortDescription, instance.Description, instance.Terms = settings.Name, settings.Short, settings.Description, settings.Terms
+	instance.Languages, instance.Categories = []string{}, []int64{}
 	if settings.Language != "" {
-		i.Languages = append(i.Languages, settings.Language)
+		instance.Languages = append(instance.Languages, settings.Language)
 	}
-	i.Avatars, i.Banners = c.instanceImages()
+	instance.Avatars, instance.Banners = c.instanceImages()
 	return s, nil
 }

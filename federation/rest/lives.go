@@ -34,27 +34,27 @@ func (a *API) postLive(c *call, _ *None, b *shape.NewLive) (shape.CreatedVideo, 
 	if err != nil {
 		return shape.CreatedVideo{}, err
 	}
-	n, err := c.newLive(b, &settings)
+	details, err := c.newLive(b, &settings)
 	if err != nil {
 		return shape.CreatedVideo{}, err
 	}
-	if n.Event, err = c.eventChange(&b.LiveChange, catalog.Event{}); err != nil {
+	if details.Event, err = c.eventChange(&b.LiveChange, catalog.Event{}); err != nil {
 		return shape.CreatedVideo{}, err
 	}
 	// Store the thumbnail first, so that no stream is created if the image is invalid.
-	n.UUID = string(media.NewLiveID())
+	details.UUID = string(media.NewLiveID())
 	var change catalog.VideoChange
-	if err := c.addThumbnailChange(&change, &b.VideoText, n.UUID); err != nil {
+	if err := c.addThumbnailChange(&change, &b.VideoText, details.UUID); err != nil {
 		return shape.CreatedVideo{}, err
 	}
-	n.Original, n.Poster = b.OriginallyAt.Pointer(), change.Poster
-	v, err := a.catalog.CreateLive(c.Context(), n)
+	details.Original, details.Poster = b.OriginallyAt.Pointer(), change.Poster
+	v, err := a.catalog.CreateLive(c.Context(), details)
 	if err != nil && v.UUID != "" {
 		// The stream was created, but saving its rehearsal and schedule settings failed. Delete the
 		// stream, because it would otherwise publish media that was meant as a private rehearsal.
 		return shape.CreatedVideo{}, errors.Join(err, a.endAndDelete(context.WithoutCancel(c.Context()), &v))
 	} else if err != nil {
-		a.removeFiles(catalog.Removed{Videos: []string{n.UUID}})
+		a.removeFiles(catalog.Removed{Videos: []string{details.UUID}})
 		return shape.CreatedVideo{}, err
 	}
 	return shape.CreatedVideo{Video: videoID(&v)}, nil
@@ -62,14 +62,14 @@ func (a *API) postLive(c *call, _ *None, b *shape.NewLive) (shape.CreatedVideo, 
 
 // newLive validates a request to create a stream against the instance's settings, and converts it
 // for the catalog.
-func (c *call) newLive(b *shape.NewLive, settings *catalog.Settings) (n catalog.NewLive, err error) {
+func (c *call) newLive(b *shape.NewLive, settings *catalog.Settings) (details catalog.NewLive, err error) {
 	if !settings.Live.Enabled {
-		return n, api.CodeErrorf(http.StatusForbidden, codeLiveDisabled, "Live streaming is disabled on this instance.")
+		return details, api.CodeErrorf(http.StatusForbidden, codeLiveDisabled, "Live streaming is disabled on this instance.")
 	}
 	if err := c.checkCanPublish(b.ChannelID); err != nil {
-		return n, err
+		return details, err
 	}
-	n = catalog.NewLive{
+	details = catalog.NewLive{
 		ChannelID: b.ChannelID, Name: b.Name, Description: b.Description.Value, Support: b.Support.Value, Category: b.Category.Value,
 		Licence: b.Licence.Value, Language: b.Language.Value, Tags: b.Tags.Value, NSFW: valueOr(b.NSFW, false),
 		Privacy: catalog.Privacy(valueOr(b.Privacy, int64(catalog.Public))), Comments: commentPolicyOf(&b.VideoText),
@@ -77,14 +77,14 @@ func (c *call) newLive(b *shape.NewLive, settings *catalog.Settings) (n catalog.
 		Permanent:  valueOr(b.PermanentLive, false), SaveReplay: valueOr(b.SaveReplay, false),
 		Latency: catalog.Latency(valueOr(b.LatencyMode, 0)), Takeover: catalog.Takeover(valueOr(b.Takeover, 0)),
 	}
-	if n.ReplayPrivacy, err = replayPrivacy(&b.LiveChange, n.Privacy); err != nil {
-		return n, err
+	if details.ReplayPrivacy, err = replayPrivacy(&b.LiveChange, details.Privacy); err != nil {
+		return details, err
 	}
-	if n.SaveReplay && !settings.Replays.Allowed {
-		return n, api.CodeErrorf(http.StatusForbidden, codeReplaysDisabled, "Replays are disabled on this instance.")
+	if details.SaveReplay && !settings.Replays.Allowed {
+		return details, api.CodeErrorf(http.StatusForbidden, codeReplaysDisabled, "Replays are disabled on this instance.")
 	}
-	n.PasswordHashes, err = c.hashPasswords(b.VideoPasswords, catalog.Public, n.Privacy)
-	return n, err
+	details.PasswordHashes, err = c.hashPasswords(b.VideoPasswords, catalog.Public, details.Privacy)
+	return details, err
 }
 
 // replayPrivacy returns the requested privacy of the replay, or 0 if the request sets none.
@@ -139,34 +139,34 @@ func (a *API) getLive(c *call, _ *None, _ *None) (shape.LiveVideo, error) {
 	if err != nil {
 		return shape.LiveVideo{}, err
 	}
-	l := c.Video.Live
-	if l == nil { // a remote stream
+	live := c.Video.Live
+	if live == nil { // a remote stream
 		return shape.LiveVideo{
 			PermanentLive: c.Video.Remote != nil && c.Video.Remote.Permanent, LatencyMode: int64(catalog.DefaultLatency), Shoal: shape.LiveExtra{RTMPURLs: []string{}},
 			Schedules: schedules,
 		}, nil
 	}
-	s := shape.LiveVideo{
-		PermanentLive: l.Permanent, SaveReplay: l.SaveReplay, LatencyMode: int64(l.Latency), Schedules: schedules,
-		Shoal: shape.LiveExtra{RTMPURLs: []string{}, Takeover: int64(l.Takeover), Declared: l.Declared, ReplayStatus: replayStatus(&c.Video)},
+	reply := shape.LiveVideo{
+		PermanentLive: live.Permanent, SaveReplay: live.SaveReplay, LatencyMode: int64(live.Latency), Schedules: schedules,
+		Shoal: shape.LiveExtra{RTMPURLs: []string{}, Takeover: int64(live.Takeover), Declared: live.Declared, ReplayStatus: replayStatus(&c.Video)},
 	}
-	if l.SaveReplay {
-		s.ReplaySettings = &shape.ReplaySettings{Privacy: int64(l.ReplayPrivacy)}
+	if live.SaveReplay {
+		reply.ReplaySettings = &shape.ReplaySettings{Privacy: int64(live.ReplayPrivacy)}
 	}
 	if c.CanManage(&c.Video) {
-		if s.Shoal.EventSettings, err = c.eventSettings(&c.Video); err != nil {
-			return s, err
+		if reply.Shoal.EventSettings, err = c.eventSettings(&c.Video); err != nil {
+			return reply, err
 		}
-		s.Shoal.RTMPURLs = c.publishURLs()
-		s.RTMPURL = &s.Shoal.RTMPURLs[0]
+		reply.Shoal.RTMPURLs = c.publishURLs()
+		reply.RTMPURL = &reply.Shoal.RTMPURLs[0]
 		if a.RTMPSPort != 0 { // use a host name that the certificate covers
-			s.RTMPSURL = new("rtmps://" + net.JoinHostPort(c.shareOrigin().Hostname(), strconv.Itoa(a.RTMPSPort)) + "/live")
+			reply.RTMPSURL = new("rtmps://" + net.JoinHostPort(c.shareOrigin().Hostname(), strconv.Itoa(a.RTMPSPort)) + "/live")
 		}
 	}
 	if c.CanHoldKey(&c.Video) {
-		s.StreamKey = &l.Key
+		reply.StreamKey = &live.Key
 	}
-	return s, nil
+	return reply, nil
 }
 
 // maxRTMPURLs limits the RTMP URLs shown for this node.
@@ -205,12 +205,12 @@ func (a *API) putLive(c *call, _ *None, b *shape.LiveChange) (None, error) {
 		return None{}, api.CodeErrorf(http.StatusForbidden, codeReplaysDisabled, "Replays are disabled on this instance.")
 	}
 	change := catalog.LiveChange{SaveReplay: b.SaveReplay, Permanent: b.PermanentLive}
-	p, err := replayPrivacy(b, c.Video.Privacy)
+	privacy, err := replayPrivacy(b, c.Video.Privacy)
 	if err != nil {
 		return None{}, err
 	}
-	if p != 0 || valueOr(b.ReplayFollowsStream, false) {
-		change.ReplayPrivacy = &p
+	if privacy != 0 || valueOr(b.ReplayFollowsStream, false) {
+		change.ReplayPrivacy = &privacy
 	}
 	change.Latency, change.Takeover = optionalEnum[catalog.Latency](b.LatencyMode), optionalEnum[catalog.Takeover](b.Takeover)
 	if change.Event, err = c.eventChangeForUpdate(b); err != nil {
@@ -271,15 +271,15 @@ const peertubeSessionError = 4
 
 // sessionOf converts a broadcast. replay may be nil.
 func sessionOf(s *catalog.Session, replay *shape.VideoID) shape.LiveSession {
-	l := shape.LiveSession{
+	reply := shape.LiveSession{
 		ID: s.ID, StartDate: s.Start, EndDate: shape.Time(s.End), EndingProcessed: !s.End.IsZero(), SaveReplay: s.SaveReplay,
 		ReplayVideo: replay, Shoal: shape.SessionExtra{Error: shape.Text(s.ErrorMessage())},
 	}
 	if s.SaveReplay {
-		l.ReplaySettings = &shape.ReplaySettings{Privacy: int64(s.ReplayPrivacy)}
+		reply.ReplaySettings = &shape.ReplaySettings{Privacy: int64(s.ReplayPrivacy)}
 	}
 	if s.Error != "" {
-		l.Error = new(int64(peertubeSessionError))
+		reply.Error = new(int64(peertubeSessionError))
 	}
-	return l
+	return reply
 }

@@ -62,8 +62,8 @@ func wrongPasswordAs401(err error) error {
 
 // changePassword sets the caller's password and applies the other updates in change. The field
 // argument is the new password's field name in the request body, for error messages.
-func (c *call) changePassword(current, next, field string, change catalog.UserChange) error {
-	_, err := c.api.auth.ChangePassword(c.Context(), auth.FromRequest(c.Request), current, next, api.RemoteAddr(c.Request), change)
+func (c *call) changePassword(current, newPassword, field string, change catalog.UserChange) error {
+	_, err := c.api.auth.ChangePassword(c.Context(), auth.FromRequest(c.Request), current, newPassword, api.RemoteAddr(c.Request), change)
 	if errors.Is(err, auth.ErrPassword) {
 		return api.Invalid(field, "must have 6 to 255 characters")
 	}
@@ -73,11 +73,11 @@ func (c *call) changePassword(current, next, field string, change catalog.UserCh
 // verifyPassword verifies the caller's password by logging in and out again, so that the login rate
 // limit applies.
 func (c *call) verifyPassword(password string) error {
-	p, err := c.api.auth.LogIn(c.Context(), c.User.Name, password, api.RemoteAddr(c.Request))
+	tokens, err := c.api.auth.LogIn(c.Context(), c.User.Name, password, api.RemoteAddr(c.Request))
 	if err != nil {
 		return err
 	}
-	return c.api.auth.LogOut(c.Context(), p.Access)
+	return c.api.auth.LogOut(c.Context(), tokens.Access)
 }
 
 // myVideosQuery is the query for listing the caller's videos.

@@ -70,11 +70,11 @@ func (a *API) putRedundancy(c *call, _ *None, b *shape.RedundancyChange) (None, 
 		return None{}, api.Invalid("redundancyAllowed", "is required")
 	}
 	// These phrases are stored in the audit log. logPhrases converts them for display.
-	host, text := all[0].Remote.Host, "its videos are carried here"
+	host, auditText := all[0].Remote.Host, "its videos are carried here"
 	if !*b.Allowed {
-		text = "its videos are carried here no more"
+		auditText = "its videos are carried here no more"
 	}
-	c.Audit("instance "+host, text)
+	c.Audit("instance "+host, auditText)
 	return None{}, a.Mirrors.Help(c.Context(), host, *b.Allowed) // enable or disable mirroring
 }
 

@@ -76,12 +76,12 @@ func (c *call) audit() error {
 	}
 	about, text := c.describeSubject()
 	// A Deed is an audit log entry, and Note appends it to the log.
-	d := moderation.Deed{Who: c.User.Name, Deed: c.Op.ID, About: cmp.Or(c.AuditTarget, about), Text: cmp.Or(c.AuditText, text)}
+	entry := moderation.Deed{Who: c.User.Name, Deed: c.Op.ID, About: cmp.Or(c.AuditTarget, about), Text: cmp.Or(c.AuditText, text)}
 	if c.Op.Subject == api.VideoSubject || c.Op.Subject == api.LiveSubject {
-		d.Account = c.Video.Channel.Account.Name
+		entry.Account = c.Video.Channel.Account.Name
 	}
 	// The action has happened, so log it even if the client has disconnected.
-	if err := c.api.Moderator.Moderation.Note(context.WithoutCancel(c.Context()), d); err != nil {
+	if err := c.api.Moderator.Moderation.Note(context.WithoutCancel(c.Context()), entry); err != nil {
 		return &api.Error{
 			Status: http.StatusServiceUnavailable, Code: codeModerationLogFailed, Cause: err,
 			Detail: "The action succeeded but could not be recorded in the audit log.",
@@ -156,14 +156,14 @@ func (a *API) postPurge(c *call, _ *None, b *shape.Purge) (removed shape.Purged,
 	ctx, cancel := c.detachedContext()
 	defer cancel()
 	account, err := a.catalog.Account(ctx, name)
-	remote := strings.Contains(name, "@")
-	if err != nil && (!remote || !errors.Is(err, catalog.ErrNotFound)) {
+	isRemote := strings.Contains(name, "@")
+	if err != nil && (!isRemote || !errors.Is(err, catalog.ErrNotFound)) {
 		return removed, err
 	}
-	known := err == nil
+	inCatalog := err == nil
 	// Block first, so that no new content arrives during the purge.
 	switch {
-	case !remote:
+	case !isRemote:
 		removed.Videos, err = a.purgeLocalUser(c, ctx, &account, b)
 	case a.Moderator.Office == nil:
 		return removed, api.ErrNotFederated
@@ -178,14 +178,14 @@ func (a *API) postPurge(c *call, _ *None, b *shape.Purge) (removed shape.Purged,
 	if err == nil && a.Moderator.Comments != nil {
 		removed.Comments, err = a.Moderator.Comments.RemoveComments(ctx, name)
 	}
-	if err == nil && !known && !b.Block && removed.Comments == 0 {
+	if err == nil && !inCatalog && !b.Block && removed.Comments == 0 {
 		err = moderation.ErrNotFound
 	}
 	return removed, err
 }
 
 // purgeLocalUser deletes a local user's videos, after blocking the user if requested.
-func (a *API) purgeLocalUser(c *call, ctx context.Context, account *catalog.Account, b *shape.Purge) (n int, err error) {
+func (a *API) purgeLocalUser(c *call, ctx context.Context, account *catalog.Account, b *shape.Purge) (deletedCount int, err error) {
 	if c.TargetUser, err = a.catalog.User(ctx, account.UserID); err != nil {
 		return 0, err
 	}
@@ -202,7 +202,7 @@ func (a *API) purgeLocalUser(c *call, ctx context.Context, account *catalog.Acco
 	for {
 		page, _, err := a.catalog.Videos(ctx, f)
 		if err != nil || len(page) == 0 {
-			return n, err
+			return deletedCount, err
 		}
 		for i := range page {
 			if page[i].Live != nil && page[i].Live.Declared {
@@ -210,9 +210,9 @@ func (a *API) purgeLocalUser(c *call, ctx context.Context, account *catalog.Acco
 				continue
 			}
 			if err := a.endAndDelete(ctx, &page[i]); err != nil {
-				return n, err
+				return deletedCount, err
 			}
-			n++
+			deletedCount++
 		}
 	}
 }
@@ -298,8 +298,8 @@ func (a *API) getAuditLog(c *call, q *deedsQuery, _ *None) (shape.Page[shape.Dee
 	f := moderation.DeedFilter{Who: q.Who, About: q.About, Search: q.Search}
 	f.Start, f.Count = q.bounds()
 	all, total, err := a.Moderator.Moderation.Deeds(c.Context(), f)
-	return pageReply(&q.page, false, total, all, func(d *moderation.Deed) shape.Deed {
-		return shape.Deed{ID: d.ID, At: d.At, Who: d.Who, Deed: d.Deed, About: d.About, Text: logEntryText(d)}
+	return pageReply(&q.page, false, total, all, func(entry *moderation.Deed) shape.Deed {
+		return shape.Deed{ID: entry.ID, At: entry.At, Who: entry.Who, Deed: entry.Deed, About: entry.About, Text: logEntryText(entry)}
 	}), err
 }
 
@@ -314,10 +314,10 @@ var logPhrases = strings.NewReplacer(
 
 // logEntryText returns the display text of a moderation log entry. Text written by users is
 // returned unchanged.
-func logEntryText(d *moderation.Deed) string {
-	switch d.Deed {
+func logEntryText(entry *moderation.Deed) string {
+	switch entry.Deed {
 	case "updateRedundancy", "setMirrorRules", "setModerationRules":
-		return logPhrases.Replace(d.Text)
+		return logPhrases.Replace(entry.Text)
 	}
-	return d.Text
+	return entry.Text
 }

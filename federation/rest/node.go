@@ -26,27 +26,27 @@ func (a *API) getNode(c *call, _ *None, _ *None) (shape.Node, error) {
 	if err != nil {
 		return shape.Node{}, err
 	}
-	n := shape.Node{
+	reply := shape.Node{
 		Name: settings.Name, Short: settings.Short, Version: a.Version, Source: a.Source, RTMPPort: a.RTMPPort,
 		Language: settings.Language, SetUp: settings.SetUp, SecureOrigin: c.secureOrigin(),
 		Avatar: c.imagePath(avatars.Slot{Kind: avatars.Avatar}, ""), Banner: c.imagePath(avatars.Slot{Kind: avatars.Banner}, ""),
 	}
 	if a.Flows != nil {
-		n.Host = c.Origin.Host
+		reply.Host = c.Origin.Host
 	}
 	if settings.Sharing != catalog.SharingOff {
-		n.Sharing = string(settings.Sharing)
+		reply.Sharing = string(settings.Sharing)
 	}
 	for _, e := range a.Encoders {
-		n.Encoder = append(n.Encoder, shape.Encoder{Live: string(e.Live), Key: e.Key})
+		reply.Encoder = append(reply.Encoder, shape.Encoder{Live: string(e.Live), Key: e.Key})
 	}
 	if o := c.guestOrigin(); o != c.Origin {
-		n.ShareOrigin = o.String()
+		reply.ShareOrigin = o.String()
 	}
 	if a.Hosts != nil && fromLoopback(c.Request) && !c.usesLoopbackListener() {
-		n.Hosts = a.Hosts()
+		reply.Hosts = a.Hosts()
 	}
-	return n, nil
+	return reply, nil
 }
 
 func (a *API) getOpenAPI(*call, *None, *None) (api.Raw, error) {
@@ -81,8 +81,8 @@ func (a *API) getLives(c *call, _ *None, _ *None) (shape.Lives, error) {
 		if slices.ContainsFunc(running, func(s broadcast.Status) bool { return s.ID == id }) {
 			continue
 		}
-		status, known := a.Lives.Get(id)
-		if err := a.addLive(c, &all, string(id), &status, known); err != nil {
+		status, hasStatus := a.Lives.Get(id)
+		if err := a.addLive(c, &all, string(id), &status, hasStatus); err != nil {
 			return all, err
 		}
 	}
@@ -94,7 +94,7 @@ func (a *API) getLives(c *call, _ *None, _ *None) (shape.Lives, error) {
 
 // addLive appends a stream to the list if the stream exists and may be listed for the caller. The
 // last argument is false if the stream has no recent broadcast status.
-func (a *API) addLive(c *call, list *shape.Lives, id string, status *broadcast.Status, known bool) error {
+func (a *API) addLive(c *call, list *shape.Lives, id string, status *broadcast.Status, hasStatus bool) error {
 	v, err := a.catalog.Video(c.Context(), id)
 	if err != nil {
 		return catalog.IgnoreNotFound(err) // deleted in the meantime
@@ -104,7 +104,7 @@ func (a *API) addLive(c *call, list *shape.Lives, id string, status *broadcast.S
 	if status.RehearsalOf != "" || !c.CanList(&v) || slices.Contains(c.muted.Accounts, v.Channel.Account.Name) {
 		return nil
 	}
-	l, err := c.renderLiveWithStatus(&v, status, known)
+	l, err := c.renderLiveWithStatus(&v, status, hasStatus)
 	if err == nil {
 		list.Lives = append(list.Lives, l)
 	}
@@ -117,26 +117,26 @@ func (a *API) getPlayback(c *call, q *shownQuery, _ *None) (shape.Live, error) {
 		c.selectPreview()
 	}
 	c.refreshIfStale()
-	l, err := c.renderLive(&c.Video)
-	l.Mesh, l.Swarm = c.meshOffer(), c.swarmOffer()
-	l.Plugins = c.api.Plugins != nil && c.api.Plugins.HasModules(c.Context())
+	reply, err := c.renderLive(&c.Video)
+	reply.Mesh, reply.Swarm = c.meshOffer(), c.swarmOffer()
+	reply.Plugins = c.api.Plugins != nil && c.api.Plugins.HasModules(c.Context())
 	if c.Video.Remote == nil {
-		l.Node = a.shortNodeID()
+		reply.Node = a.shortNodeID()
 	}
 	if a.cdn != nil && !q.Preview && c.Video.Remote == nil && !auth.NeedsToken(&c.Video) {
-		l.CDN = a.cdn.URLFor(c.Request)
+		reply.CDN = a.cdn.URLFor(c.Request)
 	}
-	c.addDownloads(&l, &c.Video)
-	l.Full = a.Full != nil && c.Video.Remote == nil && a.Full(&c.Video)
+	c.addDownloads(&reply, &c.Video)
+	reply.Full = a.Full != nil && c.Video.Remote == nil && a.Full(&c.Video)
 	if err == nil && !c.Video.IsLive && c.Video.Remote == nil {
 		_, uploadErr := a.catalog.Upload(c.Context(), c.Video.UUID)
-		l.Uploaded = uploadErr == nil
+		reply.Uploaded = uploadErr == nil
 	}
-	if err != nil || !l.Permanent || links.OnAir(&c.Video) {
-		return l, err
+	if err != nil || !reply.Permanent || links.OnAir(&c.Video) {
+		return reply, err
 	}
-	l.NextRef, err = c.lastReplay(&c.Video)
-	return l, err
+	reply.NextRef, err = c.lastReplay(&c.Video)
+	return reply, err
 }
 
 // lastReplay returns the UUID of the replay of a stream's last broadcast. It returns "" if the

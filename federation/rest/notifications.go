@@ -64,38 +64,38 @@ func (a *API) postReadAll(c *call, _ *None, _ *None) (None, error) {
 
 // notificationOf converts a notification, including the video, comment or other item that it refers
 // to, if that item still exists.
-func (c *call) notificationOf(n *notices.Notice) (s shape.Notification, err error) {
-	s = shape.Notification{ID: n.ID, Type: int64(n.Kind), Read: n.Read, CreatedAt: n.At, UpdatedAt: n.At}
+func (c *call) notificationOf(n *notices.Notice) (reply shape.Notification, err error) {
+	reply = shape.Notification{ID: n.ID, Type: int64(n.Kind), Read: n.Read, CreatedAt: n.At, UpdatedAt: n.At}
 	var v *shape.NoticedVideo
 	if n.Video != "" && n.Kind != notices.Removed {
 		if v, err = c.notificationVideo(n.Video, false); err != nil || v == nil {
-			return s, err
+			return reply, err
 		}
 	}
 	switch n.Kind {
 	case notices.NewVideo, notices.NewLive, notices.Ready, notices.NoSource, notices.Silence, notices.RungDropped:
-		s.Video = v
+		reply.Video = v
 	case notices.Failed:
-		s.VideoImport = &shape.NoticedImport{ID: v.ID, Video: v, TargetURL: v.Name}
+		reply.VideoImport = &shape.NoticedImport{ID: v.ID, Video: v, TargetURL: v.Name}
 	case notices.Removed:
-		s.VideoBlacklist = &shape.NoticedRemoval{ID: n.Ref, Video: shape.NoticedVideo{
+		reply.VideoBlacklist = &shape.NoticedRemoval{ID: n.Ref, Video: shape.NoticedVideo{
 			UUID: n.Video, ShortUUID: catalog.ShortUUID(n.Video), Name: n.Name, State: shape.Named(shape.States, int64(catalog.Published)),
 		}}
 	case notices.NewComment, notices.Answer:
-		s.Comment, err = c.notificationComment(n, v)
+		reply.Comment, err = c.notificationComment(n, v)
 	case notices.NewReport, notices.ReportJudged, notices.ReportMessage:
-		s.Abuse, err = c.notificationAbuse(n.Ref)
+		reply.Abuse, err = c.notificationAbuse(n.Ref)
 	case notices.NewFollower, notices.NewInstance, notices.FollowedBack:
-		s.ActorFollow, err = c.notificationFollow(n)
+		reply.ActorFollow, err = c.notificationFollow(n)
 	case notices.NewRequest:
-		s.Registration = &shape.NoticedRegistration{ID: n.Ref, Username: n.Name}
+		reply.Registration = &shape.NoticedRegistration{ID: n.Ref, Username: n.Name}
 	case notices.NewUser:
 		a, e := c.accountOrStub(n.Name)
-		s.Account, err = &a.Actor, e
+		reply.Account, err = &a.Actor, e
 	case notices.HostWaiting:
-		s.Shoal = &shape.NotificationInstance{Host: n.Name}
+		reply.Shoal = &shape.NotificationInstance{Host: n.Name}
 	}
-	return s, err
+	return reply, err
 }
 
 // notificationVideo returns a video's summary, or nil if it is deleted or hidden from the caller. A
@@ -118,42 +118,42 @@ func (c *call) notificationVideo(ref string, isReport bool) (*shape.NoticedVideo
 // notificationComment describes the comment in a notification. It returns nil if the comment was
 // deleted.
 func (c *call) notificationComment(n *notices.Notice, v *shape.NoticedVideo) (*shape.NoticedComment, error) {
-	r, err := c.api.Remarks.Comment(c.Context(), n.Ref)
-	if errors.Is(err, comments.ErrNotFound) || r.State == comments.Deleted {
+	comment, err := c.api.Remarks.Comment(c.Context(), n.Ref)
+	if errors.Is(err, comments.ErrNotFound) || comment.State == comments.Deleted {
 		return nil, nil // deleted since the list was read
 	}
 	return &shape.NoticedComment{
-		ID: r.ID, ThreadID: r.Thread, Account: c.accountActor(c.commentAuthor(&r.Author)), Video: *v, Held: r.State == comments.Held,
+		ID: comment.ID, ThreadID: comment.Thread, Account: c.accountActor(c.commentAuthor(&comment.Author)), Video: *v, Held: comment.State == comments.Held,
 	}, err
 }
 
 // notificationAbuse describes the report in a notification, with the reported content if the caller
 // may see it.
 func (c *call) notificationAbuse(id int64) (*shape.NoticedAbuse, error) {
-	r, err := c.api.Moderator.Moderation.ReportByID(c.Context(), id)
+	report, err := c.api.Moderator.Moderation.ReportByID(c.Context(), id)
 	if err != nil {
 		return nil, err
 	}
-	s := &shape.NoticedAbuse{ID: r.ID, State: int64(r.State)}
-	switch r.About.Kind {
+	reply := &shape.NoticedAbuse{ID: report.ID, State: int64(report.State)}
+	switch report.About.Kind {
 	case moderation.OfVideo:
-		s.Video, err = c.notificationVideo(r.About.Ref, true)
+		reply.Video, err = c.notificationVideo(report.About.Ref, true)
 	case moderation.OfComment:
-		number, _ := strconv.ParseInt(r.About.Ref, 10, 64) // Ref was formatted from a number
-		comment, e := c.api.Remarks.Comment(c.Context(), number)
-		if errors.Is(e, comments.ErrNotFound) {
-			return s, nil
+		commentID, _ := strconv.ParseInt(report.About.Ref, 10, 64) // Ref was formatted from a number
+		comment, lookupErr := c.api.Remarks.Comment(c.Context(), commentID)
+		if errors.Is(lookupErr, comments.ErrNotFound) {
+			return reply, nil
 		}
-		v, err := c.notificationVideo(r.About.Video, true)
+		v, err := c.notificationVideo(report.About.Video, true)
 		if v != nil {
-			s.Comment = &shape.NoticedAbuseComment{ThreadID: comment.Thread, Video: *v}
+			reply.Comment = &shape.NoticedAbuseComment{ThreadID: comment.Thread, Video: *v}
 		}
-		return s, errors.Join(e, err)
+		return reply, errors.Join(lookupErr, err)
 	case moderation.OfAccount:
-		a, e := c.accountOrStub(r.About.Account)
-		s.Account, err = &a.Actor, e
+		a, lookupErr := c.accountOrStub(report.About.Account)
+		reply.Account, err = &a.Actor, lookupErr
 	}
-	return s, err
+	return reply, err
 }
 
 // notificationFollow describes the follow in a notification. In the Notice, Who is the remote actor
@@ -170,22 +170,22 @@ func (c *call) notificationFollow(n *notices.Notice) (*shape.NoticedFollow, erro
 			Following: shape.NoticedActors{Type: "instance", Name: remote.Name, DisplayName: remote.Name, Host: remote.Host},
 		}, err
 	}
-	s := &shape.NoticedFollow{
+	reply := &shape.NoticedFollow{
 		ID: n.Ref, Follower: remote.Actor, State: followStates[follows.State(n.State)],
 		Following: shape.NoticedActors{Type: "instance", Name: n.Name, DisplayName: n.Name, Host: c.Origin.Host},
 	}
 	if n.Name == activitypub.InstanceName {
-		return s, nil
+		return reply, nil
 	}
-	s.Following.Type = "account"
+	reply.Following.Type = "account"
 	a, err := c.api.catalog.Account(c.Context(), n.Name)
 	if errors.Is(err, catalog.ErrNotFound) {
 		var ch catalog.Channel
 		ch, err = c.api.catalog.Channel(c.Context(), n.Name)
-		s.Following.Type, a.DisplayName = "channel", ch.DisplayName
+		reply.Following.Type, a.DisplayName = "channel", ch.DisplayName
 	}
-	s.Following.DisplayName = a.DisplayName
-	return s, err
+	reply.Following.DisplayName = a.DisplayName
+	return reply, err
 }
 
 // notificationSetting is one of PeerTube's notification settings, with the kinds of notification

@@ -59,13 +59,13 @@ func (a *API) postToken(c *call, _ *None, b *shape.TokenGrant) (shape.OAuthToken
 	if subtle.ConstantTimeCompare([]byte(b.ClientID+" "+b.ClientSecret), []byte(client.ClientID+" "+client.ClientSecret)) != 1 {
 		return shape.OAuthToken{}, api.CodeErrorf(http.StatusBadRequest, codeInvalidClient, "Invalid client: client is invalid")
 	}
-	p, err := a.grant(c, b)
+	tokens, err := a.grant(c, b)
 	if err != nil {
 		return shape.OAuthToken{}, err
 	}
 	return shape.OAuthToken{
-		TokenType: "Bearer", AccessToken: p.Access, RefreshToken: p.Refresh,
-		ExpiresIn: int64(p.AccessTTL / time.Second), RefreshTokenExpiresIn: int64(p.RefreshTTL / time.Second),
+		TokenType: "Bearer", AccessToken: tokens.Access, RefreshToken: tokens.Refresh,
+		ExpiresIn: int64(tokens.AccessTTL / time.Second), RefreshTokenExpiresIn: int64(tokens.RefreshTTL / time.Second),
 	}, nil
 }
 
@@ -85,23 +85,23 @@ func (a *API) grant(c *call, b *shape.TokenGrant) (auth.Pair, error) {
 		case b.Password == "":
 			return auth.Pair{}, missing("password")
 		}
-		p, err := a.auth.LogIn(c.Context(), b.Username, b.Password, api.RemoteAddr(c.Request))
+		tokens, err := a.auth.LogIn(c.Context(), b.Username, b.Password, api.RemoteAddr(c.Request))
 		switch {
 		case errors.Is(err, auth.ErrInvalidCredentials):
 			err = api.CodeErrorf(http.StatusBadRequest, codeInvalidGrant, "Invalid grant: user credentials are invalid")
 		case errors.Is(err, auth.ErrBlocked):
 			err = api.CodeErrorf(http.StatusBadRequest, codeAccessDenied, "User is blocked.")
 		}
-		return p, err
+		return tokens, err
 	case "refresh_token":
 		if b.RefreshToken == "" {
 			return auth.Pair{}, missing("refresh_token")
 		}
-		p, err := a.auth.Refresh(c.Context(), b.RefreshToken)
+		tokens, err := a.auth.Refresh(c.Context(), b.RefreshToken)
 		if errors.Is(err, auth.ErrToken) || errors.Is(err, auth.ErrBlocked) {
 			err = api.CodeErrorf(http.StatusBadRequest, codeInvalidGrant, "Invalid grant: refresh token is invalid")
 		}
-		return p, err
+		return tokens, err
 	}
 	return auth.Pair{}, api.CodeErrorf(http.StatusBadRequest, codeUnsupportedGrant, "Unsupported grant type: `grant_type` is invalid")
 }

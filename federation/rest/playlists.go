@@ -112,35 +112,35 @@ func (a *API) getPlaylist(c *call, _ *None, _ *None) (shape.Playlist, error) {
 }
 
 // playlistOf converts a playlist.
-func (c *call) playlistOf(p *playlists.Playlist) (s shape.Playlist, err error) {
+func (c *call) playlistOf(p *playlists.Playlist) (reply shape.Playlist, err error) {
 	account, err := c.api.catalog.AccountByID(c.Context(), p.Account)
 	if err != nil {
-		return s, err
+		return reply, err
 	}
-	s = shape.Playlist{
+	reply = shape.Playlist{
 		ID: p.ID, UUID: p.UUID, ShortUUID: catalog.ShortUUID(p.UUID), URL: c.absolute("/video-playlists/" + p.UUID), DisplayName: p.Name, Description: shape.Text(p.Description),
 		Privacy: shape.Named(shape.PlaylistPrivacies, int64(p.Privacy)), Type: shape.Named(shape.PlaylistKinds, 1), VideosLength: p.Videos,
 		EmbedPath: "/video-playlists/embed/" + p.UUID, OwnerAccount: c.accountActor(&account), IsLocal: true, CreatedAt: p.Created, UpdatedAt: p.Updated,
 	}
 	if p.URL != "" {
-		s.URL, s.IsLocal, s.Privacy = p.URL, false, shape.Named(shape.PlaylistPrivacies, int64(catalog.Public))
+		reply.URL, reply.IsLocal, reply.Privacy = p.URL, false, shape.Named(shape.PlaylistPrivacies, int64(catalog.Public))
 	}
 	if p.Later {
-		s.Type = shape.Named(shape.PlaylistKinds, 2)
+		reply.Type = shape.Named(shape.PlaylistKinds, 2)
 	}
 	if p.Channel != 0 {
 		ch, err := c.api.catalog.ChannelByID(c.Context(), p.Channel)
 		if err != nil {
-			return s, err
+			return reply, err
 		}
-		s.VideoChannel = new(c.channelActor(&ch))
+		reply.VideoChannel = new(c.channelActor(&ch))
 	}
 	if v, err := c.api.catalog.Video(c.Context(), strconv.FormatInt(p.First, 10)); err == nil && auth.CanWatch(c.Caller(), &v) == auth.Open {
 		path := links.Picture(&v, false)
 		url := c.absolute(path)
-		s.ThumbnailPath, s.ThumbnailURL = &path, &url
+		reply.ThumbnailPath, reply.ThumbnailURL = &path, &url
 	}
-	return s, nil
+	return reply, nil
 }
 
 func (a *API) postPlaylist(c *call, _ *None, b *newPlaylist) (reply shape.CreatedPlaylist, err error) {
@@ -174,7 +174,7 @@ const (
 func (a *API) getPlaylistVideos(c *call, q *page, _ *None) (shape.Page[shape.PlaylistElement], error) {
 	empty := shape.Page[shape.PlaylistElement]{}
 	start, count := q.bounds()
-	all, err := a.Playlists.Videos(c.Context(), c.playlist.ID, start, count)
+	elements, err := a.Playlists.Videos(c.Context(), c.playlist.ID, start, count)
 	if err != nil {
 		return empty, err
 	}
@@ -182,10 +182,10 @@ func (a *API) getPlaylistVideos(c *call, q *page, _ *None) (shape.Page[shape.Pla
 	if err != nil {
 		return empty, err
 	}
-	videos := make([]catalog.Video, len(all))
-	kinds := make([]int, len(all))
-	for i := range all {
-		v, err := a.catalog.Video(c.Context(), strconv.FormatInt(all[i].Video, 10))
+	videos := make([]catalog.Video, len(elements))
+	kinds := make([]int, len(elements))
+	for i := range elements {
+		v, err := a.catalog.Video(c.Context(), strconv.FormatInt(elements[i].Video, 10))
 		switch {
 		case err != nil || auth.CanWatch(c.Caller(), &v) != auth.Open: // an error means that the video has just been deleted
 			kinds[i] = elementPrivate
@@ -198,17 +198,17 @@ func (a *API) getPlaylistVideos(c *call, q *page, _ *None) (shape.Page[shape.Pla
 	if err := c.loadTallies(videos); err != nil {
 		return empty, err
 	}
-	shown := make([]shape.PlaylistElement, len(all))
-	for i, e := range all {
-		shown[i] = shape.PlaylistElement{ID: e.ID, Position: e.Position, Start: e.Start, Stop: e.Stop, Type: kinds[i]}
+	replies := make([]shape.PlaylistElement, len(elements))
+	for i, e := range elements {
+		replies[i] = shape.PlaylistElement{ID: e.ID, Position: e.Position, Start: e.Start, Stop: e.Stop, Type: kinds[i]}
 		if kinds[i] == elementRegular {
 			v := c.videoSummary(&videos[i])
 			// Include the state, because playlists also contain waiting and ended streams.
 			state := shape.Named(shape.States, int64(videos[i].State))
-			v.State, shown[i].Video = &state, &v
+			v.State, replies[i].Video = &state, &v
 		}
 	}
-	return pageReply(q, false, c.playlist.Videos, shown, func(e *shape.PlaylistElement) shape.PlaylistElement { return *e }), nil
+	return pageReply(q, false, c.playlist.Videos, replies, func(e *shape.PlaylistElement) shape.PlaylistElement { return *e }), nil
 }
 
 func (a *API) postPlaylistVideo(c *call, _ *None, b *shape.NewPlaylistElement) (reply shape.CreatedPlaylistElement, err error) {
@@ -249,9 +249,9 @@ type playlistPlacesQuery struct {
 func (a *API) getPlaylistOccurrences(c *call, q *playlistPlacesQuery, _ *None) (map[string][]shape.PlaylistPlace, error) {
 	all, err := a.Playlists.Occurrences(c.Context(), c.User.Account.ID, q.VideoIDs...)
 	reply := make(map[string][]shape.PlaylistPlace, len(all))
-	for id, places := range all {
-		shown := make([]shape.PlaylistPlace, len(places))
-		for i, p := range places {
+	for id, occurrences := range all {
+		shown := make([]shape.PlaylistPlace, len(occurrences))
+		for i, p := range occurrences {
 			shown[i] = shape.PlaylistPlace{
 				PlaylistID: p.Playlist.ID, ElementID: p.Element, DisplayName: p.Playlist.Name, ShortUUID: catalog.ShortUUID(p.Playlist.UUID), Start: p.Start, Stop: p.Stop,
 			}

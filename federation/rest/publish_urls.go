@@ -63,8 +63,8 @@ func (c *call) withFloatingIP(urls []string) []string {
 
 // reachableRTMP returns those RTMP URLs of a node that the client can reach. A loopback URL names
 // the client's own machine, so it is listed only if the client also connected over loopback.
-func (c *call) reachableRTMP(w Way) (urls []string) {
-	for _, text := range w.RTMP {
+func (c *call) reachableRTMP(server Way) (urls []string) {
+	for _, text := range server.RTMP {
 		if u, err := url.Parse(text); err == nil && (!isLoopback(u.Hostname()) || isLoopback(c.Origin.Hostname())) {
 			urls = append(urls, text+"/live")
 		}
@@ -76,9 +76,9 @@ func (c *call) reachableRTMP(w Way) (urls []string) {
 func (c *call) backupServers() []shape.BackupServer {
 	all := []shape.BackupServer{}
 	if c.api.Ways != nil {
-		for _, w := range c.api.Ways() {
-			if urls := c.reachableRTMP(w); !w.Self && len(urls) > 0 {
-				all = append(all, shape.BackupServer{Name: w.Name, RTMPURLs: urls})
+		for _, server := range c.api.Ways() {
+			if urls := c.reachableRTMP(server); !server.Self && len(urls) > 0 {
+				all = append(all, shape.BackupServer{Name: server.Name, RTMPURLs: urls})
 			}
 		}
 	}
@@ -106,21 +106,21 @@ func (c *call) publishURLs() []string {
 	if c.api.Ways != nil {
 		servers = c.api.Ways()
 	}
-	var own, others []string
+	var localURLs, otherURLs []string
 	listSelf := len(servers) == 0
-	for _, w := range servers {
-		listSelf = listSelf || w.Self
-		if w.Self {
-			own = c.reachableRTMP(w)
+	for _, server := range servers {
+		listSelf = listSelf || server.Self
+		if server.Self {
+			localURLs = c.reachableRTMP(server)
 		} else {
-			others = append(others, c.reachableRTMP(w)...)
+			otherURLs = append(otherURLs, c.reachableRTMP(server)...)
 		}
 	}
 	var all []string
-	if listSelf || len(others) == 0 {
-		all = append(c.rtmpURLs(), own...)
+	if listSelf || len(otherURLs) == 0 {
+		all = append(c.rtmpURLs(), localURLs...)
 	}
-	all = c.withFloatingIP(append(all, others...))
+	all = c.withFloatingIP(append(all, otherURLs...))
 	var unique []string
 	for _, u := range all {
 		if !slices.Contains(unique, u) && len(unique) < maxPublishURLs {

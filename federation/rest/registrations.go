@@ -35,11 +35,11 @@ func (c *call) checkCanRegister(mode moderation.Registration) error {
 	if err != nil {
 		return err
 	}
-	full, err := c.userLimitReached(&rules)
+	atUserLimit, err := c.userLimitReached(&rules)
 	switch {
 	case err != nil:
 		return err
-	case rules.Registration == moderation.Closed || full:
+	case rules.Registration == moderation.Closed || atUserLimit:
 		return api.CodeErrorf(http.StatusForbidden, codeSignupClosed, "Registration is closed on this instance.")
 	case rules.Registration != mode && mode == moderation.Open:
 		return api.CodeErrorf(http.StatusForbidden, codeSignupClosed, "Registration requires approval. Submit a registration request instead.")
@@ -57,28 +57,28 @@ func (c *call) userLimitReached(r *moderation.Rules) (bool, error) {
 
 // validateSignup validates a registration and hashes its password. Hashing is expensive, so
 // registrations are rate-limited per IP address.
-func (c *call) validateSignup(b *shape.Register) (n catalog.NewUser, err error) {
+func (c *call) validateSignup(b *shape.Register) (user catalog.NewUser, err error) {
 	if auth.CheckPassword(b.Password) != nil {
-		return n, api.Invalid("password", "must have 6 to 255 characters")
+		return user, api.Invalid("password", "must have 6 to 255 characters")
 	}
 	settings, err := c.api.catalog.Settings(c.Context())
 	if err != nil {
-		return n, err
+		return user, err
 	}
-	n = catalog.NewUser{
+	user = catalog.NewUser{
 		Name: b.Username, Email: b.Email, Display: b.DisplayName, Role: catalog.RegularUser, Quota: settings.Users.Quota, DailyQuota: settings.Users.DailyQuota,
 	}
-	if err := n.Check(); err != nil {
-		return n, err
+	if err := user.Check(); err != nil {
+		return user, err
 	}
-	if err := errors.Join(c.checkNameAvailable(n.Name), c.checkNameNotDeleted(n.Name), c.checkNameNotDeleted(n.Name+"_channel")); err != nil {
-		return n, err
+	if err := errors.Join(c.checkNameAvailable(user.Name), c.checkNameNotDeleted(user.Name), c.checkNameNotDeleted(user.Name+"_channel")); err != nil {
+		return user, err
 	}
 	if !c.api.signupLimiter.allow(api.RemoteAddr(c.Request), c.Now) {
-		return n, &api.Error{Status: http.StatusTooManyRequests, Code: api.CodeTooManyRequests, RetryAfter: signupWindow, Detail: "Too many registrations from this IP address. Try again in an hour."}
+		return user, &api.Error{Status: http.StatusTooManyRequests, Code: api.CodeTooManyRequests, RetryAfter: signupWindow, Detail: "Too many registrations from this IP address. Try again in an hour."}
 	}
-	n.PasswordHash, err = c.api.auth.Hash(c.Context(), b.Password)
-	return n, err
+	user.PasswordHash, err = c.api.auth.Hash(c.Context(), b.Password)
+	return user, err
 }
 
 // checkNameAvailable rejects a name that an account or channel already has.
@@ -150,8 +150,8 @@ func (a *API) getRegistrations(c *call, q *registrationsQuery, _ *None) (shape.P
 }
 
 func (a *API) acceptRegistration(c *call, _ *None, b *shape.Decision) (None, error) {
-	r := &c.registration
-	if r.State != moderation.Pending {
+	request := &c.registration
+	if request.State != moderation.Pending {
 		return None{}, moderation.ErrNotFound
 	}
 	settings, err := a.catalog.Settings(c.Context())
@@ -162,15 +162,15 @@ func (a *API) acceptRegistration(c *call, _ *None, b *shape.Decision) (None, err
 	defer cancel()
 	// An earlier attempt may have created the user and then failed. Such a user has the request's
 	// salted password hash, and must not be created again.
-	if _, hash, err := a.catalog.UserByName(ctx, r.Name); err != nil || hash != r.Password {
+	if _, hash, err := a.catalog.UserByName(ctx, request.Name); err != nil || hash != request.Password {
 		if _, err := a.catalog.CreateUser(ctx, catalog.NewUser{
-			Name: r.Name, Email: r.Email, Display: r.Display, PasswordHash: r.Password, Role: catalog.RegularUser,
+			Name: request.Name, Email: request.Email, Display: request.Display, PasswordHash: request.Password, Role: catalog.RegularUser,
 			Quota: settings.Users.Quota, DailyQuota: settings.Users.DailyQuota,
 		}); err != nil {
 			return None{}, err
 		}
 	}
-	_, err = a.Moderator.Moderation.Decide(ctx, r.ID, moderation.Accepted, b.ModerationResponse)
+	_, err = a.Moderator.Moderation.Decide(ctx, request.ID, moderation.Accepted, b.ModerationResponse)
 	return None{}, err
 }
 

@@ -20,45 +20,45 @@ func (c *call) refreshIfStale() {
 
 // viewers returns a video's current viewers on all nodes and instances. The count is 0 for a remote
 // video that is not live.
-func (c *call) viewers(v *catalog.Video) (local int) {
+func (c *call) viewers(v *catalog.Video) (count int) {
 	switch {
 	case v.Remote == nil:
-		local = c.api.audience.Count(v.UUID, c.Now)
+		count = c.api.audience.Count(v.UUID, c.Now)
 	case !links.OnAir(v):
 		return 0
 	}
 	if c.api.Nodes == nil {
-		return local
+		return count
 	}
-	return c.api.Nodes.Watching(v.UUID, local)
+	return c.api.Nodes.Watching(v.UUID, count)
 }
 
 // renderRemote converts a remote video for the web UI. The video plays from its origin instance, or
 // from this node if this instance mirrors it.
 func (c *call) renderRemote(v *catalog.Video) shape.Live {
-	r := v.Remote
-	l := shape.Live{
+	remote := v.Remote
+	reply := shape.Live{
 		UUID: v.UUID, ShortUUID: catalog.ShortUUID(v.UUID), Name: v.Name, Description: v.Description,
 		Channel: c.channelRef(&v.Channel),
-		Privacy: int64(catalog.Public), Tags: api.NotNil(v.Tags), NSFW: v.NSFW, IsLive: v.IsLive, Permanent: r.Permanent,
-		Viewers: c.viewers(v), Views: v.Views, Host: r.Host, URL: r.Page, Poster: c.thumbnailPath(v, true), Duration: v.Duration.Seconds(),
+		Privacy: int64(catalog.Public), Tags: api.NotNil(v.Tags), NSFW: v.NSFW, IsLive: v.IsLive, Permanent: remote.Permanent,
+		Viewers: c.viewers(v), Views: v.Views, Host: remote.Host, URL: remote.Page, Poster: c.thumbnailPath(v, true), Duration: v.Duration.Seconds(),
 		StartedAt: shape.Time(v.Published),
 	}
-	playlist := r.Playlist
+	playlist := remote.Playlist
 	if c.api.Carried != nil {
 		playlist = cmp.Or(c.api.Carried(v.UUID), playlist) // prefer the local mirror
 	}
 	switch {
 	case !v.IsLive:
-		l.State, l.VODURL, l.FileURL = stateReplay, playlist, r.File.URL
-	case v.State == catalog.Published && r.Playlist != "":
-		l.State, l.ClassicURL = broadcast.Running.String(), playlist
+		reply.State, reply.VODURL, reply.FileURL = stateReplay, playlist, remote.File.URL
+	case v.State == catalog.Published && remote.Playlist != "":
+		reply.State, reply.ClassicURL = broadcast.Running.String(), playlist
 	case v.State == catalog.LiveEnded:
-		l.State = stateEnded
+		reply.State = stateEnded
 	default:
-		l.State, l.StartedAt = broadcast.Waiting.String(), nil
+		reply.State, reply.StartedAt = broadcast.Waiting.String(), nil
 	}
-	return l
+	return reply
 }
 
 // remoteFiles returns the file of a remote video that has no HLS playlist.
@@ -81,8 +81,8 @@ func (a *API) remoteThumbnail(c *call, v *catalog.Video, preview bool, cache str
 		url = v.Remote.Preview
 	}
 	if a.Assets != nil {
-		if data, kind, err := a.Assets.Picture(c.Context(), url); err == nil {
-			return api.Raw{Data: data, Cache: cache, Type: kind}, nil
+		if data, contentType, err := a.Assets.Picture(c.Context(), url); err == nil {
+			return api.Raw{Data: data, Cache: cache, Type: contentType}, nil
 		}
 	}
 	data, err := a.Posters.Get(v, 0, preview)

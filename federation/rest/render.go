@@ -65,10 +65,10 @@ func (c *call) channelActor(ch *catalog.Channel) shape.Actor {
 // actor returns the fields common to accounts and channels. The last two arguments are the URL of a
 // remote actor ("" for a local actor), and the path prefix of a local actor's URL. A remote actor's
 // name has the form name@host.
-func (c *call) actor(id int64, name, display, url, path string) shape.Actor {
-	a := shape.Actor{ID: id, Name: name, DisplayName: display, URL: c.Origin.String() + path + name, Host: c.Origin.Host}
-	if url != "" {
-		a.URL = url
+func (c *call) actor(id int64, name, display, remoteURL, localPrefix string) shape.Actor {
+	a := shape.Actor{ID: id, Name: name, DisplayName: display, URL: c.Origin.String() + localPrefix + name, Host: c.Origin.Host}
+	if remoteURL != "" {
+		a.URL = remoteURL
 		a.Name, a.Host, _ = strings.Cut(name, "@")
 	}
 	return a
@@ -150,7 +150,7 @@ func (c *call) managedVideo(v *catalog.Video) shape.Video {
 
 // videoDetails converts a video to its full form.
 func (c *call) videoDetails(v *catalog.Video) (shape.VideoDetails, error) {
-	d := shape.VideoDetails{
+	details := shape.VideoDetails{
 		VideoBase:          c.videoBase(v),
 		Account:            c.accountOf(&v.Channel.Account),
 		Channel:            c.channelOf(&v.Channel),
@@ -165,38 +165,38 @@ func (c *call) videoDetails(v *catalog.Video) (shape.VideoDetails, error) {
 		State:              shape.Named(shape.States, int64(v.State)),
 		TrackerURLs:        []string{},
 	}
-	d.Description = shape.Text(v.Description)
-	if err := c.addMirrors(v, d.StreamingPlaylists); err != nil {
-		return d, err
+	details.Description = shape.Text(v.Description)
+	if err := c.addMirrors(v, details.StreamingPlaylists); err != nil {
+		return details, err
 	}
 	var err error
-	if d.LiveSchedules, err = c.schedules(v); err != nil {
-		return d, err
+	if details.LiveSchedules, err = c.schedules(v); err != nil {
+		return details, err
 	}
-	d.Shoal.Unmade = c.uploadFailure(v) // the processing error, if any
+	details.Shoal.Unmade = c.uploadFailure(v) // the processing error, if any
 	if v.Remote != nil {
-		d.Files = remoteFiles(v)
-		return d, nil
+		details.Files = remoteFiles(v)
+		return details, nil
 	}
 	switch {
-	case len(d.StreamingPlaylists) > 0:
-		d.Files = d.StreamingPlaylists[0].Files
+	case len(details.StreamingPlaylists) > 0:
+		details.Files = details.StreamingPlaylists[0].Files
 	case v.State == catalog.Processing:
 		// After an upload, peertube-cli polls until files[0] has a torrentUrl. It crashes on an empty list.
-		d.Files = []shape.VideoFile{{ID: v.ID}}
+		details.Files = []shape.VideoFile{{ID: v.ID}}
 	}
-	if err := c.addSharing(v, &d); err != nil {
-		return d, err
+	if err := c.addSharing(v, &details); err != nil {
+		return details, err
 	}
 	live, err := c.renderLive(v)
 	if err != nil {
-		return d, err
+		return details, err
 	}
-	d.Shoal = shape.VideoExtra{Alias: v.Alias, Unmade: d.Shoal.Unmade, DVRURL: c.absolute(live.DVRURL), AudioURL: c.absolute(live.AudioURL)}
+	details.Shoal = shape.VideoExtra{Alias: v.Alias, Unmade: details.Shoal.Unmade, DVRURL: c.absolute(live.DVRURL), AudioURL: c.absolute(live.AudioURL)}
 	if links.OnAir(v) {
-		d.Shoal.LowLatencyURL = c.absolute(live.LowLatencyURL)
+		details.Shoal.LowLatencyURL = c.absolute(live.LowLatencyURL)
 	}
-	return d, nil
+	return details, nil
 }
 
 // addSharing adds what players need for P2P and mirrors: the segment hashes and, if sharing is

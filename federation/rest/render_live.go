@@ -31,99 +31,99 @@ func (c *call) renderLive(v *catalog.Video) (shape.Live, error) {
 		err := c.addEventStatus(&l, v, &broadcast.Status{})
 		return l, err
 	}
-	status, known := c.api.Lives.Get(v.LiveID())
-	return c.renderLiveWithStatus(v, &status, known)
+	status, hasStatus := c.api.Lives.Get(v.LiveID())
+	return c.renderLiveWithStatus(v, &status, hasStatus)
 }
 
 // renderLiveWithStatus is like renderLive, for a local video whose broadcast status the caller
 // already has. The last argument is false if the stream has not been live recently.
-func (c *call) renderLiveWithStatus(v *catalog.Video, s *broadcast.Status, known bool) (shape.Live, error) {
-	l := shape.Live{
+func (c *call) renderLiveWithStatus(v *catalog.Video, status *broadcast.Status, hasStatus bool) (shape.Live, error) {
+	reply := shape.Live{
 		UUID: v.UUID, ShortUUID: catalog.ShortUUID(v.UUID), Alias: v.Alias, Name: v.Name, Description: v.Description,
 		Channel: c.channelRef(&v.Channel),
 		Privacy: int64(v.Privacy),
 		Tags:    api.NotNil(v.Tags), NSFW: v.NSFW,
-		State: stateOf(v, s, known), IsLive: v.IsLive,
+		State: stateOf(v, status, hasStatus), IsLive: v.IsLive,
 		Viewers: c.viewers(v), Views: v.Views,
 		Poster:   c.thumbnailPath(v, true),
 		Duration: v.Duration.Seconds(),
 	}
 	if v.Live != nil {
-		l.Permanent = v.Live.Permanent
+		reply.Permanent = v.Live.Permanent
 	}
-	if err := c.addEventStatus(&l, v, s); err != nil {
-		return l, err
+	if err := c.addEventStatus(&reply, v, status); err != nil {
+		return reply, err
 	}
 	query, err := c.tokenQuery(v)
 	if err != nil {
-		return l, err
+		return reply, err
 	}
 	if !v.IsLive {
-		c.addReplayDetails(&l, v, query)
-		return l, nil
+		c.addReplayDetails(&reply, v, query)
+		return reply, nil
 	}
 	playlistDir := links.Media + v.UUID + "/"
-	l.LowLatencyURL, l.ClassicURL = playlistDir+"master.m3u8"+query, playlistDir+"classic.m3u8"+query
-	c.addTransports(&l, query)
+	reply.LowLatencyURL, reply.ClassicURL = playlistDir+"master.m3u8"+query, playlistDir+"classic.m3u8"+query
+	c.addTransports(&reply, query)
 	if links.OnAir(v) {
-		l.StartedAt = shape.Time(v.Published)
+		reply.StartedAt = shape.Time(v.Published)
 	}
-	if known {
-		l.StartedAt = shape.Time(s.Started)
-		err = c.addBroadcastDetails(&l, s, playlistDir, query)
+	if hasStatus {
+		reply.StartedAt = shape.Time(status.Started)
+		err = c.addBroadcastDetails(&reply, status, playlistDir, query)
 	}
-	return l, err
+	return reply, err
 }
 
 // addBroadcastDetails adds the details of the current or most recent broadcast. playlistDir is the
 // directory of its playlists, and query holds any media token.
-func (c *call) addBroadcastDetails(l *shape.Live, s *broadcast.Status, playlistDir, query string) error {
+func (c *call) addBroadcastDetails(reply *shape.Live, status *broadcast.Status, playlistDir, query string) error {
 	// Rewind needs a recording. Only the ingest node knows whether recording works, so other nodes
 	// assume that it does if recording is enabled. Any node can serve the recording.
-	remote := c.api.shortNodeID() != "" && s.Node != "" && !strings.HasPrefix(s.Node, c.api.shortNodeID())
-	if (s.Recording.On || s.Record && remote) && (s.State == broadcast.Running || s.State == broadcast.Interrupted) {
+	ingestedElsewhere := c.api.shortNodeID() != "" && status.Node != "" && !strings.HasPrefix(status.Node, c.api.shortNodeID())
+	if (status.Recording.On || status.Record && ingestedElsewhere) && (status.State == broadcast.Running || status.State == broadcast.Interrupted) {
 		settings, err := c.api.catalog.Settings(c.Context())
 		if err != nil {
 			return err
 		}
 		if settings.Replays.DVR > 0 {
-			l.DVRURL, l.DVRSeconds = playlistDir+"dvr.m3u8"+query, int64(settings.Replays.DVR/time.Second)
+			reply.DVRURL, reply.DVRSeconds = playlistDir+"dvr.m3u8"+query, int64(settings.Replays.DVR/time.Second)
 		}
 	}
-	l.Bitrate = s.Info.Rates[media.Main].Average
-	l.Heights = s.Info.Heights
-	init := s.Info.Init
+	reply.Bitrate = status.Info.Rates[media.Main].Average
+	reply.Heights = status.Info.Heights
+	init := status.Info.Init
 	if init == nil {
 		return nil
 	}
 	if _, ok := init.Data[media.AudioOnly]; ok {
-		l.AudioURL = playlistDir + "audio.m3u8" + query
+		reply.AudioURL = playlistDir + "audio.m3u8" + query
 	}
 	if v := init.Track(media.Video); v != nil {
-		l.Width, l.Height, l.FrameRate, l.VideoCodec = v.Width, v.Height, v.FrameRate, v.Codec.Name()
+		reply.Width, reply.Height, reply.FrameRate, reply.VideoCodec = v.Width, v.Height, v.FrameRate, v.Codec.Name()
 	}
 	if a := init.Track(media.Audio); a != nil {
-		l.AudioCodec = a.Codec.Name()
+		reply.AudioCodec = a.Codec.Name()
 	}
 	return nil
 }
 
 // addReplayDetails adds the URLs and format of a replay or upload. query holds any media token.
-func (c *call) addReplayDetails(l *shape.Live, v *catalog.Video, query string) {
-	l.StartedAt = shape.Time(v.Published)
+func (c *call) addReplayDetails(reply *shape.Live, v *catalog.Video, query string) {
+	reply.StartedAt = shape.Time(v.Published)
 	if len(v.Recordings) == 0 {
 		return
 	}
-	l.VODURL = links.Playlist(v) + query
+	reply.VODURL = links.Playlist(v) + query
 	switch {
 	case v.Download:
-		l.DownloadURL = links.Download(v) + query
+		reply.DownloadURL = links.Download(v) + query
 	case c.CanManage(v): // with downloads disabled, managers can still use the playback file
-		l.DownloadURL = links.File(v) + query
+		reply.DownloadURL = links.File(v) + query
 	}
 	for _, r := range v.Recordings {
-		if r.Height > l.Height {
-			l.Width, l.Height, l.FrameRate = r.Width, r.Height, float64(r.Rate)
+		if r.Height > reply.Height {
+			reply.Width, reply.Height, reply.FrameRate = r.Width, r.Height, float64(r.Rate)
 		}
 	}
 	var bytes int64
@@ -131,7 +131,7 @@ func (c *call) addReplayDetails(l *shape.Live, v *catalog.Video, query string) {
 		bytes += links.ShownBytes(v, r)
 	}
 	if s := v.Duration.Seconds(); s > 0 {
-		l.Bitrate = int(float64(bytes) * 8 / s)
+		reply.Bitrate = int(float64(bytes) * 8 / s)
 	}
 }
 
@@ -153,14 +153,14 @@ func tokenQueryString(token string) string { return "?" + m3u8.TokenKey + "=" + 
 
 // stateOf returns the value of shape.Live.State for a local video. The last argument is false if
 // the stream has no recent broadcast status, in which case the catalog's state decides.
-func stateOf(v *catalog.Video, s *broadcast.Status, known bool) string {
+func stateOf(v *catalog.Video, s *broadcast.Status, hasStatus bool) string {
 	switch {
 	case !v.IsLive:
 		return stateReplay
-	case known && s.State == broadcast.Ended && s.Info.Init == nil && v.State != catalog.LiveEnded &&
+	case hasStatus && s.State == broadcast.Ended && s.Info.Init == nil && v.State != catalog.LiveEnded &&
 		v.Live != nil && !v.Live.Permanent:
 		return broadcast.Waiting.String() // the broadcast carried no media, so the stream is still open
-	case known:
+	case hasStatus:
 		return s.State.String()
 	case v.State == catalog.Published:
 		// The stream's encoder is on another node, or has not reconnected after a restart.

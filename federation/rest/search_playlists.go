@@ -38,17 +38,17 @@ func (c *call) playlistByURL(text string) (p playlists.Playlist, err error) {
 		return p, playlists.ErrNotFound
 	}
 	uuid := playlistPath.FindStringSubmatch(u.Path)[1]
-	if long, err := catalog.ParseShortUUID(uuid); err == nil {
-		uuid = long
+	if fullUUID, err := catalog.ParseShortUUID(uuid); err == nil {
+		uuid = fullUUID
 	}
-	id := u.Scheme + "://" + strings.ToLower(u.Host) + "/video-playlists/" + uuid
-	local := strings.EqualFold(u.Host, c.Origin.Host)
-	if !local && c.User != nil && c.api.FindPlaylist != nil {
+	canonicalURL := u.Scheme + "://" + strings.ToLower(u.Host) + "/video-playlists/" + uuid
+	isLocal := strings.EqualFold(u.Host, c.Origin.Host)
+	if !isLocal && c.User != nil && c.api.FindPlaylist != nil {
 		if err := c.api.lookupLimiter.allow(c.User.ID, c.Now); err != nil {
 			return p, err
 		}
-		if err := c.api.FindPlaylist(c.Context(), id); err != nil {
-			c.api.log.Debug("remote search lookup failed", "playlist", id, "error", err)
+		if err := c.api.FindPlaylist(c.Context(), canonicalURL); err != nil {
+			c.api.log.Debug("remote search lookup failed", "playlist", canonicalURL, "error", err)
 		}
 	}
 	if p, err = c.api.Playlists.Get(c.Context(), uuid); err != nil {
@@ -56,7 +56,7 @@ func (c *call) playlistByURL(text string) (p playlists.Playlist, err error) {
 	}
 	// A remote playlist must come from the host in the URL, and a local URL must name a public
 	// playlist.
-	if activitypub.SameHost(p.URL, id) || local && (p.Privacy == catalog.Public || p.Privacy == catalog.RemotePublic) {
+	if activitypub.SameHost(p.URL, canonicalURL) || isLocal && (p.Privacy == catalog.Public || p.Privacy == catalog.RemotePublic) {
 		return p, nil
 	}
 	return playlists.Playlist{}, playlists.ErrNotFound

@@ -28,25 +28,25 @@ func (a *API) sessionOperations() []api.Operation {
 }
 
 func (a *API) postSession(c *call, _ *None, b *shape.LogIn) (shape.Me, error) {
-	p, err := a.auth.LogIn(c.Context(), b.Username, b.Password, api.RemoteAddr(c.Request))
+	tokens, err := a.auth.LogIn(c.Context(), b.Username, b.Password, api.RemoteAddr(c.Request))
 	if err != nil {
 		return shape.Me{}, err
 	}
-	return c.startSession(p)
+	return c.startSession(tokens)
 }
 
 func (a *API) postRefresh(c *call, _ *None, _ *None) (shape.Me, error) {
-	p, err := a.auth.Refresh(c.Context(), auth.RefreshFromRequest(c.Request))
+	tokens, err := a.auth.Refresh(c.Context(), auth.RefreshFromRequest(c.Request))
 	if err != nil {
 		return shape.Me{}, err
 	}
-	return c.startSession(p)
+	return c.startSession(tokens)
 }
 
 // startSession sets the session cookies and returns the logged-in user.
-func (c *call) startSession(p auth.Pair) (shape.Me, error) {
-	auth.SetCookies(c.Writer, c.Request, p)
-	c.User = &p.User
+func (c *call) startSession(tokens auth.Pair) (shape.Me, error) {
+	auth.SetCookies(c.Writer, c.Request, tokens)
+	c.User = &tokens.User
 	return c.me()
 }
 
@@ -109,9 +109,9 @@ func (c *call) setPassword(password string) error {
 	// KeepToken is the hash of the caller's token, which stays valid when the other tokens are
 	// revoked.
 	sum := sha256.Sum256([]byte(auth.FromRequest(c.Request)))
-	off := false
+	mustChange := false
 	_, err = c.api.catalog.UpdateUser(c.Context(), c.User.ID, catalog.UserChange{
-		PasswordHash: &hash, MustChange: &off, KeepToken: hex.EncodeToString(sum[:]),
+		PasswordHash: &hash, MustChange: &mustChange, KeepToken: hex.EncodeToString(sum[:]),
 	})
 	return err
 }
@@ -126,9 +126,9 @@ func (c *call) unsynchronizedTime() *time.Time {
 	// process, so limit the wait in case that process hangs.
 	ctx, cancel := context.WithTimeout(c.Context(), 3*time.Second)
 	defer cancel()
-	b := c.api.Board.Status(ctx)
-	if b.HelperError != "" || b.Synchronized != nil && *b.Synchronized {
+	board := c.api.Board.Status(ctx)
+	if board.HelperError != "" || board.Synchronized != nil && *board.Synchronized {
 		return nil
 	}
-	return &b.Time
+	return &board.Time
 }

@@ -11,36 +11,36 @@ import (
 
 // getStats returns the instance's statistics in PeerTube's format.
 func (a *API) getStats(c *call, _ *None, _ *None) (shape.Stats, error) {
-	n, err := a.catalog.Stats(c.Context())
+	counts, err := a.catalog.Stats(c.Context())
 	if err != nil {
 		return shape.Stats{}, err
 	}
 	// Elsewhere is the number of videos from remote instances.
-	s := shape.Stats{
-		TotalUsers: n.Users, TotalAdmins: n.Admins, TotalModerators: n.Moderators,
-		TotalLocalVideos: n.Videos, TotalVideos: n.Videos + n.Elsewhere, TotalLocalVideoViews: n.Views, TotalLocalVideoFilesSize: n.Bytes,
-		TotalLocalVideoChannels: n.Channels,
+	stats := shape.Stats{
+		TotalUsers: counts.Users, TotalAdmins: counts.Admins, TotalModerators: counts.Moderators,
+		TotalLocalVideos: counts.Videos, TotalVideos: counts.Videos + counts.Elsewhere, TotalLocalVideoViews: counts.Views, TotalLocalVideoFilesSize: counts.Bytes,
+		TotalLocalVideoChannels: counts.Channels,
 	}
-	m, err := a.Moderator.Moderation.Stats(c.Context())
+	moderationCounts, err := a.Moderator.Moderation.Stats(c.Context())
 	if err != nil {
-		return s, err
+		return stats, err
 	}
-	s.TotalAbuses, s.TotalAbusesProcessed = m.Reports, m.ReportsProcessed
-	s.TotalRegistrationRequests, s.TotalRegistrationRequestsProcessed = m.Requests, m.RequestsProcessed
+	stats.TotalAbuses, stats.TotalAbusesProcessed = moderationCounts.Reports, moderationCounts.ReportsProcessed
+	stats.TotalRegistrationRequests, stats.TotalRegistrationRequestsProcessed = moderationCounts.Requests, moderationCounts.RequestsProcessed
 	if a.InboxStats != nil {
-		addInboxStats(&s, a.InboxStats())
+		addInboxStats(&stats, a.InboxStats())
 	}
-	if s.VideosRedundancy, err = a.mirrorStats(c.Context()); err != nil {
-		return s, err
+	if stats.VideosRedundancy, err = a.mirrorStats(c.Context()); err != nil {
+		return stats, err
 	}
-	if s.TotalVideoComments, s.TotalLocalVideoComments, err = a.Remarks.Count(c.Context()); err != nil {
-		return s, err
+	if stats.TotalVideoComments, stats.TotalLocalVideoComments, err = a.Remarks.Count(c.Context()); err != nil {
+		return stats, err
 	}
-	if _, s.TotalLocalPlaylists, err = a.Playlists.List(c.Context(), playlists.Filter{LocalOnly: true, Count: 1}); err != nil || a.Follows == nil {
-		return s, err
+	if _, stats.TotalLocalPlaylists, err = a.Playlists.List(c.Context(), playlists.Filter{LocalOnly: true, Count: 1}); err != nil || a.Follows == nil {
+		return stats, err
 	}
-	s.TotalInstanceFollowers, s.TotalInstanceFollowing, err = a.Follows.Count(c.Context(), activitypub.InstanceName)
-	return s, err
+	stats.TotalInstanceFollowers, stats.TotalInstanceFollowing, err = a.Follows.Count(c.Context(), activitypub.InstanceName)
+	return stats, err
 }
 
 // mirrorStats reports all mirrors under PeerTube's "manual" strategy, with one playlist per video.

@@ -29,37 +29,37 @@ func (a *API) studioOperations() []api.Operation {
 
 func (a *API) getStudio(c *call, _ *None, _ *None) (shape.Studio, error) {
 	v := &c.Video
-	status, known := a.inspect(c.Context(), v.LiveID())
-	live, err := c.renderLiveWithStatus(v, &status, known)
+	status, hasStatus := a.inspect(c.Context(), v.LiveID())
+	live, err := c.renderLiveWithStatus(v, &status, hasStatus)
 	if err != nil {
 		return shape.Studio{}, err
 	}
-	s := shape.Studio{
+	studio := shape.Studio{
 		Live: live, RTMPURLs: c.publishURLs(), BackupServers: c.backupServers(), Endpoints: c.endpoints(),
 		State: live.State, Viewers: live.Viewers, Delivery: c.viewersByTransport(&live),
 		Samples: []shape.StudioSample{}, Findings: []shape.Finding{}, Problems: []shape.StudioProblem{},
 		Takeover: int64(v.Live.Takeover), Permanent: v.Live.Permanent, SaveReplay: v.Live.SaveReplay,
 		ReplayPrivacy: int64(v.Live.ReplayPrivacy), Declared: v.Live.Declared, ReplayStatus: replayStatus(v),
 	}
-	s.RTMPURL, s.NoQuorum = s.RTMPURLs[0], a.Isolated()
+	studio.RTMPURL, studio.NoQuorum = studio.RTMPURLs[0], a.Isolated()
 	if c.CanHoldKey(v) {
-		s.StreamKey = v.Live.Key
+		studio.StreamKey = v.Live.Key
 	}
-	if known || len(status.Vitals.Findings) > 0 {
-		c.addBroadcastHealth(&s, &status)
+	if hasStatus || len(status.Vitals.Findings) > 0 {
+		c.addBroadcastHealth(&studio, &status)
 	}
-	s.Fallback = status.Fallback
+	studio.Fallback = status.Fallback
 	for _, p := range status.Vitals.History {
-		s.Problems = append(s.Problems, shape.StudioProblem{Finding: findingOf(p.Finding), Count: p.Count})
+		studio.Problems = append(studio.Problems, shape.StudioProblem{Finding: findingOf(p.Finding), Count: p.Count})
 	}
-	if s.EventSettings, err = c.eventSettings(v); err != nil {
-		return s, err
+	if studio.EventSettings, err = c.eventSettings(v); err != nil {
+		return studio, err
 	}
-	if err := c.addRehearsalHealth(&s); err != nil {
-		return s, err
+	if err := c.addRehearsalHealth(&studio); err != nil {
+		return studio, err
 	}
-	s.Schedules, err = c.schedules(v)
-	return s, err
+	studio.Schedules, err = c.schedules(v)
+	return studio, err
 }
 
 // inspect returns a stream's status. If a.Lives is an inspector, the status includes the health
@@ -77,28 +77,28 @@ type inspector interface {
 }
 
 // addBroadcastHealth adds the details of the current or most recent broadcast.
-func (c *call) addBroadcastHealth(s *shape.Studio, b *broadcast.Status) {
-	s.Since = shape.Time(b.Since)
-	s.Encoder, s.Protocol = b.Encoder, b.Protocol
-	if !b.Started.IsZero() {
+func (c *call) addBroadcastHealth(studio *shape.Studio, status *broadcast.Status) {
+	studio.Since = shape.Time(status.Since)
+	studio.Encoder, studio.Protocol = status.Encoder, status.Protocol
+	if !status.Started.IsZero() {
 		end := c.Now
-		if b.State == broadcast.Ended {
-			end = b.Since
+		if status.State == broadcast.Ended {
+			end = status.Since
 		}
-		s.Session = &shape.StudioSession{Start: b.Started, Seconds: max(0, end.Sub(b.Started).Seconds())}
+		studio.Session = &shape.StudioSession{Start: status.Started, Seconds: max(0, end.Sub(status.Started).Seconds())}
 	}
-	s.Recording = shape.StudioRecording{On: b.Recording.On, Bytes: b.Recording.Bytes, Seconds: b.Recording.Duration.Seconds()}
-	s.Recording.RewindOnly, s.Recording.FreeBytes = b.Recording.On && b.Keep > 0, b.DiskFree
-	if b.Recording.Err != nil {
-		s.Recording.Error = b.Recording.Err.Error()
+	studio.Recording = shape.StudioRecording{On: status.Recording.On, Bytes: status.Recording.Bytes, Seconds: status.Recording.Duration.Seconds()}
+	studio.Recording.RewindOnly, studio.Recording.FreeBytes = status.Recording.On && status.Keep > 0, status.DiskFree
+	if status.Recording.Err != nil {
+		studio.Recording.Error = status.Recording.Err.Error()
 	}
-	r := &b.Vitals
-	s.BitRate, s.FrameRate, s.KeyInterval = r.BitRate, r.FrameRate, r.KeyInterval.Seconds()
-	for _, p := range r.Samples {
-		s.Samples = append(s.Samples, shape.StudioSample{T: p.At.UnixMilli(), BitRate: p.BitRate, Frames: p.Frames})
+	health := &status.Vitals
+	studio.BitRate, studio.FrameRate, studio.KeyInterval = health.BitRate, health.FrameRate, health.KeyInterval.Seconds()
+	for _, p := range health.Samples {
+		studio.Samples = append(studio.Samples, shape.StudioSample{T: p.At.UnixMilli(), BitRate: p.BitRate, Frames: p.Frames})
 	}
-	for _, f := range r.Findings {
-		s.Findings = append(s.Findings, findingOf(f))
+	for _, f := range health.Findings {
+		studio.Findings = append(studio.Findings, findingOf(f))
 	}
 }
 

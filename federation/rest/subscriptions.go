@@ -156,20 +156,20 @@ func (c *call) channelToFollow(text string) (found subscriptions.Channel, err er
 			"Channel %s was not found on %s. Check the spelling.", name, host)
 	}
 	c.api.log.Debug("failed to fetch remote channel for subscription", "channel", text, "error", err)
-	f := api.CodeErrorf(http.StatusServiceUnavailable, codeInstanceUnreachable,
+	apiErr := api.CodeErrorf(http.StatusServiceUnavailable, codeInstanceUnreachable,
 		"Could not subscribe because %s is not responding. Try again in a few minutes.", host)
-	f.RetryAfter = unreachableRetryAfter
-	return found, f
+	apiErr.RetryAfter = unreachableRetryAfter
+	return found, apiErr
 }
 
 // checkChannelAllowed rejects a channel that is blocked, or whose host is blocked or not approved.
 func (c *call) checkChannelAllowed(host, channel string) error {
 	moderation := c.api.Moderator.Moderation
-	muted, err := moderation.Muted(c.Context(), host, channel)
+	isBlocked, err := moderation.Muted(c.Context(), host, channel)
 	if err != nil {
 		return err
 	}
-	if muted {
+	if isBlocked {
 		return api.CodeErrorf(http.StatusForbidden, codeInstanceBlocked, "This instance blocks content from %s.", host)
 	}
 	ok, err := moderation.Admits(c.Context(), host, channel)
@@ -254,7 +254,7 @@ func (c *call) loadFollowerCounts(channels ...catalog.Channel) error {
 	if len(names) == 0 {
 		return nil
 	}
-	local, err := c.api.Subscriptions.Count(c.Context(), names...)
+	counts, err := c.api.Subscriptions.Count(c.Context(), names...)
 	if err != nil {
 		return err
 	}
@@ -264,9 +264,9 @@ func (c *call) loadFollowerCounts(channels ...catalog.Channel) error {
 			return err
 		}
 		for name, n := range remote {
-			local[name] += n
+			counts[name] += n
 		}
 	}
-	c.followerCounts = local
+	c.followerCounts = counts
 	return nil
 }

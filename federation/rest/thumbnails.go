@@ -118,9 +118,9 @@ type frameStore interface {
 // storeThumbnail stores a video's thumbnail. The field argument is the image's field name in the
 // request body, or "" if the image is the whole body. The last argument is true for a frame that
 // was captured automatically.
-func (c *call) storeThumbnail(video string, img []byte, field string, captured bool) (version int64, err error) {
+func (c *call) storeThumbnail(video string, img []byte, field string, isCapturedFrame bool) (version int64, err error) {
 	put := c.api.Posters.Put
-	if frames, ok := c.api.Posters.(frameStore); ok && captured {
+	if frames, ok := c.api.Posters.(frameStore); ok && isCapturedFrame {
 		put = frames.PutFrame
 	}
 	version, err = put(video, bytes.NewReader(img))
@@ -141,10 +141,10 @@ func (c *call) storeThumbnail(video string, img []byte, field string, captured b
 
 // addThumbnailChange stores the thumbnail from a request, if the request has one, and records its
 // version in the VideoChange.
-func (c *call) addThumbnailChange(change *catalog.VideoChange, t *shape.VideoText, video string) error {
-	file, field := t.Preview, "previewfile"
+func (c *call) addThumbnailChange(change *catalog.VideoChange, metadata *shape.VideoText, video string) error {
+	file, field := metadata.Preview, "previewfile"
 	if file == nil {
-		file, field = t.Thumbnail, "thumbnailfile"
+		file, field = metadata.Thumbnail, "thumbnailfile"
 	}
 	if file == nil {
 		return nil

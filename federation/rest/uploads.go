@@ -107,11 +107,11 @@ func uploadError(err error) error {
 	if !errors.As(err, &refusal) || uploadStatuses[refusal.Code] == 0 {
 		return err
 	}
-	f := api.CodeErrorf(uploadStatuses[refusal.Code], refusal.Code, refusal.Text)
+	apiErr := api.CodeErrorf(uploadStatuses[refusal.Code], refusal.Code, refusal.Text)
 	if code, ok := peertubeCodes[refusal.Code]; ok {
-		f.Code = code
+		apiErr.Code = code
 	}
-	return f
+	return apiErr
 }
 
 // postUpload starts a resumable upload.
@@ -136,19 +136,19 @@ func (a *API) postUpload(c *call, _ *None, b *shape.NewUpload) (None, error) {
 }
 
 // newUpload validates and converts the metadata of an upload.
-func (c *call) newUpload(b *shape.NewUpload) (n catalog.NewUpload, err error) {
+func (c *call) newUpload(b *shape.NewUpload) (details catalog.NewUpload, err error) {
 	if err := c.checkCanPublish(b.ChannelID); err != nil {
-		return n, err
+		return details, err
 	}
-	n = catalog.NewUpload{
+	details = catalog.NewUpload{
 		ChannelID: b.ChannelID, Name: b.Name, Description: b.Description.Value, Support: b.Support.Value, Category: b.Category.Value,
 		Licence: b.Licence.Value, Language: b.Language.Value, Tags: b.Tags.Value, NSFW: valueOr(b.NSFW, false),
 		Privacy: catalog.Privacy(valueOr(b.Privacy, int64(catalog.Public))), Comments: commentPolicyOf(&b.VideoText),
 		NoDownload: !valueOr(b.DownloadEnabled, true), Original: b.OriginallyAt.Value,
 		NameFromTags: valueOr(b.NameFromTags, false), AsMP3: valueOr(b.StoreAsMP3, false),
 	}
-	n.PasswordHashes, err = c.hashPasswords(b.VideoPasswords, catalog.Public, n.Privacy)
-	return n, err
+	details.PasswordHashes, err = c.hashPasswords(b.VideoPasswords, catalog.Public, details.Privacy)
+	return details, err
 }
 
 // uploadID returns the upload's ID from the query, without the node suffix.
@@ -210,8 +210,8 @@ func (a *API) putUpload(c *call) error {
 // receiveError converts an error from receiving a file to an API error.
 func (c *call) receiveError(err error) error {
 	mapped := uploadError(err)
-	if f := (*api.Error)(nil); errors.As(mapped, &f) {
-		return f
+	if apiErr := (*api.Error)(nil); errors.As(mapped, &apiErr) {
+		return apiErr
 	}
 	if c.Context().Err() != nil {
 		return err
@@ -220,8 +220,8 @@ func (c *call) receiveError(err error) error {
 }
 
 // completeUpload finishes a fully received upload and responds with the new video.
-func (c *call) completeUpload(id string, n *catalog.NewUpload) error {
-	v, err := c.api.Uploads.Complete(c.Context(), c.User.ID, id, n)
+func (c *call) completeUpload(id string, details *catalog.NewUpload) error {
+	v, err := c.api.Uploads.Complete(c.Context(), c.User.ID, id, details)
 	if err != nil {
 		return uploadError(err)
 	}
@@ -245,8 +245,8 @@ func (a *API) postMultipartUpload(c *call) error {
 	if err := a.checkUploadsEnabled(); err != nil {
 		return err
 	}
-	kind, params, err := mime.ParseMediaType(c.Request.Header.Get("Content-Type"))
-	if err != nil || kind != api.TypeMultipart || params["boundary"] == "" {
+	mediaType, params, err := mime.ParseMediaType(c.Request.Header.Get("Content-Type"))
+	if err != nil || mediaType != api.TypeMultipart || params["boundary"] == "" {
 		return api.Errorf(http.StatusUnsupportedMediaType, "Content-Type must be %s.", api.TypeMultipart)
 	}
 	size := c.Request.ContentLength
@@ -263,7 +263,7 @@ func (a *API) postMultipartUpload(c *call) error {
 	values, hasFile := url.Values{}, false
 	var thumbnail []byte
 	textBytes := int64(0)
-	for form, n := multipart.NewReader(c.Request.Body, params["boundary"]), 0; ; n++ {
+	for form, partCount := multipart.NewReader(c.Request.Body, params["boundary"]), 0; ; partCount++ {
 		part, err := form.NextRawPart()
 		// A bare io.EOF marks the end of the form, whereas a wrapped EOF means a truncated body.
 		if err == io.EOF { //nolint:errorlint // bare at the last boundary; wrapped where a body ends before it
@@ -273,7 +273,7 @@ func (a *API) postMultipartUpload(c *call) error {
 			return api.ReadError(err)
 		}
 		switch {
-		case n == api.MaxParts:
+		case partCount == api.MaxParts:
 			return api.Errorf(http.StatusBadRequest, "The form has more than %d parts.", api.MaxParts)
 		case part.FormName() == "videofile" && !hasFile:
 			hasFile = true
@@ -297,10 +297,10 @@ func (a *API) postMultipartUpload(c *call) error {
 			values.Add(part.FormName(), string(data))
 		}
 	}
-	var b shape.NewUpload
+	var body shape.NewUpload
 	tree, err := schema.FromValues(values)
 	if err == nil {
-		err = schema.Decode(tree, &b, schema.Mode{Lenient: true, Form: true})
+		err = schema.Decode(tree, &body, schema.Mode{Lenient: true, Form: true})
 	}
 	if err != nil {
 		return api.DecodeError(err, "body")
@@ -308,7 +308,7 @@ func (a *API) postMultipartUpload(c *call) error {
 	if !hasFile {
 		return api.Invalid("videofile", "is required")
 	}
-	video, err := c.newUpload(&b)
+	video, err := c.newUpload(&body)
 	if err != nil {
 		return err
 	}
@@ -320,7 +320,7 @@ func (a *API) postMultipartUpload(c *call) error {
 
 // completeWithThumbnail is like completeUpload, with a thumbnail. It stores the image first, so
 // that no video is created if the image is invalid. An upload's ID is the UUID of its video.
-func (c *call) completeWithThumbnail(id string, n *catalog.NewUpload, image []byte) error {
+func (c *call) completeWithThumbnail(id string, details *catalog.NewUpload, image []byte) error {
 	release, err := c.api.server.Images.Acquire(c.Context(), c.User.ID)
 	if err != nil {
 		return err
@@ -330,8 +330,8 @@ func (c *call) completeWithThumbnail(id string, n *catalog.NewUpload, image []by
 	if err != nil {
 		return err
 	}
-	n.Poster = &version
-	v, err := c.api.Uploads.Complete(c.Context(), c.User.ID, id, n)
+	details.Poster = &version
+	v, err := c.api.Uploads.Complete(c.Context(), c.User.ID, id, details)
 	if err != nil {
 		return errors.Join(uploadError(err), c.api.Storage.RemovePosters(id))
 	}

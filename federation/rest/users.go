@@ -56,25 +56,25 @@ func (c *call) userOf(u *catalog.User) shape.User {
 
 // fullUser converts a user, with channels, special playlists and storage usage.
 func (c *call) fullUser(u *catalog.User) (shape.User, error) {
-	s := c.userOf(u)
+	reply := c.userOf(u)
 	channels, err := c.channelsOf(u)
 	if err != nil {
-		return s, err
+		return reply, err
 	}
 	for i := range channels {
-		s.VideoChannels = append(s.VideoChannels, c.channelOf(&channels[i]))
+		reply.VideoChannels = append(reply.VideoChannels, c.channelOf(&channels[i]))
 	}
 	watchLater := true
 	special, _, err := c.api.Playlists.List(c.Context(), playlists.Filter{Account: u.Account.ID, Hidden: true, Later: &watchLater, Count: 1})
 	if err != nil {
-		return s, err
+		return reply, err
 	}
 	for _, p := range special {
-		s.SpecialPlaylists = append(s.SpecialPlaylists, shape.SpecialPlaylist{ID: p.ID, Name: p.Name, Type: 2})
+		reply.SpecialPlaylists = append(reply.SpecialPlaylists, shape.SpecialPlaylist{ID: p.ID, Name: p.Name, Type: 2})
 	}
 	total, today, err := c.api.catalog.UsedBytes(c.Context(), u.ID)
-	s.VideoQuotaUsed, s.VideoQuotaUsedDaily = &total, &today
-	return s, err
+	reply.VideoQuotaUsed, reply.VideoQuotaUsedDaily = &total, &today
+	return reply, err
 }
 
 func (a *API) getUser(c *call, _ *None, _ *None) (shape.User, error) {
@@ -90,22 +90,22 @@ func (a *API) postUser(c *call, _ *None, b *shape.NewUser) (reply shape.CreatedU
 	if err != nil {
 		return reply, err
 	}
-	n := catalog.NewUser{
+	details := catalog.NewUser{
 		Name: b.Username, Email: b.Email, Role: role, MustChange: true,
 		Quota: valueOr(b.VideoQuota, settings.Users.Quota), DailyQuota: valueOr(b.VideoQuotaDaily, settings.Users.DailyQuota),
 	}
 	// Set the channel's handle only if it differs from the default, because older nodes cannot
 	// apply a command with a custom handle.
 	if name := valueOr(b.ChannelName, ""); name != b.Username+"_channel" {
-		n.Channel = name
+		details.Channel = name
 	}
-	if n.PasswordHash, err = a.auth.Hash(c.Context(), b.Password); err != nil {
+	if details.PasswordHash, err = a.auth.Hash(c.Context(), b.Password); err != nil {
 		return reply, err
 	}
-	u, err := a.catalog.CreateUser(c.Context(), n)
+	u, err := a.catalog.CreateUser(c.Context(), details)
 	if errors.Is(err, state.ErrNotYet) {
-		n.Channel = "" // until all nodes are upgraded, the channel gets the default handle
-		u, err = a.catalog.CreateUser(c.Context(), n)
+		details.Channel = "" // until all nodes are upgraded, the channel gets the default handle
+		u, err = a.catalog.CreateUser(c.Context(), details)
 	}
 	c.Audit("account "+u.Name, "")
 	reply.User.ID, reply.User.Account.ID = u.ID, u.Account.ID

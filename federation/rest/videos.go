@@ -104,27 +104,27 @@ func (a *API) putVideo(c *call, _ *None, b *shape.VideoChange) (None, error) {
 }
 
 // videoChange converts a request's metadata, except for passwords and images.
-func videoChange(t *shape.VideoText) catalog.VideoChange {
-	ch := catalog.VideoChange{
-		Description: t.Description.Pointer(), Support: t.Support.Pointer(), Category: t.Category.Pointer(), Licence: t.Licence.Pointer(),
-		Language: t.Language.Pointer(), Tags: t.Tags.Pointer(), NSFW: t.NSFW, Download: t.DownloadEnabled, Original: t.OriginallyAt.Pointer(),
+func videoChange(metadata *shape.VideoText) catalog.VideoChange {
+	change := catalog.VideoChange{
+		Description: metadata.Description.Pointer(), Support: metadata.Support.Pointer(), Category: metadata.Category.Pointer(), Licence: metadata.Licence.Pointer(),
+		Language: metadata.Language.Pointer(), Tags: metadata.Tags.Pointer(), NSFW: metadata.NSFW, Download: metadata.DownloadEnabled, Original: metadata.OriginallyAt.Pointer(),
 	}
-	ch.Privacy = optionalEnum[catalog.Privacy](t.Privacy)
-	if policy := commentPolicyOf(t); policy != 0 {
-		ch.Comments = &policy
+	change.Privacy = optionalEnum[catalog.Privacy](metadata.Privacy)
+	if policy := commentPolicyOf(metadata); policy != 0 {
+		change.Comments = &policy
 	}
-	return ch
+	return change
 }
 
 // commentPolicyOf returns the comment policy from PeerTube's current or legacy field, or 0 if
 // neither is set.
-func commentPolicyOf(t *shape.VideoText) int {
+func commentPolicyOf(metadata *shape.VideoText) int {
 	switch {
-	case t.CommentsPolicy != nil:
-		return int(*t.CommentsPolicy)
-	case t.CommentsEnabled == nil:
+	case metadata.CommentsPolicy != nil:
+		return int(*metadata.CommentsPolicy)
+	case metadata.CommentsEnabled == nil:
 		return 0
-	case *t.CommentsEnabled:
+	case *metadata.CommentsEnabled:
 		return commentsOn
 	}
 	return commentsOff
@@ -162,11 +162,11 @@ func (c *call) channelForID(id int64) (catalog.Channel, error) {
 // hashPasswords hashes the given passwords if a video is or becomes password protected. The last
 // two arguments are the video's privacy before and after the request. The result is nil if the
 // passwords do not change. A video that becomes protected needs at least one password.
-func (c *call) hashPasswords(given *[]string, previous, next catalog.Privacy) ([]string, error) {
+func (c *call) hashPasswords(passwords *[]string, previous, next catalog.Privacy) ([]string, error) {
 	if next != catalog.Protected {
 		return nil, nil
 	}
-	if given == nil || len(*given) == 0 {
+	if passwords == nil || len(*passwords) == 0 {
 		if previous != catalog.Protected {
 			return nil, api.Invalid("videoPasswords", "is required for a password-protected video (privacy 5)")
 		}
@@ -177,7 +177,7 @@ func (c *call) hashPasswords(given *[]string, previous, next catalog.Privacy) ([
 		return nil, err
 	}
 	defer release()
-	return c.api.auth.HashAll(c.Context(), *given)
+	return c.api.auth.HashAll(c.Context(), *passwords)
 }
 
 // deleteTimeout is the timeout of a deletion, including ending the broadcast.
@@ -233,19 +233,19 @@ func (c *call) tokenReply() (shape.Token, error) {
 // postView records a player's heartbeat (an audience.Sign), from which views and current viewers
 // are counted.
 func (a *API) postView(c *call, _ *None, b *shape.View) (None, error) {
-	s := audience.Sign{
+	heartbeat := audience.Sign{
 		Video: c.Video.UUID, Duration: c.Video.Duration, From: a.audience.Address(api.RemoteAddr(c.Request)),
 		Position: time.Duration(b.CurrentTime * float64(time.Second)),
 	}
 	if b.Transport != nil {
-		s.Transport = audience.ParseTransport(*b.Transport)
+		heartbeat.Transport = audience.ParseTransport(*b.Transport)
 	}
-	s.Counted, s.Session = valueOr(b.Counted, false), valueOr(b.SessionID, "")
+	heartbeat.Counted, heartbeat.Session = valueOr(b.Counted, false), valueOr(b.SessionID, "")
 	switch {
 	case c.Video.Remote == nil:
-		a.audience.Watch(s, c.Now)
+		a.audience.Watch(heartbeat, c.Now)
 	case a.Views != nil:
-		a.Views.Watch(s) // a remote video's origin instance counts the view
+		a.Views.Watch(heartbeat) // a remote video's origin instance counts the view
 	}
 	return None{}, nil
 }

@@ -26,7 +26,7 @@ func (s *Store) Disk() Disk {
 	}
 	s.diskCheckedAt = now
 	d := Disk{Reserve: s.cfg.Reserve}
-	if d.Free, d.Total, d.Err = s.statfs(s.recordings); d.Err == nil {
+	if d.Free, d.Total, d.Err = s.statfs(s.recordingsDir); d.Err == nil {
 		d.Reserve = max(d.Reserve, int64(float64(d.Total)*s.cfg.ReservePercent/100))
 		d.Low = d.Free < d.Reserve
 	}

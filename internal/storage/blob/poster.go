@@ -36,7 +36,7 @@ const (
 // ErrPoster means that the arguments of PutPoster are invalid.
 var ErrPoster = errors.New("invalid thumbnail: expected a JPEG of at most 4 MiB, in thumbnail or preview size, with a version of at least 1")
 
-func (p PosterSize) valid() bool { return p == Thumbnail || p == Preview }
+func (s PosterSize) valid() bool { return s == Thumbnail || s == Preview }
 
 func posterName(version int64, size PosterSize) string {
 	return strconv.FormatInt(version, 10) + "-" + string(size) + posterExt
@@ -67,7 +67,7 @@ func (s *Store) PutPoster(video string, version int64, size PosterSize, jpeg []b
 	}
 	s.posterMu.Lock()
 	defer s.posterMu.Unlock()
-	dir := filepath.Join(s.posters, video)
+	dir := filepath.Join(s.postersDir, video)
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return fmt.Errorf("create thumbnail directory: %w", err)
 	}
@@ -90,10 +90,10 @@ func dropPosters(dir string) error {
 		}
 	}
 	slices.Sort(versions)
-	old := versions[:max(0, len(versions)-keptPosters)]
+	outdated := versions[:max(0, len(versions)-keptPosters)]
 	var errs []error
 	for _, f := range files {
-		if v, _, ok := parsePoster(f.Name()); ok && slices.Contains(old, v) {
+		if v, _, ok := parsePoster(f.Name()); ok && slices.Contains(outdated, v) {
 			errs = append(errs, os.Remove(filepath.Join(dir, f.Name())))
 		}
 	}
@@ -109,7 +109,7 @@ func (s *Store) Poster(video string, version int64, size PosterSize) (string, er
 	if version < 1 || !size.valid() {
 		return "", ErrNotFound
 	}
-	path := filepath.Join(s.posters, video, posterName(version, size))
+	path := filepath.Join(s.postersDir, video, posterName(version, size))
 	info, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && !info.Mode().IsRegular() {
 		return "", fmt.Errorf("thumbnail of %s: %w", video, ErrNotFound)
@@ -127,7 +127,7 @@ func (s *Store) RemovePosters(video string) error {
 	}
 	s.posterMu.Lock()
 	defer s.posterMu.Unlock()
-	if err := os.RemoveAll(filepath.Join(s.posters, video)); err != nil {
+	if err := os.RemoveAll(filepath.Join(s.postersDir, video)); err != nil {
 		return fmt.Errorf("delete thumbnails: %w", err)
 	}
 	return nil

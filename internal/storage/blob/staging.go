@@ -19,17 +19,17 @@ func (s *Store) Create(session string, write func(dir string) error) error {
 	if err != nil {
 		return err
 	}
-	temporary := filepath.Join(s.recordings, trashPrefix+session)
-	if err = os.Mkdir(temporary, 0o750); err == nil {
-		err = write(temporary)
+	tempDir := filepath.Join(s.recordingsDir, trashPrefix+session)
+	if err = os.Mkdir(tempDir, 0o750); err == nil {
+		err = write(tempDir)
 	}
 	if err == nil {
-		err = os.Rename(temporary, dir)
+		err = os.Rename(tempDir, dir)
 	}
 	if err != nil {
-		return errors.Join(err, os.RemoveAll(temporary))
+		return errors.Join(err, os.RemoveAll(tempDir))
 	}
-	return errors.Join(atomicfile.Sync(s.recordings), s.MarkFinished(session))
+	return errors.Join(atomicfile.Sync(s.recordingsDir), s.MarkFinished(session))
 }
 
 // StagingDir returns the path of a recording's staging directory, which may not exist yet. Missing
@@ -39,7 +39,7 @@ func (s *Store) StagingDir(session string) (string, error) {
 	if err := checkUUID(session); err != nil {
 		return "", err
 	}
-	return filepath.Join(s.recordings, stagingPrefix+session), nil
+	return filepath.Join(s.recordingsDir, stagingPrefix+session), nil
 }
 
 // RemoveStaging removes a recording's staging directory, if there is one.
@@ -76,10 +76,10 @@ func (s *Store) InProgress() ([]string, error) {
 }
 
 // VideosWithPosters lists the videos that have local thumbnails.
-func (s *Store) VideosWithPosters() ([]string, error) { return listIDs(s.posters, "") }
+func (s *Store) VideosWithPosters() ([]string, error) { return listIDs(s.postersDir, "") }
 
 // listIDs lists the UUIDs that follow prefix in the names of the recordings' directories.
-func (s *Store) listIDs(prefix string) ([]string, error) { return listIDs(s.recordings, prefix) }
+func (s *Store) listIDs(prefix string) ([]string, error) { return listIDs(s.recordingsDir, prefix) }
 
 // listIDs lists the UUIDs of the subdirectories of dir whose name is prefix followed by a UUID.
 func listIDs(dir, prefix string) ([]string, error) {

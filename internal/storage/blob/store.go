@@ -47,7 +47,7 @@ const (
 
 // Store holds a node's recordings and thumbnails. It is safe for concurrent use.
 type Store struct {
-	recordings, posters string // directories
+	recordingsDir, postersDir string // directories
 	cfg                 Config
 	log                 *slog.Logger
 	now                 func() time.Time
@@ -67,14 +67,14 @@ type Store struct {
 
 // Open opens the store in a data directory. It creates the subdirectories, completes deletions that
 // a crash interrupted, and measures the recordings.
-func Open(data string, cfg Config, log *slog.Logger, reg prometheus.Registerer) (*Store, error) {
-	open, _ := simplelru.NewLRU[string, *recording.Recording](maxCachedRecordings, nil) // fails only if the size is not positive
+func Open(dataDir string, cfg Config, log *slog.Logger, reg prometheus.Registerer) (*Store, error) {
+	cache, _ := simplelru.NewLRU[string, *recording.Recording](maxCachedRecordings, nil) // fails only if the size is not positive
 	s := &Store{
-		recordings: filepath.Join(data, "recordings"), posters: filepath.Join(data, "posters"),
+		recordingsDir: filepath.Join(dataDir, "recordings"), postersDir: filepath.Join(dataDir, "posters"),
 		cfg: cfg, log: log, now: time.Now, statfs: statfs,
-		sizes: map[string]int64{}, growing: map[string]bool{}, openCache: open,
+		sizes: map[string]int64{}, growing: map[string]bool{}, openCache: cache,
 	}
-	for _, dir := range [...]string{s.recordings, s.posters} {
+	for _, dir := range [...]string{s.recordingsDir, s.postersDir} {
 		if err := os.MkdirAll(dir, 0o750); err != nil {
 			return nil, fmt.Errorf("create media directory: %w", err)
 		}
@@ -90,12 +90,12 @@ func Open(data string, cfg Config, log *slog.Logger, reg prometheus.Registerer) 
 
 // measure empties the trash and records the size of each recording.
 func (s *Store) measure() error {
-	files, err := os.ReadDir(s.recordings)
+	files, err := os.ReadDir(s.recordingsDir)
 	if err != nil {
 		return fmt.Errorf("calculate size of recordings: %w", err)
 	}
 	for _, f := range files {
-		path := filepath.Join(s.recordings, f.Name())
+		path := filepath.Join(s.recordingsDir, f.Name())
 		if strings.HasPrefix(f.Name(), trashPrefix) {
 			if err := os.RemoveAll(path); err != nil {
 				s.log.Warn("failed to remove deleted recording from disk", "error", err)
@@ -137,7 +137,7 @@ func (s *Store) Recording(session string) (string, error) {
 	if err := checkUUID(session); err != nil {
 		return "", err
 	}
-	return filepath.Join(s.recordings, session), nil
+	return filepath.Join(s.recordingsDir, session), nil
 }
 
 // Begin returns the directory of a recording that is about to be written, and marks the recording
@@ -207,7 +207,7 @@ func (s *Store) Remove(session string) error {
 	}
 	s.mu.Lock()
 	s.trashSeq++
-	trashPath := filepath.Join(s.recordings, trashPrefix+session+"-"+strconv.Itoa(s.trashSeq))
+	trashPath := filepath.Join(s.recordingsDir, trashPrefix+session+"-"+strconv.Itoa(s.trashSeq))
 	err = os.Rename(dir, trashPath)
 	if err == nil || errors.Is(err, fs.ErrNotExist) {
 		delete(s.sizes, session)
@@ -221,7 +221,7 @@ func (s *Store) Remove(session string) error {
 	} else if errors.Is(err, fs.ErrNotExist) {
 		err = nil
 	}
-	if err = errors.Join(err, os.RemoveAll(filepath.Join(s.recordings, stagingPrefix+session))); err != nil {
+	if err = errors.Join(err, os.RemoveAll(filepath.Join(s.recordingsDir, stagingPrefix+session))); err != nil {
 		return fmt.Errorf("delete recording: %w", err)
 	}
 	return nil
@@ -257,7 +257,7 @@ func (s *Store) measureGrowing() {
 	}
 	s.growthMeasuredAt = now
 	for session := range s.growing {
-		if n, err := recording.Size(filepath.Join(s.recordings, session)); err == nil {
+		if n, err := recording.Size(filepath.Join(s.recordingsDir, session)); err == nil {
 			s.sizes[session] = n
 		}
 	}
@@ -274,7 +274,7 @@ type Orphan struct {
 // recordings are left for an administrator to review, because a catalog restored from a backup may
 // lack recordings that are still wanted.
 func (s *Store) Orphans(isKnown func(session string) bool) ([]Orphan, error) {
-	files, err := os.ReadDir(s.recordings)
+	files, err := os.ReadDir(s.recordingsDir)
 	if err != nil {
 		return nil, fmt.Errorf("list recordings: %w", err)
 	}
@@ -285,9 +285,9 @@ func (s *Store) Orphans(isKnown func(session string) bool) ([]Orphan, error) {
 			continue
 		}
 		s.mu.Lock()
-		growing, size := s.growing[session], s.sizes[session]
+		isGrowing, size := s.growing[session], s.sizes[session]
 		s.mu.Unlock()
-		if growing {
+		if isGrowing {
 			continue
 		}
 		o := Orphan{Session: session, Bytes: size}

@@ -88,9 +88,9 @@ type Gallery struct {
 }
 
 // New returns a Gallery.
-func New(c Catalog, s Store, streams Streams, clips Clips, box *sandbox.Sandbox, log *slog.Logger) *Gallery {
+func New(c Catalog, s Store, streams Streams, clips Clips, ffmpegSandbox *sandbox.Sandbox, log *slog.Logger) *Gallery {
 	return &Gallery{
-		catalog: c, store: s, streams: streams, clips: clips, sandbox: box, log: log,
+		catalog: c, store: s, streams: streams, clips: clips, sandbox: ffmpegSandbox, log: log,
 		queue: make(chan string, queueSize), cardCache: map[string]poster.Set{},
 		accent: func() (color.RGBA, bool) { return color.RGBA{}, false },
 	}
@@ -165,12 +165,12 @@ func (g *Gallery) generate(ctx context.Context, uuid string) error {
 		}
 		return nil
 	}
-	var c Clip
+	var clip Clip
 	if v.IsLive {
-		c, err = g.awaitFirstSegment(ctx, v.LiveID(), v.State == catalog.Published)
+		clip, err = g.awaitFirstSegment(ctx, v.LiveID(), v.State == catalog.Published)
 	} else {
 		for _, r := range v.Recordings {
-			if c.Init, c.Segment, err = g.clips.Clip(ctx, r.Session); err != nil || c.Segment != nil {
+			if clip.Init, clip.Segment, err = g.clips.Clip(ctx, r.Session); err != nil || clip.Segment != nil {
 				break
 			}
 		}
@@ -178,25 +178,25 @@ func (g *Gallery) generate(ctx context.Context, uuid string) error {
 	if err != nil {
 		return err
 	}
-	if c.Segment == nil {
+	if clip.Segment == nil {
 		return nil // audio only
 	}
-	set, err := poster.FromSegment(ctx, g.sandbox, c.Init, c.Segment)
+	images, err := poster.FromSegment(ctx, g.sandbox, clip.Init, clip.Segment)
 	if err != nil {
 		return err
 	}
-	access, duration := v.Access, v.Duration
+	accessVersion, duration := v.Access, v.Duration
 	// A user may have uploaded a thumbnail meanwhile.
 	if v, err = g.catalog.Video(ctx, uuid); err != nil || v.Poster != 0 {
 		return err
 	}
-	if v.IsLive && v.Access != access {
+	if v.IsLive && v.Access != accessVersion {
 		return errNotPublic // the frame may have been broadcast under a different privacy setting
 	}
 	if duration > 0 && v.Duration != duration {
 		return g.generate(ctx, uuid) // the frame may have been trimmed away
 	}
-	return g.assign(ctx, uuid, set)
+	return g.assign(ctx, uuid, images)
 }
 
 // SetDefault makes an image the thumbnail of a video, unless the video already has one.
@@ -227,7 +227,7 @@ func (g *Gallery) assign(ctx context.Context, uuid string, set poster.Set) error
 // awaitFirstSegment waits for a stream's first complete segment that starts with a keyframe. It
 // returns an empty Clip if the stream has no video or has ended. If the catalog lists the stream as
 // live, an ended stream in memory is from an earlier broadcast, so the wait continues.
-func (g *Gallery) awaitFirstSegment(ctx context.Context, id media.LiveID, running bool) (Clip, error) {
+func (g *Gallery) awaitFirstSegment(ctx context.Context, id media.LiveID, isListedLive bool) (Clip, error) {
 	cutoff, err := g.catalog.Cutoff(ctx, string(id))
 	if err != nil {
 		return Clip{}, err
@@ -240,14 +240,14 @@ func (g *Gallery) awaitFirstSegment(ctx context.Context, id media.LiveID, runnin
 	defer poll.Stop()
 	for {
 		if s, ok := g.streams.Stream(id); ok {
-			w := s.Window(media.Main)
-			if w != nil {
-				w = w.From(firstAllowed)
+			window := s.Window(media.Main)
+			if window != nil {
+				window = window.From(firstAllowed)
 			}
-			switch c, done := clipOf(w); {
-			case done && cutoff.Allows(w.Last().Init.Epoch, w.Ended):
+			switch c, done := clipOf(window); {
+			case done && cutoff.Allows(window.Last().Init.Epoch, window.Ended):
 				return c, nil
-			case s.Info().Ended && !running:
+			case s.Info().Ended && !isListedLive:
 				return Clip{}, nil
 			}
 		}
@@ -276,8 +276,8 @@ func clipOf(w *live.Window) (c Clip, done bool) {
 		}
 		segment := make([]byte, 0, s.Size)
 		for _, p := range s.Parts {
-			for _, k := range p.Chunks {
-				segment = append(segment, k.Data...)
+			for _, chunk := range p.Chunks {
+				segment = append(segment, chunk.Data...)
 			}
 		}
 		return Clip{s.Init.Data[media.Main], segment}, true
@@ -360,11 +360,11 @@ func (g *Gallery) titleCard(name, channel string) (poster.Set, error) {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	for other := range g.cardCache {
+	for cachedKey := range g.cardCache {
 		if len(g.cardCache) < cardCacheSize {
 			break
 		}
-		delete(g.cardCache, other) // evict an arbitrary card
+		delete(g.cardCache, cachedKey) // evict an arbitrary card
 	}
 	g.cardCache[key] = set
 	return set, nil

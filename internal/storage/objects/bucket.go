@@ -43,11 +43,11 @@ func Open(cfg Config, reg prometheus.Registerer) (*Bucket, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("open S3 bucket: s3.%w", err)
 	}
-	u, err := url.Parse(cfg.Endpoint)
+	endpoint, err := url.Parse(cfg.Endpoint)
 	if err != nil {
 		return nil, errors.New("open S3 bucket: s3.endpoint is not a valid URL")
 	}
-	b := &Bucket{bucket: cfg.Bucket, prefix: cfg.Prefix, secure: u.Scheme == "https", partSize: partSize}
+	b := &Bucket{bucket: cfg.Bucket, prefix: cfg.Prefix, secure: endpoint.Scheme == "https", partSize: partSize}
 	b.redactor = strings.NewReplacer(cfg.SecretKey, "[secret key]", cfg.AccessKey, "[access key]")
 	b.transport = &http.Transport{
 		Proxy:               http.ProxyFromEnvironment,
@@ -60,17 +60,17 @@ func Open(cfg Config, reg prometheus.Registerer) (*Bucket, error) {
 	if cfg.PathStyle {
 		lookup = minio.BucketLookupPath
 	}
-	b.core, err = minio.NewCore(u.Host, &minio.Options{
+	b.core, err = minio.NewCore(endpoint.Host, &minio.Options{
 		Creds: credentials.NewStaticV4(cfg.AccessKey, cfg.SecretKey, ""), Secure: b.secure, Region: cfg.Region, BucketLookup: lookup,
-		Transport: hostGuard{b.transport, u.Hostname()}, MaxRetries: 1,
+		Transport: hostGuard{b.transport, endpoint.Hostname()}, MaxRetries: 1,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("open S3 bucket: %w", err)
 	}
-	f := obs.Try(reg)
-	b.sent = f.Counter("shoal_objects_sent_bytes_total", "Bytes uploaded to the S3 bucket.")
-	b.received = f.Counter("shoal_objects_received_bytes_total", "Bytes downloaded from the S3 bucket.")
-	return b, f.Err()
+	factory := obs.Try(reg)
+	b.sent = factory.Counter("shoal_objects_sent_bytes_total", "Bytes uploaded to the S3 bucket.")
+	b.received = factory.Counter("shoal_objects_received_bytes_total", "Bytes downloaded from the S3 bucket.")
+	return b, factory.Err()
 }
 
 // Close closes idle connections.
@@ -102,36 +102,36 @@ func (h hostGuard) RoundTrip(r *http.Request) (*http.Response, error) {
 type stallContext struct {
 	context.Context
 	cancel context.CancelCauseFunc
-	stall  *time.Timer
+	stallTimer  *time.Timer
 }
 
 func newStallContext(ctx context.Context) *stallContext {
-	r := &stallContext{}
-	r.Context, r.cancel = context.WithCancelCause(ctx)
+	c := &stallContext{}
+	c.Context, c.cancel = context.WithCancelCause(ctx)
 	// The first timeout is longer than stallTimeout, because it includes connecting and waiting for
 	// the response header. The transport limits both of those steps.
-	r.stall = time.AfterFunc(dialTimeout+headerTimeout, func() { r.cancel(ErrStalled) })
-	return r
+	c.stallTimer = time.AfterFunc(dialTimeout+headerTimeout, func() { c.cancel(ErrStalled) })
+	return c
 }
 
 // recordProgress records progress and restarts the stall timer.
-func (r *stallContext) recordProgress() { r.stall.Reset(stallTimeout) }
+func (c *stallContext) recordProgress() { c.stallTimer.Reset(stallTimeout) }
 
 // end releases the request's timer and context.
-func (r *stallContext) end() {
-	r.stall.Stop()
-	r.cancel(nil)
+func (c *stallContext) end() {
+	c.stallTimer.Stop()
+	c.cancel(nil)
 }
 
 // Check verifies that the bucket is reachable with the configured keys.
 func (b *Bucket) Check(ctx context.Context) error {
-	r := newStallContext(ctx)
-	defer r.end()
+	reqCtx := newStallContext(ctx)
+	defer reqCtx.end()
 	// List objects instead of sending HEAD, because a HEAD response has no body to explain an
 	// error.
-	for o := range b.core.ListObjectsIter(r, b.bucket, minio.ListObjectsOptions{Prefix: b.prefix, MaxKeys: 1}) {
+	for o := range b.core.ListObjectsIter(reqCtx, b.bucket, minio.ListObjectsOptions{Prefix: b.prefix, MaxKeys: 1}) {
 		if o.Err != nil {
-			return fmt.Errorf("check S3 bucket: %w", b.translateError(r, o.Err))
+			return fmt.Errorf("check S3 bucket: %w", b.translateError(reqCtx, o.Err))
 		}
 		break
 	}
@@ -141,21 +141,21 @@ func (b *Bucket) Check(ctx context.Context) error {
 // Get reads size bytes of an object, starting at offset. It returns ErrNotFound if the object does
 // not exist, and an error wrapping io.ErrUnexpectedEOF if it is too short.
 func (b *Bucket) Get(ctx context.Context, name string, offset, size int64) ([]byte, error) {
-	r := newStallContext(ctx)
-	defer r.end()
-	data, err := b.get(r, name, offset, size)
+	reqCtx := newStallContext(ctx)
+	defer reqCtx.end()
+	data, err := b.get(reqCtx, name, offset, size)
 	if err != nil {
-		return nil, fmt.Errorf("read S3 object: %w", b.translateError(r, err))
+		return nil, fmt.Errorf("read S3 object: %w", b.translateError(reqCtx, err))
 	}
 	return data, nil
 }
 
-func (b *Bucket) get(r *stallContext, name string, offset, size int64) ([]byte, error) {
-	var o minio.GetObjectOptions
-	if err := o.SetRange(offset, offset+size-1); err != nil {
+func (b *Bucket) get(reqCtx *stallContext, name string, offset, size int64) ([]byte, error) {
+	var options minio.GetObjectOptions
+	if err := options.SetRange(offset, offset+size-1); err != nil {
 		return nil, err
 	}
-	body, info, _, err := b.core.GetObject(r, b.bucket, b.prefix+name, o)
+	body, info, _, err := b.core.GetObject(reqCtx, b.bucket, b.prefix+name, options)
 	if err != nil {
 		return nil, err
 	}
@@ -164,31 +164,31 @@ func (b *Bucket) get(r *stallContext, name string, offset, size int64) ([]byte, 
 		return nil, fmt.Errorf("received %d bytes, expected %d: %w", info.Size, size, io.ErrUnexpectedEOF)
 	}
 	data := make([]byte, size)
-	for at := 0; at < len(data); {
-		n, err := io.ReadAtLeast(body, data[at:], min(len(data)-at, 64<<10))
-		at += n
+	for filled := 0; filled < len(data); {
+		n, err := io.ReadAtLeast(body, data[filled:], min(len(data)-filled, 64<<10))
+		filled += n
 		b.received.Add(float64(n))
 		if err != nil {
 			return nil, err
 		}
-		r.recordProgress()
+		reqCtx.recordProgress()
 	}
 	return data, nil
 }
 
 // Read reads a whole object of at most limit bytes.
 func (b *Bucket) Read(ctx context.Context, name string, limit int64) ([]byte, error) {
-	r := newStallContext(ctx)
-	defer r.end()
-	data, err := b.read(r, name, limit)
+	reqCtx := newStallContext(ctx)
+	defer reqCtx.end()
+	data, err := b.read(reqCtx, name, limit)
 	if err != nil {
-		return nil, fmt.Errorf("read S3 object: %w", b.translateError(r, err))
+		return nil, fmt.Errorf("read S3 object: %w", b.translateError(reqCtx, err))
 	}
 	return data, nil
 }
 
-func (b *Bucket) read(r *stallContext, name string, limit int64) ([]byte, error) {
-	body, info, _, err := b.core.GetObject(r, b.bucket, b.prefix+name, minio.GetObjectOptions{})
+func (b *Bucket) read(reqCtx *stallContext, name string, limit int64) ([]byte, error) {
+	body, info, _, err := b.core.GetObject(reqCtx, b.bucket, b.prefix+name, minio.GetObjectOptions{})
 	if err != nil {
 		return nil, err
 	}
@@ -196,7 +196,7 @@ func (b *Bucket) read(r *stallContext, name string, limit int64) ([]byte, error)
 	if info.Size > limit {
 		return nil, fmt.Errorf("object size %d exceeds the limit of %d bytes: %w", info.Size, limit, ErrDamaged)
 	}
-	data, err := io.ReadAll(&progressReader{Reader: io.LimitReader(body, limit), request: r})
+	data, err := io.ReadAll(&progressReader{Reader: io.LimitReader(body, limit), request: reqCtx})
 	b.received.Add(float64(len(data)))
 	if err == nil && int64(len(data)) != info.Size {
 		err = io.ErrUnexpectedEOF
@@ -219,13 +219,13 @@ func (pr *progressReader) Read(p []byte) (int, error) {
 // List calls the given function with the name and size in bytes of every object whose name starts
 // with prefix, in order of name. It stops if the function returns an error.
 func (b *Bucket) List(ctx context.Context, prefix string, visit func(name string, size int64) error) error {
-	r := newStallContext(ctx)
-	defer r.end()
-	for o := range b.core.ListObjectsIter(r, b.bucket, minio.ListObjectsOptions{Prefix: b.prefix + prefix, Recursive: true}) {
+	reqCtx := newStallContext(ctx)
+	defer reqCtx.end()
+	for o := range b.core.ListObjectsIter(reqCtx, b.bucket, minio.ListObjectsOptions{Prefix: b.prefix + prefix, Recursive: true}) {
 		if o.Err != nil {
-			return fmt.Errorf("list S3 objects: %w", b.translateError(r, o.Err))
+			return fmt.Errorf("list S3 objects: %w", b.translateError(reqCtx, o.Err))
 		}
-		r.recordProgress()
+		reqCtx.recordProgress()
 		if strings.HasSuffix(o.Key, "/") {
 			continue // some servers list directories
 		}
@@ -233,8 +233,8 @@ func (b *Bucket) List(ctx context.Context, prefix string, visit func(name string
 			return err
 		}
 	}
-	if err := r.Err(); err != nil {
-		return fmt.Errorf("list S3 objects: %w", b.translateError(r, err))
+	if err := reqCtx.Err(); err != nil {
+		return fmt.Errorf("list S3 objects: %w", b.translateError(reqCtx, err))
 	}
 	return nil
 }
@@ -255,21 +255,21 @@ func (b *Bucket) Remove(ctx context.Context, prefix string) error {
 	if err != nil {
 		return err
 	}
-	r := newStallContext(ctx)
-	defer r.end()
+	reqCtx := newStallContext(ctx)
+	defer reqCtx.end()
 	for _, name := range names {
-		if err := b.core.RemoveObject(r, b.bucket, b.prefix+name, minio.RemoveObjectOptions{}); err != nil {
-			return fmt.Errorf("delete S3 object: %w", b.translateError(r, err))
+		if err := b.core.RemoveObject(reqCtx, b.bucket, b.prefix+name, minio.RemoveObjectOptions{}); err != nil {
+			return fmt.Errorf("delete S3 object: %w", b.translateError(reqCtx, err))
 		}
-		r.recordProgress()
+		reqCtx.recordProgress()
 	}
-	uploads, err := b.listMultipartUploads(r, b.prefix+prefix)
+	uploads, err := b.listMultipartUploads(reqCtx, b.prefix+prefix)
 	if err != nil {
-		return fmt.Errorf("list incomplete multipart uploads: %w", b.translateError(r, err))
+		return fmt.Errorf("list incomplete multipart uploads: %w", b.translateError(reqCtx, err))
 	}
 	for _, u := range uploads {
-		if err := b.core.AbortMultipartUpload(r, b.bucket, u.Key, u.UploadID); err != nil && !errors.Is(b.translateError(r, err), ErrNotFound) {
-			return fmt.Errorf("abort multipart upload: %w", b.translateError(r, err))
+		if err := b.core.AbortMultipartUpload(reqCtx, b.bucket, u.Key, u.UploadID); err != nil && !errors.Is(b.translateError(reqCtx, err), ErrNotFound) {
+			return fmt.Errorf("abort multipart upload: %w", b.translateError(reqCtx, err))
 		}
 	}
 	return versionsErr

@@ -264,7 +264,7 @@ func TestStalled(t *testing.T) {
 	b := open(t, Config{Endpoint: server.URL, Bucket: "recordings", Region: "r", AccessKey: "a", SecretKey: "s", PathStyle: true})
 	r := newStallContext(t.Context())
 	defer r.end()
-	r.stall.Reset(20 * time.Millisecond)
+	r.stallTimer.Reset(20 * time.Millisecond)
 	_, err := b.get(r, "x", 0, 1)
 	if err := b.translateError(r, err); !errors.Is(err, ErrStalled) {
 		t.Errorf("%v", err)

@@ -42,13 +42,13 @@ func (b *Bucket) translateError(ctx context.Context, err error) error {
 	if cause := context.Cause(ctx); errors.Is(cause, ErrStalled) {
 		return cause
 	}
-	var r minio.ErrorResponse
-	if !errors.As(err, &r) {
+	var response minio.ErrorResponse
+	if !errors.As(err, &response) {
 		return err
 	}
 	// Some servers quote the access key in their message.
-	detail := fmt.Sprintf("%s (%s, status %d)", sanitizeMessage(b.redactor.Replace(r.Message)), sanitizeMessage(r.Code), r.StatusCode)
-	if kind := classify(r); kind != nil {
+	detail := fmt.Sprintf("%s (%s, status %d)", sanitizeMessage(b.redactor.Replace(response.Message)), sanitizeMessage(response.Code), response.StatusCode)
+	if kind := classify(response); kind != nil {
 		return fmt.Errorf("%w; server response: %s", kind, detail)
 	}
 	return fmt.Errorf("S3 error: %s", detail)
@@ -59,11 +59,11 @@ func (b *Bucket) translateError(ctx context.Context, err error) error {
 var quotaMessage = regexp.MustCompile(`(?i)quota is reached|storage cap exceeded`)
 
 // classify returns the error that matches a response, or nil.
-func classify(r minio.ErrorResponse) error {
-	if quotaMessage.MatchString(r.Message) {
+func classify(response minio.ErrorResponse) error {
+	if quotaMessage.MatchString(response.Message) {
 		return ErrFull
 	}
-	switch r.Code {
+	switch response.Code {
 	case minio.NoSuchKey, minio.NoSuchUpload, minio.NoSuchVersion:
 		return ErrNotFound
 	case minio.NoSuchBucket:
@@ -78,7 +78,7 @@ func classify(r minio.ErrorResponse) error {
 	case minio.BadDigest, "XAmzContentSHA256Mismatch", "XAmzContentChecksumMismatch":
 		return ErrDamaged
 	}
-	switch r.StatusCode {
+	switch response.StatusCode {
 	case http.StatusUnauthorized, http.StatusForbidden:
 		return ErrDenied
 	case http.StatusInsufficientStorage:
@@ -92,11 +92,11 @@ func classify(r minio.ErrorResponse) error {
 // sanitizeMessage truncates a server's message and replaces all but printable ASCII.
 func sanitizeMessage(s string) string {
 	b := make([]byte, 0, min(len(s), 300))
-	for _, r := range []byte(s[:min(len(s), 300)]) {
-		if r < ' ' || r > '~' {
-			r = '.'
+	for _, c := range []byte(s[:min(len(s), 300)]) {
+		if c < ' ' || c > '~' {
+			c = '.'
 		}
-		b = append(b, r)
+		b = append(b, c)
 	}
 	return string(b)
 }

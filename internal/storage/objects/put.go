@@ -31,18 +31,18 @@ const contentType = "application/octet-stream"
 // another process, Put skips the parts that the server already has. If throttle is not nil, Put
 // calls it after reading each block of at most 64 KiB. An error from throttle aborts the transfer.
 func (b *Bucket) Put(ctx context.Context, name string, source io.ReaderAt, size int64, throttle func(ctx context.Context, n int) error) error {
-	p := &upload{Bucket: b, key: b.prefix + name, source: source, size: size, throttle: throttle}
-	p.request = newStallContext(ctx)
-	defer p.request.end()
-	tag, err := p.send()
+	u := &upload{Bucket: b, key: b.prefix + name, source: source, size: size, throttle: throttle}
+	u.request = newStallContext(ctx)
+	defer u.request.end()
+	tag, err := u.send()
 	if err == nil {
-		err = p.verify(tag)
+		err = u.verify(tag)
 	}
-	if p.sourceErr != nil {
-		return fmt.Errorf("upload to S3: %w", p.sourceErr)
+	if u.sourceErr != nil {
+		return fmt.Errorf("upload to S3: %w", u.sourceErr)
 	}
 	if err != nil {
-		return fmt.Errorf("upload to S3: %w", p.translateError(p.request, err))
+		return fmt.Errorf("upload to S3: %w", u.translateError(u.request, err))
 	}
 	return nil
 }
@@ -66,37 +66,37 @@ type upload struct {
 // send uploads the data that the server lacks, and returns the object's expected entity tag. The
 // tag is empty for a multipart upload, because servers compute such tags in different ways. In that
 // case the server checks each part against its Content-MD5 header instead.
-func (p *upload) send() (tag string, err error) {
+func (u *upload) send() (tag string, err error) {
 	// For a very large object, use the smallest whole number of MiB that stays within maxParts.
-	part := max(p.partSize, (p.size/maxParts+1<<20)>>20<<20)
-	if p.size <= part {
-		sum, err := p.digest(0, p.size)
+	partBytes := max(u.partSize, (u.size/maxParts+1<<20)>>20<<20)
+	if u.size <= partBytes {
+		sum, err := u.digest(0, u.size)
 		if err != nil {
 			return "", err
 		}
-		_, err = p.core.PutObject(p.request, p.bucket, p.key, p.body(0, p.size), p.size, base64.StdEncoding.EncodeToString(sum), "",
-			minio.PutObjectOptions{ContentType: contentType, DisableContentSha256: p.secure})
+		_, err = u.core.PutObject(u.request, u.bucket, u.key, u.body(0, u.size), u.size, base64.StdEncoding.EncodeToString(sum), "",
+			minio.PutObjectOptions{ContentType: contentType, DisableContentSha256: u.secure})
 		return hex.EncodeToString(sum), err
 	}
-	id, uploaded, err := p.findInterrupted()
-	if err == nil && id == "" {
-		id, err = p.core.NewMultipartUpload(p.request, p.bucket, p.key, minio.PutObjectOptions{ContentType: contentType})
+	uploadID, uploaded, err := u.findInterrupted()
+	if err == nil && uploadID == "" {
+		uploadID, err = u.core.NewMultipartUpload(u.request, u.bucket, u.key, minio.PutObjectOptions{ContentType: contentType})
 	}
 	if err != nil {
 		return "", err
 	}
 	var parts []minio.CompletePart
-	for at := int64(0); at < p.size; at += part {
-		n := min(part, p.size-at)
-		sum, err := p.digest(at, n)
+	for offset := int64(0); offset < u.size; offset += partBytes {
+		length := min(partBytes, u.size-offset)
+		sum, err := u.digest(offset, length)
 		if err != nil {
 			return "", err
 		}
 		number := len(parts) + 1
 		existing, ok := uploaded[number]
-		if !ok || existing.Size != n || !strings.EqualFold(strings.Trim(existing.ETag, `"`), hex.EncodeToString(sum)) {
-			existing, err = p.core.PutObjectPart(p.request, p.bucket, p.key, id, number, p.body(at, n), n, minio.PutObjectPartOptions{
-				Md5Base64: base64.StdEncoding.EncodeToString(sum), DisableContentSha256: p.secure,
+		if !ok || existing.Size != length || !strings.EqualFold(strings.Trim(existing.ETag, `"`), hex.EncodeToString(sum)) {
+			existing, err = u.core.PutObjectPart(u.request, u.bucket, u.key, uploadID, number, u.body(offset, length), length, minio.PutObjectPartOptions{
+				Md5Base64: base64.StdEncoding.EncodeToString(sum), DisableContentSha256: u.secure,
 			})
 			if err != nil {
 				return "", err
@@ -104,16 +104,16 @@ func (p *upload) send() (tag string, err error) {
 		}
 		parts = append(parts, minio.CompletePart{PartNumber: number, ETag: existing.ETag})
 	}
-	p.request.stall.Reset(10 * headerTimeout) // assembling the parts can be slow
-	_, err = p.core.CompleteMultipartUpload(p.request, p.bucket, p.key, id, parts, minio.PutObjectOptions{})
+	u.request.stallTimer.Reset(10 * headerTimeout) // assembling the parts can be slow
+	_, err = u.core.CompleteMultipartUpload(u.request, u.bucket, u.key, uploadID, parts, minio.PutObjectOptions{})
 	return "", err
 }
 
 // digest returns the MD5 checksum of a range of the source. The server uses the checksum to verify
 // the upload.
-func (p *upload) digest(at, size int64) ([]byte, error) {
+func (u *upload) digest(offset, size int64) ([]byte, error) {
 	h := md5.New()
-	n, err := io.Copy(h, &progressReader{Reader: io.NewSectionReader(p.source, at, size), request: p.request})
+	n, err := io.Copy(h, &progressReader{Reader: io.NewSectionReader(u.source, offset, size), request: u.request})
 	if err == nil && n != size {
 		err = io.ErrUnexpectedEOF
 	}
@@ -123,8 +123,8 @@ func (p *upload) digest(at, size int64) ([]byte, error) {
 	return h.Sum(nil), nil
 }
 
-func (p *upload) body(at, size int64) io.Reader {
-	return &uploadBody{upload: p, src: io.NewSectionReader(p.source, at, size)}
+func (u *upload) body(offset, size int64) io.Reader {
+	return &uploadBody{upload: u, src: io.NewSectionReader(u.source, offset, size)}
 }
 
 // uploadBody is a rate-limited request body. It is deliberately not seekable, because the library
@@ -137,9 +137,9 @@ type uploadBody struct {
 func (b *uploadBody) Read(buf []byte) (int, error) {
 	n, err := b.src.Read(buf[:min(len(buf), 64<<10)])
 	if n > 0 && b.upload.throttle != nil {
-		if perr := b.upload.throttle(b.upload.request, n); perr != nil {
-			b.upload.sourceErr = perr
-			return 0, perr
+		if throttleErr := b.upload.throttle(b.upload.request, n); throttleErr != nil {
+			b.upload.sourceErr = throttleErr
+			return 0, throttleErr
 		}
 	}
 	if err != nil && !errors.Is(err, io.EOF) {
@@ -148,27 +148,27 @@ func (b *uploadBody) Read(buf []byte) (int, error) {
 	b.upload.request.recordProgress()
 	b.upload.sent.Add(float64(n))
 	if errors.Is(err, io.EOF) {
-		b.upload.request.stall.Reset(dialTimeout + headerTimeout) // now wait for the response
+		b.upload.request.stallTimer.Reset(dialTimeout + headerTimeout) // now wait for the response
 	}
 	return n, err
 }
 
 // findInterrupted returns the ID and parts of the object's latest interrupted upload, if there is
 // one.
-func (p *upload) findInterrupted() (id string, uploaded map[int]minio.ObjectPart, err error) {
-	all, err := p.listMultipartUploads(p.request, p.key)
+func (u *upload) findInterrupted() (id string, uploaded map[int]minio.ObjectPart, err error) {
+	all, err := u.listMultipartUploads(u.request, u.key)
 	if err != nil {
 		return "", nil, err
 	}
-	all = slices.DeleteFunc(all, func(u minio.ObjectMultipartInfo) bool { return u.Key != p.key })
+	all = slices.DeleteFunc(all, func(info minio.ObjectMultipartInfo) bool { return info.Key != u.key })
 	if len(all) == 0 {
 		return "", nil, nil
 	}
 	last := slices.MaxFunc(all, func(a, b minio.ObjectMultipartInfo) int { return a.Initiated.Compare(b.Initiated) })
 	uploaded = map[int]minio.ObjectPart{}
 	for marker := 0; ; {
-		page, err := p.core.ListObjectParts(p.request, p.bucket, p.key, last.UploadID, marker, 1000)
-		if errors.Is(p.translateError(p.request, err), ErrNotFound) {
+		page, err := u.core.ListObjectParts(u.request, u.bucket, u.key, last.UploadID, marker, 1000)
+		if errors.Is(u.translateError(u.request, err), ErrNotFound) {
 			return "", nil, nil // the interrupted upload has just been aborted
 		}
 		if err != nil {
@@ -185,9 +185,9 @@ func (p *upload) findInterrupted() (id string, uploaded map[int]minio.ObjectPart
 }
 
 // listMultipartUploads lists the incomplete multipart uploads whose keys start with prefix.
-func (b *Bucket) listMultipartUploads(r *stallContext, prefix string) (all []minio.ObjectMultipartInfo, err error) {
+func (b *Bucket) listMultipartUploads(reqCtx *stallContext, prefix string) (all []minio.ObjectMultipartInfo, err error) {
 	for key, id := "", ""; ; {
-		page, err := b.core.ListMultipartUploads(r, b.bucket, prefix, key, id, "", 1000)
+		page, err := b.core.ListMultipartUploads(reqCtx, b.bucket, prefix, key, id, "", 1000)
 		if err != nil {
 			return nil, err
 		}
@@ -201,16 +201,16 @@ func (b *Bucket) listMultipartUploads(r *stallContext, prefix string) (all []min
 
 // verify checks the stored object's size and, if its entity tag is an MD5, its checksum. With
 // SSE-KMS or SSE-C, the tag looks like an MD5 but is not one.
-func (p *upload) verify(tag string) error {
-	o, err := p.core.StatObject(p.request, p.bucket, p.key, minio.StatObjectOptions{})
+func (u *upload) verify(wantETag string) error {
+	info, err := u.core.StatObject(u.request, u.bucket, u.key, minio.StatObjectOptions{})
 	if err != nil {
 		return err
 	}
-	if o.Size != p.size {
-		return fmt.Errorf("%w: size is %d, expected %d", ErrDamaged, o.Size, p.size)
+	if info.Size != u.size {
+		return fmt.Errorf("%w: size is %d, expected %d", ErrDamaged, info.Size, u.size)
 	}
-	encrypted := strings.HasPrefix(o.Metadata.Get("X-Amz-Server-Side-Encryption"), "aws:kms") || o.Metadata.Get("X-Amz-Server-Side-Encryption-Customer-Algorithm") != ""
-	if tag != "" && isMD5(o.ETag) && !strings.EqualFold(o.ETag, tag) && !encrypted {
+	encrypted := strings.HasPrefix(info.Metadata.Get("X-Amz-Server-Side-Encryption"), "aws:kms") || info.Metadata.Get("X-Amz-Server-Side-Encryption-Customer-Algorithm") != ""
+	if wantETag != "" && isMD5(info.ETag) && !strings.EqualFold(info.ETag, wantETag) && !encrypted {
 		return fmt.Errorf("%w: checksum mismatch", ErrDamaged)
 	}
 	return nil

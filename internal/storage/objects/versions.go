@@ -15,38 +15,38 @@ import (
 // removeVersions permanently deletes all versions and delete markers under a prefix. In a versioned
 // bucket, a plain delete only hides an object, which still takes up space.
 func (b *Bucket) removeVersions(ctx context.Context, prefix string) error {
-	r := newStallContext(ctx)
-	defer r.end()
+	reqCtx := newStallContext(ctx)
+	defer reqCtx.end()
 	var versions []minio.ObjectInfo
 	options := minio.ListObjectsOptions{Prefix: b.prefix + prefix, Recursive: true, WithVersions: true}
-	for v := range b.core.ListObjectsIter(r, b.bucket, options) {
+	for v := range b.core.ListObjectsIter(reqCtx, b.bucket, options) {
 		if v.Err != nil {
-			return b.versionError(r, v.Err)
+			return b.versionError(reqCtx, v.Err)
 		}
-		r.recordProgress()
+		reqCtx.recordProgress()
 		versions = append(versions, v)
 	}
 	// Delete the oldest first, so that an interruption cannot make an old version current.
 	for _, v := range slices.Backward(versions) {
-		err := b.core.RemoveObject(r, b.bucket, v.Key, minio.RemoveObjectOptions{VersionID: v.VersionID})
-		if err != nil && !errors.Is(b.translateError(r, err), ErrNotFound) {
-			return b.versionError(r, err)
+		err := b.core.RemoveObject(reqCtx, b.bucket, v.Key, minio.RemoveObjectOptions{VersionID: v.VersionID})
+		if err != nil && !errors.Is(b.translateError(reqCtx, err), ErrNotFound) {
+			return b.versionError(reqCtx, err)
 		}
-		r.recordProgress()
+		reqCtx.recordProgress()
 	}
-	return context.Cause(r)
+	return context.Cause(reqCtx)
 }
 
 // versionError classifies a failure to list or delete versions. It returns nil if the server does
 // not support versioning, and an ordinary error if a retry may help. For any other failure, such as
 // a missing permission or S3 Object Lock, it returns ErrVersionsKept.
-func (b *Bucket) versionError(r *stallContext, err error) error {
-	_, network := errors.AsType[net.Error](err)
+func (b *Bucket) versionError(reqCtx *stallContext, err error) error {
+	_, isNetworkErr := errors.AsType[net.Error](err)
 	switch status := minio.ToErrorResponse(err).StatusCode; {
 	case status == http.StatusNotImplemented:
 		return nil
-	case network, r.Err() != nil, errors.Is(err, io.ErrUnexpectedEOF), status >= 500, status == http.StatusTooManyRequests:
-		return fmt.Errorf("delete S3 object versions: %w", b.translateError(r, err))
+	case isNetworkErr, reqCtx.Err() != nil, errors.Is(err, io.ErrUnexpectedEOF), status >= 500, status == http.StatusTooManyRequests:
+		return fmt.Errorf("delete S3 object versions: %w", b.translateError(reqCtx, err))
 	}
-	return fmt.Errorf("%w: %w", ErrVersionsKept, b.translateError(r, err))
+	return fmt.Errorf("%w: %w", ErrVersionsKept, b.translateError(reqCtx, err))
 }

@@ -41,19 +41,19 @@ func (r *Recording) Qualities() (all []Quality) {
 		if !IsAlternate(id) {
 			continue
 		}
-		var s Summary
+		var summary Summary
 		for _, run := range r.Runs(id) {
 			if e, err := r.ExtentOf(run); err == nil && e.Segments > 0 {
-				s.add(&run, e.Duration)
+				summary.add(&run, e.Duration)
 			}
 		}
-		allowed := min(max(maxMissing, main.Duration*maxMissingPercent/100), main.Duration/2)
-		taken := s.Height == main.Height || slices.ContainsFunc(all, func(q Quality) bool { return q.Height == s.Height })
-		if taken || main.Duration-s.Duration > allowed {
+		maxShortfall := min(max(maxMissing, main.Duration*maxMissingPercent/100), main.Duration/2)
+		isDuplicateHeight := summary.Height == main.Height || slices.ContainsFunc(all, func(q Quality) bool { return q.Height == summary.Height })
+		if isDuplicateHeight || main.Duration-summary.Duration > maxShortfall {
 			continue
 		}
 		if m, err := r.MP4(id); err == nil {
-			all = append(all, Quality{s.Width, s.Height, s.Rate, m.Size()})
+			all = append(all, Quality{summary.Width, summary.Height, summary.Rate, m.Size()})
 		}
 	}
 	slices.SortFunc(all, func(a, b Quality) int { return cmp.Compare(b.Height, a.Height) })
@@ -75,8 +75,8 @@ type Aligned struct {
 func (r *Recording) Aligned(id media.RenditionID) iter.Seq2[Aligned, error] {
 	return func(yield func(Aligned, error) bool) {
 		if !IsAlternate(id) {
-			for m, err := range r.Merged(id) {
-				if !yield(Aligned{m, m}, err) {
+			for merged, err := range r.Merged(id) {
+				if !yield(Aligned{merged, merged}, err) {
 					return
 				}
 			}
@@ -84,19 +84,19 @@ func (r *Recording) Aligned(id media.RenditionID) iter.Seq2[Aligned, error] {
 		}
 		next, stop := iter.Pull2(r.Merged(id))
 		defer stop()
-		aligned, _, more := next() // ignore errors: an unreadable run counts as missing segments
-		for m, err := range r.Merged(media.Main) {
-			a := Aligned{Timeline: m}
+		candidate, _, more := next() // ignore errors: an unreadable run counts as missing segments
+		for merged, err := range r.Merged(media.Main) {
+			pair := Aligned{Timeline: merged}
 			if err == nil {
-				for more && (len(aligned) == 0 || compareStart(aligned, m) < 0) {
-					aligned, _, more = next()
+				for more && (len(candidate) == 0 || compareStart(candidate, merged) < 0) {
+					candidate, _, more = next()
 				}
-				if more && compareStart(aligned, m) == 0 && aligned[0].Independent == m[0].Independent &&
-					(aligned.Duration()-m.Duration()).Abs() <= durationTolerance {
-					a.Own = aligned
+				if more && compareStart(candidate, merged) == 0 && candidate[0].Independent == merged[0].Independent &&
+					(candidate.Duration()-merged.Duration()).Abs() <= durationTolerance {
+					pair.Own = candidate
 				}
 			}
-			if !yield(a, err) {
+			if !yield(pair, err) {
 				return
 			}
 		}

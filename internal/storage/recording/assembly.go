@@ -57,29 +57,29 @@ const (
 // assemblySize returns the total size in bytes of the fragments for the segments counted in t. The
 // other arguments are the number of tracks, and the size of the parameter sets that are inserted
 // before each keyframe.
-func assemblySize(t tally, tracks, paramSets int) int64 {
-	overheadPerFragment := int64(boxHeaderSize + mfhdBytes + tracks*trafBytes + boxHeaderSize)
-	return t.mediaSegments*overheadPerFragment + t.samples*trunEntrySize + t.payload + t.keyframes*int64(paramSets)
+func assemblySize(t tally, trackCount, paramSetBytes int) int64 {
+	overheadPerFragment := int64(boxHeaderSize + mfhdBytes + trackCount*trafBytes + boxHeaderSize)
+	return t.mediaSegments*overheadPerFragment + t.samples*trunEntrySize + t.payloadBytes + t.keyframes*int64(paramSetBytes)
 }
 
 // read builds the assembly of a segment from its chunks' headers.
-func (a *assembly) read(s *scanner, p *downloadPiece, e *entry) error {
-	a.begin(p)
+func (a *assembly) read(s *scanner, piece *downloadPiece, e *entry) error {
+	a.begin(piece)
 	var found tally
 	for at := e.Offset; at < e.end(); {
 		c, err := s.readChunkHeader(at, e.end())
 		if err != nil {
 			return err
 		}
-		found = found.plus(tally{payload: c.payload, samples: int64(c.samples), chunks: 1})
+		found = found.plus(tally{payloadBytes: c.payloadBytes, samples: int64(c.samples), chunks: 1})
 		if found.chunks > e.counts.chunks || found.samples > e.counts.samples {
 			return fmt.Errorf("more chunks than the index lists: %w", ErrDamaged)
 		}
-		key, err := a.addChunk(&c, at+c.moof+boxHeaderSize, len(p.paramSets) > 0)
+		isKeyframe, err := a.addChunk(&c, at+c.moofSize+boxHeaderSize, len(piece.paramSets) > 0)
 		if err != nil {
 			return err
 		}
-		if key {
+		if isKeyframe {
 			found.keyframes++
 		}
 		at += c.size
@@ -87,8 +87,8 @@ func (a *assembly) read(s *scanner, p *downloadPiece, e *entry) error {
 	if found.mediaSegments = 1; found != e.counts {
 		return fmt.Errorf("chunks do not match the index: %w", ErrDamaged)
 	}
-	a.size = assemblySize(found, len(a.tracks), len(p.paramSets))
-	return a.buildHeader(p, e)
+	a.size = assemblySize(found, len(a.tracks), len(piece.paramSets))
+	return a.buildHeader(piece, e)
 }
 
 // begin resets the assembly for a new segment.
@@ -105,7 +105,7 @@ func (a *assembly) begin(p *downloadPiece) {
 // addChunk adds a chunk whose samples are at the given offset in the media file. It reports whether
 // the chunk starts with a video keyframe. If the last argument is true, parameter sets are inserted
 // before such a keyframe.
-func (a *assembly) addChunk(c *scannedChunk, src int64, paramSets bool) (isKeyframe bool, err error) {
+func (a *assembly) addChunk(c *scannedChunk, srcOffset int64, insertParamSets bool) (isKeyframe bool, err error) {
 	for i := range a.tracks {
 		t := &a.tracks[i]
 		if t.mapping.id != c.track {
@@ -119,7 +119,7 @@ func (a *assembly) addChunk(c *scannedChunk, src int64, paramSets bool) (isKeyfr
 			t.samples = append(t.samples, s)
 		}
 		isKeyframe = c.independent && t.mapping.track.handler == videoHandler
-		chunk := placedChunk{srcOffset: src, size: c.payload, hasParamSets: isKeyframe && paramSets}
+		chunk := placedChunk{srcOffset: srcOffset, size: c.payloadBytes, hasParamSets: isKeyframe && insertParamSets}
 		if chunk.hasParamSets {
 			t.samples[len(t.samples)-c.samples].hasParamSets = true
 		}
@@ -130,47 +130,47 @@ func (a *assembly) addChunk(c *scannedChunk, src int64, paramSets bool) (isKeyfr
 }
 
 // buildHeader generates a.head and computes the chunks' offsets.
-func (a *assembly) buildHeader(p *downloadPiece, e *entry) error {
-	moof := int64(boxHeaderSize + mfhdBytes)
+func (a *assembly) buildHeader(piece *downloadPiece, e *entry) error {
+	moofSize := int64(boxHeaderSize + mfhdBytes)
 	for i := range a.tracks {
-		moof += trafBytes + int64(len(a.tracks[i].samples))*trunEntrySize
+		moofSize += trafBytes + int64(len(a.tracks[i].samples))*trunEntrySize
 	}
-	at := moof + boxHeaderSize
-	b := appendBoxHeader(a.head[:0], moof, "moof")
+	dataOffset := moofSize + boxHeaderSize
+	b := appendBoxHeader(a.head[:0], moofSize, "moof")
 	b = appendBoxHeader(b, mfhdBytes, "mfhd")
-	b = appendUint32s(b, 0, uint32((p.seq+e.priorCounts.mediaSegments)&math.MaxUint32))
+	b = appendUint32s(b, 0, uint32((piece.firstSequence+e.priorCounts.mediaSegments)&math.MaxUint32))
 	a.chunks = a.chunks[:0]
 	var err error
 	for i := range a.tracks {
 		t := &a.tracks[i]
-		if b, err = t.appendTraf(b, p, at); err != nil {
+		if b, err = t.appendTraf(b, piece, dataOffset); err != nil {
 			return err
 		}
 		for _, c := range t.chunks {
-			c.dstOffset = at
-			if at += c.size; c.hasParamSets {
-				at += int64(len(p.paramSets))
+			c.dstOffset = dataOffset
+			if dataOffset += c.size; c.hasParamSets {
+				dataOffset += int64(len(piece.paramSets))
 			}
 			a.chunks = append(a.chunks, c)
 		}
 	}
-	if at != a.size {
-		return fmt.Errorf("assembled %d bytes, expected %d: %w", at, a.size, ErrDamaged)
+	if dataOffset != a.size {
+		return fmt.Errorf("assembled %d bytes, expected %d: %w", dataOffset, a.size, ErrDamaged)
 	}
-	a.head = appendBoxHeader(b, a.size-moof, "mdat")
+	a.head = appendBoxHeader(b, a.size-moofSize, "mdat")
 	return nil
 }
 
 // appendTraf appends the track's traf box, for samples that start at the given offset in the
 // assembly. An empty track gets a free box of the same size, so that the total size stays
 // predictable.
-func (t *assembledTrack) appendTraf(b []byte, p *downloadPiece, at int64) ([]byte, error) {
+func (t *assembledTrack) appendTraf(b []byte, piece *downloadPiece, dataOffset int64) ([]byte, error) {
 	if len(t.samples) == 0 {
 		b = appendBoxHeader(b, trafBytes, "free")
 		return append(b, make([]byte, trafBytes-boxHeaderSize)...), nil
 	}
 	outputTrack := t.mapping.track
-	shift := ticksCeil(p.shift, outputTrack.timescale)
+	shift := ticksCeil(piece.shift, outputTrack.timescale)
 	toOutputTime := func(dts int64) int64 { return rescale(dts, t.mapping.timescale, outputTrack.timescale) + shift }
 	outputDTS := toOutputTime(t.samples[0].dts)
 	if outputDTS < 0 {
@@ -184,7 +184,7 @@ func (t *assembledTrack) appendTraf(b []byte, p *downloadPiece, at int64) ([]byt
 	b = appendUint32s(b, 1<<24)
 	b = binary.BigEndian.AppendUint64(b, uint64(outputDTS))
 	b = appendBoxHeader(b, trunBytes+entriesSize, "trun")
-	b = appendUint32s(b, 1<<24|trunDataOffset|trunDuration|trunSize|trunFlags|trunOffset, uint32(len(t.samples)), uint32(at))
+	b = appendUint32s(b, 1<<24|trunDataOffset|trunDuration|trunSize|trunFlags|trunOffset, uint32(len(t.samples)), uint32(dataOffset))
 	for i := range t.samples {
 		s := &t.samples[i]
 		// Each sample lasts until the next starts, which absorbs gaps between chunks and rounding.
@@ -196,7 +196,7 @@ func (t *assembledTrack) appendTraf(b []byte, p *downloadPiece, at int64) ([]byt
 		outputDTS += duration
 		size := s.size
 		if s.hasParamSets {
-			size += uint32(len(p.paramSets))
+			size += uint32(len(piece.paramSets))
 		}
 		offset := rescale(int64(s.offset), t.mapping.timescale, outputTrack.timescale)
 		b = appendUint32s(b, uint32(duration), size, s.flags, uint32(int32(min(max(offset, math.MinInt32), math.MaxInt32))))

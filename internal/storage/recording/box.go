@@ -11,10 +11,10 @@ const boxHeaderSize = 8
 // box is an MP4 box in memory (ISO/IEC 14496-12, section 4.2).
 type box struct {
 	name string
-	all  []byte // including the header
+	data  []byte // including the header
 }
 
-func (b box) body() []byte { return b.all[boxHeaderSize:] }
+func (b box) body() []byte { return b.data[boxHeaderSize:] }
 
 // parseBoxes splits b into boxes. It rejects 64-bit sizes and the size 0 ("until the end of the
 // file"), because Shoal never writes them.

@@ -11,8 +11,8 @@ const clipSearchSegments = 30
 // Clip returns a run's init segment and one media segment that starts with a keyframe. It picks the
 // first such segment at or after the given position in the run, counted in segments from 0. Both
 // results are nil if there is no keyframe in the next clipSearchSegments segments.
-func (r *Recording) Clip(run Run, from int) (init, segment []byte, err error) {
-	segments, err := r.Segments(run, from, min(from+clipSearchSegments, r.Len(run)))
+func (r *Recording) Clip(run Run, firstPosition int) (init, segment []byte, err error) {
+	segments, err := r.Segments(run, firstPosition, min(firstPosition+clipSearchSegments, r.Len(run)))
 	if err != nil {
 		return nil, nil, err
 	}

@@ -27,17 +27,17 @@ func (r *Recording) CopyTo(dir string, check func() error) error {
 
 // copyRun copies one whole run, described by p, into the recording in dir.
 func (r *Recording) copyRun(dir string, p *Piece, check func() error) error {
-	from, err := r.Media(p.Run)
+	source, err := r.Media(p.Run)
 	if err != nil {
 		return err
 	}
-	defer from.Close()
+	defer source.Close()
 	pw, err := OpenPieceWriter(dir, p)
 	if err != nil {
 		return err
 	}
 	for pw.Received() < p.Bytes() {
-		_, err := io.CopyN(pw, io.NewSectionReader(from, pw.Received(), copyStep), min(p.Bytes()-pw.Received(), copyStep))
+		_, err := io.CopyN(pw, io.NewSectionReader(source, pw.Received(), copyStep), min(p.Bytes()-pw.Received(), copyStep))
 		if err = errors.Join(eofAsDamaged(err), check()); err != nil {
 			return errors.Join(err, pw.Close())
 		}

@@ -21,7 +21,7 @@ type entry struct {
 
 // tally holds the counts that determine a download's size.
 type tally struct {
-	payload       int64 // bytes of samples
+	payloadBytes       int64 // bytes of samples
 	samples       int64
 	chunks        int64
 	keyframes     int64 // video chunks that start with a keyframe
@@ -29,7 +29,7 @@ type tally struct {
 }
 
 func (t tally) plus(o tally) tally {
-	return tally{t.payload + o.payload, t.samples + o.samples, t.chunks + o.chunks, t.keyframes + o.keyframes, t.mediaSegments + o.mediaSegments}
+	return tally{t.payloadBytes + o.payloadBytes, t.samples + o.samples, t.chunks + o.chunks, t.keyframes + o.keyframes, t.mediaSegments + o.mediaSegments}
 }
 
 // Layout of an entry, little-endian, with offsets and field sizes in bytes:
@@ -69,7 +69,7 @@ func (e *entry) append(dst []byte, i int) []byte {
 	le := binary.LittleEndian
 	for _, v := range [...]int64{
 		int64(e.Number), e.Offset, e.Size, int64(e.Start), int64(e.Duration), e.Date.UnixNano(),
-		int64(e.minDTS), int64(e.maxEnd), e.priorCounts.payload, e.priorCounts.samples,
+		int64(e.minDTS), int64(e.maxEnd), e.priorCounts.payloadBytes, e.priorCounts.samples,
 	} {
 		dst = le.AppendUint64(dst, uint64(v))
 	}
@@ -81,7 +81,7 @@ func (e *entry) append(dst []byte, i int) []byte {
 		flags |= flagIndependent
 	}
 	for _, v := range [...]int64{
-		e.priorCounts.chunks, e.priorCounts.keyframes, e.priorCounts.mediaSegments, e.counts.payload, e.counts.samples, e.counts.chunks, e.counts.keyframes,
+		e.priorCounts.chunks, e.priorCounts.keyframes, e.priorCounts.mediaSegments, e.counts.payloadBytes, e.counts.samples, e.counts.chunks, e.counts.keyframes,
 		int64(e.peakBitRate), int64(flags), 0, 0,
 	} {
 		dst = le.AppendUint32(dst, uint32(v))
@@ -98,10 +98,10 @@ func entryChecksum(b []byte, i int) uint32 {
 }
 
 // parseEntry decodes and validates the entry at position i of a run. Errors wrap ErrDamaged.
-func parseEntry(b []byte, i int, r *Run) (entry, error) {
+func parseEntry(b []byte, i int, run *Run) (entry, error) {
 	le := binary.LittleEndian
 	if len(b) < entrySize || le.Uint32(b[entryCRC:]) != entryChecksum(b, i) {
-		return entry{}, fmt.Errorf("index of %s: checksum mismatch in entry %d: %w", r.Name, i, ErrDamaged)
+		return entry{}, fmt.Errorf("index of %s: checksum mismatch in entry %d: %w", run.Name, i, ErrDamaged)
 	}
 	u64 := func(n int) int64 { return int64(le.Uint64(b[8*n:])) }
 	u32 := func(n int) int64 { return int64(le.Uint32(b[80+4*n:])) }
@@ -113,15 +113,15 @@ func parseEntry(b []byte, i int, r *Run) (entry, error) {
 			Discontinuity: flags&flagDiscontinuity != 0, Independent: flags&flagIndependent != 0, Chunks: int(u32(5) & math.MaxInt32),
 		},
 		minDTS: time.Duration(u64(6)), maxEnd: time.Duration(u64(7)), peakBitRate: uint32(u32(7)),
-		priorCounts: tally{payload: u64(8), samples: u64(9), chunks: u32(0), keyframes: u32(1), mediaSegments: u32(2)},
-		counts:      tally{payload: u32(3), samples: u32(4), chunks: u32(5), keyframes: u32(6), mediaSegments: 1},
+		priorCounts: tally{payloadBytes: u64(8), samples: u64(9), chunks: u32(0), keyframes: u32(1), mediaSegments: u32(2)},
+		counts:      tally{payloadBytes: u32(3), samples: u32(4), chunks: u32(5), keyframes: u32(6), mediaSegments: 1},
 	}
 	if e.Size == 0 {
 		e.counts.mediaSegments = 0
 	}
 	copy(e.SHA256[:], b[entryHash:])
-	if e.Number != r.First+uint64(i) || !e.inRange() || i == 0 && (e.Offset != r.InitSize || e.priorCounts != tally{}) || e.Offset < r.InitSize {
-		return entry{}, fmt.Errorf("index of %s: invalid entry %d: %w", r.Name, i, ErrDamaged)
+	if e.Number != run.First+uint64(i) || !e.inRange() || i == 0 && (e.Offset != run.InitSize || e.priorCounts != tally{}) || e.Offset < run.InitSize {
+		return entry{}, fmt.Errorf("index of %s: invalid entry %d: %w", run.Name, i, ErrDamaged)
 	}
 	return e, nil
 }
@@ -134,8 +134,8 @@ func (e *entry) inRange() bool {
 	timesOK := e.Duration >= 0 && e.Duration <= time.Hour && abs(e.Start) <= maxValue && abs(e.minDTS) <= maxValue && abs(e.maxEnd) <= maxValue && e.minDTS <= e.maxEnd
 	offsetOK := within(e.Offset, maxValue) && within(e.Size, math.MaxInt32) // a sidx reference has 31 bits
 	countsOK := within(e.counts.chunks, min(maxChunks, e.Size/minChunk)) && within(e.counts.samples, maxSamples) && e.counts.samples >= e.counts.chunks &&
-		within(e.counts.keyframes, e.counts.chunks) && within(e.counts.payload, e.Size-e.counts.chunks*minChunk) && (e.counts.chunks == 0) == (e.Size == 0)
-	priorOK := within(e.priorCounts.payload, e.Offset) && within(e.priorCounts.samples, e.Offset) && within(e.priorCounts.chunks, e.priorCounts.samples) &&
+		within(e.counts.keyframes, e.counts.chunks) && within(e.counts.payloadBytes, e.Size-e.counts.chunks*minChunk) && (e.counts.chunks == 0) == (e.Size == 0)
+	priorOK := within(e.priorCounts.payloadBytes, e.Offset) && within(e.priorCounts.samples, e.Offset) && within(e.priorCounts.chunks, e.priorCounts.samples) &&
 		within(e.priorCounts.keyframes, e.priorCounts.chunks) && within(e.priorCounts.mediaSegments, e.priorCounts.chunks)
 	return timesOK && offsetOK && countsOK && priorOK
 }
@@ -144,7 +144,7 @@ func abs(d time.Duration) time.Duration { return max(d, -d) }
 
 // accumulate computes the running totals from the previous entry, which is nil for a run's first
 // segment. The caller must already have set e.minDTS and e.maxEnd from the segment's own chunks.
-func (e *entry) accumulate(last *entry) {
+func (e *entry) accumulate(previous *entry) {
 	// Ignore the bit rate of segments shorter than a second, because it is unreliable.
 	if d := e.Duration.Seconds(); e.Duration >= time.Second {
 		e.peakBitRate = uint32(min(float64(e.Size)*8/d, math.MaxUint32))
@@ -153,10 +153,10 @@ func (e *entry) accumulate(last *entry) {
 		e.counts.mediaSegments = 0
 		e.minDTS, e.maxEnd = e.Start, e.Start+e.Duration
 	}
-	if last == nil {
+	if previous == nil {
 		return
 	}
-	e.priorCounts = last.total()
-	e.minDTS, e.maxEnd = min(e.minDTS, last.minDTS), max(e.maxEnd, last.maxEnd)
-	e.peakBitRate = max(e.peakBitRate, last.peakBitRate)
+	e.priorCounts = previous.total()
+	e.minDTS, e.maxEnd = min(e.minDTS, previous.minDTS), max(e.maxEnd, previous.maxEnd)
+	e.peakBitRate = max(e.peakBitRate, previous.peakBitRate)
 }

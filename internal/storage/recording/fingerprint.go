@@ -26,7 +26,7 @@ func (m *MP4) Fingerprint() string {
 }
 
 // continues reports whether p and the preceding downloadPiece could have been stored as one run.
-func (p *downloadPiece) continues(before *downloadPiece) bool {
-	return !p.run.Discontinuity && p.run.Epoch == before.run.Epoch && p.run.Index == before.run.Index &&
-		p.run.First == before.last.Number+1
+func (p *downloadPiece) continues(previous *downloadPiece) bool {
+	return !p.run.Discontinuity && p.run.Epoch == previous.run.Epoch && p.run.Index == previous.run.Index &&
+		p.run.First == previous.last.Number+1
 }

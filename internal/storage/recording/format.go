@@ -90,15 +90,15 @@ func (r *Recording) SourceDuration(excluded Format) (d time.Duration) {
 // selects reports whether a section with this format includes a run. The last argument lists the
 // runs of the main rendition. A run of another rendition is included if the main rendition is
 // included at that run's first segment.
-func (f Format) selects(run *Run, main []Run) bool {
+func (f Format) selects(run *Run, mainRuns []Run) bool {
 	if f == (Format{}) {
 		return true
 	}
 	if run.Rendition != media.Main {
 		start := Position{run.Epoch, run.First}
-		for i := range main {
-			if i == 0 || (Position{main[i].Epoch, main[i].First}).compare(start) <= 0 {
-				run = &main[i]
+		for i := range mainRuns {
+			if i == 0 || (Position{mainRuns[i].Epoch, mainRuns[i].First}).compare(start) <= 0 {
+				run = &mainRuns[i]
 			}
 		}
 	}

@@ -40,7 +40,7 @@ type fragment struct {
 	dts         int64
 	dtsOffset   int   // byte offset of dts within the moof
 	duration    int64 // total duration of the samples, in the track's timescale
-	payload     int64 // total size of the samples in bytes
+	payloadBytes     int64 // total size of the samples in bytes
 	samples     int
 	independent bool // the first sample is a sync sample
 
@@ -137,14 +137,14 @@ func (f *fragment) parseTfhd(b []byte) error {
 
 // parseTrun parses the trun box and totals the samples, whose data must directly follow the mdat
 // header.
-func (f *fragment) parseTrun(b []byte, moof int) error {
+func (f *fragment) parseTrun(b []byte, moofSize int) error {
 	if len(b) < 20 {
 		return errLayout
 	}
 	u32 := binary.BigEndian.Uint32
 	f.trunFields = u32(b[8:]) & 0xffffff
 	count := u32(b[12:])
-	if f.trunFields&trunDataOffset == 0 || count == 0 || count > maxMoof || u32(b[16:]) != uint32(moof+boxHeaderSize) {
+	if f.trunFields&trunDataOffset == 0 || count == 0 || count > maxMoof || u32(b[16:]) != uint32(moofSize+boxHeaderSize) {
 		return errLayout
 	}
 	f.samples, f.sampleTable = int(count), b[20:]
@@ -160,7 +160,7 @@ func (f *fragment) parseTrun(b []byte, moof int) error {
 	for i := range f.samples {
 		s := f.sample(i)
 		f.duration += int64(s.duration)
-		f.payload += int64(s.size)
+		f.payloadBytes += int64(s.size)
 	}
 	f.independent = f.sample(0).flags&nonSync == 0
 	return nil

@@ -62,7 +62,7 @@ func FuzzChunk(f *testing.F) {
 		if from == 0 || to == 0 || shift < 0 || shift > 1<<60 {
 			return
 		}
-		s := &scanner{f: bytes.NewReader(b)}
+		s := &scanner{file: bytes.NewReader(b)}
 		e := entry{Segment: Segment{Size: int64(len(b))}, counts: tally{mediaSegments: 1}}
 		for at := int64(0); at < e.end(); {
 			c, err := s.readChunkHeader(at, e.end())
@@ -72,13 +72,13 @@ func FuzzChunk(f *testing.F) {
 				}
 				return
 			}
-			e.counts = e.counts.plus(tally{payload: c.payload, samples: int64(c.samples), chunks: 1})
+			e.counts = e.counts.plus(tally{payloadBytes: c.payloadBytes, samples: int64(c.samples), chunks: 1})
 			if c.track == 1 && c.independent {
 				e.counts.keyframes++
 			}
 			at += c.size
 		}
-		p := &downloadPiece{seq: 1, shift: time.Duration(shift), paramSets: []byte("sets"), mappings: []trackMapping{
+		p := &downloadPiece{firstSequence: 1, shift: time.Duration(shift), paramSets: []byte("sets"), mappings: []trackMapping{
 			{id: 1, track: &outTrack{id: 7, handler: videoHandler, timescale: to}, description: 2, timescale: from},
 			{id: 2, track: &outTrack{id: 8, timescale: to}, description: 1, timescale: from},
 		}}

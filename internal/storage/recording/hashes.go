@@ -173,29 +173,29 @@ type runningHash struct {
 // segment starts a new merged segment, add keeps that state and continues it. Otherwise add reads
 // the segment from the file, in order to merge or convert it. Such a read is cheap, because the
 // bytes are still in the page cache.
-func (r *runningHash) add(s RunSegment, hash hash.Hash, file io.ReaderAt) {
+func (h *runningHash) add(s RunSegment, segmentHash hash.Hash, file io.ReaderAt) {
 	if s.Run.UsesTS() && s.Size > 0 {
 		if sum, err := hashOf(s.Run, io.NewSectionReader(file, s.Offset, s.Size)); err == nil {
-			cacheHash(r.dir, Merged{s}.cacheKey(0), sum)
+			cacheHash(h.dir, Merged{s}.cacheKey(0), sum)
 		}
 		return
 	}
-	if !r.segments.accepts(&s) {
-		r.flush()
-		r.state = hash
-	} else if _, err := io.Copy(r.state, io.NewSectionReader(file, s.Offset, s.Size)); err != nil {
-		r.segments = nil
+	if !h.segments.accepts(&s) {
+		h.flush()
+		h.state = segmentHash
+	} else if _, err := io.Copy(h.state, io.NewSectionReader(file, s.Offset, s.Size)); err != nil {
+		h.segments = nil
 		return
 	}
-	r.segments = append(r.segments, s)
+	h.segments = append(h.segments, s)
 }
 
 // flush caches the hash of the segments collected so far, if there are several, and starts over.
-func (r *runningHash) flush() {
-	if len(r.segments) > 1 {
-		cacheHash(r.dir, r.segments.cacheKey(0), digest(r.state.Sum(nil)))
+func (h *runningHash) flush() {
+	if len(h.segments) > 1 {
+		cacheHash(h.dir, h.segments.cacheKey(0), digest(h.state.Sum(nil)))
 	}
-	r.segments = r.segments[:0]
+	h.segments = h.segments[:0]
 }
 
 // FillHashCache computes the hashes that the HashCache file lacks, and returns the file's contents.
@@ -245,10 +245,10 @@ func (r *Recording) PrepareHashes(ctx context.Context) error {
 	whole.mu.Lock()
 	whole.hasher = weak.Pointer[hashState]{}
 	whole.mu.Unlock()
-	h := view.Hasher()
+	hasher := view.Hasher()
 	for m := range view.allMerged() {
 		start := time.Now()
-		_, _ = h.Sum(m)
+		_, _ = hasher.Sum(m)
 		select {
 		case <-ctx.Done():
 			return ctx.Err()

@@ -13,8 +13,8 @@ import (
 // index is an open index file. It is safe for concurrent use.
 type index struct {
 	run Run
-	f   *os.File
-	n   int // number of entries at the last call to updateCount
+	file   *os.File
+	entryCount   int // number of entries at the last call to updateCount
 }
 
 // readHeader reads and validates an index header.
@@ -39,31 +39,31 @@ func openIndex(dir string, run *Run) (*index, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open index: %w", err)
 	}
-	x := &index{run: *run, f: f}
+	x := &index{run: *run, file: f}
 	if err := x.updateCount(); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
 	return x, nil
 }
 
-func (x *index) close() { _ = x.f.Close() }
+func (x *index) close() { _ = x.file.Close() }
 
 // updateCount sets x.entryCount to the number of complete entries.
 func (x *index) updateCount() error {
 	if x.run.cut != nil {
-		x.n = x.run.cut.n
+		x.entryCount = x.run.cut.count
 		return nil
 	}
-	info, err := x.f.Stat()
+	info, err := x.file.Stat()
 	if err != nil {
 		return fmt.Errorf("stat index: %w", err)
 	}
-	x.n = countEntries(info)
-	if x.n == 0 {
+	x.entryCount = countEntries(info)
+	if x.entryCount == 0 {
 		return nil
 	}
-	if _, err := x.readEntry(x.n - 1); errors.Is(err, ErrDamaged) {
-		x.n-- // the last entry is still being written; other damage is reported when it is read
+	if _, err := x.readEntry(x.entryCount - 1); errors.Is(err, ErrDamaged) {
+		x.entryCount-- // the last entry is still being written; other damage is reported when it is read
 	} else if err != nil {
 		return err
 	}
@@ -76,7 +76,7 @@ func countEntries(info fs.FileInfo) int { return int(max(0, info.Size()-headerSi
 // readEntry reads entry i.
 func (x *index) readEntry(i int) (entry, error) {
 	var b [entrySize]byte
-	if _, err := x.f.ReadAt(b[:], x.offset(i)); err != nil {
+	if _, err := x.file.ReadAt(b[:], x.offset(i)); err != nil {
 		return entry{}, fmt.Errorf("read entry %d of index of %s: %w", i, x.run.Name, err)
 	}
 	return x.parse(b[:], i)
@@ -85,7 +85,7 @@ func (x *index) readEntry(i int) (entry, error) {
 // offset returns the position of entry i in the file.
 func (x *index) offset(i int) int64 {
 	if x.run.cut != nil {
-		i += x.run.cut.skip
+		i += x.run.cut.skipped
 	}
 	return headerSize + int64(i)*entrySize
 }
@@ -100,10 +100,10 @@ func (x *index) parse(b []byte, i int) (entry, error) {
 
 // last reads the last entry. ok is false if the index is empty.
 func (x *index) last() (e entry, ok bool, err error) {
-	if x.n == 0 {
+	if x.entryCount == 0 {
 		return e, false, nil
 	}
-	e, err = x.readEntry(x.n - 1)
+	e, err = x.readEntry(x.entryCount - 1)
 	return e, err == nil, err
 }
 
@@ -113,7 +113,7 @@ func (x *index) readEntries(from, to int) ([]entry, error) {
 		return nil, nil
 	}
 	b := make([]byte, (to-from)*entrySize)
-	if _, err := x.f.ReadAt(b, x.offset(from)); err != nil {
+	if _, err := x.file.ReadAt(b, x.offset(from)); err != nil {
 		return nil, fmt.Errorf("read entries %d to %d of index of %s: %w", from, to, x.run.Name, err)
 	}
 	all := make([]entry, to-from)
@@ -132,17 +132,17 @@ func (x *index) readEntries(from, to int) ([]entry, error) {
 
 // search is like sort.Search over the first n entries.
 func (x *index) search(n int, f func(*entry) bool) (int, error) {
-	var failed error
+	var readErr error
 	i := sort.Search(n, func(i int) bool {
-		if failed != nil {
+		if readErr != nil {
 			return true
 		}
 		e, err := x.readEntry(i)
 		if err != nil {
-			failed = err
+			readErr = err
 			return true
 		}
 		return f(&e)
 	})
-	return i, failed
+	return i, readErr
 }

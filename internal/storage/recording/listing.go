@@ -58,7 +58,7 @@ func (r *Recording) listing(run Run) (Listing, error) {
 		return Listing{}, err
 	}
 	defer x.close()
-	entries, err := x.readEntries(0, x.n)
+	entries, err := x.readEntries(0, x.entryCount)
 	return Listing{run, entries}, err
 }
 
@@ -149,16 +149,16 @@ func truncateRun(dir string, run *Run, n int) (err error) {
 	if n == 0 {
 		return errors.Join(os.Remove(path+mediaExt), os.Remove(path+indexExt))
 	}
-	x, err := os.OpenFile(path+indexExt, os.O_RDWR, 0)
+	indexFile, err := os.OpenFile(path+indexExt, os.O_RDWR, 0)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, x.Close()) }()
-	e, err := (&index{run: *run, f: x, n: n}).readEntry(n - 1)
+	defer func() { err = errors.Join(err, indexFile.Close()) }()
+	e, err := (&index{run: *run, file: indexFile, entryCount: n}).readEntry(n - 1)
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(x.Truncate(headerSize+int64(n)*entrySize), syncData(x)); err != nil {
+	if err := errors.Join(indexFile.Truncate(headerSize+int64(n)*entrySize), syncData(indexFile)); err != nil {
 		return err
 	}
 	return os.Truncate(path+mediaExt, e.end())

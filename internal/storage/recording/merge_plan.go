@@ -27,12 +27,12 @@ func (p *Piece) mediaSize() int64 { return p.entries[len(p.entries)-1].end() - p
 
 // SourceOffset maps an offset in the piece's file to the corresponding offset in the source file. n
 // is the number of bytes after that offset that are contiguous in both files.
-func (p *Piece) SourceOffset(at int64) (offset, n int64) {
-	if at < p.Run.InitSize {
-		return at, p.Run.InitSize - at
+func (p *Piece) SourceOffset(pieceOffset int64) (offset, n int64) {
+	if pieceOffset < p.Run.InitSize {
+		return pieceOffset, p.Run.InitSize - pieceOffset
 	}
-	at -= p.Run.InitSize
-	return p.entries[0].Offset + at, p.mediaSize() - at
+	pieceOffset -= p.Run.InitSize
+	return p.entries[0].Offset + pieceOffset, p.mediaSize() - pieceOffset
 }
 
 // Cut truncates a run to its first N segments, because another replica has a better version of the
@@ -69,7 +69,7 @@ func PlanMerge(local, remote []Listing) Merge {
 	var m Merge
 	// Group the runs by init segment. Element 0 holds the local runs, and element 1 the remote
 	// runs.
-	inits := map[Name][2][]runPrefix{}
+	runsByInit := map[Name][2][]runPrefix{}
 	for side, all := range [...][]Listing{local, remote} {
 		for i := range all {
 			if len(all[i].entries) == 0 {
@@ -77,18 +77,18 @@ func PlanMerge(local, remote []Listing) Merge {
 			}
 			key := all[i].Run.name()
 			key.Piece = 0
-			both := inits[key]
+			both := runsByInit[key]
 			both[side] = append(both[side], runPrefix{&all[i], len(all[i].entries)})
-			inits[key] = both
+			runsByInit[key] = both
 		}
 	}
-	keys := make([]Name, 0, len(inits))
-	for k := range inits {
+	keys := make([]Name, 0, len(runsByInit))
+	for k := range runsByInit {
 		keys = append(keys, k)
 	}
 	slices.SortFunc(keys, Name.Compare)
 	for _, k := range keys {
-		m.planForInit(inits[k][0], inits[k][1])
+		m.planForInit(runsByInit[k][0], runsByInit[k][1])
 	}
 	return m
 }
@@ -97,19 +97,19 @@ func PlanMerge(local, remote []Listing) Merge {
 // number to discard the run's later segments.
 type runPrefix struct {
 	*Listing
-	n int
+	count int
 }
 
 // end returns the media sequence number after the prefix.
-func (r *runPrefix) end() uint64 { return r.Run.First + uint64(r.n) }
+func (r *runPrefix) end() uint64 { return r.Run.First + uint64(r.count) }
 
 // bytes returns the size of the run's media, starting at the given segment position.
-func (r *runPrefix) bytes(from int) int64 { return r.entries[r.n-1].end() - r.entries[from].Offset }
+func (r *runPrefix) bytes(from int) int64 { return r.entries[r.count-1].end() - r.entries[from].Offset }
 
 // planForInit plans the merge for the runs that share one init segment.
 func (m *Merge) planForInit(local, remote []runPrefix) {
 	byFirst := func(a, b runPrefix) int {
-		return cmp.Or(cmp.Compare(a.Run.First, b.Run.First), cmp.Compare(b.n, a.n), cmp.Compare(a.Run.Piece, b.Run.Piece))
+		return cmp.Or(cmp.Compare(a.Run.First, b.Run.First), cmp.Compare(b.count, a.count), cmp.Compare(a.Run.Piece, b.Run.Piece))
 	}
 	slices.SortFunc(local, byFirst)
 	slices.SortFunc(remote, byFirst)
@@ -117,8 +117,8 @@ func (m *Merge) planForInit(local, remote []runPrefix) {
 	// Cut. Shorten the earlier run in that case.
 	for i := range local {
 		for j := i + 1; j < len(local); j++ {
-			if local[i].n > 0 && local[j].Run.First < local[i].end() {
-				local[i].n = int(local[j].Run.First - local[i].Run.First)
+			if local[i].count > 0 && local[j].Run.First < local[i].end() {
+				local[i].count = int(local[j].Run.First - local[i].Run.First)
 			}
 		}
 	}
@@ -127,15 +127,15 @@ func (m *Merge) planForInit(local, remote []runPrefix) {
 			resolveConflict(&local[j], &remote[i])
 		}
 	}
-	taken := map[uint64]bool{}
+	planned := map[uint64]bool{}
 	for i := range remote {
-		m.addMissing(local, &remote[i], taken)
+		m.addMissing(local, &remote[i], planned)
 	}
 	for i := range local {
-		if h := &local[i]; h.n < len(h.entries) {
+		if prefix := &local[i]; prefix.count < len(prefix.entries) {
 			// An emptied run needs no cut if a piece of the same name replaces it.
-			if h.n > 0 || !slices.ContainsFunc(m.Pieces, func(p Piece) bool { return p.Run.Name == h.Run.Name }) {
-				m.Cuts = append(m.Cuts, Cut{h.Run, h.n})
+			if prefix.count > 0 || !slices.ContainsFunc(m.Pieces, func(p Piece) bool { return p.Run.Name == prefix.Run.Name }) {
+				m.Cuts = append(m.Cuts, Cut{prefix.Run, prefix.count})
 			}
 		}
 	}
@@ -144,16 +144,16 @@ func (m *Merge) planForInit(local, remote []runPrefix) {
 // resolveConflict finds the first segment that differs between two runs. It compares how much media
 // each run has from that segment on, and cuts the run with less media at that segment.
 func resolveConflict(local, remote *runPrefix) {
-	for n := max(local.Run.First, remote.Run.First); n < min(local.end(), remote.end()); n++ {
-		i, j := int(n-local.Run.First), int(n-remote.Run.First)
+	for number := max(local.Run.First, remote.Run.First); number < min(local.end(), remote.end()); number++ {
+		i, j := int(number-local.Run.First), int(number-remote.Run.First)
 		a, b := &local.entries[i], &remote.entries[j]
 		if a.Size == b.Size && a.Start == b.Start {
 			continue
 		}
 		if remote.bytes(j) > local.bytes(i) {
-			local.n = i
+			local.count = i
 		} else {
-			remote.n = j
+			remote.count = j
 		}
 		return
 	}
@@ -162,19 +162,19 @@ func resolveConflict(local, remote *runPrefix) {
 // addMissing adds pieces for those segments of the remote run that no local run has. The map holds
 // the numbers of the segments in earlier pieces. addMissing skips those segments and updates the
 // map.
-func (m *Merge) addMissing(local []runPrefix, remote *runPrefix, taken map[uint64]bool) {
-	covered := func(n uint64) bool {
-		return taken[n] || slices.ContainsFunc(local, func(h runPrefix) bool { return n >= h.Run.First && n < h.end() })
+func (m *Merge) addMissing(local []runPrefix, remote *runPrefix, planned map[uint64]bool) {
+	covered := func(number uint64) bool {
+		return planned[number] || slices.ContainsFunc(local, func(prefix runPrefix) bool { return number >= prefix.Run.First && number < prefix.end() })
 	}
-	for i := 0; i < remote.n; {
-		n := remote.Run.First + uint64(i)
-		if covered(n) {
+	for i := 0; i < remote.count; {
+		number := remote.Run.First + uint64(i)
+		if covered(number) {
 			i++
 			continue
 		}
 		from := i
-		for ; i < remote.n && !covered(remote.Run.First+uint64(i)); i++ {
-			taken[remote.Run.First+uint64(i)] = true
+		for ; i < remote.count && !covered(remote.Run.First+uint64(i)); i++ {
+			planned[remote.Run.First+uint64(i)] = true
 		}
 		m.Pieces = append(m.Pieces, remote.piece(from, i, local))
 	}
@@ -190,7 +190,7 @@ func (r *runPrefix) piece(from, to int, local []runPrefix) Piece {
 	}
 	// Older releases numbered pieces sequentially, so a different local run may already have this
 	// piece number. Use the next free number in that case.
-	for slices.ContainsFunc(local, func(h runPrefix) bool { return h.Run.Piece == p.Run.Piece && h.Run.First != p.Run.First }) && p.Run.Piece < math.MaxUint32 {
+	for slices.ContainsFunc(local, func(prefix runPrefix) bool { return prefix.Run.Piece == p.Run.Piece && prefix.Run.First != p.Run.First }) && p.Run.Piece < math.MaxUint32 {
 		p.Run.Piece++
 	}
 	p.Run.deriveFields()

@@ -50,7 +50,7 @@ func (m *movieInit) read(b []byte) error {
 	if err != nil {
 		return err
 	}
-	m.ftyp = ftyp.all
+	m.ftyp = ftyp.data
 	moov, err := childBox(top, "moov")
 	if err != nil {
 		return err
@@ -63,7 +63,7 @@ func (m *movieInit) read(b []byte) error {
 	if err != nil {
 		return err
 	}
-	m.mvhd = mvhd.all
+	m.mvhd = mvhd.data
 	if m.timescale, err = parseTimescale(mvhd); err != nil {
 		return err
 	}
@@ -71,11 +71,11 @@ func (m *movieInit) read(b []byte) error {
 	if err != nil {
 		return err
 	}
-	for _, p := range parts {
-		if p.name != "trak" {
+	for _, piece := range parts {
+		if piece.name != "trak" {
 			continue
 		}
-		t, err := parseTrak(p)
+		t, err := parseTrak(piece)
 		if err != nil {
 			return err
 		}
@@ -94,22 +94,22 @@ func (m *movieInit) read(b []byte) error {
 // fields (ISO/IEC 14496-12, sections 8.2.2 and 8.4.2).
 func parseTimescale(b box) (uint32, error) {
 	at := 20
-	if len(b.all) > boxHeaderSize && b.all[boxHeaderSize] == 1 {
+	if len(b.data) > boxHeaderSize && b.data[boxHeaderSize] == 1 {
 		at = 28
 	}
-	if len(b.all) < at+4 || binary.BigEndian.Uint32(b.all[at:]) == 0 {
+	if len(b.data) < at+4 || binary.BigEndian.Uint32(b.data[at:]) == 0 {
 		return 0, fmt.Errorf("no timescale in %q: %w", b.name, ErrDamaged)
 	}
-	return binary.BigEndian.Uint32(b.all[at:]), nil
+	return binary.BigEndian.Uint32(b.data[at:]), nil
 }
 
 // trackIDOffset returns the offset of the track ID in a tkhd box.
 func trackIDOffset(tkhd box) (at int, err error) {
 	at = 20
-	if len(tkhd.all) > boxHeaderSize && tkhd.all[boxHeaderSize] == 1 {
+	if len(tkhd.data) > boxHeaderSize && tkhd.data[boxHeaderSize] == 1 {
 		at = 28
 	}
-	if len(tkhd.all) < at+4 {
+	if len(tkhd.data) < at+4 {
 		return 0, fmt.Errorf("truncated tkhd: %w", ErrDamaged)
 	}
 	return at, nil
@@ -117,7 +117,7 @@ func trackIDOffset(tkhd box) (at int, err error) {
 
 // parseTrak parses a trak box. It leaves the trex field for the caller to set.
 func parseTrak(b box) (t trackInit, err error) {
-	t.trak = b.all
+	t.trak = b.data
 	tkhd, err := findBox(b.body(), "tkhd")
 	if err != nil {
 		return t, err
@@ -126,7 +126,7 @@ func parseTrak(b box) (t trackInit, err error) {
 	if err != nil {
 		return t, err
 	}
-	t.id = binary.BigEndian.Uint32(tkhd.all[at:])
+	t.id = binary.BigEndian.Uint32(tkhd.data[at:])
 	mdhd, err := findBox(b.body(), "mdia", "mdhd")
 	if err != nil {
 		return t, err
@@ -138,26 +138,26 @@ func parseTrak(b box) (t trackInit, err error) {
 	if err != nil {
 		return t, err
 	}
-	if len(hdlr.all) < 20 {
+	if len(hdlr.data) < 20 {
 		return t, fmt.Errorf("truncated hdlr: %w", ErrDamaged)
 	}
-	t.handler = string(hdlr.all[16:20])
+	t.handler = string(hdlr.data[16:20])
 	stsd, err := findBox(b.body(), "mdia", "minf", "stbl", "stsd")
 	if err != nil {
 		return t, err
 	}
-	if len(stsd.all) < 16 {
+	if len(stsd.data) < 16 {
 		return t, fmt.Errorf("truncated stsd: %w", ErrDamaged)
 	}
-	entries, err := parseBoxes(stsd.all[16:])
+	entries, err := parseBoxes(stsd.data[16:])
 	if err != nil {
 		return t, err
 	}
-	if len(entries) == 0 || uint64(len(entries)) != uint64(binary.BigEndian.Uint32(stsd.all[12:])) {
+	if len(entries) == 0 || uint64(len(entries)) != uint64(binary.BigEndian.Uint32(stsd.data[12:])) {
 		return t, fmt.Errorf("stsd has %d entries: %w", len(entries), ErrDamaged)
 	}
 	for _, e := range entries {
-		t.entries = append(t.entries, e.all)
+		t.entries = append(t.entries, e.data)
 	}
 	return t, nil
 }
@@ -169,8 +169,8 @@ func trexOf(mvex box, id uint32) ([]byte, error) {
 		return nil, err
 	}
 	for _, b := range all {
-		if b.name == "trex" && len(b.all) == 32 && binary.BigEndian.Uint32(b.all[12:]) == id {
-			return b.all, nil
+		if b.name == "trex" && len(b.data) == 32 && binary.BigEndian.Uint32(b.data[12:]) == id {
+			return b.data, nil
 		}
 	}
 	return nil, fmt.Errorf("missing trex for track %d: %w", id, ErrDamaged)
@@ -194,33 +194,33 @@ type movie struct {
 
 // addInit merges the next run's init segment into the movie, and maps each of the run's tracks to a
 // track and sample entry of the movie. The movie has one track per handler type.
-func (m *movie) addInit(i *movieInit) ([]trackMapping, error) {
+func (m *movie) addInit(parsed *movieInit) ([]trackMapping, error) {
 	if m.ftyp == nil {
-		m.ftyp, m.mvhd, m.timescale = bytes.Clone(i.ftyp), bytes.Clone(i.mvhd), i.timescale
+		m.ftyp, m.mvhd, m.timescale = bytes.Clone(parsed.ftyp), bytes.Clone(parsed.mvhd), parsed.timescale
 	}
 	var mappings []trackMapping
-	for _, t := range i.tracks {
-		n := slices.IndexFunc(m.tracks, func(o *outTrack) bool { return o.handler == t.handler })
-		if n < 0 {
+	for _, t := range parsed.tracks {
+		trackIndex := slices.IndexFunc(m.tracks, func(output *outTrack) bool { return output.handler == t.handler })
+		if trackIndex < 0 {
 			t.trak, t.trex = bytes.Clone(t.trak), bytes.Clone(t.trex)
-			n = len(m.tracks)
-			m.tracks = append(m.tracks, &outTrack{id: uint32(n + 1), handler: t.handler, timescale: t.timescale, template: t})
+			trackIndex = len(m.tracks)
+			m.tracks = append(m.tracks, &outTrack{id: uint32(trackIndex + 1), handler: t.handler, timescale: t.timescale, template: t})
 		}
-		o := m.tracks[n]
-		duplicate := slices.ContainsFunc(mappings, func(p trackMapping) bool { return p.track == o || p.id == t.id })
+		output := m.tracks[trackIndex]
+		duplicate := slices.ContainsFunc(mappings, func(mapping trackMapping) bool { return mapping.track == output || mapping.id == t.id })
 		if duplicate || len(t.entries) != 1 {
 			return nil, fmt.Errorf("read init segment: more than one track or sample entry of a kind: %w", ErrDamaged)
 		}
-		e := slices.IndexFunc(o.entries, func(b []byte) bool { return bytes.Equal(b, t.entries[0]) })
-		if e < 0 {
-			e = len(o.entries)
-			o.entries = append(o.entries, bytes.Clone(t.entries[0]))
+		entryIndex := slices.IndexFunc(output.entries, func(b []byte) bool { return bytes.Equal(b, t.entries[0]) })
+		if entryIndex < 0 {
+			entryIndex = len(output.entries)
+			output.entries = append(output.entries, bytes.Clone(t.entries[0]))
 		}
 		paramSets, err := parameterSets(t.entries[0])
 		if err != nil {
 			return nil, err
 		}
-		mappings = append(mappings, trackMapping{id: t.id, track: o, description: uint32(e + 1), timescale: t.timescale, paramSets: paramSets})
+		mappings = append(mappings, trackMapping{id: t.id, track: output, description: uint32(entryIndex + 1), timescale: t.timescale, paramSets: paramSets})
 	}
 	return mappings, nil
 }
@@ -254,7 +254,7 @@ func parameterSets(entry []byte) ([]byte, error) {
 	if len(b) < 6 {
 		return nil, errTruncated
 	}
-	size := int(b[4]&3) + 1
+	lengthSize := int(b[4]&3) + 1
 	var paramSets []byte
 
 	b = b[5:]
@@ -262,17 +262,17 @@ func parameterSets(entry []byte) ([]byte, error) {
 		if len(b) == 0 {
 			return nil, errTruncated
 		}
-		n := int(b[0] & mask)
+		count := int(b[0] & mask)
 		b = b[1:]
-		for range n {
+		for range count {
 			if len(b) < 2 || len(b)-2 < int(binary.BigEndian.Uint16(b)) {
 				return nil, errTruncated
 			}
 			length := int(binary.BigEndian.Uint16(b))
-			if size == 1 && length > math.MaxUint8 {
+			if lengthSize == 1 && length > math.MaxUint8 {
 				return nil, errTruncated
 			}
-			paramSets = append(paramSets, binary.BigEndian.AppendUint32(nil, uint32(length))[4-size:]...)
+			paramSets = append(paramSets, binary.BigEndian.AppendUint32(nil, uint32(length))[4-lengthSize:]...)
 			paramSets = append(paramSets, b[2:2+length]...)
 			b = b[2+length:]
 		}
@@ -329,7 +329,7 @@ func (t *outTrack) trak() ([]byte, error) {
 			if err != nil {
 				return nil, err
 			}
-			clone := bytes.Clone(b.all)
+			clone := bytes.Clone(b.data)
 			binary.BigEndian.PutUint32(clone[at:], t.id)
 			return clone, nil
 		case "/mdia/minf/stbl/stsd":
@@ -337,13 +337,13 @@ func (t *outTrack) trak() ([]byte, error) {
 		case "/mdia", "/mdia/minf", "/mdia/minf/stbl":
 			return nil, nil
 		}
-		return b.all, nil
+		return b.data, nil
 	})
 }
 
 // rewriteBox rebuilds a container box. It calls the function for each child box. The function
 // returns the child's replacement, or nil to make rewriteBox recurse into the child.
-func rewriteBox(b []byte, f func(path string, b box) ([]byte, error)) ([]byte, error) {
+func rewriteBox(b []byte, replace func(path string, b box) ([]byte, error)) ([]byte, error) {
 	var walk func(path string, b []byte) ([]byte, error)
 	walk = func(path string, b []byte) ([]byte, error) {
 		all, err := parseBoxes(b[boxHeaderSize:])
@@ -352,15 +352,15 @@ func rewriteBox(b []byte, f func(path string, b box) ([]byte, error)) ([]byte, e
 		}
 		var body [][]byte
 		for _, c := range all {
-			at := path + "/" + c.name
-			own, err := f(at, c)
-			if own == nil && err == nil {
-				own, err = walk(at, c.all)
+			childPath := path + "/" + c.name
+			replacement, err := replace(childPath, c)
+			if replacement == nil && err == nil {
+				replacement, err = walk(childPath, c.data)
 			}
 			if err != nil {
 				return nil, err
 			}
-			body = append(body, own)
+			body = append(body, replacement)
 		}
 		return buildBox(string(b[4:boxHeaderSize]), body...), nil
 	}

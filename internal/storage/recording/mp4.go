@@ -39,7 +39,7 @@ type downloadPiece struct {
 
 	offset int64         // of the first segment in bytes, from the start of the download's media
 	size   int64         // bytes that the segments take up in the download
-	seq    int64         // sequence number of the first fragment
+	firstSequence    int64         // sequence number of the first fragment
 	shift  time.Duration // added to decode times
 	begin  time.Duration // start time within the download
 	end    time.Duration // start time of the next piece; for the last piece, its end time
@@ -54,11 +54,11 @@ type downloadPiece struct {
 func (r *Recording) MP4(id media.RenditionID) (*MP4, error) { return r.mp4(id, maxReferences) }
 
 // mp4 is like MP4, with a limit on the number of sidx references.
-func (r *Recording) mp4(id media.RenditionID, references int) (*MP4, error) {
+func (r *Recording) mp4(id media.RenditionID, referenceLimit int) (*MP4, error) {
 	m := &MP4{dir: r.dir, remote: r.remote}
-	var mv movie
+	var output movie
 	for _, run := range r.Runs(id) {
-		p, err := m.planRun(run, &mv)
+		p, err := m.planRun(run, &output)
 		if err != nil {
 			return nil, fmt.Errorf("plan download: %w", err)
 		}
@@ -69,34 +69,34 @@ func (r *Recording) mp4(id media.RenditionID, references int) (*MP4, error) {
 	if len(m.pieces) == 0 {
 		return nil, fmt.Errorf("download %s: %w", id, ErrEmpty)
 	}
-	media, err := m.layOut()
+	mediaSize, err := m.layOut()
 	if err != nil {
 		return nil, fmt.Errorf("plan download: %w", err)
 	}
-	if m.head, err = mv.header(m.duration); err != nil {
+	if m.head, err = output.header(m.duration); err != nil {
 		return nil, fmt.Errorf("plan download: %w", err)
 	}
 	if r.parent != nil {
 		m.modified = time.UnixMilli(r.section.Modified)
 	}
-	m.sidx = planSidx(m.pieces, mv.tracks, references)
-	m.size = m.mediaOffset() + media
+	m.sidx = planSidx(m.pieces, output.tracks, referenceLimit)
+	m.size = m.mediaOffset() + mediaSize
 	return m, nil
 }
 
 // planRun reads a run's tracks and its first and last entries. For an empty run, the piece has no
 // segments.
-func (m *MP4) planRun(run Run, mv *movie) (*downloadPiece, error) {
-	x, err := openIndex(m.dir, &run)
+func (m *MP4) planRun(run Run, output *movie) (*downloadPiece, error) {
+	idx, err := openIndex(m.dir, &run)
 	if err != nil {
 		return nil, err
 	}
-	defer x.close()
-	last, ok, err := x.last()
+	defer idx.close()
+	last, ok, err := idx.last()
 	if err != nil || !ok {
 		return &downloadPiece{}, err
 	}
-	if run.cut != nil && run.cut.skip > 0 {
+	if run.cut != nil && run.cut.skipped > 0 {
 		if last.minDTS, err = run.cut.minDTS(m.dir, m.remote, run.Name); err != nil {
 			return nil, err
 		}
@@ -105,23 +105,23 @@ func (m *MP4) planRun(run Run, mv *movie) (*downloadPiece, error) {
 	if err != nil {
 		return nil, err
 	}
-	movie, err := parseInit(init)
+	parsed, err := parseInit(init)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", run.Name, err)
 	}
-	first, err := x.readEntry(0)
+	first, err := idx.readEntry(0)
 	if err != nil {
 		return nil, err
 	}
-	p := &downloadPiece{run: run, segmentCount: x.n, last: last, start: first.Start}
-	if p.mappings, err = mv.addInit(movie); err != nil {
+	p := &downloadPiece{run: run, segmentCount: idx.entryCount, last: last, start: first.Start}
+	if p.mappings, err = output.addInit(parsed); err != nil {
 		return nil, fmt.Errorf("%s: %w", run.Name, err)
 	}
 	return p, nil
 }
 
 // layOut computes each piece's byte offset and time shift, and returns the total size of the media.
-func (m *MP4) layOut() (media int64, err error) {
+func (m *MP4) layOut() (mediaSize int64, err error) {
 	seq := int64(1)
 	for i := range m.pieces {
 		p := &m.pieces[i]
@@ -138,19 +138,19 @@ func (m *MP4) layOut() (media int64, err error) {
 			}
 			m.pieces[i-1].end = p.begin
 		}
-		all := p.last.total()
-		p.seq, p.offset, p.size = seq, media, p.sizeOf(all)
-		seq += all.mediaSegments
-		media += p.size
+		totals := p.last.total()
+		p.firstSequence, p.offset, p.size = seq, mediaSize, p.sizeOf(totals)
+		seq += totals.mediaSegments
+		mediaSize += p.size
 		m.duration = max(m.duration, p.end)
-		if p.size < 0 || media > math.MaxInt64/4 || m.duration > math.MaxInt64/4 || seq > math.MaxInt64/4 {
+		if p.size < 0 || mediaSize > math.MaxInt64/4 || m.duration > math.MaxInt64/4 || seq > math.MaxInt64/4 {
 			return 0, fmt.Errorf("index of %s: totals out of range: %w", p.run.Name, ErrDamaged)
 		}
-		if at := p.last.Date.Add(p.last.Duration); at.After(m.modified) {
-			m.modified = at
+		if endTime := p.last.Date.Add(p.last.Duration); endTime.After(m.modified) {
+			m.modified = endTime
 		}
 	}
-	return media, nil
+	return mediaSize, nil
 }
 
 // chooseParamSets decides whether keyframes get in-band parameter sets. Each fragment names its

@@ -17,7 +17,7 @@ import (
 type PieceWriter struct {
 	piece         *Piece
 	staging       string
-	f             *os.File
+	file             *os.File
 	receivedBytes int64 // bytes received so far
 }
 
@@ -31,7 +31,7 @@ func OpenPieceWriter(staging string, p *Piece) (*PieceWriter, error) {
 	if err != nil {
 		return nil, fmt.Errorf("create recording piece: %w", err)
 	}
-	pw := &PieceWriter{piece: p, staging: staging, f: f}
+	pw := &PieceWriter{piece: p, staging: staging, file: f}
 	info, err := f.Stat()
 	if err == nil {
 		if pw.receivedBytes = info.Size(); pw.receivedBytes > p.Bytes() { // left over from a different piece
@@ -53,7 +53,7 @@ func (pw *PieceWriter) Write(b []byte) (int, error) {
 	if int64(len(b)) > pw.piece.Bytes()-pw.receivedBytes {
 		return 0, fmt.Errorf("piece %s: data exceeds the declared size: %w", pw.piece.Run.Name, ErrDamaged)
 	}
-	n, err := pw.f.WriteAt(b, pw.receivedBytes)
+	n, err := pw.file.WriteAt(b, pw.receivedBytes)
 	pw.receivedBytes += int64(n)
 	if err != nil {
 		err = fmt.Errorf("write recording piece: %w", err)
@@ -62,7 +62,7 @@ func (pw *PieceWriter) Write(b []byte) (int, error) {
 }
 
 // Close closes the file and keeps its contents, so that the transfer can resume.
-func (pw *PieceWriter) Close() error { return pw.f.Close() }
+func (pw *PieceWriter) Close() error { return pw.file.Close() }
 
 // Finish verifies the media against the source's index, writes the piece's own index, and moves
 // both into the recording in dir, which it creates if necessary. The index moves last, so the run
@@ -72,7 +72,7 @@ func (pw *PieceWriter) Finish(dir string) error {
 	name := pw.piece.Run.Name
 	path := filepath.Join(pw.staging, name)
 	err := pw.writeIndex(path + indexExt)
-	err = errors.Join(err, pw.f.Close())
+	err = errors.Join(err, pw.file.Close())
 	if err == nil {
 		if err = os.MkdirAll(dir, 0o750); err == nil {
 			// An existing file of this name starts with the same bytes, so it is safe to replace.
@@ -104,30 +104,30 @@ func removeIfExists(path string) error {
 
 // writeIndex verifies the received media and writes its index to path.
 func (pw *PieceWriter) writeIndex(path string) (err error) {
-	p := pw.piece
-	if pw.receivedBytes != p.Bytes() {
-		return fmt.Errorf("received %d of %d bytes: %w", pw.receivedBytes, p.Bytes(), ErrDamaged)
+	piece := pw.piece
+	if pw.receivedBytes != piece.Bytes() {
+		return fmt.Errorf("received %d of %d bytes: %w", pw.receivedBytes, piece.Bytes(), ErrDamaged)
 	}
-	if err := checkInit(pw.f, p.Run.InitSize); err != nil {
+	if err := checkInit(pw.file, piece.Run.InitSize); err != nil {
 		return err
 	}
-	x, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o640)
+	indexFile, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o640)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, x.Close()) }()
-	header, err := appendHeader(nil, &p.Run)
+	defer func() { err = errors.Join(err, indexFile.Close()) }()
+	header, err := appendHeader(nil, &piece.Run)
 	if err != nil {
 		return err
 	}
-	if _, err := x.WriteAt(header, 0); err != nil {
+	if _, err := indexFile.WriteAt(header, 0); err != nil {
 		return err
 	}
-	w := &Writer{run: p.Run, media: pw.f, index: x, hash: sha256.New(), end: p.Run.InitSize}
-	s := &scanner{f: pw.f}
-	shift := p.entries[0].Offset - p.Run.InitSize
-	for i := range p.entries {
-		e := p.entries[i]
+	w := &Writer{run: piece.Run, media: pw.file, index: indexFile, hash: sha256.New(), mediaEnd: piece.Run.InitSize}
+	s := &scanner{file: pw.file}
+	shift := piece.entries[0].Offset - piece.Run.InitSize
+	for i := range piece.entries {
+		e := piece.entries[i]
 		e.Offset -= shift
 		e.priorCounts, e.peakBitRate = tally{}, 0 // these running totals refer to the source run
 		if err := w.verifyEntry(s, &e); err != nil {

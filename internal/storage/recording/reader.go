@@ -14,7 +14,7 @@ const readBufferSize = 128 << 10
 // uses about 200 KB of memory, whatever the length of the recording. A Reader is not safe for
 // concurrent use, but an MP4 can have any number of Readers.
 type Reader struct {
-	m   *MP4
+	mp4   *MP4
 	pos int64
 
 	// The current piece.
@@ -27,7 +27,7 @@ type Reader struct {
 	segmentIndex  int   // position in the piece, or -1 if no segment is loaded
 	segmentOffset int64 // its offset from the start of the media
 	assembly      assembly
-	chunk         int // index of the most recently read chunk in assembly.chunks
+	chunkIndex         int // index of the most recently read chunk in assembly.chunks
 
 	buffer       []byte // buffered bytes of the media file
 	bufferOffset int64  // offset of buffer in the media file
@@ -35,7 +35,7 @@ type Reader struct {
 
 // Open returns a Reader at the start of the MP4. Files are opened on demand, and the caller must
 // call Close.
-func (m *MP4) Open() *Reader { return &Reader{m: m, segmentIndex: -1} }
+func (m *MP4) Open() *Reader { return &Reader{mp4: m, segmentIndex: -1} }
 
 // Close closes the open files.
 func (r *Reader) Close() error {
@@ -61,7 +61,7 @@ func (r *Reader) Seek(offset int64, whence int) (int64, error) {
 	case io.SeekCurrent:
 		offset += r.pos
 	case io.SeekEnd:
-		offset += r.m.size
+		offset += r.mp4.size
 	}
 	if offset < 0 || whence < io.SeekStart || whence > io.SeekEnd {
 		return 0, errSeek
@@ -72,7 +72,7 @@ func (r *Reader) Seek(offset int64, whence int) (int64, error) {
 
 // Read implements io.Reader. The error wraps ErrDamaged if a file does not match its index.
 func (r *Reader) Read(p []byte) (n int, err error) {
-	for n < len(p) && r.pos < r.m.size {
+	for n < len(p) && r.pos < r.mp4.size {
 		k, err := r.readSome(p[n:])
 		if err != nil {
 			// Return the good bytes first. The next call gets the same error.
@@ -91,14 +91,14 @@ func (r *Reader) Read(p []byte) (n int, err error) {
 
 // readSome reads at least one byte at r.pos, which must be before the end.
 func (r *Reader) readSome(p []byte) (int, error) {
-	if r.pos < int64(len(r.m.head)) {
-		return copy(p, r.m.head[r.pos:]), nil
+	if r.pos < int64(len(r.mp4.head)) {
+		return copy(p, r.mp4.head[r.pos:]), nil
 	}
-	if r.pos < r.m.mediaOffset() {
-		at, size := r.pos-int64(len(r.m.head)), r.m.sidx[0].size()
-		return r.readSidx(p, &r.m.sidx[at/size], at%size)
+	if r.pos < r.mp4.mediaOffset() {
+		at, size := r.pos-int64(len(r.mp4.head)), r.mp4.sidx[0].size()
+		return r.readSidx(p, &r.mp4.sidx[at/size], at%size)
 	}
-	at := r.pos - r.m.mediaOffset()
+	at := r.pos - r.mp4.mediaOffset()
 	if err := r.seekSegment(at); err != nil {
 		return 0, err
 	}
@@ -106,52 +106,52 @@ func (r *Reader) readSome(p []byte) (int, error) {
 }
 
 // readSegment reads at an offset in the current segment.
-func (r *Reader) readSegment(p []byte, at int64) (int, error) {
+func (r *Reader) readSegment(p []byte, offset int64) (int, error) {
 	a := &r.assembly
-	if at < int64(len(a.head)) {
-		return copy(p, a.head[at:]), nil
+	if offset < int64(len(a.head)) {
+		return copy(p, a.head[offset:]), nil
 	}
 	contains := func(k int) bool {
-		return at >= a.chunks[k].dstOffset && (k+1 == len(a.chunks) || at < a.chunks[k+1].dstOffset)
+		return offset >= a.chunks[k].dstOffset && (k+1 == len(a.chunks) || offset < a.chunks[k+1].dstOffset)
 	}
-	if r.chunk+1 < len(a.chunks) && contains(r.chunk+1) {
-		r.chunk++
-	} else if !contains(r.chunk) {
-		r.chunk = sort.Search(len(a.chunks), func(k int) bool { return a.chunks[k].dstOffset > at }) - 1
+	if r.chunkIndex+1 < len(a.chunks) && contains(r.chunkIndex+1) {
+		r.chunkIndex++
+	} else if !contains(r.chunkIndex) {
+		r.chunkIndex = sort.Search(len(a.chunks), func(k int) bool { return a.chunks[k].dstOffset > offset }) - 1
 	}
-	c := &a.chunks[r.chunk]
-	at -= c.dstOffset
+	c := &a.chunks[r.chunkIndex]
+	offset -= c.dstOffset
 	if c.hasParamSets {
-		if at < int64(len(r.piece.paramSets)) {
-			return copy(p, r.piece.paramSets[at:]), nil
+		if offset < int64(len(r.piece.paramSets)) {
+			return copy(p, r.piece.paramSets[offset:]), nil
 		}
-		at -= int64(len(r.piece.paramSets))
+		offset -= int64(len(r.piece.paramSets))
 	}
-	if err := r.fill(c, at); err != nil {
+	if err := r.fill(c, offset); err != nil {
 		return 0, err
 	}
-	b := r.buffer[c.srcOffset+at-r.bufferOffset:]
-	return copy(p, b[:min(int64(len(b)), c.size-at)]), nil
+	b := r.buffer[c.srcOffset+offset-r.bufferOffset:]
+	return copy(p, b[:min(int64(len(b)), c.size-offset)]), nil
 }
 
 // readSidx reads at an offset in a sidx box.
-func (r *Reader) readSidx(p []byte, s *sidx, at int64) (int, error) {
-	if at < sidxHeaderSize {
-		return copy(p, s.header(r.m.pieces[0].begin)[at:]), nil
+func (r *Reader) readSidx(p []byte, s *sidx, offset int64) (int, error) {
+	if offset < sidxHeaderSize {
+		return copy(p, s.header(r.mp4.pieces[0].begin)[offset:]), nil
 	}
-	at -= sidxHeaderSize
-	n := int(at / sidxReferenceSize)
-	piece, first, last := s.locate(r.m.pieces, n)
+	offset -= sidxHeaderSize
+	reference := int(offset / sidxReferenceSize)
+	piece, first, last := s.locate(r.mp4.pieces, reference)
 	if err := r.openPiece(piece); err != nil {
 		return 0, err
 	}
 	const limit = 512
-	want := 1 + int(min(int64(len(p)), limit*sidxReferenceSize)/sidxReferenceSize)
-	b, err := s.append(nil, piece, r.index, n-first, min(n+want, last)-first)
+	referenceCount := 1 + int(min(int64(len(p)), limit*sidxReferenceSize)/sidxReferenceSize)
+	b, err := s.append(nil, piece, r.index, reference-first, min(reference+referenceCount, last)-first)
 	if err != nil {
 		return 0, err
 	}
-	return copy(p, b[at%sidxReferenceSize:]), nil
+	return copy(p, b[offset%sidxReferenceSize:]), nil
 }
 
 // openPiece makes p the current piece and opens its files.
@@ -160,41 +160,41 @@ func (r *Reader) openPiece(p *downloadPiece) error {
 		return nil
 	}
 	r.closePiece()
-	x, err := openIndex(r.m.dir, &p.run)
+	x, err := openIndex(r.mp4.dir, &p.run)
 	if err != nil {
 		return err
 	}
-	f, err := openMedia(r.m.dir, r.m.remote, p.run.Name)
+	f, err := openMedia(r.mp4.dir, r.mp4.remote, p.run.Name)
 	if err != nil {
 		x.close()
 		return fmt.Errorf("open recorded file: %w", err)
 	}
-	r.piece, r.index, r.file, r.scan.f = p, x, f, f
+	r.piece, r.index, r.file, r.scan.file = p, x, f, f
 	r.segmentIndex, r.buffer, r.bufferOffset = -1, r.buffer[:0], 0
 	return nil
 }
 
 // seekSegment loads the segment that contains the given offset, which is counted from the start of
 // the media.
-func (r *Reader) seekSegment(at int64) error {
-	if r.segmentIndex >= 0 && at >= r.segmentOffset && at < r.segmentOffset+r.assembly.size {
+func (r *Reader) seekSegment(offset int64) error {
+	if r.segmentIndex >= 0 && offset >= r.segmentOffset && offset < r.segmentOffset+r.assembly.size {
 		return nil
 	}
-	pieces := r.m.pieces
-	k := sort.Search(len(pieces), func(i int) bool { return pieces[i].offset > at }) - 1
-	p := &pieces[k]
-	if err := r.openPiece(p); err != nil {
+	pieces := r.mp4.pieces
+	pieceIndex := sort.Search(len(pieces), func(i int) bool { return pieces[i].offset > offset }) - 1
+	piece := &pieces[pieceIndex]
+	if err := r.openPiece(piece); err != nil {
 		return err
 	}
 	i := r.segmentIndex + 1
-	if r.segmentIndex < 0 || at != r.segmentOffset+r.assembly.size { // not a sequential read
-		n, err := r.index.search(p.segmentCount, func(e *entry) bool { return p.offsetOf(e) > at })
+	if r.segmentIndex < 0 || offset != r.segmentOffset+r.assembly.size { // not a sequential read
+		n, err := r.index.search(piece.segmentCount, func(e *entry) bool { return piece.offsetOf(e) > offset })
 		if err != nil {
 			return err
 		}
 		i = max(n-1, 0)
 	}
-	for r.segmentIndex = -1; i < p.segmentCount; i++ {
+	for r.segmentIndex = -1; i < piece.segmentCount; i++ {
 		e, err := r.index.readEntry(i)
 		if err != nil {
 			return err
@@ -202,40 +202,40 @@ func (r *Reader) seekSegment(at int64) error {
 		if e.Size == 0 {
 			continue
 		}
-		if err := r.assembly.read(&r.scan, p, &e); err != nil {
-			return fmt.Errorf("%s.mp4, segment %d: %w", p.run.Name, e.Number, err)
+		if err := r.assembly.read(&r.scan, piece, &e); err != nil {
+			return fmt.Errorf("%s.mp4, segment %d: %w", piece.run.Name, e.Number, err)
 		}
-		if r.segmentOffset = p.offsetOf(&e); at < r.segmentOffset || at >= r.segmentOffset+r.assembly.size {
+		if r.segmentOffset = piece.offsetOf(&e); offset < r.segmentOffset || offset >= r.segmentOffset+r.assembly.size {
 			break
 		}
-		r.segmentIndex, r.chunk = i, 0
+		r.segmentIndex, r.chunkIndex = i, 0
 		return nil
 	}
-	return fmt.Errorf("index of %s: no segment contains offset %d: %w", p.run.Name, at, ErrDamaged)
+	return fmt.Errorf("index of %s: no segment contains offset %d: %w", piece.run.Name, offset, ErrDamaged)
 }
 
 // fill ensures that the buffer contains the byte at the given offset within chunk c. It reads ahead
 // through the following chunks while they are close together in the file.
-func (r *Reader) fill(c *placedChunk, at int64) error {
-	if skip := c.srcOffset + at - r.bufferOffset; skip >= 0 && skip < int64(len(r.buffer)) {
+func (r *Reader) fill(c *placedChunk, offset int64) error {
+	if skip := c.srcOffset + offset - r.bufferOffset; skip >= 0 && skip < int64(len(r.buffer)) {
 		return nil
 	}
 	// Reading past the small audio chunks between two video chunks is cheap. Reading past the video
 	// between two audio chunks is expensive, so read-ahead stops at a gap of this many bytes.
-	const gap = 4 << 10
-	want := c.size - at
+	const maxGap = 4 << 10
+	readSize := c.size - offset
 	end := c.srcOffset + c.size
-	for _, next := range r.assembly.chunks[r.chunk+1:] {
-		if next.srcOffset < end || next.srcOffset-end > gap || want >= readBufferSize {
+	for _, next := range r.assembly.chunks[r.chunkIndex+1:] {
+		if next.srcOffset < end || next.srcOffset-end > maxGap || readSize >= readBufferSize {
 			break
 		}
-		want += next.srcOffset + next.size - end
+		readSize += next.srcOffset + next.size - end
 		end = next.srcOffset + next.size
 	}
 	if r.buffer == nil {
 		r.buffer = make([]byte, 0, readBufferSize)
 	}
-	r.buffer, r.bufferOffset = r.buffer[:min(want, readBufferSize)], c.srcOffset+at
+	r.buffer, r.bufferOffset = r.buffer[:min(readSize, readBufferSize)], c.srcOffset+offset
 	if _, err := r.file.ReadAt(r.buffer, r.bufferOffset); err != nil {
 		r.buffer = r.buffer[:0]
 		return fmt.Errorf("read %s: %w", r.piece.run.Name+mediaExt, eofAsDamaged(err))

@@ -184,7 +184,7 @@ func (r *Recording) Len(run Run) int {
 		return 0
 	}
 	defer x.close()
-	return x.n
+	return x.entryCount
 }
 
 // Segments returns a run's segments at the positions [from, to), which start at 0 and are clamped
@@ -195,7 +195,7 @@ func (r *Recording) Segments(run Run, from, to int) ([]Segment, error) {
 		return nil, err
 	}
 	defer x.close()
-	all, err := x.readEntries(max(from, 0), min(to, x.n))
+	all, err := x.readEntries(max(from, 0), min(to, x.entryCount))
 	if err != nil {
 		return nil, err
 	}
@@ -228,7 +228,7 @@ func (r *Recording) segmentByNumber(run Run, number uint64) (Segment, bool) {
 	}
 	defer x.close()
 	at := number - run.First
-	if at >= uint64(x.n) {
+	if at >= uint64(x.entryCount) {
 		return Segment{}, false
 	}
 	e, err := x.readEntry(int(at))
@@ -298,7 +298,7 @@ func (r *Recording) ExtentOf(run Run) (Extent, error) {
 	if !ok {
 		return Extent{}, err
 	}
-	return Extent{Segments: x.n, Bytes: e.end(), Duration: e.maxEnd - e.minDTS, Peak: int(min(int64(e.peakBitRate), 1<<31-1))}, nil
+	return Extent{Segments: x.entryCount, Bytes: e.end(), Duration: e.maxEnd - e.minDTS, Peak: int(min(int64(e.peakBitRate), 1<<31-1))}, nil
 }
 
 // Duration returns a rendition's duration, which equals the duration of its MP4 download.

@@ -55,18 +55,18 @@ func Repair(dir string) (RepairReport, error) {
 			continue
 		}
 		stem, isIndex := strings.CutSuffix(f.Name(), indexExt)
-		n, ok := ParseName(stem)
+		name, ok := ParseName(stem)
 		if !isIndex || !ok {
-			if media, isMedia := strings.CutSuffix(f.Name(), mediaExt); !isMedia || !hasIndex(files, media) {
+			if mediaStem, isMedia := strings.CutSuffix(f.Name(), mediaExt); !isMedia || !hasIndex(files, mediaStem) {
 				report.Damaged = append(report.Damaged, f.Name())
 			}
 			continue
 		}
-		switch err := repairRun(dir, n, &report); {
+		switch err := repairRun(dir, name, &report); {
 		case errors.Is(err, ErrDamaged):
 			report.Damaged = append(report.Damaged, f.Name())
 		case err != nil:
-			return report, fmt.Errorf("repair run %v: %w", n, err)
+			return report, fmt.Errorf("repair run %v: %w", name, err)
 		}
 	}
 	return report, atomicfile.Sync(dir)
@@ -83,27 +83,27 @@ func hasIndex(files []fs.DirEntry, stem string) bool {
 }
 
 // repairRun repairs one run, or removes it if it has no complete chunks.
-func repairRun(dir string, n Name, report *RepairReport) error {
-	path := filepath.Join(dir, n.String())
+func repairRun(dir string, name Name, report *RepairReport) error {
+	path := filepath.Join(dir, name.String())
 	index, err := os.OpenFile(path+indexExt, os.O_RDWR, 0)
 	if err != nil {
 		return err
 	}
 	file, err := os.OpenFile(path+mediaExt, os.O_RDWR, 0)
 	if errors.Is(err, fs.ErrNotExist) {
-		report.Removed = append(report.Removed, n.String())
+		report.Removed = append(report.Removed, name.String())
 		return errors.Join(index.Close(), os.Remove(index.Name()))
 	}
 	if err != nil {
 		return errors.Join(err, index.Close())
 	}
 	w := &Writer{index: index, media: file, hash: sha256.New(), dirty: true}
-	err = w.repair(n, report)
+	err = w.repair(name, report)
 	if errors.Is(err, ErrDamaged) && hasNoChunks(file) {
 		err = nil
 	}
-	if err == nil && w.n == 0 {
-		report.Removed = append(report.Removed, n.String())
+	if err == nil && w.entryCount == 0 {
+		report.Removed = append(report.Removed, name.String())
 		return w.discard()
 	}
 	if err == nil {
@@ -122,9 +122,9 @@ func hasNoChunks(f *os.File) bool {
 
 // repair recovers the run in the Writer's open files. Afterwards, w.entryCount is 0 if the run has
 // no complete chunks.
-func (w *Writer) repair(n Name, report *RepairReport) error {
+func (w *Writer) repair(name Name, report *RepairReport) error {
 	var err error
-	if w.run, err = readHeader(w.index, n); err != nil {
+	if w.run, err = readHeader(w.index, name); err != nil {
 		return err
 	}
 	indexInfo, err := w.index.Stat()
@@ -135,27 +135,27 @@ func (w *Writer) repair(n Name, report *RepairReport) error {
 	if err != nil {
 		return err
 	}
-	size := mediaInfo.Size()
-	s := &scanner{f: w.media}
-	if err := w.findValidPrefix(s, countEntries(indexInfo), size); err != nil {
+	mediaSize := mediaInfo.Size()
+	s := &scanner{file: w.media}
+	if err := w.findValidPrefix(s, countEntries(indexInfo), mediaSize); err != nil {
 		return err
 	}
-	w.end = w.run.InitSize
+	w.mediaEnd = w.run.InitSize
 	if w.last != nil {
-		w.end = w.last.end()
+		w.mediaEnd = w.last.end()
 	}
-	if size >= w.run.InitSize {
-		before := w.n
-		if err := w.recover(s, size); err != nil {
+	if mediaSize >= w.run.InitSize {
+		countBefore := w.entryCount
+		if err := w.recover(s, mediaSize); err != nil {
 			return err
 		}
-		report.Segments += w.n - before
+		report.Segments += w.entryCount - countBefore
 	}
-	report.BytesCut += max(0, size-w.end)
-	if excess := indexInfo.Size() - headerSize - int64(w.n)*entrySize; excess > 0 {
+	report.BytesCut += max(0, mediaSize-w.mediaEnd)
+	if excess := indexInfo.Size() - headerSize - int64(w.entryCount)*entrySize; excess > 0 {
 		report.BytesCut += excess
 	}
-	if w.n == 0 {
+	if w.entryCount == 0 {
 		return nil // the caller removes its files
 	}
 	return w.Rollback()
@@ -164,27 +164,27 @@ func (w *Writer) repair(n Name, report *RepairReport) error {
 // findValidPrefix sets w.entryCount and w.last to the valid prefix of the index. It verifies the
 // last entries against the media, oldest first, and stops at the first mismatch. The caller then
 // rebuilds the later entries from the media.
-func (w *Writer) findValidPrefix(s *scanner, n int, size int64) error {
-	x := &index{run: w.run, f: w.index, n: n}
-	for ; n > 0; n-- {
-		e, err := x.readEntry(n - 1)
-		if err == nil && e.end() <= size {
+func (w *Writer) findValidPrefix(s *scanner, count int, mediaSize int64) error {
+	idx := &index{run: w.run, file: w.index, entryCount: count}
+	for ; count > 0; count-- {
+		e, err := idx.readEntry(count - 1)
+		if err == nil && e.end() <= mediaSize {
 			break
 		}
 		if err != nil && !errors.Is(err, ErrDamaged) {
 			return err
 		}
 	}
-	w.n, w.last = max(0, n-verifiedSegments), nil
-	if w.n > 0 {
-		e, err := x.readEntry(w.n - 1)
+	w.entryCount, w.last = max(0, count-verifiedSegments), nil
+	if w.entryCount > 0 {
+		e, err := idx.readEntry(w.entryCount - 1)
 		if err != nil {
 			return err // a crash cannot cause damage this far from the end
 		}
 		w.last = &e
 	}
-	for ; w.n < n; w.n++ {
-		e, err := x.readEntry(w.n)
+	for ; w.entryCount < count; w.entryCount++ {
+		e, err := idx.readEntry(w.entryCount)
 		if err == nil && w.last != nil && e.Offset != w.last.end() {
 			return nil
 		}
@@ -210,34 +210,34 @@ const (
 )
 
 // recover groups the complete chunks after the last entry into segments and indexes them.
-func (w *Writer) recover(s *scanner, size int64) error {
-	var open recoveredSegment
+func (w *Writer) recover(s *scanner, mediaSize int64) error {
+	var current recoveredSegment
 	finish := func() error {
-		if open.e.counts.chunks == 0 {
+		if current.partial.counts.chunks == 0 {
 			return nil
 		}
-		e := open.entry(&w.run, w.NextNumber(), w.n == 0)
-		open = recoveredSegment{}
+		e := current.entry(&w.run, w.NextNumber(), w.entryCount == 0)
+		current = recoveredSegment{}
 		if err := w.hashEntry(&e); err != nil {
 			return err
 		}
 		return w.writeEntry(&e)
 	}
 	for {
-		c, err := w.readChunk(s, w.end, size)
+		c, err := w.readChunk(s, w.mediaEnd, mediaSize)
 		if errors.Is(err, ErrDamaged) {
 			return finish()
 		}
 		if err != nil {
 			return err
 		}
-		if open.e.counts.chunks > 0 && open.endsBefore(&c) {
+		if current.partial.counts.chunks > 0 && current.endsBefore(&c) {
 			if err := finish(); err != nil {
 				return err
 			}
 		}
-		open.addChunk(&c, w.end)
-		w.end += c.size
+		current.addChunk(&c, w.mediaEnd)
+		w.mediaEnd += c.size
 	}
 }
 
@@ -253,55 +253,55 @@ func (w *Writer) hashEntry(e *entry) error {
 
 // recoveredSegment is a segment being rebuilt from chunks.
 type recoveredSegment struct {
-	e               entry
+	partial               entry
 	hasVideo        bool // has a video chunk
 	start, duration time.Duration
 	independent     bool
 }
 
 // endsBefore reports whether the segment must end before chunk c.
-func (o *recoveredSegment) endsBefore(c *trackChunk) bool {
-	if o.e.counts.chunks >= maxChunks || o.e.counts.samples+int64(c.samples) > maxSamples {
+func (s *recoveredSegment) endsBefore(c *trackChunk) bool {
+	if s.partial.counts.chunks >= maxChunks || s.partial.counts.samples+int64(c.samples) > maxSamples {
 		return true
 	}
-	if o.hasVideo && !c.isVideo {
+	if s.hasVideo && !c.isVideo {
 		return false // only video ends a segment that has video
 	}
-	length := c.start - o.start
+	length := c.start - s.start
 	return length >= keyframeCutAfter && c.independent || length >= forcedCutAfter
 }
 
 // addChunk appends a chunk that is stored at the given offset in the media file.
-func (o *recoveredSegment) addChunk(c *trackChunk, offset int64) {
-	if o.e.counts.chunks == 0 {
-		o.e.Offset, o.e.minDTS, o.e.maxEnd = offset, c.start, c.start+c.length
-		o.start, o.independent = c.start, c.independent
+func (s *recoveredSegment) addChunk(c *trackChunk, offset int64) {
+	if s.partial.counts.chunks == 0 {
+		s.partial.Offset, s.partial.minDTS, s.partial.maxEnd = offset, c.start, c.start+c.length
+		s.start, s.independent = c.start, c.independent
 	}
-	if c.isVideo && !o.hasVideo {
-		o.hasVideo = true
-		o.start, o.duration, o.independent = c.start, 0, c.independent
+	if c.isVideo && !s.hasVideo {
+		s.hasVideo = true
+		s.start, s.duration, s.independent = c.start, 0, c.independent
 	}
 	// A segment's duration is measured on its video, or on its audio if there is no video.
-	if c.isVideo == o.hasVideo {
-		o.duration += c.length
+	if c.isVideo == s.hasVideo {
+		s.duration += c.length
 	}
-	o.e.minDTS, o.e.maxEnd = min(o.e.minDTS, c.start), max(o.e.maxEnd, c.start+c.length+c.overhang)
-	o.e.counts = o.e.counts.plus(c.tally())
-	o.e.Chunks++
-	o.e.Size += c.size
+	s.partial.minDTS, s.partial.maxEnd = min(s.partial.minDTS, c.start), max(s.partial.maxEnd, c.start+c.length+c.overhang)
+	s.partial.counts = s.partial.counts.plus(c.tally())
+	s.partial.Chunks++
+	s.partial.Size += c.size
 }
 
 // entry returns the segment's index entry. The last argument is true for the first segment of the
 // run.
-func (o *recoveredSegment) entry(run *Run, number uint64, first bool) entry {
-	e := o.e
-	length := o.duration
+func (s *recoveredSegment) entry(run *Run, number uint64, isFirst bool) entry {
+	e := s.partial
+	length := s.duration
 	// If the video stopped but the audio continued, use the audio's duration.
-	if all := e.maxEnd - o.start; all > length+time.Second {
-		length = all
+	if fullLength := e.maxEnd - s.start; fullLength > length+time.Second {
+		length = fullLength
 	}
-	e.Number, e.Start, e.Duration, e.Date = number, o.start, min(length, time.Hour), run.date(o.start)
-	e.Independent, e.Discontinuity = o.independent, first && run.Discontinuity
+	e.Number, e.Start, e.Duration, e.Date = number, s.start, min(length, time.Hour), run.date(s.start)
+	e.Independent, e.Discontinuity = s.independent, isFirst && run.Discontinuity
 	return e
 }
 
@@ -328,7 +328,7 @@ func (w *Writer) readChunk(s *scanner, at, limit int64) (trackChunk, error) {
 }
 
 func (c *trackChunk) tally() tally {
-	t := tally{payload: c.payload, samples: int64(c.samples), chunks: 1}
+	t := tally{payloadBytes: c.payloadBytes, samples: int64(c.samples), chunks: 1}
 	if c.isVideo && c.independent {
 		t.keyframes = 1
 	}

@@ -40,7 +40,7 @@ func (r *Recording) Retimed() (*Recording, error) {
 		source := run
 		if view.Shift(&run) > 0 {
 			if run.cut == nil {
-				run.cut = &runCut{source: run, n: r.Len(run)}
+				run.cut = &runCut{source: run, count: r.Len(run)}
 			}
 			// Derive a piece number that no recorded run has, as cutRun does.
 			run.Piece = 1<<31 | crc32.Checksum(fmt.Appendf(nil, "%s %d", run.Name, view.shift), castagnoli)
@@ -54,7 +54,7 @@ func (r *Recording) Retimed() (*Recording, error) {
 
 // minDTS returns the lowest decode time of a run.
 func (r *Recording) minDTS(run Run) (time.Duration, error) {
-	if run.cut != nil && run.cut.skip > 0 {
+	if run.cut != nil && run.cut.skipped > 0 {
 		return run.cut.minDTS(r.dir, r.remote, run.Name)
 	}
 	x, err := openIndex(r.dir, &run)
@@ -93,7 +93,7 @@ func (s retimedFiles) Open(name string) (Media, error) {
 		_ = f.Close() // closing a read-only file cannot lose data
 		return nil, err
 	}
-	return &retimedFile{Media: f, index: x, scan: scanner{f: f}, shift: s.view.Shift(&run)}, nil
+	return &retimedFile{Media: f, index: x, scan: scanner{file: f}, shift: s.view.Shift(&run)}, nil
 }
 
 // retimedFile rewrites the decode time of each chunk as it is read. It is not safe for concurrent
@@ -104,13 +104,13 @@ type retimedFile struct {
 	scan  scanner
 	shift time.Duration
 
-	from, to int64 // byte range of the current segment
+	segmentStart, segmentEnd int64 // byte range of the current segment
 	patches  []tfdtPatch
 }
 
 // tfdtPatch is the value of a tfdt box, and its offset in the file.
 type tfdtPatch struct {
-	at    int64
+	offset    int64
 	value [8]byte
 }
 
@@ -122,15 +122,15 @@ func (f *retimedFile) Close() error {
 func (f *retimedFile) ReadAt(p []byte, offset int64) (int, error) {
 	n, readErr := f.Media.ReadAt(p, offset)
 	end := offset + int64(n)
-	for at := max(offset, f.index.run.InitSize); at < end; at = f.to {
-		if at < f.from || at >= f.to {
+	for at := max(offset, f.index.run.InitSize); at < end; at = f.segmentEnd {
+		if at < f.segmentStart || at >= f.segmentEnd {
 			if err := f.loadSegment(at); err != nil {
 				return 0, fmt.Errorf("retime %s: %w", f.index.run.Name, err)
 			}
 		}
 		for _, t := range f.patches {
-			if t.at < end && t.at+int64(len(t.value)) > offset {
-				copy(p[max(0, t.at-offset):n], t.value[max(0, offset-t.at):])
+			if t.offset < end && t.offset+int64(len(t.value)) > offset {
+				copy(p[max(0, t.offset-offset):n], t.value[max(0, offset-t.offset):])
 			}
 		}
 	}
@@ -140,7 +140,7 @@ func (f *retimedFile) ReadAt(p []byte, offset int64) (int, error) {
 // loadSegment finds the segment that contains the given file offset, and computes the patches for
 // its chunks.
 func (f *retimedFile) loadSegment(at int64) error {
-	i, err := f.index.search(f.index.n, func(e *entry) bool { return e.end() > at })
+	i, err := f.index.search(f.index.entryCount, func(e *entry) bool { return e.end() > at })
 	if err != nil {
 		return err
 	}
@@ -148,7 +148,7 @@ func (f *retimedFile) loadSegment(at int64) error {
 	if err != nil {
 		return eofAsDamaged(err)
 	}
-	f.from, f.to, f.patches = 0, 0, f.patches[:0]
+	f.segmentStart, f.segmentEnd, f.patches = 0, 0, f.patches[:0]
 	for at := e.Offset; at < e.end(); {
 		c, err := f.scan.readChunkHeader(at, e.end())
 		if err != nil {
@@ -156,13 +156,13 @@ func (f *retimedFile) loadSegment(at int64) error {
 		}
 		for _, track := range f.index.run.Tracks {
 			if track.ID == c.track {
-				t := tfdtPatch{at: at + int64(c.dtsOffset)}
+				t := tfdtPatch{offset: at + int64(c.dtsOffset)}
 				binary.BigEndian.PutUint64(t.value[:], uint64(max(0, c.dts-rescale(f.shift.Milliseconds(), 1000, track.Timescale))))
 				f.patches = append(f.patches, t)
 			}
 		}
 		at += c.size
 	}
-	f.from, f.to = e.Offset, e.end()
+	f.segmentStart, f.segmentEnd = e.Offset, e.end()
 	return nil
 }

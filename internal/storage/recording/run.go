@@ -78,10 +78,10 @@ type Segment struct {
 }
 
 // RunOf describes the run that starts with the live segment s.
-func RunOf(r media.RenditionID, s *media.Segment) Run {
+func RunOf(rendition media.RenditionID, s *media.Segment) Run {
 	run := Run{
-		Rendition: r, Epoch: s.Init.Epoch, Index: s.Init.Index, First: s.Number, Discontinuity: s.Discontinuity,
-		Date: s.Init.Date, Start: s.Init.Start, InitSize: int64(len(s.Init.Data[r])), Codecs: s.Init.Codecs(r),
+		Rendition: rendition, Epoch: s.Init.Epoch, Index: s.Init.Index, First: s.Number, Discontinuity: s.Discontinuity,
+		Date: s.Init.Date, Start: s.Init.Start, InitSize: int64(len(s.Init.Data[rendition])), Codecs: s.Init.Codecs(rendition),
 	}
 	if s.Init.Reason == media.ReasonFallback {
 		run.Feed = FeedFallback
@@ -92,7 +92,7 @@ func RunOf(r media.RenditionID, s *media.Segment) Run {
 	}
 	for i := range s.Init.Tracks {
 		t := &s.Init.Tracks[i]
-		if !s.Init.Carries(r, t.ID) {
+		if !s.Init.Carries(rendition, t.ID) {
 			continue
 		}
 		run.Tracks = append(run.Tracks, Track{

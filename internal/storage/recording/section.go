@@ -41,7 +41,7 @@ func (s Section) Contains(p Position) bool {
 // run of n segments.
 func (s Section) segmentRange(run *Run, n int) (from, to int) {
 	// This function counts the run's segments that come before p.
-	before := func(p Position) int {
+	countBefore := func(p Position) int {
 		switch c := run.Epoch.Compare(p.Epoch); {
 		case c < 0:
 			return n
@@ -51,9 +51,9 @@ func (s Section) segmentRange(run *Run, n int) (from, to int) {
 		return int(min(p.Number-min(p.Number, run.First), uint64(n)))
 	}
 	if s.To == (Position{}) {
-		return before(s.From), n
+		return countBefore(s.From), n
 	}
-	return before(s.From), before(s.To)
+	return countBefore(s.From), countBefore(s.To)
 }
 
 // Section returns a read-only view that behaves like a recording of only the selected segments.
@@ -93,25 +93,25 @@ func (r *Recording) Section(s Section) (*Recording, error) {
 
 // cutRun returns the part of a run that s includes. ok is false if s includes no part of the run.
 func (r *Recording) cutRun(run Run, s Section) (_ Run, ok bool, err error) {
-	x, err := openIndex(r.dir, &run)
+	idx, err := openIndex(r.dir, &run)
 	if err != nil {
 		return run, false, err
 	}
-	defer x.close()
-	from, to := s.segmentRange(&run, x.n)
-	if from >= to || to-from == x.n {
+	defer idx.close()
+	from, to := s.segmentRange(&run, idx.entryCount)
+	if from >= to || to-from == idx.entryCount {
 		return run, from < to, nil
 	}
-	c := &runCut{source: run, skip: from, n: to - from}
-	if c.first, err = x.readEntry(from); err != nil {
+	cut := &runCut{source: run, skipped: from, count: to - from}
+	if cut.first, err = idx.readEntry(from); err != nil {
 		return run, false, err
 	}
-	last, err := x.readEntry(to - 1)
+	last, err := idx.readEntry(to - 1)
 	if err != nil {
 		return run, false, err
 	}
-	c.size = last.end() - c.first.Offset
-	run.cut, run.First = c, c.first.Number
+	cut.size = last.end() - cut.first.Offset
+	run.cut, run.First = cut, cut.first.Number
 	// Setting the top bit avoids the piece numbers of recorded runs, which stay far below 2^31.
 	run.Piece = 1<<31 | crc32.Checksum(fmt.Appendf(nil, "%s %d %d", run.Name, from, to), castagnoli)
 	run.Name = run.name().String()

@@ -12,7 +12,7 @@ import (
 // run that is partly included or retimed.
 type runCut struct {
 	source  Run   // the recorded run
-	skip, n int   // number of segments before the range, and number within the range
+	skipped, count int   // number of segments before the range, and number within the range
 	first   entry // first entry of the range, as recorded
 	size    int64 // total size of the range's segments in bytes
 }
@@ -20,12 +20,12 @@ type runCut struct {
 // parse decodes the entry at position i of the range. It adjusts the offset and the running totals
 // as if the recorded run had started with the range.
 func (c *runCut) parse(b []byte, i int) (entry, error) {
-	e, err := parseEntry(b, c.skip+i, &c.source)
-	if err != nil || c.skip == 0 {
+	e, err := parseEntry(b, c.skipped+i, &c.source)
+	if err != nil || c.skipped == 0 {
 		return e, err
 	}
 	t, o := e.priorCounts, c.first.priorCounts
-	e.priorCounts = tally{t.payload - o.payload, t.samples - o.samples, t.chunks - o.chunks, t.keyframes - o.keyframes, t.mediaSegments - o.mediaSegments}
+	e.priorCounts = tally{t.payloadBytes - o.payloadBytes, t.samples - o.samples, t.chunks - o.chunks, t.keyframes - o.keyframes, t.mediaSegments - o.mediaSegments}
 	e.Offset -= c.first.Offset - c.source.InitSize
 	e.minDTS = c.first.Start
 	return e, nil
@@ -39,7 +39,7 @@ func (c *runCut) minDTS(dir string, remote RemoteMedia, name string) (time.Durat
 		return 0, fmt.Errorf("open recorded file: %w", err)
 	}
 	defer f.Close()
-	low, scan, seen := c.first.Start, scanner{f: f}, map[uint32]bool{}
+	lowest, scan, seen := c.first.Start, scanner{file: f}, map[uint32]bool{}
 	for at, end := c.source.InitSize, c.source.InitSize+c.first.Size; at < end && len(seen) < len(c.source.Tracks); {
 		chunk, err := scan.readChunkHeader(at, end)
 		if err != nil {
@@ -47,12 +47,12 @@ func (c *runCut) minDTS(dir string, remote RemoteMedia, name string) (time.Durat
 		}
 		for _, t := range c.source.Tracks {
 			if t.ID == chunk.track {
-				low, seen[t.ID] = min(low, media.Ticks(chunk.dts, t.Timescale)), true
+				lowest, seen[t.ID] = min(lowest, media.Ticks(chunk.dts, t.Timescale)), true
 			}
 		}
 		at += chunk.size
 	}
-	return low, nil
+	return lowest, nil
 }
 
 // sectionFiles opens the media of a section's runs.

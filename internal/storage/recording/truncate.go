@@ -11,11 +11,11 @@ func Truncate(dir string, n uint64) (Summary, error) {
 	}
 	for _, id := range r.Renditions() {
 		for _, run := range r.Runs(id) {
-			keep := n - min(n, run.First)
-			if keep >= uint64(r.Len(run)) {
+			keepCount := n - min(n, run.First)
+			if keepCount >= uint64(r.Len(run)) {
 				continue
 			}
-			if err := truncateRun(dir, &run, int(keep)); err != nil {
+			if err := truncateRun(dir, &run, int(keepCount)); err != nil {
 				return Summary{}, fmt.Errorf("truncate recording run %s: %w", run.Name, err)
 			}
 		}

@@ -16,15 +16,15 @@ func writeVector(f *os.File, slices [][]byte, offset int64) (n int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	ctl := raw.Control(func(fd uintptr) {
+	controlErr := raw.Control(func(fd uintptr) {
 		for {
 			if n, err = unix.Pwritev(int(fd), slices, offset); err != unix.EINTR {
 				return
 			}
 		}
 	})
-	if ctl != nil {
-		return 0, ctl
+	if controlErr != nil {
+		return 0, controlErr
 	}
 	if err != nil {
 		return 0, &os.PathError{Op: "pwritev", Path: f.Name(), Err: err}
@@ -38,15 +38,15 @@ func syncData(f *os.File) error {
 	if err != nil {
 		return err
 	}
-	ctl := raw.Control(func(fd uintptr) {
+	controlErr := raw.Control(func(fd uintptr) {
 		for {
 			if err = unix.Fdatasync(int(fd)); err != unix.EINTR {
 				return
 			}
 		}
 	})
-	if ctl != nil {
-		return ctl
+	if controlErr != nil {
+		return controlErr
 	}
 	if err != nil {
 		return &os.PathError{Op: "fdatasync", Path: f.Name(), Err: err}

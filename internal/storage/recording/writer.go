@@ -24,8 +24,8 @@ type Writer struct {
 	media *os.File
 	index *os.File
 
-	end    int64  // file offset at which the written media ends
-	n      int    // number of entries written
+	mediaEnd    int64  // file offset at which the written media ends
+	entryCount      int    // number of entries written
 	last   *entry // the last entry written, or nil
 	dirty  bool   // written to since the last Sync
 	buffer []byte // for encoding entries
@@ -73,7 +73,7 @@ func (w *Writer) create(dir string) error {
 		return err
 	}
 	for _, n := range names {
-		if own := w.run.name(); n.Rendition == own.Rendition && n.Epoch == own.Epoch && n.Index == own.Index && n.Piece >= own.Piece {
+		if name := w.run.name(); n.Rendition == name.Rendition && n.Epoch == name.Epoch && n.Index == name.Index && n.Piece >= name.Piece {
 			w.run.Piece = n.Piece + 1
 		}
 	}
@@ -106,7 +106,7 @@ func (w *Writer) begin(init []byte) error {
 	if _, err := w.media.WriteAt(init, 0); err != nil {
 		return err
 	}
-	w.end = w.run.InitSize
+	w.mediaEnd = w.run.InitSize
 	return errors.Join(syncData(w.index), syncData(w.media))
 }
 
@@ -114,13 +114,13 @@ func (w *Writer) begin(init []byte) error {
 func (w *Writer) Run() Run { return w.run }
 
 // Len returns the number of recorded segments.
-func (w *Writer) Len() int { return w.n }
+func (w *Writer) Len() int { return w.entryCount }
 
 // NextNumber returns the media sequence number of the open or next segment.
-func (w *Writer) NextNumber() uint64 { return w.run.First + uint64(w.n) }
+func (w *Writer) NextNumber() uint64 { return w.run.First + uint64(w.entryCount) }
 
 // Bytes returns the total size written to both files.
-func (w *Writer) Bytes() int64 { return w.end + headerSize + int64(w.n)*entrySize }
+func (w *Writer) Bytes() int64 { return w.mediaEnd + headerSize + int64(w.entryCount)*entrySize }
 
 // Buffered returns the number of bytes that are buffered but not yet written.
 func (w *Writer) Buffered() int64 { return w.bufferedBytes }
@@ -154,7 +154,7 @@ func (w *Writer) countChunk(c *media.Chunk) error {
 	if err != nil {
 		return err
 	}
-	if f.payload != int64(len(c.Data)-len(moof)-boxHeaderSize) || f.track != c.Track {
+	if f.payloadBytes != int64(len(c.Data)-len(moof)-boxHeaderSize) || f.track != c.Track {
 		return errLayout
 	}
 	start := c.Start()
@@ -163,7 +163,7 @@ func (w *Writer) countChunk(c *media.Chunk) error {
 		w.openEntry.minDTS, w.openEntry.maxEnd = start, end
 	}
 	w.openEntry.minDTS, w.openEntry.maxEnd = min(w.openEntry.minDTS, start), max(w.openEntry.maxEnd, end)
-	t := tally{payload: f.payload, samples: int64(f.samples), chunks: 1}
+	t := tally{payloadBytes: f.payloadBytes, samples: int64(f.samples), chunks: 1}
 	if v := w.run.track(media.Video); f.independent && v != nil && c.Track == v.ID {
 		t.keyframes = 1
 	}
@@ -181,27 +181,27 @@ func (w *Writer) Flush() error {
 		return nil
 	}
 	w.dirty = true
-	for rest, at := w.batch, w.end; len(rest) > 0; {
-		n, err := writeVector(w.media, rest[:min(len(rest), maxVector)], at)
+	for rest, offset := w.batch, w.mediaEnd; len(rest) > 0; {
+		n, err := writeVector(w.media, rest[:min(len(rest), maxVector)], offset)
 		if err != nil {
 			return fmt.Errorf("record: %w", err)
 		}
 		if n == 0 {
 			return fmt.Errorf("record: %w", errEmptyWrite)
 		}
-		at += int64(n)
+		offset += int64(n)
 		for ; len(rest) > 0 && n >= len(rest[0]); rest = rest[1:] {
 			n -= len(rest[0])
 		}
 		if n > 0 { // a short write within a slice, usually from a full disk
-			m, err := w.media.WriteAt(rest[0][n:], at)
+			m, err := w.media.WriteAt(rest[0][n:], offset)
 			if err != nil {
 				return fmt.Errorf("record: %w", err)
 			}
-			at, rest = at+int64(m), rest[1:]
+			offset, rest = offset+int64(m), rest[1:]
 		}
 	}
-	w.end += w.bufferedBytes
+	w.mediaEnd += w.bufferedBytes
 	w.dropBuffered()
 	return nil
 }
@@ -229,8 +229,8 @@ func (w *Writer) EndSegment(s *media.Segment) error {
 	}
 	e := w.openEntry
 	e.Segment = Segment{
-		Number: s.Number, Offset: w.end - e.Size, Size: e.Size, Start: s.Start, Duration: s.Duration, Date: s.Date,
-		Discontinuity: s.Discontinuity || w.n == 0 && w.run.Discontinuity, Independent: s.Independent, Chunks: int(e.counts.chunks),
+		Number: s.Number, Offset: w.mediaEnd - e.Size, Size: e.Size, Start: s.Start, Duration: s.Duration, Date: s.Date,
+		Discontinuity: s.Discontinuity || w.entryCount == 0 && w.run.Discontinuity, Independent: s.Independent, Chunks: int(e.counts.chunks),
 	}
 	if e.Size > 0 {
 		w.hash.Sum(e.SHA256[:0])
@@ -246,14 +246,14 @@ func (w *Writer) EndSegment(s *media.Segment) error {
 // writeEntry writes the entry for a segment whose media has been written.
 func (w *Writer) writeEntry(e *entry) error {
 	e.accumulate(w.last)
-	w.buffer = e.append(w.buffer[:0], w.n)
+	w.buffer = e.append(w.buffer[:0], w.entryCount)
 	w.dirty = true
-	if _, err := w.index.WriteAt(w.buffer, headerSize+int64(w.n)*entrySize); err != nil {
+	if _, err := w.index.WriteAt(w.buffer, headerSize+int64(w.entryCount)*entrySize); err != nil {
 		return fmt.Errorf("record segment %d: %w", e.Number, err)
 	}
 	w.last = e
 	w.resetSegment()
-	w.n++
+	w.entryCount++
 	return nil
 }
 
@@ -267,12 +267,12 @@ func (w *Writer) resetSegment() {
 func (w *Writer) Rollback() error {
 	w.dropBuffered()
 	w.resetSegment()
-	w.end = w.run.InitSize
+	w.mediaEnd = w.run.InitSize
 	if w.last != nil {
-		w.end = w.last.end()
+		w.mediaEnd = w.last.end()
 	}
 	w.dirty = true
-	if err := errors.Join(w.media.Truncate(w.end), w.index.Truncate(headerSize+int64(w.n)*entrySize)); err != nil {
+	if err := errors.Join(w.media.Truncate(w.mediaEnd), w.index.Truncate(headerSize+int64(w.entryCount)*entrySize)); err != nil {
 		return fmt.Errorf("truncate recording: %w", err)
 	}
 	return nil
@@ -296,7 +296,7 @@ func (w *Writer) Sync() error {
 func (w *Writer) Close() error {
 	w.merged.flush()
 	err := w.Rollback()
-	if w.n == 0 {
+	if w.entryCount == 0 {
 		return errors.Join(err, w.discard())
 	}
 	return errors.Join(err, w.Sync(), w.media.Close(), w.index.Close())

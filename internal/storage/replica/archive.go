@@ -83,7 +83,7 @@ type archive struct {
 	cancel         context.CancelFunc
 
 	// Only RunArchive's goroutine uses these fields.
-	checked           bool            // Bucket.Check has succeeded
+	bucketChecked           bool            // Bucket.Check has succeeded
 	lastAudit         time.Time       // zero while another node is responsible for audits and deletions
 	deletedUpTo       int64           // deletions are done up to this time, in Unix milliseconds
 	deletedAtCursor   map[string]bool // finished deletions that a query from deletedUpTo may return again
@@ -131,12 +131,12 @@ func (a *archive) wakeUp() {
 }
 
 // queueThumbnail queues a thumbnail for upload without blocking.
-func (a *archive) queueThumbnail(p thumbnail) {
+func (a *archive) queueThumbnail(thumb thumbnail) {
 	if a == nil {
 		return
 	}
 	select {
-	case a.thumbnailQueue <- p:
+	case a.thumbnailQueue <- thumb:
 		a.wakeUp()
 	default:
 	}

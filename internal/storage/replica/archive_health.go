@@ -34,7 +34,7 @@ const probeName = recordingsPrefix + "write-test"
 // A backoff delays an operation after a failure. The zero value means that the operation works.
 type backoff struct {
 	delay    time.Duration
-	until    time.Time
+	retryAt    time.Time
 	rejected bool // the server is reachable, but refuses uploads
 }
 
@@ -102,13 +102,13 @@ func (a *archive) markFailed(op operation, err error) {
 		limit = maxRejectedDelay
 	}
 	a.mu.Lock()
-	before := a.backoff[op]
-	delay := min(max(2*before.delay, minBackoff), limit)
-	a.backoff[op] = backoff{delay: delay, until: a.now().Add(delay), rejected: rejected}
+	previous := a.backoff[op]
+	delay := min(max(2*previous.delay, minBackoff), limit)
+	a.backoff[op] = backoff{delay: delay, retryAt: a.now().Add(delay), rejected: rejected}
 	a.metrics.working.Set(0)
 	a.mu.Unlock()
 	a.metrics.failed.Inc()
-	if before.delay == 0 || before.rejected != rejected {
+	if previous.delay == 0 || previous.rejected != rejected {
 		a.log.Error("S3 bucket unavailable; keeping recordings on disk and retrying", "operation", op.String(), "error", err)
 	}
 }
@@ -117,12 +117,12 @@ func (a *archive) markFailed(op operation, err error) {
 func (a *archive) backingOff(ops ...operation) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return slices.ContainsFunc(ops, func(op operation) bool { return a.now().Before(a.backoff[op].until) })
+	return slices.ContainsFunc(ops, func(op operation) bool { return a.now().Before(a.backoff[op].retryAt) })
 }
 
 // retryUploads allows the next upload at once, without clearing a failure.
 func (a *archive) retryUploads() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.backoff[opWrite].until = time.Time{}
+	a.backoff[opWrite].retryAt = time.Time{}
 }

@@ -38,16 +38,16 @@ var ErrUnreachable = errors.New("the S3 bucket that stores the recording is unre
 // complete replica is in the bucket, Open uses that replica and downloads the media on demand. It
 // returns blob.ErrNotFound if neither this node nor the bucket has the recording, and
 // ErrUnreachable if the bucket does not respond.
-func (c *Manager) Open(session string) (*recording.Recording, error) {
-	at, ok := c.onlyInBucket(session)
+func (m *Manager) Open(session string) (*recording.Recording, error) {
+	replicaUpdatedAt, ok := m.onlyInBucket(session)
 	if !ok {
-		return c.store.Open(session)
+		return m.store.Open(session)
 	}
-	archived, err := c.archive.open(session, at)
+	archived, err := m.archive.open(session, replicaUpdatedAt)
 	if err == nil {
 		return archived, nil
 	}
-	if local, err := c.store.Open(session); err == nil {
+	if local, err := m.store.Open(session); err == nil {
 		return local, nil // an incomplete replica is better than none
 	}
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, errBadResponse) || errors.Is(err, recording.ErrDamaged) {
@@ -58,20 +58,20 @@ func (c *Manager) Open(session string) (*recording.Recording, error) {
 
 // onlyInBucket reports whether the only reachable complete replica is in the bucket. The returned
 // time identifies the version of the bucket's replica.
-func (c *Manager) onlyInBucket(session string) (version time.Time, ok bool) {
-	if c.archive == nil {
+func (m *Manager) onlyInBucket(session string) (version time.Time, ok bool) {
+	if m.archive == nil {
 		return version, false
 	}
-	for _, o := range c.cachedReplicas(session) {
+	for _, replica := range m.cachedReplicas(session) {
 		switch {
-		case !o.Complete:
-		case o.Node == Archive:
-			version, ok = o.At, true
-		case o.Node == c.self:
-			if _, err := c.store.Open(session); err == nil {
+		case !replica.Complete:
+		case replica.Node == Archive:
+			version, ok = replica.At, true
+		case replica.Node == m.self:
+			if _, err := m.store.Open(session); err == nil {
 				return version, false
 			} // otherwise the local files are gone, and Run has not noticed yet
-		case c.network.Alive(o.Node):
+		case m.network.Alive(replica.Node):
 			return version, false
 		}
 	}
@@ -82,7 +82,7 @@ func (c *Manager) onlyInBucket(session string) (version time.Time, ok bool) {
 type bucketRecording struct {
 	archive  *archive
 	session  string
-	at       time.Time     // Replica.At of the replica that was opened
+	replicaUpdatedAt       time.Time     // Replica.At of the replica that was opened
 	ready    chan struct{} // closed once the fields below are set
 	failedAt time.Time     // when opening failed; zero after a success
 	err      error
@@ -92,19 +92,19 @@ type bucketRecording struct {
 
 // open opens a recording in the bucket. The time argument is the current Replica.At; a cached
 // recording with another time is opened again. Concurrent callers share one attempt.
-func (a *archive) open(session string, at time.Time) (*recording.Recording, error) {
+func (a *archive) open(session string, replicaUpdatedAt time.Time) (*recording.Recording, error) {
 	a.mu.Lock()
-	f, cached := a.opened.Get(session)
-	if cached && (!f.at.Equal(at) || !f.failedAt.IsZero() && a.now().Sub(f.failedAt) > reopenDelay) {
-		f = nil
+	entry, cached := a.opened.Get(session)
+	if cached && (!entry.replicaUpdatedAt.Equal(replicaUpdatedAt) || !entry.failedAt.IsZero() && a.now().Sub(entry.failedAt) > reopenDelay) {
+		entry = nil
 	}
-	mustLoad, evicted := f == nil, ""
+	mustLoad, evicted := entry == nil, ""
 	if mustLoad {
-		f = &bucketRecording{archive: a, session: session, at: at, ready: make(chan struct{})}
+		entry = &bucketRecording{archive: a, session: session, replicaUpdatedAt: replicaUpdatedAt, ready: make(chan struct{})}
 		if !cached && a.opened.Len() == maxOpenRecordings {
 			evicted, _, _ = a.opened.RemoveOldest()
 		}
-		a.opened.Add(session, f)
+		a.opened.Add(session, entry)
 	}
 	a.mu.Unlock()
 	if evicted != "" {
@@ -112,20 +112,20 @@ func (a *archive) open(session string, at time.Time) (*recording.Recording, erro
 	}
 	if mustLoad {
 		ctx, cancel := context.WithTimeout(a.ctx, bucketOpenTimeout)
-		err := f.load(ctx, filepath.Join(a.indexDir, session))
+		err := entry.load(ctx, filepath.Join(a.indexDir, session))
 		cancel()
 		a.mu.Lock()
-		if f.err = err; err != nil {
-			f.failedAt = a.now()
+		if entry.err = err; err != nil {
+			entry.failedAt = a.now()
 		}
 		a.mu.Unlock()
-		close(f.ready)
+		close(entry.ready)
 		if err != nil && !errors.Is(err, errBackingOff) {
 			a.log.Warn("failed to open recording in S3", "session", session, "error", err)
 		}
 	}
-	<-f.ready
-	return f.rec, f.err
+	<-entry.ready
+	return entry.rec, entry.err
 }
 
 // load downloads the indexes into dir and opens the recording.
@@ -197,7 +197,7 @@ func (f *bucketFile) ReadAt(p []byte, at int64) (n int, err error) {
 type blockID struct {
 	session, run string
 	sum          uint32
-	i            int64
+	index            int64
 }
 
 // cachedBlock is a block that is cached or being downloaded.

@@ -24,8 +24,8 @@ const auditInterval = 24 * time.Hour
 // recordings that are assigned to this node. One node of the cluster also audits the bucket and
 // removes deleted recordings from it. It is separate from Run, so that a slow bucket does not delay
 // replication between nodes.
-func (c *Manager) RunArchive(ctx context.Context) error {
-	a := c.archive
+func (m *Manager) RunArchive(ctx context.Context) error {
+	a := m.archive
 	if a == nil {
 		<-ctx.Done()
 		return nil
@@ -35,7 +35,7 @@ func (c *Manager) RunArchive(ctx context.Context) error {
 	defer tick.Stop()
 	failing := false
 	for {
-		err := c.archivePass(ctx)
+		err := m.archivePass(ctx)
 		if ctx.Err() != nil {
 			return nil
 		}
@@ -53,49 +53,49 @@ func (c *Manager) RunArchive(ctx context.Context) error {
 }
 
 // archivePass does one pass of RunArchive.
-func (c *Manager) archivePass(ctx context.Context) error {
-	a := c.archive
+func (m *Manager) archivePass(ctx context.Context) error {
+	a := m.archive
 	if a.backingOff(opRead, opDelete) {
 		return nil
 	}
-	if !a.checked {
+	if !a.bucketChecked {
 		if err := a.do(ctx, opRead, a.bucket.Check); err != nil {
 			return err
 		}
-		a.checked = true
+		a.bucketChecked = true
 	}
-	nodes, err := c.eligibleNodes(ctx)
+	nodes, err := m.eligibleNodes(ctx)
 	if err != nil {
 		return err
 	}
 	// Only the first-ranked node audits the bucket and applies deletions.
-	if len(nodes) == 0 || rendezvous.Rank(Archive, nodes)[0] != c.self {
+	if len(nodes) == 0 || rendezvous.Rank(Archive, nodes)[0] != m.self {
 		a.lastAudit = time.Time{}
-	} else if a.lastAudit.IsZero() || c.now().Sub(a.lastAudit) >= auditInterval {
-		if err := c.audit(ctx); err != nil {
+	} else if a.lastAudit.IsZero() || m.now().Sub(a.lastAudit) >= auditInterval {
+		if err := m.audit(ctx); err != nil {
 			return err
 		}
 	}
-	if err := c.applyBucketDeletions(ctx); err != nil {
+	if err := m.applyBucketDeletions(ctx); err != nil {
 		return err
 	}
-	if err := c.uploadThumbnails(ctx); err != nil {
+	if err := m.uploadThumbnails(ctx); err != nil {
 		return err
 	}
-	if err := c.uploadDue(ctx, nodes); err != nil {
+	if err := m.uploadDue(ctx, nodes); err != nil {
 		return err
 	}
 	return a.confirmRecovery(ctx)
 }
 
 // eligibleNodes returns the reachable media nodes that are not draining.
-func (c *Manager) eligibleNodes(ctx context.Context) (ids []string, err error) {
-	members, err := c.members(ctx)
+func (m *Manager) eligibleNodes(ctx context.Context) (ids []string, err error) {
+	members, err := m.members(ctx)
 	if err != nil {
 		return nil, err
 	}
 	for _, n := range members {
-		if n.Media && !n.Draining && (n.ID == c.self || c.network.Alive(n.ID)) {
+		if n.Media && !n.Draining && (n.ID == m.self || m.network.Alive(n.ID)) {
 			ids = append(ids, n.ID)
 		}
 	}
@@ -104,13 +104,13 @@ func (c *Manager) eligibleNodes(ctx context.Context) (ids []string, err error) {
 
 // applyBucketDeletions removes the objects of all recordings and videos that were deleted since the
 // last call. It does nothing unless this node is responsible for the bucket's audits and deletions.
-func (c *Manager) applyBucketDeletions(ctx context.Context) error {
-	a := c.archive
-	index := c.state.Index()
+func (m *Manager) applyBucketDeletions(ctx context.Context) error {
+	a := m.archive
+	index := m.state.Index()
 	if a.lastAudit.IsZero() || index == a.deletionsIndex {
 		return nil
 	}
-	all, last, err := c.deletedSince(ctx, a.deletedUpTo)
+	all, last, err := m.deletedSince(ctx, a.deletedUpTo)
 	if err != nil {
 		return err
 	}
@@ -118,7 +118,7 @@ func (c *Manager) applyBucketDeletions(ctx context.Context) error {
 		if a.deletedAtCursor[uuid] {
 			continue
 		}
-		if err := c.deleteFromBucket(ctx, uuid); err != nil {
+		if err := m.deleteFromBucket(ctx, uuid); err != nil {
 			return err
 		}
 		a.retryUploads() // there may be room now
@@ -135,34 +135,34 @@ func (c *Manager) applyBucketDeletions(ctx context.Context) error {
 
 // deleteFromBucket deletes the objects of the recording or video with the given UUID, unless the
 // catalog still lists that recording or video.
-func (c *Manager) deleteFromBucket(ctx context.Context, uuid string) error {
-	if _, err := c.catalog.Recording(ctx, uuid); errors.Is(err, catalog.ErrNotFound) {
-		if err := c.archive.remove(ctx, recordingPrefix(uuid)); err != nil {
+func (m *Manager) deleteFromBucket(ctx context.Context, uuid string) error {
+	if _, err := m.catalog.Recording(ctx, uuid); errors.Is(err, catalog.ErrNotFound) {
+		if err := m.archive.remove(ctx, recordingPrefix(uuid)); err != nil {
 			return err
 		}
 	}
-	if _, err := c.catalog.Video(ctx, uuid); errors.Is(err, catalog.ErrNotFound) {
-		return c.archive.remove(ctx, postersPrefix+uuid+"/")
+	if _, err := m.catalog.Video(ctx, uuid); errors.Is(err, catalog.ErrNotFound) {
+		return m.archive.remove(ctx, postersPrefix+uuid+"/")
 	}
 	return nil
 }
 
 // uploadThumbnails uploads the queued thumbnails.
-func (c *Manager) uploadThumbnails(ctx context.Context) error {
-	a := c.archive
+func (m *Manager) uploadThumbnails(ctx context.Context) error {
+	a := m.archive
 	for len(a.thumbnailQueue) > 0 {
 		a.pendingThumbnails[<-a.thumbnailQueue] = true
 	}
 	if a.backingOff(opWrite) {
 		return nil
 	}
-	for p := range a.pendingThumbnails {
-		err := c.uploadThumbnail(ctx, p)
+	for thumb := range a.pendingThumbnails {
+		err := m.uploadThumbnail(ctx, thumb)
 		if err != nil && (a.backingOff(opRead, opWrite, opDelete) || errors.Is(err, errBackingOff) || ctx.Err() != nil) {
 			return err
 		}
-		if delete(a.pendingThumbnails, p); err != nil {
-			a.log.Warn("failed to upload thumbnail to S3", "video", p.video, "error", err)
+		if delete(a.pendingThumbnails, thumb); err != nil {
+			a.log.Warn("failed to upload thumbnail to S3", "video", thumb.video, "error", err)
 		}
 	}
 	return nil
@@ -170,14 +170,14 @@ func (c *Manager) uploadThumbnails(ctx context.Context) error {
 
 // uploadDue uploads the recordings that are assigned to this node. If a local recording cannot be
 // read, it is skipped and retried later. A failure of the bucket ends the pass.
-func (c *Manager) uploadDue(ctx context.Context, nodes []string) error {
-	a := c.archive
-	inputs := passInputs{index: c.state.Index(), nodes: strings.Join(nodes, " "), at: c.now()}
-	if l := a.lastPass; l.idle && l.index == inputs.index && l.nodes == inputs.nodes && inputs.at.Sub(l.at) < fullPassInterval {
+func (m *Manager) uploadDue(ctx context.Context, nodes []string) error {
+	a := m.archive
+	inputs := passInputs{index: m.state.Index(), nodes: strings.Join(nodes, " "), at: m.now()}
+	if last := a.lastPass; last.idle && last.index == inputs.index && last.nodes == inputs.nodes && inputs.at.Sub(last.at) < fullPassInterval {
 		return nil
 	}
 	a.lastPass = passInputs{}
-	sessions, err := c.dueUploads(ctx, nodes)
+	sessions, err := m.dueUploads(ctx, nodes)
 	if err != nil {
 		return err
 	}
@@ -190,29 +190,29 @@ func (c *Manager) uploadDue(ctx context.Context, nodes []string) error {
 	// hold up smaller recordings.
 	slices.SortStableFunc(sessions, func(x, y string) int { return a.rejectedAt[x].Compare(a.rejectedAt[y]) })
 	for _, session := range sessions {
-		t := a.retries[session]
-		if c.now().Before(t.until) {
+		retry := a.retries[session]
+		if m.now().Before(retry.retryAt) {
 			continue
 		}
-		err := c.uploadRecording(ctx, session)
+		err := m.uploadRecording(ctx, session)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 		if err == nil {
 			delete(a.retries, session)
 			a.metrics.waiting.Dec()
-			c.Wake() // a node's replica may now be surplus
+			m.Wake() // a node's replica may now be surplus
 			continue
 		}
 		if a.backingOff(opRead, opWrite, opDelete) || errors.Is(err, errBackingOff) {
-			a.rejectedAt[session] = c.now()
+			a.rejectedAt[session] = m.now()
 			return err
 		}
-		if t.delay = min(max(2*t.delay, minBackoff), maxBackoff); t.delay == minBackoff {
+		if retry.delay = min(max(2*retry.delay, minBackoff), maxBackoff); retry.delay == minBackoff {
 			a.log.Warn("failed to upload recording to S3; retrying", "session", session, "error", err)
 		}
-		t.until = c.now().Add(t.delay)
-		a.retries[session] = t
+		retry.retryAt = m.now().Add(retry.delay)
+		a.retries[session] = retry
 	}
 	if inputs.idle {
 		clear(a.rejectedAt)
@@ -226,9 +226,9 @@ func (c *Manager) uploadDue(ctx context.Context, nodes []string) error {
 // dueUploads lists the recordings that this node must upload. A recording qualifies if its replica
 // in the bucket is missing or outdated, and this node ranks first among the nodes with a complete
 // replica.
-func (c *Manager) dueUploads(ctx context.Context, nodes []string) (sessions []string, err error) {
+func (m *Manager) dueUploads(ctx context.Context, nodes []string) (sessions []string, err error) {
 	for after := ""; ; {
-		batch, err := c.catalog.Recordings(ctx, after, batchSize)
+		batch, err := m.catalog.Recordings(ctx, after, batchSize)
 		if err != nil {
 			return nil, fmt.Errorf("list recordings: %w", err)
 		}
@@ -237,12 +237,12 @@ func (c *Manager) dueUploads(ctx context.Context, nodes []string) (sessions []st
 		}
 		first := batch[0].Session
 		after = batch[len(batch)-1].Session
-		replicas, err := c.replicasBetween(ctx, first, after)
+		replicas, err := m.replicasBetween(ctx, first, after)
 		if err != nil {
 			return nil, err
 		}
 		for i := range batch {
-			if session := batch[i].Session; c.shouldUpload(session, replicas[session], nodes) {
+			if session := batch[i].Session; m.shouldUpload(session, replicas[session], nodes) {
 				sessions = append(sessions, session)
 			}
 		}
@@ -251,25 +251,25 @@ func (c *Manager) dueUploads(ctx context.Context, nodes []string) (sessions []st
 
 // shouldUpload reports whether a recording meets the conditions of dueUploads. nodes lists the
 // eligible nodes.
-func (c *Manager) shouldUpload(session string, replicas []Replica, nodes []string) bool {
+func (m *Manager) shouldUpload(session string, replicas []Replica, nodes []string) bool {
 	var complete []string
 	var newest, archived Replica
 	alive := map[string]bool{}
 	for _, n := range nodes {
 		alive[n] = true
 	}
-	for _, o := range replicas {
+	for _, replica := range replicas {
 		switch {
-		case o.Node == Archive:
-			archived = o
-		case o.Complete && alive[o.Node]:
-			complete = append(complete, o.Node)
-			if o.At.After(newest.At) {
-				newest = o
+		case replica.Node == Archive:
+			archived = replica
+		case replica.Complete && alive[replica.Node]:
+			complete = append(complete, replica.Node)
+			if replica.At.After(newest.At) {
+				newest = replica
 			}
 		}
 	}
-	if len(complete) == 0 || rendezvous.Rank(session, complete)[0] != c.self || c.store.IsGrowing(session) {
+	if len(complete) == 0 || rendezvous.Rank(session, complete)[0] != m.self || m.store.IsGrowing(session) {
 		return false
 	}
 	return !archived.Complete || newest.At.After(archived.At) && newest.Bytes != archived.Bytes
@@ -279,9 +279,9 @@ func (c *Manager) shouldUpload(session string, replicas []Replica, nodes []strin
 // incomplete replicas so that they are uploaded again, applies deletions that were missed, and
 // queues missing thumbnails. It keeps objects that the state does not mention, because a catalog
 // restored from a backup may lack recordings that are still wanted.
-func (c *Manager) audit(ctx context.Context) error {
-	a := c.archive
-	_, latest, err := c.deletedSince(ctx, 0)
+func (m *Manager) audit(ctx context.Context) error {
+	a := m.archive
+	_, latest, err := m.deletedSince(ctx, 0)
 	if err != nil {
 		return err
 	}
@@ -291,15 +291,15 @@ func (c *Manager) audit(ctx context.Context) error {
 		if !ok {
 			return nil
 		}
-		h := stored[session]
-		if h == nil {
-			h = &bucketUsage{}
-			stored[session] = h
+		usage := stored[session]
+		if usage == nil {
+			usage = &bucketUsage{}
+			stored[session] = usage
 		}
 		if file == manifestName {
-			h.hasManifest = true
+			usage.hasManifest = true
 		} else {
-			h.bytes += size
+			usage.bytes += size
 		}
 		return nil
 	})
@@ -308,26 +308,26 @@ func (c *Manager) audit(ctx context.Context) error {
 	}
 	thumbnails := map[string]int64{}
 	err = a.list(ctx, postersPrefix, func(name string, _ int64) error {
-		if p, ok := parseThumbnail(name); ok {
-			thumbnails[p.video] = max(thumbnails[p.video], p.version)
+		if thumb, ok := parseThumbnail(name); ok {
+			thumbnails[thumb.video] = max(thumbnails[thumb.video], thumb.version)
 		}
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	if err := c.reconcileBucket(ctx, stored); err != nil {
+	if err := m.reconcileBucket(ctx, stored); err != nil {
 		return err
 	}
 	for video := range thumbnails {
-		if err := c.purgeIfDeleted(ctx, video); err != nil {
+		if err := m.purgeIfDeleted(ctx, video); err != nil {
 			return err
 		}
 	}
-	if err := c.queueMissingThumbnails(ctx, thumbnails); err != nil {
+	if err := m.queueMissingThumbnails(ctx, thumbnails); err != nil {
 		return err
 	}
-	a.lastAudit, a.deletedUpTo, a.deletedAtCursor, a.deletionsIndex = c.now(), latest, map[string]bool{}, 0
+	a.lastAudit, a.deletedUpTo, a.deletedAtCursor, a.deletionsIndex = m.now(), latest, map[string]bool{}, 0
 	return nil
 }
 
@@ -339,17 +339,17 @@ type bucketUsage struct {
 
 // reconcileBucket compares the bucket's registered replicas with the objects that the bucket
 // actually stores. It handles damaged replicas and removes the objects of deleted recordings.
-func (c *Manager) reconcileBucket(ctx context.Context, stored map[string]*bucketUsage) error {
+func (m *Manager) reconcileBucket(ctx context.Context, stored map[string]*bucketUsage) error {
 	registered := map[string]int64{}
-	err := c.eachReplica(ctx, func(o Replica) { registered[o.Session] = o.Bytes }, `WHERE node = ? ORDER BY session`, Archive)
+	err := m.eachReplica(ctx, func(replica Replica) { registered[replica.Session] = replica.Bytes }, `WHERE node = ? ORDER BY session`, Archive)
 	if err != nil {
 		return err
 	}
 	for session, bytes := range registered {
-		if h := stored[session]; h != nil && h.hasManifest && h.bytes == bytes {
+		if usage := stored[session]; usage != nil && usage.hasManifest && usage.bytes == bytes {
 			continue
 		}
-		if err := c.markDamaged(ctx, session); err != nil {
+		if err := m.markDamaged(ctx, session); err != nil {
 			return err
 		}
 	}
@@ -357,7 +357,7 @@ func (c *Manager) reconcileBucket(ctx context.Context, stored map[string]*bucket
 		if _, ok := registered[session]; ok {
 			continue
 		}
-		if err := c.purgeIfDeleted(ctx, session); err != nil {
+		if err := m.purgeIfDeleted(ctx, session); err != nil {
 			return err
 		}
 	}
@@ -366,20 +366,20 @@ func (c *Manager) reconcileBucket(ctx context.Context, stored map[string]*bucket
 
 // markDamaged causes a damaged replica in the bucket to be uploaded again. If no node has a
 // complete replica, it keeps the remaining objects and logs an error.
-func (c *Manager) markDamaged(ctx context.Context, session string) error {
-	all, err := c.replicasOf(ctx, session)
+func (m *Manager) markDamaged(ctx context.Context, session string) error {
+	all, err := m.replicasOf(ctx, session)
 	if err != nil {
 		return err
 	}
-	if !slices.ContainsFunc(all, func(o Replica) bool { return o.Node != Archive && o.Complete }) {
-		c.archive.log.Error("S3 replica is missing or corrupt and no node has a complete replica", "session", session)
+	if !slices.ContainsFunc(all, func(replica Replica) bool { return replica.Node != Archive && replica.Complete }) {
+		m.archive.log.Error("S3 replica is missing or corrupt and no node has a complete replica", "session", session)
 		return nil
 	}
-	c.archive.log.Warn("S3 replica is missing or corrupt; uploading it again", "session", session)
-	if err := c.archive.remove(ctx, recordingPrefix(session)+manifestName); err != nil {
+	m.archive.log.Warn("S3 replica is missing or corrupt; uploading it again", "session", session)
+	if err := m.archive.remove(ctx, recordingPrefix(session)+manifestName); err != nil {
 		return err
 	}
-	if _, err := c.proposer.Propose(ctx, dropReplica{Session: session, Node: Archive}); err != nil {
+	if _, err := m.proposer.Propose(ctx, dropReplica{Session: session, Node: Archive}); err != nil {
 		return fmt.Errorf("unregister S3 replica: %w", err)
 	}
 	return nil
@@ -387,19 +387,19 @@ func (c *Manager) markDamaged(ctx context.Context, session string) error {
 
 // purgeIfDeleted deletes the objects of a recording or video if the replicated state has a
 // tombstone (a deletion record) for its UUID.
-func (c *Manager) purgeIfDeleted(ctx context.Context, uuid string) error {
-	deleted, err := c.isDeleted(ctx, uuid)
+func (m *Manager) purgeIfDeleted(ctx context.Context, uuid string) error {
+	deleted, err := m.isDeleted(ctx, uuid)
 	if err != nil || !deleted {
 		return err
 	}
-	return c.deleteFromBucket(ctx, uuid)
+	return m.deleteFromBucket(ctx, uuid)
 }
 
 // queueMissingThumbnails queues the replays' thumbnails that the bucket lacks. The map holds the
 // newest thumbnail version in the bucket, by video.
-func (c *Manager) queueMissingThumbnails(ctx context.Context, thumbnails map[string]int64) error {
+func (m *Manager) queueMissingThumbnails(ctx context.Context, thumbnails map[string]int64) error {
 	for after := ""; ; {
-		batch, err := c.catalog.Recordings(ctx, after, batchSize)
+		batch, err := m.catalog.Recordings(ctx, after, batchSize)
 		if err != nil {
 			return fmt.Errorf("list recordings: %w", err)
 		}
@@ -408,18 +408,18 @@ func (c *Manager) queueMissingThumbnails(ctx context.Context, thumbnails map[str
 		}
 		after = batch[len(batch)-1].Session
 		for i := range batch {
-			s, err := c.catalog.Session(ctx, batch[i].Session)
+			s, err := m.catalog.Session(ctx, batch[i].Session)
 			if err != nil || s.Replay == "" {
 				continue
 			}
-			v, err := c.catalog.Video(ctx, s.Replay)
+			v, err := m.catalog.Video(ctx, s.Replay)
 			if err != nil || v.Poster < 1 || thumbnails[v.UUID] >= v.Poster {
 				continue
 			}
 			for _, size := range thumbnailSizes {
 				// Poster fetches the thumbnail from another node if necessary.
-				if _, err := c.Poster(v.UUID, v.Poster, size); err == nil {
-					c.archive.pendingThumbnails[thumbnail{v.UUID, v.Poster, ""}] = true
+				if _, err := m.Poster(v.UUID, v.Poster, size); err == nil {
+					m.archive.pendingThumbnails[thumbnail{v.UUID, v.Poster, ""}] = true
 				}
 			}
 		}
@@ -427,13 +427,13 @@ func (c *Manager) queueMissingThumbnails(ctx context.Context, thumbnails map[str
 }
 
 // parseThumbnail parses a thumbnail's object name.
-func parseThumbnail(name string) (p thumbnail, ok bool) {
+func parseThumbnail(name string) (thumb thumbnail, ok bool) {
 	dir, file := path.Split(name)
 	video := path.Base(dir)
 	number, rest, ok := strings.Cut(file, "-")
 	version, err := strconv.ParseInt(number, 10, 64)
-	p = thumbnail{video, version, blob.PosterSize(strings.TrimSuffix(rest, ".jpg"))}
-	return p, ok && err == nil && version > 0 && p.name() == name
+	thumb = thumbnail{video, version, blob.PosterSize(strings.TrimSuffix(rest, ".jpg"))}
+	return thumb, ok && err == nil && version > 0 && thumb.name() == name
 }
 
 func encodeManifest(v any) ([]byte, error) {

@@ -21,83 +21,83 @@ var errNoLocalData = errors.New("no local data for the recording yet")
 // the number of the segment at which this node joined. Catch fetches the earlier segments from the
 // given node, which is also recording the broadcast. It stores them as separate runs and does not
 // change existing files. After a failure it can be called again, and resumes the transfer.
-func (c *Manager) Catch(ctx context.Context, session, node string, before uint64) error {
-	release, ok := c.reserveBackfill(session)
+func (m *Manager) Catch(ctx context.Context, session, node string, joinedAt uint64) error {
+	release, ok := m.reserveBackfill(session)
 	if !ok {
 		return errNoLocalData // another Catch is running
 	}
 	defer release()
-	local, err := c.listings(session)
+	local, err := m.listings(session)
 	if err != nil {
 		return fmt.Errorf("read recording %s: %w", session, err)
 	}
-	limit, ok := firstSegmentFrom(local, before)
+	limit, ok := firstSegmentFrom(local, joinedAt)
 	if !ok {
 		return errNoLocalData
 	}
-	p, err := c.dial(ctx, node)
+	conn, err := m.dial(ctx, node)
 	if err != nil {
 		return err
 	}
-	defer p.close()
-	remote, err := p.listingsOf(request{Type: requestOutline, Session: session, Growing: true}, local)
+	defer conn.close()
+	remote, err := conn.listingsOf(request{Type: requestOutline, Session: session, Growing: true}, local)
 	if err != nil {
 		return err
 	}
-	m := piecesBefore(local, remote, limit)
-	if free, ok := c.store.Free(); !ok || free < m.Bytes()+diskReserve {
+	merge := piecesBefore(local, remote, limit)
+	if free, ok := m.store.Free(); !ok || free < merge.Bytes()+diskReserve {
 		return errNoSpace
 	}
-	dir, err1 := c.store.Recording(session)
-	staging, err2 := c.store.StagingDir(session)
+	dir, err1 := m.store.Recording(session)
+	staging, err2 := m.store.StagingDir(session)
 	if err := errors.Join(err1, err2); err != nil {
 		return err
 	}
-	until := c.now().Add(backfillTimeout)
-	for i := range m.Pieces {
-		if err := c.fetchPiece(ctx, p, session, dir, staging, &m.Pieces[i], until); err != nil {
+	deadline := m.now().Add(backfillTimeout)
+	for i := range merge.Pieces {
+		if err := m.fetchPiece(ctx, conn, session, dir, staging, &merge.Pieces[i], deadline); err != nil {
 			return fmt.Errorf("fetch the beginning of recording %s: %w", session, err)
 		}
 	}
-	if m.Empty() {
+	if merge.Empty() {
 		return nil
 	}
-	c.metrics.merged.Inc()
-	c.log.Info("fetched start of active recording from another node", "session", session, "bytes", m.Bytes())
-	return c.store.RemoveStaging(session)
+	m.metrics.merged.Inc()
+	m.log.Info("fetched start of active recording from another node", "session", session, "bytes", merge.Bytes())
+	return m.store.RemoveStaging(session)
 }
 
 // reserveBackfill reserves a recording for one Catch until release is called. It returns false if
 // the recording is already reserved.
-func (c *Manager) reserveBackfill(session string) (release func(), ok bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.backfills[session] {
+func (m *Manager) reserveBackfill(session string) (release func(), ok bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.backfills[session] {
 		return nil, false
 	}
-	c.backfills[session] = true
+	m.backfills[session] = true
 	return func() {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		delete(c.backfills, session)
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		delete(m.backfills, session)
 	}, true
 }
 
 // isGrowing reports whether a recorder or Catch is writing to a recording.
-func (c *Manager) isGrowing(session string) bool {
-	c.mu.Lock()
-	backfilling := c.backfills[session]
-	c.mu.Unlock()
-	return backfilling || c.store.IsGrowing(session)
+func (m *Manager) isGrowing(session string) bool {
+	m.mu.Lock()
+	backfilling := m.backfills[session]
+	m.mu.Unlock()
+	return backfilling || m.store.IsGrowing(session)
 }
 
 // firstSegmentFrom returns the lowest local segment number that is not below the given number.
-func firstSegmentFrom(local []recording.Listing, before uint64) (first uint64, ok bool) {
+func firstSegmentFrom(local []recording.Listing, minNumber uint64) (first uint64, ok bool) {
 	first = math.MaxUint64
 	for i := range local {
 		l := &local[i]
-		if n := l.Run.First + uint64(l.Len()); l.Len() > 0 && n > before {
-			first, ok = min(first, max(l.Run.First, before)), true
+		if n := l.Run.First + uint64(l.Len()); l.Len() > 0 && n > minNumber {
+			first, ok = min(first, max(l.Run.First, minNumber)), true
 		}
 	}
 	return first, ok

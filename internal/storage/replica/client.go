@@ -25,10 +25,10 @@ type peer struct {
 }
 
 // dial opens a stream to a node. The stream is closed when ctx ends.
-func (c *Manager) dial(ctx context.Context, node string) (*peer, error) {
+func (m *Manager) dial(ctx context.Context, node string) (*peer, error) {
 	dialCtx, done := context.WithTimeout(ctx, openTimeout)
 	defer done()
-	conn, err := c.network.Open(dialCtx, node, Service)
+	conn, err := m.network.Open(dialCtx, node, Service)
 	if err != nil {
 		return nil, fmt.Errorf("connect to node %s for recordings: %w", node, err)
 	}
@@ -59,20 +59,20 @@ func (p *peer) exchange(r request, limit int64, consume func([]byte) error) erro
 	if err := writeJSONLine(p.conn, r); err != nil {
 		return err
 	}
-	var a responseHeader
-	if err := readJSONLine(p.reader, &a); err != nil {
+	var header responseHeader
+	if err := readJSONLine(p.reader, &header); err != nil {
 		return err
 	}
-	if err := a.err(); err != nil {
+	if err := header.err(); err != nil {
 		return err
 	}
-	if a.Size < 0 || a.Size > limit {
-		return fmt.Errorf("invalid size %d: %w", a.Size, errBadResponse)
+	if header.Size < 0 || header.Size > limit {
+		return fmt.Errorf("invalid size %d: %w", header.Size, errBadResponse)
 	}
 	if p.buf == nil {
 		p.buf = make([]byte, maxBlock)
 	}
-	for remaining := a.Size; remaining > 0; {
+	for remaining := header.Size; remaining > 0; {
 		if err := p.conn.SetReadDeadline(time.Now().Add(stallTimeout)); err != nil {
 			return err
 		}

@@ -65,8 +65,8 @@ type putReplica struct {
 
 func (putReplica) Kind() string { return "copies.copy.put/1" }
 
-func (p putReplica) Apply(tx *state.Tx) (any, error) {
-	switch deleted, err := hasTombstone(context.Background(), tx, p.Session); {
+func (cmd putReplica) Apply(tx *state.Tx) (any, error) {
+	switch deleted, err := hasTombstone(context.Background(), tx, cmd.Session); {
 	case err != nil:
 		return nil, err
 	case deleted:
@@ -74,7 +74,7 @@ func (p putReplica) Apply(tx *state.Tx) (any, error) {
 	}
 	_, err := tx.Exec(`INSERT INTO copy (session, node, bytes, whole, at) VALUES (?, ?, ?, ?, ?)
 		ON CONFLICT (session, node) DO UPDATE SET bytes = excluded.bytes, whole = excluded.whole, at = excluded.at`,
-		p.Session, p.Node, p.Bytes, p.Whole, tx.Now().UnixMilli())
+		cmd.Session, cmd.Node, cmd.Bytes, cmd.Whole, tx.Now().UnixMilli())
 	return nil, err
 }
 
@@ -90,18 +90,18 @@ type dropReplica struct {
 
 func (dropReplica) Kind() string { return "copies.copy.drop/1" }
 
-func (d dropReplica) Apply(tx *state.Tx) (any, error) {
-	for _, node := range d.Keep {
+func (cmd dropReplica) Apply(tx *state.Tx) (any, error) {
+	for _, node := range cmd.Keep {
 		var complete bool
-		err := tx.QueryRow(`SELECT whole FROM copy WHERE session = ? AND node = ?`, d.Session, node).Scan(&complete)
+		err := tx.QueryRow(`SELECT whole FROM copy WHERE session = ? AND node = ?`, cmd.Session, node).Scan(&complete)
 		if err != nil && !errors.Is(err, sql.ErrNoRows) {
 			return nil, fmt.Errorf("read replica: %w", err)
 		}
-		if !complete || node == d.Node {
+		if !complete || node == cmd.Node {
 			return nil, ErrNeeded
 		}
 	}
-	_, err := tx.Exec(`DELETE FROM copy WHERE session = ? AND node = ?`, d.Session, d.Node)
+	_, err := tx.Exec(`DELETE FROM copy WHERE session = ? AND node = ?`, cmd.Session, cmd.Node)
 	return nil, err
 }
 
@@ -114,12 +114,12 @@ type putTombstone struct {
 
 func (putTombstone) Kind() string { return "copies.recording.forget/1" }
 
-func (f putTombstone) Apply(tx *state.Tx) (any, error) {
+func (cmd putTombstone) Apply(tx *state.Tx) (any, error) {
 	now := tx.Now()
 	if _, err := tx.Exec(`DELETE FROM copy_gone WHERE at < ?`, now.Add(-tombstoneTTL).UnixMilli()); err != nil {
 		return nil, err
 	}
-	for _, uuid := range f.UUIDs {
+	for _, uuid := range cmd.UUIDs {
 		if _, err := tx.Exec(`DELETE FROM copy WHERE session = ?`, uuid); err != nil {
 			return nil, err
 		}
@@ -137,8 +137,8 @@ type forgetNode struct {
 
 func (forgetNode) Kind() string { return "copies.node.forget/1" }
 
-func (f forgetNode) Apply(tx *state.Tx) (any, error) {
-	_, err := tx.Exec(`DELETE FROM copy WHERE node = ?`, f.Node)
+func (cmd forgetNode) Apply(tx *state.Tx) (any, error) {
+	_, err := tx.Exec(`DELETE FROM copy WHERE node = ?`, cmd.Node)
 	return nil, err
 }
 
@@ -150,17 +150,17 @@ func hasTombstone(ctx context.Context, q state.Querier, uuid string) (deleted bo
 }
 
 // isDeleted reports whether the UUID of a recording or video has a tombstone.
-func (c *Manager) isDeleted(ctx context.Context, uuid string) (bool, error) {
-	return state.Get(ctx, c.state, func(q state.Querier) (bool, error) {
+func (m *Manager) isDeleted(ctx context.Context, uuid string) (bool, error) {
+	return state.Get(ctx, m.state, func(q state.Querier) (bool, error) {
 		return hasTombstone(ctx, q, uuid)
 	})
 }
 
 // deletedSince returns the UUIDs that were deleted at or after the given time, and the time of the
 // latest deletion. Both times are in Unix milliseconds.
-func (c *Manager) deletedSince(ctx context.Context, since int64) (all []string, last int64, err error) {
+func (m *Manager) deletedSince(ctx context.Context, since int64) (all []string, last int64, err error) {
 	last = since
-	err = c.state.Read(ctx, func(q state.Querier) error {
+	err = m.state.Read(ctx, func(q state.Querier) error {
 		all, err = state.List(ctx, q, "deletion records", func(r state.Row) (uuid string, err error) {
 			err = r.Scan(&uuid, &last)
 			return uuid, err
@@ -171,28 +171,28 @@ func (c *Manager) deletedSince(ctx context.Context, since int64) (all []string, 
 }
 
 // replicasBetween returns the replicas of the sessions from first to last inclusive, by session.
-func (c *Manager) replicasBetween(ctx context.Context, first, last string) (map[string][]Replica, error) {
+func (m *Manager) replicasBetween(ctx context.Context, first, last string) (map[string][]Replica, error) {
 	found := map[string][]Replica{}
-	err := c.eachReplica(ctx, func(replica Replica) { found[replica.Session] = append(found[replica.Session], replica) },
+	err := m.eachReplica(ctx, func(replica Replica) { found[replica.Session] = append(found[replica.Session], replica) },
 		`WHERE session BETWEEN ? AND ? ORDER BY session, node`, first, last)
 	return found, err
 }
 
 // replicasOf returns the replicas of a session.
-func (c *Manager) replicasOf(ctx context.Context, session string) (all []Replica, err error) {
-	err = c.eachReplica(ctx, func(replica Replica) { all = append(all, replica) }, `WHERE session = ? ORDER BY node`, session)
+func (m *Manager) replicasOf(ctx context.Context, session string) (all []Replica, err error) {
+	err = m.eachReplica(ctx, func(replica Replica) { all = append(all, replica) }, `WHERE session = ? ORDER BY node`, session)
 	return all, err
 }
 
 // localSessions returns the sessions for which this node has a registered replica.
-func (c *Manager) localSessions(ctx context.Context) (all []string, err error) {
-	err = c.eachReplica(ctx, func(replica Replica) { all = append(all, replica.Session) }, `WHERE node = ? ORDER BY session`, c.self)
+func (m *Manager) localSessions(ctx context.Context) (all []string, err error) {
+	err = m.eachReplica(ctx, func(replica Replica) { all = append(all, replica.Session) }, `WHERE node = ? ORDER BY session`, m.self)
 	return all, err
 }
 
 // eachReplica calls visit for each replica that the SQL clause selects.
-func (c *Manager) eachReplica(ctx context.Context, visit func(Replica), where string, args ...any) error {
-	return c.state.Read(ctx, func(q state.Querier) error {
+func (m *Manager) eachReplica(ctx context.Context, visit func(Replica), where string, args ...any) error {
+	return m.state.Read(ctx, func(q state.Querier) error {
 		return state.Each(ctx, q, "replicas", func(r state.Row) error {
 			var replica Replica
 			var at int64

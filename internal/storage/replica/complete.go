@@ -17,32 +17,32 @@ var ErrIncomplete = errors.New("other nodes may have more of the recording")
 // reports true. It also returns ErrIncomplete while any node is offline, because that node may have
 // recorded segments without registering them. On a witness (a node that stores no media), it
 // returns blob.ErrNotFound.
-func (c *Manager) OpenComplete(ctx context.Context, session string) (*recording.Recording, error) {
-	if _, err := c.allPeers(ctx); err != nil {
+func (m *Manager) OpenComplete(ctx context.Context, session string) (*recording.Recording, error) {
+	if _, err := m.allPeers(ctx); err != nil {
 		return nil, err
 	}
-	if c.store.IsGrowing(session) || c.Truncated(session) {
+	if m.store.IsGrowing(session) || m.Truncated(session) {
 		return nil, ErrIncomplete
 	}
-	return c.Open(session)
+	return m.Open(session)
 }
 
 // IsLost reports whether a recording is missing from all other nodes and from the bucket. If no
 // replica is registered, it queries all nodes. Like OpenComplete, it returns an error if any node
 // is offline.
-func (c *Manager) IsLost(ctx context.Context, session string) (bool, error) {
+func (m *Manager) IsLost(ctx context.Context, session string) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	if registered, err := c.replicasOf(ctx, session); err != nil || len(registered) > 0 {
+	if registered, err := m.replicasOf(ctx, session); err != nil || len(registered) > 0 {
 		return false, err
 	}
-	peers, err := c.allPeers(ctx)
+	peers, err := m.allPeers(ctx)
 	if err != nil {
 		return false, err
 	}
-	for _, a := range c.summaries(ctx, session, peers) {
-		if !errors.Is(a.err, errNotFound) {
-			return false, a.err
+	for _, result := range m.summaries(ctx, session, peers) {
+		if !errors.Is(result.err, errNotFound) {
+			return false, result.err
 		}
 	}
 	return true, nil
@@ -50,17 +50,17 @@ func (c *Manager) IsLost(ctx context.Context, session string) (bool, error) {
 
 // allPeers is like reachablePeers, but fails unless this node stores recordings and can reach every
 // other node that stores recordings.
-func (c *Manager) allPeers(ctx context.Context) (ids []string, err error) {
-	members, err := c.members(ctx)
-	for _, m := range members {
+func (m *Manager) allPeers(ctx context.Context) (ids []string, err error) {
+	members, err := m.members(ctx)
+	for _, member := range members {
 		switch {
-		case m.ID == c.self && !m.Media:
+		case member.ID == m.self && !member.Media:
 			return nil, blob.ErrNotFound
-		case m.ID == c.self || !m.Media:
-		case c.network.Alive(m.ID):
-			ids = append(ids, m.ID)
+		case member.ID == m.self || !member.Media:
+		case m.network.Alive(member.ID):
+			ids = append(ids, member.ID)
 		default:
-			err = fmt.Errorf("%w: node %s is offline", ErrIncomplete, m.ID)
+			err = fmt.Errorf("%w: node %s is offline", ErrIncomplete, member.ID)
 		}
 	}
 	return ids, err

@@ -37,8 +37,8 @@ type Movies struct {
 }
 
 // NewMovies returns a Movies that reads recordings through the given Manager.
-func NewMovies(c *Manager) *Movies {
-	return &Movies{manager: c, sizes: map[string]cachedSizes{}, bucketReads: rate.NewLimiter(rate.Every(bucketSizeInterval), 1)}
+func NewMovies(manager *Manager) *Movies {
+	return &Movies{manager: manager, sizes: map[string]cachedSizes{}, bucketReads: rate.NewLimiter(rate.Every(bucketSizeInterval), 1)}
 }
 
 // downloadSize returns the size in bytes of a recording's MP4 download. The download contains the

@@ -34,12 +34,12 @@ type Remaining struct {
 //
 // Drain waits for recordings that are being written, but ignores finished recordings that belong to
 // no video. It returns ErrAlone if no node can take over, or the context's error.
-func (c *Manager) Drain(ctx context.Context, progress func(Remaining)) error {
-	safe, offered := map[string]bool{}, map[thumbnail]bool{}
+func (m *Manager) Drain(ctx context.Context, progress func(Remaining)) error {
+	replicated, offered := map[string]bool{}, map[thumbnail]bool{}
 	var remaining Remaining
 	for range retry.Poll(ctx, drainPollInterval) {
 		var err error
-		if remaining, err = c.countRemaining(ctx, safe, offered); err != nil {
+		if remaining, err = m.countRemaining(ctx, replicated, offered); err != nil {
 			return fmt.Errorf("drain: %w", err)
 		}
 		if progress != nil {
@@ -54,58 +54,58 @@ func (c *Manager) Drain(ctx context.Context, progress func(Remaining)) error {
 
 // countRemaining counts the recordings and thumbnails that are not yet stored elsewhere. The two
 // maps remember, across calls, which recordings and thumbnails are already stored elsewhere.
-func (c *Manager) countRemaining(ctx context.Context, safe map[string]bool, offered map[thumbnail]bool) (remaining Remaining, err error) {
-	members, err := c.nodes(ctx)
+func (m *Manager) countRemaining(ctx context.Context, replicated map[string]bool, offered map[thumbnail]bool) (remaining Remaining, err error) {
+	members, err := m.nodes(ctx)
 	if err != nil {
 		return remaining, fmt.Errorf("list cluster members: %w", err)
 	}
 	targets := map[string]bool{}
-	for _, m := range members {
-		if m.ID != c.self && m.Media && !m.Draining {
-			targets[m.ID] = true
+	for _, member := range members {
+		if member.ID != m.self && member.Media && !member.Draining {
+			targets[member.ID] = true
 		}
 	}
-	sessions, err := c.localSizes(ctx)
+	sessions, err := m.localSizes(ctx)
 	if err != nil {
 		return remaining, err
 	}
 	for session, bytes := range sessions {
-		if safe[session] {
+		if replicated[session] {
 			continue
 		}
 		if len(targets) == 0 {
 			return remaining, ErrAlone
 		}
-		if safe[session] = c.storedElsewhere(ctx, session, targets); !safe[session] {
+		if replicated[session] = m.storedElsewhere(ctx, session, targets); !replicated[session] {
 			remaining.Recordings++
 			remaining.Bytes += bytes
 		}
 	}
-	remaining.Thumbnails, err = c.handOverThumbnails(ctx, targets, offered)
+	remaining.Thumbnails, err = m.handOverThumbnails(ctx, targets, offered)
 	return remaining, err
 }
 
 // handOverThumbnails hands each local thumbnail to one of the target nodes, unless it was handed
 // over earlier. It returns the number of thumbnails that no target accepted.
-func (c *Manager) handOverThumbnails(ctx context.Context, targets map[string]bool, offered map[thumbnail]bool) (remaining int, err error) {
-	all, err := c.thumbnailsInUse(ctx)
+func (m *Manager) handOverThumbnails(ctx context.Context, targets map[string]bool, offered map[thumbnail]bool) (remaining int, err error) {
+	all, err := m.thumbnailsInUse(ctx)
 	if err != nil {
 		return 0, err
 	}
-	for _, p := range all {
-		if offered[p] {
+	for _, thumb := range all {
+		if offered[thumb] {
 			continue
 		}
 		if len(targets) == 0 {
 			return 0, ErrAlone
 		}
-		for _, node := range rendezvous.Rank(p.video, slices.Collect(maps.Keys(targets))) {
-			if c.network.Alive(node) && c.offerThumbnail(ctx, node, p) == nil {
-				offered[p] = true
+		for _, node := range rendezvous.Rank(thumb.video, slices.Collect(maps.Keys(targets))) {
+			if m.network.Alive(node) && m.offerThumbnail(ctx, node, thumb) == nil {
+				offered[thumb] = true
 				break
 			}
 		}
-		if !offered[p] {
+		if !offered[thumb] {
 			remaining++
 		}
 	}
@@ -113,14 +113,14 @@ func (c *Manager) handOverThumbnails(ctx context.Context, targets map[string]boo
 }
 
 // localSizes returns the sizes of the local recordings that belong to a video or are being written.
-func (c *Manager) localSizes(ctx context.Context) (map[string]int64, error) {
+func (m *Manager) localSizes(ctx context.Context) (map[string]int64, error) {
 	found := map[string]int64{}
-	local, err := c.store.Sessions()
+	local, err := m.store.Sessions()
 	if err != nil {
 		return nil, err
 	}
 	for _, session := range local {
-		r, err := c.catalog.Recording(ctx, session)
+		r, err := m.catalog.Recording(ctx, session)
 		if errors.Is(err, catalog.ErrNotFound) {
 			continue
 		}
@@ -129,7 +129,7 @@ func (c *Manager) localSizes(ctx context.Context) (map[string]int64, error) {
 		}
 		found[session] = r.Bytes
 	}
-	growing, err := c.store.InProgress()
+	growing, err := m.store.InProgress()
 	if err != nil {
 		return nil, err
 	}
@@ -141,24 +141,24 @@ func (c *Manager) localSizes(ctx context.Context) (map[string]int64, error) {
 
 // storedElsewhere reports whether one of the targets, or the bucket, has every local segment of a
 // recording.
-func (c *Manager) storedElsewhere(ctx context.Context, session string, targets map[string]bool) bool {
-	if c.store.IsGrowing(session) {
+func (m *Manager) storedElsewhere(ctx context.Context, session string, targets map[string]bool) bool {
+	if m.store.IsGrowing(session) {
 		return false
 	}
-	for _, o := range c.cachedReplicas(session) {
-		bucket := o.Node == Archive && c.archive != nil
-		if !o.Complete || !bucket && (!targets[o.Node] || !c.network.Alive(o.Node)) {
+	for _, replica := range m.cachedReplicas(session) {
+		isBucket := replica.Node == Archive && m.archive != nil
+		if !replica.Complete || !isBucket && (!targets[replica.Node] || !m.network.Alive(replica.Node)) {
 			continue
 		}
-		local, err := c.listings(session)
+		local, err := m.listings(session)
 		if err != nil {
 			return false
 		}
-		remote, err := c.queryHolder(ctx, session, local, o.Node)
+		remote, err := m.queryHolder(ctx, session, local, replica.Node)
 		if err != nil {
 			continue
 		}
-		if m := recording.PlanMerge(remote, local); m.Empty() {
+		if merge := recording.PlanMerge(remote, local); merge.Empty() {
 			return true
 		}
 	}

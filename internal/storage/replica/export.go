@@ -42,15 +42,15 @@ func (e *OfflineError) Error() string {
 // Exports finds a source for each finished recording that this node cannot supply in full. It
 // returns an *OfflineError if any of them has no reachable source. Recordings that exist nowhere
 // are logged.
-func (c *Manager) Exports(ctx context.Context) ([]Export, error) {
-	members, err := c.members(ctx)
+func (m *Manager) Exports(ctx context.Context) ([]Export, error) {
+	members, err := m.members(ctx)
 	if err != nil {
 		return nil, err
 	}
 	var all []Export
 	var offline OfflineError
 	for after := ""; ; {
-		page, err := c.catalog.Recordings(ctx, after, batchSize)
+		page, err := m.catalog.Recordings(ctx, after, batchSize)
 		if err != nil {
 			return nil, fmt.Errorf("list recordings: %w", err)
 		}
@@ -59,7 +59,7 @@ func (c *Manager) Exports(ctx context.Context) ([]Export, error) {
 		}
 		after = page[len(page)-1].Session
 		for _, r := range page {
-			e, unreachable := c.export(ctx, r.Session, r.Duration, members)
+			e, unreachable := m.export(ctx, r.Session, r.Duration, members)
 			if e != nil {
 				all = append(all, *e)
 			} else if len(unreachable) > 0 {
@@ -79,17 +79,17 @@ func (c *Manager) Exports(ctx context.Context) ([]Export, error) {
 // export picks the longest replica of a recording. It returns nil if the local replica is the
 // longest. If no reachable replica is complete, it instead returns the unreachable holders, which
 // may have more of the recording.
-func (c *Manager) export(ctx context.Context, session string, wantDuration time.Duration, members []Node) (best *Export, unreachable []string) {
-	var actual time.Duration
-	if rec, err := c.store.Open(session); err == nil {
-		actual = rec.Summary().Duration
+func (m *Manager) export(ctx context.Context, session string, wantDuration time.Duration, members []Node) (best *Export, unreachable []string) {
+	var bestDuration time.Duration
+	if rec, err := m.store.Open(session); err == nil {
+		bestDuration = rec.Summary().Duration
 	}
-	complete := func() bool { return actual > 0 && actual+durationTolerance >= wantDuration }
-	for _, holder := range c.possibleHolders(session, members) {
+	complete := func() bool { return bestDuration > 0 && bestDuration+durationTolerance >= wantDuration }
+	for _, holder := range m.possibleHolders(session, members) {
 		if complete() {
 			break
 		}
-		src, runs, err := c.openHolder(ctx, holder, session)
+		src, runs, err := m.openHolder(ctx, holder, session)
 		if err != nil {
 			if !errors.Is(err, errNotFound) && !errors.Is(err, fs.ErrNotExist) {
 				unreachable = append(unreachable, holder)
@@ -97,8 +97,8 @@ func (c *Manager) export(ctx context.Context, session string, wantDuration time.
 			continue
 		}
 		src.close()
-		if d := recording.SummaryOf(runs).Duration; d > actual {
-			actual, best = d, &Export{Session: session, Files: filesOf(session, runs), manager: c, holder: holder}
+		if d := recording.SummaryOf(runs).Duration; d > bestDuration {
+			bestDuration, best = d, &Export{Session: session, Files: filesOf(session, runs), manager: m, holder: holder}
 		}
 	}
 	switch {
@@ -107,22 +107,22 @@ func (c *Manager) export(ctx context.Context, session string, wantDuration time.
 	case len(unreachable) > 0:
 		return nil, unreachable
 	}
-	c.log.Warn("backup lacks all or part of a recording, because no complete replica exists", "session", session)
+	m.log.Warn("backup lacks all or part of a recording, because no complete replica exists", "session", session)
 	return best, nil
 }
 
 // possibleHolders lists the other holders that may have a recording, with the bucket last. These
 // are normally the registered holders. Until a complete replica is registered, any media node may
 // have a replica.
-func (c *Manager) possibleHolders(session string, members []Node) (ids []string) {
-	replicas := c.cachedReplicas(session)
-	anyComplete := slices.ContainsFunc(replicas, func(o Replica) bool { return o.Complete })
+func (m *Manager) possibleHolders(session string, members []Node) (ids []string) {
+	replicas := m.cachedReplicas(session)
+	anyComplete := slices.ContainsFunc(replicas, func(replica Replica) bool { return replica.Complete })
 	holds := func(id string) bool {
-		return slices.ContainsFunc(replicas, func(o Replica) bool { return o.Node == id })
+		return slices.ContainsFunc(replicas, func(replica Replica) bool { return replica.Node == id })
 	}
-	for _, m := range members {
-		if m.ID != c.self && (holds(m.ID) || m.Media && !anyComplete) {
-			ids = append(ids, m.ID)
+	for _, member := range members {
+		if member.ID != m.self && (holds(member.ID) || member.Media && !anyComplete) {
+			ids = append(ids, member.ID)
 		}
 	}
 	if holds(Archive) {
@@ -133,11 +133,11 @@ func (c *Manager) possibleHolders(session string, members []Node) (ids []string)
 
 // openHolder connects to a holder and lists its runs of a recording. The caller must close the
 // source.
-func (c *Manager) openHolder(ctx context.Context, holder, session string) (source, []recording.Listing, error) {
-	if holder != Archive && !c.network.Alive(holder) {
+func (m *Manager) openHolder(ctx context.Context, holder, session string) (source, []recording.Listing, error) {
+	if holder != Archive && !m.network.Alive(holder) {
 		return nil, nil, errors.New("node is offline")
 	}
-	src, err := c.openHolderSource(ctx, holder)
+	src, err := m.openHolderSource(ctx, holder)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -37,67 +37,67 @@ type holderRuns struct {
 // registers the local replica. It queries the holders in step.sourceNodes, best first. For
 // actionSync, it also queries all other reachable media nodes, which may have unregistered
 // replicas. It returns errTimeSliceUsed if fetchTimeSlice runs out first.
-func (c *Manager) syncReplica(ctx context.Context, input *planInput, s *step) error {
-	if err := c.repairOnce(input.session); err != nil {
+func (m *Manager) syncReplica(ctx context.Context, input *planInput, planned *step) error {
+	if err := m.repairOnce(input.session); err != nil {
 		return err
 	}
-	local, err := c.listings(input.session)
+	local, err := m.listings(input.session)
 	if err != nil {
 		return fmt.Errorf("read recording %s: %w", input.session, err)
 	}
-	from := slices.Clone(s.from)
+	holders := slices.Clone(planned.sourceNodes)
 	for i := range input.nodes {
-		if n := &input.nodes[i]; s.action == actionSync && n.alive && n.Media && n.ID != c.self && !slices.Contains(from, n.ID) {
-			from = append(from, n.ID)
+		if n := &input.nodes[i]; planned.action == actionSync && n.alive && n.Media && n.ID != m.self && !slices.Contains(holders, n.ID) {
+			holders = append(holders, n.ID)
 		}
 	}
-	requiredCount := len(s.from)
-	if requiredCount > 1 && s.from[requiredCount-1] == Archive && slices.ContainsFunc(input.replicas, func(o Replica) bool { return o.Complete && o.Node == s.from[0] }) {
+	requiredCount := len(planned.sourceNodes)
+	if requiredCount > 1 && planned.sourceNodes[requiredCount-1] == Archive && slices.ContainsFunc(input.replicas, func(replica Replica) bool { return replica.Complete && replica.Node == planned.sourceNodes[0] }) {
 		requiredCount-- // a response from the bucket is optional if a node has a complete replica
 	}
-	remotes, failed := c.queryHolders(ctx, input.session, local, from, requiredCount)
-	if c.isRedundant(input, local, remotes) {
-		c.log.Info("removing surplus recording replica", "session", input.session)
-		c.metrics.removed.Inc()
-		return c.store.Remove(input.session)
+	remotes, fetchErr := m.queryHolders(ctx, input.session, local, holders, requiredCount)
+	if m.isRedundant(input, local, remotes) {
+		m.log.Info("removing surplus recording replica", "session", input.session)
+		m.metrics.removed.Inc()
+		return m.store.Remove(input.session)
 	}
-	until := c.now().Add(fetchTimeSlice)
-	draining := input.node(c.self).Draining
+	deadline := m.now().Add(fetchTimeSlice)
+	draining := input.node(m.self).Draining
 	changed := false
 	for i := range remotes {
-		m := recording.PlanMerge(local, remotes[i].runs)
-		if m.Empty() || draining {
+		merge := recording.PlanMerge(local, remotes[i].runs)
+		if merge.Empty() || draining {
 			continue
 		}
-		err := c.fetch(ctx, input.session, &remotes[i], &m, until)
+		err := m.fetch(ctx, input.session, &remotes[i], &merge, deadline)
 		if errors.Is(err, errTimeSliceUsed) || ctx.Err() != nil {
 			return err
 		}
-		failed = errors.Join(failed, err)
+		fetchErr = errors.Join(fetchErr, err)
 		changed = changed || err == nil
-		if local, err = c.listings(input.session); err != nil {
+		if local, err = m.listings(input.session); err != nil {
 			return fmt.Errorf("read recording %s: %w", input.session, err)
 		}
 	}
-	if len(local) == 0 && failed != nil {
-		return failed
+	if len(local) == 0 && fetchErr != nil {
+		return fetchErr
 	}
 	if len(local) == 0 {
 		return fmt.Errorf("no reachable node has recording %s", input.session)
 	}
-	if changed && failed == nil {
-		c.fetchReplayThumbnail(ctx, input.session)
+	if changed && fetchErr == nil {
+		m.fetchReplayThumbnail(ctx, input.session)
 	}
-	return c.registerReplica(ctx, input, local, remotes, changed, failed)
+	return m.registerReplica(ctx, input, local, remotes, changed, fetchErr)
 }
 
 // repairOnce repairs a recording that a previous process may have left half written. It does so
 // once per recording.
-func (c *Manager) repairOnce(session string) error {
-	if c.repaired[session] || c.store.IsGrowing(session) {
+func (m *Manager) repairOnce(session string) error {
+	if m.repaired[session] || m.store.IsGrowing(session) {
 		return nil
 	}
-	dir, err := c.store.Recording(session)
+	dir, err := m.store.Recording(session)
 	if err != nil {
 		return err
 	}
@@ -106,9 +106,9 @@ func (c *Manager) repairOnce(session string) error {
 		return err
 	}
 	if !report.Clean() {
-		c.log.Warn("recording repaired", "session", session, "segments", report.Segments, "bytes_cut", report.BytesCut, "damaged", report.Damaged)
+		m.log.Warn("recording repaired", "session", session, "segments", report.Segments, "bytes_cut", report.BytesCut, "damaged", report.Damaged)
 	}
-	c.repaired[session] = true
+	m.repaired[session] = true
 	return nil
 }
 
@@ -116,42 +116,42 @@ func (c *Manager) repairOnce(session string) error {
 // It also skips holders that are still recording, because they register their replicas later. The
 // first requiredCount holders have registered replicas. A failed query counts as an error only for
 // one of those holders.
-func (c *Manager) queryHolders(ctx context.Context, session string, local []recording.Listing, nodes []string, requiredCount int) (all []holderRuns, failed error) {
+func (m *Manager) queryHolders(ctx context.Context, session string, local []recording.Listing, nodes []string, requiredCount int) (all []holderRuns, queryErr error) {
 	for i, node := range nodes {
-		remote, err := c.queryHolder(ctx, session, local, node)
+		remote, err := m.queryHolder(ctx, session, local, node)
 		switch {
 		case err == nil:
 			all = append(all, holderRuns{node, remote})
 		case i < requiredCount && !errors.Is(err, errNotFound) && !errors.Is(err, errGrowing):
-			failed = errors.Join(failed, err)
+			queryErr = errors.Join(queryErr, err)
 		}
 	}
-	return all, failed
+	return all, queryErr
 }
 
 // queryHolder returns the indexes of one holder's runs. It reuses the local listings that match.
-func (c *Manager) queryHolder(ctx context.Context, session string, local []recording.Listing, node string) ([]recording.Listing, error) {
-	p, err := c.openHolderSource(ctx, node)
+func (m *Manager) queryHolder(ctx context.Context, session string, local []recording.Listing, node string) ([]recording.Listing, error) {
+	src, err := m.openHolderSource(ctx, node)
 	if err != nil {
 		return nil, err
 	}
-	defer p.close()
-	return p.listings(session, local)
+	defer src.close()
+	return src.listings(session, local)
 }
 
 // isRedundant reports whether the local replica is unregistered and enough other replicas contain
 // all of its segments.
-func (c *Manager) isRedundant(input *planInput, local []recording.Listing, remotes []holderRuns) bool {
-	if len(local) == 0 || input.replicaOn(c.self) != nil {
+func (m *Manager) isRedundant(input *planInput, local []recording.Listing, remotes []holderRuns) bool {
+	if len(local) == 0 || input.replicaOn(m.self) != nil {
 		return false
 	}
 	fullCopies := 0
 	for i := range remotes {
-		n, o := input.node(remotes[i].node), input.replicaOn(remotes[i].node)
-		if n == nil || !n.alive || !n.countsTowardTarget() || o == nil || !o.Complete {
+		n, replica := input.node(remotes[i].node), input.replicaOn(remotes[i].node)
+		if n == nil || !n.alive || !n.countsTowardTarget() || replica == nil || !replica.Complete {
 			continue
 		}
-		if m := recording.PlanMerge(remotes[i].runs, local); m.Empty() {
+		if merge := recording.PlanMerge(remotes[i].runs, local); merge.Empty() {
 			fullCopies++
 		}
 	}
@@ -159,62 +159,62 @@ func (c *Manager) isRedundant(input *planInput, local []recording.Listing, remot
 }
 
 // fetch copies the missing pieces from one holder.
-func (c *Manager) fetch(ctx context.Context, session string, from *holderRuns, m *recording.Merge, deadline time.Time) error {
-	if free, ok := c.store.Free(); !ok || free < m.Bytes()+diskReserve {
+func (m *Manager) fetch(ctx context.Context, session string, holder *holderRuns, merge *recording.Merge, deadline time.Time) error {
+	if free, ok := m.store.Free(); !ok || free < merge.Bytes()+diskReserve {
 		return errNoSpace
 	}
-	dir, err := c.store.Recording(session)
+	dir, err := m.store.Recording(session)
 	if err != nil {
 		return err
 	}
-	staging, err := c.store.StagingDir(session)
+	staging, err := m.store.StagingDir(session)
 	if err != nil {
 		return err
 	}
-	p, err := c.openHolderSource(ctx, from.node)
+	src, err := m.openHolderSource(ctx, holder.node)
 	if err != nil {
 		return err
 	}
-	defer p.close()
-	for i := range m.Pieces {
-		if err := c.fetchPiece(ctx, p, session, dir, staging, &m.Pieces[i], deadline); err != nil {
+	defer src.close()
+	for i := range merge.Pieces {
+		if err := m.fetchPiece(ctx, src, session, dir, staging, &merge.Pieces[i], deadline); err != nil {
 			return err
 		}
 	}
-	if err := m.ApplyCuts(dir); err != nil {
+	if err := merge.ApplyCuts(dir); err != nil {
 		return err
 	}
-	c.metrics.merged.Inc()
-	return errors.Join(c.store.MarkFinished(session), c.store.RemoveStaging(session))
+	m.metrics.merged.Inc()
+	return errors.Join(m.store.MarkFinished(session), m.store.RemoveStaging(session))
 }
 
 // fetchPiece fetches one piece, resuming an earlier transfer if there is one.
-func (c *Manager) fetchPiece(ctx context.Context, p source, session, dir, staging string, piece *recording.Piece, deadline time.Time) error {
+func (m *Manager) fetchPiece(ctx context.Context, src source, session, dir, staging string, piece *recording.Piece, deadline time.Time) error {
 	pw, err := recording.OpenPieceWriter(staging, piece)
 	if err != nil {
 		return err
 	}
 	for pw.Received() < piece.Bytes() && err == nil {
-		if c.now().After(deadline) {
+		if m.now().After(deadline) {
 			err = errTimeSliceUsed
 			break
 		}
 		offset, n := piece.SourceOffset(pw.Received())
 		// Request about one second of data at a time, so that even a slow transfer notices the end
 		// of fetchTimeSlice.
-		n = min(n, maxRead, max(maxBlock, c.cfg.Rate))
-		err = p.media(session, piece.From, offset, n, func(b []byte) error {
-			c.metrics.received.Add(float64(len(b)))
+		n = min(n, maxRead, max(maxBlock, m.cfg.Rate))
+		err = src.media(session, piece.From, offset, n, func(b []byte) error {
+			m.metrics.received.Add(float64(len(b)))
 			if _, err := pw.Write(b); err != nil {
 				return err
 			}
-			return c.limiter.wait(ctx, len(b))
+			return m.limiter.wait(ctx, len(b))
 		})
 	}
 	if err != nil {
 		return errors.Join(err, pw.Close())
 	}
-	if _, ok := c.store.Free(); !ok {
+	if _, ok := m.store.Free(); !ok {
 		return errors.Join(errNoSpace, pw.Close())
 	}
 	return pw.Finish(dir)
@@ -223,43 +223,43 @@ func (c *Manager) fetchPiece(ctx context.Context, p source, session, dir, stagin
 // registerReplica registers the local replica if it is new or has changed, and corrects the catalog
 // if the recording is longer than the duration stored there. The last argument is the error of the
 // preceding fetch, if any. registerReplica returns that error after it has registered the replica.
-func (c *Manager) registerReplica(ctx context.Context, input *planInput, local []recording.Listing, remotes []holderRuns, changed bool, fetchErr error) error {
-	own := input.replicaOn(c.self)
+func (m *Manager) registerReplica(ctx context.Context, input *planInput, local []recording.Listing, remotes []holderRuns, changed bool, fetchErr error) error {
+	localReplica := input.replicaOn(m.self)
 	// A replica that was complete stays complete even if a query failed.
-	complete := fetchErr == nil || own != nil && own.Complete
+	complete := fetchErr == nil || localReplica != nil && localReplica.Complete
 	for i := range remotes {
-		if m := recording.PlanMerge(local, remotes[i].runs); !m.Empty() {
+		if merge := recording.PlanMerge(local, remotes[i].runs); !merge.Empty() {
 			complete = false
 		}
 	}
 	summary := recording.SummaryOf(local)
-	if own == nil || changed || own.Complete != complete {
-		if _, err := c.proposer.Propose(ctx, putReplica{input.session, c.self, summary.Bytes, complete}); err != nil {
+	if localReplica == nil || changed || localReplica.Complete != complete {
+		if _, err := m.proposer.Propose(ctx, putReplica{input.session, m.self, summary.Bytes, complete}); err != nil {
 			if errors.Is(err, ErrGone) {
-				c.metrics.removed.Inc()
-				return c.store.Remove(input.session)
+				m.metrics.removed.Inc()
+				return m.store.Remove(input.session)
 			}
 			return fmt.Errorf("register replica of recording %s: %w", input.session, err)
 		}
 	}
-	if fetchErr == nil && !complete && !input.node(c.self).Draining {
+	if fetchErr == nil && !complete && !input.node(m.self).Draining {
 		fetchErr = fmt.Errorf("recording %s is still incomplete", input.session)
 	}
 	if fetchErr != nil {
 		return fetchErr
 	}
 	for i := range input.replicas {
-		if o := &input.replicas[i]; o.Node != c.self {
-			if n := input.node(o.Node); n != nil && n.alive {
-				c.compared[replicaKey{input.session, o.Node}] = o.At
+		if replica := &input.replicas[i]; replica.Node != m.self {
+			if n := input.node(replica.Node); n != nil && n.alive {
+				m.compared[replicaKey{input.session, replica.Node}] = replica.At
 			}
 		}
 	}
-	cataloged, err := c.catalog.Recording(ctx, input.session)
+	cataloged, err := m.catalog.Recording(ctx, input.session)
 	if err != nil || cataloged.Duration >= summary.Duration {
 		return err
 	}
-	changed, err = c.catalog.CorrectRecording(ctx, catalog.Recording{
+	changed, err = m.catalog.CorrectRecording(ctx, catalog.Recording{
 		Session: input.session, Duration: summary.Duration, Bytes: summary.Bytes, Width: summary.Width, Height: summary.Height, Rate: summary.Rate,
 		HasVideo: summary.HasVideo, HasAudio: summary.HasAudio,
 	})
@@ -267,8 +267,8 @@ func (c *Manager) registerReplica(ctx context.Context, input *planInput, local [
 		return fmt.Errorf("update duration of recording %s: %w", input.session, err)
 	}
 	if changed {
-		c.metrics.corrected.Inc()
-		c.log.Info("recording extended with segments from other nodes", "session", input.session,
+		m.metrics.corrected.Inc()
+		m.log.Info("recording extended with segments from other nodes", "session", input.session,
 			"before_s", int(cataloged.Duration.Seconds()), "now_s", int(summary.Duration.Seconds()))
 	}
 	return nil
@@ -276,35 +276,35 @@ func (c *Manager) registerReplica(ctx context.Context, input *planInput, local [
 
 // removeLocal removes the local replica, after checking that each holder in step.keep has all of
 // its segments.
-func (c *Manager) removeLocal(ctx context.Context, input *planInput, s *step) error {
-	local, err := c.listings(input.session)
+func (m *Manager) removeLocal(ctx context.Context, input *planInput, planned *step) error {
+	local, err := m.listings(input.session)
 	if err != nil {
 		return fmt.Errorf("read recording %s: %w", input.session, err)
 	}
-	for _, node := range s.keep {
-		remote, err := c.queryHolder(ctx, input.session, local, node)
+	for _, node := range planned.keep {
+		remote, err := m.queryHolder(ctx, input.session, local, node)
 		if err != nil {
 			return err
 		}
-		if m := recording.PlanMerge(remote, local); !m.Empty() {
+		if merge := recording.PlanMerge(remote, local); !merge.Empty() {
 			// Register the replica again, so that the other nodes compare it with their replicas.
-			_, err := c.proposer.Propose(ctx, putReplica{input.session, c.self, recording.SummaryOf(local).Bytes, true})
+			_, err := m.proposer.Propose(ctx, putReplica{input.session, m.self, recording.SummaryOf(local).Bytes, true})
 			return errors.Join(fmt.Errorf("node %s has an incomplete replica of recording %s", node, input.session), err)
 		}
 	}
-	if _, err := c.proposer.Propose(ctx, dropReplica{input.session, c.self, s.keep}); err != nil {
+	if _, err := m.proposer.Propose(ctx, dropReplica{input.session, m.self, planned.keep}); err != nil {
 		return fmt.Errorf("unregister replica of recording %s: %w", input.session, err)
 	}
-	c.log.Info("removing surplus recording replica", "session", input.session)
-	c.metrics.removed.Inc()
-	return c.store.Remove(input.session)
+	m.log.Info("removing surplus recording replica", "session", input.session)
+	m.metrics.removed.Inc()
+	return m.store.Remove(input.session)
 }
 
 // canStore reports whether this node could store a recording of the given size now.
-func (c *Manager) canStore(session string, size int64) bool {
-	c.mu.Lock()
-	failing := c.now().Before(c.retries[session].until)
-	c.mu.Unlock()
-	free, ok := c.store.Free()
+func (m *Manager) canStore(session string, size int64) bool {
+	m.mu.Lock()
+	failing := m.now().Before(m.retries[session].retryAt)
+	m.mu.Unlock()
+	free, ok := m.store.Free()
 	return ok && free >= size+diskReserve && !failing
 }

@@ -14,15 +14,15 @@ import (
 // Fragments yields the segments of a finished recording in order, from whichever node or bucket has
 // it. If the requested rendition was not recorded, it reads the main rendition. An error ends the
 // sequence.
-func (c *Manager) Fragments(ctx context.Context, session string, id media.RenditionID) iter.Seq2[recording.Fragment, error] {
+func (m *Manager) Fragments(ctx context.Context, session string, id media.RenditionID) iter.Seq2[recording.Fragment, error] {
 	return func(yield func(recording.Fragment, error) bool) {
-		src, all, err := c.openSource(ctx, session)
+		src, all, err := m.openSource(ctx, session)
 		if err != nil {
 			yield(recording.Fragment{}, fmt.Errorf("open recording %s: %w", session, err))
 			return
 		}
 		defer src.close()
-		section, err := c.section(session)
+		section, err := m.section(session)
 		if err != nil {
 			yield(recording.Fragment{}, err)
 			return
@@ -55,11 +55,11 @@ func (c *Manager) Fragments(ctx context.Context, session string, id media.Rendit
 }
 
 // openSource opens the local replica, or another node's replica if that replica is more complete.
-func (c *Manager) openSource(ctx context.Context, session string) (source, []recording.Listing, error) {
-	rec, err := c.Open(session)
-	if err != nil || c.Better(session) {
-		for _, node := range c.Holders([]string{session}) {
-			p, dialErr := c.dial(ctx, node)
+func (m *Manager) openSource(ctx context.Context, session string) (source, []recording.Listing, error) {
+	rec, err := m.Open(session)
+	if err != nil || m.Better(session) {
+		for _, node := range m.Holders([]string{session}) {
+			p, dialErr := m.dial(ctx, node)
 			if dialErr != nil {
 				continue
 			}

@@ -17,54 +17,54 @@ var errInProgress = errors.New("recording is in progress")
 // source. It is needed when part of a broadcast ran while the cluster had no quorum, and was
 // therefore recorded under a separate session. It does nothing if the source is empty. After an
 // error, neither recording has lost any segments.
-func (c *Manager) Join(ctx context.Context, from, dst string) error {
-	if c.isGrowing(from) || c.isGrowing(dst) {
-		return fmt.Errorf("append recording %s to %s: %w", from, dst, errInProgress)
+func (m *Manager) Join(ctx context.Context, src, dst string) error {
+	if m.isGrowing(src) || m.isGrowing(dst) {
+		return fmt.Errorf("append recording %s to %s: %w", src, dst, errInProgress)
 	}
-	srcRuns, err := c.listings(from)
+	srcRuns, err := m.listings(src)
 	if err != nil || len(srcRuns) == 0 {
 		return err
 	}
-	dstRuns, err := c.listings(dst)
+	dstRuns, err := m.listings(dst)
 	if err != nil {
 		return err
 	}
-	m := recording.PlanMerge(dstRuns, srcRuns)
-	if free, ok := c.store.Free(); !ok || free < m.Bytes()+diskReserve {
+	merge := recording.PlanMerge(dstRuns, srcRuns)
+	if free, ok := m.store.Free(); !ok || free < merge.Bytes()+diskReserve {
 		return errNoSpace
 	}
-	dir, err1 := c.store.Recording(dst)
-	staging, err2 := c.store.StagingDir(dst)
+	dir, err1 := m.store.Recording(dst)
+	staging, err2 := m.store.StagingDir(dst)
 	if err := errors.Join(err1, err2); err != nil {
 		return err
 	}
-	for i := range m.Pieces {
-		if err := c.copyLocalPiece(ctx, from, dir, staging, &m.Pieces[i]); err != nil {
-			return fmt.Errorf("append recording %s to %s: %w", from, dst, err)
+	for i := range merge.Pieces {
+		if err := m.copyLocalPiece(ctx, src, dir, staging, &merge.Pieces[i]); err != nil {
+			return fmt.Errorf("append recording %s to %s: %w", src, dst, err)
 		}
 	}
-	if err := m.ApplyCuts(dir); err != nil {
+	if err := merge.ApplyCuts(dir); err != nil {
 		return err
 	}
-	c.metrics.merged.Inc()
-	if err := errors.Join(c.store.MarkFinished(dst), c.store.RemoveStaging(dst)); err != nil {
+	m.metrics.merged.Inc()
+	if err := errors.Join(m.store.MarkFinished(dst), m.store.RemoveStaging(dst)); err != nil {
 		return err
 	}
-	c.Wake()
-	return c.store.Remove(from)
+	m.Wake()
+	return m.store.Remove(src)
 }
 
 // copyLocalPiece copies one piece from a local recording.
-func (c *Manager) copyLocalPiece(ctx context.Context, from, dir, staging string, p *recording.Piece) (err error) {
+func (m *Manager) copyLocalPiece(ctx context.Context, srcSession, dir, staging string, p *recording.Piece) (err error) {
 	pw, err := recording.OpenPieceWriter(staging, p)
 	if err != nil {
 		return err
 	}
 	for pw.Received() < p.Bytes() && err == nil {
 		offset, n := p.SourceOffset(pw.Received())
-		r := &request{Type: requestBytes, Session: from, Run: p.From, Offset: offset, Size: min(n, maxRead)}
+		r := &request{Type: requestBytes, Session: srcSession, Run: p.From, Offset: offset, Size: min(n, maxRead)}
 		var f *os.File
-		if f, err = c.openRunFile(r); err == nil {
+		if f, err = m.openRunFile(r); err == nil {
 			_, err = io.Copy(pw, io.NewSectionReader(f, r.Offset, r.Size))
 			err = errors.Join(err, f.Close(), ctx.Err())
 		}

@@ -31,53 +31,53 @@ type lookupCache struct {
 }
 
 // cachedReplicas is like replicasOf, but cached.
-func (c *Manager) cachedReplicas(session string) []Replica {
-	index := c.state.Index() // taken before the read, so the result is at least this new
-	c.cache.mu.Lock()
-	all, ok := c.cache.replicas[session]
-	fresh := c.cache.index == index
-	c.cache.mu.Unlock()
+func (m *Manager) cachedReplicas(session string) []Replica {
+	index := m.state.Index() // taken before the read, so the result is at least this new
+	m.cache.mu.Lock()
+	all, ok := m.cache.replicas[session]
+	fresh := m.cache.index == index
+	m.cache.mu.Unlock()
 	if ok && fresh {
 		return all
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 	defer cancel()
-	all, err := c.replicasOf(ctx, session)
+	all, err := m.replicasOf(ctx, session)
 	if err != nil {
-		c.log.Error("failed to look up recording replicas", "session", session, "error", err)
+		m.log.Error("failed to look up recording replicas", "session", session, "error", err)
 		return nil
 	}
-	c.cache.mu.Lock()
-	defer c.cache.mu.Unlock()
-	if c.cache.index > index {
+	m.cache.mu.Lock()
+	defer m.cache.mu.Unlock()
+	if m.cache.index > index {
 		return all
 	}
-	if c.cache.replicas == nil || c.cache.index < index || len(c.cache.replicas) >= maxCachedLookups {
-		c.cache.index, c.cache.replicas = index, map[string][]Replica{}
+	if m.cache.replicas == nil || m.cache.index < index || len(m.cache.replicas) >= maxCachedLookups {
+		m.cache.index, m.cache.replicas = index, map[string][]Replica{}
 	}
-	c.cache.replicas[session] = all
+	m.cache.replicas[session] = all
 	return all
 }
 
 // Better reports whether another node can serve a recording better than this node. That is the case
 // if a reachable node has a complete replica and this node has no complete replica.
-func (c *Manager) Better(session string) bool {
+func (m *Manager) Better(session string) bool {
 	better := false
-	for _, o := range c.cachedReplicas(session) {
-		if !o.Complete {
+	for _, replica := range m.cachedReplicas(session) {
+		if !replica.Complete {
 			continue
 		}
-		if o.Node == c.self {
+		if replica.Node == m.self {
 			return false
 		}
-		better = better || c.network.Alive(o.Node)
+		better = better || m.network.Alive(replica.Node)
 	}
 	return better
 }
 
 // Holders returns the other reachable nodes that have replicas of all the sessions, best first. For
 // a running broadcast, these are the nodes that are recording it.
-func (c *Manager) Holders(sessions []string) []string {
+func (m *Manager) Holders(sessions []string) []string {
 	type holder struct {
 		complete, count int
 	}
@@ -86,26 +86,26 @@ func (c *Manager) Holders(sessions []string) []string {
 	}
 	found := map[string]holder{}
 	for _, session := range sessions {
-		replicas := c.cachedReplicas(session)
+		replicas := m.cachedReplicas(session)
 		// A running broadcast has no registered replicas. Treat the replica on the best recording
 		// node as complete, so that it sorts first.
-		if len(replicas) == 0 && c.Running != nil {
-			for i, node := range c.Running(session) {
+		if len(replicas) == 0 && m.Running != nil {
+			for i, node := range m.Running(session) {
 				replicas = append(replicas, Replica{Session: session, Node: node, Complete: i == 0})
 			}
 		}
-		for _, o := range replicas {
-			h := found[o.Node]
+		for _, replica := range replicas {
+			h := found[replica.Node]
 			h.count++
-			if o.Complete {
+			if replica.Complete {
 				h.complete++
 			}
-			found[o.Node] = h
+			found[replica.Node] = h
 		}
 	}
 	var ids []string
 	for id, h := range found {
-		if h.count == len(sessions) && id != c.self && c.network.Alive(id) {
+		if h.count == len(sessions) && id != m.self && m.network.Alive(id) {
 			ids = append(ids, id)
 		}
 	}
@@ -118,19 +118,19 @@ func (c *Manager) Holders(sessions []string) []string {
 // Pass proxies a request to a node that has the sessions' recordings. It returns false if no node
 // can serve the request, or if the request was itself proxied from another node. In that case
 // nothing has been written to w.
-func (c *Manager) Pass(w http.ResponseWriter, r *http.Request, sessions []string) bool {
-	if c.forwarder == nil || len(sessions) == 0 {
+func (m *Manager) Pass(w http.ResponseWriter, r *http.Request, sessions []string) bool {
+	if m.forwarder == nil || len(sessions) == 0 {
 		return false
 	}
-	for i, node := range c.Holders(sessions) {
+	for i, node := range m.Holders(sessions) {
 		if i == proxyAttempts || r.Context().Err() != nil {
 			break
 		}
-		err := c.forwarder.Pass(w, r, node)
+		err := m.forwarder.Pass(w, r, node)
 		if err == nil {
 			return true
 		}
-		c.log.Debug("failed to forward request", "node", node, "error", err)
+		m.log.Debug("failed to forward request", "node", node, "error", err)
 	}
 	return false
 }
@@ -138,38 +138,38 @@ func (c *Manager) Pass(w http.ResponseWriter, r *http.Request, sessions []string
 // Best finds the longest replica of a recording, and returns its node and summary. ok is false if
 // no node has the recording. Best queries all reachable nodes, including this node, and waits up to
 // 3 s for their responses. It is used to end a broadcast whose ingest node has failed.
-func (c *Manager) Best(ctx context.Context, session string) (node string, best recording.Summary, ok bool) {
+func (m *Manager) Best(ctx context.Context, session string) (node string, best recording.Summary, ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
 	consider := func(id string, s recording.Summary) {
-		if s.Duration > best.Duration || s.Duration == best.Duration && s.Duration > 0 && id == c.self {
+		if s.Duration > best.Duration || s.Duration == best.Duration && s.Duration > 0 && id == m.self {
 			node, best, ok = id, s, true
 		}
 	}
-	if rec, err := c.store.Open(session); err == nil {
-		consider(c.self, rec.Summary())
+	if rec, err := m.store.Open(session); err == nil {
+		consider(m.self, rec.Summary())
 	}
-	peers, err := c.reachablePeers(ctx)
+	peers, err := m.reachablePeers(ctx)
 	if err != nil {
-		c.log.Warn("failed to query nodes for recording", "session", session, "error", err)
+		m.log.Warn("failed to query nodes for recording", "session", session, "error", err)
 	}
-	for _, a := range c.summaries(ctx, session, peers) {
+	for _, result := range m.summaries(ctx, session, peers) {
 		switch {
-		case a.err == nil:
-			consider(a.node, a.Summary)
-		case !errors.Is(a.err, errNotFound):
-			c.log.Warn("failed to query node for recording", "session", session, "error", a.err)
+		case result.err == nil:
+			consider(result.node, result.Summary)
+		case !errors.Is(result.err, errNotFound):
+			m.log.Warn("failed to query node for recording", "session", session, "error", result.err)
 		}
 	}
 	return node, best, ok
 }
 
 // reachablePeers lists the other reachable nodes that store recordings.
-func (c *Manager) reachablePeers(ctx context.Context) (ids []string, err error) {
-	members, err := c.nodes(ctx)
-	for _, m := range members {
-		if m.ID != c.self && m.Media && c.network.Alive(m.ID) {
-			ids = append(ids, m.ID)
+func (m *Manager) reachablePeers(ctx context.Context) (ids []string, err error) {
+	members, err := m.nodes(ctx)
+	for _, member := range members {
+		if member.ID != m.self && member.Media && m.network.Alive(member.ID) {
+			ids = append(ids, member.ID)
 		}
 	}
 	return ids, err
@@ -183,12 +183,12 @@ type peerSummary struct {
 }
 
 // summaries requests the summary of a recording from the given nodes concurrently.
-func (c *Manager) summaries(ctx context.Context, session string, nodes []string) []peerSummary {
+func (m *Manager) summaries(ctx context.Context, session string, nodes []string) []peerSummary {
 	all := make([]peerSummary, len(nodes))
 	var wg sync.WaitGroup
 	for i, node := range nodes {
 		wg.Go(func() {
-			s, err := c.summary(ctx, node, session)
+			s, err := m.summary(ctx, node, session)
 			all[i] = peerSummary{s, node, err}
 		})
 	}
@@ -197,8 +197,8 @@ func (c *Manager) summaries(ctx context.Context, session string, nodes []string)
 }
 
 // summary requests the summary of a recording from one node.
-func (c *Manager) summary(ctx context.Context, node, session string) (recording.Summary, error) {
-	p, err := c.dial(ctx, node)
+func (m *Manager) summary(ctx context.Context, node, session string) (recording.Summary, error) {
+	p, err := m.dial(ctx, node)
 	if err != nil {
 		return recording.Summary{}, err
 	}
@@ -207,7 +207,7 @@ func (c *Manager) summary(ctx context.Context, node, session string) (recording.
 }
 
 // VideoHolders lists the reachable nodes, including this one, that store all recordings of a video.
-func (c *Manager) VideoHolders(v *catalog.Video) []string {
+func (m *Manager) VideoHolders(v *catalog.Video) []string {
 	if v.IsLive {
 		return nil
 	}
@@ -215,11 +215,11 @@ func (c *Manager) VideoHolders(v *catalog.Video) []string {
 	local := true
 	for _, r := range v.Recordings {
 		sessions = append(sessions, r.Session)
-		_, err := c.store.Open(r.Session)
-		local = local && err == nil && !c.Better(r.Session)
+		_, err := m.store.Open(r.Session)
+		local = local && err == nil && !m.Better(r.Session)
 	}
 	if local {
-		return append(c.Holders(sessions), c.self)
+		return append(m.Holders(sessions), m.self)
 	}
-	return c.Holders(sessions)
+	return m.Holders(sessions)
 }

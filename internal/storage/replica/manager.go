@@ -143,56 +143,56 @@ type replicaKey struct{ session, node string }
 
 // New returns a Manager. It starts no goroutines and makes no requests.
 func New(o Options) (*Manager, error) {
-	c := &Manager{
+	m := &Manager{
 		self: o.Self, cfg: o.Config, proposer: o.Proposer, state: o.State, catalog: o.Catalog, store: o.Store, nodes: o.Nodes,
 		network: o.Network, forwarder: o.Forwarder, sections: o.Sections, log: o.Log, now: time.Now, limiter: newRateLimiter(o.Config.Rate),
 		wake: make(chan struct{}, 1), serveSlots: make(chan struct{}, maxConcurrentRequests), fetchSlots: make(chan struct{}, maxThumbnailFetches),
 		lastAlive: map[string]time.Time{}, underReplicatedSince: map[string]time.Time{}, compared: map[replicaKey]time.Time{}, repaired: map[string]bool{},
 		retries: map[string]retryState{}, backfills: map[string]bool{}, missingThumbnails: map[thumbnail]time.Time{},
 	}
-	c.knownComplete, _ = lru.New[string, struct{}](256) // the size is valid
+	m.knownComplete, _ = lru.New[string, struct{}](256) // the size is valid
 	var err error
-	if c.metrics, err = newMetrics(o.Metrics); err != nil {
+	if m.metrics, err = newMetrics(o.Metrics); err != nil {
 		return nil, err
 	}
 	if o.Bucket == nil {
-		return c, nil
+		return m, nil
 	}
 	if err := os.RemoveAll(o.Indexes); err != nil {
 		return nil, fmt.Errorf("clear index cache directory: %w", err)
 	}
-	c.archive = newArchive(o)
-	if c.archive.metrics, err = newArchiveMetrics(o.Metrics); err != nil {
+	m.archive = newArchive(o)
+	if m.archive.metrics, err = newArchiveMetrics(o.Metrics); err != nil {
 		return nil, err
 	}
-	return c, nil
+	return m, nil
 }
 
 // Wake makes Run and RunArchive check for work, for example after a broadcast ends or a node's
 // status changes. It does not block.
-func (c *Manager) Wake() {
+func (m *Manager) Wake() {
 	select {
-	case c.wake <- struct{}{}:
+	case m.wake <- struct{}{}:
 	default:
 	}
-	c.archive.wakeUp()
+	m.archive.wakeUp()
 }
 
 // members returns the cluster's members. A standalone node with a bucket counts as a member.
-func (c *Manager) members(ctx context.Context) ([]Node, error) {
-	all, err := c.nodes(ctx)
+func (m *Manager) members(ctx context.Context) ([]Node, error) {
+	all, err := m.nodes(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("list cluster members: %w", err)
 	}
-	if len(all) == 0 && c.archive != nil {
-		all = []Node{{ID: c.self, Media: true}}
+	if len(all) == 0 && m.archive != nil {
+		all = []Node{{ID: m.self, Media: true}}
 	}
 	return all, nil
 }
 
 // isSingleNode reports whether there are no other nodes.
-func (c *Manager) isSingleNode(ctx context.Context) (bool, error) {
-	nodes, err := c.nodes(ctx)
+func (m *Manager) isSingleNode(ctx context.Context) (bool, error) {
+	nodes, err := m.nodes(ctx)
 	if err != nil {
 		return false, fmt.Errorf("list cluster members: %w", err)
 	}
@@ -205,32 +205,32 @@ const deleteTimeout = 4 * time.Second
 
 // Remove deletes a recording from all nodes, including offline nodes once they return. A missing
 // recording is not an error.
-func (c *Manager) Remove(session string) error {
-	return errors.Join(c.store.Remove(session), c.commitTombstone(session))
+func (m *Manager) Remove(session string) error {
+	return errors.Join(m.store.Remove(session), m.commitTombstone(session))
 }
 
 // RemovePosters deletes a deleted video's thumbnails from all nodes.
-func (c *Manager) RemovePosters(video string) error {
-	return errors.Join(c.store.RemovePosters(video), c.commitTombstone(video))
+func (m *Manager) RemovePosters(video string) error {
+	return errors.Join(m.store.RemovePosters(video), m.commitTombstone(video))
 }
 
 // commitTombstone records the deletion of a session or video in the replicated state. All nodes
 // then delete its files. A single node without a bucket needs no tombstone.
-func (c *Manager) commitTombstone(uuid string) error {
+func (m *Manager) commitTombstone(uuid string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), deleteTimeout)
 	defer cancel()
-	if single, err := c.isSingleNode(ctx); single && c.archive == nil || err != nil {
+	if single, err := m.isSingleNode(ctx); single && m.archive == nil || err != nil {
 		return err
 	}
-	if _, err := c.proposer.Propose(ctx, putTombstone{[]string{uuid}}); err != nil {
+	if _, err := m.proposer.Propose(ctx, putTombstone{[]string{uuid}}); err != nil {
 		return fmt.Errorf("delete replicas: %w", err)
 	}
 	return nil
 }
 
 // Forget unregisters the replicas of a node that will not return.
-func (c *Manager) Forget(ctx context.Context, node string) error {
-	return Forget(ctx, c.proposer, node)
+func (m *Manager) Forget(ctx context.Context, node string) error {
+	return Forget(ctx, m.proposer, node)
 }
 
 // Forget is like Manager.Forget, for callers without a Manager, such as a restore from a backup.

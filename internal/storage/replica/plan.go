@@ -29,7 +29,7 @@ type planInput struct {
 	replicas    []Replica            // replicas on nodes
 	bucket      *Replica             // the bucket's replica, or nil
 	hasFiles    bool                 // this node has files of the recording
-	compared    map[string]time.Time // Replica.At of each remote replica already compared
+	comparedAt    map[string]time.Time // Replica.At of each remote replica already compared
 }
 
 // action is the action that a node takes for a recording.
@@ -57,47 +57,47 @@ type step struct {
 	missingReplicas int      // number of replicas below the target
 	bytes           int64    // size of the largest replica
 	preferredNodes  []string // actionFetch: nodes that rank before this one
-	from            []string // actionSync, actionFetch: registered holders, best first, the bucket last
+	sourceNodes            []string // actionSync, actionFetch: registered holders, best first, the bucket last
 	keep            []string // actionRemove: holders whose replicas remain
 }
 
 // plan chooses this node's next step. It is deterministic, so nodes with the same knowledge agree.
-func (v *planInput) plan() step {
-	s := step{session: v.session}
-	me := v.node(v.self)
-	if me == nil || !me.Media {
+func (in *planInput) plan() step {
+	s := step{session: in.session}
+	selfNode := in.node(in.self)
+	if selfNode == nil || !selfNode.Media {
 		return s
 	}
-	own := v.replicaOn(v.self)
+	localReplica := in.replicaOn(in.self)
 	completeCount := 0
-	for i := range v.replicas {
-		s.bytes = max(s.bytes, v.replicas[i].Bytes)
-		if n := v.node(v.replicas[i].Node); n != nil && n.countsTowardTarget() && v.replicas[i].Complete {
+	for i := range in.replicas {
+		s.bytes = max(s.bytes, in.replicas[i].Bytes)
+		if n := in.node(in.replicas[i].Node); n != nil && n.countsTowardTarget() && in.replicas[i].Complete {
 			completeCount++
 		}
 	}
-	if v.archived() {
+	if in.archived() {
 		completeCount++
 	}
-	s.missingReplicas = max(0, v.targetCount-completeCount)
-	s.from = v.sources()
-	if v.archived() && (own == nil || !own.Complete) {
-		s.from = append(s.from, Archive)
+	s.missingReplicas = max(0, in.targetCount-completeCount)
+	s.sourceNodes = in.sources()
+	if in.archived() && (localReplica == nil || !localReplica.Complete) {
+		s.sourceNodes = append(s.sourceNodes, Archive)
 	}
 	switch {
-	case own != nil && !v.hasFiles:
+	case localReplica != nil && !in.hasFiles:
 		s.action = actionUnregister
-	case v.hasFiles && (own == nil || !me.Draining && (!own.Complete || v.hasNewerReplica(own))):
+	case in.hasFiles && (localReplica == nil || !selfNode.Draining && (!localReplica.Complete || in.hasNewerReplica(localReplica))):
 		s.action = actionSync
-	case v.hasFiles:
-		v.planRemoval(&s)
-	case s.missingReplicas > 0 && len(s.from) > 0 && !me.Draining:
+	case in.hasFiles:
+		in.planRemoval(&s)
+	case s.missingReplicas > 0 && len(s.sourceNodes) > 0 && !selfNode.Draining:
 		s.action = actionFetch
-		for _, n := range v.ranked(func(n *nodeStatus) bool {
-			o := v.replicaOn(n.ID)
-			return n.alive && n.countsTowardTarget() && (o == nil || !o.Complete)
+		for _, n := range in.ranked(func(n *nodeStatus) bool {
+			replica := in.replicaOn(n.ID)
+			return n.alive && n.countsTowardTarget() && (replica == nil || !replica.Complete)
 		}) {
-			if n == v.self {
+			if n == in.self {
 				break
 			}
 			s.preferredNodes = append(s.preferredNodes, n)
@@ -107,22 +107,22 @@ func (v *planInput) plan() step {
 }
 
 // archived reports whether the bucket has a complete replica.
-func (v *planInput) archived() bool { return v.bucket != nil && v.bucket.Complete }
+func (in *planInput) archived() bool { return in.bucket != nil && in.bucket.Complete }
 
-func (v *planInput) node(id string) *nodeStatus {
-	for i := range v.nodes {
-		if v.nodes[i].ID == id {
-			return &v.nodes[i]
+func (in *planInput) node(id string) *nodeStatus {
+	for i := range in.nodes {
+		if in.nodes[i].ID == id {
+			return &in.nodes[i]
 		}
 	}
 	return nil
 }
 
 // replicaOn returns a node's replica, or nil.
-func (v *planInput) replicaOn(node string) *Replica {
-	for i := range v.replicas {
-		if v.replicas[i].Node == node {
-			return &v.replicas[i]
+func (in *planInput) replicaOn(node string) *Replica {
+	for i := range in.replicas {
+		if in.replicas[i].Node == node {
+			return &in.replicas[i]
 		}
 	}
 	return nil
@@ -130,11 +130,11 @@ func (v *planInput) replicaOn(node string) *Replica {
 
 // sources returns the other reachable nodes that have a replica. Nodes with complete replicas come
 // first, and larger replicas come before smaller ones.
-func (v *planInput) sources() []string {
+func (in *planInput) sources() []string {
 	var all []Replica
-	for _, c := range v.replicas {
-		if n := v.node(c.Node); n != nil && n.alive && c.Node != v.self {
-			all = append(all, c)
+	for _, replica := range in.replicas {
+		if n := in.node(replica.Node); n != nil && n.alive && replica.Node != in.self {
+			all = append(all, replica)
 		}
 	}
 	slices.SortStableFunc(all, func(a, b Replica) int {
@@ -147,8 +147,8 @@ func (v *planInput) sources() []string {
 		return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), cmp.Compare(a.Node, b.Node))
 	})
 	var ids []string
-	for _, c := range all {
-		ids = append(ids, c.Node)
+	for _, replica := range all {
+		ids = append(ids, replica.Node)
 	}
 	return ids
 }
@@ -157,39 +157,39 @@ func (v *planInput) sources() []string {
 // reachable node. That is the case if the other replica is newer and has not been compared yet. A
 // larger replica also counts, because its node may have been offline when this node's replica was
 // registered.
-func (v *planInput) hasNewerReplica(own *Replica) bool {
-	return slices.ContainsFunc(v.replicas, func(c Replica) bool {
-		n := v.node(c.Node)
-		return n != nil && n.alive && c.Node != v.self && (c.At.After(own.At) || c.Bytes > own.Bytes) && !v.compared[c.Node].Equal(c.At)
+func (in *planInput) hasNewerReplica(localReplica *Replica) bool {
+	return slices.ContainsFunc(in.replicas, func(other Replica) bool {
+		n := in.node(other.Node)
+		return n != nil && n.alive && other.Node != in.self && (other.At.After(localReplica.At) || other.Bytes > localReplica.Bytes) && !in.comparedAt[other.Node].Equal(other.At)
 	})
 }
 
 // planRemoval sets s to remove the local replica if it is not needed.
-func (v *planInput) planRemoval(s *step) {
-	holders := v.ranked(func(n *nodeStatus) bool {
-		c := v.replicaOn(n.ID)
-		return n.alive && n.countsTowardTarget() && c != nil && c.Complete
+func (in *planInput) planRemoval(s *step) {
+	holders := in.ranked(func(n *nodeStatus) bool {
+		replica := in.replicaOn(n.ID)
+		return n.alive && n.countsTowardTarget() && replica != nil && replica.Complete
 	})
-	want := v.targetCount
-	if v.archived() {
-		want = max(1, want-1) // the bucket counts, but one replica always stays on a node
+	keepCount := in.targetCount
+	if in.archived() {
+		keepCount = max(1, keepCount-1) // the bucket counts, but one replica always stays on a node
 	}
-	if len(holders) <= want || !slices.Contains(holders[want:], v.self) {
+	if len(holders) <= keepCount || !slices.Contains(holders[keepCount:], in.self) {
 		return
 	}
-	s.action, s.keep = actionRemove, slices.Clone(holders[:want])
-	if v.archived() {
+	s.action, s.keep = actionRemove, slices.Clone(holders[:keepCount])
+	if in.archived() {
 		s.keep = append(s.keep, Archive)
 	}
 }
 
 // ranked returns the nodes that match the predicate, in order of preference for this recording.
-func (v *planInput) ranked(f func(*nodeStatus) bool) []string {
+func (in *planInput) ranked(include func(*nodeStatus) bool) []string {
 	var all []string
-	for i := range v.nodes {
-		if n := &v.nodes[i]; f(n) {
+	for i := range in.nodes {
+		if n := &in.nodes[i]; include(n) {
 			all = append(all, n.ID)
 		}
 	}
-	return rendezvous.Rank(v.session, all)
+	return rendezvous.Rank(in.session, all)
 }

@@ -70,7 +70,7 @@ func TestPlan(t *testing.T) {
 		{"with the bucket's one too many, and it is another's", "b", "a b", "a+1 b+1 s+2", true, "", "nothing 0"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			v := planInput{self: tt.self, targetCount: 2, nodes: standings(t, tt.nodes), session: session, hasFiles: tt.here, compared: map[string]time.Time{}}
+			v := planInput{self: tt.self, targetCount: 2, nodes: standings(t, tt.nodes), session: session, hasFiles: tt.here, comparedAt: map[string]time.Time{}}
 			for one := range strings.FieldsSeq(tt.copies) {
 				if one[0] == 's' {
 					v.bucket = &Replica{Session: session, Node: Archive, Bytes: 10, Complete: one[1] == '+', At: note(one[2])}
@@ -79,7 +79,7 @@ func TestPlan(t *testing.T) {
 				v.replicas = append(v.replicas, Replica{Session: session, Node: one[:1], Bytes: 10, Complete: one[1] == '+', At: note(one[2])})
 			}
 			for one := range strings.FieldsSeq(tt.looked) {
-				v.compared[one[:1]] = note(one[1])
+				v.comparedAt[one[:1]] = note(one[1])
 			}
 			s := v.plan()
 			got := fmt.Sprint([...]string{"nothing", "lost", "settle", "fetch", "surplus"}[s.action], " ", s.missingReplicas)
@@ -87,7 +87,7 @@ func TestPlan(t *testing.T) {
 				word  string
 				nodes []string
 				shown bool
-			}{{"after", s.preferredNodes, true}, {"from", s.from, s.action != actionNone && s.action != actionRemove}, {"keep", s.keep, true}} {
+			}{{"after", s.preferredNodes, true}, {"from", s.sourceNodes, s.action != actionNone && s.action != actionRemove}, {"keep", s.keep, true}} {
 				if len(l.nodes) > 0 && l.shown {
 					got += " " + l.word + " " + strings.Join(l.nodes, " ")
 				}

@@ -26,12 +26,12 @@ func (l *rateLimiter) wait(ctx context.Context, n int) error {
 	// Limiter.WaitN is unsuitable here. It rejects blocks larger than the burst size. It also fails
 	// early if the wait would pass the context's deadline, and callers would mistake that error for
 	// a failed transfer.
-	var ahead time.Duration
+	var delay time.Duration
 	for step := l.limiter.Burst(); n > 0; n -= step {
-		ahead = l.limiter.ReserveN(time.Now(), min(n, step)).Delay()
+		delay = l.limiter.ReserveN(time.Now(), min(n, step)).Delay()
 	}
-	if ahead <= 0 {
+	if delay <= 0 {
 		return ctx.Err()
 	}
-	return retry.Sleep(ctx, ahead)
+	return retry.Sleep(ctx, delay)
 }

@@ -43,7 +43,7 @@ const (
 // retryState is the backoff state of a recording.
 type retryState struct {
 	delay time.Duration
-	until time.Time
+	retryAt time.Time
 }
 
 // passInputs holds the inputs of a pass, so that the next pass can be skipped if they are
@@ -57,24 +57,24 @@ type passInputs struct {
 }
 
 // Run reconciles this node's replicas until ctx ends.
-func (c *Manager) Run(ctx context.Context) error {
+func (m *Manager) Run(ctx context.Context) error {
 	tick := retry.Tick(pollInterval)
 	for {
-		more, err := c.reconcile(ctx)
+		more, err := m.reconcile(ctx)
 		if ctx.Err() != nil {
 			return nil
 		}
-		if err != nil && !c.failing {
-			c.log.Warn("failed to reconcile recording replicas; retrying", "error", err)
+		if err != nil && !m.failing {
+			m.log.Warn("failed to reconcile recording replicas; retrying", "error", err)
 		}
-		c.failing = err != nil
+		m.failing = err != nil
 		if more && err == nil {
 			continue
 		}
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-c.wake:
+		case <-m.wake:
 		case <-tick:
 		}
 	}
@@ -82,61 +82,61 @@ func (c *Manager) Run(ctx context.Context) error {
 
 // reconcile checks all recordings and takes the necessary steps, but stops when a fetch has run for
 // fetchTimeSlice. The boolean result is true if another pass should follow at once.
-func (c *Manager) reconcile(ctx context.Context) (more bool, err error) {
-	index := c.state.Index()
-	members, err := c.members(ctx)
+func (m *Manager) reconcile(ctx context.Context) (runAgain bool, err error) {
+	index := m.state.Index()
+	members, err := m.members(ctx)
 	if err != nil {
 		return false, err
 	}
-	nodes, text := c.nodeStatuses(members)
-	if len(nodes) < 2 && c.archive == nil {
+	nodes, nodesText := m.nodeStatuses(members)
+	if len(nodes) < 2 && m.archive == nil {
 		return false, nil
 	}
-	local, err := c.store.Sessions()
+	local, err := m.store.Sessions()
 	if err != nil {
 		return false, err
 	}
-	now := c.now()
-	inputs := passInputs{index: index, nodes: text, local: strings.Join(local, " "), at: now}
-	if l := c.lastPass; l.idle && l.index == inputs.index && l.nodes == inputs.nodes && l.local == inputs.local && now.Sub(l.at) < fullPassInterval {
+	now := m.now()
+	inputs := passInputs{index: index, nodes: nodesText, local: strings.Join(local, " "), at: now}
+	if last := m.lastPass; last.idle && last.index == inputs.index && last.nodes == inputs.nodes && last.local == inputs.local && now.Sub(last.at) < fullPassInterval {
 		return false, nil
 	}
-	c.lastPass = passInputs{}
-	if err := c.applyDeletions(ctx); err != nil {
+	m.lastPass = passInputs{}
+	if err := m.applyDeletions(ctx); err != nil {
 		return false, err
 	}
-	steps, idle, err := c.planAll(ctx, nodes, local)
+	steps, idle, err := m.planAll(ctx, nodes, local)
 	if err != nil {
 		return false, err
 	}
-	more, err = c.runSteps(ctx, steps)
+	runAgain, err = m.runSteps(ctx, steps)
 	if len(steps) > 0 {
-		c.archive.wakeUp()
+		m.archive.wakeUp()
 	}
 	if err == nil && len(steps) == 0 {
 		inputs.idle = idle
-		c.lastPass = inputs
+		m.lastPass = inputs
 	}
-	return more, err
+	return runAgain, err
 }
 
 // nodeStatuses adds liveness to the members. It also returns the result as text, for detecting
 // changes.
-func (c *Manager) nodeStatuses(members []Node) ([]nodeStatus, string) {
-	now := c.now()
+func (m *Manager) nodeStatuses(members []Node) ([]nodeStatus, string) {
+	now := m.now()
 	nodes := make([]nodeStatus, len(members))
 	var text strings.Builder
 	for i, n := range members {
-		alive := n.ID == c.self || c.network.Alive(n.ID)
-		if _, ok := c.lastAlive[n.ID]; alive || !ok {
-			c.lastAlive[n.ID] = now
+		alive := n.ID == m.self || m.network.Alive(n.ID)
+		if _, ok := m.lastAlive[n.ID]; alive || !ok {
+			m.lastAlive[n.ID] = now
 		}
-		nodes[i] = nodeStatus{n, alive, alive || now.Sub(c.lastAlive[n.ID]) < offlineGrace}
+		nodes[i] = nodeStatus{n, alive, alive || now.Sub(m.lastAlive[n.ID]) < offlineGrace}
 		fmt.Fprintf(&text, "%+v ", nodes[i])
 	}
-	for id := range c.lastAlive {
+	for id := range m.lastAlive {
 		if !slices.ContainsFunc(members, func(n Node) bool { return n.ID == id }) {
-			delete(c.lastAlive, id)
+			delete(m.lastAlive, id)
 		}
 	}
 	return nodes, text.String()
@@ -144,24 +144,24 @@ func (c *Manager) nodeStatuses(members []Node) ([]nodeStatus, string) {
 
 // applyDeletions removes the local files of recordings and videos that were deleted since the last
 // call.
-func (c *Manager) applyDeletions(ctx context.Context) error {
-	all, last, err := c.deletedSince(ctx, c.deletedUpTo)
+func (m *Manager) applyDeletions(ctx context.Context) error {
+	all, last, err := m.deletedSince(ctx, m.deletedUpTo)
 	if err != nil {
 		return err
 	}
 	for _, uuid := range all {
-		if _, err := c.catalog.Recording(ctx, uuid); errors.Is(err, catalog.ErrNotFound) && !c.store.IsGrowing(uuid) {
-			if err := c.store.Remove(uuid); err != nil {
+		if _, err := m.catalog.Recording(ctx, uuid); errors.Is(err, catalog.ErrNotFound) && !m.store.IsGrowing(uuid) {
+			if err := m.store.Remove(uuid); err != nil {
 				return err
 			}
 		}
-		if _, err := c.catalog.Video(ctx, uuid); errors.Is(err, catalog.ErrNotFound) {
-			if err := c.store.RemovePosters(uuid); err != nil {
+		if _, err := m.catalog.Video(ctx, uuid); errors.Is(err, catalog.ErrNotFound) {
+			if err := m.store.RemovePosters(uuid); err != nil {
 				return err
 			}
 		}
 	}
-	c.deletedUpTo = last
+	m.deletedUpTo = last
 	return nil
 }
 
@@ -173,7 +173,7 @@ type plannedStep struct {
 
 // planAll plans the steps for all recordings. The idle result is true if no further step will
 // become due merely because time passes.
-func (c *Manager) planAll(ctx context.Context, nodes []nodeStatus, stored []string) (steps []plannedStep, idle bool, err error) {
+func (m *Manager) planAll(ctx context.Context, nodes []nodeStatus, stored []string) (steps []plannedStep, idle bool, err error) {
 	local := map[string]bool{}
 	for _, session := range stored {
 		local[session] = true
@@ -182,7 +182,7 @@ func (c *Manager) planAll(ctx context.Context, nodes []nodeStatus, stored []stri
 	underReplicated, compared := map[string]time.Time{}, map[replicaKey]time.Time{}
 	underReplicatedCount := 0
 	for after := ""; ; {
-		batch, err := c.catalog.Recordings(ctx, after, batchSize)
+		batch, err := m.catalog.Recordings(ctx, after, batchSize)
 		if err != nil {
 			return nil, false, fmt.Errorf("list recordings: %w", err)
 		}
@@ -191,65 +191,65 @@ func (c *Manager) planAll(ctx context.Context, nodes []nodeStatus, stored []stri
 		}
 		first := batch[0].Session
 		after = batch[len(batch)-1].Session
-		replicas, err := c.replicasBetween(ctx, first, after)
+		replicas, err := m.replicasBetween(ctx, first, after)
 		if err != nil {
 			return nil, false, err
 		}
 		for i := range batch {
 			session := batch[i].Session
-			input := planInput{self: c.self, targetCount: c.cfg.Copies, nodes: nodes, session: session, hasFiles: local[session]}
-			input.replicas, input.bucket = c.separateBucket(replicas[session])
+			input := planInput{self: m.self, targetCount: m.cfg.Copies, nodes: nodes, session: session, hasFiles: local[session]}
+			input.replicas, input.bucket = m.separateBucket(replicas[session])
 			delete(local, session)
-			input.compared = c.comparedAt(input.replicas)
-			for node, at := range input.compared {
+			input.comparedAt = m.comparedAt(input.replicas)
+			for node, at := range input.comparedAt {
 				compared[replicaKey{session, node}] = at
 			}
-			s := input.plan()
-			if s.missingReplicas > 0 {
+			next := input.plan()
+			if next.missingReplicas > 0 {
 				underReplicatedCount++
 			}
 			switch {
-			case s.action == actionNone:
+			case next.action == actionNone:
 				continue
-			case c.isGrowing(session):
+			case m.isGrowing(session):
 				idle = false
 				continue
-			case s.action == actionFetch:
-				since, ok := c.underReplicatedSince[session]
+			case next.action == actionFetch:
+				since, ok := m.underReplicatedSince[session]
 				if !ok {
-					since = c.now()
+					since = m.now()
 				}
 				underReplicated[session] = since
-				if len(nodes) > 1 && c.now().Sub(since) < replicateDelay {
+				if len(nodes) > 1 && m.now().Sub(since) < replicateDelay {
 					idle = false
 					continue
 				}
 			}
-			if c.isBackingOff(session) {
+			if m.isBackingOff(session) {
 				idle = false
 				continue
 			}
-			steps = append(steps, plannedStep{input, s})
+			steps = append(steps, plannedStep{input, next})
 		}
 	}
-	c.underReplicatedSince, c.compared = underReplicated, compared
-	c.mu.Lock()
-	maps.DeleteFunc(c.retries, func(_ string, t retryState) bool { return c.now().Sub(t.until) > maxBackoff })
-	c.mu.Unlock()
-	c.metrics.underReplicated.Set(float64(underReplicatedCount))
-	if err := c.sweepOrphans(ctx, local); err != nil {
+	m.underReplicatedSince, m.compared = underReplicated, compared
+	m.mu.Lock()
+	maps.DeleteFunc(m.retries, func(_ string, t retryState) bool { return m.now().Sub(t.retryAt) > maxBackoff })
+	m.mu.Unlock()
+	m.metrics.underReplicated.Set(float64(underReplicatedCount))
+	if err := m.sweepOrphans(ctx, local); err != nil {
 		return nil, false, err
 	}
 	return steps, idle, nil
 }
 
 // separateBucket separates the nodes' replicas from the bucket's.
-func (c *Manager) separateBucket(all []Replica) (nodes []Replica, bucket *Replica) {
+func (m *Manager) separateBucket(all []Replica) (nodes []Replica, bucket *Replica) {
 	for i := range all {
 		switch {
 		case all[i].Node != Archive:
 			nodes = append(nodes, all[i])
-		case c.archive != nil:
+		case m.archive != nil:
 			bucket = &all[i]
 		}
 	}
@@ -258,10 +258,10 @@ func (c *Manager) separateBucket(all []Replica) (nodes []Replica, bucket *Replic
 
 // comparedAt returns, by node, the Replica.At of each replica when it was last compared with the
 // local replica.
-func (c *Manager) comparedAt(replicas []Replica) map[string]time.Time {
+func (m *Manager) comparedAt(replicas []Replica) map[string]time.Time {
 	var at map[string]time.Time
 	for i := range replicas {
-		if t, ok := c.compared[replicaKey{replicas[i].Session, replicas[i].Node}]; ok {
+		if t, ok := m.compared[replicaKey{replicas[i].Session, replicas[i].Node}]; ok {
 			if at == nil {
 				at = map[string]time.Time{}
 			}
@@ -274,64 +274,64 @@ func (c *Manager) comparedAt(replicas []Replica) map[string]time.Time {
 // sweepOrphans handles the given local recordings, which belong to no video. It removes a recording
 // if it was deleted or its broadcast produced no replay. It keeps a recording if the replicated
 // state does not mention it, or if its broadcast ended with an error.
-func (c *Manager) sweepOrphans(ctx context.Context, local map[string]bool) error {
-	registered, err := c.localSessions(ctx)
+func (m *Manager) sweepOrphans(ctx context.Context, orphans map[string]bool) error {
+	registered, err := m.localSessions(ctx)
 	if err != nil {
 		return err
 	}
-	own := map[string]bool{}
+	isRegistered := map[string]bool{}
 	for _, session := range registered {
-		own[session] = true
+		isRegistered[session] = true
 	}
-	for session := range local {
-		s, err := c.catalog.Session(ctx, session)
+	for session := range orphans {
+		broadcast, err := m.catalog.Session(ctx, session)
 		unknown := errors.Is(err, catalog.ErrNotFound)
 		if err != nil && !unknown {
 			return err
 		}
-		if !unknown && s.End.IsZero() {
+		if !unknown && broadcast.End.IsZero() {
 			continue
 		}
 		// A video may have gained the recording since the list was read.
-		if _, err := c.catalog.Recording(ctx, session); !errors.Is(err, catalog.ErrNotFound) {
+		if _, err := m.catalog.Recording(ctx, session); !errors.Is(err, catalog.ErrNotFound) {
 			continue
 		}
 		// Only the recordings of videos are registered, so a registered orphan's video has been
 		// deleted.
-		remove := own[session] || !unknown && s.Replay == "" && s.Error == ""
-		if !remove {
-			if remove, err = c.isDeleted(ctx, session); err != nil {
+		shouldRemove := isRegistered[session] || !unknown && broadcast.Replay == "" && broadcast.Error == ""
+		if !shouldRemove {
+			if shouldRemove, err = m.isDeleted(ctx, session); err != nil {
 				return err
 			}
 		}
-		if !remove || c.store.IsGrowing(session) {
+		if !shouldRemove || m.store.IsGrowing(session) {
 			continue
 		}
-		if err := c.store.Remove(session); err != nil {
+		if err := m.store.Remove(session); err != nil {
 			return err
 		}
-		c.metrics.removed.Inc()
+		m.metrics.removed.Inc()
 	}
-	return c.removeStale(ctx, registered)
+	return m.removeStale(ctx, registered)
 }
 
 // removeStale cleans up after recordings that belong to no video. It removes their staging
 // directories and unregisters this node's replicas of them.
-func (c *Manager) removeStale(ctx context.Context, registered []string) error {
-	pending, err := c.store.StagedSessions()
+func (m *Manager) removeStale(ctx context.Context, registered []string) error {
+	pending, err := m.store.StagedSessions()
 	if err != nil {
 		return err
 	}
 	for _, session := range pending {
-		if _, err := c.catalog.Recording(ctx, session); errors.Is(err, catalog.ErrNotFound) {
-			if err := c.store.RemoveStaging(session); err != nil {
+		if _, err := m.catalog.Recording(ctx, session); errors.Is(err, catalog.ErrNotFound) {
+			if err := m.store.RemoveStaging(session); err != nil {
 				return err
 			}
 		}
 	}
 	for _, session := range registered {
-		if _, err := c.catalog.Recording(ctx, session); errors.Is(err, catalog.ErrNotFound) {
-			if _, err := c.proposer.Propose(ctx, dropReplica{Session: session, Node: c.self}); err != nil {
+		if _, err := m.catalog.Recording(ctx, session); errors.Is(err, catalog.ErrNotFound) {
+			if _, err := m.proposer.Propose(ctx, dropReplica{Session: session, Node: m.self}); err != nil {
 				return fmt.Errorf("unregister replica: %w", err)
 			}
 		}
@@ -341,7 +341,7 @@ func (c *Manager) removeStale(ctx context.Context, registered []string) error {
 
 // runSteps executes the steps, ordered by action, then by the number of missing replicas, then by
 // size. It returns early when a fetch has run for fetchTimeSlice.
-func (c *Manager) runSteps(ctx context.Context, steps []plannedStep) (more bool, err error) {
+func (m *Manager) runSteps(ctx context.Context, steps []plannedStep) (runAgain bool, err error) {
 	slices.SortStableFunc(steps, func(a, b plannedStep) int {
 		return cmp.Or(cmp.Compare(a.action, b.action), cmp.Compare(b.missingReplicas, a.missingReplicas), cmp.Compare(a.bytes, b.bytes))
 	})
@@ -350,59 +350,59 @@ func (c *Manager) runSteps(ctx context.Context, steps []plannedStep) (more bool,
 		if ctx.Err() != nil {
 			return false, ctx.Err()
 		}
-		t := &steps[i]
+		planned := &steps[i]
 		// If enough nodes rank higher than this node, leave the fetch to them unless they lack
 		// space.
-		if t.action == actionFetch && len(t.preferredNodes) >= t.missingReplicas {
+		if planned.action == actionFetch && len(planned.preferredNodes) >= planned.missingReplicas {
 			if checksLeft--; checksLeft < 0 {
 				continue
 			}
-			if !c.shouldFetch(ctx, t) {
+			if !m.shouldFetch(ctx, planned) {
 				continue
 			}
 		}
-		err := c.runStep(ctx, t)
+		err := m.runStep(ctx, planned)
 		if errors.Is(err, errTimeSliceUsed) {
 			return true, nil
 		}
 		if ctx.Err() != nil {
 			return false, ctx.Err()
 		}
-		c.recordAttempt(t.planInput.session, err)
-		more = more || err == nil
+		m.recordAttempt(planned.planInput.session, err)
+		runAgain = runAgain || err == nil
 	}
-	return more, nil
+	return runAgain, nil
 }
 
-func (c *Manager) runStep(ctx context.Context, t *plannedStep) error {
-	switch t.action {
+func (m *Manager) runStep(ctx context.Context, planned *plannedStep) error {
+	switch planned.action {
 	case actionUnregister:
-		c.log.Warn("recording replica lost: files are missing", "session", t.planInput.session)
-		if _, err := c.proposer.Propose(ctx, dropReplica{Session: t.planInput.session, Node: c.self}); err != nil {
+		m.log.Warn("recording replica lost: files are missing", "session", planned.planInput.session)
+		if _, err := m.proposer.Propose(ctx, dropReplica{Session: planned.planInput.session, Node: m.self}); err != nil {
 			return fmt.Errorf("unregister replica: %w", err)
 		}
 		return nil
 	case actionRemove:
-		return c.removeLocal(ctx, &t.planInput, &t.step)
+		return m.removeLocal(ctx, &planned.planInput, &planned.step)
 	}
-	return c.syncReplica(ctx, &t.planInput, &t.step)
+	return m.syncReplica(ctx, &planned.planInput, &planned.step)
 }
 
 // shouldFetch reports whether this node must fetch a recording because too few higher-ranked nodes
 // can store it.
-func (c *Manager) shouldFetch(ctx context.Context, t *plannedStep) bool {
-	capable := 0
-	for _, node := range t.preferredNodes {
-		if c.peerCanStore(ctx, node, t.planInput.session, t.bytes) {
-			capable++
+func (m *Manager) shouldFetch(ctx context.Context, planned *plannedStep) bool {
+	capableCount := 0
+	for _, node := range planned.preferredNodes {
+		if m.peerCanStore(ctx, node, planned.planInput.session, planned.bytes) {
+			capableCount++
 		}
 	}
-	return capable < t.missingReplicas
+	return capableCount < planned.missingReplicas
 }
 
 // peerCanStore asks a node whether it could store a recording of the given size in bytes.
-func (c *Manager) peerCanStore(ctx context.Context, node, session string, size int64) bool {
-	p, err := c.dial(ctx, node)
+func (m *Manager) peerCanStore(ctx context.Context, node, session string, size int64) bool {
+	p, err := m.dial(ctx, node)
 	if err != nil {
 		return false
 	}
@@ -412,28 +412,28 @@ func (c *Manager) peerCanStore(ctx context.Context, node, session string, size i
 }
 
 // recordAttempt updates a recording's backoff after an attempt.
-func (c *Manager) recordAttempt(session string, err error) {
-	c.mu.Lock()
-	t := c.retries[session]
+func (m *Manager) recordAttempt(session string, err error) {
+	m.mu.Lock()
+	backoffState := m.retries[session]
 	if err == nil {
-		delete(c.retries, session)
+		delete(m.retries, session)
 	} else {
-		t.delay = min(max(2*t.delay, minBackoff), maxBackoff)
-		t.until = c.now().Add(t.delay)
-		c.retries[session] = t
+		backoffState.delay = min(max(2*backoffState.delay, minBackoff), maxBackoff)
+		backoffState.retryAt = m.now().Add(backoffState.delay)
+		m.retries[session] = backoffState
 	}
-	c.mu.Unlock()
+	m.mu.Unlock()
 	if err == nil {
 		return
 	}
-	c.metrics.failed.Inc()
-	if t.delay == minBackoff {
-		c.log.Warn("failed to replicate recording; retrying", "session", session, "error", err)
+	m.metrics.failed.Inc()
+	if backoffState.delay == minBackoff {
+		m.log.Warn("failed to replicate recording; retrying", "session", session, "error", err)
 	}
 }
 
-func (c *Manager) isBackingOff(session string) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.now().Before(c.retries[session].until)
+func (m *Manager) isBackingOff(session string) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.now().Before(m.retries[session].retryAt)
 }

@@ -6,20 +6,20 @@ import "shoal/internal/storage/recording"
 // any trim.
 type Sections func(session string) (recording.Section, error)
 
-func (c *Manager) section(session string) (recording.Section, error) {
-	if c.sections == nil {
+func (m *Manager) section(session string) (recording.Section, error) {
+	if m.sections == nil {
 		return recording.Section{}, nil
 	}
-	return c.sections(session)
+	return m.sections(session)
 }
 
 // OpenTrimmed is like Open, but returns only the part that viewers may see.
-func (c *Manager) OpenTrimmed(session string) (*recording.Recording, error) {
-	s, err := c.section(session)
+func (m *Manager) OpenTrimmed(session string) (*recording.Recording, error) {
+	s, err := m.section(session)
 	if err != nil {
 		return nil, err
 	}
-	rec, err := c.Open(session)
+	rec, err := m.Open(session)
 	if err != nil {
 		return nil, err
 	}
@@ -27,8 +27,8 @@ func (c *Manager) OpenTrimmed(session string) (*recording.Recording, error) {
 }
 
 // openSection opens a section of this node's replica.
-func (c *Manager) openSection(session string, s recording.Section) (*recording.Recording, error) {
-	rec, err := c.store.Open(session)
+func (m *Manager) openSection(session string, s recording.Section) (*recording.Recording, error) {
+	rec, err := m.store.Open(session)
 	if err != nil {
 		return nil, err
 	}

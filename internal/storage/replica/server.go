@@ -20,7 +20,7 @@ const maxConcurrentRequests = 16
 
 // Handle is the transport's handler for Service. It serves requests until the stream ends, and then
 // closes it.
-func (c *Manager) Handle(_ string, conn net.Conn) {
+func (m *Manager) Handle(_ string, conn net.Conn) {
 	defer conn.Close()
 	reader := bufio.NewReaderSize(conn, maxLine)
 	for {
@@ -28,61 +28,61 @@ func (c *Manager) Handle(_ string, conn net.Conn) {
 			return
 		}
 		var r request
-		if readJSONLine(reader, &r) != nil || c.serve(conn, &r) != nil {
+		if readJSONLine(reader, &r) != nil || m.serve(conn, &r) != nil {
 			return // the peer has closed the stream or sent garbage
 		}
 	}
 }
 
 // serve answers one request. It returns an error only if the stream is no longer usable.
-func (c *Manager) serve(conn net.Conn, r *request) error {
+func (m *Manager) serve(conn net.Conn, r *request) error {
 	select {
-	case c.serveSlots <- struct{}{}:
-		defer func() { <-c.serveSlots }()
+	case m.serveSlots <- struct{}{}:
+		defer func() { <-m.serveSlots }()
 	default:
-		return c.respond(conn, nil, 0, errBusy)
+		return m.respond(conn, nil, 0, errBusy)
 	}
 	if r.Type == requestBytes {
-		f, err := c.openRunFile(r)
+		f, err := m.openRunFile(r)
 		if err != nil {
-			return c.respond(conn, nil, 0, err)
+			return m.respond(conn, nil, 0, err)
 		}
 		defer f.Close()
-		return c.respond(conn, io.NewSectionReader(f, r.Offset, r.Size), r.Size, nil)
+		return m.respond(conn, io.NewSectionReader(f, r.Offset, r.Size), r.Size, nil)
 	}
-	b, err := c.buildResponse(r)
-	return c.respond(conn, bytes.NewReader(b), int64(len(b)), err)
+	b, err := m.buildResponse(r)
+	return m.respond(conn, bytes.NewReader(b), int64(len(b)), err)
 }
 
 // respond sends size bytes of body, or an error code if err is not nil.
-func (c *Manager) respond(conn net.Conn, body io.Reader, size int64, err error) error {
-	a := responseHeader{Size: size}
+func (m *Manager) respond(conn net.Conn, body io.Reader, size int64, err error) error {
+	header := responseHeader{Size: size}
 	switch {
 	case err == nil:
 	case errors.Is(err, errBusy):
-		a = responseHeader{Error: statusBusy}
+		header = responseHeader{Error: statusBusy}
 	case errors.Is(err, errGrowing):
-		a = responseHeader{Error: statusGrowing}
+		header = responseHeader{Error: statusGrowing}
 	case errors.Is(err, blob.ErrNotFound), errors.Is(err, blob.ErrName), errors.Is(err, os.ErrNotExist):
-		a = responseHeader{Error: statusNotFound}
+		header = responseHeader{Error: statusNotFound}
 	default:
-		a = responseHeader{Error: "read failed"}
-		c.log.Warn("failed to send recording to node", "error", err)
+		header = responseHeader{Error: "read failed"}
+		m.log.Warn("failed to send recording to node", "error", err)
 	}
 	if err := conn.SetWriteDeadline(time.Now().Add(stallTimeout)); err != nil {
 		return err
 	}
-	if err := writeJSONLine(conn, a); err != nil || body == nil || a.Error != "" {
+	if err := writeJSONLine(conn, header); err != nil || body == nil || header.Error != "" {
 		return err
 	}
 	n, err := writeBlocks(conn, body, size)
-	c.metrics.sent.Add(float64(n))
+	m.metrics.sent.Add(float64(n))
 	return err
 }
 
 // openRunFile opens a run's media file and checks the requested range.
-func (c *Manager) openRunFile(r *request) (*os.File, error) {
-	rec, err := c.store.Open(r.Session)
+func (m *Manager) openRunFile(r *request) (*os.File, error) {
+	rec, err := m.store.Open(r.Session)
 	if err != nil {
 		return nil, err
 	}
@@ -105,22 +105,22 @@ func (c *Manager) openRunFile(r *request) (*os.File, error) {
 }
 
 // buildResponse builds the response to any request other than requestBytes.
-func (c *Manager) buildResponse(r *request) ([]byte, error) {
+func (m *Manager) buildResponse(r *request) ([]byte, error) {
 	switch r.Type {
 	case requestCanStore:
-		return json.Marshal(c.canStore(r.Session, r.Size))
+		return json.Marshal(m.canStore(r.Session, r.Size))
 	case requestThumbnail:
-		path, err := c.store.Poster(r.Video, r.Version, blob.PosterSize(r.PosterSize))
+		path, err := m.store.Poster(r.Video, r.Version, blob.PosterSize(r.PosterSize))
 		if err != nil {
 			return nil, err
 		}
 		return os.ReadFile(path)
 	}
 	if r.Type == requestFetchThumbnail {
-		_, err := c.Poster(r.Video, r.Version, blob.PosterSize(r.PosterSize))
+		_, err := m.Poster(r.Video, r.Version, blob.PosterSize(r.PosterSize))
 		return nil, err
 	}
-	rec, err := c.openSection(r.Session, r.Section)
+	rec, err := m.openSection(r.Session, r.Section)
 	if err != nil {
 		return nil, err
 	}
@@ -132,7 +132,7 @@ func (c *Manager) buildResponse(r *request) ([]byte, error) {
 	case requestSummary:
 		return json.Marshal(rec.Summary())
 	case requestOutline:
-		if c.store.IsGrowing(r.Session) && !r.Growing {
+		if m.store.IsGrowing(r.Session) && !r.Growing {
 			return nil, errGrowing
 		}
 		all, _, err := rec.Listings()
@@ -151,8 +151,8 @@ func (c *Manager) buildResponse(r *request) ([]byte, error) {
 }
 
 // listings returns the indexes of a session's local runs, or nil if there is no recording.
-func (c *Manager) listings(session string) ([]recording.Listing, error) {
-	rec, err := c.store.Open(session)
+func (m *Manager) listings(session string) ([]recording.Listing, error) {
+	rec, err := m.store.Open(session)
 	if errors.Is(err, blob.ErrNotFound) {
 		return nil, nil
 	}
@@ -164,7 +164,7 @@ func (c *Manager) listings(session string) ([]recording.Listing, error) {
 		return nil, nil // it was removed meanwhile
 	}
 	if damaged > 0 {
-		c.log.Warn("recording is partly unreadable; restoring from other nodes", "session", session, "files", damaged)
+		m.log.Warn("recording is partly unreadable; restoring from other nodes", "session", session, "files", damaged)
 	}
 	return all, err
 }

@@ -30,7 +30,7 @@ type cachedSizes struct {
 	FileSizes
 	replicas []Replica // a change to the recording also changes its replicas
 	section  recording.Section
-	at       time.Time
+	fetchedAt       time.Time
 }
 
 // Size returns the length in bytes of a recording's main download, or 0 if it is unknown.
@@ -53,7 +53,7 @@ func (m *Movies) Sizes(session string) FileSizes {
 	m.mu.Lock()
 	cached, ok := m.sizes[session]
 	m.mu.Unlock()
-	if !ok || cached.section != section || !slices.Equal(cached.replicas, replicas) || cached.Main == 0 && m.manager.now().Sub(cached.at) >= unknownSizeTTL {
+	if !ok || cached.section != section || !slices.Equal(cached.replicas, replicas) || cached.Main == 0 && m.manager.now().Sub(cached.fetchedAt) >= unknownSizeTTL {
 		cached = cachedSizes{m.remoteSizes(session, section), replicas, section, m.manager.now()}
 		m.mu.Lock()
 		defer m.mu.Unlock()
@@ -117,8 +117,8 @@ func (m *Movies) bucketSizes(ctx context.Context, session string) FileSizes {
 }
 
 // queryNode sends one request to a node and decodes the JSON response.
-func queryNode[T any](ctx context.Context, c *Manager, node string, r request) (zero T, err error) {
-	p, err := c.dial(ctx, node)
+func queryNode[T any](ctx context.Context, manager *Manager, node string, r request) (zero T, err error) {
+	p, err := manager.dial(ctx, node)
 	if err != nil {
 		return zero, err
 	}

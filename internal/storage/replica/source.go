@@ -21,14 +21,14 @@ type source interface {
 }
 
 // openHolderSource connects to a holder. The connection ends with ctx.
-func (c *Manager) openHolderSource(ctx context.Context, holder string) (source, error) {
+func (m *Manager) openHolderSource(ctx context.Context, holder string) (source, error) {
 	if holder != Archive {
-		return c.dial(ctx, holder)
+		return m.dial(ctx, holder)
 	}
-	if c.archive == nil {
+	if m.archive == nil {
 		return nil, errNotFound
 	}
-	return &bucketSource{ctx: ctx, archive: c.archive}, nil
+	return &bucketSource{ctx: ctx, archive: m.archive}, nil
 }
 
 // media implements source.

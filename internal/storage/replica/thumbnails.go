@@ -33,68 +33,68 @@ type thumbnail struct {
 
 // Poster returns the path of a thumbnail. If necessary, it first fetches the thumbnail from another
 // node or the bucket and stores it locally. It returns blob.ErrNotFound if that fails.
-func (c *Manager) Poster(video string, version int64, size blob.PosterSize) (string, error) {
-	path, err := c.store.Poster(video, version, size)
+func (m *Manager) Poster(video string, version int64, size blob.PosterSize) (string, error) {
+	path, err := m.store.Poster(video, version, size)
 	if err == nil || version < 1 {
 		return path, err
 	}
-	p := thumbnail{video, version, size}
-	if !c.shouldFetchThumbnail(p) {
+	thumb := thumbnail{video, version, size}
+	if !m.shouldFetchThumbnail(thumb) {
 		return "", err
 	}
 	select {
-	case c.fetchSlots <- struct{}{}:
-		defer func() { <-c.fetchSlots }()
+	case m.fetchSlots <- struct{}{}:
+		defer func() { <-m.fetchSlots }()
 	default:
 		return "", err // too many fetches; the caller shows a placeholder for now
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), thumbnailTimeout)
 	defer cancel()
-	if !c.fetchThumbnail(ctx, p) {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		if len(c.missingThumbnails) >= maxMissing {
-			clear(c.missingThumbnails)
+	if !m.fetchThumbnail(ctx, thumb) {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		if len(m.missingThumbnails) >= maxMissing {
+			clear(m.missingThumbnails)
 		}
-		c.missingThumbnails[p] = c.now()
+		m.missingThumbnails[thumb] = m.now()
 		return "", err
 	}
-	return c.store.Poster(video, version, size)
+	return m.store.Poster(video, version, size)
 }
 
 // PutPoster stores a thumbnail and replicates it. A thumbnail gets as many replicas as a recording,
 // because an uploaded thumbnail cannot be regenerated. A node that does not have the thumbnail
 // fetches it on the first request.
-func (c *Manager) PutPoster(video string, version int64, size blob.PosterSize, jpeg []byte) error {
-	if err := c.store.PutPoster(video, version, size, jpeg); err != nil {
+func (m *Manager) PutPoster(video string, version int64, size blob.PosterSize, jpeg []byte) error {
+	if err := m.store.PutPoster(video, version, size, jpeg); err != nil {
 		return err
 	}
-	c.archive.queueThumbnail(thumbnail{video, version, ""})
-	c.distributeThumbnail(thumbnail{video, version, size})
+	m.archive.queueThumbnail(thumbnail{video, version, ""})
+	m.distributeThumbnail(thumbnail{video, version, size})
 	return nil
 }
 
 // distributeThumbnail asks other nodes to fetch a thumbnail.
-func (c *Manager) distributeThumbnail(p thumbnail) {
+func (m *Manager) distributeThumbnail(thumb thumbnail) {
 	ctx, cancel := context.WithTimeout(context.Background(), thumbnailTimeout)
 	defer cancel()
-	members, err := c.nodes(ctx)
+	members, err := m.nodes(ctx)
 	if err != nil {
 		return
 	}
 	var others []string
-	for _, m := range members {
-		if m.ID != c.self && m.Media && !m.Draining && c.network.Alive(m.ID) {
-			others = append(others, m.ID)
+	for _, member := range members {
+		if member.ID != m.self && member.Media && !member.Draining && m.network.Alive(member.ID) {
+			others = append(others, member.ID)
 		}
 	}
-	remaining := c.cfg.Copies - 1
-	for _, node := range rendezvous.Rank(p.video, others) {
+	remaining := m.cfg.Copies - 1
+	for _, node := range rendezvous.Rank(thumb.video, others) {
 		if remaining <= 0 || ctx.Err() != nil {
 			return
 		}
-		if err := c.offerThumbnail(ctx, node, p); err != nil {
-			c.log.Debug("failed to replicate thumbnail", "node", node, "video", p.video, "error", err)
+		if err := m.offerThumbnail(ctx, node, thumb); err != nil {
+			m.log.Debug("failed to replicate thumbnail", "node", node, "video", thumb.video, "error", err)
 			continue
 		}
 		remaining--
@@ -102,24 +102,24 @@ func (c *Manager) distributeThumbnail(p thumbnail) {
 }
 
 // offerThumbnail asks one node to fetch a thumbnail.
-func (c *Manager) offerThumbnail(ctx context.Context, node string, p thumbnail) error {
-	s, err := c.dial(ctx, node)
+func (m *Manager) offerThumbnail(ctx context.Context, node string, thumb thumbnail) error {
+	conn, err := m.dial(ctx, node)
 	if err != nil {
 		return err
 	}
-	defer s.close()
-	_, err = s.requestAll(request{Type: requestFetchThumbnail, Video: p.video, Version: p.version, PosterSize: string(p.size)}, 0)
+	defer conn.close()
+	_, err = conn.requestAll(request{Type: requestFetchThumbnail, Video: thumb.video, Version: thumb.version, PosterSize: string(thumb.size)}, 0)
 	return err
 }
 
 // thumbnailsInUse lists the local thumbnails that videos currently use.
-func (c *Manager) thumbnailsInUse(ctx context.Context) (all []thumbnail, err error) {
-	local, err := c.store.VideosWithPosters()
+func (m *Manager) thumbnailsInUse(ctx context.Context) (all []thumbnail, err error) {
+	local, err := m.store.VideosWithPosters()
 	if err != nil {
 		return nil, err
 	}
 	for _, video := range local {
-		v, err := c.catalog.Video(ctx, video)
+		v, err := m.catalog.Video(ctx, video)
 		if errors.Is(err, catalog.ErrNotFound) {
 			continue // the video was deleted
 		}
@@ -127,7 +127,7 @@ func (c *Manager) thumbnailsInUse(ctx context.Context) (all []thumbnail, err err
 			return nil, fmt.Errorf("read video: %w", err)
 		}
 		for _, size := range thumbnailSizes {
-			if _, err := c.store.Poster(video, v.Poster, size); err == nil {
+			if _, err := m.store.Poster(video, v.Poster, size); err == nil {
 				all = append(all, thumbnail{video, v.Poster, size})
 			}
 		}
@@ -138,68 +138,68 @@ func (c *Manager) thumbnailsInUse(ctx context.Context) (all []thumbnail, err err
 // fetchReplayThumbnail fetches the thumbnail of a recording's replay, so that every node with the
 // recording also has the thumbnail. Failures are ignored, because a missing thumbnail is fetched on
 // first request.
-func (c *Manager) fetchReplayThumbnail(ctx context.Context, session string) {
-	s, err := c.catalog.Session(ctx, session)
+func (m *Manager) fetchReplayThumbnail(ctx context.Context, session string) {
+	s, err := m.catalog.Session(ctx, session)
 	if err != nil || s.Replay == "" {
 		return
 	}
-	v, err := c.catalog.Video(ctx, s.Replay)
+	v, err := m.catalog.Video(ctx, s.Replay)
 	if err != nil {
 		return
 	}
 	for _, size := range thumbnailSizes {
-		_, _ = c.Poster(v.UUID, v.Poster, size)
+		_, _ = m.Poster(v.UUID, v.Poster, size)
 	}
 }
 
 // shouldFetchThumbnail reports whether no fetch of the thumbnail has failed within missingTTL.
-func (c *Manager) shouldFetchThumbnail(p thumbnail) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	at, ok := c.missingThumbnails[p]
-	return !ok || c.now().Sub(at) >= missingTTL
+func (m *Manager) shouldFetchThumbnail(thumb thumbnail) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	at, ok := m.missingThumbnails[thumb]
+	return !ok || m.now().Sub(at) >= missingTTL
 }
 
 // fetchThumbnail copies a thumbnail from another node or the bucket, and reports whether it
 // succeeded.
-func (c *Manager) fetchThumbnail(ctx context.Context, p thumbnail) bool {
-	if _, ok := c.store.Free(); !ok {
+func (m *Manager) fetchThumbnail(ctx context.Context, thumb thumbnail) bool {
+	if _, ok := m.store.Free(); !ok {
 		return false
 	}
-	members, err := c.nodes(ctx)
+	members, err := m.nodes(ctx)
 	if err != nil {
 		return false
 	}
-	for _, m := range members {
-		if m.ID == c.self || !m.Media || !c.network.Alive(m.ID) {
+	for _, member := range members {
+		if member.ID == m.self || !member.Media || !m.network.Alive(member.ID) {
 			continue
 		}
-		jpeg, err := c.thumbnailFrom(ctx, m.ID, p)
+		jpeg, err := m.thumbnailFrom(ctx, member.ID, thumb)
 		if err != nil {
 			continue
 		}
-		return c.storeThumbnail(p, jpeg)
+		return m.storeThumbnail(thumb, jpeg)
 	}
-	if c.archive == nil {
+	if m.archive == nil {
 		return false
 	}
-	jpeg, err := c.archive.read(ctx, p.name(), maxThumbnail)
-	return err == nil && c.storeThumbnail(p, jpeg)
+	jpeg, err := m.archive.read(ctx, thumb.name(), maxThumbnail)
+	return err == nil && m.storeThumbnail(thumb, jpeg)
 }
 
-func (c *Manager) storeThumbnail(p thumbnail, jpeg []byte) bool {
-	if err := c.store.PutPoster(p.video, p.version, p.size, jpeg); err != nil {
-		c.log.Warn("failed to store replicated thumbnail", "video", p.video, "error", err)
+func (m *Manager) storeThumbnail(thumb thumbnail, jpeg []byte) bool {
+	if err := m.store.PutPoster(thumb.video, thumb.version, thumb.size, jpeg); err != nil {
+		m.log.Warn("failed to store replicated thumbnail", "video", thumb.video, "error", err)
 		return false
 	}
 	return true
 }
 
-func (c *Manager) thumbnailFrom(ctx context.Context, node string, p thumbnail) ([]byte, error) {
-	s, err := c.dial(ctx, node)
+func (m *Manager) thumbnailFrom(ctx context.Context, node string, thumb thumbnail) ([]byte, error) {
+	conn, err := m.dial(ctx, node)
 	if err != nil {
 		return nil, err
 	}
-	defer s.close()
-	return s.requestAll(request{Type: requestThumbnail, Video: p.video, Version: p.version, PosterSize: string(p.size)}, maxThumbnail)
+	defer conn.close()
+	return conn.requestAll(request{Type: requestThumbnail, Video: thumb.video, Version: thumb.version, PosterSize: string(thumb.size)}, maxThumbnail)
 }

@@ -161,19 +161,19 @@ func readBlock(r io.Reader, buf []byte, remaining int64) ([]byte, error) {
 }
 
 // writeBlocks writes size bytes as blocks.
-func writeBlocks(c net.Conn, from io.Reader, size int64) (sent int64, err error) {
+func writeBlocks(conn net.Conn, body io.Reader, size int64) (sent int64, err error) {
 	buf := make([]byte, 8+maxBlock)
 	for sent < size {
 		b := buf[8 : 8+min(size-sent, maxBlock)]
-		if _, err := io.ReadFull(from, b); err != nil {
+		if _, err := io.ReadFull(body, b); err != nil {
 			return sent, err
 		}
 		binary.BigEndian.PutUint32(buf, uint32(len(b)))
 		binary.BigEndian.PutUint32(buf[4:], crc32.Checksum(b, castagnoli))
-		if err := c.SetWriteDeadline(time.Now().Add(stallTimeout)); err != nil {
+		if err := conn.SetWriteDeadline(time.Now().Add(stallTimeout)); err != nil {
 			return sent, err
 		}
-		if _, err := c.Write(buf[:8+len(b)]); err != nil {
+		if _, err := conn.Write(buf[:8+len(b)]); err != nil {
 			return sent, err
 		}
 		sent += int64(len(b))

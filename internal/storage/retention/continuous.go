@@ -53,20 +53,20 @@ func (e *Enforcer) reservedBytes(ctx context.Context, limits catalog.ReplayLimit
 	if e.running == nil {
 		return 0, nil
 	}
-	open, err := e.running.Catalog.OpenSessions(ctx)
+	sessions, err := e.running.Catalog.OpenSessions(ctx)
 	if err != nil {
 		return 0, fmt.Errorf("list running recordings: %w", err)
 	}
-	for i := range open {
-		if !open[i].SaveReplay {
+	for i := range sessions {
+		if !sessions[i].SaveReplay {
 			continue
 		}
-		c, err := e.running.Catalog.Continuation(ctx, open[i].UUID)
+		continuation, err := e.running.Catalog.Continuation(ctx, sessions[i].UUID)
 		if err != nil {
 			return 0, err
 		}
-		expected := min(c.PreviousBytes, limits.MaxReplayBytes())
-		bytes += max(e.running.Store.Size(open[i].UUID), expected+expected/8)
+		expected := min(continuation.PreviousBytes, limits.MaxReplayBytes())
+		bytes += max(e.running.Store.Size(sessions[i].UUID), expected+expected/8)
 	}
 	return bytes, nil
 }
@@ -77,15 +77,15 @@ func (e *Enforcer) FreeDisk(ctx context.Context, now time.Time) error {
 	if e.running == nil || shortfall(e.running.Store.Disk()) == 0 {
 		return nil
 	}
-	open, err := e.running.Catalog.OpenSessions(ctx)
+	sessions, err := e.running.Catalog.OpenSessions(ctx)
 	if err != nil {
 		return fmt.Errorf("list running recordings: %w", err)
 	}
-	for i := range open {
-		if !open[i].SaveReplay || !e.running.Store.IsGrowing(open[i].UUID) {
+	for i := range sessions {
+		if !sessions[i].SaveReplay || !e.running.Store.IsGrowing(sessions[i].UUID) {
 			continue
 		}
-		if err := e.freeDiskOf(ctx, open[i].Video, now); err != nil {
+		if err := e.freeDiskOf(ctx, sessions[i].Video, now); err != nil {
 			return err
 		}
 	}
@@ -97,27 +97,27 @@ func (e *Enforcer) freeDiskOf(ctx context.Context, stream string, now time.Time)
 	if keep, err := e.running.KeepsAllReplays(ctx, stream); err != nil || keep {
 		return err
 	}
-	rolled, err := e.deletableSessions(ctx, stream, now)
+	deletable, err := e.deletableSessions(ctx, stream, now)
 	if err != nil {
 		return err
 	}
 	disk := e.running.Store.Disk()
 	reclaimable := disk.Free
-	for i := range rolled {
-		reclaimable += e.running.Store.Size(rolled[i].UUID)
+	for i := range deletable {
+		reclaimable += e.running.Store.Size(deletable[i].UUID)
 	}
 	if reclaimable <= disk.Reserve {
 		return nil // other files fill the disk, so deleting replays would not resume recording
 	}
 	// Add up the deleted bytes instead of querying the disk again, because some file systems report
 	// freed space only after a delay.
-	for i, missingBytes := 0, shortfall(disk); i < len(rolled) && missingBytes > 0; i++ {
-		size := e.running.Store.Size(rolled[i].UUID)
+	for i, missingBytes := 0, shortfall(disk); i < len(deletable) && missingBytes > 0; i++ {
+		size := e.running.Store.Size(deletable[i].UUID)
 		if size == 0 {
 			continue // this replay is stored only on other nodes
 		}
 		missingBytes -= size
-		v, err := e.running.Catalog.Video(ctx, rolled[i].Replay)
+		v, err := e.running.Catalog.Video(ctx, deletable[i].Replay)
 		if err != nil {
 			return fmt.Errorf("look up oldest replay: %w", err)
 		}

@@ -60,8 +60,8 @@ type Enforcer struct {
 }
 
 // New returns an Enforcer.
-func New(c Catalog, s Store, t Clock, log *slog.Logger) *Enforcer {
-	return &Enforcer{catalog: c, store: s, clock: t, log: log, dropQueue: make(chan string, 64), wake: make(chan struct{}, 1)}
+func New(c Catalog, s Store, clk Clock, log *slog.Logger) *Enforcer {
+	return &Enforcer{catalog: c, store: s, clock: clk, log: log, dropQueue: make(chan string, 64), wake: make(chan struct{}, 1)}
 }
 
 // Discard queues a recording for deletion without blocking. If the queue is full, Sweep finds the
@@ -114,11 +114,11 @@ func (e *Enforcer) Run(ctx context.Context) error {
 // shutdown can leave such recordings behind. It logs recordings that the catalog does not know, and
 // keeps them.
 func (e *Enforcer) Sweep(ctx context.Context) error {
-	var failed error
-	orphans, bytes := 0, int64(0)
+	var lookupErr error
+	unknownCount, unknownBytes := 0, int64(0)
 	found, err := e.store.Orphans(func(session string) bool {
 		if _, err := e.catalog.Recording(ctx, session); !errors.Is(err, catalog.ErrNotFound) {
-			failed = errors.Join(failed, err)
+			lookupErr = errors.Join(lookupErr, err)
 			return true
 		}
 		s, err := e.catalog.Session(ctx, session)
@@ -126,25 +126,25 @@ func (e *Enforcer) Sweep(ctx context.Context) error {
 		case errors.Is(err, catalog.ErrNotFound):
 			return e.Uncommitted != nil && e.Uncommitted(session)
 		case err != nil:
-			failed = err
+			lookupErr = err
 			return true
 		}
 		// Keep the recording if the broadcast is still running, has a replay, or failed.
 		return s.End.IsZero() || s.Replay != "" || s.Error != ""
 	})
-	if err := errors.Join(err, failed); err != nil {
+	if err := errors.Join(err, lookupErr); err != nil {
 		return fmt.Errorf("find unused recordings: %w", err)
 	}
 	for _, o := range found {
 		if _, err := e.catalog.Session(ctx, o.Session); err != nil {
-			orphans, bytes = orphans+1, bytes+o.Bytes
+			unknownCount, unknownBytes = unknownCount+1, unknownBytes+o.Bytes
 			continue
 		}
 		e.remove(o.Session)
 	}
-	if orphans > 0 {
+	if unknownCount > 0 {
 		e.log.Warn("found recordings that belong to no video; review the recordings directory and delete any you do not need",
-			"recordings", orphans, "bytes", bytes)
+			"recordings", unknownCount, "bytes", unknownBytes)
 	}
 	return nil
 }
@@ -175,7 +175,7 @@ func (e *Enforcer) EnforceLimits(ctx context.Context) error {
 		return nil
 	}
 	for {
-		bytes, oldest, err := e.catalog.ReplayUsage(ctx)
+		usedBytes, oldest, err := e.catalog.ReplayUsage(ctx)
 		if err != nil {
 			return fmt.Errorf("find old recordings: %w", err)
 		}
@@ -185,15 +185,15 @@ func (e *Enforcer) EnforceLimits(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		bytes += reserved
-		deleted := 0
+		usedBytes += reserved
+		deletedCount := 0
 		for i := range oldest {
 			v := &oldest[i]
 			reason := ""
 			switch {
 			case maxAge > 0 && ages[v.UUID] > maxAge:
 				reason = fmt.Sprintf("the replay was older than %v", maxAge)
-			case maxBytes != catalog.Unlimited && bytes > maxBytes:
+			case maxBytes != catalog.Unlimited && usedBytes > maxBytes:
 				reason = "replays exceeded this instance's storage limit"
 			}
 			if reason == "" {
@@ -203,11 +203,11 @@ func (e *Enforcer) EnforceLimits(ctx context.Context) error {
 				return err
 			}
 			for _, r := range v.Recordings {
-				bytes -= r.Bytes
+				usedBytes -= r.Bytes
 			}
-			deleted++
+			deletedCount++
 		}
-		if deleted == 0 {
+		if deletedCount == 0 {
 			return nil
 		}
 	}

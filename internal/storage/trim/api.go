@@ -123,13 +123,13 @@ func (t Routes) get(c *api.Call, _, _ *api.None) (reply trimReply, err error) {
 }
 
 // put changes the video's trim, and replies like get.
-func (t Routes) put(c *api.Call, _ *api.None, b *trimChange) (trimReply, error) {
+func (t Routes) put(c *api.Call, _ *api.None, body *trimChange) (trimReply, error) {
 	rec, err := t.open(c)
 	if err != nil {
 		return trimReply{}, err
 	}
-	r := Request{Start: time.Duration(b.Start) * time.Millisecond, End: time.Duration(b.End) * time.Millisecond, KeepThumbnail: b.KeepThumbnail}
-	if err := t.Editor.Set(c.Context(), &c.Video, rec, r); errors.Is(err, ErrEmpty) {
+	request := Request{Start: time.Duration(body.Start) * time.Millisecond, End: time.Duration(body.End) * time.Millisecond, KeepThumbnail: body.KeepThumbnail}
+	if err := t.Editor.Set(c.Context(), &c.Video, rec, request); errors.Is(err, ErrEmpty) {
 		return trimReply{}, api.Invalid("start", "must be followed by a keyframe and a whole segment before the end")
 	} else if err != nil {
 		return trimReply{}, err

@@ -33,7 +33,7 @@ func parseTimestamp(line string) (at time.Duration, rest string, ok bool) {
 // If any timestamp lies beyond the whole recording, the description is returned unchanged. The
 // timestamps are then not chapters but probably times of day, as in a schedule that starts at
 // 19:30.
-func shiftChapters(description string, offset, length, recordingLength time.Duration) string {
+func shiftChapters(description string, offset, trimmedLength, recordingLength time.Duration) string {
 	lines := strings.SplitAfter(description, "\n")
 	count := 0
 	for _, line := range lines {
@@ -47,18 +47,18 @@ func shiftChapters(description string, offset, length, recordingLength time.Dura
 		return description
 	}
 	offset = offset.Round(time.Second)
-	opening := -1 // the line of the chapter that is playing at 0
+	openingLine := -1 // the line of the chapter that is playing at 0
 	for i, line := range lines {
 		at, rest, ok := parseTimestamp(line)
 		switch at += offset; {
 		case !ok:
-		case at >= length:
+		case at >= trimmedLength:
 			lines[i] = ""
 		case at <= 0:
-			if opening >= 0 {
-				lines[opening] = ""
+			if openingLine >= 0 {
+				lines[openingLine] = ""
 			}
-			if opening = i; offset != 0 {
+			if openingLine = i; offset != 0 {
 				lines[i] = "0:00" + rest
 			}
 		case offset != 0:
@@ -72,9 +72,9 @@ func shiftChapters(description string, offset, length, recordingLength time.Dura
 // preserve their order. It removes chapters whose duration becomes zero. Like shiftChapters, it
 // changes nothing if any timestamp lies beyond the recording's duration, which is the last
 // argument.
-func remapChapters(description string, f func(time.Duration) time.Duration, recordingLength time.Duration) string {
+func remapChapters(description string, convert func(time.Duration) time.Duration, recordingLength time.Duration) string {
 	lines := strings.SplitAfter(description, "\n")
-	next := f(recordingLength).Round(time.Second)
+	nextStart := convert(recordingLength).Round(time.Second)
 	for i, line := range slices.Backward(lines) {
 		at, rest, ok := parseTimestamp(line)
 		if !ok {
@@ -83,13 +83,13 @@ func remapChapters(description string, f func(time.Duration) time.Duration, reco
 		if at >= recordingLength {
 			return description
 		}
-		moved := f(at).Round(time.Second)
-		if moved == next {
+		moved := convert(at).Round(time.Second)
+		if moved == nextStart {
 			lines[i] = ""
 		} else if moved != at {
 			lines[i] = formatTimestamp(moved) + rest
 		}
-		next = moved
+		nextStart = moved
 	}
 	return strings.Join(lines, "")
 }

@@ -44,45 +44,45 @@ type Request struct {
 // start moves forward to a keyframe and the end moves back to a segment boundary. Set returns
 // ErrEmpty if nothing would remain, catalog.ErrNotFound if the video was deleted, and
 // state.ErrNotYet until all nodes support trimming.
-func (e *Editor) Set(ctx context.Context, v *catalog.Video, rec *recording.Recording, r Request) error {
+func (e *Editor) Set(ctx context.Context, v *catalog.Video, rec *recording.Recording, request Request) error {
 	session := v.Recordings[0].Session
-	old, err := e.Get(ctx, session)
+	current, err := e.Get(ctx, session)
 	if err != nil {
 		return err
 	}
-	if rec, err = old.original(rec); err != nil {
+	if rec, err = current.original(rec); err != nil {
 		return err
 	}
-	points, recorded, err := rec.CutPoints()
+	points, recordingLength, err := rec.CutPoints()
 	if err != nil {
 		return fmt.Errorf("read cut points: %w", err)
 	}
-	next, err := snapToCutPoints(points, recorded, r.Start, r.End)
+	next, err := snapToCutPoints(points, recordingLength, request.Start, request.End)
 	if err != nil {
 		return err
 	}
-	next.Section.Format = old.Section.Format
+	next.Section.Format = current.Section.Format
 	view, err := rec.Section(next.Section)
 	if err != nil {
 		return err
 	}
-	c := setTrim{
-		Session: session, Section: storedSection{next.Section, old.Gaps, old.Origin}.encode(), Start: next.Start, End: next.End,
+	cmd := setTrim{
+		Session: session, Section: storedSection{next.Section, current.Gaps, current.Origin}.encode(), Start: next.Start, End: next.End,
 		Duration: view.Summary().Duration, OldDescription: v.Description,
 	}
-	c.BaseDescription, c.BaseStart = old.baseDescription(v, recorded)
-	c.NewDescription = shiftChapters(c.BaseDescription, c.BaseStart-next.Start, c.Duration, recorded)
-	removesMedia := next.Start > old.Start || next.End > 0 && (old.End == 0 || next.End < old.End)
-	var running string
+	cmd.BaseDescription, cmd.BaseStart = current.baseDescription(v, recordingLength)
+	cmd.NewDescription = shiftChapters(cmd.BaseDescription, cmd.BaseStart-next.Start, cmd.Duration, recordingLength)
+	removesMedia := next.Start > current.Start || next.End > 0 && (current.End == 0 || next.End < current.End)
+	var runningStream string
 	if removesMedia && v.Recordings[0].HasVideo {
-		c.DropThumbnails, running = e.staleThumbnails(ctx, v, r.KeepThumbnail)
+		cmd.DropThumbnails, runningStream = e.staleThumbnails(ctx, v, request.KeepThumbnail)
 	}
-	if _, err := e.proposer.Propose(ctx, c); err != nil {
+	if _, err := e.proposer.Propose(ctx, cmd); err != nil {
 		return err
 	}
 	e.Thumbnails.Want(v.UUID)
-	if running != "" {
-		e.Thumbnails.Want(running)
+	if runningStream != "" {
+		e.Thumbnails.Want(runningStream)
 	}
 	return nil
 }
@@ -100,12 +100,12 @@ func (e *Editor) staleThumbnails(ctx context.Context, v *catalog.Video, keep *bo
 	if err != nil || s.Video == v.UUID {
 		return all, "" // an upload has no session, and the stream may have been deleted
 	}
-	live, err := e.Catalog.Video(ctx, s.Video)
+	stream, err := e.Catalog.Video(ctx, s.Video)
 	// Poster is the thumbnail's version, which is its creation time in Unix milliseconds.
-	if captured := time.UnixMilli(live.Poster); err == nil && captured.After(s.Start) && captured.Before(s.End) && !e.Thumbnails.IsUploaded(&live) {
-		all = append(all, [2]int64{live.ID, live.Poster})
-		if live.State == catalog.Published {
-			runningStream = live.UUID
+	if captured := time.UnixMilli(stream.Poster); err == nil && captured.After(s.Start) && captured.Before(s.End) && !e.Thumbnails.IsUploaded(&stream) {
+		all = append(all, [2]int64{stream.ID, stream.Poster})
+		if stream.State == catalog.Published {
+			runningStream = stream.UUID
 		}
 	}
 	return all, runningStream
@@ -113,7 +113,7 @@ func (e *Editor) staleThumbnails(ctx context.Context, v *catalog.Video, keep *bo
 
 // snapToCutPoints returns the trim that keeps as much as possible of the range from start to end.
 // The first two arguments are the recording's cut points and duration.
-func snapToCutPoints(points []recording.CutPoint, recorded, start, end time.Duration) (t Trim, err error) {
+func snapToCutPoints(points []recording.CutPoint, recordingLength, start, end time.Duration) (t Trim, err error) {
 	first := 0
 	if start > snapTolerance {
 		first = slices.IndexFunc(points, func(p recording.CutPoint) bool { return p.Keyframe && p.Time >= start-snapTolerance })
@@ -124,7 +124,7 @@ func snapToCutPoints(points []recording.CutPoint, recorded, start, end time.Dura
 	if first > 0 {
 		t.Section.From, t.Start = points[first].Position, points[first].Time
 	}
-	if end == 0 || end >= recorded-snapTolerance {
+	if end == 0 || end >= recordingLength-snapTolerance {
 		return t, nil
 	}
 	for _, p := range slices.Backward(points[first+1:]) {

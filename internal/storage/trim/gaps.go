@@ -20,9 +20,9 @@ type Gaps []Gap
 // compares the cut points and duration of the whole recording with those of the kept format.
 func findGaps(whole, kept []recording.CutPoint, wholeEnd, keptEnd time.Duration) (gaps Gaps) {
 	var removed time.Duration
-	add := func(before, after time.Duration) {
-		if length := before - after - removed; length > snapTolerance {
-			gaps = append(gaps, Gap{after + removed, length})
+	add := func(recordingTime, replayTime time.Duration) {
+		if length := recordingTime - replayTime - removed; length > snapTolerance {
+			gaps = append(gaps, Gap{replayTime + removed, length})
 			removed += length
 		}
 	}

@@ -34,17 +34,17 @@ type hashedVersion struct {
 // Trimming the start changes the timestamps in every segment, and therefore every hash. The hashes
 // are computed in advance because PeerTube's player waits for all of them.
 func (s *Store) PrepareHashes(ctx context.Context, files Files, log *slog.Logger) error {
-	done := map[string]hashedVersion{}
+	hashed := map[string]hashedVersion{}
 	tick := retry.Tick(hashInterval)
-	for scanned := uint64(0); ; {
+	for scannedIndex := uint64(0); ; {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-tick:
 		}
-		if index := s.reader.Index(); index != scanned {
-			scanned = index
-			if err := s.hashChanged(ctx, files, done); err != nil && ctx.Err() == nil {
+		if index := s.reader.Index(); index != scannedIndex {
+			scannedIndex = index
+			if err := s.hashChanged(ctx, files, hashed); err != nil && ctx.Err() == nil {
 				log.Warn("failed to prepare segment hashes; the first viewer will wait for them", "error", err)
 			}
 		}
@@ -53,7 +53,7 @@ func (s *Store) PrepareHashes(ctx context.Context, files Files, log *slog.Logger
 
 // hashChanged hashes the recordings that have changed since they were last hashed, according to the
 // given map. It does not retry failures.
-func (s *Store) hashChanged(ctx context.Context, files Files, done map[string]hashedVersion) error {
+func (s *Store) hashChanged(ctx context.Context, files Files, hashed map[string]hashedVersion) error {
 	local, err := files.Sessions()
 	if err != nil {
 		return err
@@ -68,10 +68,10 @@ func (s *Store) hashChanged(ctx context.Context, files Files, done map[string]ha
 		if dir, err := files.Recording(session); err == nil && current.modified != 0 {
 			current.size, _ = recording.Size(dir) // s.hash reports read errors below
 		}
-		if old, ok := done[session]; ok && old == current || ctx.Err() != nil {
+		if old, ok := hashed[session]; ok && old == current || ctx.Err() != nil {
 			continue
 		}
-		done[session] = current
+		hashed[session] = current
 		if err := s.hash(ctx, files, session); err != nil {
 			failures = errors.Join(failures, fmt.Errorf("recording %s: %w", session, err))
 		}

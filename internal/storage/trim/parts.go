@@ -14,10 +14,10 @@ var errNoSpace = errors.New("not enough free disk space")
 // commit copies each part of a split replay into a separate recording, and then proposes the split
 // command. Several nodes may do this at the same time. The first command wins, and the other nodes
 // remove their copies.
-func (s *Splitter) commit(ctx context.Context, rec *recording.Recording, c splitReplay) error {
-	err := s.copyParts(ctx, rec, c.Parts)
+func (s *Splitter) commit(ctx context.Context, rec *recording.Recording, cmd splitReplay) error {
+	err := s.copyParts(ctx, rec, cmd.Parts)
 	if err == nil {
-		_, err = s.proposer.Propose(ctx, c)
+		_, err = s.proposer.Propose(ctx, cmd)
 	}
 	if err == nil {
 		s.Replicas.Wake()
@@ -25,8 +25,8 @@ func (s *Splitter) commit(ctx context.Context, rec *recording.Recording, c split
 	}
 	// Remove the copies. A proposal that timed out may still be applied later, in which case
 	// restorePart copies the parts again.
-	for _, p := range c.Parts {
-		if _, lookup := s.Catalog.Recording(context.WithoutCancel(ctx), p.Session); errors.Is(lookup, catalog.ErrNotFound) {
+	for _, p := range cmd.Parts {
+		if _, lookupErr := s.Catalog.Recording(context.WithoutCancel(ctx), p.Session); errors.Is(lookupErr, catalog.ErrNotFound) {
 			err = errors.Join(err, s.Files.Remove(p.Session))
 		}
 	}

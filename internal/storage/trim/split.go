@@ -19,21 +19,21 @@ import (
 // The last argument is true if some runs do not record whether they came from the source or the
 // fallback. In that case chooseFormat picks the first format that may have come from the source,
 // because a broadcast never starts with the fallback.
-func chooseFormat(rec *recording.Recording, section recording.Section, unmarked bool) (kept recording.Format, longest recording.Summary, err error) {
+func chooseFormat(rec *recording.Recording, section recording.Section, hasUnmarkedRuns bool) (kept recording.Format, keptSummary recording.Summary, err error) {
 	var maxDuration time.Duration
 	for _, section.Format = range rec.Formats() {
 		view, err := rec.Section(section)
 		if err != nil {
-			return kept, longest, err
+			return kept, keptSummary, err
 		}
-		source, total := view.SourceDuration(recording.Format{}), view.Summary()
-		if source > maxDuration || source == maxDuration && total.Duration > longest.Duration {
-			if kept, longest, maxDuration = section.Format, total, source; unmarked && source > 0 {
+		sourceDuration, total := view.SourceDuration(recording.Format{}), view.Summary()
+		if sourceDuration > maxDuration || sourceDuration == maxDuration && total.Duration > keptSummary.Duration {
+			if kept, keptSummary, maxDuration = section.Format, total, sourceDuration; hasUnmarkedRuns && sourceDuration > 0 {
 				break
 			}
 		}
 	}
-	return kept, longest, nil
+	return kept, keptSummary, nil
 }
 
 // timeline describes a recording that is limited to one format.
@@ -46,69 +46,69 @@ type timeline struct {
 // convertChapters converts a description's chapter times to this timeline. The input times are
 // relative to the given start time in the whole recording. The converted times are relative to the
 // returned start time.
-func (l timeline) convertChapters(description string, start, recorded time.Duration) (string, time.Duration) {
-	moved := l.gaps.ToReplayTime(start)
-	return remapChapters(description, func(t time.Duration) time.Duration { return l.gaps.ToReplayTime(start+t) - moved }, recorded), moved
+func (tl timeline) convertChapters(description string, start, recordingLength time.Duration) (string, time.Duration) {
+	newStart := tl.gaps.ToReplayTime(start)
+	return remapChapters(description, func(t time.Duration) time.Duration { return tl.gaps.ToReplayTime(start+t) - newStart }, recordingLength), newStart
 }
 
 // planSplit returns the command that splits a replay by format. The caller must still copy the
 // media of the command's parts. No part is created for a format that occurs only in fallback media.
-func planSplit(v *catalog.Video, rec *recording.Recording, old Trim) (c splitReplay, err error) {
-	unmarked := slices.ContainsFunc(rec.Runs(media.Main), func(r recording.Run) bool { return r.Feed == "" })
-	kept, longest, err := chooseFormat(rec, old.Section, unmarked)
+func planSplit(v *catalog.Video, rec *recording.Recording, current Trim) (cmd splitReplay, err error) {
+	hasUnmarkedRuns := slices.ContainsFunc(rec.Runs(media.Main), func(r recording.Run) bool { return r.Feed == "" })
+	kept, keptSummary, err := chooseFormat(rec, current.Section, hasUnmarkedRuns)
 	if err != nil {
-		return c, err
+		return cmd, err
 	}
-	whole, recorded, err := rec.CutPoints()
+	allPoints, recordingLength, err := rec.CutPoints()
 	if err != nil {
-		return c, fmt.Errorf("read cut points: %w", err)
+		return cmd, fmt.Errorf("read cut points: %w", err)
 	}
-	c = splitReplay{
-		Trim:     setTrim{Session: v.Recordings[0].Session, Duration: longest.Duration, OldDescription: v.Description},
-		Modified: old.Section.Modified, Kept: tracksOf(longest),
+	cmd = splitReplay{
+		Trim:     setTrim{Session: v.Recordings[0].Session, Duration: keptSummary.Duration, OldDescription: v.Description},
+		Modified: current.Section.Modified, Kept: tracksOf(keptSummary),
 		// The new parts are private if they could reveal media that the owner trimmed away, or if
 		// they may consist of fallback media.
-		Private: old.Start+old.End > 0 || unmarked,
+		Private: current.Start+current.End > 0 || hasUnmarkedRuns,
 	}
-	base, start := old.baseDescription(v, recorded)
-	for _, f := range rec.Formats() {
-		view, err := rec.Section(recording.Section{Format: f})
+	base, start := current.baseDescription(v, recordingLength)
+	for _, format := range rec.Formats() {
+		view, err := rec.Section(recording.Section{Format: format})
 		if err != nil {
-			return c, err
+			return cmd, err
 		}
-		var l timeline
-		if l.points, l.length, err = view.CutPoints(); err != nil {
-			return c, fmt.Errorf("read cut points: %w", err)
+		var tl timeline
+		if tl.points, tl.length, err = view.CutPoints(); err != nil {
+			return cmd, fmt.Errorf("read cut points: %w", err)
 		}
-		l.gaps = findGaps(whole, l.points, recorded, l.length)
-		description, from := l.convertChapters(base, start, recorded)
-		if f == kept {
-			section := recording.Section{From: old.Section.From, To: old.Section.To, Format: f}
-			c.Trim.Section = storedSection{Section: section, Gaps: l.gaps}.encode()
-			c.Trim.Start, c.Trim.End = l.bounds(section)
-			c.Trim.BaseDescription, c.Trim.BaseStart = description, from
-			c.Trim.NewDescription = shiftChapters(description, from-c.Trim.Start, c.Trim.Duration, l.length)
+		tl.gaps = findGaps(allPoints, tl.points, recordingLength, tl.length)
+		description, descriptionStart := tl.convertChapters(base, start, recordingLength)
+		if format == kept {
+			section := recording.Section{From: current.Section.From, To: current.Section.To, Format: format}
+			cmd.Trim.Section = storedSection{Section: section, Gaps: tl.gaps}.encode()
+			cmd.Trim.Start, cmd.Trim.End = tl.bounds(section)
+			cmd.Trim.BaseDescription, cmd.Trim.BaseStart = description, descriptionStart
+			cmd.Trim.NewDescription = shiftChapters(description, descriptionStart-cmd.Trim.Start, cmd.Trim.Duration, tl.length)
 		} else if view.SourceDuration(kept) > 0 {
 			p := replayPart{
-				Video: uuid.NewString(), Session: uuid.NewString(), Label: f.String(), format: f,
-				Section:     storedSection{recording.Section{Format: f}, l.gaps, c.Trim.Session}.encode(),
-				Description: shiftChapters(description, from, l.length, l.length),
+				Video: uuid.NewString(), Session: uuid.NewString(), Label: format.String(), format: format,
+				Section:     storedSection{recording.Section{Format: format}, tl.gaps, cmd.Trim.Session}.encode(),
+				Description: shiftChapters(description, descriptionStart, tl.length, tl.length),
 			}
-			c.Parts = append(c.Parts, p)
+			cmd.Parts = append(cmd.Parts, p)
 		}
 	}
-	return c, nil
+	return cmd, nil
 }
 
 // bounds returns Trim.Start and Trim.End for a section.
-func (l timeline) bounds(s recording.Section) (start, end time.Duration) {
+func (tl timeline) bounds(s recording.Section) (start, end time.Duration) {
 	inside := func(p recording.CutPoint) bool { return s.Contains(p.Position) }
-	first := max(slices.IndexFunc(l.points, inside), 0)
+	first := max(slices.IndexFunc(tl.points, inside), 0)
 	if first > 0 {
-		start = l.points[first].Time
+		start = tl.points[first].Time
 	}
-	if n := slices.IndexFunc(l.points[first:], func(p recording.CutPoint) bool { return !inside(p) }); n > 0 {
-		end = l.points[first+n].Time
+	if n := slices.IndexFunc(tl.points[first:], func(p recording.CutPoint) bool { return !inside(p) }); n > 0 {
+		end = tl.points[first+n].Time
 	}
 	return start, end
 }

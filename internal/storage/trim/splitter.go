@@ -59,7 +59,7 @@ type failedCheck struct {
 func (s *Splitter) Run(ctx context.Context) error {
 	s.checked, s.failed = map[string]checkedVersion{}, map[string]failedCheck{}
 	tick := retry.Tick(scanInterval)
-	for scanned := uint64(0); ; {
+	for scannedIndex := uint64(0); ; {
 		select {
 		case <-ctx.Done():
 			return nil
@@ -71,8 +71,8 @@ func (s *Splitter) Run(ctx context.Context) error {
 		for session := range s.failed {
 			s.check(ctx, session)
 		}
-		if index := s.reader.Index(); index != scanned {
-			scanned = index
+		if index := s.reader.Index(); index != scannedIndex {
+			scannedIndex = index
 			s.scan(ctx)
 		}
 	}
@@ -125,16 +125,16 @@ func (s *Splitter) check(ctx context.Context, session string) {
 }
 
 // split splits a session's replay by format, if the range that viewers see has a codec change.
-func (s *Splitter) split(ctx context.Context, session string, old Trim) error {
+func (s *Splitter) split(ctx context.Context, session string, current Trim) error {
 	v, err := s.Catalog.VideoOfRecording(ctx, session)
-	if err != nil || len(v.Recordings) != 1 || old.Section.Format != (recording.Format{}) {
+	if err != nil || len(v.Recordings) != 1 || current.Section.Format != (recording.Format{}) {
 		return err
 	}
 	rec, err := s.Replicas.Open(session)
 	if err != nil {
 		return err
 	}
-	visible, err := rec.Section(old.Section)
+	visible, err := rec.Section(current.Section)
 	if err != nil || len(visible.Formats()) < 2 {
 		return err
 	}
@@ -148,16 +148,16 @@ func (s *Splitter) split(ctx context.Context, session string, old Trim) error {
 	if _, err := s.proposer.Propose(ctx, splitReplay{}); !errors.Is(err, catalog.ErrNotFound) {
 		return fmt.Errorf("cluster is not ready: %w", err)
 	}
-	c, err := planSplit(&v, rec, old)
+	cmd, err := planSplit(&v, rec, current)
 	if err != nil {
 		return err
 	}
-	if err := s.commit(ctx, rec, c); err != nil {
+	if err := s.commit(ctx, rec, cmd); err != nil {
 		return err
 	}
-	for _, p := range c.Parts {
+	for _, p := range cmd.Parts {
 		s.Thumbnails.Want(p.Video)
-		s.Log.Info("codec changed during broadcast; saved as a separate replay", "video", v.UUID, "part", p.Video, "format", p.Label, "made_private", c.Private)
+		s.Log.Info("codec changed during broadcast; saved as a separate replay", "video", v.UUID, "part", p.Video, "format", p.Label, "made_private", cmd.Private)
 	}
 	return nil
 }

@@ -53,8 +53,8 @@ func (s storedSection) encode() string {
 // baseDescription returns the description as the video's owner last wrote it, before a trim shifted
 // its chapters. It also returns the trim's Start at that time. The last argument is the duration of
 // the whole recording.
-func (t Trim) baseDescription(v *catalog.Video, recorded time.Duration) (string, time.Duration) {
-	if shiftChapters(t.description, t.descriptionStart-t.Start, v.Duration, recorded) != v.Description {
+func (t Trim) baseDescription(v *catalog.Video, recordingLength time.Duration) (string, time.Duration) {
+	if shiftChapters(t.description, t.descriptionStart-t.Start, v.Duration, recordingLength) != v.Description {
 		return v.Description, t.Start // edited since the last trim
 	}
 	return t.description, t.descriptionStart

@@ -25,7 +25,7 @@ func (u *Uploads) restoreAge(f *file) {
 }
 
 // measureAges updates the ages, and saves them if a periodic save is due or this is the final call.
-func (u *Uploads) measureAges(final bool) {
+func (u *Uploads) measureAges(isFinal bool) {
 	waiting := map[string]time.Time{}
 	u.mu.Lock()
 	for _, f := range u.files {
@@ -38,7 +38,7 @@ func (u *Uploads) measureAges(final bool) {
 		return
 	}
 	err := u.ages.Update(waiting)
-	if final {
+	if isFinal {
 		err = errors.Join(err, u.ages.Save())
 	}
 	if err != nil {

@@ -9,9 +9,9 @@ import (
 
 // cover returns the embedded front cover. If there is no front cover, it returns the first embedded
 // image, or nil if the file has no images.
-func (s *probeResult) cover() (found *probedStream) {
-	for i := range s.Streams {
-		if t := &s.Streams[i]; t.Disposition.Attached != 0 && (found == nil || t.Tags.Comment == "Cover (front)") {
+func (r *probeResult) cover() (found *probedStream) {
+	for i := range r.Streams {
+		if t := &r.Streams[i]; t.Disposition.Attached != 0 && (found == nil || t.Tags.Comment == "Cover (front)") {
 			found = t
 		}
 	}
@@ -19,8 +19,8 @@ func (s *probeResult) cover() (found *probedStream) {
 }
 
 // saveCover offers a file's cover art as the thumbnail. A bad image does not fail the upload.
-func (u *Uploads) saveCover(ctx context.Context, file *os.File, format string, s *probeResult, video string) {
-	cover := s.cover()
+func (u *Uploads) saveCover(ctx context.Context, file *os.File, format string, probed *probeResult, video string) {
+	cover := probed.cover()
 	if cover == nil {
 		return
 	}

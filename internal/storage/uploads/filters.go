@@ -9,13 +9,13 @@ import (
 
 // frameRate returns the output frame rate for the fps filter. The rate is computed here because
 // that filter accepts no expressions before ffmpeg 5.0.
-func (t *probedStream) frameRate() string {
-	text, rate := t.BaseRate, parseRatio(t.BaseRate)
+func (s *probedStream) frameRate() string {
+	text, rate := s.BaseRate, parseRatio(s.BaseRate)
 	// The base rate may be the rate of the container's clock, or may count interlaced fields
 	// instead of frames. Use the mean rate if the base rate is missing, implausibly high, or twice
 	// the mean rate.
-	if mean := parseRatio(t.MeanRate); rate == 0 || mean > 0 && rate > 210 || mean >= 20 && math.Abs(rate-2*mean) < 0.1 {
-		text, rate = t.MeanRate, mean
+	if mean := parseRatio(s.MeanRate); rate == 0 || mean > 0 && rate > 210 || mean >= 20 && math.Abs(rate-2*mean) < 0.1 {
+		text, rate = s.MeanRate, mean
 	}
 	switch {
 	case rate < 20:
@@ -30,10 +30,10 @@ func (t *probedStream) frameRate() string {
 // encodes all repeats of a long-lasting frame at once, and its muxer waits only 10 s for the audio
 // that belongs between them. The options make the muxer wait without a limit. They are omitted if
 // the audio ends early, because the muxer would then hold the remaining video in memory.
-func (s *probeResult) interleaveArgs(audio *probedStream) []string {
+func (r *probeResult) interleaveArgs(audio *probedStream) []string {
 	end := max(parseProbeTime(audio.Start)+parseProbeTime(audio.Duration), parseProbeTime(audio.Tags.Duration))
-	endsEarly := audio.Duration+audio.Tags.Duration != "" && end < s.duration()-time.Minute
-	if endsEarly || !strings.HasPrefix(strings.TrimPrefix(s.Program.Version, "n"), "4.") {
+	endsEarly := audio.Duration+audio.Tags.Duration != "" && end < r.duration()-time.Minute
+	if endsEarly || !strings.HasPrefix(strings.TrimPrefix(r.Program.Version, "n"), "4.") {
 		return nil
 	}
 	return []string{"-max_interleave_delta", "0"}
@@ -55,13 +55,13 @@ var hdrLuminance = map[string]string{
 	"arib-std-b67": "1000*pow(if(lte(ld(0),0.5),ld(0)*ld(0)/3,(exp((ld(0)-0.55991073)/0.17883277)+0.28466892)/12),1.2)",
 }
 
-func (t *probedStream) isHDR() bool { return hdrLuminance[t.Transfer] != "" }
+func (s *probedStream) isHDR() bool { return hdrLuminance[s.Transfer] != "" }
 
 // toneMap returns the filters that convert HDR video to BT.709, with a leading comma. It returns ""
 // for other video. The filters use lookup tables because ffmpeg's tonemap filter needs zscale,
 // which many builds lack.
-func (t *probedStream) toneMap() string {
-	if !t.isHDR() {
+func (s *probedStream) toneMap() string {
+	if !s.isHDR() {
 		return ""
 	}
 	lut := func(expr string) string {
@@ -70,9 +70,9 @@ func (t *probedStream) toneMap() string {
 	filters := []string{
 		"", "scale=in_color_matrix=auto", "format=gbrp16le",
 		// Light is linear up to half of reference white, 203 cd/m² (ITU-R BT.2408), then rolls off.
-		lut("st(2," + hdrLuminance[t.Transfer] + "/203);if(lt(ld(2),0.5),ld(2),1-0.25/ld(2))"),
+		lut("st(2," + hdrLuminance[s.Transfer] + "/203);if(lt(ld(2),0.5),ld(2),1-0.25/ld(2))"),
 	}
-	if t.Primaries != "bt709" { // BT.2020 to BT.709 (ITU-R BT.2407)
+	if s.Primaries != "bt709" { // BT.2020 to BT.709 (ITU-R BT.2407)
 		filters = append(filters, "colorchannelmixer=1.6605:-0.5876:-0.0728:0:-0.1246:1.1329:-0.0083:0:-0.0182:-0.1006:1.1187:0")
 	}
 	return strings.Join(append(filters, lut("pow(ld(0),1/2.4)"), "scale=out_color_matrix=bt709:out_range=tv", "format=yuv420p",
@@ -81,8 +81,8 @@ func (t *probedStream) toneMap() string {
 
 // dolbyVisionOnly reports whether the video has no HDR10 or HLG base layer. Such video would look
 // green and purple after conversion.
-func (t *probedStream) dolbyVisionOnly() bool {
-	for _, side := range t.SideData {
+func (s *probedStream) dolbyVisionOnly() bool {
+	for _, side := range s.SideData {
 		if side.DolbyProfile == 5 {
 			return true
 		}

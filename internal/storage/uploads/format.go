@@ -65,11 +65,11 @@ func detectFileFormat(f *os.File) (string, error) {
 		return "", err
 	}
 	format := cmp.Or(detectFormat(head), detectMidFrameFormat(head))
-	adts := len(head) > 1 && head[0] == 0xff && head[1]&0xf6 == 0xf0
+	isADTS := len(head) > 1 && head[0] == 0xff && head[1]&0xf6 == 0xf0
 	switch {
 	case format != "":
 		return format, nil
-	case offset > 0 && !adts: // an ID3 tag was found, but the audio follows junk or has not arrived yet
+	case offset > 0 && !isADTS: // an ID3 tag was found, but the audio follows junk or has not arrived yet
 		return "mp3", nil
 	}
 	return "", ErrFormat

@@ -126,19 +126,19 @@ func (u *Uploads) probe(ctx context.Context, format string, file *os.File) (*pro
 		}
 		return nil, err
 	}
-	var s probeResult
-	if err := json.Unmarshal(out, &s); err != nil {
+	var result probeResult
+	if err := json.Unmarshal(out, &result); err != nil {
 		return nil, fmt.Errorf("parse ffprobe output: %w", err)
 	}
-	return &s, nil
+	return &result, nil
 }
 
 // defaultStream returns the default stream of the given kind. If no stream is marked as the
 // default, it returns the first stream of that kind, or nil if there is none. Cover art does not
 // count as video.
-func (s *probeResult) defaultStream(kind string) (found *probedStream) {
-	for i := range s.Streams {
-		t := &s.Streams[i]
+func (r *probeResult) defaultStream(kind string) (found *probedStream) {
+	for i := range r.Streams {
+		t := &r.Streams[i]
 		if t.Kind == kind && t.Disposition.Attached == 0 && t.Codec != "" && (found == nil || t.Disposition.Default > found.Disposition.Default) {
 			found = t
 		}
@@ -147,8 +147,8 @@ func (s *probeResult) defaultStream(kind string) (found *probedStream) {
 }
 
 // duration returns the duration that the file declares, or 0.
-func (s *probeResult) duration() time.Duration {
-	seconds, err := strconv.ParseFloat(s.Format.Duration, 64)
+func (r *probeResult) duration() time.Duration {
+	seconds, err := strconv.ParseFloat(r.Format.Duration, 64)
 	if err != nil || !(seconds > 0) {
 		return 0
 	}
@@ -158,25 +158,25 @@ func (s *probeResult) duration() time.Duration {
 // canCopyVideo reports whether a video stream can be copied without transcoding. Browsers must be
 // able to decode it, and it must have square pixels. It must also have no rotation, because the
 // intermediate FLV format would lose the rotation.
-func (t *probedStream) canCopyVideo() bool {
-	rotated := t.Tags.Rotate != "" && t.Tags.Rotate != "0"
-	for _, s := range t.SideData {
-		rotated = rotated || s.Rotation != 0
+func (s *probedStream) canCopyVideo() bool {
+	rotated := s.Tags.Rotate != "" && s.Tags.Rotate != "0"
+	for _, side := range s.SideData {
+		rotated = rotated || side.Rotation != 0
 	}
 	profiles := []string{"Constrained Baseline", "Baseline", "Main", "High"}
-	return t.Codec == "h264" && !rotated && slices.Contains(profiles, t.Profile) && slices.Contains([]string{"yuv420p", "yuvj420p"}, t.PixelFormat) &&
-		slices.Contains([]string{"", "unknown", "progressive"}, t.FieldOrder) && slices.Contains([]string{"", "0:1", "1:1"}, t.Aspect) && min(t.Width, t.Height) <= copyHeight && max(t.Width, t.Height) <= copyWidth
+	return s.Codec == "h264" && !rotated && slices.Contains(profiles, s.Profile) && slices.Contains([]string{"yuv420p", "yuvj420p"}, s.PixelFormat) &&
+		slices.Contains([]string{"", "unknown", "progressive"}, s.FieldOrder) && slices.Contains([]string{"", "0:1", "1:1"}, s.Aspect) && min(s.Width, s.Height) <= copyHeight && max(s.Width, s.Height) <= copyWidth
 }
 
 // copiesVideo reports whether the video stream t is copied without transcoding.
-func (s *probeResult) copiesVideo(t *probedStream) bool {
-	return !s.transcodeAll && t.canCopyVideo() && !t.isHDR() && !s.hasHiddenPackets(t) && s.hidden[t.Index] <= maxHiddenVideo
+func (r *probeResult) copiesVideo(t *probedStream) bool {
+	return !r.transcodeAll && t.canCopyVideo() && !t.isHDR() && !r.hasHiddenPackets(t) && r.hidden[t.Index] <= maxHiddenVideo
 }
 
 // hasHiddenPackets reports whether a stream starts with packets that were trimmed away. Phones
 // leave such packets in the file and only mark where playback starts.
-func (s *probeResult) hasHiddenPackets(t *probedStream) bool {
-	for _, p := range s.Packets {
+func (r *probeResult) hasHiddenPackets(t *probedStream) bool {
+	for _, p := range r.Packets {
 		if p.Stream == t.Index {
 			return strings.Contains(p.Flags, "D")
 		}
@@ -186,26 +186,26 @@ func (s *probeResult) hasHiddenPackets(t *probedStream) bool {
 
 // deinterlaceFilter returns a deinterlacing filter, with a trailing comma, or "" for progressive
 // video.
-func (t *probedStream) deinterlaceFilter() string {
-	if slices.Contains([]string{"tt", "bb", "tb", "bt"}, t.FieldOrder) {
+func (s *probedStream) deinterlaceFilter() string {
+	if slices.Contains([]string{"tt", "bb", "tb", "bt"}, s.FieldOrder) {
 		return "yadif,"
 	}
 	return ""
 }
 
 // canCopyAudio reports whether an audio stream can be copied.
-func (t *probedStream) canCopyAudio() bool {
-	return t.Codec == "aac" && t.Profile == "LC" && t.Channels <= 2 && slices.Contains([]string{"44100", "48000"}, t.SampleRate)
+func (s *probedStream) canCopyAudio() bool {
+	return s.Codec == "aac" && s.Profile == "LC" && s.Channels <= 2 && slices.Contains([]string{"44100", "48000"}, s.SampleRate)
 }
 
 // ffmpegArgs returns ffmpeg's arguments for a file. The boolean result reports whether any stream
 // is copied instead of transcoded.
-func (s *probeResult) ffmpegArgs(format string) (args []string, copied bool, err error) {
-	video, audio := s.defaultStream("video"), s.defaultStream("audio")
+func (r *probeResult) ffmpegArgs(format string) (args []string, copiesAnyStream bool, err error) {
+	video, audio := r.defaultStream("video"), r.defaultStream("audio")
 	switch {
 	case video == nil && audio == nil:
 		return nil, false, badFileError("The file contains no video or audio.")
-	case s.duration() > maxLength:
+	case r.duration() > maxLength:
 		return nil, false, badFileError("The file is longer than 24 hours. Split it into shorter files.")
 	case video != nil && video.Width*video.Height > maxPixels:
 		return nil, false, badFileError("The resolution is higher than 8K. Reduce it and upload the file again.")
@@ -214,20 +214,20 @@ func (s *probeResult) ffmpegArgs(format string) (args []string, copied bool, err
 	}
 	args = append([]string{"-hide_banner", "-nostdin", "-v", "error", "-threads", ffmpegThreads}, inputArgs(format)...)
 	audioInput := "0:"
-	if video != nil && audio != nil && !s.copiesVideo(video) {
+	if video != nil && audio != nil && !r.copiesVideo(video) {
 		// Open the file a second time for the audio. With a single input, ffmpeg would buffer the
 		// audio while it waits for the next video frame, which may be an hour later.
 		args, audioInput = append(args, inputArgs(format)...), "1:"
-		args = append(args, s.interleaveArgs(audio)...)
+		args = append(args, r.interleaveArgs(audio)...)
 	}
 	length, padding := maxLength, ""
-	if s.padUntil > 0 {
-		length, padding = s.padUntil, padFilter
+	if r.padUntil > 0 {
+		length, padding = r.padUntil, padFilter
 	}
 	args = append(args, "-t", strconv.FormatFloat(length.Seconds(), 'f', 3, 64), "-sn", "-dn", "-map_metadata", "-1", "-map_chapters", "-1")
 	if video != nil {
 		args = append(args, "-map", "0:"+strconv.Itoa(video.Index))
-		if copied = s.copiesVideo(video); copied {
+		if copiesAnyStream = r.copiesVideo(video); copiesAnyStream {
 			args = append(args, "-c:v", "copy")
 		} else {
 			args = append(args, strings.Fields(x264Args)...)
@@ -238,12 +238,12 @@ func (s *probeResult) ffmpegArgs(format string) (args []string, copied bool, err
 	if audio != nil {
 		args = append(args, "-map", audioInput+strconv.Itoa(audio.Index))
 		canCopy, encoder := audio.canCopyAudio(), "-c:a aac -b:a 160k -ac 2 -ar 48000"
-		if s.asMP3 && video == nil {
+		if r.asMP3 && video == nil {
 			canCopy = audio.Codec == "mp3" && audio.Channels == 2 && audio.SampleRate == "44100"
 			encoder = "-c:a libmp3lame -b:a 160k -ac 2 -ar 44100"
 		}
-		if canCopy && !s.transcodeAll && s.hidden[audio.Index] <= maxHiddenAudio {
-			args, copied = append(args, "-c:a", "copy"), true
+		if canCopy && !r.transcodeAll && r.hidden[audio.Index] <= maxHiddenAudio {
+			args, copiesAnyStream = append(args, "-c:a", "copy"), true
 		} else {
 			args = append(args, strings.Fields(encoder)...)
 			if video == nil {
@@ -251,7 +251,7 @@ func (s *probeResult) ffmpegArgs(format string) (args []string, copied bool, err
 			}
 		}
 	}
-	return append(args, "-flvflags", "no_duration_filesize", "-f", "flv", "pipe:1"), copied, nil
+	return append(args, "-flvflags", "no_duration_filesize", "-f", "flv", "pipe:1"), copiesAnyStream, nil
 }
 
 // ffmpegThreads is the number of threads that ffmpeg may use. It leaves half of the CPUs to live

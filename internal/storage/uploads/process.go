@@ -90,13 +90,13 @@ const transcodeMemory = 512 << 20
 // reserveNext returns a file that can start now and reserves its lane. It returns nil if no file
 // can start.
 func (u *Uploads) reserveNext() (*file, lane) {
-	complete, free := u.queuedFiles(), u.FreeMemory()
+	queued, freeMemory := u.queuedFiles(), u.FreeMemory()
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	heavy := u.laneBusy[laneQuick] || u.laneBusy[laneMedium] || u.laneBusy[laneLong]
-	for _, f := range complete {
+	isTranscoding := u.laneBusy[laneQuick] || u.laneBusy[laneMedium] || u.laneBusy[laneLong]
+	for _, f := range queued {
 		l := f.lane
-		if l >= laneQuick && heavy && free > 0 && free < transcodeMemory {
+		if l >= laneQuick && isTranscoding && freeMemory > 0 && freeMemory < transcodeMemory {
 			continue // too little memory for another transcode; paused jobs do not free memory
 		}
 		if !f.busy && !u.laneBusy[l] {
@@ -140,9 +140,9 @@ func (u *Uploads) failLost(ctx context.Context) error {
 		reason := ""
 		if upload.Node == u.Self {
 			u.mu.Lock()
-			_, local := u.files[upload.Video]
+			_, hasFile := u.files[upload.Video]
 			u.mu.Unlock()
-			if !local {
+			if !hasFile {
 				reason = "The uploaded file is missing from the server. Upload it again."
 			}
 		} else if u.isNodeLost(upload.Node) {
@@ -298,10 +298,10 @@ func (u *Uploads) cancelOnDelete(ctx context.Context, video string) (jobCtx cont
 // a retry unless its contents caused the failure.
 func (u *Uploads) fail(ctx context.Context, f *file, meta *Metadata, reason error) error {
 	text := "Processing failed because of a server error. Try again. If it still fails, ask an administrator to check the server log."
-	srcErr, refusal := badFileError(""), (*state.Refusal)(nil)
-	isPermanent := errors.As(reason, &srcErr)
+	fileErr, refusal := badFileError(""), (*state.Refusal)(nil)
+	isPermanent := errors.As(reason, &fileErr)
 	if isPermanent {
-		text = string(srcErr)
+		text = string(fileErr)
 	} else if errors.As(reason, &refusal) {
 		text = refusal.Text
 		isPermanent = errors.Is(reason, ErrFormat)
@@ -345,15 +345,15 @@ func (u *Uploads) assignLane(ctx context.Context, f *file) error {
 	if err := checkSize(file, format); err != nil {
 		return err
 	}
-	s, err := u.probe(ctx, format, file)
+	probed, err := u.probe(ctx, format, file)
 	if err == nil {
-		_, _, err = s.ffmpegArgs(format) // reject an unsupported file before it is queued
+		_, _, err = probed.ffmpegArgs(format) // reject an unsupported file before it is queued
 	}
 	if err != nil {
 		return err
 	}
 	u.mu.Lock()
-	f.probed, f.length, f.lane = s, s.duration(), s.lane()
+	f.probed, f.length, f.lane = probed, probed.duration(), probed.lane()
 	u.mu.Unlock()
 	return nil
 }
@@ -382,14 +382,14 @@ func (u *Uploads) convert(ctx context.Context, f *file, meta *Metadata) (summary
 	}
 	defer file.Close()
 	f.probed.asMP3 = meta.Video.AsMP3
-	args, copied, err := f.probed.ffmpegArgs(format)
+	args, copiesAnyStream, err := f.probed.ffmpegArgs(format)
 	if err != nil {
 		return summary, err
 	}
 	u.mu.Lock()
 	f.startedAt = u.Now()
 	u.mu.Unlock()
-	if copied && format == "mov" && f.probed.hidden == nil {
+	if copiesAnyStream && format == "mov" && f.probed.hidden == nil {
 		if f.probed.hidden, err = u.countHidden(ctx, file, meta.Size); err != nil {
 			return summary, err
 		}
@@ -404,17 +404,17 @@ func (u *Uploads) convert(ctx context.Context, f *file, meta *Metadata) (summary
 		u.saveCover(ctx, file, format, f.probed, meta.Video.UUID)
 		u.describeTrack(ctx, file, format, f.probed, &meta.Video)
 	}
-	srcErr, uneven := badFileError(""), (*UnevenError)(nil)
+	fileErr, uneven := badFileError(""), (*UnevenError)(nil)
 	switch {
-	case err == nil || ctx.Err() != nil || errors.Is(err, errRemoved) || errors.Is(err, ErrNoSpace) || errors.Is(err, catalog.ErrQuota) || errors.As(err, &srcErr):
+	case err == nil || ctx.Err() != nil || errors.Is(err, errRemoved) || errors.Is(err, ErrNoSpace) || errors.Is(err, catalog.ErrQuota) || errors.As(err, &fileErr):
 		return summary, err
 	case errors.As(err, &uneven):
 		// Give up if full transcoding with padding has already been tried.
-		if !copied && f.probed.padUntil > 0 {
+		if !copiesAnyStream && f.probed.padUntil > 0 {
 			return summary, errors.Join(errUneven, err)
 		}
 		f.probed.padUntil = uneven.End
-	case !copied:
+	case !copiesAnyStream:
 		return summary, err
 	}
 	u.Log.Info("upload cannot be remuxed; transcoding", "error", err)

@@ -31,10 +31,10 @@ const (
 )
 
 // lane returns the lane for a probed file.
-func (s *probeResult) lane() lane {
-	v, length := s.defaultStream("video"), s.duration()
+func (r *probeResult) lane() lane {
+	v, length := r.defaultStream("video"), r.duration()
 	switch {
-	case v == nil || s.copiesVideo(v):
+	case v == nil || r.copiesVideo(v):
 		return laneNoVideo
 	case length <= maxQuickDuration:
 		return laneQuick
@@ -107,10 +107,10 @@ func (s *scheduler) remove(j *job, now time.Time) {
 
 // rotate ends a time slice and enforces the time limits. The last argument is true if live streams
 // need the CPU, which pauses all jobs.
-func (s *scheduler) rotate(now time.Time, pause bool) {
+func (s *scheduler) rotate(now time.Time, shouldPause bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.paused = pause
+	s.paused = shouldPause
 	if len(s.jobs) == 0 {
 		return
 	}
@@ -130,10 +130,10 @@ func (s *scheduler) rotate(now time.Time, pause bool) {
 			j.cancel(errStalled)
 		}
 	}
-	if len(s.jobs) > 1 || pause {
+	if len(s.jobs) > 1 || shouldPause {
 		s.pauseFirst(now)
 	}
-	if !pause {
+	if !shouldPause {
 		s.jobs = append(s.jobs[1:len(s.jobs):len(s.jobs)], j)
 	}
 	s.resumeFirst(now)

@@ -67,40 +67,40 @@ func (u *Uploads) replicateNext(ctx context.Context) {
 }
 
 // nextUnreplicated returns the next file to replicate, or nil.
-func (u *Uploads) nextUnreplicated() (f *file, meta Metadata) {
+func (u *Uploads) nextUnreplicated() (next *file, meta Metadata) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	for _, o := range u.files {
+	for _, candidate := range u.files {
 		// Consider complete files that still await conversion and are due for replication. Prefer
 		// the file that was checked longest ago, and then the oldest file.
-		if o.Whole && o.Film == nil && o.Failed.IsZero() && u.Now().Sub(o.lastDataAt) >= replicateDelay && u.Now().Sub(o.replicaCheckedAt) >= replicaCheckInterval &&
-			(f == nil || cmp.Or(o.replicaCheckedAt.Compare(f.replicaCheckedAt), o.lastDataAt.Compare(f.lastDataAt)) < 0) {
-			f, meta = o, o.Metadata
+		if candidate.Whole && candidate.Film == nil && candidate.Failed.IsZero() && u.Now().Sub(candidate.lastDataAt) >= replicateDelay && u.Now().Sub(candidate.replicaCheckedAt) >= replicaCheckInterval &&
+			(next == nil || cmp.Or(candidate.replicaCheckedAt.Compare(next.replicaCheckedAt), candidate.lastDataAt.Compare(next.lastDataAt)) < 0) {
+			next, meta = candidate, candidate.Metadata
 		}
 	}
-	return f, meta
+	return next, meta
 }
 
 // sendReplica sends a replica to node. It returns errRemoved if the file is removed meanwhile, for
 // example because its video is ready.
 func (u *Uploads) sendReplica(ctx context.Context, node string, f *file, meta Metadata) error {
-	from, err := os.Open(f.path + fileExt)
+	source, err := os.Open(f.path + fileExt)
 	if err != nil {
 		return fmt.Errorf("open upload: %w", err)
 	}
-	defer from.Close()
+	defer source.Close()
 	stream, err := u.Open(ctx, node)
 	if err != nil {
 		return err
 	}
-	c := replication.Attach(ctx, stream)
-	defer c.Close()
+	conn := replication.Attach(ctx, stream)
+	defer conn.Close()
 	meta.Of = u.Self
-	if err := c.Send(&meta); err != nil {
+	if err := conn.Send(&meta); err != nil {
 		return fmt.Errorf("send upload: %w", err)
 	}
 	var reply rpc.Line
-	if err := c.Receive(&reply); err != nil || reply == replyStored {
+	if err := conn.Receive(&reply); err != nil || reply == replyStored {
 		return err
 	} else if reply != replySend {
 		return errors.New(string(reply))
@@ -114,16 +114,16 @@ func (u *Uploads) sendReplica(ctx context.Context, node string, f *file, meta Me
 			return errRemoved
 		}
 		chunk := b[:min(bufferSize, meta.Size-sent)]
-		if _, err := io.ReadFull(from, chunk); err != nil {
+		if _, err := io.ReadFull(source, chunk); err != nil {
 			return fmt.Errorf("read upload: %w", err)
 		}
-		if _, err := c.Write(chunk); err != nil {
+		if _, err := conn.Write(chunk); err != nil {
 			return err
 		}
 		sent += int64(len(chunk))
 		_ = retry.Sleep(ctx, time.Duration(sent)*time.Second/replicationRate-time.Since(start))
 	}
-	if err = c.Receive(&reply); err == nil && reply != replyStored {
+	if err = conn.Receive(&reply); err == nil && reply != replyStored {
 		err = errors.New(string(reply))
 	}
 	return err
@@ -152,18 +152,18 @@ func (u *Uploads) receiveReplica(c *rpc.Conn) error {
 		return err
 	}
 	u.mu.Lock()
-	local := u.files[meta.Video.UUID] != nil || u.replicas[meta.Video.UUID] != nil
-	full := len(u.files)+len(u.replicas) >= maxUploads
+	alreadyStored := u.files[meta.Video.UUID] != nil || u.replicas[meta.Video.UUID] != nil
+	tooManyFiles := len(u.files)+len(u.replicas) >= maxUploads
 	u.mu.Unlock()
 	free, ok := u.Store.Free()
 	switch {
-	case local:
+	case alreadyStored:
 		return nil
 	case meta.Of == "" || !meta.Whole || meta.Size < minFileSize || meta.Size > MaxSize:
 		return ErrFormat
 	case !ffmpegInstalled():
 		return ErrNoFFmpeg
-	case full:
+	case tooManyFiles:
 		return ErrTooMany
 	case !ok || free < 2*meta.Size:
 		return ErrNoSpace
@@ -172,13 +172,13 @@ func (u *Uploads) receiveReplica(c *rpc.Conn) error {
 		return err
 	}
 	f := &file{Metadata: meta, path: filepath.Join(u.Folder, meta.Video.UUID), received: meta.Size, lastDataAt: u.Now()}
-	to, err := os.OpenFile(f.path+fileExt, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	out, err := os.OpenFile(f.path+fileExt, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
 		// The file exists if the same replica is already arriving on another stream.
 		return fmt.Errorf("receive upload replica: %w", err)
 	}
-	_, err = io.CopyN(to, c, meta.Size)
-	if err = errors.Join(err, to.Sync(), to.Close()); err == nil {
+	_, err = io.CopyN(out, c, meta.Size)
+	if err = errors.Join(err, out.Sync(), out.Close()); err == nil {
 		err = saveMetadata(f.path, &meta)
 	}
 	if err != nil {
@@ -207,19 +207,19 @@ func (u *Uploads) takeOverLost(ctx context.Context) error {
 
 // takeOver is like takeOverLost for one replica.
 func (u *Uploads) takeOver(ctx context.Context, f *file) error {
-	meta, lost := f.Metadata, u.isNodeLost(f.Of) // f.Of is the node that owns the upload
+	meta, isOwnerLost := f.Metadata, u.isNodeLost(f.Of) // f.Of is the node that owns the upload
 	v, err := u.Catalog.Video(ctx, meta.Video.UUID)
 	var upload catalog.Upload
 	if err == nil {
 		upload, err = u.Catalog.Upload(ctx, meta.Video.UUID)
 	}
-	if err == nil && upload.Node == meta.Of && lost && v.State != catalog.Published {
+	if err == nil && upload.Node == meta.Of && isOwnerLost && v.State != catalog.Published {
 		upload, err = u.Catalog.TakeOverUpload(ctx, meta.Video.UUID, meta.Of, u.Self)
 	}
 	switch {
 	// The replica is obsolete if its video was deleted or published, a third node has taken over,
 	// or processing failed on an owner that is not lost.
-	case errors.Is(err, catalog.ErrNotFound) || err == nil && (v.State == catalog.Published || upload.Node != meta.Of && upload.Node != u.Self || v.State == catalog.ProcessingFailed && !lost):
+	case errors.Is(err, catalog.ErrNotFound) || err == nil && (v.State == catalog.Published || upload.Node != meta.Of && upload.Node != u.Self || v.State == catalog.ProcessingFailed && !isOwnerLost):
 		u.mu.Lock()
 		delete(u.replicas, meta.Video.UUID)
 		u.mu.Unlock()

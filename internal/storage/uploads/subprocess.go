@@ -30,9 +30,9 @@ func commandFor(ctx context.Context, file *os.File, name string, args []string) 
 	if err != nil {
 		return nil, ErrNoFFmpeg
 	}
-	c := &subprocess{Cmd: exec.CommandContext(ctx, path, args...), stderr: cappedBuffer{limit: 4 << 10}}
-	c.WaitDelay, c.Stderr, c.ExtraFiles = time.Second, &c.stderr, []*os.File{file}
-	return c, nil
+	cmd := &subprocess{Cmd: exec.CommandContext(ctx, path, args...), stderr: cappedBuffer{limit: 4 << 10}}
+	cmd.WaitDelay, cmd.Stderr, cmd.ExtraFiles = time.Second, &cmd.stderr, []*os.File{file}
+	return cmd, nil
 }
 
 // Resource limits for converting a file and for probing a file. The memory is enough for 8K; 4K
@@ -44,18 +44,18 @@ var (
 
 // runForOutput runs a short-lived program on a file and returns its output.
 func (u *Uploads) runForOutput(ctx context.Context, file *os.File, name string, args []string) ([]byte, error) {
-	c, err := commandFor(ctx, file, name, args)
+	cmd, err := commandFor(ctx, file, name, args)
 	if err != nil {
 		return nil, err
 	}
 	out := &cappedBuffer{limit: maxOutput}
-	c.Stdout = out
-	p, err := u.Sandbox.Start(ctx, c.Cmd, probeLimits)
+	cmd.Stdout = out
+	p, err := u.Sandbox.Start(ctx, cmd.Cmd, probeLimits)
 	if err != nil {
 		return nil, err
 	}
 	if err := p.Wait(); err != nil {
-		return nil, fmt.Errorf("%s: %w: %s", name, err, c.stderr.text())
+		return nil, fmt.Errorf("%s: %w: %s", name, err, cmd.stderr.text())
 	}
 	if out.truncated {
 		return nil, badFileError("The file contains too many tracks or too much metadata.")
@@ -69,19 +69,19 @@ func (u *Uploads) runForOutput(ctx context.Context, file *os.File, name string, 
 func (u *Uploads) runScheduled(ctx context.Context, file *os.File, name string, args []string, timeLimit time.Duration, consume func(context.Context, io.Reader) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	c, err := commandFor(ctx, file, name, args)
+	cmd, err := commandFor(ctx, file, name, args)
 	if err != nil {
 		return err
 	}
-	out, err := c.StdoutPipe()
+	out, err := cmd.StdoutPipe()
 	if err != nil {
 		return fmt.Errorf("start %s: %w", name, err)
 	}
-	p, err := u.Sandbox.Start(ctx, c.Cmd, convertLimits)
+	process, err := u.Sandbox.Start(ctx, cmd.Cmd, convertLimits)
 	if err != nil {
 		return err
 	}
-	j := &job{worker: p, timeLimit: timeLimit, cancel: cancel}
+	j := &job{worker: process, timeLimit: timeLimit, cancel: cancel}
 	u.scheduler.add(j, u.Now())
 	consumeErr := consume(ctx, countingReader{out, j})
 	cause := context.Cause(ctx)
@@ -89,12 +89,12 @@ func (u *Uploads) runScheduled(ctx context.Context, file *os.File, name string, 
 		cancel(consumeErr)
 	}
 	u.scheduler.remove(j, u.Now())
-	waitErr := p.Wait()
+	waitErr := process.Wait()
 	switch {
 	case consumeErr != nil:
-		return errors.Join(cause, consumeErr, stderrError(c.stderr.text()))
+		return errors.Join(cause, consumeErr, stderrError(cmd.stderr.text()))
 	case waitErr != nil:
-		return fmt.Errorf("%s: %w: %s", name, waitErr, c.stderr.text())
+		return fmt.Errorf("%s: %w: %s", name, waitErr, cmd.stderr.text())
 	}
 	return nil
 }

@@ -63,9 +63,9 @@ func (t *tag) UnmarshalJSON(data []byte) error {
 
 // taggedName returns "Artist - Title" from a file's tags. It returns "" if the tags are missing or
 // garbled, in which case the file name is the better title.
-func (s *probeResult) taggedName(format string) string {
-	tags := s.Format.Tags
-	if audio := s.defaultStream("audio"); format == "ogg" && audio != nil {
+func (r *probeResult) taggedName(format string) string {
+	tags := r.Format.Tags
+	if audio := r.defaultStream("audio"); format == "ogg" && audio != nil {
 		tags = cmp.Or(audio.Tags.trackTags, tags)
 	}
 	name := string(tags.Title)

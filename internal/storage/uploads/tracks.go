@@ -26,21 +26,21 @@ const (
 
 // describeTrack renames a video after the file's artist and title tags, if the uploader requested
 // that. For an audio file, it also measures the loudness. A failure does not fail the upload.
-func (u *Uploads) describeTrack(ctx context.Context, file *os.File, format string, s *probeResult, n *catalog.NewUpload) {
-	if name := s.taggedName(format); n.NameFromTags && name != "" {
-		v, err := u.Catalog.Video(ctx, n.UUID)
-		if err == nil && v.Name == n.Name { // unless its owner has renamed it meanwhile
-			_, err = u.Catalog.UpdateVideo(ctx, n.UUID, catalog.VideoChange{Name: &name})
+func (u *Uploads) describeTrack(ctx context.Context, file *os.File, format string, probed *probeResult, details *catalog.NewUpload) {
+	if name := probed.taggedName(format); details.NameFromTags && name != "" {
+		v, err := u.Catalog.Video(ctx, details.UUID)
+		if err == nil && v.Name == details.Name { // unless its owner has renamed it meanwhile
+			_, err = u.Catalog.UpdateVideo(ctx, details.UUID, catalog.VideoChange{Name: &name})
 		}
 		if err != nil {
-			u.Log.Warn("failed to name upload after its tags", "video", n.UUID, "error", err)
+			u.Log.Warn("failed to name upload after its tags", "video", details.UUID, "error", err)
 		}
 	}
-	if s.defaultStream("video") != nil || u.OnLoudness == nil {
+	if probed.defaultStream("video") != nil || u.OnLoudness == nil {
 		return
 	}
 	args := append([]string{"-nostdin", "-v", "error", "-threads", "1", "-t", measuredLength}, inputArgs(format)...)
-	args = append(args, "-map", "0:"+strconv.Itoa(s.defaultStream("audio").Index), "-filter_threads", "1",
+	args = append(args, "-map", "0:"+strconv.Itoa(probed.defaultStream("audio").Index), "-filter_threads", "1",
 		"-af", "aformat=channel_layouts=stereo,ebur128=metadata=1:peak=sample,ametadata=print:file=-", "-f", "null", "-")
 	var loudness, peak float64
 	err := u.runScheduled(ctx, file, "ffmpeg", args, measureTimeout, func(_ context.Context, r io.Reader) (err error) {
@@ -48,10 +48,10 @@ func (u *Uploads) describeTrack(ctx context.Context, file *os.File, format strin
 		return err
 	})
 	if err == nil && loudness > gateLoudness {
-		err = u.OnLoudness(ctx, n.UUID, loudness, peak)
+		err = u.OnLoudness(ctx, details.UUID, loudness, peak)
 	}
 	if err != nil && !errors.Is(err, state.ErrNotYet) {
-		u.Log.Warn("failed to measure loudness of upload", "video", n.UUID, "error", err)
+		u.Log.Warn("failed to measure loudness of upload", "video", details.UUID, "error", err)
 	}
 }
 

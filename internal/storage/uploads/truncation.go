@@ -63,7 +63,7 @@ func declaredSize(r io.ReaderAt, format string, head []byte, offset int64) int64
 // mp4Size returns the end of the last moov or mdat box (ISO/IEC 14496-12, section 4.2).
 func mp4Size(r io.ReaderAt, offset int64) (end int64) {
 	const maxBoxes = 100_000
-	indexed := false
+	hasSidx := false
 	var header [16]byte
 	for range maxBoxes {
 		if _, err := r.ReadAt(header[:], offset); err != nil {
@@ -81,9 +81,9 @@ func mp4Size(r io.ReaderAt, offset int64) (end int64) {
 		case "moov", "mdat":
 			end = offset
 		case "sidx":
-			indexed = true
+			hasSidx = true
 		case "moof":
-			if !indexed {
+			if !hasSidx {
 				return 0 // a fragmented file from an interrupted recorder is usable as it is
 			}
 		}
@@ -109,21 +109,21 @@ func matroskaSize(head []byte) int64 {
 // checkDuration rejects a result that is much shorter than the file declares. This detects
 // truncated files in formats that declare no size, and incomplete copies that were padded with
 // zeros. It uses the audio's duration, because the last frame of a video may last for any time.
-func (s *probeResult) checkDuration(format string, got time.Duration) error {
-	audio := s.defaultStream("audio")
+func (r *probeResult) checkDuration(format string, got time.Duration) error {
+	audio := r.defaultStream("audio")
 	if audio == nil {
 		return nil
 	}
 	var want time.Duration
-	switch video := s.defaultStream("video") != nil; { // without video, gaps in the audio are removed
-	case format == "flac", format == "mov" && video && audio.Frames != "": // fragmented MP4 has no frame count
+	switch hasVideo := r.defaultStream("video") != nil; { // without video, gaps in the audio are removed
+	case format == "flac", format == "mov" && hasVideo && audio.Frames != "": // fragmented MP4 has no frame count
 		want = parseProbeTime(audio.Duration)
-	case format == "matroska" && video:
+	case format == "matroska" && hasVideo:
 		want = parseProbeTime(audio.Tags.Duration) - parseProbeTime(audio.Start)
-	case format == "flv" && video:
-		want = s.duration() - parseProbeTime(audio.Start)
+	case format == "flv" && hasVideo:
+		want = r.duration() - parseProbeTime(audio.Start)
 	}
-	if want = min(want, s.duration()); got < want-want/50-time.Second {
+	if want = min(want, r.duration()); got < want-want/50-time.Second {
 		return badFileError(fmt.Sprintf("The file is incomplete or corrupt: only %v of %v can be played. Copy or export it again, then upload it.",
 			got.Round(time.Second), want.Round(time.Second)))
 	}

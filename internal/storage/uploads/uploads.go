@@ -224,24 +224,24 @@ func (f *file) remove() { _ = errors.Join(os.Remove(f.path+fileExt), os.Remove(f
 // Begin starts an upload of size bytes for a user and returns its ID. It validates the video's
 // details at once. If the details have no channel, Begin ignores them and the caller must pass the
 // details to Complete.
-func (u *Uploads) Begin(ctx context.Context, user, size int64, v catalog.NewUpload) (id string, err error) {
+func (u *Uploads) Begin(ctx context.Context, user, size int64, details catalog.NewUpload) (id string, err error) {
 	if !ffmpegInstalled() {
 		return "", ErrNoFFmpeg
 	}
 	if size > MaxSize {
 		return "", ErrTooLarge
 	}
-	if v.ChannelID == 0 {
-		v = catalog.NewUpload{Name: "Upload"}
+	if details.ChannelID == 0 {
+		details = catalog.NewUpload{Name: "Upload"}
 	}
-	v.Node, v.Bytes = u.Self, size
-	if err := v.Check(); err != nil {
+	details.Node, details.Bytes = u.Self, size
+	if err := details.Check(); err != nil {
 		return "", err
 	}
 	if err := u.Catalog.CheckQuota(ctx, user, size+u.pendingBytes(user), u.Now()); err != nil {
 		return "", err
 	}
-	f := &file{Metadata: Metadata{User: user, Size: size, Video: v}, path: filepath.Join(u.Folder, v.UUID), lastDataAt: u.Now()}
+	f := &file{Metadata: Metadata{User: user, Size: size, Video: details}, path: filepath.Join(u.Folder, details.UUID), lastDataAt: u.Now()}
 	err = u.admit(f)
 	if err != nil {
 		return "", err
@@ -254,7 +254,7 @@ func (u *Uploads) Begin(ctx context.Context, user, size int64, v catalog.NewUplo
 		u.discard(f)
 		return "", fmt.Errorf("start upload: %w", err)
 	}
-	return v.UUID, nil
+	return details.UUID, nil
 }
 
 // pendingBytes returns the total size of a user's incomplete uploads, which will count toward the
@@ -275,31 +275,31 @@ func (u *Uploads) pendingBytes(user int64) (total int64) {
 func (u *Uploads) admit(f *file) error {
 	free, ok := u.Store.Free()
 	evicted, err := u.admitLocked(f, free, ok)
-	for _, s := range evicted {
-		s.remove()
+	for _, evictedFile := range evicted {
+		evictedFile.remove()
 	}
 	return err
 }
 
 // admitLocked does the locked part of admit, and returns the files to delete.
-func (u *Uploads) admitLocked(f *file, free int64, ok bool) (evicted []*file, err error) {
+func (u *Uploads) admitLocked(f *file, free int64, hasSpace bool) (evicted []*file, err error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	incomplete, userFiles := 0, 0
-	for _, o := range u.files {
-		if u.Now().Sub(o.lastDataAt) < reservationTimeout {
-			free -= o.Size - o.received
+	incompleteCount, userFiles := 0, 0
+	for _, existing := range u.files {
+		if u.Now().Sub(existing.lastDataAt) < reservationTimeout {
+			free -= existing.Size - existing.received
 		}
-		if o.User == f.User {
-			if userFiles++; !o.Whole {
-				incomplete++
+		if existing.User == f.User {
+			if userFiles++; !existing.Whole {
+				incompleteCount++
 			}
 		}
 	}
 	switch {
-	case incomplete >= maxIncompletePerUser || userFiles >= maxFilesPerUser || len(u.files) >= maxUploads:
+	case incompleteCount >= maxIncompletePerUser || userFiles >= maxFilesPerUser || len(u.files) >= maxUploads:
 		return nil, ErrTooMany
-	case !ok:
+	case !hasSpace:
 		return nil, ErrNoSpace
 	}
 	if free -= 2 * f.Size; free < 0 { // for the file and its recording
@@ -378,11 +378,11 @@ func (u *Uploads) Write(ctx context.Context, user int64, id string, offset int64
 	if offset != received || meta.Whole {
 		return received, ErrOffset
 	}
-	to, err := os.OpenFile(f.path+fileExt, os.O_RDWR, 0)
+	out, err := os.OpenFile(f.path+fileExt, os.O_RDWR, 0)
 	if err != nil {
 		return received, fmt.Errorf("receive upload: %w", err)
 	}
-	defer func() { err = errors.Join(err, to.Close()) }()
+	defer func() { err = errors.Join(err, out.Close()) }()
 	b := make([]byte, bufferSize)
 	for {
 		n, readErr := readFull(r, b)
@@ -392,13 +392,13 @@ func (u *Uploads) Write(ctx context.Context, user int64, id string, offset int64
 		if n > 0 {
 			// A superseded writer may get here too. That is harmless: it writes the same bytes at
 			// the same offset, and recordReceived rejects it.
-			if _, err := to.WriteAt(b[:n], received); err != nil {
+			if _, err := out.WriteAt(b[:n], received); err != nil {
 				return received, errors.Join(ErrNoSpace, err)
 			}
 			if received, err = u.recordReceived(f, writerID, received+int64(n)); err != nil {
 				return received, err
 			}
-			if err := u.checkPartial(ctx, f, &meta, to); err != nil {
+			if err := u.checkPartial(ctx, f, &meta, out); err != nil {
 				return received, err
 			}
 		}
@@ -436,7 +436,7 @@ func (u *Uploads) recordReceived(f *file, writerID int, received int64) (int64, 
 
 // checkPartial rejects an unsupported format as soon as enough bytes have arrived, and periodically
 // checks the quota and the disk space.
-func (u *Uploads) checkPartial(ctx context.Context, f *file, meta *Metadata, from *os.File) error {
+func (u *Uploads) checkPartial(ctx context.Context, f *file, meta *Metadata, partialFile *os.File) error {
 	u.mu.Lock()
 	received, checked := f.received, f.checkedBytes
 	u.mu.Unlock()
@@ -444,7 +444,7 @@ func (u *Uploads) checkPartial(ctx context.Context, f *file, meta *Metadata, fro
 		return nil
 	}
 	if checked == 0 {
-		if _, err := detectFileFormat(from); err != nil {
+		if _, err := detectFileFormat(partialFile); err != nil {
 			if errors.Is(err, ErrFormat) {
 				u.discard(f)
 			}
@@ -465,16 +465,16 @@ func (u *Uploads) checkPartial(ctx context.Context, f *file, meta *Metadata, fro
 // Complete finishes an upload, queues it for processing and returns its video. It is idempotent. If
 // the last argument is not nil, it replaces the video details given to Begin. In that case the
 // bytes received so far are taken as the whole file.
-func (u *Uploads) Complete(ctx context.Context, user int64, id string, v *catalog.NewUpload) (catalog.Video, error) {
+func (u *Uploads) Complete(ctx context.Context, user int64, id string, details *catalog.NewUpload) (catalog.Video, error) {
 	f, meta, err := u.lookup(user, id)
 	if err != nil {
 		return u.findProcessed(ctx, user, id, err)
 	}
 	u.mu.Lock()
 	f.writerID++ // stop any running Write
-	if received := f.received; v != nil && !meta.Whole {
-		v.UUID, v.Session, v.Node, v.Bytes = meta.Video.UUID, meta.Video.Session, u.Self, received
-		meta.Video, meta.Size = *v, received
+	if received := f.received; details != nil && !meta.Whole {
+		details.UUID, details.Session, details.Node, details.Bytes = meta.Video.UUID, meta.Video.Session, u.Self, received
+		meta.Video, meta.Size = *details, received
 	} else if received < meta.Size {
 		u.mu.Unlock()
 		return catalog.Video{}, ErrOffset
@@ -552,7 +552,7 @@ func (u *Uploads) discard(f *file) {
 func (u *Uploads) queuedFiles() []*file {
 	free, ok := u.Store.Free()
 	u.mu.Lock()
-	var complete, old, failed []*file
+	var complete, expired, failed []*file
 	for _, f := range u.files {
 		switch {
 		case !f.Failed.IsZero():
@@ -560,7 +560,7 @@ func (u *Uploads) queuedFiles() []*file {
 		case f.Whole:
 			complete = append(complete, f)
 		case u.Now().Sub(f.lastDataAt) > abandonAfter:
-			old = append(old, f)
+			expired = append(expired, f)
 		}
 	}
 	slices.SortFunc(complete, func(a, b *file) int {
@@ -570,11 +570,11 @@ func (u *Uploads) queuedFiles() []*file {
 	slices.SortFunc(failed, func(a, b *file) int { return b.Failed.Compare(a.Failed) })
 	for _, f := range failed {
 		if free -= f.received; !ok || free < 0 || u.Now().Sub(f.Failed) > failedRetention {
-			old = append(old, f)
+			expired = append(expired, f)
 		}
 	}
 	u.mu.Unlock()
-	for _, f := range old {
+	for _, f := range expired {
 		u.Log.Info("abandoned upload removed", "bytes", f.received)
 		u.discard(f)
 	}
