@@ -24,7 +24,7 @@ const (
 
 // Reasons to stop relying on a parent.
 var (
-	errParentSlow  = errors.New("no chunk was both right and in time")
+	errParentSlow  = errors.New("no valid chunk arrived in time")
 	errParentLate  = errors.New("the chunk that the cluster announced did not arrive in time")
 	errParentWrong = errors.New("a chunk differs from what the cluster announced")
 	errParentFlood = errors.New("too much data that the cluster did not announce")

@@ -20,7 +20,7 @@ var statusCall = rpc.Service{Name: StatusService, Timeout: time.Second, MaxSize:
 
 // Status lists the invited relays.
 type Status struct {
-	Obstacle string        `json:"obstacle,omitempty" enum:"standalone,sharing,stun" doc:"What keeps relays from remote viewers: cluster.listen is off, P2P sharing is not on for everyone, or webrtc is off."`
+	Obstacle string        `json:"obstacle,omitempty" enum:"standalone,sharing,stun" doc:"Why relays cannot serve remote viewers: cluster.listen is off, P2P sharing is not on for everyone, or webrtc is off."`
 	Relays   []RelayStatus `json:"relays"`
 }
 
@@ -48,7 +48,7 @@ type RelayConnection struct {
 
 // newRelay is the request body for inviting a relay.
 type newRelay struct {
-	Name string `json:"name" rule:"required,line,min=1,max=60" doc:"Who lends the relay. Only administrators see it."`
+	Name string `json:"name" rule:"required,line,min=1,max=60" doc:"The name of the relay's operator. Only administrators see it."`
 }
 
 // relayInvitation is the response to inviting a relay.
