@@ -142,7 +142,7 @@ type Service struct {
 	mirrors         *mirrors.Exchange
 	delivery        *delivery.Delivery
 	mirrorAnnouncer *mirrors.Herald
-	views           *views.Views // exchanges viewer counts
+	views           *views.Views           // exchanges viewer counts
 	intake          *intake.Intake         // imports remote videos
 	selections      *selections.Selections // imports remote playlists
 	flows           *flows.Flows           // handles incoming activities

@@ -38,7 +38,7 @@ type Activity struct {
 	Object  Target          `json:"object"`
 
 	Expires *Time    `json:"expires,omitempty"` // View only
-	Result  *Counter `json:"result,omitempty"` // View only
+	Result  *Counter `json:"result,omitempty"`  // View only
 
 	Content   string `json:"content,omitempty"`   // Flag only, as are the next four fields
 	MediaType string `json:"mediaType,omitempty"` // text/markdown
@@ -119,7 +119,7 @@ type ViewForm int
 // The forms of a View.
 const (
 	ViewCount   ViewForm = iota + 1 // adds views; Activity.Stands returns how many
-	ViewViewer // adds viewers until Expires; Activity.Stands returns how many
+	ViewViewer                      // adds viewers until Expires; Activity.Stands returns how many
 	ViewCounter                     // sets the total number of viewers until Expires
 )
 

@@ -12,7 +12,9 @@ func (b Builder) Application(input ActorFacts) *Actor {
 }
 
 // Person builds an account's actor.
-func (b Builder) Person(input ActorFacts) *Actor { return b.actor(TypePerson, b.At.Account(input.Name), input) }
+func (b Builder) Person(input ActorFacts) *Actor {
+	return b.actor(TypePerson, b.At.Account(input.Name), input)
+}
 
 // Group builds a channel's actor.
 func (b Builder) Group(input ActorFacts) *Actor {

@@ -40,7 +40,7 @@ type VideoFacts struct {
 	Licence     *Identifier
 	Language    *Identifier
 	Sensitive   bool
-	Comments    int // CommentsOn, CommentsOff, CommentsApproval
+	Comments    int  // CommentsOn, CommentsOff, CommentsApproval
 	Downloads   bool // viewers may download the video
 
 	Published  time.Time // for a stream, its start time
@@ -51,7 +51,7 @@ type VideoFacts struct {
 
 	Page       string     // watch page URL; "" for the video's ID
 	Embed      string     // embedded player URL, or ""
-	Pictures   []Image // JPEG thumbnails, ideally 280x157 and 850x480; the Builder sets their types
+	Pictures   []Image    // JPEG thumbnails, ideally 280x157 and 850x480; the Builder sets their types
 	Storyboard *TileSheet // nil if there is none
 	Captions   []Subtitle
 	Aspect     float64 // width divided by height; 0 if unknown

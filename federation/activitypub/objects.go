@@ -231,7 +231,7 @@ type Collection struct {
 	Type       string          `json:"type"`
 	TotalItems *int64          `json:"totalItems,omitempty"`
 	First      string          `json:"first,omitempty"` // a collection's first page
-	Next       string          `json:"next,omitempty"` // a page's next page
+	Next       string          `json:"next,omitempty"`  // a page's next page
 	Prev       string          `json:"prev,omitempty"`
 	PartOf     string          `json:"partOf,omitempty"`
 	Items      []Item          `json:"orderedItems,omitzero"`

@@ -16,7 +16,7 @@ const (
 	VideoPlace                       // Name is the uuid
 	PlaylistPlace                    // Name is the uuid
 	RedundancyPlace                  // Name is the uuid of the video
-	ViewerPlace // Name is the uuid of the viewing session
+	ViewerPlace                      // Name is the uuid of the viewing session
 	AcceptPlace                      // Name is the follow's id
 	RejectPlace                      // Name is the follow's id
 	ReportPlace                      // Name is the report's id

@@ -1,7 +1,7 @@
 package activitypub
 
 const (
-	maxReportLength        = 3000 // characters in a report's text
+	maxReportLength  = 3000 // characters in a report's text
 	statusCompleted  = "CompletedActionStatus"
 	interactionWatch = TypeWatchAction // interactionType of a Counter of all viewers
 	interactionView  = "ViewAction"    // interactionType (schema.org) of a Counter that weights a View

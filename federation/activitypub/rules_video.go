@@ -7,10 +7,10 @@ import (
 )
 
 const (
-	maxContentLength   = 10_000
-	maxTags      = 5
-	maxSubtitles = 30
-	lastState    = 11 // the highest of PeerTube's video states
+	maxContentLength = 10_000
+	maxTags          = 5
+	maxSubtitles     = 30
+	lastState        = 11 // the highest of PeerTube's video states
 )
 
 // Video validates a video. If sourceURL is not empty, the video must be on the same host as that

@@ -32,11 +32,11 @@ const (
 type cache[V any] struct {
 	now func() time.Time
 
-	mu       sync.Mutex
-	recent   *simplelru.LRU[string, *entry[V]] // entries with a value
-	failed   *simplelru.LRU[string, *entry[V]] // entries without a value
-	totalBytes    int                               // total size of the entries in the recent LRU
-	inFlight map[string]chan struct{}          // fetches in progress; closed when done
+	mu         sync.Mutex
+	recent     *simplelru.LRU[string, *entry[V]] // entries with a value
+	failed     *simplelru.LRU[string, *entry[V]] // entries without a value
+	totalBytes int                               // total size of the entries in the recent LRU
+	inFlight   map[string]chan struct{}          // fetches in progress; closed when done
 }
 
 // entry is the cached result of looking up one name.
@@ -44,7 +44,7 @@ type entry[V any] struct {
 	name        string
 	value       V
 	hasValue    bool
-	valueBytes       int
+	valueBytes  int
 	storedAt    time.Time // when value was fetched
 	stale       bool      // invalidated
 	attemptedAt time.Time // time of the last fetch

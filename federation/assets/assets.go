@@ -80,13 +80,13 @@ type Client interface {
 
 // Assets fetches and caches remote files. It is safe for concurrent use.
 type Assets struct {
-	client Client
-	slots  chan struct{} // semaphore for all fetches
-	seed   maphash.Seed
-	hostSlots  [64]chan struct{} // semaphores, indexed by a hash of the host
+	client    Client
+	slots     chan struct{} // semaphore for all fetches
+	seed      maphash.Seed
+	hostSlots [64]chan struct{} // semaphores, indexed by a hash of the host
 
-	mu    sync.Mutex
-	cache *simplelru.LRU[cacheKey, *cachedFile]
+	mu          sync.Mutex
+	cache       *simplelru.LRU[cacheKey, *cachedFile]
 	cachedBytes int
 }
 

@@ -17,7 +17,7 @@ type Reporter interface {
 
 // Routes describes the routes that show and retry unreachable inboxes.
 type Routes struct {
-	Federated  bool // federation is enabled
+	Federated  bool     // federation is enabled
 	Stranded   string   // the reason why federation is suspended, or ""
 	Deliveries Reporter // may be nil; only a *Delivery can retry
 }

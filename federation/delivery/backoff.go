@@ -16,9 +16,9 @@ const (
 
 // failureState is the failure and backoff state of an inbox or a whole host.
 type failureState struct {
-	failures             int // consecutive failures; 0 if healthy
+	failures             int       // consecutive failures; 0 if healthy
 	failingSince, nextAt time.Time // time of the first failure, and of the next scheduled attempt
-	error                string // reason for the last failure
+	error                string    // reason for the last failure
 
 	// The next three fields control extra attempts. An extra attempt happens before the scheduled
 	// attempt, either on request or to announce a running stream. If it fails, it does not increase

@@ -75,7 +75,7 @@ type Options struct {
 	// Sign signs a request as the local actor with the given URL.
 	Sign func(r *http.Request, body []byte, actor string) error
 	// Now returns the time.
-	Now  func() time.Time
+	Now func() time.Time
 	// Sane reports whether the system clock is set. Nothing is sent until it is set.
 	Sane func() bool
 	// Random returns numbers from 0 to 1 for retry jitter.

@@ -41,13 +41,13 @@ type leader struct {
 	wake      chan struct{} // signaled when a worker or a checkpoint finishes
 
 	// Owned by the goroutine that runs lead.
-	index           uint64 // state index at the last complete poll
-	loaded          bool // the previous leader's progress has been loaded
-	lastDirectID    int64     // ID of the last direct activity read
-	listedAt        time.Time // when the followers were last listed
+	index           uint64        // state index at the last complete poll
+	loaded          bool          // the previous leader's progress has been loaded
+	lastDirectID    int64         // ID of the last direct activity read
+	listedAt        time.Time     // when the followers were last listed
 	listingDuration time.Duration // how long that listing took
-	pollFailed      bool // the last poll failed
-	waitingForClock bool // deliveries are pending, but the system clock is not set
+	pollFailed      bool          // the last poll failed
+	waitingForClock bool          // deliveries are pending, but the system clock is not set
 	lastCheckpoint  time.Time
 
 	streamsCheckedAt time.Time // when findStreams last ran
@@ -57,10 +57,10 @@ type leader struct {
 	signLock     chan struct{}
 	renderFailed atomic.Bool // the last message failed to render
 
-	mu                        sync.Mutex
+	mu                            sync.Mutex
 	workerCount, unhealthyWorkers int // active workers, and how many of them serve unhealthy hosts
-	checkpointing             bool
-	checkpointFailed          bool // the last checkpoint failed
+	checkpointing                 bool
+	checkpointFailed              bool // the last checkpoint failed
 }
 
 // lead delivers until the node loses leadership or ctx ends.

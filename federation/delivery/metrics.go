@@ -8,7 +8,7 @@ import (
 
 type metrics struct {
 	messages         *prometheus.CounterVec
-	requestSeconds          prometheus.Histogram
+	requestSeconds   prometheus.Histogram
 	waiting, failing prometheus.Gauge
 }
 

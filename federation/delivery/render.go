@@ -42,7 +42,7 @@ type renderer struct {
 // renderKey is the cache key of rendered messages.
 type renderKey struct {
 	seq          int64 // sequence number of the change log entry
-	isNewToInbox bool // for an inbox that does not know the subject
+	isNewToInbox bool  // for an inbox that does not know the subject
 }
 
 // rendering is a cache entry. It is added before rendering starts, and ready is closed afterwards.

@@ -46,11 +46,11 @@ type host struct {
 	name        string
 	inboxes     map[string]*inbox
 	failure     failureState // set if the host is unreachable or asks for a delay
-	pausedUntil time.Time // end of a pause caused by a local problem
+	pausedUntil time.Time    // end of a pause caused by a local problem
 	slow        bool         // its last response was slow
 	queued      bool
 	busy        bool // a worker is delivering to it
-	queueIndex  int // index in scheduler.queues of the queue that last held the host
+	queueIndex  int  // index in scheduler.queues of the queue that last held the host
 }
 
 // unhealthy reports whether the host is slow or failing, so that a request may tie up a worker.
@@ -65,12 +65,12 @@ type inbox struct {
 	seen       int64    // its cursor: the last change log entry that it has received
 	// caughtUpSeq is the value of seen when the inbox was last fully caught up. The inbox may have
 	// missed later entries, because a subject moves to the end of the log when it changes.
-	caughtUpSeq         int64
+	caughtUpSeq        int64
 	committed          bool    // a cursor is committed, though it may be stale
 	dirty              bool    // the cursor needs to be committed
 	direct             []int64 // IDs of its queued direct activities
 	failure            failureState
-	refusals           [2]int // refusal counts: [0] of the next log entry, [1] of the next direct activity
+	refusals           [2]int    // refusal counts: [0] of the next log entry, [1] of the next direct activity
 	skipForwardedUntil time.Time // the inbox gets no forwarded activities before this time
 	lastTurn           uint64    // value of scheduler.turns when it was last served
 }
@@ -83,7 +83,7 @@ type item struct {
 	follows       []string
 	directID      int64
 	cursor        int64
-	caughtUpSeq    int64
+	caughtUpSeq   int64
 	logPosition   int64
 	skipForwarded bool // skip forwarded activities
 }

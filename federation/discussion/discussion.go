@@ -45,7 +45,7 @@ type Options struct {
 	Videos  Videos
 	Actors  Actors
 	Letters Letters // the outgoing queue
-	Teller  Teller // renders all other change log entries
+	Teller  Teller  // renders all other change log entries
 	// Key returns the key of all local actors.
 	Key func(context.Context) (*rsa.PrivateKey, error)
 	Now func() time.Time

@@ -25,9 +25,9 @@ type feed struct {
 	language        string
 	instance        string // the instance's name
 	version         string
-	updated         time.Time // latest change to the content
+	updated         time.Time        // latest change to the content
 	channel         *catalog.Channel // nil unless this is a channel's feed
-	imageURL        string // URL of the avatar, logo or first video's preview, or ""
+	imageURL        string           // URL of the avatar, logo or first video's preview, or ""
 	items           []item
 	podcast         podcasts.Settings
 }
@@ -35,8 +35,8 @@ type feed struct {
 // item is a video in a feed.
 type item struct {
 	*catalog.Video
-	page, embed        string // URLs of the watch page and the embedded player
-	thumbnail, preview string // URLs of the small and the large image
+	page, embed        string    // URLs of the watch page and the embedded player
+	thumbnail, preview string    // URLs of the small and the large image
 	media, alternate   mediaFile // alternate is a podcast's second enclosure and may be zero
 	published          time.Time
 }

@@ -114,7 +114,7 @@ type Policy struct {
 // Options configures a Flows.
 type Options struct {
 	At    activitypub.Addresses // this instance's URLs
-	Rules activitypub.Rules // Rules.Local also allows following hosts on private networks
+	Rules activitypub.Rules     // Rules.Local also allows following hosts on private networks
 
 	Actors    Actors
 	Follows   Follows
@@ -124,8 +124,8 @@ type Options struct {
 	Views     Views     // if nil, remote viewers are not counted
 	Mirrors   Mirrors   // may be nil
 	Playlists Playlists // may be nil
-	Names     Names // looks up local accounts and channels
-	Reports   Reports // may be nil
+	Names     Names     // looks up local accounts and channels
+	Reports   Reports   // may be nil
 
 	Policy func(context.Context) (Policy, error)
 	// Muted, if not nil, reports whether a host or one of the given accounts ("name@host") is

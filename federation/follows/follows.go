@@ -15,14 +15,14 @@ const (
 	maxName              = 255    // bytes
 	maxOutgoing          = 2_000  // outgoing follows added by admins
 	maxSubscriberFollows = 10_000 // outgoing follows on behalf of subscribers
-	maxUndone            = 5_000 // remembered Undos that arrived before their Follow
+	maxUndone            = 5_000  // remembered Undos that arrived before their Follow
 	maxUndonePerHost     = 100    // remembered Undos per host
 	undoneTTL            = time.Hour
 )
 
 // Follower limits must be the same on every node. They are variables only so that tests can lower them.
 var (
-	maxPerLocalActor = 20_000 // followers of one local actor; see putFollower.checkLimits
+	maxPerLocalActor = 20_000  // followers of one local actor; see putFollower.checkLimits
 	maxPerHost       = 5_000   // followers from one host
 	maxIncoming      = 100_000 // followers of all local actors together
 )

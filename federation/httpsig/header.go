@@ -11,10 +11,10 @@ import (
 const (
 	maxHeaderBytes   = 8 << 10 // bytes of a Signature header, which is 1.5 KB for an 8192-bit key
 	maxParams        = 16
-	maxSignedHeaders         = 32 // signed headers
-	maxKeyID         = 2000 // PeerTube's limit on IDs
+	maxSignedHeaders = 32       // signed headers
+	maxKeyID         = 2000     // PeerTube's limit on IDs
 	maxSignatureSize = 8192 / 8 // bytes, for an 8192-bit key
-	maxUnixTime       = 1 << 40 // bounds created and expires; far in the future, but cannot overflow
+	maxUnixTime      = 1 << 40  // bounds created and expires; far in the future, but cannot overflow
 )
 
 // Header is a Signature header, draft-cavage-http-signatures-12 section 2.1.

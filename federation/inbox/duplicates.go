@@ -17,13 +17,13 @@ const duplicateWindow = time.Minute
 // dedupCache remembers processed activities in order to drop duplicates. It is safe for concurrent
 // use.
 type dedupCache struct {
-	mu   sync.Mutex
+	mu        sync.Mutex
 	processed map[uint64]dedupEntry
 }
 
 // dedupEntry is the hash of the last activity processed under a key, with its expiry.
 type dedupEntry struct {
-	hash  uint64
+	hash    uint64
 	expires time.Time
 }
 

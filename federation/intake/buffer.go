@@ -22,7 +22,7 @@ type writeBuffer struct {
 	mu        sync.Mutex
 	waiting   map[string]*catalog.Video // by ActivityPub ID; nil means delete
 	writing   map[string]*catalog.Video // the changes in the current write
-	writeDone chan struct{} // closed when the current write ends; nil if there is none
+	writeDone chan struct{}             // closed when the current write ends; nil if there is none
 
 	added   chan struct{} // signaled when an entry is added
 	drained chan struct{} // signaled when there may be room

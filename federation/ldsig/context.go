@@ -15,7 +15,7 @@ import (
 var files embed.FS
 
 const (
-	maxContexts = 16 // entries in a @context; PeerTube has 4 and Mastodon has 3
+	maxContexts = 16  // entries in a @context; PeerTube has 4 and Mastodon has 3
 	maxTerms    = 256 // terms in all inline contexts together; a Mastodon actor has 40
 )
 

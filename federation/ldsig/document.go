@@ -28,12 +28,12 @@ type Document struct {
 	Created time.Time // as claimed by the signature
 	Expires time.Time // zero for never; the caller must check it
 
-	options string // the canonical statements about the signature
-	signature   []byte
+	options   string // the canonical statements about the signature
+	signature []byte
 
-	content map[string]any // without the signature; nil once hashed
-	contentHash     [sha256.Size]byte
-	err     error // canonicalization error
+	content     map[string]any // without the signature; nil once hashed
+	contentHash [sha256.Size]byte
+	err         error // canonicalization error
 }
 
 // dateTimePattern matches the allowed forms of created and expires, which are copied into N-Quads

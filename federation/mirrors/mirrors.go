@@ -34,11 +34,11 @@ var (
 
 // Mirror is a copy of a video's files on another instance.
 type Mirror struct {
-	URL     string // ID of the CacheFile
-	Video   string // UUID
-	Actor   string // URL of the offering actor
-	Name    string // that actor's name@host
-	Base    string // base URL of the files, without a trailing slash
+	URL     string    // ID of the CacheFile
+	Video   string    // UUID
+	Actor   string    // URL of the offering actor
+	Name    string    // that actor's name@host
+	Base    string    // base URL of the files, without a trailing slash
 	Expires time.Time // zero for never
 }
 

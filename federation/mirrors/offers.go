@@ -85,14 +85,14 @@ func (h mirrorHost) Apply(tx *state.Tx) (any, error) {
 
 // offer records that this instance mirrors a remote video. Times are Unix milliseconds.
 type offer struct {
-	URL      string `json:"url"` // base of the offer's CacheFile IDs
-	Video    string `json:"video"` // the video's UUID
-	ID       string `json:"id"` // the video's ActivityPub ID
-	Account  string `json:"account"` // ID of the video's owner
-	Inbox    string `json:"inbox"` // inbox of the origin instance
+	URL      string `json:"url"`      // base of the offer's CacheFile IDs
+	Video    string `json:"video"`    // the video's UUID
+	ID       string `json:"id"`       // the video's ActivityPub ID
+	Account  string `json:"account"`  // ID of the video's owner
+	Inbox    string `json:"inbox"`    // inbox of the origin instance
 	Playlist string `json:"playlist"` // URL of the playlist at the origin
 	Live     bool   `json:"live,omitempty"`
-	Since    int64  `json:"since"` // the video's publication time
+	Since    int64  `json:"since"`          // the video's publication time
 	Told     int64  `json:"told,omitempty"` // when the origin was last notified, or 0
 }
 

@@ -19,7 +19,7 @@ const (
 type Deed struct {
 	ID      int64
 	At      time.Time // time of the action
-	Who     string // name of the user who acted
+	Who     string    // name of the user who acted
 	Deed    string    // machine-readable action, such as "blockUser"
 	About   string    // target, such as "user alice" or "video 6b1f3a52-…"
 	Account string    // the owner, if the target is a video

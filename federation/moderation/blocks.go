@@ -10,7 +10,7 @@ import (
 
 const (
 	maxBlocks = 20_000 // instance-wide blocks
-	maxMutes  = 500 // personal mutes per user
+	maxMutes  = 500    // personal mutes per user
 )
 
 // Instance is the Owner of instance-wide blocks.

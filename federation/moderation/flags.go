@@ -42,7 +42,7 @@ type Comments interface {
 type Flags struct {
 	At         activitypub.Addresses // this instance's URLs
 	Moderation *Moderation
-	Facts      Facts // the catalog
+	Facts      Facts    // the catalog
 	Comments   Comments // may be nil
 }
 

@@ -54,11 +54,11 @@ type Report struct {
 	Text       string
 	Categories []string
 	About      Subject // the reported content
-	Start      int64 // start of the reported part, in seconds; -1 for none
+	Start      int64   // start of the reported part, in seconds; -1 for none
 	Until      int64
 	Note       string    // internal note by the moderators
 	Passed     time.Time // when it was forwarded to the subject's instance, or zero
-	Messages   int // number of messages
+	Messages   int       // number of messages
 	Created    time.Time
 	Updated    time.Time
 }

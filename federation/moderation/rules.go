@@ -23,7 +23,7 @@ const (
 // Rules are the admin's moderation settings.
 type Rules struct {
 	Registration Registration
-	MostUsers    int // maximum number of users; registration closes when it is reached
+	MostUsers    int  // maximum number of users; registration closes when it is reached
 	NewHosts     bool // videos from new hosts need a moderator's approval
 }
 

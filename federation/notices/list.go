@@ -17,7 +17,7 @@ const (
 
 // Filter selects the notifications to list.
 type Filter struct {
-	Read  *bool // nil for both read and unread
+	Read  *bool  // nil for both read and unread
 	Kinds []Kind // empty for all
 	Old   bool   // oldest first instead of newest first
 	Start int

@@ -20,7 +20,7 @@ const (
 	NewFollower   Kind = 10 // of the user's account or channel
 	Ready         Kind = 6  // the user's upload or replay is playable
 	Failed        Kind = 8  // processing the upload or replay failed
-	Removed       Kind = 4 // a moderator deleted the user's video; PeerTube uses it for a blocked video
+	Removed       Kind = 4  // a moderator deleted the user's video; PeerTube uses it for a blocked video
 	ReportJudged  Kind = 15 // the user's report was accepted or rejected
 	ReportMessage Kind = 16 // a new message about a report, for the reporter or the moderators
 
@@ -28,7 +28,7 @@ const (
 	NewReport    Kind = 3
 	NewRequest   Kind = 20  // a registration request
 	NewUser      Kind = 9   // a user has registered
-	NewInstance  Kind = 13 // a remote instance follows this instance
+	NewInstance  Kind = 13  // a remote instance follows this instance
 	FollowedBack Kind = 14  // this instance followed back automatically
 	HostWaiting  Kind = 100 // a host awaits review; PeerTube's clients ignore this kind
 )
@@ -55,7 +55,7 @@ type Notice struct {
 	Who  string // the causing account, as name or name@host; "" for the instance and its moderators
 	// Ref is the ID of the comment, follow, report, request, user, video or audit log entry.
 	Ref   int64
-	State int // state of the row that Ref identifies, as defined by its package
+	State int    // state of the row that Ref identifies, as defined by its package
 	Video string // UUID of the related video; for the kind Removed, that video no longer exists
 	// Thread is the ID of the comment's thread, if the notification is about a comment.
 	Thread int64

@@ -95,10 +95,10 @@ END;
 // triggerSpec describes a trigger that creates a notification. Its strings are SQL.
 type triggerSpec struct {
 	name, event string // the trigger's name and event
-	kind            Kind
-	ref, actor      string // expressions for Notice.Ref and Notice.Who
-	timestamp       string
-	recipients      string // FROM and WHERE text that selects recipients as "a"; "" for all moderators
+	kind        Kind
+	ref, actor  string // expressions for Notice.Ref and Notice.Who
+	timestamp   string
+	recipients  string // FROM and WHERE text that selects recipients as "a"; "" for all moderators
 }
 
 // triggers holds the SQL triggers that create the notifications. The remark table holds comments. A

@@ -140,9 +140,9 @@ func (p *Publisher) replacesStream(ctx context.Context, v *catalog.Video) (bool,
 
 // messageBatch collects the messages for a change log entry. It ignores additions after an error.
 type messageBatch struct {
-	publisher     *Publisher
-	ctx   context.Context
-	video *catalog.Video
+	publisher *Publisher
+	ctx       context.Context
+	video     *catalog.Video
 
 	messages []Message
 	err      error

@@ -77,7 +77,7 @@ type Publisher struct {
 
 	keyLock chan struct{}   // held while loading or generating the key
 	key     *rsa.PrivateKey // guarded by keyLock
-	keyText string // the PEM text of key; guarded by keyLock
+	keyText string          // the PEM text of key; guarded by keyLock
 }
 
 // New returns a Publisher. The now function must be the clock that timestamps the catalog's rows.

@@ -23,7 +23,7 @@ type Moderator struct {
 	Moderation *moderation.Moderation
 	// Flags looks up the content that a report refers to. "Flag" is ActivityPub's term for a
 	// report.
-	Flags      *moderation.Flags
+	Flags *moderation.Flags
 	// Office applies decisions that affect remote instances. It is nil if federation is disabled.
 	Office Office
 	// Comments removes the comments of purged accounts. It may be nil.

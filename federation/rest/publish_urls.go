@@ -88,10 +88,10 @@ func (c *call) backupServers() []shape.BackupServer {
 // Way holds the addresses at which encoders and viewers reach a media node. A draining node, which
 // is about to leave service, has no Way.
 type Way struct {
-	Node string // node ID
-	Name string // display name
-	Self bool   // true for this node
-	Site string // name of the node's local network, or ""
+	Node string   // node ID
+	Name string   // display name
+	Self bool     // true for this node
+	Site string   // name of the node's local network, or ""
 	URL  string   // URL for viewers, or ""
 	RTMP []string // rtmp://host:port, in order of preference
 }

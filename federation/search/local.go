@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	listInterval      = time.Hour // between downloads of the list of instances
+	listInterval      = time.Hour       // between downloads of the list of instances
 	listRetryInterval = 5 * time.Minute // after a failed download
 )
 
@@ -25,7 +25,7 @@ const (
 type downloadedList struct {
 	URL     string
 	Origins map[string]string // scheme://host by host; nil until a download succeeds
-	Checked time.Time // time of the last download attempt
+	Checked time.Time         // time of the last download attempt
 	Error   string
 }
 
@@ -148,9 +148,9 @@ func (l *localIndex) updateList(ctx context.Context) error {
 // cachedPlan is a crawl plan together with the inputs that produced it.
 type cachedPlan struct {
 	crawl.Plan
-	settings *Settings
-	list     *downloadedList
-	blockedHosts  []string // blocked hosts
+	settings     *Settings
+	list         *downloadedList
+	blockedHosts []string // blocked hosts
 }
 
 func (l *localIndex) plan(ctx context.Context) (*crawl.Plan, error) {

@@ -71,7 +71,7 @@ type Options struct {
 type Service struct {
 	o        Options
 	settings func(context.Context) (*Settings, error)
-	requests atomic.Int32 // requests in progress on the local index
+	requests atomic.Int32               // requests in progress on the local index
 	local    atomic.Pointer[localIndex] // nil unless this node stores the index
 	failure  atomic.Pointer[failure]    // why the local index or the last remote search failed
 }

@@ -15,7 +15,7 @@ const SettingName = "search"
 const (
 	ModeOff    = "off"
 	ModeRemote = "remote" // query another server's index
-	ModeIndex  = "index" // crawl instances and serve an index
+	ModeIndex  = "index"  // crawl instances and serve an index
 )
 
 // Settings configures fediverse search. Fields that the mode does not use are kept.

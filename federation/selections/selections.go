@@ -85,7 +85,7 @@ type Selections struct {
 	mu        sync.Mutex
 	waiting   map[string]*fetchTask // by playlist ID
 	nextFetch map[string]time.Time  // earliest time of the next fetch
-	importing map[*fetchTask]bool // imports in progress; the value is true if the playlist was deleted meanwhile
+	importing map[*fetchTask]bool   // imports in progress; the value is true if the playlist was deleted meanwhile
 	queued    chan struct{}         // signaled when a playlist is queued
 }
 

@@ -27,12 +27,12 @@ const (
 type remoteCounts struct {
 	seed maphash.Seed
 
-	mu        sync.Mutex
-	entryCount   int
-	hosts     map[string]map[viewerKey]entry // by reporting host
-	totals    map[string]entry               // origins' totals for remote videos, by UUID
-	views     map[string]int64               // views counted this hour, by reporting host
-	hourStart time.Time
+	mu         sync.Mutex
+	entryCount int
+	hosts      map[string]map[viewerKey]entry // by reporting host
+	totals     map[string]entry               // origins' totals for remote videos, by UUID
+	views      map[string]int64               // views counted this hour, by reporting host
+	hourStart  time.Time
 }
 
 // viewerKey identifies a reported viewer, or group of viewers, of a video.

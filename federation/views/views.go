@@ -48,7 +48,7 @@ type Options struct {
 	// Muted, if not nil, reports whether a host is blocked and must not get reports.
 	Muted func(ctx context.Context, host string) (bool, error)
 	// Now returns the time.
-	Now  func() time.Time
+	Now func() time.Time
 	// Sane reports whether the system clock is set. Nothing is sent until it is set.
 	Sane func() bool
 	Log  *slog.Logger
@@ -59,7 +59,7 @@ type Views struct {
 	o            Options
 	local        *audience.Audience // local viewers of remote videos
 	remote       remoteCounts
-	reports      map[string]*report // by UUID; owned by Run
+	reports      map[string]*report   // by UUID; owned by Run
 	backoffUntil map[string]time.Time // when each failing host may be contacted again
 }
 

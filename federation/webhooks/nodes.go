@@ -21,9 +21,9 @@ type nodeWatcher struct {
 	store *Store
 	nodes func(context.Context) ([]Node, error)
 
-	subscribed bool // some webhook subscribes to NodeLost
-	lost       []string // IDs of the nodes that the replicated state records as lost
-	offlineSince    map[string]time.Time // when each offline node was first seen offline, by ID
+	subscribed   bool                 // some webhook subscribes to NodeLost
+	lost         []string             // IDs of the nodes that the replicated state records as lost
+	offlineSince map[string]time.Time // when each offline node was first seen offline, by ID
 }
 
 // load reads the watcher's part of the replicated state.

@@ -45,10 +45,10 @@ func (s *Sender) Run(ctx context.Context) error {
 	var workers sync.WaitGroup
 	defer workers.Wait()
 	var (
-		watcher = nodeWatcher{store: s.Store, nodes: s.Nodes}
-		busy    sync.Map  // IDs of the webhooks that have a worker
-		nextDeliveries   []message // the next delivery of each webhook
-		index   uint64 // the state's log index when the next deliveries were read
+		watcher        = nodeWatcher{store: s.Store, nodes: s.Nodes}
+		busy           sync.Map  // IDs of the webhooks that have a worker
+		nextDeliveries []message // the next delivery of each webhook
+		index          uint64    // the state's log index when the next deliveries were read
 	)
 	for range retry.Every(ctx, pollInterval) {
 		if !s.Cluster.Leads() {

@@ -38,7 +38,7 @@ const (
 	// shorter packets, so their queue holds up to rawQueueLength packets, limited to rawQueueDuration of
 	// audio.
 	inputQueueLength, rawQueueLength = 256, 2048
-	rawQueueDuration                        = 5 * time.Second
+	rawQueueDuration                 = 5 * time.Second
 	// outputQueueLength holds 11 s of frames, more than a source sends between two writes.
 	outputQueueLength = 512
 	// stallTimeout is how long ffmpeg may refuse input. Its first start on a board can take that long.
@@ -75,18 +75,18 @@ type Stream struct {
 	// header pages of the current logical stream in a chained Ogg stream.
 	Header []byte
 
-	ctx            context.Context
-	cancel         context.CancelFunc
-	sandbox        *sandbox.Sandbox
-	args           []string
-	restarts       ffmpeg.Restarter
-	emit           func(ingest.Packet)
-	undeclaredCodec          media.Codec // nil once it has been declared
-	clock          sampleClock
-	position       int64     // index of the next output sample
-	lastInputPTS   int64     // timestamp of the last input, at OutputRate
-	queueFullSince time.Time // when the input queue became full, or zero
-	closed         bool
+	ctx             context.Context
+	cancel          context.CancelFunc
+	sandbox         *sandbox.Sandbox
+	args            []string
+	restarts        ffmpeg.Restarter
+	emit            func(ingest.Packet)
+	undeclaredCodec media.Codec // nil once it has been declared
+	clock           sampleClock
+	position        int64     // index of the next output sample
+	lastInputPTS    int64     // timestamp of the last input, at OutputRate
+	queueFullSince  time.Time // when the input queue became full, or zero
+	closed          bool
 
 	// State of the current ffmpeg process.
 	input  chan []byte

@@ -39,9 +39,9 @@ type sender struct {
 	startTime time.Time      // when time 0 of the session is due
 	end       time.Duration  // end time of the media sent so far
 
-	tracks  map[int]track // tracks of the current run
+	tracks      map[int]track // tracks of the current run
 	offsetKnown bool          // offset is known
-	offset  time.Duration // offset from the run's clock to the session's
+	offset      time.Duration // offset from the run's clock to the session's
 }
 
 type track struct {

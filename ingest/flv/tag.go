@@ -3,11 +3,11 @@ package flv
 // tag is the part of an audio or video tag that belongs to one track. Legacy tags are converted to
 // the packet types and FourCCs of enhanced tags.
 type tag struct {
-	packetType   byte // packet type
-	codec  fourCC
-	trackID  byte  // the encoder's track ID
-	offset int32 // composition time offset in milliseconds, if it is not part of data
-	data   []byte
+	packetType byte // packet type
+	codec      fourCC
+	trackID    byte  // the encoder's track ID
+	offset     int32 // composition time offset in milliseconds, if it is not part of data
+	data       []byte
 }
 
 // fourCC is an E-RTMP codec identifier.

@@ -24,19 +24,19 @@ type memoryLimits struct {
 // chunkStream holds a chunk stream's last header and the message being received. A message that is
 // being discarded has no buffer.
 type chunkStream struct {
-	id            int
-	timestamp     uint32 // timestamp of the message, in milliseconds
-	delta         uint32
-	extendedField uint32 // extended timestamp field of the last header
-	hasExtendedTimestamp      bool
-	length        int
-	kind          byte   // message type
-	stream        uint32 // message stream ID
+	id                   int
+	timestamp            uint32 // timestamp of the message, in milliseconds
+	delta                uint32
+	extendedField        uint32 // extended timestamp field of the last header
+	hasExtendedTimestamp bool
+	length               int
+	kind                 byte   // message type
+	stream               uint32 // message stream ID
 
-	receiving     bool // a message is being received
-	buffered     bool // the message is buffered instead of discarded
-	received int  // bytes of the message received so far
-	buf      []byte
+	receiving bool // a message is being received
+	buffered  bool // the message is buffered instead of discarded
+	received  int  // bytes of the message received so far
+	buf       []byte
 }
 
 // assembler reassembles messages from chunks.

@@ -60,7 +60,7 @@ type Conn struct {
 	accepted        bool
 	cleanStop       bool      // Goodbye was called
 	deleted         bool      // the stream was deleted
-	lastMediaAt       time.Time // arrival of the last media message
+	lastMediaAt     time.Time // arrival of the last media message
 	deadline        time.Time // as set on the socket
 	err             error
 

@@ -16,8 +16,8 @@ type socketReader struct {
 	buf  []byte
 	r, w int // buf[r:w] is not consumed yet
 
-	full     bool      // the last read filled its buffer, so more data may be waiting
-	totalBytes    uint64    // bytes received
+	full       bool      // the last read filled its buffer, so more data may be waiting
+	totalBytes uint64    // bytes received
 	lastReadAt time.Time // time of the last read
 }
 

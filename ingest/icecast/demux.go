@@ -61,10 +61,10 @@ type demuxer struct {
 	stationFormat mpegaudio.Format // the radio station's fixed format; zero for other streams
 	sandbox       *sandbox.Sandbox
 
-	transcoder *transcoder      // nil unless the source is being converted to stationFormat
-	declaredFormat   mpegaudio.Format // format of the last frame
-	rate       int64            // ticks per second
-	ticks      int64            // time of the next frame
+	transcoder     *transcoder      // nil unless the source is being converted to stationFormat
+	declaredFormat mpegaudio.Format // format of the last frame
+	rate           int64            // ticks per second
+	ticks          int64            // time of the next frame
 }
 
 // run reads until an error, which is io.EOF at the end of the input.

@@ -35,7 +35,7 @@ type rung struct {
 	queue   *frameQueue
 	conn    net.Conn
 	request request
-	trackID   int // for ingest.Packet
+	trackID int // for ingest.Packet
 
 	frameCount atomic.Int64 // frames received from the worker
 	lastPTS    atomic.Int64 // PTS of the last one, on the run's clock

@@ -46,7 +46,7 @@ func (p *Peer) Open(ctx context.Context, r broadcast.Request) (*Session, error) 
 	l.Metrics.Sessions.Inc()
 	s := &Session{
 		Session: inner, limiter: l, packetMeter: NewMeter(l.cfg.MaxBitRate), byteMeter: NewMeter(l.cfg.MaxBitRate + l.cfg.MaxBitRate/2),
-		log:   l.log.With("remote", p.remote, "encoder", r.Encoder),
+		log:          l.log.With("remote", p.remote, "encoder", r.Encoder),
 		videoPackets: l.Metrics.Packets.WithLabelValues("video"), audioPackets: l.Metrics.Packets.WithLabelValues("audio"),
 		idleTimer: time.AfterFunc(l.cfg.IdleTimeout, p.disconnect),
 	}
@@ -79,11 +79,11 @@ type Session struct {
 	log     *slog.Logger
 	// packetMeter limits the bit rate of packets, and byteMeter limits the rate of all received bytes;
 	// see Received.
-	packetMeter, byteMeter *rate.Limiter
-	idleTimer          *time.Timer
-	videoPackets, audioPackets       prometheus.Counter
-	rejectionCode          string // code of the first Reject, or ""
-	closed             bool
+	packetMeter, byteMeter     *rate.Limiter
+	idleTimer                  *time.Timer
+	videoPackets, audioPackets prometheus.Counter
+	rejectionCode              string // code of the first Reject, or ""
+	closed                     bool
 }
 
 // Received counts bytes as they arrive, including padding and whatever else never becomes a packet.

@@ -92,9 +92,9 @@ type audioTrack struct {
 	unreadableCount int    // consecutive payloads without a usable frame
 	latm            *mpeg4audio.StreamMuxConfig
 
-	codec       media.Codec // last declared to the sink; nil during a conversion
-	input       convert.Input
-	conversion  *convert.Stream
+	codec             media.Codec // last declared to the sink; nil during a conversion
+	input             convert.Input
+	conversion        *convert.Stream
 	conversionLimiter *rate.Limiter
 }
 

@@ -26,14 +26,14 @@ type interleaver struct {
 	sink          Sink
 	err           error // the first error from the sink
 	expectAudio   bool
-	maxLagMillis        int64 // ms; 0 for maxAudioLagMillis
+	maxLagMillis  int64 // ms; 0 for maxAudioLagMillis
 	codecDeclared bool  // the last audio packet declared a codec
 	videoStarted  bool  // video has been sent
 
 	held         []ingest.Packet
 	heldBytes    int
 	hasAudioTime bool
-	audioMillis    int64 // decode time that audio has reached, in ms
+	audioMillis  int64 // decode time that audio has reached, in ms
 }
 
 // setExpectAudio sets whether the program has audio.

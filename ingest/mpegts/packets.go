@@ -25,8 +25,8 @@ const (
 
 // packetReader finds the packets in a byte stream.
 type packetReader struct {
-	r           *bufio.Reader
-	skippedBytes     int // bytes since five or more packets in a row were in sync
+	r                  *bufio.Reader
+	skippedBytes       int // bytes since five or more packets in a row were in sync
 	consecutivePackets int // packets in a row that were in sync
 }
 
@@ -42,7 +42,7 @@ func (r *packetReader) next() (packet, error) {
 			r.consecutivePackets, r.skippedBytes = 0, r.skippedBytes+1
 			continue
 		}
-		_, _ = r.r.Discard(packetSize)          // the bytes stay valid until the next Peek
+		_, _ = r.r.Discard(packetSize)                        // the bytes stay valid until the next Peek
 		if r.consecutivePackets++; r.consecutivePackets > 4 { // random data has sync bytes too, but not in a row
 			r.skippedBytes = 0
 		} else {

@@ -47,7 +47,7 @@ type track struct {
 // program is an entry of the program association table, with the tracks from its program map table.
 type program struct {
 	number, pid uint16 // pid is the PID of the program map table
-	hasMapTable   bool   // its program map table has arrived
+	hasMapTable bool   // its program map table has arrived
 	tracks      []track
 }
 
@@ -62,9 +62,9 @@ func (p *program) find(kinds ...trackType) track {
 // programTables follows the program association table and the program map tables (section 2.4.4).
 // It ignores version numbers, because a restarted source reuses them.
 type programTables struct {
-	programs []program
-	repeatCount  int               // how often the unchanged list of programs has arrived
-	partial  map[uint16][]byte // the incomplete section of each PID that carries a table
+	programs    []program
+	repeatCount int               // how often the unchanged list of programs has arrived
+	partial     map[uint16][]byte // the incomplete section of each PID that carries a table
 }
 
 func newProgramTables() *programTables {

@@ -11,8 +11,8 @@ const intervalHistory = 15
 
 // frameEstimator predicts a frame's duration from the preceding frame intervals.
 type frameEstimator struct {
-	ring [intervalHistory]int32 // milliseconds
-	count    int                    // intervals recorded
+	ring  [intervalHistory]int32 // milliseconds
+	count int                    // intervals recorded
 }
 
 // add records an interval in milliseconds. Intervals over 2 s are pauses and are ignored.

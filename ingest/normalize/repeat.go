@@ -45,7 +45,7 @@ type videoFill struct {
 	pausing      bool      // video is overdue while audio continues
 	repeated     bool      // frames were inserted since the last real one
 	sparse       bool      // the last real frame ended a filled pause, so another pause is likely
-	arrivedLate         bool      // real frames have since arrived for the overdue time
+	arrivedLate  bool      // real frames have since arrived for the overdue time
 	backoffUntil time.Time // no frames are repeated before this; see burstBackoff
 
 	// In ticks on the run's clock.

@@ -44,7 +44,7 @@ const (
 // builtinConn is the state of one connection served by builtinRTMP.
 type builtinConn struct {
 	rw          io.ReadWriteCloser
-	handler           handler
+	handler     handler
 	streamCount int // message streams created
 }
 

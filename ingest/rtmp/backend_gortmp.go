@@ -108,11 +108,11 @@ func (w waitingConn) Close() error {
 // handlerAdapter adapts a handler to the library.
 type handlerAdapter struct {
 	gortmp.DefaultHandler
-	handler    handler
-	conn *gortmp.Conn
+	handler handler
+	conn    *gortmp.Conn
 
 	connectReplyDue atomic.Bool // connect was accepted, and its reply is next
-	discardingReply   bool        // the library is still writing chunks of that reply
+	discardingReply bool        // the library is still writing chunks of that reply
 }
 
 // awaitStop waits for the library's writer goroutine. It cannot block for long: the library has

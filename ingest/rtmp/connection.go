@@ -27,11 +27,11 @@ const maxMalformedTags = 100
 // connection is one encoder's connection. It implements handler and guard.Watcher. Its state is
 // owned by the reading goroutine.
 type connection struct {
-	server     *Server
-	guard      *guard.Conn
-	peer       *limit.Peer
-	stopShutdownHook     func() bool // stops the server's shutdown from aborting the connection
-	acceptedAt time.Time
+	server           *Server
+	guard            *guard.Conn
+	peer             *limit.Peer
+	stopShutdownHook func() bool // stops the server's shutdown from aborting the connection
+	acceptedAt       time.Time
 
 	app, encoder   string
 	parser         flv.Parser

@@ -34,7 +34,7 @@ type audioDepacketizer struct {
 	// arrives. That packet's timestamp shows whether the frame continues.
 	mayFragment bool
 	unmarked    receivedPacket
-	unmarkedPTS         int64 // timestamp of the held packet
+	unmarkedPTS int64 // timestamp of the held packet
 }
 
 func (a *audioDepacketizer) write(p *rtp.Packet, pts int64, lost bool, at time.Time) error {

@@ -51,9 +51,9 @@ type clock struct {
 	// and of the previous window.
 	transit [2]time.Duration
 
-	earlyReport     *senderReport // a report that arrived before the first packet
-	hasReport  bool          // reportZero is valid
-	reportZero time.Duration // the sender's wall clock at media time 0
+	earlyReport *senderReport // a report that arrived before the first packet
+	hasReport   bool          // reportZero is valid
+	reportZero  time.Duration // the sender's wall clock at media time 0
 
 	firstStamp uint32  // timestamp at media time 0
 	startStamp *uint32 // timestamp at an instant that is the same for all tracks; nil if unknown

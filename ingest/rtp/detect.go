@@ -45,7 +45,7 @@ type detector struct {
 	offered  []format.Format // all formats that the SDP lists for the track
 
 	payloadType    uint8     // the payload type in use
-	lastMatchAt      time.Time // when a packet last had that payload type
+	lastMatchAt    time.Time // when a packet last had that payload type
 	declaredSeen   bool      // a packet has had the declared payload type
 	ignoredPackets int       // packets ignored since lastMatchAt
 	ssrc           uint32    // SSRC of the last packet that was admitted
@@ -60,10 +60,10 @@ type detector struct {
 // speedAverage measures the mean speed of a track's clock since its rate last changed. It leaves
 // out the first window, in which servers send their buffered media in a burst.
 type speedAverage struct {
-	rate     uint32
-	since    time.Time
-	startMediaTime     time.Duration // media time at the start of the measurement
-	accurate bool          // the clock has kept to real time, so any later deviation is caused by the network
+	rate           uint32
+	since          time.Time
+	startMediaTime time.Duration // media time at the start of the measurement
+	accurate       bool          // the clock has kept to real time, so any later deviation is caused by the network
 }
 
 // confirms reports whether the clock's mean speed matches the speed measured in the latest window.

@@ -32,8 +32,8 @@ type layer struct {
 	declaredTrack int // the ingest.Packet.Track on which its codec was declared, or undeclared
 
 	firstFrameBytes int           // size in bytes of its first usable frame, or 0
-	absentFor time.Duration // how long the others have continued since its last frame
-	stableAt  time.Time     // when layerResumeDelay ends
+	absentFor       time.Duration // how long the others have continued since its last frame
+	stableAt        time.Time     // when layerResumeDelay ends
 }
 
 // AddLayer adds a simulcast layer with the format of the video track. The video track becomes a

@@ -35,7 +35,7 @@ type synchronizer struct {
 	sink         Sink
 	video, audio *Track // nil if absent
 
-	layers    []*layer  // empty without simulcast; video is one of them
+	layers      []*layer  // empty without simulcast; video is one of them
 	lastFrameAt time.Time // the latest arrival on any layer
 
 	start, windowStart time.Time // the first frame's arrival; the start of the transitWindow

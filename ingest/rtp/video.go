@@ -48,12 +48,12 @@ type videoDepacketizer struct {
 	codec  media.Codec // the latest usable parameters
 
 	// The current frame.
-	pts                      int64
-	units                    [][]byte
-	size                     int
+	pts                             int64
+	units                           [][]byte
+	size                            int
 	hasPicture, isKeyframe, damaged bool
-	marked                   bool      // a marker has followed a slice with this timestamp
-	lastArrival              time.Time // arrival time of the last packet
+	marked                          bool      // a marker has followed a slice with this timestamp
+	lastArrival                     time.Time // arrival time of the last packet
 
 	// These decide whether the marker bit is trusted to end a frame.
 	sawKeyframe, markerBetweenSlices bool

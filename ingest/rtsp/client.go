@@ -29,7 +29,7 @@ var (
 // client is a connection that publishes or plays one stream.
 type client struct {
 	BatchConn
-	reader         *Reader
+	reader     *Reader
 	server     *Server
 	peer       *limit.Peer
 	remote     netip.AddrPort

@@ -54,10 +54,10 @@ type conn struct {
 	cause       error        // set before payload is closed; io.EOF if the encoder stopped cleanly
 
 	// Owned by the server's loop.
-	receiver    *receiver
-	lastPacketAt  time.Time
-	rekeyLimiter      *rate.Limiter
-	wrappedKeys []byte // key material of the last accepted rekey request
+	receiver     *receiver
+	lastPacketAt time.Time
+	rekeyLimiter *rate.Limiter
+	wrappedKeys  []byte // key material of the last accepted rekey request
 }
 
 func newConn(s *Server, id uint32, client caller, from route, hs *packet.CIFHandshake, now time.Time) *conn {

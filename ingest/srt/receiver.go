@@ -31,23 +31,23 @@ type receiver struct {
 	latency      time.Duration
 	send         func(packet.PacketHeader, packet.CIF)
 	now          time.Duration
-	delivered          []byte // delivered since the last tick
+	delivered    []byte // delivered since the last tick
 	lateLimiter  *rate.Limiter
 	recoverUntil time.Duration // end of the wait for a retransmission
 
 	// Delivery times are computed relative to the newest packet's timestamp and arrival time, so
 	// drift between the sender's clock and the local clock cannot accumulate.
-	newestSequence          circular.Number
+	newestSequence  circular.Number
 	newestTimestamp uint32
 	newestArrival   time.Duration
 
-	ackNumber         uint32             // number of the last ACK
-	ackTimes          [128]time.Duration // when each ACK was sent, by ackNumber; 0 once answered
-	ackedSequence             circular.Number    // sequence number in the last ACK
-	ackConfirmed      bool               // the sender has answered the last ACK
+	ackNumber             uint32             // number of the last ACK
+	ackTimes              [128]time.Duration // when each ACK was sent, by ackNumber; 0 once answered
+	ackedSequence         circular.Number    // sequence number in the last ACK
+	ackConfirmed          bool               // the sender has answered the last ACK
 	lastACKAt, lastSentAt time.Duration
-	rtt, rttVariance  time.Duration
-	hasRTT            bool
+	rtt, rttVariance      time.Duration
+	hasRTT                bool
 }
 
 func newReceiver(first circular.Number, latency time.Duration, send func(packet.PacketHeader, packet.CIF)) *receiver {

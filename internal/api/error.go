@@ -89,8 +89,8 @@ type ErrorMap struct {
 // Convert converts any error to an Error.
 func (m ErrorMap) Convert(err error) *Error {
 	var (
-		apiErr        *Error
-		fieldErr    *FieldError
+		apiErr   *Error
+		fieldErr *FieldError
 		refusal  *state.Refusal
 		tooLarge *http.MaxBytesError
 		httpErr  *httpd.Error

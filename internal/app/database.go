@@ -36,7 +36,7 @@ type database struct {
 	plugins      *plugins.Store
 	webhooks     *webhooks.Store
 	settings     *streamconfig.Store // per-stream settings
-	siteConfig   *siteconfig.Store // instance-wide settings
+	siteConfig   *siteconfig.Store   // instance-wide settings
 	stations     *stations.Store
 	claims       *session.Store  // which node ingests each stream
 	dates        *redate.Watcher // corrects stored dates after the clock jumps

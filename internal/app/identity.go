@@ -15,9 +15,9 @@ import (
 type identity struct {
 	*database
 	hasOwnDomain bool              // public_url is configured, not inherited from the cluster
-	floating  *floating.Manager // nil on a standalone node
-	tls       *tls.Config       // nil if HTTPS is off
-	acme      *acme.Manager     // nil unless certificates come from ACME
+	floating     *floating.Manager // nil on a standalone node
+	tls          *tls.Config       // nil if HTTPS is off
+	acme         *acme.Manager     // nil unless certificates come from ACME
 }
 
 func newIdentity(ctx context.Context, db *database) (_ *identity, err error) {

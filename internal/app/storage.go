@@ -19,7 +19,7 @@ import (
 // storage holds the parts that store, replicate and expire recordings and thumbnails.
 type storage struct {
 	*identity
-	hub       *live.Hub // the live streams in memory
+	hub       *live.Hub   // the live streams in memory
 	store     *blob.Store // recordings and thumbnails on this node's disk
 	trims     *trim.Store
 	proxy     *forward.Proxy // nil on a standalone node

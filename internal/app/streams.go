@@ -41,21 +41,21 @@ type streams struct {
 	*storage
 	capacity        *capacity.Limiter
 	audience        *audience.Audience // counts viewers
-	titles          *titles.Store // current track titles
+	titles          *titles.Store      // current track titles
 	playLog         *station.PlayLog
 	library         *library.Library
 	recorder        replay.Recorder
-	relay           *peer.Relay  // nil on a standalone node
-	statusBoard     *nodes.Board // all nodes' load and health
-	lives           *broadcast.Lives // manages the lifecycle of broadcasts
-	closeBroadcasts func() // idempotent
+	relay           *peer.Relay        // nil on a standalone node
+	statusBoard     *nodes.Board       // all nodes' load and health
+	lives           *broadcast.Lives   // manages the lifecycle of broadcasts
+	closeBroadcasts func()             // idempotent
 	controller      *remote.Controller // controls broadcasts on any node
 	jobs            *jobs.Supervisor
 	converter       *convert.Converter // converts unsupported audio to AAC
 	encoders        *ffmpeg.Encoders
 	ladder          *ladder.Ladder // transcodes to lower qualities
-	publish         ingest.Open  // called by a source to start publishing
-	source          relay.Source // where outputs find a stream and check access to it
+	publish         ingest.Open    // called by a source to start publishing
+	source          relay.Source   // where outputs find a stream and check access to it
 }
 
 // newStreams builds the live path, and recovers the broadcasts that were running when the node last

@@ -94,9 +94,9 @@ func (c *testCluster) measureSnapshot(ctx context.Context) error {
 	writeCtx, stopWriters := context.WithTimeout(ctx, snapshotTimeout)
 	defer stopWriters()
 	var (
-		wg   sync.WaitGroup
-		writeSpans  [writerCount][]timeSpan
-		errs [writerCount]error
+		wg         sync.WaitGroup
+		writeSpans [writerCount][]timeSpan
+		errs       [writerCount]error
 	)
 	for w := range writerCount {
 		wg.Go(func() {

@@ -22,11 +22,11 @@ type testCluster struct {
 
 // clusterSpec describes a cluster to start.
 type clusterSpec struct {
-	streamCount   int // streams of the first node, saved as replays
-	args    []string
-	prepare func(data string) error // fills the first node's data directory; may be nil
-	roles   []string                // roles of the joining nodes: "media", "witness"
-	pinned  bool                    // run all nodes on the servers' CPU
+	streamCount int // streams of the first node, saved as replays
+	args        []string
+	prepare     func(data string) error // fills the first node's data directory; may be nil
+	roles       []string                // roles of the joining nodes: "media", "witness"
+	pinned      bool                    // run all nodes on the servers' CPU
 }
 
 // settleDelay is the time allowed for background work after a change, such as writes and elections.

@@ -37,9 +37,9 @@ func (b *bench) fediverse(ctx context.Context) error {
 	}
 	defer p.stop()
 	s := nodeSpec{
-		streamCount:   1 + repetitions,
-		prepare: func(data string) error { return withState(ctx, data, b.storeRemoteVideos, catalog.Register) },
-		args:    []string{"--public-url", "https://" + publicHost, "--federation.private", "127.0.0.0/8", "--federation.roots", p.cert},
+		streamCount: 1 + repetitions,
+		prepare:     func(data string) error { return withState(ctx, data, b.storeRemoteVideos, catalog.Register) },
+		args:        []string{"--public-url", "https://" + publicHost, "--federation.private", "127.0.0.0/8", "--federation.roots", p.cert},
 	}
 	return b.withNode(ctx, s, func(n *node) error {
 		for _, part := range []func(context.Context, *node, *peers) error{b.measureRemoteSearch, b.notifyLatency, b.measureVerification, b.measureDelivery} {

@@ -103,8 +103,8 @@ func (c *testCluster) lastModified() (newest time.Time, err error) {
 type activity struct {
 	writtenBytes int64   // bytes, to storage
 	sentBytes    float64 // bytes, to each other
-	modifiedAt time.Time
-	term    int64
+	modifiedAt   time.Time
+	term         int64
 }
 
 func (c *testCluster) activity(ctx context.Context) (a activity, err error) {

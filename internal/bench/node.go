@@ -67,12 +67,12 @@ const nodeTimeout = 20 * time.Second
 
 // nodeSpec describes a node to start.
 type nodeSpec struct {
-	streamCount    int
-	replay   bool                    // save the streams as replays
-	prepare  func(data string) error // fills the data directory; nil for an empty one
-	args     []string                // more flags of "shoal serve"
-	env      []string                // more environment variables
-	unpinned bool                    // do not confine it to the servers' CPU
+	streamCount int
+	replay      bool                    // save the streams as replays
+	prepare     func(data string) error // fills the data directory; nil for an empty one
+	args        []string                // more flags of "shoal serve"
+	env         []string                // more environment variables
+	unpinned    bool                    // do not confine it to the servers' CPU
 }
 
 // launch starts a node in a new directory, and waits until it listens.

@@ -10,11 +10,11 @@ import (
 
 // partObserver records when one viewer received each part, using the frames' timestamp marks.
 type partObserver struct {
-	mu       sync.Mutex
-	arrivals map[time.Time]time.Time // arrival of each part, by its first frame's send time
-	newestSentAt   time.Time               // send time of the newest frame received
-	lastArrival     time.Time               // arrival of that frame
-	maxGap      time.Duration           // longest interval without a new frame
+	mu           sync.Mutex
+	arrivals     map[time.Time]time.Time // arrival of each part, by its first frame's send time
+	newestSentAt time.Time               // send time of the newest frame received
+	lastArrival  time.Time               // arrival of that frame
+	maxGap       time.Duration           // longest interval without a new frame
 }
 
 // record records a response that the viewer has just received.

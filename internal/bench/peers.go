@@ -42,7 +42,7 @@ type peers struct {
 
 // An update is the arrival of a video's Update activity.
 type update struct {
-	delay time.Duration // time from the reported change to the arrival
+	delay   time.Duration // time from the reported change to the arrival
 	isStart bool          // it announces a running stream
 }
 

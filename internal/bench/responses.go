@@ -11,7 +11,7 @@ import (
 type responseLog struct {
 	dir   string
 	turns [][]string // file names, by turn
-	count     int
+	count int
 	err   error // first write error
 }
 

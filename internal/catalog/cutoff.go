@@ -102,17 +102,19 @@ func (c *Catalog) Cutoff(ctx context.Context, uuid string) (Cutoff, error) {
 // replayStatus describes whether viewers of a stream may still watch the replay of one of its
 // sessions. It is the zero value if the session has no separate replay video.
 type replayStatus struct {
-	nextSegment uint64 // first segment of the next session after a rollover, or 0
-	deleted     bool
-	trimmed     bool
-	restricted  bool // the replay excludes some viewers who may watch the stream
-	accessChanged      bool // the replay's privacy or passwords changed after its creation
+	nextSegment   uint64 // first segment of the next session after a rollover, or 0
+	deleted       bool
+	trimmed       bool
+	restricted    bool // the replay excludes some viewers who may watch the stream
+	accessChanged bool // the replay's privacy or passwords changed after its creation
 }
 
 // withdrawn reports whether the replay was deleted, trimmed or restricted after its creation. A
 // replay that is restricted from the start does not count as withdrawn, because live viewers are
 // still playing its last seconds.
-func (r replayStatus) withdrawn() bool { return r.deleted || r.trimmed || r.restricted && r.accessChanged }
+func (r replayStatus) withdrawn() bool {
+	return r.deleted || r.trimmed || r.restricted && r.accessChanged
+}
 
 // recentReplays returns the status of the replays of a stream's latest sessions, newest first. It
 // reads enough sessions to cover all the media that a node can have in memory.
@@ -166,7 +168,7 @@ func lastBroadcastEnd(ctx context.Context, q state.Querier, videoID int64) (broa
 // endSessionV2 is like endSession, and also records the broadcast's last epoch.
 type endSessionV2 struct {
 	endSession
-	Epoch       uint64 `json:"epoch"` // media.Epoch.N
+	Epoch       uint64 `json:"epoch"`                 // media.Epoch.N
 	Provisional uint32 `json:"provisional,omitempty"` // media.Epoch.P
 }
 

@@ -49,7 +49,7 @@ END;`
 const (
 	// actorKeyPrefix is the prefix of an actor's key in the news table. The full key is the prefix
 	// followed by the actor's name in lower case.
-	actorKeyPrefix     = "actor/"
+	actorKeyPrefix = "actor/"
 	// deletedActorUpsert is the SQL clause that updates an actor's row if the row already exists.
 	deletedActorUpsert = ` ON CONFLICT (video) DO UPDATE SET seq = excluded.seq, gone = 1, account = excluded.account, channel = excluded.channel;`
 )

@@ -164,7 +164,7 @@ func hasEvents(ctx context.Context, q state.Querier) (bool, error) {
 // EventChange is a change to an Event. Nil fields stay as they are.
 type EventChange struct {
 	Rehearsal *bool
-	Released  *bool // true to go live, false to return to rehearsal
+	Released  *bool          // true to go live, false to return to rehearsal
 	Absence   *time.Duration // reconnect timeout
 	Schedules *[]time.Time
 }

@@ -175,12 +175,12 @@ func (c *Catalog) Videos(ctx context.Context, f VideoFilter) (videos []Video, to
 
 // lister finds the video IDs for one list request.
 type lister struct {
-	ctx       context.Context
-	q         state.Querier
-	filter    VideoFilter
-	sort      videoSort
-	direction string // "" or " DESC"
-	mutedAccountIDs     []int64 // IDs of the accounts to omit
+	ctx             context.Context
+	q               state.Querier
+	filter          VideoFilter
+	sort            videoSort
+	direction       string  // "" or " DESC"
+	mutedAccountIDs []int64 // IDs of the accounts to omit
 }
 
 // pageIDs returns the video IDs of the requested page, and the total number of matches.
@@ -488,8 +488,8 @@ type conditions struct {
 	// the subquery.
 	from        string
 	where       string // conditions to append to the WHERE clause, each starting with AND
-	args        []any // arguments of the subquery and the conditions, in that order
-	ranksByName bool // the subquery has a column "named": the name contains all search words
+	args        []any  // arguments of the subquery and the conditions, in that order
+	ranksByName bool   // the subquery has a column "named": the name contains all search words
 
 	bounded bool // at most maxSearchMatches videos match
 }

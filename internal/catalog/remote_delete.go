@@ -98,7 +98,7 @@ func (cmd dropRemote) Apply(tx *state.Tx) (any, error) {
 type pruneRemote struct {
 	Host  string `json:"host,omitempty"`
 	Actor string `json:"actor,omitempty"` // ActivityPub ID
-	Most  int    `json:"most"` // maximum number of videos to delete
+	Most  int    `json:"most"`            // maximum number of videos to delete
 	// But lists exceptions: the ActivityPub IDs of accounts and channels whose videos are kept.
 	But []string `json:"but,omitempty"`
 }

@@ -134,13 +134,13 @@ type Video struct {
 	Name        string
 	Description string
 	Support     string // how viewers can support the owner, such as a donation link
-	Category    int64 // PeerTube's ID; 0 for none
-	Licence     int64 // PeerTube's ID; 0 for none
+	Category    int64  // PeerTube's ID; 0 for none
+	Licence     int64  // PeerTube's ID; 0 for none
 	Language    string
 	Tags        []string
 	NSFW        bool
 	Privacy     Privacy
-	Comments    int // PeerTube's commentsPolicy: 1 on, 2 off, 3 with approval
+	Comments    int  // PeerTube's commentsPolicy: 1 on, 2 off, 3 with approval
 	Download    bool // viewers may download the video
 	State       VideoState
 	IsLive      bool
@@ -177,7 +177,7 @@ func (v *Video) OnAir() bool { return v.IsLive && v.State == Published }
 // Live holds the settings that only live streams have.
 type Live struct {
 	Key           string // the stream key, a secret that allows publishing
-	Permanent     bool // the stream can go live again after a broadcast ends
+	Permanent     bool   // the stream can go live again after a broadcast ends
 	SaveReplay    bool
 	ReplayPrivacy Privacy
 	Latency       Latency

@@ -83,7 +83,7 @@ type NewUpload struct {
 	Comments       int // 0 for 1 (enabled)
 	NoDownload     bool
 	Original       time.Time // original publication date; zero for none
-	Poster         *int64 `json:"-"` // thumbnail version, as in VideoChange
+	Poster         *int64    `json:"-"` // thumbnail version, as in VideoChange
 
 	// These options are for the node that processes the file. The catalog does not store them.
 	NameFromTags bool `json:",omitempty"` // the file's artist and title replace Name

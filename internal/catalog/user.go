@@ -17,9 +17,9 @@ type NewUser struct {
 	Display      string // display name; defaults to Name
 	PasswordHash string
 	Role         Role
-	Quota        int64 // bytes, or Unlimited
-	DailyQuota   int64 // bytes, or Unlimited
-	MustChange   bool // the user must change the password
+	Quota        int64  // bytes, or Unlimited
+	DailyQuota   int64  // bytes, or Unlimited
+	MustChange   bool   // the user must change the password
 	Channel      string // handle of the first channel; defaults to NAME_channel
 }
 

@@ -29,9 +29,9 @@ const (
 // Breaks is an immutable description of a stream's breaks at one moment. A break is a period during
 // a broadcast in which the encoder is disconnected. The zero value has no breaks.
 type Breaks struct {
-	fillerCounts     []fillerCount // sorted by segment; the first entry also applies to all earlier segments
-	finalBelow uint64        // groups that end at or below this segment number cannot grow
-	refillFrom uint64        // the first segment after the latest long break without fillers, or 0; see InsertFillers
+	fillerCounts []fillerCount // sorted by segment; the first entry also applies to all earlier segments
+	finalBelow   uint64        // groups that end at or below this segment number cannot grow
+	refillFrom   uint64        // the first segment after the latest long break without fillers, or 0; see InsertFillers
 }
 
 // fillerCount records the total number of fillers that precede a segment. The same total applies to

@@ -21,7 +21,7 @@ type rendition struct {
 	segment         *media.Segment   // the open segment, or nil; replaced instead of modified
 	awaitingSegment bool             // no segment has started since init
 	chunks          []*media.Chunk   // chunks of the open part
-	lastPartEnd             time.Duration    // end time of the last closed part since init
+	lastPartEnd     time.Duration    // end time of the last closed part since init
 	dirty           bool             // changed since the last window
 	firstListed     uint64           // number of the first listed segment; never decreases
 	listFrom        uint64           // segments below this number must not be listed; 0 if none
@@ -30,7 +30,7 @@ type rendition struct {
 	measureFrom uint64 // the first segment that the usage method includes in its bit rate
 
 	peakBitRate      int // bit/s
-	measuredBytes            int64
+	measuredBytes    int64
 	measuredDuration time.Duration // total duration of the media counted in bytes
 }
 

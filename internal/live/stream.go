@@ -70,8 +70,8 @@ type Stream struct {
 
 	pins []*atomic.Uint64 // first protected segment number for each active call of Retain
 
-	children []*Stream           // the alternates
-	renditionIDs    []media.RenditionID // IDs of the renditions and alternates, in order of appearance
+	children     []*Stream           // the alternates
+	renditionIDs []media.RenditionID // IDs of the renditions and alternates, in order of appearance
 }
 
 func newStream(id media.LiveID, cfg Config, at media.Position) *Stream {

@@ -20,12 +20,12 @@ const (
 // Every node keeps its own copy, and charges it with the bytes that the other nodes report having
 // sent.
 type budget struct {
-	mu        sync.Mutex
-	usedBytes float64 // bytes; drains at the budget's rate
-	updatedAt time.Time
-	syncing   bool
-	syncedAt  time.Time
-	sentByNode      map[string]int64 // bytes that each other node had sent at the last sync
+	mu         sync.Mutex
+	usedBytes  float64 // bytes; drains at the budget's rate
+	updatedAt  time.Time
+	syncing    bool
+	syncedAt   time.Time
+	sentByNode map[string]int64 // bytes that each other node had sent at the last sync
 }
 
 // charge deducts n bytes from a budget of limit bits per second. It returns false, and deducts

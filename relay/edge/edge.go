@@ -62,23 +62,23 @@ type Options struct {
 // Edge serves mirrored videos of remote instances. It is safe for concurrent use.
 type Edge struct {
 	*store
-	opts       Options
+	opts    Options
 	metrics *metrics
 
 	// Guarded by mu.
-	videos  map[string]*video // by UUID
+	videos          map[string]*video // by UUID
 	waitingRequests int
 }
 
 // video is the state of one video. Its mutable fields are guarded by Cache.mu.
 type video struct {
 	Video
-	playlistURL *url.URL
-	playlists   []string // names of its media playlists; the slice is replaced, never modified
-	files       fileSet  // the media files that its playlists list
-	waitingRequests     int
-	lastUsed    time.Time // when it was last requested or read
-	failedAt    time.Time // when a fetch last failed or a limit was reached
+	playlistURL     *url.URL
+	playlists       []string // names of its media playlists; the slice is replaced, never modified
+	files           fileSet  // the media files that its playlists list
+	waitingRequests int
+	lastUsed        time.Time // when it was last requested or read
+	failedAt        time.Time // when a fetch last failed or a limit was reached
 }
 
 // masterName returns the name of the multivariant playlist.

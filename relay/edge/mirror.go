@@ -24,9 +24,9 @@ const (
 // request holds the state of a viewer's request for one block of a mirrored video.
 type request struct {
 	*Edge
-	video    *video
-	viewerCtx   context.Context
-	deadline time.Time
+	video     *video
+	viewerCtx context.Context
+	deadline  time.Time
 }
 
 // get returns a block of a media file or a playlist. On success, the caller must release the entry.

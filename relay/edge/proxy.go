@@ -41,7 +41,7 @@ type ProxyOptions struct {
 // timers or buffers while it gets no requests. It is safe for concurrent use.
 type Proxy struct {
 	*store
-	opts         ProxyOptions
+	opts      ProxyOptions
 	newClient func(fetch.Options) Client
 	budget    budget
 	origins   map[Origin]*upstream // keyed by Origin with Paused cleared; guarded by mu
@@ -153,7 +153,7 @@ func (p *Proxy) serve(w http.ResponseWriter, r *http.Request, t target) *failure
 	out := &transfer{
 		ResponseWriter: w, current: firstBlock, blockSize: blockSize, charge: p.chargeFunc(r.Context(), &t.budgetBitRate),
 		nextBlock: func(b block) (*entry, *failure) { return p.laterBlock(r, &t, b) },
-		countSent:     func(n int) { t.sent.Add(int64(n)) },
+		countSent: func(n int) { t.sent.Add(int64(n)) },
 	}
 	return out.serve(r, t.setHeaders(firstBlock, w.Header().Set))
 }

@@ -19,8 +19,8 @@ type transfer struct {
 	nextBlock func(block) (*entry, *failure)
 	// charge, if set, is called before each write with the write's size and the number of bytes
 	// remaining. It may refuse the write.
-	charge func(n, remaining int64) *failure
-	countSent  func(sent int) // records the bytes sent
+	charge    func(n, remaining int64) *failure
+	countSent func(sent int) // records the bytes sent
 
 	position *io.SectionReader // has no data; records where ServeContent seeks
 	status   int

@@ -41,7 +41,7 @@ const (
 // upstream is this node's state for one origin.
 type upstream struct {
 	Origin
-	client  Client
+	client         Client
 	pendingFetches map[string]int // fetches in progress by stream; guarded by Proxy.mu
 
 	sent, fetched, redirected atomic.Int64

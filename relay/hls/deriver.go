@@ -58,9 +58,9 @@ type Deriver struct {
 	sums    *lru.Cache[string, [sha256.Size]byte]
 	fillers *lru.Cache[string, *repack.Filler]
 
-	mu    sync.Mutex
-	files *simplelru.LRU[string, []byte]
-	cachedBytes  int // total size of the cached files, in bytes
+	mu          sync.Mutex
+	files       *simplelru.LRU[string, []byte]
+	cachedBytes int // total size of the cached files, in bytes
 }
 
 // NewDeriver returns a Deriver with empty caches.

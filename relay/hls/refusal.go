@@ -9,10 +9,10 @@ import (
 
 // refusal is a prebuilt error response. Its text is safe to show and tells the client what to do.
 type refusal struct {
-	status int
-	fields *Fields
+	status        int
+	fields        *Fields
 	contentLength []string
-	body   []byte
+	body          []byte
 }
 
 // newRefusal returns a plain-text refusal. The optional arguments are alternating names and values

@@ -42,9 +42,9 @@ type playlistCache struct {
 // renderedPlaylist is an immutable rendered playlist, plain or gzipped. Empty data means that the
 // playlist does not exist.
 type renderedPlaylist struct {
-	data     []byte
-	contentLength   []string     // Content-Length value
-	pathways *pathwayList // the pathways that a multivariant playlist lists
+	data          []byte
+	contentLength []string     // Content-Length value
+	pathways      *pathwayList // the pathways that a multivariant playlist lists
 }
 
 func newRenderedPlaylist(data []byte, pathways *pathwayList) *renderedPlaylist {

@@ -26,7 +26,7 @@ type Pathway struct {
 	// Leaving means that the node is reachable but being drained. Players use it as a last resort.
 	Leaving bool
 	// Load is the node's one-minute average load. At 0.9 or more, the node counts as busy.
-	Load    float64
+	Load float64
 	// Full reports that the node refuses new viewers. Its current viewers stay.
 	Full bool
 }
@@ -52,7 +52,7 @@ type Steering struct {
 	pathways     func() []Pathway // nil if steering is off
 	busyRequests atomic.Uint32    // counts requests from busy pathways, to move one in steerAwayRatio
 
-	mu   sync.Mutex
+	mu               sync.Mutex
 	livePathwayCache [2]*pathwayList // cached pathways of live streams, for HTTP and HTTPS
 }
 

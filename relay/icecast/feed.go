@@ -49,7 +49,7 @@ type feed struct {
 	epoch       media.Epoch // epoch of the last chunk
 	segment     uint64      // segment number of the last chunk
 	pending     []block     // not yet published to the ring
-	lastAudioAt   time.Time
+	lastAudioAt time.Time
 	filledUntil time.Time // audio or silence has been sent up to this time
 }
 

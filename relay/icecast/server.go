@@ -65,7 +65,7 @@ type Options struct {
 type Server struct {
 	opts        Options
 	metrics     metrics
-	startedAt     time.Time
+	startedAt   time.Time
 	listeners   listen.SlotCounter
 	conversions chan struct{} // one token per ffmpeg process
 	ctx         context.Context

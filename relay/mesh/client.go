@@ -25,12 +25,12 @@ const (
 // client is the node's side of one peer's connection.
 type client struct {
 	location
-	swarm *swarm
-	conn  socket
-	stunURI  string
-	queue chan []byte
-	ctx   context.Context
-	stop  context.CancelCauseFunc
+	swarm   *swarm
+	conn    socket
+	stunURI string
+	queue   chan []byte
+	ctx     context.Context
+	stop    context.CancelCauseFunc
 
 	// The remaining fields are owned by the swarm's goroutine.
 	push      wire.Push // the parts that the peer wants over its socket
@@ -40,7 +40,7 @@ type client struct {
 	// the bytes announced before the peer joined, plus the bytes accepted from its reports so far.
 	// A new report is capped at feed.announcedBytes minus creditedBytes.
 	creditedBytes int64
-	lastUsedAt        time.Time // for a relay, when it last had children
+	lastUsedAt    time.Time // for a relay, when it last had children
 }
 
 func newClient(sw *swarm, conn socket, loc location, stunURI string) *client {

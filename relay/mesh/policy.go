@@ -43,11 +43,11 @@ func (s *Server) isPublic(id media.LiveID) bool {
 // location describes a peer's network, as far as the node knows it. It decides which peers may be
 // linked.
 type location struct {
-	onLAN        bool
-	isRelay      bool   // the peer is a relay instead of a viewer
-	network      string // only peers of the same network are linked
-	exclusionKey string // peers with the same non-empty key are never linked; see tree.Planner.Join
-	nearbyNetwork       string // peers prefer parents with the same value; see tree.Planner.SetNetwork
+	onLAN         bool
+	isRelay       bool   // the peer is a relay instead of a viewer
+	network       string // only peers of the same network are linked
+	exclusionKey  string // peers with the same non-empty key are never linked; see tree.Planner.Join
+	nearbyNetwork string // peers prefer parents with the same value; see tree.Planner.SetNetwork
 }
 
 // locate determines a viewer's location from the request. It returns false if the scope allows the

@@ -204,11 +204,11 @@ func (b *broadcast) addMedia(ctx context.Context, t *track) {
 	sub := b.subscribe(t.key.rendition)
 	defer sub.Close()
 	var (
-		source     *media.Track
-		inGroup    bool
-		groupStart time.Duration
-		previousMicros   int64 // timestamp of the group's previous frame, in microseconds
-		offset     time.Duration
+		source         *media.Track
+		inGroup        bool
+		groupStart     time.Duration
+		previousMicros int64 // timestamp of the group's previous frame, in microseconds
+		offset         time.Duration
 		onTimeline     = true // false while an alternate is at a point that the timeline does not cover
 	)
 	for {

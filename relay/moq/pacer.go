@@ -40,12 +40,12 @@ const (
 type pacer struct {
 	timer *time.Timer // the broadcast calls tickOnTimer when it fires
 
-	mu       sync.Mutex
-	cohorts  [cohorts][]*session
-	pending  [cohorts]bool // there are frames that the cohort has not sent
-	audioEnd time.Duration // end time of the audio chunk that caused the latest tick
-	lastStep     time.Duration // time between the latest two ticks
-	sinceFirstHalf   time.Duration // time since firstHalf was last woken
+	mu             sync.Mutex
+	cohorts        [cohorts][]*session
+	pending        [cohorts]bool // there are frames that the cohort has not sent
+	audioEnd       time.Duration // end time of the audio chunk that caused the latest tick
+	lastStep       time.Duration // time between the latest two ticks
+	sinceFirstHalf time.Duration // time since firstHalf was last woken
 }
 
 func (p *pacer) add(s *session) {

@@ -72,12 +72,12 @@ type Options struct {
 
 // Server runs a node's moq-lite sessions. It is safe for concurrent use.
 type Server struct {
-	opts    Options
-	originID  uint64 // random ID that identifies this node to moq-lite relays
-	metrics map[string]*metrics
-	ctx     context.Context
-	cancel  context.CancelCauseFunc
-	running sync.WaitGroup
+	opts     Options
+	originID uint64 // random ID that identifies this node to moq-lite relays
+	metrics  map[string]*metrics
+	ctx      context.Context
+	cancel   context.CancelCauseFunc
+	running  sync.WaitGroup
 
 	mu           sync.Mutex
 	sessionCount int

@@ -25,10 +25,10 @@ const (
 // restart or pause at a discontinuity. Players that schedule frames by timestamp cannot handle
 // that.
 type timeline struct {
-	mu      sync.Mutex
-	runs    []run         // oldest first
-	changed chan struct{} // closed when a run is added
-	end     time.Duration // end time of the newest chunk
+	mu        sync.Mutex
+	runs      []run         // oldest first
+	changed   chan struct{} // closed when a run is added
+	end       time.Duration // end time of the newest chunk
 	arrivedAt time.Time     // when that chunk was first seen
 }
 

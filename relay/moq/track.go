@@ -20,7 +20,7 @@ type frame struct {
 	header, shortHeader, data []byte
 	startsGroup, endsGroup    bool
 	chunk                     *media.Chunk // nil for a catalog
-	addedAt                     time.Time
+	addedAt                   time.Time
 }
 
 func newFrame(delta int64, data []byte) *frame {
@@ -44,12 +44,12 @@ type track struct {
 	stop            context.CancelFunc
 	subscriberCount int // guarded by broadcast.mu
 
-	mu     sync.Mutex
-	frames []*frame // readers keep subslices, so elements are never overwritten
-	firstNumber  uint64   // number of frames[0]
-	latestGroupStart  uint64   // number of the frame that starts the latest group
-	totalBytes  int
-	ended  bool
+	mu               sync.Mutex
+	frames           []*frame // readers keep subslices, so elements are never overwritten
+	firstNumber      uint64   // number of frames[0]
+	latestGroupStart uint64   // number of the frame that starts the latest group
+	totalBytes       int
+	ended            bool
 }
 
 // cursor is a viewer's position in a track.
@@ -64,8 +64,8 @@ type cursor struct {
 type batch struct {
 	frames  []*frame
 	skipped bool // frames before this batch were skipped
-	hasMore    bool // further frames are available
-	isLast    bool // the track ends after this batch
+	hasMore bool // further frames are available
+	isLast  bool // the track ends after this batch
 }
 
 func (t *track) add(f *frame) {

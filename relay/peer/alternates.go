@@ -75,10 +75,10 @@ func (r *Relay) serveAlternate(c net.Conn, br *bufio.Reader, w *writer, body []b
 // alternateFollower receives a stream's alternates from one source node.
 type alternateFollower struct {
 	followed *followedStream
-	source string
-	ctx    context.Context
-	tasks  *sync.WaitGroup
-	active sync.Map // set of the media.RenditionIDs being followed
+	source   string
+	ctx      context.Context
+	tasks    *sync.WaitGroup
+	active   sync.Map // set of the media.RenditionIDs being followed
 }
 
 // start follows the alternates that are not being followed yet. After a failure, the source's next

@@ -41,7 +41,7 @@ type partKey struct {
 
 // fetch is a part that is being fetched.
 type fetch struct {
-	done chan struct{}
+	done   chan struct{}
 	chunks []*media.Chunk // valid once done is closed; nil on failure
 }
 

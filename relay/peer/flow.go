@@ -27,7 +27,7 @@ type flowControl struct {
 // pendingWrite is a write that the follower has not acknowledged yet.
 type pendingWrite struct {
 	totalBytes uint64 // cumulative bytes
-	at   time.Time
+	at         time.Time
 }
 
 func newFlowControl() *flowControl { return &flowControl{wake: make(chan struct{}, 1)} }

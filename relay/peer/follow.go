@@ -24,15 +24,15 @@ type followedStream struct {
 	fetchSlots *prioritySemaphore // limits concurrent fetches
 
 	// Guarded by the relay's lock.
-	lastUsed  time.Time
-	held      bool     // set by Relay.Hold
-	followers []string // nodes that follow the stream through this one
-	isIngest  bool     // this node is the ingest node
-	supplied  bool     // another node has supplied the stream since isIngest was last true
-	source    string   // current or attempted upstream node
-	hops      []string // nodes that the stream passes through; nil while disconnected
-	waiting   []string // nodes waiting for the stream to arrive here
-	faultsByRendition    map[media.RenditionID]parentFaults
+	lastUsed          time.Time
+	held              bool     // set by Relay.Hold
+	followers         []string // nodes that follow the stream through this one
+	isIngest          bool     // this node is the ingest node
+	supplied          bool     // another node has supplied the stream since isIngest was last true
+	source            string   // current or attempted upstream node
+	hops              []string // nodes that the stream passes through; nil while disconnected
+	waiting           []string // nodes waiting for the stream to arrive here
+	faultsByRendition map[media.RenditionID]parentFaults
 
 	// Owned by the run goroutine.
 	stream         *live.Stream // nil until media first arrives

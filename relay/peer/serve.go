@@ -203,7 +203,7 @@ func (r *Relay) hops(f *followedStream) []string { return append([]string{r.Self
 // sender sends a stream to one follower.
 type sender struct {
 	relay        *Relay
-	followed       *followedStream
+	followed     *followedStream
 	node         string
 	guest        *guest
 	conn         net.Conn

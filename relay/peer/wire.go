@@ -44,9 +44,9 @@ const (
 	// the index of ten minutes about 200 KB.
 	maxMediaFrame = 8 << 20
 	// maxOtherFrame limits all other frames.
-	maxOtherFrame = 1 << 20
-	maxHops       = 16
-	frameHeaderSize      = 5
+	maxOtherFrame   = 1 << 20
+	maxHops         = 16
+	frameHeaderSize = 5
 )
 
 // errFrame means that a peer violated the protocol.
@@ -55,7 +55,7 @@ var errFrame = errors.New("relay protocol error")
 // writer writes frames. After an error, all later writes and Flush return it.
 type writer struct {
 	*bufio.Writer
-	buf  []byte
+	buf       []byte
 	sentBytes uint64 // total frame bytes written
 }
 

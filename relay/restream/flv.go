@@ -15,10 +15,10 @@ import (
 // flvFormat describes how FLV tags carry a codec (FLV 10.1, annex E.4; Enhanced RTMP v2).
 type flvFormat struct {
 	id              float64 // for onMetaData
-	configPrefix          string  // precedes the decoder configuration; empty if the codec has none
-	keyPrefix             string  // precedes a keyframe or audio frame
-	interPrefix           string  // precedes any other video frame
-	hasOffset          bool    // a composition time offset follows the prefix
+	configPrefix    string  // precedes the decoder configuration; empty if the codec has none
+	keyPrefix       string  // precedes a keyframe or audio frame
+	interPrefix     string  // precedes any other video frame
+	hasOffset       bool    // a composition time offset follows the prefix
 	widelySupported bool    // practically every RTMP server accepts it
 }
 

@@ -48,22 +48,22 @@ type Forwarder struct {
 	// Capacity counts the forwarded bytes against the uplink budget. Targets are never refused.
 	Capacity relay.Capacity
 
-	streams  relay.Lives
-	connections  prometheus.Gauge
-	sentBytes    prometheus.Counter
-	skips    prometheus.Counter
-	failures *prometheus.CounterVec
+	streams     relay.Lives
+	connections prometheus.Gauge
+	sentBytes   prometheus.Counter
+	skips       prometheus.Counter
+	failures    *prometheus.CounterVec
 }
 
 // New returns a Forwarder for the streams that this node ingests. reg may be nil.
 func New(streams relay.Lives, reg prometheus.Registerer) *Forwarder {
 	f := obs.Must(reg)
 	return &Forwarder{
-		streams:  streams,
-		connections:  f.Gauge("shoal_restream_connections", "Open connections to restream targets."),
-		sentBytes:    f.Counter("shoal_restream_sent_bytes_total", "Media bytes sent to restream targets."),
-		skips:    f.Counter("shoal_restream_skips_total", "Times that a slow restream target skipped to the next keyframe."),
-		failures: f.CounterVec("shoal_restream_failures_total", "Failed or lost connections to restream targets, by reason.", "reason"),
+		streams:     streams,
+		connections: f.Gauge("shoal_restream_connections", "Open connections to restream targets."),
+		sentBytes:   f.Counter("shoal_restream_sent_bytes_total", "Media bytes sent to restream targets."),
+		skips:       f.Counter("shoal_restream_skips_total", "Times that a slow restream target skipped to the next keyframe."),
+		failures:    f.CounterVec("shoal_restream_failures_total", "Failed or lost connections to restream targets, by reason.", "reason"),
 	}
 }
 
@@ -163,10 +163,10 @@ type connection struct {
 	viewer *live.Viewer
 	client *rtmp.Client
 
-	openedAt  time.Time
-	init      *media.Init // Init of the latest chunk
+	openedAt    time.Time
+	init        *media.Init // Init of the latest chunk
 	lastMediaAt time.Time
-	skipCount int // the viewer's skip count at the last check
+	skipCount   int // the viewer's skip count at the last check
 	lastSkipAt  time.Time
 }
 

@@ -45,9 +45,9 @@ type pacer struct {
 
 	// The following durations are on the stream's clock, and are reset at each restart.
 	firstStart, newestStart time.Duration // start of the first and of the newest chunk
-	position      time.Duration // the playback position; chunks that start by this time are due
-	lag           time.Duration // the largest lag of any chunk behind the newest chunk
-	advancedAt    time.Time     // when position was updated
+	position                time.Duration // the playback position; chunks that start by this time are due
+	lag                     time.Duration // the largest lag of any chunk behind the newest chunk
+	advancedAt              time.Time     // when position was updated
 }
 
 // next waits until a chunk is due. It fails at once if the player loses access.

@@ -50,11 +50,11 @@ type Playback struct {
 	stream *gortsplib.ServerStream
 	tracks []*track
 
-	origin      time.Time     // wall clock at time 0 of the timeline; zero before the first chunk
-	offset      time.Duration // offset from the stream's clock to the timeline
-	end         time.Duration // end time of the newest chunk
-	lastChunkAt time.Time     // when the newest chunk was sent
-	lastReportAt  time.Time
+	origin       time.Time     // wall clock at time 0 of the timeline; zero before the first chunk
+	offset       time.Duration // offset from the stream's clock to the timeline
+	end          time.Duration // end time of the newest chunk
+	lastChunkAt  time.Time     // when the newest chunk was sent
+	lastReportAt time.Time
 }
 
 // track is the RTP state of one track of a Playback.
@@ -64,9 +64,9 @@ type track struct {
 	id        uint32
 	packetize packetizer
 
-	ssrc, baseTimestamp      uint32 // base is the RTP timestamp at time 0
-	sequence        uint16
-	packets, octets uint32
+	ssrc, baseTimestamp uint32 // base is the RTP timestamp at time 0
+	sequence            uint16
+	packets, octets     uint32
 }
 
 func (t *track) timestamp(at time.Duration) uint32 {

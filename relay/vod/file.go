@@ -224,10 +224,10 @@ func fileSection(f *os.File, offset, size int64) (io.ReadSeeker, error) {
 
 // contentHeaders holds the response headers that describe some content.
 type contentHeaders struct {
-	contentType    string // Content-Type
+	contentType                             string // Content-Type
 	publicCacheControl, privateCacheControl string // Cache-Control, without and with a token
-	etag           string // ETag, without its quotes
-	modified       time.Time
+	etag                                    string // ETag, without its quotes
+	modified                                time.Time
 }
 
 func (ex *exchange) serveContent(c io.ReadSeeker, headers contentHeaders) {

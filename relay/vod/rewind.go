@@ -99,10 +99,10 @@ func (s *Server) earlierSegments(stream *live.Stream, r media.RenditionID, rewin
 
 // backwardCollector collects segments from newest to oldest.
 type backwardCollector struct {
-	remaining time.Duration // duration still to collect
-	firstAllowed     uint64        // lowest number that may be read from a recording
-	oldest    *media.Segment
-	found     []*media.Segment
+	remaining    time.Duration // duration still to collect
+	firstAllowed uint64        // lowest number that may be read from a recording
+	oldest       *media.Segment
+	found        []*media.Segment
 }
 
 // add collects the segment that precedes b.oldest, and derives its discontinuity sequence number.

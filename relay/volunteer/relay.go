@@ -55,13 +55,13 @@ type Relay struct {
 	// LocalBytes counts the bytes that the HTTP server sends.
 	LocalBytes atomic.Int64
 
-	opts         Options
-	transport *quic.Transport
-	audience  *audience.Audience
-	uploadLimiter    *rate.Limiter // in bytes
-	tasks     sync.WaitGroup
-	parents   *parents
-	children  sync.Map // connected child relays: a link.Conn for each relay ID
+	opts          Options
+	transport     *quic.Transport
+	audience      *audience.Audience
+	uploadLimiter *rate.Limiter // in bytes
+	tasks         sync.WaitGroup
+	parents       *parents
+	children      sync.Map // connected child relays: a link.Conn for each relay ID
 
 	swarmCount, remoteViewers atomic.Int64
 	remoteBytes               atomic.Int64

@@ -25,8 +25,8 @@ const (
 type certificates struct {
 	trusted *tls.Config // may be nil
 
-	mu      sync.Mutex
-	current *tls.Certificate
+	mu        sync.Mutex
+	current   *tls.Certificate
 	createdAt time.Time
 }
 

@@ -32,12 +32,12 @@ type packet struct {
 
 // track sends one RTP stream and answers NACKs for it (RFC 4585, section 6.2.1).
 type track struct {
-	local     *pion.TrackLocalStaticRTP
-	sender    *pion.RTPSender
-	metrics   *metrics
-	ssrc      uint32
-	clockRate int64
-	baseTimestamp      uint32 // RTP timestamp at the start of the feed's timeline
+	local         *pion.TrackLocalStaticRTP
+	sender        *pion.RTPSender
+	metrics       *metrics
+	ssrc          uint32
+	clockRate     int64
+	baseTimestamp uint32 // RTP timestamp at the start of the feed's timeline
 
 	// Owned by the session's goroutine.
 	started         bool

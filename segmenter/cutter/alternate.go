@@ -65,7 +65,7 @@ type mainPart struct {
 
 	// The remaining fields describe the frames that the encoder sent, excluding repeated frames.
 	// Times are on the encoder's clock, in video ticks.
-	frameCount             int
+	frameCount         int
 	startsWithKeyframe bool // the first frame is a keyframe
 	firstDTS, endDTS   int64
 	firstPTS, maxPTS   int64
@@ -91,15 +91,15 @@ type alternate struct {
 	queue       []media.Unit // frames that have not been emitted
 	queuedBytes int          // payload size of the queue
 
-	id         media.RenditionID // empty until the alternate has an aligned keyframe
-	init       *media.Init       // Init of the main rendition, at the last part
-	nextPartIndex   int               // history index of the next part to emit
-	dtsShift   int64             // a frame's DTS in the main rendition minus its DTS in this track
-	ptsShift   int64             // the same difference for the PTS
-	segment    uint64
-	part       uint32
-	emptyParts int // parts in a row without a frame
-	missedKeys int // keyframes that arrived in time but matched no keyframe of the main rendition
+	id            media.RenditionID // empty until the alternate has an aligned keyframe
+	init          *media.Init       // Init of the main rendition, at the last part
+	nextPartIndex int               // history index of the next part to emit
+	dtsShift      int64             // a frame's DTS in the main rendition minus its DTS in this track
+	ptsShift      int64             // the same difference for the PTS
+	segment       uint64
+	part          uint32
+	emptyParts    int // parts in a row without a frame
+	missedKeys    int // keyframes that arrived in time but matched no keyframe of the main rendition
 }
 
 // Alternate accepts a frame of an additional video track, with times on the encoder's clock (see

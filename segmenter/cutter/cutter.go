@@ -58,8 +58,8 @@ type Cutter struct {
 	video, audio                            *track        // nil if the run has no such track
 	plannedFrameTicks                       int64         // audio frame duration that the chunk sizes assume; 0 until planned
 	framesPerChunk, framesPerAudioOnlyChunk int           // audio frames per chunk, with and without video
-	hadKeyframe                                  bool          // the run has had a keyframe
-	lastKeyframeDTS                                 int64         // DTS of the last keyframe, as given by its unit
+	hadKeyframe                             bool          // the run has had a keyframe
+	lastKeyframeDTS                         int64         // DTS of the last keyframe, as given by its unit
 	keyframeInterval                        time.Duration // last keyframe interval; 0 if unknown
 	audioSinceVideo                         int64         // audio received since the last video frame, in audio ticks
 	lastPartEnd                             time.Duration // end of the last closed part, on the written clocks
@@ -68,12 +68,12 @@ type Cutter struct {
 	part       part
 	audioQueue sampleQueue
 
-	origin             time.Duration // the run's time zero on the encoder's clock
-	history            history
-	alternates         []*alternate
-	alternateOut       AlternateOutput              // nil if the output does not accept alternates
-	alternateInitCount uint32                       // number of inits emitted for alternates
-	nextAlternateSegment      map[media.RenditionID]uint64 // first unused segment number of each alternate
+	origin               time.Duration // the run's time zero on the encoder's clock
+	history              history
+	alternates           []*alternate
+	alternateOut         AlternateOutput              // nil if the output does not accept alternates
+	alternateInitCount   uint32                       // number of inits emitted for alternates
+	nextAlternateSegment map[media.RenditionID]uint64 // first unused segment number of each alternate
 }
 
 // New returns a Cutter that continues a stream from the given position. Zero fields of cfg take

@@ -14,7 +14,7 @@ const (
 // segment is the state of the segment that is being filled. It may still be empty.
 type segment struct {
 	number             uint64        // media sequence number
-	partNumber               uint32        // number of the open part, or of the next part if none is open
+	partNumber         uint32        // number of the open part, or of the next part if none is open
 	length             time.Duration // duration of the closed parts in the main rendition
 	audioTicks         int64         // audio duration, in audio ticks
 	startsWithKeyframe bool
@@ -26,7 +26,7 @@ type segment struct {
 type part struct {
 	videoTicks int64 // video duration, in video ticks
 	audioTicks int64 // audio duration, in audio ticks
-	audioEnd        int64 // decode time at which the audio ends
+	audioEnd   int64 // decode time at which the audio ends
 }
 
 func (p part) isOpen() bool { return p.videoTicks > 0 || p.audioTicks > 0 }

@@ -37,7 +37,7 @@ type track struct {
 	frameTicks      int64 // frame duration, from the most recent unit that specified a duration
 	lastSampleTicks int64 // duration of the last sample
 	reordered       bool  // decode order differs from presentation order
-	presentationEnd       int64 // latest presentation end time; the next run starts after it
+	presentationEnd int64 // latest presentation end time; the next run starts after it
 }
 
 func newTrack(t media.Track, runStart time.Duration) *track {

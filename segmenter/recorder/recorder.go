@@ -46,11 +46,11 @@ type Recorder struct {
 	firstUnwritten atomic.Uint64          // the first segment that has yet to be written
 
 	// Owned by the run goroutine.
-	writers   []*renditionWriter  // in the order of Stream.Renditions
-	resumedRenditions   []media.RenditionID // renditions that the directory already had
-	base      recording.Summary   // the directory's earlier contents
-	fault     error               // the current fault, or nil
-	lastFault error               // the latest fault, even if resolved
+	writers           []*renditionWriter  // in the order of Stream.Renditions
+	resumedRenditions []media.RenditionID // renditions that the directory already had
+	base              recording.Summary   // the directory's earlier contents
+	fault             error               // the current fault, or nil
+	lastFault         error               // the latest fault, even if resolved
 
 	mu        sync.Mutex
 	progress  Progress

@@ -73,7 +73,7 @@ type site struct {
 	index.Instance
 	origin        string
 	robots        *robotstxt.Group // nil until fetched
-	hasAllDetails bool // no stored video is waiting for its tags and full description
+	hasAllDetails bool             // no stored video is waiting for its tags and full description
 }
 
 // New returns a Crawler that resumes from the progress saved in the index.

@@ -22,8 +22,8 @@ type Scope struct {
 // filter is a query's conditions other than its words.
 type filter struct {
 	required [][]string // an item must have at least one term from each group
-	excluded []string // an item must have none of these terms
-	where    string // extra SQL conditions; they contain no text from the user
+	excluded []string   // an item must have none of these terms
+	where    string     // extra SQL conditions; they contain no text from the user
 }
 
 // newFilter converts a query's conditions to a filter. It returns false if nothing can match.

@@ -19,16 +19,16 @@ type Instance struct {
 
 // Progress is the state from which an instance's crawl resumes.
 type Progress struct {
-	Pass    int64 // number of the current crawl; items that it does not list are deleted
+	Pass    int64      // number of the current crawl; items that it does not list are deleted
 	Running bool       // a pass has started and not finished
 	Kind    sepia.Kind // the list that the pass is reading
 	Start   int        // the offset of the next page
-	Total   int // the list's total length, as reported by the previous page
+	Total   int        // the list's total length, as reported by the previous page
 	Pages   int        // how many pages of the list were read
 
 	Finished     time.Time // when the last pass ended
 	NotBefore    time.Time // the earliest time for the next request
-	Failures     int // number of consecutive failures
+	Failures     int       // number of consecutive failures
 	FailingSince time.Time
 	Error        string
 	Throttled    bool // the last failure was a 429

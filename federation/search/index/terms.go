@@ -104,8 +104,8 @@ func yearBucket(t time.Time) int64 { return int64(min(max(t.UTC().Year(), 2000),
 type record struct {
 	name, language         string
 	published              time.Time
-	created, original      int64 // Unix seconds; original is 0 if unknown
-	views, likes, duration int64 // views holds a channel's follower count or a playlist's length
+	created, original      int64  // Unix seconds; original is 0 if unknown
+	views, likes, duration int64  // views holds a channel's follower count or a playlist's length
 	terms                  string // search terms, separated by spaces
 }
 

@@ -31,7 +31,7 @@ type batch struct {
 	kind       sepia.Kind
 	statements map[string]*sql.Stmt
 	records    map[int64]record // records whose terms still need to be inserted, by item ID
-	added      int // net change in the number of items
+	added      int              // net change in the number of items
 	err        error
 }
 

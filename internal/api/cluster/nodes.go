@@ -46,9 +46,9 @@ var (
 
 // Routes describes the routes for admins.
 type Routes struct {
-	Node     func() string // returns this node's ID
+	Node     func() string                                // returns this node's ID
 	Snapshot func(context.Context) (nodes.Picture, error) // returns this node's view of the cluster
-	Manager  Manager // nil on a standalone node
+	Manager  Manager                                      // nil on a standalone node
 }
 
 // Operations implements api.Routes.

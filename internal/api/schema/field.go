@@ -25,7 +25,7 @@ type field struct {
 	typ         reflect.Type
 	omitempty   bool
 	rule        rule
-	item        rule // for the items of a list
+	item        rule   // for the items of a list
 	defaultText string // "" for none
 	format      string
 	doc         string

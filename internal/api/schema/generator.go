@@ -25,9 +25,9 @@ type Generator struct {
 
 // entry is the schema of a named struct.
 type entry struct {
-	typ    reflect.Type
-	schema Object
-	isRequest   bool // generated for a request body instead of a response
+	typ       reflect.Type
+	schema    Object
+	isRequest bool // generated for a request body instead of a response
 }
 
 // Entries returns the struct schemas collected so far, by name.

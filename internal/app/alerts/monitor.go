@@ -50,16 +50,16 @@ type Options struct {
 
 // Monitor tracks problems and sends alerts.
 type Monitor struct {
-	opts              Options
+	opts           Options
 	history        *history
 	send           func(context.Context, *Setting, message) error
 	doctorRequests chan bool // requests a run of the doctor, thorough or not
 
 	mu            sync.Mutex
 	active        map[string]trackedProblem // by Problem.key
-	findings      []Problem // from the doctor's last run
+	findings      []Problem                 // from the doctor's last run
 	diagnosedAt   time.Time
-	checking      bool // the doctor is running
+	checking      bool            // the doctor is running
 	failure       *trackedProblem // the EmailFailed problem, if the last email failed
 	failedSetting *Setting        // the setting that was used for the failed email
 }

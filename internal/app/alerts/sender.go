@@ -24,7 +24,7 @@ const (
 func (m *Monitor) runSender(ctx context.Context) {
 	var (
 		notBefore time.Time // earliest time for the next email
-		backoff     = minEmailInterval
+		backoff   = minEmailInterval
 		waited    bool // problems were already due at the previous tick
 	)
 	for range retry.Every(ctx, sendInterval) {

@@ -42,10 +42,10 @@ tls: {local_ca: true, hosts: [127.0.0.1]}
 // scratchNode is a temporary node with one stream. It is a separate process, so that its CPU time
 // can be measured apart from the encoder and the viewers.
 type scratchNode struct {
-	pid  int
+	pid       int
 	streamURL string      // WebSocket URL of the stream
-	tls  *tls.Config // for connecting to the stream's URL
-	stop func()
+	tls       *tls.Config // for connecting to the stream's URL
+	stop      func()
 }
 
 // startScratchNode starts a temporary node, publishes a test stream to it, and returns once the

@@ -30,7 +30,7 @@ const (
 // A listener is an optional socket. Its name is also its configuration key.
 type listener struct {
 	name         string
-	usualPort         int // the default port
+	usualPort    int // the default port
 	tcp          bool
 	udpPortCount int
 }

@@ -150,12 +150,12 @@ type Sampler struct {
 	start        time.Time
 	machineStart time.Duration // the machine's CPU time at the start
 	selfStart    time.Duration // this process's CPU time at the start
-	cpuAtStart        map[int]time.Duration
+	cpuAtStart   map[int]time.Duration
 
-	mu      sync.Mutex
-	cpuLatest    map[int]time.Duration
-	usage   Usage
-	anonSum int64 // sum over all samples
+	mu          sync.Mutex
+	cpuLatest   map[int]time.Duration
+	usage       Usage
+	anonSum     int64 // sum over all samples
 	sampleCount int64
 
 	quit, done chan struct{}

@@ -36,10 +36,10 @@ type Push struct {
 	ReadMarks bool // read the frames' timestamp marks
 	Counts    *Counters
 
-	mu      sync.Mutex
-	catalog []byte
-	catalogReady  chan []byte // receives the complete catalog; nil afterwards
-	lastDataAt    time.Time   // when data last arrived
+	mu           sync.Mutex
+	catalog      []byte
+	catalogReady chan []byte // receives the complete catalog; nil afterwards
+	lastDataAt   time.Time   // when data last arrived
 }
 
 // sendFunc opens a stream, sends a message, and closes the stream if fin is set.

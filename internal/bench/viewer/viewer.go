@@ -50,8 +50,8 @@ type Viewer struct {
 	body          []byte
 	arrivals      []arrival // when each piece of body arrived
 
-	lastPart    part // newest part downloaded
-	initURI string
+	lastPart part // newest part downloaded
+	initURI  string
 
 	player    player
 	firstSent time.Time // send time of the first frame that the player received

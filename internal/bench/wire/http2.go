@@ -64,8 +64,8 @@ type HTTP2 struct {
 type stream struct {
 	Response
 	keepBody, gzip bool
-	body       bytes.Buffer
-	done       chan struct{}
+	body           bytes.Buffer
+	done           chan struct{}
 }
 
 // DialHTTP2 connects to a loopback address, offering HTTP/2 and HTTP/1.1, and fails unless the

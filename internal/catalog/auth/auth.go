@@ -40,7 +40,7 @@ type Auth struct {
 
 	cost      argonParams
 	hasher    *hasher
-	dummySalt []byte // salt for the dummy hash of an unknown user
+	dummySalt []byte    // salt for the dummy hash of an unknown user
 	logins    *throttle // throttles login attempts
 	unlocks   *throttle // throttles attempts at video passwords
 	sessions  sessionCache

@@ -31,7 +31,7 @@ var ErrMediaTokenExpired = fmt.Errorf("%w", ErrMediaToken)
 // mediaToken is a decoded token.
 type mediaToken struct {
 	expires int64 // Unix seconds
-	userID    int64 // 0 if the token does not depend on an account
+	userID  int64 // 0 if the token does not depend on an account
 	mac     [macSize]byte
 }
 

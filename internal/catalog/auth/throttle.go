@@ -70,7 +70,7 @@ var (
 
 // failureCount is a count of failures that decays over time.
 type failureCount struct {
-	level float64 // the count at the last failure
+	level float64   // the count at the last failure
 	last  time.Time // time of the last failure
 }
 
@@ -98,7 +98,7 @@ type throttle struct {
 	seed   maphash.Seed
 	policy policy
 
-	mu        sync.Mutex
+	mu sync.Mutex
 	// The failure counts by (address, name) pair, by address, by ISP customer (see siteBackoff) and
 	// by name. A name is a username, or a video's UUID for video passwords.
 	pairs     *simplelru.LRU[uint64, failureCount]

@@ -42,8 +42,8 @@ func (p *Playlist) SharedAs(ref string) bool {
 // Element is a video in a playlist.
 type Element struct {
 	ID       int64
-	Position int   // from 1
-	Video    int64 // catalog ID
+	Position int    // from 1
+	Video    int64  // catalog ID
 	Start    *int64 // seconds into the video; nil for its beginning
 	Stop     *int64 // seconds into the video; nil for its end
 }
@@ -152,10 +152,10 @@ func (p *Playlists) Get(ctx context.Context, ref string) (Playlist, error) {
 
 // Filter selects the playlists to list.
 type Filter struct {
-	Account, Channel int64 // catalog IDs; 0 for all
-	Hidden           bool  // include non-public playlists
-	LocalOnly        bool  // omit remote playlists
-	Later            *bool // if set, list only (true) or omit (false) "Watch later" playlists
+	Account, Channel int64  // catalog IDs; 0 for all
+	Hidden           bool   // include non-public playlists
+	LocalOnly        bool   // omit remote playlists
+	Later            *bool  // if set, list only (true) or omit (false) "Watch later" playlists
 	Search           string // substring of the name
 	// Sort is createdAt, updatedAt or name, with a "-" prefix for descending order. The default is
 	// -createdAt.

@@ -52,9 +52,9 @@ var (
 
 // Store reads and changes settings. It is safe for concurrent use.
 type Store struct {
-	proposer state.Proposer
-	reader   state.Reader
-	ownerReader   state.Reader
+	proposer    state.Proposer
+	reader      state.Reader
+	ownerReader state.Reader
 }
 
 // New returns a Store for the replicated state.

@@ -50,11 +50,11 @@ type Watcher struct {
 	clockSet chan struct{}
 
 	lastCluster, lastSystem clock.Reading // the cluster's time and the system clock at the last check
-	earliest         clock.Reading // lower bound on the true time; an earlier clock must be confirmed
-	unconfirmedSince time.Time     // start of the dates that no time server has confirmed, or zero
-	rewindUntil      time.Time     // end of the current rewindWindow
-	leading          bool          // this node is the leader and has caught up with the log
-	pending          []shift       // steps that are not committed yet
+	earliest                clock.Reading // lower bound on the true time; an earlier clock must be confirmed
+	unconfirmedSince        time.Time     // start of the dates that no time server has confirmed, or zero
+	rewindUntil             time.Time     // end of the current rewindWindow
+	leading                 bool          // this node is the leader and has caught up with the log
+	pending                 []shift       // steps that are not committed yet
 }
 
 // New returns a Watcher that corrects the dates written from now on. The earliest argument is a

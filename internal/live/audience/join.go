@@ -12,10 +12,10 @@ import (
 // joinedViewers holds the viewers for whom the node generates heartbeats. One goroutine generates
 // all of the heartbeats, because a timer per viewer would wake the process far more often.
 type joinedViewers struct {
-	mu      sync.Mutex          // acquired before Audience.mu
-	joinedAt   map[*Sign]time.Time // when each viewer joined, keyed by its heartbeat
-	stop    chan struct{}       // ends the goroutine, which runs while there are viewers
-	stopped chan struct{}
+	mu       sync.Mutex          // acquired before Audience.mu
+	joinedAt map[*Sign]time.Time // when each viewer joined, keyed by its heartbeat
+	stop     chan struct{}       // ends the goroutine, which runs while there are viewers
+	stopped  chan struct{}
 }
 
 // Join counts a viewer whose player sends no heartbeats, until release is called.

@@ -42,24 +42,24 @@ type actor struct {
 	// is taken before mu.
 	transition chan struct{}
 
-	mu            sync.Mutex
-	settings          Live // settings at the time the last encoder connected
-	state         State
-	stateChangedAt         time.Time
-	session       *Session // set while Running
-	epoch         media.Epoch
-	stream        *live.Stream  // nil before the first encoder
-	broadcastUUID string        // UUID of the current or last broadcast
-	startedAt       time.Time     // when the broadcast started
-	recording     Recording     // nil if not recording
-	runLimiter    windowLimiter // limits discontinuities; kept here so that reconnecting does not reset it
-	timer         *time.Timer   // for the grace period, the duration limit or endedRetention
-	delivered     mediaTally    // media delivered by the sessions that have ended; see Lives.MediaDeficit
-	stopped       bool          // the node is shutting down
-	dropped       bool          // the actor was removed from Lives and must not be used
-	sourceLost    bool          // the last source disappeared without a clean stop
-	pausedAt      time.Time     // when the broadcast was last seen paused
-	hadNoMedia    bool          // the stream had carried no media when the last encoder connected
+	mu             sync.Mutex
+	settings       Live // settings at the time the last encoder connected
+	state          State
+	stateChangedAt time.Time
+	session        *Session // set while Running
+	epoch          media.Epoch
+	stream         *live.Stream  // nil before the first encoder
+	broadcastUUID  string        // UUID of the current or last broadcast
+	startedAt      time.Time     // when the broadcast started
+	recording      Recording     // nil if not recording
+	runLimiter     windowLimiter // limits discontinuities; kept here so that reconnecting does not reset it
+	timer          *time.Timer   // for the grace period, the duration limit or endedRetention
+	delivered      mediaTally    // media delivered by the sessions that have ended; see Lives.MediaDeficit
+	stopped        bool          // the node is shutting down
+	dropped        bool          // the actor was removed from Lives and must not be used
+	sourceLost     bool          // the last source disappeared without a clean stop
+	pausedAt       time.Time     // when the broadcast was last seen paused
+	hadNoMedia     bool          // the stream had carried no media when the last encoder connected
 
 	wasShed atomic.Bool // the last source was disconnected for lack of memory
 
@@ -143,9 +143,9 @@ func (a *actor) publish(ctx context.Context, settings *Live, r Request) (*Sessio
 	}
 	now := time.Now()
 	var (
-		epoch media.Epoch
-		claimedPosition    media.Position
-		open  OpenBroadcast
+		epoch           media.Epoch
+		claimedPosition media.Position
+		open            OpenBroadcast
 
 		uncommitted bool
 
@@ -195,7 +195,7 @@ func (a *actor) publish(ctx context.Context, settings *Live, r Request) (*Sessio
 	a.broadcastUUID, a.startedAt = open.Session, open.Start
 	a.uncommitted, a.standingIn, a.takenOver = uncommitted, false, false
 	a.hadNoMedia = startPosition.PartTarget == 0 // the stream's first chunk sets the part target
-	if !r.Fallback {                    // a fallback must not clear the encoder's health findings
+	if !r.Fallback {                             // a fallback must not clear the encoder's health findings
 		a.vitals.Connected(now, lowerLimit(settings.Limits.BitRate, r.MaxBitRate))
 	}
 	a.setState(Running)

@@ -13,7 +13,7 @@ const keyframeWait = 10 * time.Second
 // epochSwitch is a pending switch to a new epoch, such as from a provisional claim to a committed
 // claim. It happens at the next keyframe, and the encoder does not notice it.
 type epochSwitch struct {
-	epoch media.Epoch
+	epoch       media.Epoch
 	position    media.Position // where the new epoch starts
 	requestedAt time.Time      // when the switch was requested
 }

@@ -34,7 +34,7 @@ type journal struct {
 
 	writeMu sync.Mutex // serializes changes, including their disk writes
 	mu      sync.Mutex
-	entries     []journalEntry
+	entries []journalEntry
 }
 
 func newJournal(dir string) *journal {

@@ -37,7 +37,7 @@ const (
 // RolloverPolicy says when a recording rolls over. The zero value means never.
 type RolloverPolicy struct {
 	Length   time.Duration // rolls over at this duration
-	MaxBytes int64 // rolls over early at this size; 0 for no limit
+	MaxBytes int64         // rolls over early at this size; 0 for no limit
 }
 
 // Split describes a recording that a rollover has ended. The broadcast continues under the UUID

@@ -71,12 +71,12 @@ type Session struct {
 	run              media.Begin   // the current run
 	shift            time.Duration // subtracted from timestamps if the cutter started in mid-run
 
-	pendingSwitch atomic.Pointer[epochSwitch]
-	lastUnitNanos      atomic.Int64 // when the last unit came, in nanoseconds after openedAt
-	openedAt      time.Time
-	disconnectOnce     *sync.Once
-	done          chan struct{} // see Done
-	ended         chan struct{} // closed when the session has ended
+	pendingSwitch  atomic.Pointer[epochSwitch]
+	lastUnitNanos  atomic.Int64 // when the last unit came, in nanoseconds after openedAt
+	openedAt       time.Time
+	disconnectOnce *sync.Once
+	done           chan struct{} // see Done
+	ended          chan struct{} // closed when the session has ended
 
 	writeMu sync.Mutex // held while the session adds to the stream
 	evicted bool       // the stream no longer accepts the session's media

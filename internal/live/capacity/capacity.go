@@ -57,10 +57,10 @@ type Limiter struct {
 	// Sent counts the bytes sent to viewers and restream targets. The outputs add to it.
 	Sent atomic.Int64
 
-	o         Options
-	refused   *prometheus.CounterVec
-	warnLimiter   rate.Sometimes
-	firstSeen map[media.LiveID]time.Time // when each running stream was first seen; belongs to Run
+	o           Options
+	refused     *prometheus.CounterVec
+	warnLimiter rate.Sometimes
+	firstSeen   map[media.LiveID]time.Time // when each running stream was first seen; belongs to Run
 
 	mu         sync.Mutex
 	status     Status

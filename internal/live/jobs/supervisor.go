@@ -58,13 +58,13 @@ type Cluster interface {
 
 // Supervisor runs a node's share of the jobs.
 type Supervisor struct {
-	store   *streamconfig.Store
-	cluster Cluster
-	log     *slog.Logger
-	decoders   map[string]func(streamconfig.Entry) (plan, error)
+	store    *streamconfig.Store
+	cluster  Cluster
+	log      *slog.Logger
+	decoders map[string]func(streamconfig.Entry) (plan, error)
 
 	// Used only by Run's goroutine.
-	lastQuorum  time.Time
+	lastQuorum       time.Time
 	unavailableSince map[string]time.Time // by node: since when the leader has seen it unavailable
 
 	mu    sync.Mutex
@@ -80,9 +80,9 @@ type jobID struct {
 // plan is a decoded setting: the jobs that it requires and where they run.
 type plan struct {
 	streamconfig.Entry
-	placement placement
-	pinnedNode    string // the node's ID if placement is onNamedNode
-	parts     map[string]part
+	placement  placement
+	pinnedNode string // the node's ID if placement is onNamedNode
+	parts      map[string]part
 }
 
 // part is one job of a plan; see Spec.Split.

@@ -48,7 +48,9 @@ func (m *Monitor) evaluateSecond() {
 }
 
 // secondEnd returns the end of the second being evaluated.
-func (m *Monitor) secondEnd() time.Duration { return time.Duration(m.seconds.currentSecond+1) * time.Second }
+func (m *Monitor) secondEnd() time.Duration {
+	return time.Duration(m.seconds.currentSecond+1) * time.Second
+}
 
 // evaluate records whether rule i holds in this second, and adds a newly raised finding to the
 // history.

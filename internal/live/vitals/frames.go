@@ -22,15 +22,15 @@ const (
 type frameTiming struct {
 	timescale   int64
 	hasPrevious bool  // the run has a previous frame
-	previousDTS         int64 // decode time of the previous frame
+	previousDTS int64 // decode time of the previous frame
 
 	intervals      [256]uint32 // ring of frame intervals, in ticks
 	count          int         // intervals so far
-	pendingCount        int         // intervals in the current second
+	pendingCount   int         // intervals in the current second
 	medianInterval uint32      // 0 if not yet known
 
 	sinceKeyframe        int64 // media time since the last keyframe, in ticks
-	maxSinceKeyframe              int64 // the maximum of sinceKeyframe in the current second
+	maxSinceKeyframe     int64 // the maximum of sinceKeyframe in the current second
 	hasKeyframe          bool  // the run has had a keyframe, so the next interval is valid
 	started              bool  // a frame has arrived since the encoder connected
 	keyframeIntervals    [6]keyframeInterval
@@ -39,8 +39,8 @@ type frameTiming struct {
 
 // keyframeInterval is a keyframe interval and the second in which it ended.
 type keyframeInterval struct {
-	length time.Duration
-	endSecond     int64
+	length    time.Duration
+	endSecond int64
 }
 
 // begin starts a run, whose timestamps are unrelated to the previous run's.

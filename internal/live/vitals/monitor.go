@@ -48,11 +48,11 @@ type Monitor struct {
 // same tracks and continuous timestamps.
 type runState struct {
 	startSecond int64         // the second in which the run started
-	firstUnitAt          time.Duration // when its first unit arrived
+	firstUnitAt time.Duration // when its first unit arrived
 	started     bool          // a unit has arrived
 	open        bool          // a run is in progress
 	late        bool          // the encoder's clock advanced during a pause, so frames are missing
-	lastVideoAt   time.Duration // when the last video frame arrived, in any run
+	lastVideoAt time.Duration // when the last video frame arrived, in any run
 
 	video, audio  media.Track // the ID is 0 if there is no such track
 	videoExpected bool        // the encoder announced video

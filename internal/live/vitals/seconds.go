@@ -28,7 +28,7 @@ type secondStats struct {
 
 // secondRing is a ring of the most recent seconds.
 type secondRing struct {
-	ring [chartSpan + 1]secondStats
+	ring          [chartSpan + 1]secondStats
 	currentSecond int64 // number of the current second, which is still being counted
 }
 
@@ -68,10 +68,10 @@ func (s *secondRing) sum(n int64) (t totals) {
 
 // totals is the sum of several seconds.
 type totals struct {
-	bytes, audioBytes                                      int64
+	bytes, audioBytes                                                        int64
 	frames, audioFrames, silentFrames, missingFrames, irregular, nonMultiple int
-	lossySeconds                                           int // seconds with missing frames
-	reorderMillis                                          int // the maximum
+	lossySeconds                                                             int // seconds with missing frames
+	reorderMillis                                                            int // the maximum
 }
 
 // maxLead returns the maximum lead of the n seconds that begin at the given second, or noLead if

@@ -41,7 +41,7 @@ const badTiming = "expected a start and end time, such as 00:00:01,000 --> 00:00
 func parse(lines []string) (cues []*cue, err error) {
 	var (
 		current   *cue // nil before the first cue and after an invalid one
-		isVTT       bool
+		isVTT     bool
 		numbered  bool // a cue number has been seen
 		inComment bool
 	)

@@ -48,7 +48,7 @@ func nalType(nal []byte) byte {
 // Errors wrap ErrH264Unit, or ErrH264Config for unusable parameter sets.
 func (c *H264) Access(data []byte) (media.Access, error) {
 	var (
-		access          media.Access
+		access     media.Access
 		sets       h264Sets
 		from, to   int  // range of the kept units, while contiguous
 		needsCopy  bool // the kept units are not contiguous

@@ -43,9 +43,9 @@ func inH265Sample(nal []byte) bool {
 func (c *H265) Access(data []byte) (media.Access, error) {
 	var (
 		access          media.Access
-		inBand     h265Sets
+		inBand          h265Sets
 		size, keptBytes int
-		hasPicture bool
+		hasPicture      bool
 	)
 	for nal := range nalUnits(data) {
 		t := h265Type(nal)

@@ -3,10 +3,10 @@ package codec
 // rbspReader reads the raw byte sequence payload (RBSP) of a NAL unit, byte by byte or bit by bit.
 // It skips the emulation prevention bytes (ITU-T H.264, section 7.4.1) and does not allocate.
 type rbspReader struct {
-	data  []byte
-	zeros int  // consecutive zero bytes just before data
-	cur   byte // the byte that bits are taken from
-	bitsLeft  int  // bits of cur not yet taken
+	data     []byte
+	zeros    int  // consecutive zero bytes just before data
+	cur      byte // the byte that bits are taken from
+	bitsLeft int  // bits of cur not yet taken
 }
 
 // next returns the next byte, or false at the end of the data.

@@ -110,7 +110,7 @@ type Status struct {
 	Leader     string   `json:"leader"` // "" while there is none
 	Quorum     bool     `json:"quorum"`
 	Term       uint64   `json:"term"`
-	Applied    uint64   `json:"applied"` // index of the last applied Raft log entry
+	Applied    uint64   `json:"applied"`        // index of the last applied Raft log entry
 	Hash       string   `json:"hash,omitempty"` // checksum of the state, if requested
 	Generation uint64   `json:"generation"`
 	Commands   int      `json:"commands"` // active command set version

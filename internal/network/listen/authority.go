@@ -53,12 +53,12 @@ type Shared func(name, created string) (string, error)
 // Name constraints (RFC 5280, section 4.2.1.10) restrict the CA to local networks and the
 // configured hosts, so that a stolen key cannot be used to impersonate other sites.
 type localCA struct {
-	dir    string
-	hosts  []string
+	dir          string
+	hosts        []string
 	sharedSecret Shared
-	now    func() time.Time
-	addrs  func() ([]net.Addr, error)
-	log    *slog.Logger
+	now          func() time.Time
+	addrs        func() ([]net.Addr, error)
+	log          *slog.Logger
 
 	aliases func() []string // may be nil
 }

@@ -44,7 +44,7 @@ type Balancer struct {
 // them.
 type arrivals struct {
 	assigned []time.Time // not reported yet, oldest first
-	reported int // the viewer count that the node last reported
+	reported int         // the viewer count that the node last reported
 }
 
 // Assignment describes a viewer who needs a node.

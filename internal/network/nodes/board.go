@@ -218,9 +218,9 @@ func (b *Board) sampleLocal() SoftState {
 
 // cachedStatus is a node's status in raw and decoded form.
 type cachedStatus struct {
-	raw  string
+	raw    string
 	status SoftState
-	ok   bool
+	ok     bool
 }
 
 // statusCache caches decoded statuses, so that each is decoded only when it changes.

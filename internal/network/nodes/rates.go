@@ -12,7 +12,7 @@ const rateWindow = 4 * time.Second
 type rate struct {
 	olderAt, newerAt                 time.Time // times of the two samples that are kept
 	sent, received                   [2]int64  // byte counts of those samples, older first
-	sentPerSecond, receivedPerSecond float64 // bytes per second
+	sentPerSecond, receivedPerSecond float64   // bytes per second
 }
 
 // rates holds each link's rate by node ID.

@@ -354,7 +354,7 @@ func (s *SoftState) decodeField(number uint64, d *decoder) {
 
 // decoder decodes varints and sets failed if one is invalid.
 type decoder struct {
-	rest      []byte
+	rest   []byte
 	failed bool
 }
 

@@ -9,7 +9,7 @@ type viewerCounts map[string]remoteCount
 type remoteCount struct {
 	viewers     int       // on other nodes and remote instances
 	originTotal int       // total reported by the video's origin instance
-	expiresAt       time.Time // expiry of that total
+	expiresAt   time.Time // expiry of that total
 
 	delivery Delivery // on other nodes
 }

@@ -48,10 +48,10 @@ const (
 // Store holds a node's recordings and thumbnails. It is safe for concurrent use.
 type Store struct {
 	recordingsDir, postersDir string // directories
-	cfg                 Config
-	log                 *slog.Logger
-	now                 func() time.Time
-	statfs              func(dir string) (free, total int64, err error)
+	cfg                       Config
+	log                       *slog.Logger
+	now                       func() time.Time
+	statfs                    func(dir string) (free, total int64, err error)
 
 	mu               sync.Mutex
 	sizes            map[string]int64 // size of each recording in bytes, by session

@@ -101,8 +101,8 @@ func (h hostGuard) RoundTrip(r *http.Request) (*http.Response, error) {
 // stallContext is a context that is canceled when the transfer stalls.
 type stallContext struct {
 	context.Context
-	cancel context.CancelCauseFunc
-	stallTimer  *time.Timer
+	cancel     context.CancelCauseFunc
+	stallTimer *time.Timer
 }
 
 func newStallContext(ctx context.Context) *stallContext {

@@ -11,7 +11,7 @@ const boxHeaderSize = 8
 // box is an MP4 box in memory (ISO/IEC 14496-12, section 4.2).
 type box struct {
 	name string
-	data  []byte // including the header
+	data []byte // including the header
 }
 
 func (b box) body() []byte { return b.data[boxHeaderSize:] }

@@ -21,7 +21,7 @@ type entry struct {
 
 // tally holds the counts that determine a download's size.
 type tally struct {
-	payloadBytes       int64 // bytes of samples
+	payloadBytes  int64 // bytes of samples
 	samples       int64
 	chunks        int64
 	keyframes     int64 // video chunks that start with a keyframe

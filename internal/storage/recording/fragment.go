@@ -36,13 +36,13 @@ const (
 
 // fragment is a chunk's parsed moof. It has one track and one trun, as segmenter/cmaf writes it.
 type fragment struct {
-	track       uint32
-	dts         int64
-	dtsOffset   int   // byte offset of dts within the moof
-	duration    int64 // total duration of the samples, in the track's timescale
-	payloadBytes     int64 // total size of the samples in bytes
-	samples     int
-	independent bool // the first sample is a sync sample
+	track        uint32
+	dts          int64
+	dtsOffset    int   // byte offset of dts within the moof
+	duration     int64 // total duration of the samples, in the track's timescale
+	payloadBytes int64 // total size of the samples in bytes
+	samples      int
+	independent  bool // the first sample is a sync sample
 
 	// Defaults for sample fields that trun omits.
 	defaultDuration, defaultSize, defaultFlags, firstFlags uint32

@@ -12,9 +12,9 @@ import (
 
 // index is an open index file. It is safe for concurrent use.
 type index struct {
-	run Run
-	file   *os.File
-	entryCount   int // number of entries at the last call to updateCount
+	run        Run
+	file       *os.File
+	entryCount int // number of entries at the last call to updateCount
 }
 
 // readHeader reads and validates an index header.

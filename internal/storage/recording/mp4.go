@@ -31,18 +31,18 @@ type MP4 struct {
 // downloadPiece is a run and its place within a download. It is unrelated to Piece.
 type downloadPiece struct {
 	run          Run
-	segmentCount int // number of segments
-	last         entry // the run's last index entry
+	segmentCount int            // number of segments
+	last         entry          // the run's last index entry
 	start        time.Duration  // decode time of the first segment, as recorded
 	mappings     []trackMapping // one per track
 	paramSets    []byte         // parameter sets to insert before each keyframe
 
-	offset int64         // of the first segment in bytes, from the start of the download's media
-	size   int64         // bytes that the segments take up in the download
-	firstSequence    int64         // sequence number of the first fragment
-	shift  time.Duration // added to decode times
-	begin  time.Duration // start time within the download
-	end    time.Duration // start time of the next piece; for the last piece, its end time
+	offset        int64         // of the first segment in bytes, from the start of the download's media
+	size          int64         // bytes that the segments take up in the download
+	firstSequence int64         // sequence number of the first fragment
+	shift         time.Duration // added to decode times
+	begin         time.Duration // start time within the download
+	end           time.Duration // start time of the next piece; for the last piece, its end time
 
 	segmentsPerRef int // segments per sidx reference
 	firstReference int // index of its first sidx reference

@@ -17,7 +17,7 @@ import (
 type PieceWriter struct {
 	piece         *Piece
 	staging       string
-	file             *os.File
+	file          *os.File
 	receivedBytes int64 // bytes received so far
 }
 

@@ -14,7 +14,7 @@ const readBufferSize = 128 << 10
 // uses about 200 KB of memory, whatever the length of the recording. A Reader is not safe for
 // concurrent use, but an MP4 can have any number of Readers.
 type Reader struct {
-	mp4   *MP4
+	mp4 *MP4
 	pos int64
 
 	// The current piece.
@@ -27,7 +27,7 @@ type Reader struct {
 	segmentIndex  int   // position in the piece, or -1 if no segment is loaded
 	segmentOffset int64 // its offset from the start of the media
 	assembly      assembly
-	chunkIndex         int // index of the most recently read chunk in assembly.chunks
+	chunkIndex    int // index of the most recently read chunk in assembly.chunks
 
 	buffer       []byte // buffered bytes of the media file
 	bufferOffset int64  // offset of buffer in the media file

@@ -253,7 +253,7 @@ func (w *Writer) hashEntry(e *entry) error {
 
 // recoveredSegment is a segment being rebuilt from chunks.
 type recoveredSegment struct {
-	partial               entry
+	partial         entry
 	hasVideo        bool // has a video chunk
 	start, duration time.Duration
 	independent     bool

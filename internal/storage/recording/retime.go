@@ -105,13 +105,13 @@ type retimedFile struct {
 	shift time.Duration
 
 	segmentStart, segmentEnd int64 // byte range of the current segment
-	patches  []tfdtPatch
+	patches                  []tfdtPatch
 }
 
 // tfdtPatch is the value of a tfdt box, and its offset in the file.
 type tfdtPatch struct {
-	offset    int64
-	value [8]byte
+	offset int64
+	value  [8]byte
 }
 
 func (f *retimedFile) Close() error {

@@ -7,14 +7,14 @@ import (
 
 // scanner reads chunk headers from a media file, skipping the samples.
 type scanner struct {
-	file      io.ReaderAt
+	file   io.ReaderAt
 	buffer []byte
 }
 
 // scannedChunk is a chunk's parsed header.
 type scannedChunk struct {
 	fragment       // valid until the next chunk is read
-	moofSize     int64 // size of the moof box in bytes
+	moofSize int64 // size of the moof box in bytes
 	size     int64 // size of the moof and mdat boxes together
 }
 

@@ -24,11 +24,11 @@ type Writer struct {
 	media *os.File
 	index *os.File
 
-	mediaEnd    int64  // file offset at which the written media ends
-	entryCount      int    // number of entries written
-	last   *entry // the last entry written, or nil
-	dirty  bool   // written to since the last Sync
-	buffer []byte // for encoding entries
+	mediaEnd   int64  // file offset at which the written media ends
+	entryCount int    // number of entries written
+	last       *entry // the last entry written, or nil
+	dirty      bool   // written to since the last Sync
+	buffer     []byte // for encoding entries
 
 	openEntry     entry     // the open segment; only Size, counts, minDTS and maxEnd are set
 	hash          hash.Hash // SHA-256 state of the open segment

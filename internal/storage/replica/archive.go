@@ -83,7 +83,7 @@ type archive struct {
 	cancel         context.CancelFunc
 
 	// Only RunArchive's goroutine uses these fields.
-	bucketChecked           bool            // Bucket.Check has succeeded
+	bucketChecked     bool            // Bucket.Check has succeeded
 	lastAudit         time.Time       // zero while another node is responsible for audits and deletions
 	deletedUpTo       int64           // deletions are done up to this time, in Unix milliseconds
 	deletedAtCursor   map[string]bool // finished deletions that a query from deletedUpTo may return again

@@ -34,7 +34,7 @@ const probeName = recordingsPrefix + "write-test"
 // A backoff delays an operation after a failure. The zero value means that the operation works.
 type backoff struct {
 	delay    time.Duration
-	retryAt    time.Time
+	retryAt  time.Time
 	rejected bool // the server is reachable, but refuses uploads
 }
 

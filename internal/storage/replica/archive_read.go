@@ -80,14 +80,14 @@ func (m *Manager) onlyInBucket(session string) (version time.Time, ok bool) {
 
 // bucketRecording is an open recording in the bucket.
 type bucketRecording struct {
-	archive  *archive
-	session  string
-	replicaUpdatedAt       time.Time     // Replica.At of the replica that was opened
-	ready    chan struct{} // closed once the fields below are set
-	failedAt time.Time     // when opening failed; zero after a success
-	err      error
-	manifest *manifest
-	rec      *recording.Recording
+	archive          *archive
+	session          string
+	replicaUpdatedAt time.Time     // Replica.At of the replica that was opened
+	ready            chan struct{} // closed once the fields below are set
+	failedAt         time.Time     // when opening failed; zero after a success
+	err              error
+	manifest         *manifest
+	rec              *recording.Recording
 }
 
 // open opens a recording in the bucket. The time argument is the current Replica.At; a cached
@@ -197,7 +197,7 @@ func (f *bucketFile) ReadAt(p []byte, at int64) (n int, err error) {
 type blockID struct {
 	session, run string
 	sum          uint32
-	index            int64
+	index        int64
 }
 
 // cachedBlock is a block that is cached or being downloaded.

@@ -29,7 +29,7 @@ type planInput struct {
 	replicas    []Replica            // replicas on nodes
 	bucket      *Replica             // the bucket's replica, or nil
 	hasFiles    bool                 // this node has files of the recording
-	comparedAt    map[string]time.Time // Replica.At of each remote replica already compared
+	comparedAt  map[string]time.Time // Replica.At of each remote replica already compared
 }
 
 // action is the action that a node takes for a recording.
@@ -57,7 +57,7 @@ type step struct {
 	missingReplicas int      // number of replicas below the target
 	bytes           int64    // size of the largest replica
 	preferredNodes  []string // actionFetch: nodes that rank before this one
-	sourceNodes            []string // actionSync, actionFetch: registered holders, best first, the bucket last
+	sourceNodes     []string // actionSync, actionFetch: registered holders, best first, the bucket last
 	keep            []string // actionRemove: holders whose replicas remain
 }
 

@@ -42,7 +42,7 @@ const (
 
 // retryState is the backoff state of a recording.
 type retryState struct {
-	delay time.Duration
+	delay   time.Duration
 	retryAt time.Time
 }
 

@@ -28,9 +28,9 @@ type FileSizes struct {
 // its section change.
 type cachedSizes struct {
 	FileSizes
-	replicas []Replica // a change to the recording also changes its replicas
-	section  recording.Section
-	fetchedAt       time.Time
+	replicas  []Replica // a change to the recording also changes its replicas
+	section   recording.Section
+	fetchedAt time.Time
 }
 
 // Size returns the length in bytes of a recording's main download, or 0 if it is unknown.

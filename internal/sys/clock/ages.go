@@ -16,7 +16,7 @@ import (
 // it starts.
 const (
 	firstSaveInterval = 5 * time.Minute
-	maxSaveInterval  = time.Hour
+	maxSaveInterval   = time.Hour
 )
 
 // Ages measures how long items, such as recordings, have existed, so that they can be deleted by

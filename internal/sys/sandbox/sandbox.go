@@ -23,7 +23,7 @@ type Limits struct {
 
 // Sandbox starts programs in isolation. It is safe for concurrent use.
 type Sandbox struct {
-	log     *slog.Logger
+	log         *slog.Logger
 	privateDirs []string
 
 	mu      sync.Mutex // held during a probe, so that other callers wait for its result

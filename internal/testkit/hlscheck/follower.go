@@ -18,9 +18,9 @@ import (
 // checks the listed files.
 type follower struct {
 	checker
-	opts   *Options
-	client *client
-	url    string // URL of the playlist
+	opts      *Options
+	client    *client
+	url       string   // URL of the playlist
 	otherURIs []string // playlist URIs of the other renditions
 
 	// Owned by the reloading goroutine until following ends.

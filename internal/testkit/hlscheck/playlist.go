@@ -10,7 +10,7 @@ import (
 // playlist is a strictly parsed media playlist.
 type playlist struct {
 	version               uint64
-	targetSeconds                uint64
+	targetSeconds         uint64
 	partTarget            time.Duration
 	partHoldBack          time.Duration
 	holdBack, skipUntil   time.Duration
@@ -106,15 +106,15 @@ func parsePlaylist(text string) (*playlist, error) {
 
 // playlistParser reads the lines of a media playlist.
 type playlistParser struct {
-	p    *playlist
+	p        *playlist
 	seenTags map[string]bool // single-use tags seen so far
 
-	open       segment // segment being parsed
-	begun      bool    // a tag of the segment being parsed has been read
-	hasExtinf  bool
-	currentMap string
-	discontinuityCount      uint64
-	inTrailer       bool // a tag that must follow all segments was seen
+	open               segment // segment being parsed
+	begun              bool    // a tag of the segment being parsed has been read
+	hasExtinf          bool
+	currentMap         string
+	discontinuityCount uint64
+	inTrailer          bool // a tag that must follow all segments was seen
 }
 
 func (pp *playlistParser) line(l string) error {

@@ -23,7 +23,9 @@ func (sess *session) probe(ctx context.Context) error {
 	}
 	futureSegment := p.last().number + 50
 	epoch := p.last().epoch().String()
-	part := func(n uint64, part int) string { return sess.siblingURL(fmt.Sprintf("main-%s-%d.%d.mp4", epoch, n, part)) }
+	part := func(n uint64, part int) string {
+		return sess.siblingURL(fmt.Sprintf("main-%s-%d.%d.mp4", epoch, n, part))
+	}
 	for _, t := range []struct {
 		method, url string
 		status      int

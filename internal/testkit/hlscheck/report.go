@@ -93,7 +93,7 @@ const maxPerRule = 10
 // recorder collects violations. Safe for concurrent use.
 type recorder struct {
 	mu          sync.Mutex
-	recorded         []Violation
+	recorded    []Violation
 	seen        map[[2]string]bool // by rule and location, so that a lasting fault counts once
 	countByRule map[string]int
 }

@@ -66,13 +66,13 @@ func (h Heard) CacheFile(video string) *activitypub.CacheFile {
 // Tube is a simulated remote PeerTube instance. It is safe for concurrent use.
 type Tube struct {
 	*actorstest.Instance
-	tb     testing.TB
-	client *fetch.Client // for PeerTube's own fetches
-	httpClient    *http.Client  // for requests that tests send
-	rules  activitypub.Rules
+	tb         testing.TB
+	client     *fetch.Client // for PeerTube's own fetches
+	httpClient *http.Client  // for requests that tests send
+	rules      activitypub.Rules
 
 	mu        sync.Mutex
-	received     []Heard
+	received  []Heard
 	faults    []string
 	owners    map[string]string             // owning account of each known video
 	actors    map[string]*activitypub.Actor // cache by ID

@@ -52,8 +52,8 @@ func RunRelay(ctx context.Context, conn net.Conn, o RelayOptions) error {
 
 // relayNode is a relay's connection to the node.
 type relayNode struct {
-	conn  net.Conn
-	lines *rpc.Conn
+	conn       net.Conn
+	lines      *rpc.Conn
 	fetchLocal func(context.Context, wire.Part) ([]byte, error)
 }
 

@@ -30,9 +30,9 @@ const (
 	pushGrace  = 300 * time.Millisecond // a parent may push this long after the fetch time
 	maxStrikes = 3                      // consecutive parts that a parent may fail to push
 
-	retentionPeriod      = 4 * time.Second
-	connectTimeout = 8 * time.Second
-	reportInterval = 2 * time.Second
+	retentionPeriod = 4 * time.Second
+	connectTimeout  = 8 * time.Second
+	reportInterval  = 2 * time.Second
 
 	never time.Duration = math.MaxInt64
 )
@@ -77,7 +77,7 @@ type part struct {
 	announcedAt time.Duration
 	fetchAt     time.Duration // when to fetch it from the node if it is still missing
 	fetching    bool
-	pullingFrom     *link // the neighbor that has yet to answer a Pull for the part
+	pullingFrom *link // the neighbor that has yet to answer a Pull for the part
 	parent      *link // the neighbor that is expected to push the part
 }
 

@@ -26,10 +26,10 @@ const (
 // acknowledged. The number grows while transfers are prompt and shrinks when they queue.
 type upload struct {
 	allowed              bool
-	slots, maxSlots         int           // the slots to offer, and their maximum; see wire.MaxSlots
+	slots, maxSlots      int           // the slots to offer, and their maximum; see wire.MaxSlots
 	samples, lateSamples int           // transfers since the last adjustment, and how many of them were late
 	lateIntervals        int           // consecutive report intervals with too many late transfers
-	isRelay                bool          // the peer is a relay; see Scheduler.LimitSlots
+	isRelay              bool          // the peer is a relay; see Scheduler.LimitSlots
 	pulls                int           // Pulls received in this report interval
 	probeAt              time.Duration // slots may not grow before this time
 	probeDelay           time.Duration

@@ -14,8 +14,8 @@ const (
 
 // network holds the peers behind one router.
 type network struct {
-	name string
-	size int
+	name      string
+	size      int
 	vacancies vacancies // in the tree that is being arranged
 }
 

@@ -57,7 +57,7 @@ type member struct {
 type drop struct {
 	at, ttl         time.Duration
 	expired         bool // the TTL has passed; the record is kept only to lengthen the next drop's TTL
-	lostParent         bool // the other peer was this peer's parent
+	lostParent      bool // the other peer was this peer's parent
 	reportedByChild bool // the other peer was a child, and reported the drop
 }
 

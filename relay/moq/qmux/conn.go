@@ -52,7 +52,7 @@ type Conn struct {
 	onReady  func() // the pending callback of AfterReady, or nil
 
 	// Flow control. Each pair is a running total and its limit.
-	sentBytes, maxSent         uint64 // bytes
+	sentBytes, maxSent    uint64 // bytes
 	opened, maxOpened     uint64 // unidirectional streams that the server has opened
 	accepted, maxAccepted uint64 // bidirectional streams that the client has opened
 	bidiWindow, uniWindow uint64 // initial send limits of a new stream, in bytes

@@ -17,11 +17,11 @@ type Stream struct {
 	// Guarded by conn.mu.
 	sentBytes, maxSent uint64
 	readBytes, maxRead uint64
-	unread        []byte
-	readErr       error  // set when no more data will arrive
-	stopped       bool   // the client wants no more data
-	closed        bool   // FIN or RESET_STREAM was sent
-	onReady       func() // the pending callback of AfterReady, or nil
+	unread             []byte
+	readErr            error  // set when no more data will arrive
+	stopped            bool   // the client wants no more data
+	closed             bool   // FIN or RESET_STREAM was sent
+	onReady            func() // the pending callback of AfterReady, or nil
 }
 
 // Read implements io.Reader.

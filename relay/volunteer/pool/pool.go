@@ -66,7 +66,7 @@ type Options struct {
 
 // Pool holds the relays that are connected to a node. It is safe for concurrent use.
 type Pool struct {
-	opts        Options
+	opts     Options
 	setting  func(context.Context) (*setting, error)
 	sent     prometheus.Counter
 	rejected *prometheus.CounterVec

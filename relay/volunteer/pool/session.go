@@ -31,14 +31,14 @@ var errFlood = errors.New("too many messages")
 
 // session is one relay's connection.
 type session struct {
-	pool       *Pool
-	id         string
-	conn       link.Conn
-	connectedAt      time.Time
-	limiter      *rate.Limiter
-	report     atomic.Pointer[link.Report]
-	directives chan *link.Directive // holds the newest directive that has not been sent
-	joins      chan mesh.Need
+	pool        *Pool
+	id          string
+	conn        link.Conn
+	connectedAt time.Time
+	limiter     *rate.Limiter
+	report      atomic.Pointer[link.Report]
+	directives  chan *link.Directive // holds the newest directive that has not been sent
+	joins       chan mesh.Need
 	// swarms maps a link.Join to a time.Time. The time is zero while the relay is in that swarm.
 	// After the relay has left, it is the earliest time at which the relay may be added again.
 	swarms sync.Map

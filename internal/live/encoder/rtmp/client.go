@@ -27,7 +27,7 @@ type Client struct {
 	stream uint32 // message stream ID from createStream
 
 	closeSoon atomic.Bool
-	closeOnce   sync.Once
+	closeOnce sync.Once
 	done      chan struct{} // closed when reading from the server has ended
 	err       error         // why reading ended; set before done is closed
 }

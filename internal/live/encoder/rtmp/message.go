@@ -51,8 +51,8 @@ type writer struct {
 // fields that have not changed since that message.
 type lastHeader struct {
 	message
-	size  int
-	delta uint32
+	size    int
+	delta   uint32
 	wasFull bool // it was a full header, so delta is not set
 }
 

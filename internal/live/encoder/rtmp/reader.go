@@ -20,7 +20,7 @@ const (
 // reader reassembles messages from chunks. It is not safe for concurrent use.
 type reader struct {
 	r         *bufio.Reader
-	bytesRead         uint32 // bytes read, modulo 2^32, as acknowledgements count them
+	bytesRead uint32 // bytes read, modulo 2^32, as acknowledgements count them
 	chunkSize int
 	streams   map[uint32]*partialMessage
 }
