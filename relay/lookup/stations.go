@@ -39,6 +39,9 @@ func (st Stations) Describe(id media.LiveID) icecast.Station {
 // Resolve implements icecast.Options.Resolve. A name can be guessed, so only public streams are
 // resolved.
 func (st Stations) Resolve(ctx context.Context, name string) media.LiveID {
+	if st.Store == nil {
+		return ""
+	}
 	id, _ := st.Store.Named(ctx, name)
 	if id == "" || st.Describe(id).Mount == "" {
 		return ""
