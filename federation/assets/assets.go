@@ -181,7 +181,7 @@ func (a *Assets) findOrAdd(key cacheKey) (file *cachedFile, isFetcher bool) {
 	return file, true
 }
 
-// fetch downloads and validates a file, stores the result in c and evicts old entries.
+// fetch downloads and validates file.url, stores the result in file and evicts old entries.
 func (a *Assets) fetch(ctx context.Context, file *cachedFile) {
 	data, contentType, ttl := []byte(nil), "", busyTTL
 	if release, ok := a.acquire(file.url); ok {

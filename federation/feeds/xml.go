@@ -34,7 +34,7 @@ func (e xmlElement) withChildren(nodes ...xmlElement) xmlElement {
 	return e
 }
 
-// document encodes n as an XML document.
+// document encodes e as an XML document.
 func (e xmlElement) document() ([]byte, error) {
 	text, err := xml.Marshal(e)
 	return append([]byte(xml.Header), append(text, '\n')...), err

@@ -150,7 +150,7 @@ func (in *Inbox) handle(r *http.Request) (outcome string, _ error) {
 	}
 	defer release()
 	if r.ContentLength < 0 || r.ContentLength > largeBodySize {
-		// Large bodies have their own counters, under the key address+1 for this address and the
+		// Large bodies have their own counters, under the key addressKey+1 for this address and the
 		// key 0 for the total.
 		release, ok := acquireAll(&in.bodySlots, slotKey{addressKey + 1, maxLargePerAddress}, slotKey{0, maxLargeTotal})
 		if !ok {

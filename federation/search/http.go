@@ -25,8 +25,8 @@ const Prefix = "/search-index"
 // page.
 var Patterns = []string{Prefix + "/api/", Prefix + "/opensearch.xml"}
 
-// maxBodyBytes limits a request body, in bytes. It leaves room for the block lists that PeerTube sends
-// with each search.
+// maxBodyBytes limits a request body, in bytes. It leaves room for the block lists that PeerTube
+// sends with each search.
 const maxBodyBytes = 256 << 10
 
 // Site is this instance's name and its origin (scheme://host) as a client sees it.

@@ -35,8 +35,8 @@ const (
 
 	frameSamples = mpeg4audio.SamplesPerAccessUnit
 	// inputQueueLength holds 5 s of 20 ms packets while ffmpeg starts. Raw samples can come in much
-	// shorter packets, so their queue holds up to rawQueueLength packets, limited to rawQueueDuration of
-	// audio.
+	// shorter packets, so their queue holds up to rawQueueLength packets, limited to
+	// rawQueueDuration of audio.
 	inputQueueLength, rawQueueLength = 256, 2048
 	rawQueueDuration                 = 5 * time.Second
 	// outputQueueLength holds 11 s of frames, more than a source sends between two writes.

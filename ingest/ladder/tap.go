@@ -160,7 +160,7 @@ func (r *videoRun) unsubscribe(q *frameQueue) {
 	r.queues = slices.DeleteFunc(r.queues, func(other *frameQueue) bool { return other == q })
 }
 
-// progress returns the number of frames that f has queued, and the DTS of the last one.
+// progress returns the number of frames that q has queued, and the DTS of the last one.
 func (r *videoRun) progress(q *frameQueue) (frames int, lastDTS int64) {
 	r.tap.mu.Lock()
 	defer r.tap.mu.Unlock()

@@ -77,8 +77,8 @@ type Session struct {
 
 	limiter *Limiter
 	log     *slog.Logger
-	// packetMeter limits the bit rate of packets, and byteMeter limits the rate of all received bytes;
-	// see Received.
+	// packetMeter limits the bit rate of packets, and byteMeter limits the rate of all received
+	// bytes; see Received.
 	packetMeter, byteMeter     *rate.Limiter
 	idleTimer                  *time.Timer
 	videoPackets, audioPackets prometheus.Counter

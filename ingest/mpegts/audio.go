@@ -24,8 +24,8 @@ import (
 
 const (
 	opusRate = 48000
-	// maxAudioFrameSize is the size of the largest LOAS frame, in bytes. Frames of the other formats
-	// are smaller.
+	// maxAudioFrameSize is the size of the largest LOAS frame, in bytes. Frames of the other
+	// formats are smaller.
 	maxAudioFrameSize = loasHeaderSize + 8191
 	loasHeaderSize    = 3
 	// maxUnreadablePayloads is how many PES payloads in a row may contain no usable frame.

@@ -13,9 +13,9 @@ const (
 	startQueueSpan = keyframeWait + trackWait
 	// holdSpan limits held audio to a little more than the maximum skew between tracks.
 	holdSpan = maxTrackSkewMillis*time.Millisecond + time.Second
-	// maxQueueBytes limits a queue's payload. It equals the size of the largest accepted message, and
-	// is ten times what a 10 Mbit/s stream sends during trackWait. It is no larger because twenty
-	// streams may start at once on a small board.
+	// maxQueueBytes limits a queue's payload. It equals the size of the largest accepted message,
+	// and is ten times what a 10 Mbit/s stream sends during trackWait. It is no larger because
+	// twenty streams may start at once on a small board.
 	maxQueueBytes = 4 << 20
 	// maxQueueSamples limits a queue's length. 7 s of audio at 96 kHz is 650 frames.
 	maxQueueSamples = 2048

@@ -28,8 +28,8 @@ type budget struct {
 	sentByNode map[string]int64 // bytes that each other node had sent at the last sync
 }
 
-// charge deducts n bytes from a budget of limit bits per second. It returns false, and deducts
-// nothing, if the budget is exhausted. A limit of 0 means no limit.
+// charge deducts n bytes from a budget of bitRate bits per second. It returns false, and deducts
+// nothing, if the budget is exhausted. A bitRate of 0 means no limit.
 func (p *Proxy) charge(bitRate, n int64) bool {
 	if bitRate == 0 {
 		return true

@@ -11,8 +11,9 @@ import (
 )
 
 const (
-	// maxSeries limits the number of series (see fileSet) per video. A live stream has a few series.
-	// A recording has one per resolution, or about 30 per hour if each segment is a separate file.
+	// maxSeries limits the number of series (see fileSet) per video. A live stream has a few
+	// series. A recording has one per resolution, or about 30 per hour if each segment is a
+	// separate file.
 	maxSeries = 2000
 	// seriesLength is the number of bits in seriesMembers.bits.
 	seriesLength = 64

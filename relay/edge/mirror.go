@@ -16,8 +16,8 @@ const (
 	// always a whole segment. A recording's blocks are smaller, because a viewer who needs only a
 	// few seconds must wait for a whole block.
 	liveBlockSize = 4 << 20
-	// livePlaylistTTL is the maximum age of a live stream's media playlist. playlistTTL is the maximum age
-	// of all other playlists, which change only when a new encoder connects.
+	// livePlaylistTTL is the maximum age of a live stream's media playlist. playlistTTL is the
+	// maximum age of all other playlists, which change only when a new encoder connects.
 	livePlaylistTTL, playlistTTL = time.Second, 30 * time.Second
 )
 

@@ -64,7 +64,7 @@ type track struct {
 	id        uint32
 	packetize packetizer
 
-	ssrc, baseTimestamp uint32 // base is the RTP timestamp at time 0
+	ssrc, baseTimestamp uint32 // baseTimestamp is the RTP timestamp at time 0
 	sequence            uint16
 	packets, octets     uint32
 }

@@ -133,7 +133,7 @@ func launch(path string, flags []string, extra ...chromedp.ExecAllocatorOption) 
 	stop := func() {
 		closeCtx, done := context.WithTimeout(ctx, 5*time.Second)
 		defer done()
-		_ = chromedp.Cancel(closeCtx) // if this fails, cancel and free kill it
+		_ = chromedp.Cancel(closeCtx) // if this fails, cancel and cancelAllocator kill it
 		cancel()
 		cancelAllocator()
 		chromedp.FromContext(allocatorCtx).Allocator.Wait()
