@@ -21,8 +21,8 @@ import (
 	"shoal/internal/storage/replica"
 )
 
-// Service performs the operations for the command line, as the control.Node behind its socket. All
-// fields are required.
+// Service performs the operations that the command line requests over the control socket. It
+// implements control.Node. All fields are required.
 type Service struct {
 	*agent.Agent
 	Data       string // the data directory
@@ -32,7 +32,7 @@ type Service struct {
 	Store      *blob.Store
 	Replicas   *replica.Manager
 	Broadcasts *remote.Controller
-	Board      *nodes.Board
+	Board      *nodes.Board // the table of node statuses
 	// FloatingIP returns the state of the floating IP, or nil if the cluster has none.
 	FloatingIP func(context.Context) *control.FloatingIP
 	// Restart restarts the node, which completes a join or a forced promotion.
@@ -71,9 +71,9 @@ func (s *Service) Remove(ctx context.Context, id string) error {
 	return s.Forget(ctx, id, remaining)
 }
 
-// Forget cleans up after a node has been removed. It releases the node's recordings, and turns the
-// streams from its configuration file into ordinary ones. remaining lists the nodes that are still
-// members.
+// Forget cleans up after a node has been removed. It releases the node's recordings. Streams that
+// were defined in the node's configuration file become ordinary streams. The remaining parameter
+// lists the nodes that are still members.
 func (s *Service) Forget(ctx context.Context, id string, remaining []string) error {
 	return errors.Join(s.Replicas.Forget(ctx, id), s.Catalog.UndeclareOrphans(ctx, remaining))
 }
@@ -92,7 +92,8 @@ func (s *Service) Password(ctx context.Context, p control.Password) (control.Pas
 	return control.Password{User: p.User, Password: generated}, err
 }
 
-// API offers the cluster operations on the admin pages, as the Manager of internal/api/cluster.
+// API provides the cluster operations to the admin pages. It implements the Manager interface of
+// package internal/api/cluster.
 type API struct{ *Service }
 
 // Tokens implements Manager.

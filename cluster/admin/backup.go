@@ -41,7 +41,8 @@ func (s *Service) Backup(ctx context.Context, w io.Writer, recordings bool) erro
 	return nil
 }
 
-// remoteRecordings lists the recordings that a backup has to fetch.
+// remoteRecordings lists the recordings that a backup has to fetch from other nodes or from the S3
+// bucket.
 func (s *Service) remoteRecordings(ctx context.Context) ([]backup.Remote, error) {
 	s.Node().CatchUp(ctx)
 	exports, err := s.Replicas.Exports(ctx)
@@ -67,15 +68,17 @@ type videoLister interface {
 	Videos(ctx context.Context, f catalog.VideoFilter) ([]catalog.Video, int, error)
 }
 
-// thumbnailStore locates thumbnails, even on other nodes. replica.Manager implements it.
+// thumbnailStore locates thumbnail files, including those that other nodes store. replica.Manager
+// implements it.
 type thumbnailStore interface {
+	// Poster returns the local path of a video's thumbnail.
 	Poster(video string, version int64, size blob.PosterSize) (path string, err error)
 }
 
 // thumbnails yields the current thumbnails of all videos, newest video first.
 func thumbnails(ctx context.Context, videos videoLister, store thumbnailStore) iter.Seq2[backup.Picture, error] {
 	return func(yield func(backup.Picture, error) bool) {
-		seen := map[string]bool{} // a new video can shift others to the next page
+		seen := map[string]bool{} // a new video can shift a listed video to the next page
 		f := catalog.VideoFilter{
 			Viewer: catalog.Viewer{LoggedIn: true, Role: catalog.Admin}, Sort: "-createdAt", Count: 100,
 			States:    []catalog.VideoState{catalog.Published, catalog.WaitingForLive, catalog.LiveEnded},
@@ -89,7 +92,7 @@ func thumbnails(ctx context.Context, videos videoLister, store thumbnailStore) i
 			}
 			for i := range page {
 				v := &page[i]
-				if v.Poster == 0 || seen[v.UUID] {
+				if v.Poster == 0 || seen[v.UUID] { // Poster is the thumbnail's version, or 0 for none
 					continue
 				}
 				seen[v.UUID] = true

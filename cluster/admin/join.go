@@ -41,7 +41,8 @@ func (s *Service) Pair(ctx context.Context, discard bool) (control.Pairing, erro
 	}, s.Restart)
 }
 
-// hasData reports whether joining another cluster would hide something that users have created.
+// hasData reports whether this node has videos, users or recordings of its own. Joining another
+// cluster would move that data aside.
 func (s *Service) hasData(ctx context.Context) (bool, error) {
 	untouched, err := s.Catalog.IsPristine(ctx)
 	return !untouched || s.Store.Usage() > 0, err
@@ -89,6 +90,8 @@ func (r JoinRoutes) Operations() []api.Operation {
 	}
 }
 
+// getJoin reports whether this node has joined a cluster. It needs no authentication, because
+// joining ends the node's login sessions.
 func (r JoinRoutes) getJoin(*api.Call, *api.None, *api.None) (joinStatus, error) {
 	return joinStatus{r.Joined()}, nil
 }
@@ -132,8 +135,8 @@ func (r JoinRoutes) postNode(c *api.Call, _ *api.None, b *addRequest) (api.None,
 	return api.None{}, joinError(r.Add(c.Context(), control.Add{Code: b.Code, Address: address, Role: b.Role}))
 }
 
-// parseAddress validates an optional node address and adds the default port. It returns "" for
-// none.
+// parseAddress validates an optional node address and adds the default port. It returns "" if no
+// address was given.
 func parseAddress(text *string) (string, error) {
 	if text == nil || *text == "" {
 		return "", nil

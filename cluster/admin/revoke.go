@@ -21,23 +21,24 @@ import (
 )
 
 const (
-	// revocationFile records the last revocation until it is dismissed. It is in the cluster
-	// directory, so that it does not outlast the node's membership.
+	// revocationFile records the last revocation until an administrator dismisses it. The file is
+	// in the cluster directory, so that it does not outlast the node's membership.
 	revocationFile = "cluster/revocation.json"
-	// revocationWait is how long Revoke waits before it reports that the work continues. An HTTP
-	// request may take 30 s.
+	// revocationWait is how long Revoke waits for the result before it reports the revocation as
+	// pending. The wait must be shorter than the 30 s limit of an HTTP request.
 	revocationWait = 20 * time.Second
 )
 
-// Revoker removes stolen nodes and replaces the secrets that they held. Every step can be repeated,
-// so after a crash it starts again from the first. It is safe for concurrent use.
+// Revoker removes stolen nodes and replaces the secrets that they held. Every step is idempotent,
+// so after a crash the revocation starts again from the first step. A Revoker is safe for
+// concurrent use.
 type Revoker struct {
 	Agent *agent.Agent
 	Data  string // the data directory
 	// Forget releases the recordings and streams of a removed node.
 	Forget func(ctx context.Context, node string, remaining []string) error
-	// ReplaceSecrets replaces the secrets in the replicated state other than the cluster's CA and
-	// cluster secret.
+	// ReplaceSecrets replaces the secrets in the replicated state. It leaves out the cluster's CA
+	// and the cluster secret, which Agent.Rotate replaces.
 	ReplaceSecrets func(ctx context.Context, keepStreamKeys bool) error
 	// Uses reports whether a conditional item of the checklist applies to this instance.
 	Uses    func(ctx context.Context, item string) bool
@@ -102,7 +103,8 @@ func (r *Revoker) Revoke(ctx context.Context, q control.Revoke) (control.Revoked
 	return result, nil
 }
 
-// plan records a new revocation. If an earlier revocation is unfinished, its nodes are included.
+// plan records a new revocation. If an earlier revocation is unfinished, the new revocation also
+// removes the nodes that the earlier one named.
 func (r *Revoker) plan(ctx context.Context, q control.Revoke) (*revocation, error) {
 	job := &revocation{KeepStreamKeys: q.KeepStreamKeys, outcome: make(chan error, 1)}
 	job.Result = control.Revoked{Pending: true, Kept: []string{}, Removed: []string{}, Checklist: r.checklist(ctx, q.KeepStreamKeys)}
@@ -111,7 +113,7 @@ func (r *Revoker) plan(ctx context.Context, q control.Revoke) (*revocation, erro
 	stolen := slices.Clone(q.Nodes)
 	if r.last != nil && r.last.Result.Pending {
 		for i, id := range r.last.Drop {
-			if r.Agent.Knows(ctx, id) {
+			if r.Agent.Knows(ctx, id) { // still a member
 				stolen = append(stolen, id)
 			} else {
 				job.Drop, job.Result.Removed = append(job.Drop, id), append(job.Result.Removed, r.last.Result.Removed[i])
@@ -213,10 +215,11 @@ func (r *Revoker) Run(ctx context.Context) error {
 
 // attempt runs the steps of job that have not succeeded yet, and then records it as finished.
 func (r *Revoker) attempt(ctx context.Context, job *revocation) error {
-	// Replace the CA first. Until then a stolen certificate could still receive the log, and with
-	// it the other new secrets.
+	// Replace the CA first. Until then, a node with a stolen certificate could still receive the
+	// Raft log, which will contain the other new secrets.
 	steps := []func() error{func() error { return r.Agent.Rotate(ctx, job.Keep, job.Drop) }}
-	// Streams in a removed node's configuration become ordinary ones, whose keys can then be replaced.
+	// Streams that a removed node's configuration file defined become ordinary streams, so that the
+	// last step can replace their keys.
 	for _, id := range job.Drop {
 		steps = append(steps, func() error { return r.Forget(ctx, id, job.Keep) })
 	}

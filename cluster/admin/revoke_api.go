@@ -36,7 +36,8 @@ func (r *Revoker) Operations() []api.Operation {
 	}
 }
 
-// reply adds the last problem to a pending result. The caller must hold r.mu.
+// reply converts result to an API reply. If the revocation is still pending, the reply includes the
+// error of the last attempt. The caller must hold r.mu.
 func (r *Revoker) reply(result control.Revoked) revocationReply {
 	s := &revocationState{Pending: result.Pending, Removed: result.Removed, Kept: result.Kept}
 	if result.Pending {
@@ -65,6 +66,7 @@ func (r *Revoker) post(c *api.Call, _ *api.None, b *revokeRequest) (revocationRe
 	return r.reply(result), asRefusal(err)
 }
 
+// dismiss deletes the record of a finished revocation. It ignores a pending revocation.
 func (r *Revoker) dismiss(*api.Call, *api.None, *api.None) (api.None, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -9,9 +9,10 @@ import (
 // ReplaceSecrets ends all login sessions and replaces the signing secrets, the feed tokens and,
 // unless keepStreamKeys is set, the stream keys. It implements Revoker.ReplaceSecrets.
 func (s *Service) ReplaceSecrets(ctx context.Context, keepStreamKeys bool) error {
-	// The secrets listed here are not replaced. The namespace gives configured streams their UUIDs,
-	// and the OAuth client is public. Sessions end first, so that a stolen one cannot read the new
-	// keys.
+	// ResetSecrets ends all login sessions and resets every secret except those listed. The
+	// namespace must stay because configured streams derive their UUIDs from it, and the OAuth
+	// client's credentials are public. This step comes first, so that a stolen session cannot read
+	// the new keys.
 	if err := s.Catalog.ResetSecrets(ctx, "lives.namespace", "oauth.id", "oauth.secret"); err != nil {
 		return err
 	}

@@ -16,8 +16,8 @@ import (
 	"shoal/internal/sys/atomicfile"
 )
 
-// Status returns this node's view of the cluster. With hash set, it also computes a checksum of
-// the whole replicated state.
+// Status returns this node's view of the cluster. If withHash is true, it also computes a checksum
+// of the whole replicated state.
 func (a *Agent) Status(ctx context.Context, hash bool) (control.Status, error) {
 	s := a.node.Status()
 	out := control.Status{
@@ -90,8 +90,8 @@ func (a *Agent) Promote(ctx context.Context, id string) error {
 	return nil
 }
 
-// PromoteAlone makes this node the only voter at the next Open. It is refused while the cluster
-// has a quorum.
+// PromoteAlone requests a forced promotion, which makes this node the only voter at the next Open.
+// It fails while the cluster has a quorum.
 func (a *Agent) PromoteAlone() error {
 	switch {
 	case a.Standalone():
@@ -147,7 +147,7 @@ func (a *Agent) Token(ctx context.Context, q control.TokenRequest) (control.Toke
 		return control.Token{}, ErrStandalone
 	}
 	s := a.server
-	if err := s.Found(ctx, a.selfRecord()); err != nil {
+	if err := s.Found(ctx, a.selfRecord()); err != nil { // create the cluster if there is none yet
 		return control.Token{}, err
 	}
 	t, until, err := s.Token(ctx, members.Role(cmp.Or(q.Role, string(members.Media))), cmp.Or(q.TTL, time.Hour), cmp.Or(q.Uses, 1))

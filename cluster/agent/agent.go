@@ -38,9 +38,10 @@ type Options struct {
 	Timing cluster.Timing
 	// Registry holds the commands and schemas of the replicated state, and the program's version.
 	Registry *state.Registry
-	// HoldVersions is cluster.Config.HoldVersions.
+	// HoldVersions, if set, reports whether migrations of the replicated state must be postponed.
+	// See cluster.Config.HoldVersions.
 	HoldVersions func() bool
-	// Now is cluster.Config.Now.
+	// Now, if set, replaces the system clock. See cluster.Config.Now.
 	Now func() time.Time
 
 	Name string // display name; "" for the host name
@@ -67,11 +68,11 @@ type Agent struct {
 	node            *cluster.Node
 	members         *members.Members
 	memberCache     atomic.Pointer[[]members.Node]
-	newerGeneration atomic.Uint64 // a peer's newer generation, which excludes this node; 0 if none
+	newerGeneration atomic.Uint64 // a newer generation that peers have formed without this node, or 0
 	pairing         atomic.Pointer[pairingOffer]
-	joining         atomic.Bool // a join is being staged, or waits for the next Open
+	joining         atomic.Bool // a join is in progress, or will complete at the next Open
 	site            atomic.Pointer[func() discover.Site]
-	peersMu         sync.Mutex // held by updatePeers, so that an older list never replaces a newer one
+	peersMu         sync.Mutex // held by updatePeers, so that a stale peer list never replaces a newer list
 
 	// These are nil on a standalone node.
 	udp         *net.UDPConn
@@ -154,7 +155,8 @@ func (a *Agent) Node() *cluster.Node { return a.node }
 // Standalone reports whether clustering is disabled.
 func (a *Agent) Standalone() bool { return a.o.Listen == "" }
 
-// Credentials returns the node's credentials. They are zero until it founds or joins a cluster.
+// Credentials returns the node's credentials. It returns the zero value until the node creates or
+// joins a cluster.
 func (a *Agent) Credentials() (c join.Credentials) {
 	if !a.Standalone() {
 		c, _ = a.creds.Have()
@@ -163,7 +165,8 @@ func (a *Agent) Credentials() (c join.Credentials) {
 }
 
 // Now returns the current time, but never a time before the last change to the replicated state or
-// before the node's certificate was issued. A board without a real-time clock can boot in 1970.
+// before the node's certificate was issued. These lower bounds are needed because a board without a
+// real-time clock can boot with the date set to 1970.
 func (a *Agent) Now() time.Time {
 	now := a.node.Now()
 	if !a.Standalone() {

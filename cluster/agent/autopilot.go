@@ -61,7 +61,7 @@ func (c autopilotCluster) Members(ctx context.Context) ([]autopilot.Member, erro
 			m.Healthy = max(time.Since(l.Since), 1)
 		}
 		if n.ID == c.id {
-			m.Healthy = time.Hour
+			m.Healthy = time.Hour // the local node is always reachable; any long duration will do
 		}
 		all = append(all, m)
 	}
@@ -84,7 +84,7 @@ func (c autopilotCluster) Raise(ctx context.Context) error {
 	others := make([]state.Versions, 0, len(nodes))
 	for _, n := range nodes {
 		if n.ID != c.id {
-			others = append(others, n.Can())
+			others = append(others, n.Can()) // the highest versions that n supports
 		}
 	}
 	return c.node.Raise(ctx, others...)

@@ -39,7 +39,8 @@ var ErrHasData = &state.Refusal{
 }
 
 // Join obtains credentials from another cluster and stores them. The node becomes a member at the
-// next Open, which moves its previous data aside. If hasData is set, j.Discard must be set too.
+// next Open, which moves its previous data aside. If hasData is true, Join returns ErrHasData
+// unless j.Discard is set.
 func (a *Agent) Join(ctx context.Context, j control.Join, hasData bool) error {
 	if a.Standalone() {
 		return ErrStandalone
@@ -65,7 +66,7 @@ func (a *Agent) Join(ctx context.Context, j control.Join, hasData bool) error {
 	})
 }
 
-// checkCanJoin fails if the node is standalone or already shares a cluster with others.
+// checkCanJoin fails if the node is standalone or is already in a cluster with other nodes.
 func (a *Agent) checkCanJoin(ctx context.Context) error {
 	if a.Standalone() {
 		return ErrStandalone
@@ -81,13 +82,14 @@ func (a *Agent) checkCanJoin(ctx context.Context) error {
 	return nil
 }
 
-// unreachableError marks a failure to find or dial another node.
+// unreachableError wraps a failure to find or dial another node in a state.Refusal, so that the API
+// shows it to the user.
 func unreachableError(err error) error {
 	return &state.Refusal{Code: "node_unreachable", Text: err.Error()}
 }
 
-// stageJoin creates a new identity, calls the request function to obtain credentials for it, and
-// stores them.
+// stageJoin creates a new node ID and key, and calls the request function to obtain credentials for
+// them. It stores the result in joiningDir, where the next Open finds it (see completeJoin).
 func (a *Agent) stageJoin(t ca.Token, request func(*ecdsa.PrivateKey, join.Self) (join.Credentials, error)) (err error) {
 	if !a.joining.CompareAndSwap(false, true) {
 		return errors.New("this node is already joining a cluster")
@@ -108,7 +110,7 @@ func (a *Agent) stageJoin(t ca.Token, request func(*ecdsa.PrivateKey, join.Self)
 	if err != nil {
 		return err
 	}
-	key, err := join.Apply(filepath.Join(staging, "cluster"), t)
+	key, err := join.Apply(filepath.Join(staging, "cluster"), t) // create or reload the private key
 	if err != nil {
 		return err
 	}
@@ -120,10 +122,11 @@ func (a *Agent) stageJoin(t ca.Token, request func(*ecdsa.PrivateKey, join.Self)
 	if err != nil {
 		return err
 	}
+	// Store the cluster's generation and the credentials.
 	return errors.Join(cluster.Enlist(staging, got.Generation), creds.Save(got))
 }
 
-// Joined reports whether this node has joined a cluster that another node founded.
+// Joined reports whether this node has joined a cluster that another node created.
 func (a *Agent) Joined() bool { return a.Credentials().Joined }
 
 // Issued reports whether the given join token was issued by this node's cluster.
@@ -138,8 +141,8 @@ func (a *Agent) Issued(token string) (bool, error) {
 
 // IsJoinRefused reports whether an error from Join would recur on another attempt.
 func IsJoinRefused(err error) bool {
-	// A refusal crosses the network as text. The text of a temporary refusal asks the client to try
-	// again.
+	// The other node sends only the text of a refusal, without a code. A temporary refusal is
+	// recognized by the words "try again" in that text.
 	refusal, refused := errors.AsType[*join.RefusedError](err)
 	return errors.Is(err, ErrStandalone) || errors.Is(err, join.ErrOtherCluster) ||
 		refused && !strings.Contains(strings.ToLower(refusal.Text), "try again")

@@ -12,8 +12,8 @@ import (
 
 const (
 	membershipPollInterval = time.Second
-	// A node republishes its addresses and versions every announceInterval. Failures are retried
-	// sooner because a rolling upgrade waits for the announcement.
+	// A node republishes its addresses and versions every announceInterval. A failed announcement
+	// is retried after the shorter announceRetryDelay, because a rolling upgrade waits for it.
 	announceInterval   = time.Minute
 	announceRetryDelay = 5 * time.Second
 )
@@ -29,7 +29,8 @@ func (a *Agent) Members(ctx context.Context) ([]members.Node, error) {
 // Several reports whether the cluster has other nodes, including witnesses.
 func (a *Agent) Several() bool { return !a.Standalone() && len(a.node.Servers()) > 1 }
 
-// MediaNodes returns the members that carry media, split by whether they are reachable.
+// MediaNodes returns the media nodes (all members except witnesses), split by whether they are
+// reachable.
 func (a *Agent) MediaNodes() (online, offline []members.Node) {
 	for _, n := range a.cachedMembers() {
 		switch {
@@ -76,7 +77,8 @@ func (a *Agent) Available() []string {
 	return ids
 }
 
-// MediaNode returns the member with the given ID, if it carries media.
+// MediaNode returns the member with the given ID. The result is false if there is no such member or
+// if the member is a witness.
 func (a *Agent) MediaNode(id string) (members.Node, bool) {
 	for _, n := range a.cachedMembers() {
 		if n.ID == id && n.Role == members.Media {
@@ -93,7 +95,8 @@ func (a *Agent) Knows(ctx context.Context, id string) bool {
 	return err != nil || slices.ContainsFunc(all, func(n members.Node) bool { return n.ID == id })
 }
 
-// RefusesEncoders reports whether this node is draining or is a witness.
+// RefusesEncoders reports whether this node must reject new encoder connections, because it is
+// draining or is a witness.
 func (a *Agent) RefusesEncoders() bool {
 	me, _ := a.selfMember()
 	return me.Draining || !a.Carries()
@@ -135,8 +138,8 @@ func (a *Agent) cachedMembers() []members.Node {
 	return nil
 }
 
-// updatePeers passes the current list of members to the transport. Until the replicated state has
-// arrived, it passes the peers that the node received when it joined.
+// updatePeers passes the current list of members to the transport. A node that has just joined has
+// no replicated state yet, so it uses the peer list from its credentials instead.
 func (a *Agent) updatePeers(ctx context.Context) {
 	a.peersMu.Lock()
 	defer a.peersMu.Unlock()
@@ -170,13 +173,13 @@ func (a *Agent) trackMembers(ctx context.Context) error {
 	versionsHeld := a.o.HoldVersions != nil
 	for {
 		if versionsHeld && !a.o.HoldVersions() {
-			versionsHeld, lastAnnounce = false, time.Time{} // the cluster's migration waits for the announcement
+			versionsHeld, lastAnnounce = false, time.Time{} // announce now, because the migration waits for it
 		}
 		if now := a.node.Index(); now != lastIndex {
 			lastIndex = now
 			a.updatePeers(ctx)
 			if err := a.switchToCurrentCA(ctx); err != nil && ctx.Err() == nil {
-				lastIndex = 0
+				lastIndex = 0 // repeat this block in the next iteration
 				a.log.Warn("failed to switch to the new cluster CA; retrying", "error", err)
 			}
 		}
@@ -189,12 +192,13 @@ func (a *Agent) trackMembers(ctx context.Context) error {
 		if _, ok := a.creds.Have(); ok && time.Since(lastAnnounce) > announceInterval && a.node.Quorum() {
 			lastAnnounce = time.Now()
 			if err := a.members.Update(ctx, a.selfRecord()); err != nil && ctx.Err() == nil {
+				// Backdate the attempt, so that the next attempt is due in announceRetryDelay.
 				lastAnnounce = lastAnnounce.Add(announceRetryDelay - announceInterval)
 				a.log.Warn("failed to announce this node to the cluster; retrying", "error", err)
 			}
 			a.removeAbsent(ctx)
 		}
-		if a.creds.Due() {
+		if a.creds.Due() { // the certificate is due for renewal
 			if err := a.renew(ctx); err != nil && ctx.Err() == nil {
 				a.log.Warn("failed to renew node certificate; retrying", "error", err)
 			}

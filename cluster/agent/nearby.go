@@ -13,11 +13,11 @@ import (
 // authenticated.
 type Nearby struct {
 	Name string
-	URL  string // of one of its nodes
+	URL  string // HTTP URL of one of the instance's nodes
 }
 
-// AnnounceSite makes the node announce its instance to new nodes on the local network. site is
-// called for each mDNS response.
+// AnnounceSite makes the node announce its instance to new nodes on the local network. The site
+// function is called for each mDNS response.
 func (a *Agent) AnnounceSite(site func() discover.Site) { a.site.Store(&site) }
 
 // Nearby lists the other instances on the local networks.

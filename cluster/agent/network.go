@@ -17,7 +17,8 @@ import (
 // renewalService is the node-to-node service that renews certificates.
 const renewalService = "renew"
 
-// listen opens the socket and prepares the transport. Its callbacks run only after connect.
+// listen opens the socket and prepares the transport. The transport's callbacks do not run until
+// the connect method has started it.
 func (a *Agent) listen(ctx context.Context) error {
 	id, generation, err := cluster.Identity(a.o.Data)
 	if err != nil {
@@ -49,7 +50,7 @@ func (a *Agent) listen(ctx context.Context) error {
 }
 
 // connect starts the transport, which runs until Close. The transport must start before Run is
-// called, because a starting node needs a leader before it can build its other parts.
+// called, because a starting node has to find the leader before it can create its other components.
 func (a *Agent) connect() {
 	a.creds.UseClusterTime(a.node.Now)
 	a.server = join.NewServer(a.members, a.creds, a.node.Generation, a.log)
@@ -80,7 +81,8 @@ func (a *Agent) logLeftBehind(generation uint64) {
 	a.log.Error("a standby was promoted while this node was offline; empty its data directory and join it again", "generation", generation)
 }
 
-// renew requests a certificate from another node, or signs one locally if none is reachable.
+// renew requests a new certificate from another node. If no other node is reachable, this node
+// signs the certificate itself.
 func (a *Agent) renew(ctx context.Context) error {
 	for _, p := range a.network.Status() {
 		if !p.Alive {

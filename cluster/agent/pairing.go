@@ -23,9 +23,10 @@ import (
 const (
 	// pairingCodeTTL is how long a pairing code is valid.
 	pairingCodeTTL = time.Hour
-	// pairingTokenTTL is the lifetime of the token that a member hands to the node that it adds.
+	// pairingTokenTTL is the lifetime of the join token that a member sends to a new node during
+	// pairing.
 	pairingTokenTTL = 2 * time.Minute
-	// defaultPort is the port of an address that has none.
+	// defaultPort is the UDP port to use when an address does not specify one.
 	defaultPort = 4433
 	// maxCandidates limits the discovered addresses that Add dials, because any host on the network
 	// can announce addresses.
@@ -46,11 +47,12 @@ type pairingOffer struct {
 	onJoined  func()                      // called after a successful join
 }
 
-// AwaitPairing lets a member of another cluster add this node, and returns the code that the member
-// needs. If an earlier code is still valid, it is returned again. The check callback runs
-// immediately, and a second time when the member dials. It can reject the join. As with Join, the
-// node becomes a member only at the next Open, so the callback for a successful join must restart
-// the node.
+// AwaitPairing lets a member of another cluster add this node. It returns the pairing code that the
+// member must present. If an earlier code is still valid, that code is returned again.
+//
+// The check callback can reject the join by returning an error. It runs once immediately, and again
+// when the member dials. The onJoined callback runs after a successful join. It must restart the
+// node because, as with Join, the node becomes a member only at the next Open.
 func (a *Agent) AwaitPairing(ctx context.Context, check func(context.Context) error, onJoined func()) (control.Pairing, error) {
 	if err := a.checkCanJoin(ctx); err != nil {
 		return control.Pairing{}, err
@@ -100,7 +102,8 @@ func (a *Agent) servePairing(c transport.JoinConn) {
 	ctx := context.Background() // the connection has deadlines
 	if err = errors.Join(a.checkCanJoin(ctx), offer.checkJoin(ctx)); err == nil {
 		err = a.stageJoin(p.Token, func(key *ecdsa.PrivateKey, self join.Self) (join.Credentials, error) {
-			// Behind a cloud provider's NAT, none of the node's own addresses is reachable.
+			// Also advertise the address at which the member reached this node. Behind a cloud
+			// provider's NAT, none of the node's own addresses is reachable.
 			reachedAt := p.Address
 			if slices.Contains(self.Addresses, reachedAt) || len(a.o.Advertise) > 0 {
 				reachedAt = ""
@@ -157,7 +160,8 @@ func (a *Agent) Add(ctx context.Context, q control.Add) error {
 	return errNotWaiting
 }
 
-// addAt adds the node at address. matched reports whether that node has the code.
+// addAt adds the node at address. The matched result reports whether that node has the given
+// pairing code.
 func (a *Agent) addAt(ctx context.Context, address string, code join.Code, role string) (matched bool, err error) {
 	pc, err := net.ListenPacket("udp", ":0")
 	if err != nil {
@@ -203,8 +207,9 @@ func WithPort(address string) (string, error) {
 	return net.JoinHostPort(host, port), nil
 }
 
-// Refusal converts another node's rejection, which arrives as text, back to the *state.Refusal with
-// that text. It returns any other error unchanged.
+// Refusal restores the error code of another node's rejection. A rejection arrives as plain text,
+// so Refusal looks for a known *state.Refusal with the same first sentence. It returns any other
+// error unchanged.
 func Refusal(err error) error {
 	if refused, ok := errors.AsType[*join.RefusedError](err); ok {
 		for _, known := range []*state.Refusal{

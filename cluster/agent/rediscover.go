@@ -20,7 +20,8 @@ import (
 const rediscoverInterval = 3 * time.Second
 
 // runDiscovery answers mDNS queries, and searches for unreachable members, which may have new
-// addresses. It starts with the transport, because a starting node waits for quorum.
+// addresses. It starts together with the transport instead of in Run, because a starting node has
+// to find its peers to reach a quorum.
 func (a *Agent) runDiscovery(ctx context.Context) {
 	interfaces, ok := discover.Reach(a.Addr().IP)
 	if !ok {
@@ -62,9 +63,9 @@ func addressHints(found []discover.Found, cluster string, subnets []net.Addr) ma
 	return byNode
 }
 
-// onLink reports whether an address is in one of the subnets. Link-local addresses are excluded.
-// Members do not advertise them, so the transport would apply its lower limits for non-members to a
-// connection on such an address.
+// onLink reports whether an address is in one of the subnets. It returns false for link-local
+// addresses. Members do not advertise those, so the transport would treat such a connection as
+// coming from a non-member and apply stricter limits.
 func onLink(address string, subnets []net.Addr) bool {
 	at, err := netip.ParseAddrPort(address)
 	return err == nil && !at.Addr().IsLoopback() && at.Addr().Zone() == "" && slices.ContainsFunc(subnets, func(a net.Addr) bool {

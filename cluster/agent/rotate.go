@@ -22,7 +22,8 @@ const (
 	rotationCommandSet = 7
 )
 
-// ErrMustRestart is returned by Rotate if the node has to restart as the only voter first.
+// ErrMustRestart is returned by Rotate if the node must restart as the only voter before the
+// rotation can continue.
 var ErrMustRestart = errors.New("the node must restart as the only voter")
 
 // PlanRotation decides which members survive a replacement of the CA. It returns the members that
@@ -57,7 +58,7 @@ func (a *Agent) PlanRotation(ctx context.Context, stolen []string, force bool) (
 		return nil, nil, errors.New("this node was removed from the cluster")
 	}
 	if !a.isMajority(ids) {
-		ids = []string{a.id} // a forced promotion leaves all others behind
+		ids = []string{a.id} // a forced promotion is needed, which excludes all other nodes
 	}
 	var offlineNames []string
 	for _, n := range all {
@@ -187,7 +188,8 @@ func (a *Agent) replaceCA(ctx context.Context, ids []string, peers []members.Nod
 // removed members.
 func (a *Agent) serveRotation(_ string, c net.Conn) { a.server.ServeRotation(c, a.catchUp) }
 
-// catchUp applies all committed changes of the members and the CA to the transport.
+// catchUp waits until this node has applied all committed changes, and then updates the transport
+// with the current members and CA.
 func (a *Agent) catchUp(ctx context.Context) error {
 	if err := a.node.Consistent(ctx); err != nil {
 		return err

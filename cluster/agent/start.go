@@ -13,7 +13,7 @@ import (
 const (
 	// leaderTimeout is how long a starting node looks for a leader before it serves local state.
 	leaderTimeout = 1500 * time.Millisecond
-	// catchUpTimeout is how long a starting node that has a leader waits for the changes it missed.
+	// catchUpTimeout is how long a starting node waits to receive missed changes from the leader.
 	catchUpTimeout = 30 * time.Second
 
 	commitRetryDelay = time.Second
@@ -33,6 +33,7 @@ func (a *Agent) AwaitState(ctx context.Context, setUp func(context.Context) erro
 	if ready {
 		err = setUp(ctx)
 	}
+	// Set-up can be deferred only on a working cluster member that has a copy of the state.
 	if err == nil || ctx.Err() != nil || a.node.Err() != nil || !a.Several() || a.node.Index() == 0 {
 		return false, err
 	}
@@ -48,8 +49,8 @@ func (a *Agent) AwaitState(ctx context.Context, setUp func(context.Context) erro
 	return true, nil
 }
 
-// enforceStateTimeout calls cancel when the node has no leader in time, or takes too long to catch
-// up.
+// enforceStateTimeout limits the wait in AwaitState. It calls cancel if the node has no quorum
+// after leaderTimeout, or has not caught up after catchUpTimeout.
 func (a *Agent) enforceStateTimeout(ctx context.Context, cancel func()) {
 	defer cancel()
 	limit := time.After(catchUpTimeout)

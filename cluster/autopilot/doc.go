@@ -10,7 +10,7 @@
 //   - An unreachable voter is replaced when another node is healthy, but never just removed.
 //   - A witness or a draining node transfers leadership to another voter.
 //
-// The autopilot also raises the active versions once all members support newer ones (see
-// cluster/state). It never adds a non-member, and never forces a node to become the only voter,
-// which is an operator's decision (cluster.Config.Promote).
+// The autopilot also migrates the replicated state to newer schema and command-set versions once
+// all members support them (see cluster/state). It never adds a non-member. It also never forces a
+// node to become the only voter, because that is an operator's decision (cluster.Config.Promote).
 package autopilot

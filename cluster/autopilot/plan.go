@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// maxVoters is the maximum number of voters. More would slow every change and add little fault
-// tolerance.
+// maxVoters is the maximum number of voters. More voters would slow every change and add little
+// fault tolerance.
 const maxVoters = 5
 
 // Member is the planner's view of a cluster member.
@@ -65,11 +65,11 @@ func Plan(self string, members []Member, servers []Server, replaceAfter time.Dur
 		byID[m.ID] = m
 	}
 	if len(byID) == 0 {
-		return Step{} // a single node that has not founded a cluster
+		return Step{} // a single node that has not created a cluster
 	}
 	isVoter := map[string]bool{}
 	var voters, nonMembers, deadVoters []string
-	needsReplacement := false // a voter needs replacing
+	needsReplacement := false // a voter has been unreachable for at least replaceAfter
 	aliveVoters := 0
 	for _, s := range servers {
 		m, known := byID[s.ID]
@@ -100,23 +100,23 @@ func Plan(self string, members []Member, servers []Server, replaceAfter time.Dur
 			return Step{Remove, id}
 		}
 	}
-	var candidates []string // for promotion
+	var candidates []string // non-voters that could be promoted
 	for _, m := range members {
 		m = byID[m.ID]
 		if !isVoter[m.ID] && !m.Draining && m.Healthy >= max(replaceAfter, 1) {
 			candidates = append(candidates, m.ID)
 		}
 	}
-	// Demote the voter that has been unreachable longest first.
+	// Order the unreachable voters by downtime, longest first. The first is demoted.
 	slices.SortStableFunc(deadVoters, func(a, b string) int { return cmp.Compare(byID[b].Gone, byID[a].Gone) })
-	// Media nodes first, then by ID.
+	// Order the candidates with media nodes before witnesses, and then by ID.
 	slices.SortStableFunc(candidates, func(a, b string) int { return promotionRank(byID[a]) - promotionRank(byID[b]) })
 	switch n := len(voters); {
 	case aliveVoters <= n/2: // no quorum, so no change is safe
 	case n%2 == 0 && len(candidates) > 0 && n < maxVoters:
 		return Step{Promote, candidates[0]} // reach an odd number
 	case n%2 == 0 && n > 1 && len(deadVoters) > 0:
-		return Step{Demote, deadVoters[0]} // there is no replacement for it
+		return Step{Demote, deadVoters[0]} // no candidate can replace the unreachable voter
 	case n%2 == 0 && n > 1:
 		// No candidate can make the number odd, so demote a healthy voter.
 		if id := pickDemotion(voters, self, byID); id != "" {
@@ -124,9 +124,10 @@ func Plan(self string, members []Member, servers []Server, replaceAfter time.Dur
 		}
 	case needsReplacement && len(candidates) > 0 && n <= maxVoters:
 		return Step{Promote, candidates[0]} // the next step demotes the dead voter
-	case n+2 <= maxVoters && len(candidates) >= 2:
+	case n+2 <= maxVoters && len(candidates) >= 2: // grow by two; the next step promotes the second
 		return Step{Promote, candidates[0]}
 	}
+	// A witness, a draining node or a non-member hands leadership to a healthy media voter.
 	if m, known := byID[self]; !known || m.Witness || m.Draining {
 		for _, id := range voters {
 			if o := byID[id]; id != self && o.Healthy > 0 && !o.Witness && !o.Draining {

@@ -19,18 +19,21 @@ const (
 
 // Cluster is the autopilot's view of a cluster.Node. Failed calls are retried.
 type Cluster interface {
-	// Leads reports whether this node is the leader. Changed returns a channel that is closed when
-	// that may have changed.
+	// Leads reports whether this node is the leader.
 	Leads() bool
+	// Changed returns a channel that is closed when leadership may have changed.
 	Changed() <-chan struct{}
+	// Self returns this node's ID.
 	Self() string
+	// Servers returns Raft's current configuration.
 	Servers() []Server
+	// Do carries out one step.
 	Do(ctx context.Context, s Step) error
 	// Members lists the members and how long each has been reachable.
 	Members(ctx context.Context) ([]Member, error)
-	// Applied returns the index of the last applied command. Check makes all nodes compare their
-	// states.
+	// Applied returns the index of the last applied command.
 	Applied() uint64
+	// Check makes all nodes compare checksums of their replicated state.
 	Check(ctx context.Context) error
 	// Raise migrates to the highest versions that all members support, including non-voters and
 	// unreachable members. It does nothing if those versions are already active.
@@ -76,8 +79,8 @@ func (p *Pilot) Run(ctx context.Context) error {
 	}
 }
 
-// step carries out the next membership change. If no change is needed, it raises the active
-// versions and periodically compares the nodes' states. checkedIndex is the log index of the last
+// step carries out the next membership change. If no change is needed, it runs any pending
+// migration and periodically compares the nodes' states. checkedIndex is the log index of the last
 // comparison, and step returns its updated value.
 func (p *Pilot) step(ctx context.Context, checkedIndex uint64) uint64 {
 	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
@@ -114,7 +117,8 @@ func (p *Pilot) step(ctx context.Context, checkedIndex uint64) uint64 {
 	return applied
 }
 
-// trackUnreachable tracks unreachable members and sets their Gone field.
+// trackUnreachable records when each member was first seen unreachable, and stores the resulting
+// downtime in the member's Gone field.
 func (p *Pilot) trackUnreachable(all []Member, now time.Time) {
 	unreachable := map[string]time.Time{}
 	for i, m := range all {

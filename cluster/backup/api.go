@@ -14,7 +14,8 @@ import (
 
 const apiPath = "/backup"
 
-// IsUpload reports whether a request's body is a backup, which has no size limit.
+// IsUpload reports whether a request uploads a backup. The body of such a request has no size
+// limit.
 func IsUpload(r *http.Request) bool {
 	return r.Method == http.MethodPut && r.URL.Path == "/api/v1/shoal"+apiPath
 }
@@ -24,9 +25,10 @@ type Routes struct {
 	// Write writes a backup of the running node.
 	Write  func(ctx context.Context, to io.Writer, recordings bool) error
 	Target Target
-	// IsNew reports whether the node holds nothing that a restore would destroy.
+	// IsNew reports whether the node is unused, so that a restore would destroy no data.
 	IsNew func(context.Context) (bool, error)
-	// Restart restarts the node, which must call Complete before it opens its state.
+	// Restart restarts the node. During startup, the node must call Complete before it opens its
+	// state.
 	Restart func()
 
 	restoring atomic.Bool
@@ -90,6 +92,7 @@ type downloadWriter struct {
 	started   bool
 }
 
+// errChecked stops a check-only download at its first write. It means that the check succeeded.
 var errChecked = errors.New("backup can begin")
 
 func (a *downloadWriter) Write(p []byte) (int, error) {
@@ -107,11 +110,13 @@ func (a *downloadWriter) Write(p []byte) (int, error) {
 	return a.call.Writer.Write(p)
 }
 
+// restore unpacks an uploaded backup and restarts the node, which completes the restore.
 func (r *Routes) restore(c *api.Call) error {
 	if !r.restoring.CompareAndSwap(false, true) {
 		return api.CodeErrorf(http.StatusConflict, api.CodeServerBusy, "Another backup is being restored.")
 	}
-	// Checking the database can outlast the request's read deadline. A disconnect still ends the body.
+	// Ignore cancellation, because checking the database can outlast the request's read deadline.
+	// If the client disconnects, reading the body still fails.
 	ctx := context.WithoutCancel(c.Context())
 	requireNew := func() error {
 		isNew, err := r.IsNew(ctx)
@@ -130,7 +135,7 @@ func (r *Routes) restore(c *api.Call) error {
 		return restoreError(err)
 	}
 	r.Restart()
-	return c.Respond(api.None{}) // the audit log is about to be replaced
+	return c.Respond(api.None{}) // no audit entry, because the restore replaces the audit log
 }
 
 // restoreError converts an error of Prepare to an API error.

@@ -42,7 +42,7 @@ type Source struct {
 // Remote is a recording that another node or a bucket stores.
 type Remote struct {
 	Dir   string      // relative to the recordings directory
-	Files []Recording // for the list of recordings
+	Files []Recording // entries to add to the backup's list of recordings
 	// Fetch calls add for each file, with its path in the recordings directory.
 	Fetch func(add func(name string, write func(io.Writer) error) error) error
 }
@@ -56,11 +56,11 @@ type Recording struct {
 // Summary describes the contents of a backup.
 type Summary struct {
 	Header
-	Index      uint64 // of the last command in the state
+	Index      uint64 // log index of the last command in the state
 	State      int64  // size of the database in bytes
-	Secret     bool   // whether the CA secret is included, which admitting new nodes requires
+	Secret     bool   // whether the CA secret is included; it is needed to admit new nodes
 	Pictures   int    // number of thumbnails
-	Missing    int    // thumbnails omitted because they were unavailable or over a size limit
+	Missing    int    // number of thumbnails omitted as unavailable or too large
 	Recordings []Recording
 	Included   int   // number of recording files included
 	Media      int64 // total size of the included recording files in bytes
@@ -199,9 +199,9 @@ func (discard) Write(p []byte) (int, error) { return len(p), nil }
 
 func (discard) Close() error { return nil }
 
-// readBackup verifies and summarizes a backup. It calls the open function for each section and
-// copies the section to the returned writer. The list of recordings and the thumbnail summary are
-// parsed instead of copied.
+// readBackup verifies and summarizes a backup. It calls openSection for each section and copies the
+// section to the returned writer. The list of recordings and the thumbnail summary are parsed
+// instead of copied.
 func readBackup(ctx context.Context, r io.Reader, openSection func(section) (io.WriteCloser, error)) (summary Summary, err error) {
 	records, h, err := newReader(ctx, r)
 	if err != nil {
@@ -214,6 +214,8 @@ func readBackup(ctx context.Context, r io.Reader, openSection func(section) (io.
 		switch {
 		case rank < 0:
 			return nil, damagedError("unknown section %q", s.What)
+		// The state must come first, the sections must be in order, and only files and thumbnails
+		// may repeat.
 		case lastRank < 0 && rank != 0, lastRank >= 0 && rank < lastRank, rank == lastRank && s.What != fileSection && s.What != thumbnailSection:
 			return nil, damagedError("section %q is out of order", s.What)
 		}
@@ -255,6 +257,7 @@ func (c *trailerWriter) Write(p []byte) (int, error) { return c.w.Write(p) }
 
 func (c *trailerWriter) Close() error { return c.w.Close() }
 
+// end is called by reader.copySection when it reaches the trailer.
 func (c *trailerWriter) end(e sectionEnd) { c.onTrailer(e) }
 
 // maxListSize is the maximum size of the list of recordings in bytes, enough for about 500,000

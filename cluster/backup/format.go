@@ -64,13 +64,13 @@ const (
 // section is the header of a section.
 type section struct {
 	What string `json:"what"`           // the section type
-	Name string `json:"name,omitempty"` // of a file or thumbnail
+	Name string `json:"name,omitempty"` // path of a file or thumbnail
 }
 
 // sectionEnd is the trailer of a section.
 type sectionEnd struct {
 	Bytes int64  `json:"bytes"`
-	Index uint64 `json:"index,omitempty"` // of the last command in the state
+	Index uint64 `json:"index,omitempty"` // log index of the last command in the state
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -88,7 +88,7 @@ func recordHeader(kind byte, content []byte) [recordHeaderSize]byte {
 	return h
 }
 
-// writer writes records.
+// writer writes the records of a backup, and keeps a running SHA-256 for the final record.
 type writer struct {
 	ctx  context.Context
 	w    io.Writer
@@ -195,7 +195,7 @@ func newReader(ctx context.Context, r io.Reader) (*reader, Header, error) {
 	case kind != kindHeader:
 		return nil, h, damagedError("missing header")
 	}
-	// A newer format may change anything except this field.
+	// Read the format version first, because a newer format may change every other field.
 	var version struct {
 		Format int `json:"format"`
 	}
@@ -264,7 +264,7 @@ func (b *reader) readFull(p []byte) error {
 	return nil
 }
 
-// walk reads all sections after the header, and copies each to the writer that open returns.
+// walk reads all sections after the header, and copies each to the writer that openSection returns.
 func (b *reader) walk(openSection func(section) (io.WriteCloser, error)) error {
 	for {
 		kind, content, err := b.next()
@@ -299,7 +299,8 @@ func (b *reader) walk(openSection func(section) (io.WriteCloser, error)) error {
 	}
 }
 
-// copySection copies a section to w. If w has an end method, it is called with the trailer.
+// copySection copies a section to w. If w has a method named end, copySection calls it with the
+// section's trailer.
 func (b *reader) copySection(w io.Writer) error {
 	var bytes int64
 	for {

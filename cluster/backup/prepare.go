@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 )
 
-// Directories of a restore into a node that is running.
+// These directories are used when a backup is restored on a running node.
 const (
 	unpackingDir = "restore-unpacking" // in the data directory
 	preparedDir  = "restore-prepared"  // unpackingDir is renamed to this once it is complete
@@ -53,9 +53,10 @@ func Complete(t Target) error {
 	prepared, recordings := filepath.Join(t.Data, preparedDir), filepath.Join(t.Data, t.Recordings)
 	media := filepath.Join(recordings, preparedMediaDir)
 	if !exists(prepared) {
-		_, _ = os.RemoveAll(filepath.Join(t.Data, unpackingDir)), os.RemoveAll(media) // they only take up space
+		_, _ = os.RemoveAll(filepath.Join(t.Data, unpackingDir)), os.RemoveAll(media) // best effort: leftovers are harmless
 		return nil
 	}
+	// Move in the recordings that the node does not have yet.
 	entries, err := os.ReadDir(media)
 	if errors.Is(err, fs.ErrNotExist) {
 		err = nil
@@ -65,6 +66,7 @@ func Complete(t Target) error {
 			err = os.Rename(filepath.Join(media, e.Name()), to)
 		}
 	}
+	// Replace the thumbnails, and then the cluster directory.
 	for _, name := range []string{t.Pictures, "cluster"} {
 		if from, to := filepath.Join(prepared, name), filepath.Join(t.Data, name); err == nil && name != "" && exists(from) {
 			err = errors.Join(os.RemoveAll(to), os.Rename(from, to))

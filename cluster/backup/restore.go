@@ -49,7 +49,7 @@ type Target struct {
 type Restored struct {
 	Summary
 	Node       string // the new node's ID
-	Generation uint64 // of the new cluster
+	Generation uint64 // generation of the new cluster
 	Gone       []members.Node
 }
 
@@ -98,8 +98,8 @@ func Restore(ctx context.Context, in io.Reader, t Target) (result Restored, err 
 	return result, t.moveIntoPlace(stage)
 }
 
-// checkEmpty returns ErrNotEmpty if folder contains anything but the lock, the staging directory
-// and the lost+found of a new file system.
+// checkEmpty returns ErrNotEmpty if dir contains anything but the lock, the staging directory and
+// the lost+found of a new file system.
 func checkEmpty(folder string) error {
 	all, err := os.ReadDir(folder)
 	if err != nil {
@@ -158,7 +158,7 @@ func (u *unpacker) open(s section) (io.WriteCloser, error) {
 		return nil, fmt.Errorf("restore backup: %w", err)
 	}
 	if s.What == thumbnailSection {
-		return f, nil // too many to sync one by one; moveIntoPlace syncs them all
+		return f, nil // thumbnails are too many to sync individually; moveIntoPlace syncs them
 	}
 	return syncedFile{f}, nil
 }
@@ -207,7 +207,7 @@ func (t Target) resetMembership(ctx context.Context, stage string, result Restor
 			return nil, fmt.Errorf("remove node %s from the cluster: %w", old.ID, err)
 		}
 	}
-	// The old members may have been blocking a migration.
+	// Run pending migrations, which the old members' versions may have been blocking.
 	if err := n.Raise(ctx); err != nil {
 		return nil, err
 	}
@@ -237,7 +237,8 @@ func (t Target) resetMembership(ctx context.Context, stage string, result Restor
 	return removed, err
 }
 
-// registerSelf registers the node as a member and stores new credentials for it.
+// registerSelf registers the node as a member and stores new credentials for it. It follows the
+// normal admission procedure, using a join token that it creates for itself.
 func (t Target) registerSelf(ctx context.Context, m *members.Members, a members.Authority, folder string, result Restored, secret []byte) error {
 	issuer, err := ca.Open(a.Certificate, a.Sealed, secret)
 	if err != nil {
@@ -280,8 +281,8 @@ func (t Target) registerSelf(ctx context.Context, m *members.Members, a members.
 	return nil
 }
 
-// laterOf returns the later of two times. It keeps a board without a clock from using a time before
-// the backup was made.
+// laterOf returns the later of two times. The caller uses it so that a board without a real-time
+// clock never uses a time before the backup's creation.
 func laterOf(a, b time.Time) time.Time {
 	if a.Before(b) {
 		return b
@@ -310,7 +311,7 @@ func (t Target) moveIntoPlace(stage string) error {
 	return syncFileSystem(t.Data)
 }
 
-// syncFileSystem flushes the whole file system that contains folder, which is cheaper than syncing
+// syncFileSystem flushes the whole file system that contains dir, which is cheaper than syncing
 // each new directory.
 func syncFileSystem(folder string) error {
 	f, err := os.Open(folder)

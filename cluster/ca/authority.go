@@ -27,8 +27,8 @@ const (
 	uriHost   = "node"
 )
 
-// validFrom is the start of every CA's validity. It is fixed, because the clock of the node that
-// creates the CA may be ahead.
+// validFrom is the start of every CA's validity. It is a fixed date because the creating node's
+// clock may be ahead, and other nodes would then reject the CA as not yet valid.
 var validFrom = time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC)
 
 // SecretSize is the length in bytes of the secret that encrypts the CA's key.

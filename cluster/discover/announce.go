@@ -32,9 +32,9 @@ var discardLog = log.New(io.Discard, "", 0)
 type Node struct {
 	ID      string // a UUID
 	Cluster string // "" while the node is not in a cluster
-	Port    int    // of its UDP socket, 1 to 65535
-	// Site, if set, describes the node's instance. It is called only for queries for this service.
-	// The pointer keeps Node comparable.
+	Port    int    // port of the node's UDP socket, 1 to 65535
+	// Site, if set, describes the node's instance. The function is called only to answer a query
+	// for Shoal's service. The field is a pointer so that Node stays comparable.
 	Site *func() Site
 }
 
@@ -52,7 +52,8 @@ func (n Node) txtRecord() []string {
 	all := []string{"node=" + n.ID, "cluster=" + n.Cluster}
 	if n.Site != nil {
 		if s := (*n.Site)(); s.HTTPPort != 0 {
-			// The DNS library escapes backslashes and bytes outside ASCII, so avoid them.
+			// Percent-encode the name, because the DNS library would escape backslashes and
+			// non-ASCII bytes. Drop characters from the end until the encoded name fits.
 			name := url.PathEscape(s.Name)
 			for r := []rune(s.Name); len(name) > maxNameSize; name = url.PathEscape(string(r)) {
 				r = r[:len(r)-1]
@@ -86,12 +87,12 @@ type Announcer struct {
 
 	servers       map[int]*mdns.Server // by interface index; owned by Run
 	failureLogged map[int]bool         // interfaces whose failure has been logged
-	hadIPv4       map[int]bool         // by interface, when its server started
+	hadIPv4       map[int]bool         // whether each interface had IPv4 when its server started
 }
 
 // New returns an Announcer. It calls the node function for each response, possibly concurrently, so
-// that founding or joining a cluster is announced at once. It answers on the named interfaces, or
-// on all multicast interfaces if names is empty, and rescans them every 5 s.
+// that responses change as soon as the node creates or joins a cluster. It answers on the named
+// interfaces, or on all multicast interfaces if names is empty, and rescans them every 5 s.
 func New(node func() Node, names []string, log *slog.Logger) *Announcer {
 	return &Announcer{node: node, interfaces: interfaceLister(names), log: log, servers: map[int]*mdns.Server{}, failureLogged: map[int]bool{}, hadIPv4: map[int]bool{}}
 }
@@ -136,7 +137,8 @@ func (a *Announcer) refresh() {
 	present := map[int]bool{}
 	for _, i := range all {
 		present[i.Index] = true
-		// A server that started before DHCP gave the interface an address listens only on IPv6.
+		// A server that started before DHCP gave the interface an address listens only on IPv6, so
+		// it is restarted when the interface gets an IPv4 address.
 		ips, _ := addresses(i)
 		hasIPv4 := slices.ContainsFunc(ips, func(ip net.IP) bool { return ip.To4() != nil })
 		if s := a.servers[i.Index]; s != nil {
@@ -200,8 +202,7 @@ func (z *zone) Records(q dns.Question) []dns.RR {
 	if err != nil {
 		return nil
 	}
-	// The top bit of the class requests a unicast response (RFC 6762, section 5.4). Names are
-	// case-insensitive.
+	// DNS names are case-insensitive, but the library compares them exactly.
 	q.Name = strings.ToLower(q.Name)
 	return s.Records(q)
 }

@@ -21,8 +21,8 @@ import (
 )
 
 const (
-	// queryTimeout is how long to wait for responses to a query. queryAttempts is how often the
-	// query is sent, because packets can be lost.
+	// queryTimeout is how long to wait for responses to a query. queryAttempts is how many times
+	// the query is sent, because packets can be lost.
 	queryTimeout  = 700 * time.Millisecond
 	queryAttempts = 2
 	// maxResponses limits the responses to one query on one interface, and the records in each,
@@ -35,7 +35,7 @@ type Found struct {
 	Address string // host:port over UDP
 	Cluster string // the cluster's ID; "" if the node is not in one
 	Node    string // the node's ID
-	Site    Site   // zero if the node announces none
+	Site    Site   // zero if the node does not announce an instance
 }
 
 // Find queries the named interfaces, or all multicast interfaces, for nodes. It waits 1.4 s for
@@ -192,8 +192,8 @@ func parseResponse(packet []byte, id uint16, zone string) []Found {
 	return all[:min(len(all), maxResponses)]
 }
 
-// hostAddresses returns the addresses of the host name. zone is the interface on which the response
-// arrived.
+// hostAddresses returns the addresses that the records list for the given host name. The zone
+// parameter is the interface on which the response arrived.
 func hostAddresses(records []dns.RR, name, zone string) (all []string) {
 	for _, r := range records {
 		if !strings.EqualFold(r.Header().Name, name) {

@@ -34,9 +34,10 @@ func interfaces() ([]net.Interface, error) {
 	return out, nil
 }
 
-// Reach returns the names of the network interfaces on which a socket with the given bound address
-// is reachable, and should therefore be announced. For an unspecified address it returns nil, which
-// means all interfaces. ok is false if no interface qualifies, for example for a loopback address.
+// Reach returns the names of the network interfaces on which to announce a socket with the given
+// bound address. These are the interfaces on which the socket is reachable. For an unspecified
+// address it returns nil, which means all interfaces. The ok result is false if no interface
+// qualifies, for example for a loopback address.
 func Reach(bound net.IP) (names []string, ok bool) {
 	if bound == nil || bound.IsUnspecified() {
 		return nil, true

@@ -15,10 +15,10 @@ import (
 // API reports and changes the floating IP.
 type API struct {
 	*Manager // nil on a standalone node
-	Board    *nodes.Board
+	Board    *nodes.Board // the table of node statuses
 }
 
-// Operations implements api.Routes. A standalone node has none.
+// Operations implements api.Routes. It returns no routes on a standalone node.
 func (a API) Operations() []api.Operation {
 	if a.Manager == nil {
 		return nil
@@ -35,6 +35,8 @@ func (a API) Operations() []api.Operation {
 	}, func(c *api.Call, _, _ *api.None) (payload.FloatingIPStatus, error) { return a.status(c.Context()) }))
 }
 
+// save validates a new setting from the admin page, and returns the value to store. It rejects the
+// change if a node's configuration file defines the floating IP.
 func (a API) save(ctx context.Context, in payload.FloatingIP, old *storedSetting) (s storedSetting, err error) {
 	if a.isFromConfigFile(old) {
 		return s, api.Invalid("address", "is set by cluster.virtual_ip on "+a.Board.NameOf(old.Node))
@@ -59,6 +61,7 @@ func (a API) save(ctx context.Context, in payload.FloatingIP, old *storedSetting
 	return s, err
 }
 
+// status reports which node holds the floating IP, and any problem that each node has with it.
 func (a API) status(ctx context.Context) (payload.FloatingIPStatus, error) {
 	reply, s := payload.FloatingIPStatus{Nodes: []payload.FloatingIPNode{}}, a.Status()
 	if !s.Address.IsValid() {
@@ -85,7 +88,7 @@ func (a API) ControlStatus(ctx context.Context) *control.FloatingIP {
 	if a.Manager == nil {
 		return nil
 	}
-	s, _ := a.status(ctx) // an error concerns only ConfiguredBy
+	s, _ := a.status(ctx) // an error affects only ConfiguredBy, which is not used here
 	if s.Address == "" {
 		return nil
 	}

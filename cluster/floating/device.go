@@ -13,8 +13,8 @@ import (
 // addressLifetime is how long the kernel keeps the address without a renewal.
 const addressLifetime = 2 * time.Second
 
-// An operation is a network change or probe that needs privileges. These operations are the only
-// ones that the helper process performs (see HelperSocket).
+// An operation is a network change or probe that needs privileges. The helper process (see
+// HelperSocket) performs only these operations.
 type operation string
 
 const (
@@ -39,7 +39,7 @@ func Check(addr netip.Addr) error {
 		return err
 	}
 	_, noSocket := os.Stat(HelperSocket)
-	_, noSystemd := os.Stat("/run/systemd/system") // the socket exists only while the service runs
+	_, noSystemd := os.Stat("/run/systemd/system") // under systemd, the socket appears when Shoal starts
 	if !privileged() && noSocket != nil && noSystemd != nil {
 		return Problem{Code: NoPrivilege}
 	}
@@ -61,7 +61,8 @@ func findInterface(addr netip.Addr) (*net.Interface, error) {
 		for _, a := range addrs {
 			p, _ := netip.ParsePrefix(a.String())
 			if p.Addr() == addr && (!p.IsSingleIP() || isLocalAddr(a)) {
-				// Holding it would make one of the machine's own addresses expire.
+				// The machine already has addr as a regular address. Holding it as the floating IP
+				// would give it a lifetime, and it would expire.
 				return nil, Problem{InUse, i.HardwareAddr.String()}
 			}
 			if found == nil && i.Flags&net.FlagRunning != 0 && len(i.HardwareAddr) == 6 && isHostOf(p, addr) {

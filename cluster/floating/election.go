@@ -11,18 +11,18 @@ type report struct {
 	Address netip.Addr `json:"address"`
 	// Holder is the node that holds the address, as far as the sender knows.
 	Holder   string  `json:"holder,omitempty"`
-	Eligible bool    `json:"eligible,omitempty"` // the sender is able to hold the address
+	Eligible bool    `json:"eligible,omitempty"` // whether the sender can hold the address
 	Problem  Problem `json:"problem,omitzero"`
 	Activity
 }
 
-// Activity ranks a node among the candidates.
+// Activity describes a node's health and load, which determine its rank in the election.
 type Activity struct {
 	// Healthy is false for a node that should hold the address only if no other node can.
 	Healthy bool `json:"healthy,omitempty"`
 	// Streams counts the encoders that are sending to the node.
 	Streams int  `json:"streams,omitempty"`
-	Viewers bool `json:"viewers,omitempty"`
+	Viewers bool `json:"viewers,omitempty"` // whether the node has any viewers
 	// Ports describes the listeners, which should be the same on all nodes.
 	Ports string `json:"ports,omitempty"`
 }
@@ -30,8 +30,8 @@ type Activity struct {
 // reports holds the reports of all reachable nodes, including this one, by node ID.
 type reports map[string]report
 
-// best returns the highest ranked node that matches, or "". Nodes are ranked by number of streams,
-// then health, then having viewers, and finally by lowest ID.
+// best returns the highest ranked node for which match returns true, or "" if there is none. Nodes
+// are ranked by number of streams, then health, then having viewers, and finally by lowest ID.
 func (all reports) best(match func(id string, r report) bool) (best string) {
 	for id, r := range all {
 		b := all[best]
@@ -44,13 +44,16 @@ func (all reports) best(match func(id string, r report) bool) (best string) {
 	return best
 }
 
-// holder returns the node that holds the address. If several nodes hold it, holder returns the
-// highest ranked node, which may keep the address.
+// holder returns the node that holds the address. If several nodes hold it, holder returns the one
+// with the highest rank. Only that node may keep the address.
 func (all reports) holder() string {
 	return all.best(func(id string, r report) bool { return r.Holder == id })
 }
 
-// shouldHold reports whether this node, whose ID is self, must take or keep the address.
+// shouldHold reports whether this node, whose ID is self, must take or keep the address. A node
+// never takes the address from another holder. An unhealthy holder without streams gives the
+// address up if a healthy node is eligible. If there is no holder, the best healthy node takes the
+// address, or the best eligible node if none is healthy.
 func (all reports) shouldHold(self string) bool {
 	me, holder := all[self], all.holder()
 	if !me.Eligible || holder != "" && holder != self {

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// encodersSetting lists the holder's encoders. It is replicated, so that the next holder
-	// knows them even after a power cut of all nodes.
+	// encodersSetting names the replicated setting that lists the encoders connected to the
+	// floating IP. Replication lets the next holder find them even after all nodes have lost power.
 	encodersSetting = "floating-encoders"
 	// resetAttempts is how many times a reset is sent, because packets can be lost and an encoder
 	// can miss the first ARP announcement.
@@ -26,8 +26,8 @@ type encoderConn struct {
 }
 
 // encoderResetter resets the TCP connections that encoders had to the node that previously held the
-// floating IP. Otherwise they would notice the failover only at their next retransmission, whose
-// delay doubles during the outage.
+// floating IP. Without a reset, an encoder would notice the failover only at its next TCP
+// retransmission, and the retransmission delay keeps doubling during the outage.
 type encoderResetter struct {
 	m      *Manager
 	node   Node
@@ -81,6 +81,7 @@ func (s *encoderResetter) step(ctx context.Context, addr netip.Addr) {
 		remaining[c] = max(resets-1, 0)
 	}
 	s.remaining = remaining
+	// Replace the stored list only after all resets have been sent, and only if it has changed.
 	if sentReset || slices.Equal(own, stored) || !s.m.agent.Node().Quorum() {
 		return
 	}
@@ -88,7 +89,7 @@ func (s *encoderResetter) step(ctx context.Context, addr netip.Addr) {
 		return
 	}
 	if current, err := s.stored(ctx); err != nil || current != value {
-		return // the next step sees the newer list
+		return // the stored list has changed; the next step handles it
 	}
 	if err := s.m.settings.Set(ctx, encodersSetting, own); err != nil {
 		s.m.o.Log.Debug("failed to replicate the floating IP's encoders; retrying", "error", err)
@@ -109,7 +110,8 @@ func (s *encoderResetter) localConns(addr netip.Addr) (all []encoderConn) {
 	return all
 }
 
-// listeners names the TCP listeners of a protocol. RTMP has a second listener for TLS.
+// listeners returns the names of a protocol's TCP listeners. There can be several, because RTMP has
+// a second listener for TLS.
 func (s *encoderResetter) listeners(protocol string) (names []string) {
 	for name := range s.node.Listeners {
 		if strings.HasPrefix(name, protocol) {

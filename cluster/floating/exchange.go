@@ -14,8 +14,8 @@ const Service = "floating-ip"
 
 const (
 	reportInterval = time.Second
-	// reportLifetime is how long a report stays valid. A node can stay connected but stop
-	// reporting.
+	// reportLifetime is how long a report stays valid. Reports must expire because a node can stay
+	// connected but stop reporting.
 	reportLifetime = 5 * time.Second
 	sendTimeout    = 100 * time.Millisecond // opening a stream needs no round trip
 	maxMessageSize = 4 << 10
@@ -26,7 +26,8 @@ var (
 	reportReceiver = rpc.Service{Timeout: reportLifetime, MaxSize: maxMessageSize}
 )
 
-// message carries one report on a stream of its own. Streams can overtake each other.
+// message carries one report. Each message is sent on a separate stream, so messages can arrive out
+// of order. Sequence lets the receiver discard stale messages.
 type message struct {
 	Sequence uint64 `json:"sequence"`
 	report
@@ -43,7 +44,8 @@ func (k *Keeper) Serve(node string, c net.Conn) {
 	m.received = time.Now()
 	k.mu.Lock()
 	old := k.received[node]
-	// A node that restarts counts from zero again.
+	// A node restarts its sequence numbers when it reboots, so accept a lower number once the
+	// previous message is older than reportInterval.
 	if m.Sequence > old.Sequence || m.received.Sub(old.received) > reportInterval {
 		k.received[node] = m
 	}
@@ -71,8 +73,9 @@ func (k *Keeper) peerReports(addr netip.Addr) reports {
 	return all
 }
 
-// send sends r to all peers, if it has changed or reportInterval has passed. It ignores errors: the
-// next report follows soon, and an older node has no such service.
+// send sends r to all peers, if it has changed or reportInterval has passed. It ignores errors,
+// because the next report follows soon and because nodes with an older version do not provide the
+// service.
 func (k *Keeper) send(ctx context.Context, r report) {
 	if r == k.sent && time.Since(k.sentAt) < reportInterval {
 		return

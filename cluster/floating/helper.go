@@ -50,7 +50,8 @@ func serve(d device, r io.Reader, w io.Writer) error {
 	return lines.Err()
 }
 
-// helperClient is the device of an unprivileged node.
+// helperClient implements device for an unprivileged node, by sending each operation to the helper
+// process.
 type helperClient struct {
 	socket  string
 	conn    net.Conn

@@ -12,7 +12,8 @@ import (
 
 const (
 	renewInterval = addressLifetime / 4
-	// settleDelay lets a node hear from the others before it competes for a new address.
+	// settleDelay lets a node receive the other nodes' reports before it competes for a new
+	// address.
 	settleDelay = reportInterval + renewInterval
 	// Announcements are repeated for announcePeriod, because broadcasts can be lost.
 	announcePeriod = 3 * time.Second
@@ -54,9 +55,9 @@ type Keeper struct {
 	mu          sync.Mutex
 	setting     Setting
 	received    map[string]message
-	lastReports reports // the result of the last step; not modified
+	lastReports reports // the result of the last step; immutable
 
-	// These belong to Run.
+	// Only the goroutine of Run uses these fields.
 	election
 	sent     report
 	sentAt   time.Time
@@ -67,14 +68,14 @@ type Keeper struct {
 type election struct {
 	currentSetting Setting
 	holding        bool
-	problem        Problem   // of the last attempt or probe
+	problem        Problem   // result of the last attempt or probe
 	attemptAfter   time.Time // earliest time of the next attempt to take the address
-	probeAfter     time.Time
-	announceUntil  time.Time
-	peers          reports // of the previous step
+	probeAfter     time.Time // earliest time of the next periodic conflict probe
+	announceUntil  time.Time // announcements are repeated until this time
+	peers          reports // the reports that the previous step used
 
-	responder      io.Closer // of the mDNS name; may be nil
-	responderIndex int       // its interface, or 0 if none was started
+	responder      io.Closer // answers mDNS queries for the name; may be nil
+	responderIndex int       // the responder's interface index, or 0 if none was started
 }
 
 // New returns a Keeper without an address. It uses the helper unless the process is privileged.
@@ -150,6 +151,8 @@ func (k *Keeper) step(ctx context.Context) {
 		k.startResponder(iface)
 		k.checkConflicts(all)
 	}
+	// Update the local report. Record first whether this node holds the address, because all.holder
+	// reads that entry.
 	if me.Holder = ""; k.holding {
 		me.Holder = self
 	}
@@ -178,7 +181,8 @@ func (k *Keeper) localReport() (iface *net.Interface, me report) {
 		}
 		me.Problem = problemOf(err)
 	}
-	// A conflict would stop every other node too, so the candidate stays the same.
+	// After a local failure, the node stays ineligible until attemptAfter, so that another node can
+	// try. An address conflict (InUse) is exempt, because it would affect every other node too.
 	failed := k.problem.Code != "" && k.problem.Code != InUse && time.Now().Before(k.attemptAfter)
 	me.Eligible = me.Problem.Code == "" && !failed
 	if k.holding {
@@ -207,11 +211,13 @@ func (k *Keeper) acquire() {
 	}
 }
 
-// checkConflicts probes for another device with the address. If there is no such device, it repeats
-// the announcement for a while. This brings back clients that used another holder during a
-// partition. It sends nothing while another node holds the address, because an announcement would
-// disconnect that node's encoders. A probe finds such a holder before the transport has
-// reconnected.
+// checkConflicts probes for another device that uses the address. If there is none, it repeats the
+// ARP or NDP announcement until announceUntil. The announcements bring back clients that used
+// another holder during a partition.
+//
+// It sends nothing while another node also holds the address, because an announcement would
+// disconnect that node's encoders. After a partition, the probe detects such a holder even before
+// the transport has reconnected.
 func (k *Keeper) checkConflicts(all reports) {
 	now, contested := time.Now(), all.hasOtherHolder(k.o.Self)
 	for id := range all {
@@ -224,7 +230,7 @@ func (k *Keeper) checkConflicts(all reports) {
 	}
 	k.problem, k.probeAfter = problemOf(k.device.do(opProbe, k.currentSetting.Address)), now.Add(conflictInterval)
 	switch me := all[k.o.Self]; {
-	case k.problem.Code == InUse && me.Streams == 0 && !me.Viewers:
+	case k.problem.Code == InUse && me.Streams == 0 && !me.Viewers: // an idle holder gives way
 		k.release()
 	case k.problem.Code == InUse:
 		k.announceUntil = now.Add(announcePeriod)
@@ -238,7 +244,7 @@ func (k *Keeper) release() {
 		return
 	}
 	k.stopResponder()
-	_ = k.device.do(opRelease, k.currentSetting.Address) // it expires anyway
+	_ = k.device.do(opRelease, k.currentSetting.Address) // on failure, the address expires anyway
 	k.holding = false
 	k.o.Log.Info("floating IP released", "address", k.currentSetting.Address)
 }
@@ -253,8 +259,8 @@ func (k *Keeper) withdraw(ctx context.Context) {
 	k.election = election{}
 }
 
-// startResponder starts answering mDNS queries for the address's name on iface, unless it does so
-// already.
+// startResponder starts answering mDNS queries for the address's name on iface, unless a responder
+// was already started on that interface.
 func (k *Keeper) startResponder(iface *net.Interface) {
 	if k.responderIndex == iface.Index {
 		return

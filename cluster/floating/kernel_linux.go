@@ -11,7 +11,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// kernelDevice is the device of a process with CAP_NET_ADMIN and CAP_NET_RAW.
+// kernelDevice implements device by changing the kernel's network configuration directly. The
+// process must have CAP_NET_ADMIN and CAP_NET_RAW.
 type kernelDevice struct {
 	addr      netip.Addr
 	iface     *net.Interface // nil unless addr is held
@@ -49,8 +50,9 @@ func (k *kernelDevice) do(op operation, addr netip.Addr) error {
 	return fmt.Errorf("operation %q is not possible", op)
 }
 
-// holds reports whether addr is still assigned to iface. It is false after a pause in which the
-// address expired and another node may have taken it.
+// holds reports whether addr is still assigned to iface. It returns false if the last renewal is
+// older than addressLifetime, because the address has then expired and another node may have taken
+// it.
 func (k *kernelDevice) holds(iface *net.Interface, addr netip.Addr) bool {
 	return k.iface != nil && k.iface.Index == iface.Index && k.addr == addr && time.Since(k.renewedAt) < addressLifetime
 }
@@ -78,18 +80,19 @@ func (k *kernelDevice) hold(iface *net.Interface, addr netip.Addr) error {
 
 func (k *kernelDevice) close() {
 	if k.iface != nil {
-		_ = k.sendNetlink(unix.RTM_DELADDR, 0) // it expires anyway
+		_ = k.sendNetlink(unix.RTM_DELADDR, 0) // on failure, the address expires anyway
 		k.iface = nil
 	}
 }
 
-// sendNetlink adds, renews or deletes the address. It is a host address and is deprecated from the
-// start, so that neither the kernel nor the node ever uses it as the machine's own.
+// sendNetlink adds, renews or deletes the address. The address has a single-host prefix and is
+// marked as deprecated from the start. As a result, neither the kernel nor the node treats it as
+// one of the machine's own addresses.
 func (k *kernelDevice) sendNetlink(kind netlink.HeaderType, flags netlink.HeaderFlags) error {
 	header := make([]byte, unix.SizeofIfAddrmsg)
 	header[0], header[1] = unix.AF_INET, byte(k.addr.BitLen())
 	if k.addr.Is6() {
-		header[0], header[2] = unix.AF_INET6, unix.IFA_F_NODAD // hold has probed already
+		header[0], header[2] = unix.AF_INET6, unix.IFA_F_NODAD // the hold method has already probed for duplicates
 	}
 	binary.NativeEndian.PutUint32(header[4:], uint32(k.iface.Index))
 	lifetimes := make([]byte, unix.SizeofIfaCacheinfo)

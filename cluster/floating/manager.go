@@ -28,19 +28,21 @@ const (
 // storedSetting is the replicated setting.
 type storedSetting struct {
 	Setting
-	// Node is the node whose configuration file sets it, or "" if an administrator did.
+	// Node is the ID of the node whose configuration file defines the floating IP. It is "" if an
+	// administrator set the floating IP in the browser.
 	Node string `json:"node,omitempty"`
 }
 
 // Manager runs a cluster node's Keeper with the replicated setting.
 type Manager struct {
 	*Keeper
-	configured Setting // by this node's configuration
+	configured Setting // from this node's configuration file; zero if not set there
 	stored     func(context.Context) (*storedSetting, error)
 	agent      *agent.Agent
 	settings   *siteconfig.Store
 	acquired   chan struct{} // signaled when the node has taken the address
-	// The keeper reads a sample, because renewing the address must not wait for a lock or a disk.
+	// sample is a periodically updated copy of the node's activity. The Keeper reads this copy,
+	// because renewing the address must not wait for a lock or a disk.
 	sample atomic.Pointer[nodeSample]
 }
 
@@ -53,15 +55,15 @@ type nodeSample struct {
 // Node holds the parts of a node whose activity decides the election.
 type Node struct {
 	Listeners map[string]*listen.TCP // by name, with at least "http" and "rtmp"
-	Lives     *broadcast.Lives
+	Lives     *broadcast.Lives // the node's live streams
 	Audience  *audience.Audience
 	// LocalSources names the source protocols that do not connect to the node, such as camera
 	// pulls.
 	LocalSources []string
 }
 
-// NewManager returns a Manager that receives the other nodes' reports. address and name come from
-// the node's validated configuration, and may be empty.
+// NewManager returns a Manager that receives the other nodes' reports. The address and name
+// parameters come from the node's validated configuration, and may be empty.
 func NewManager(ctx context.Context, a *agent.Agent, settings *siteconfig.Store, address, name string, log *slog.Logger) (*Manager, error) {
 	m := &Manager{stored: siteconfig.Cached[storedSetting](settings, settingName), agent: a, settings: settings, acquired: make(chan struct{}, 1)}
 	if address != "" {
@@ -115,7 +117,7 @@ func (m *Manager) Run(ctx context.Context, n Node) error {
 }
 
 // replicateConfig makes this node's cluster.virtual_ip apply to all nodes, and deletes the setting
-// once the key is removed. If several nodes set the key, the first one wins.
+// once the key is removed. If several nodes set the key, the first node to store its value wins.
 func (m *Manager) replicateConfig(ctx context.Context) {
 	stored, err := m.stored(ctx)
 	if err != nil || !m.agent.Node().Quorum() {
@@ -123,8 +125,9 @@ func (m *Manager) replicateConfig(ctx context.Context) {
 	}
 	want := storedSetting{m.configured, m.agent.ID()}
 	switch owned := stored != nil && stored.Node == want.Node; {
-	case !want.Address.IsValid() && owned:
+	case !want.Address.IsValid() && owned: // the key was removed from this node's configuration
 		err = m.settings.Delete(ctx, settingName)
+	// This node's value has changed, or no member's configuration file defines the setting yet.
 	case want.Address.IsValid() && (owned && *stored != want || !m.isFromConfigFile(stored)):
 		err = m.settings.Set(ctx, settingName, want)
 	}
@@ -164,7 +167,7 @@ func (m *Manager) sampleNode(n Node) {
 	switch {
 	case state.Removed || m.agent.Rejected():
 		s.problem.Code = Removed
-	case !m.agent.Carries():
+	case !m.agent.Carries(): // the node carries no media
 		s.problem.Code = Witness
 	case bound("http") || bound("rtmp"):
 		s.problem.Code = Listener
@@ -172,8 +175,8 @@ func (m *Manager) sampleNode(n Node) {
 	m.sample.Store(&s)
 }
 
-// Held returns the floating IP if a reachable node holds it, and the zero Addr otherwise. m may be
-// nil.
+// Held returns the floating IP if a reachable node holds it, and the zero Addr otherwise. The
+// receiver may be nil.
 func (m *Manager) Held() netip.Addr {
 	if m != nil {
 		if s := m.Status(); s.Holder != "" {
@@ -184,7 +187,7 @@ func (m *Manager) Held() netip.Addr {
 }
 
 // Aliases returns the floating IP and its name. The node's HTTPS certificate from the local CA must
-// cover them even before it holds the address. m may be nil.
+// cover both, even before the node holds the address. The receiver may be nil.
 func (m *Manager) Aliases() []string {
 	if m != nil {
 		if s := m.Setting(); s.Address.IsValid() {

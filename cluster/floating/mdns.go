@@ -11,17 +11,19 @@ import (
 	"golang.org/x/net/ipv6"
 )
 
-// nameTTL is in seconds. It matters only when the address is changed, not when it moves.
+// nameTTL is the TTL of mDNS answers, in seconds. It matters only when the floating IP is changed
+// to another address. A move to another node does not change the answer.
 const nameTTL = 60
 
-// serveName answers mDNS queries for the setting's name on one interface, until it is closed.
+// serveName answers mDNS queries for the setting's name on one interface, until the returned
+// io.Closer is closed.
 func serveName(iface *net.Interface, s Setting) (io.Closer, error) {
 	var v4 *ipv4.PacketConn
 	var v6 *ipv6.PacketConn
 	c4, err4 := net.ListenMulticastUDP("udp4", iface, &net.UDPAddr{IP: net.IPv4(224, 0, 0, 251), Port: 5353})
 	if err4 == nil {
 		v4 = ipv4.NewPacketConn(c4)
-		_ = v4.LeaveGroup(iface, &net.UDPAddr{IP: net.IPv4(224, 0, 0, 251)}) // the library joins by itself
+		_ = v4.LeaveGroup(iface, &net.UDPAddr{IP: net.IPv4(224, 0, 0, 251)}) // the library joins the group itself
 	}
 	c6, err6 := net.ListenMulticastUDP("udp6", iface, &net.UDPAddr{IP: net.ParseIP("ff02::fb"), Port: 5353})
 	if err6 == nil {

@@ -15,18 +15,19 @@ import (
 	"github.com/mdlayher/ndp"
 )
 
-// Probes are shorter than those of RFC 5227, because every takeover waits for them.
+// Probing for a conflict takes less time than RFC 5227 specifies, because every takeover waits for
+// it.
 const (
 	probeCount   = 3
 	probeTimeout = 80 * time.Millisecond
 )
 
-// neighborConn speaks ARP or NDP about one address on one interface.
+// neighborConn exchanges ARP or NDP messages about one address on one interface.
 type neighborConn interface {
 	solicit() error // asks which machine has the address
 	// owner returns the MAC address from the next packet that claims the address.
 	owner() (net.HardwareAddr, error)
-	announce() error // tells the neighbors that this machine has it
+	announce() error // tells the neighbors that this machine has the address
 	SetReadDeadline(time.Time) error
 	Close() error
 }
@@ -48,7 +49,7 @@ func openNeighborConn(iface *net.Interface, addr netip.Addr) (neighborConn, erro
 
 // probe returns an InUse problem if another machine answers for addr.
 func probe(iface *net.Interface, addr netip.Addr) error {
-	own, err := net.Interfaces() // Linux answers on every interface that is on the network
+	own, err := net.Interfaces() // this machine's other interfaces may answer too; ignore them
 	if err != nil {
 		return err
 	}

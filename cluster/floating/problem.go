@@ -5,7 +5,7 @@ import (
 	"io/fs"
 )
 
-// Codes of a Problem.
+// These are the values of Problem.Code.
 const (
 	InUse       = "in_use"       // another device has the address; Detail is its MAC address
 	NoSubnet    = "no_subnet"    // no connected interface is in the address's subnet

@@ -21,7 +21,8 @@ func (k *Keeper) Status() Status {
 	return Status{k.setting, k.lastReports.holder(), k.lastReports}
 }
 
-// Problem returns why a node cannot hold the address. The holder can have a problem too.
+// Problem returns the reason why a node cannot hold the address, or the zero Problem. Even the
+// current holder can have a problem, such as an address conflict.
 func (s Status) Problem(node string) Problem {
 	r, ok := s.nodes[node]
 	switch {

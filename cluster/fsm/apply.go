@@ -31,11 +31,11 @@ type Result struct {
 
 // entry is a decoded log entry.
 type entry struct {
-	resultIndex int    // of the entry within the batch and its results
-	index       uint64 // in the Raft log
+	resultIndex int    // the entry's position in the batch and in its results
+	index       uint64 // the entry's index in the Raft log
 	command     state.Command
 	time        time.Time // the proposer's clock
-	err         error     // from decoding
+	err         error     // set if the entry could not be decoded
 }
 
 // errReplayed is the result of an entry that was already applied.
@@ -139,7 +139,8 @@ func (m *Machine) tryBatch(entries []entry, results []any) error {
 		// A commit that returned an error may still have taken effect, so ask the database.
 		current, e := m.load()
 		if e != nil {
-			// not wrapped, so that it is not retried
+			// Neither error is wrapped, so that the caller does not retry this as a transient
+			// error.
 			return fmt.Errorf("%v; reload state after the failure: %v", err, e)
 		}
 		if current.applied == b.applied {
@@ -147,6 +148,7 @@ func (m *Machine) tryBatch(entries []entry, results []any) error {
 			return b.stopErr
 		}
 	}
+	// The transaction was rolled back, so restore the writer's in-memory state too.
 	m.w.layout, m.w.rowSum, m.w.err = b.layoutBefore, m.current.Load().rowSum, nil
 	return err
 }
@@ -160,7 +162,7 @@ type batch struct {
 	layoutBefore layout // the writer's layout before the transaction, for a rollback
 	stateSummary
 	checkpoints []checkpoint // one per applied entry
-	stopErr     error        // why the entry after the last checkpoint stops the machine
+	stopErr     error        // set if an entry must stop the machine; earlier entries still commit
 	committing  bool         // Commit has been called
 }
 
@@ -185,7 +187,8 @@ func (b *batch) run(entries []entry, results []any) (err error) {
 	if len(b.checkpoints) == 0 {
 		return nil
 	}
-	// The column sum holds the checksum of all rows, and seal the checksum of this row.
+	// The "sum" column holds the checksum of all rows. The "seal" column holds the checksum of this
+	// meta row itself.
 	if _, err := b.tx.Exec(`UPDATE meta SET applied = ?, time = ?, sum = ?, seal = ?`, int64(b.applied), b.time, b.rowSum.bytes(), b.checksum()); err != nil {
 		return fmt.Errorf("write applied index: %w", err)
 	}

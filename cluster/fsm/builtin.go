@@ -39,15 +39,15 @@ func (Check) Apply(*state.Tx) (any, error) { return nil, errBuiltinCommand }
 
 var errBuiltinCommand = errors.New("built-in command must be applied by the state machine")
 
-// Upgrade is the command that raises the active versions. It migrates the schemas in the order
-// given, and then raises the command set. No version is ever lowered. The registered guards run
-// first and can reject the upgrade. If a node's program is too old for the new versions, its state
-// machine stops and reports which version to install. The result is a bool that reports whether any
-// version was raised.
+// Upgrade is the command that raises the active versions, which are the schema and command-set
+// versions that the cluster uses. It migrates the schemas in the order given, and then raises the
+// command set. No version is ever lowered. The registered guards run first and can reject the
+// upgrade. If a node's program is too old for the new versions, its state machine stops and reports
+// which version to install. The result is a bool that reports whether any version was raised.
 type Upgrade struct {
-	By       string  `json:"by,omitempty"`      // the proposing node, which supports the versions
-	Program  string  `json:"program,omitempty"` // its program version, for error messages
-	Commands int     `json:"commands"`
+	By       string  `json:"by,omitempty"`      // ID of the proposing node, which supports the versions
+	Program  string  `json:"program,omitempty"` // the proposer's program version, for error messages
+	Commands int     `json:"commands"` // the new command-set version
 	Schemas  []Raise `json:"schemas,omitempty"`
 }
 
@@ -70,7 +70,8 @@ func (u Upgrade) target() state.Versions {
 // Register adds the machine's built-in commands to r.
 func Register(r *state.Registry) { r.Add(Raise{}, Check{}, Upgrade{}) }
 
-// raise applies Raise. It runs no guards, because none ran when such entries were written.
+// raise applies Raise. It runs no guards, because the old programs that wrote such entries ran no
+// guards.
 func (b *batch) raise(c Raise) (any, error) {
 	before := b.versions.Schemas[c.Package]
 	if supported := b.m.reg.Versions(); c.Version > supported.Schemas[c.Package] {
@@ -125,7 +126,7 @@ func (b *batch) upgrade(c Upgrade, tx *state.Tx) (any, error) {
 }
 
 // migrate runs the migration steps that bring a package's schema to c.Version. The program must
-// have that version.
+// support that version.
 func (b *batch) migrate(c Raise) error {
 	var schema state.Schema
 	for _, s := range b.m.reg.Schemas() {
@@ -207,6 +208,7 @@ func (b *batch) check(c Check) (any, error) {
 	return false, nil
 }
 
+// compareHash returns ErrDiverged unless this node's hash equals the hash in c.
 func compareHash(c Check, hash string) (any, error) {
 	if hash != c.Hash {
 		return nil, fmt.Errorf("%w: hash after entry %d is %s, but the leader has %s. Stop this node, empty its data directory and rejoin the cluster",

@@ -11,8 +11,8 @@ import (
 	"strings"
 )
 
-// stateSum is the state's checksum: the sum, modulo 2^256, of every row's SHA-256, least
-// significant word first. Rows can be added and removed in any order.
+// stateSum is the state's checksum. It is the sum of the SHA-256 hashes of all rows, modulo 2^256,
+// stored with the least significant word first. Rows can be added and removed in any order.
 type stateSum [4]uint64
 
 func (s *stateSum) add(h [sha256.Size]byte) {

@@ -72,8 +72,8 @@ func checkpointOf(path string) (p checkpoint, err error) {
 	return p, err
 }
 
-// readDBFile calls f with a read-only transaction on a database file, which must not change
-// meanwhile.
+// readDBFile calls f with a read-only transaction on a database file, which must not change during
+// the call.
 func readDBFile(path string, f func(state.Querier) error) error {
 	db := openPool(1, &sqlite.Driver{}, dsn(path, copierPragmas, "mode=ro", "immutable=1"))
 	defer db.Close()
@@ -89,7 +89,7 @@ func readDBFile(path string, f func(state.Querier) error) error {
 func (m *Machine) restoreCopy(r io.Reader) error {
 	if err := m.receive(r); err != nil {
 		if errors.Is(err, ErrTooNew) {
-			m.stop(err) // otherwise the leader would resend it forever
+			m.stop(err) // otherwise the leader would resend the copy forever
 		}
 		return err
 	}

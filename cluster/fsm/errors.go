@@ -21,7 +21,7 @@ var (
 	ErrTooNew = errors.New("database was written by a newer version of Shoal")
 	// ErrBehind means that the database is older than the snapshot that refers to it.
 	ErrBehind = errors.New("database is older than its Raft snapshot")
-	// ErrDiverged means that this node's state differs from that of the node that proposed a Check.
+	// ErrDiverged means that this node's state does not match the hash in a Check command.
 	ErrDiverged = errors.New("this node's state has diverged from the leader's")
 	// ErrClosed is the cause when a machine is used after Close.
 	ErrClosed = errors.New("database is closed")
@@ -36,8 +36,8 @@ func damagedError(path, what string) error {
 		"if the disk is failing, replace it first", ErrDamaged, path, what, filepath.Dir(path))
 }
 
-// tooNewError returns an ErrTooNew with advice for the operator. program is the required version,
-// if known.
+// tooNewError returns an ErrTooNew with advice for the operator. The program parameter is the
+// required Shoal version, or "" if it is unknown.
 func tooNewError(path, what, program string) error {
 	if strings.HasSuffix(path, incomingSuffix) {
 		path = "snapshot received from another node"
@@ -50,7 +50,8 @@ func tooOldError(program string) error {
 	return fmt.Errorf("%w. %s", state.ErrUnknownKind, installAdvice(program))
 }
 
-// installAdvice returns the advice for a node whose program is too old.
+// installAdvice returns the advice for a node whose program is too old. The parameter is the
+// required Shoal version, or "" if it is unknown.
 func installAdvice(program string) string {
 	version := "the Shoal version that the other nodes run (or that last ran here)"
 	if program != "" {

@@ -32,7 +32,8 @@ func verifyFile(path string, reg *state.Registry) error {
 	if err != nil || isNew {
 		return err
 	}
-	// Closing a writable connection would checkpoint the WAL.
+	// Open the file read-only, because closing a writable connection would checkpoint the WAL and
+	// so modify the file.
 	params := []string{"mode=ro"}
 	if nearlyFull(path) {
 		// There may be no room for the WAL's index. If SQLite cannot write to that file, it builds
@@ -100,7 +101,7 @@ func verifyContents(ctx context.Context, q state.Querier, path string, reg *stat
 	case err != nil:
 		return wrapDBError(path, "inspect database", err)
 	case tables == 0 && id == 0:
-		return nil // power failed while it was being created
+		return nil // power failed while the database was being created
 	case id != applicationID:
 		return damagedError(path, "not a Shoal database")
 	case version > baseVersion:

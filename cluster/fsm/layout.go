@@ -9,9 +9,9 @@ import (
 	"shoal/cluster/state"
 )
 
-// metaTable holds the current checkpoint in one row. The column sum is the stateSum, which does not
-// cover this table. seal is the row's own checksum (see checkpoint.checksum). synced is written
-// only to force a sync of the WAL (see Machine.sync).
+// metaTable holds the current checkpoint in one row. The "sum" column is the stateSum, which does
+// not cover this table. The "seal" column is the row's own checksum (see checkpoint.checksum). The
+// "synced" column is written only to force a sync of the WAL (see Machine.sync).
 const metaTable = `CREATE TABLE meta (id INTEGER PRIMARY KEY CHECK (id = 1), applied INTEGER NOT NULL, time INTEGER NOT NULL,
 	sum BLOB NOT NULL, seal BLOB NOT NULL, synced INTEGER NOT NULL) STRICT`
 
@@ -27,7 +27,8 @@ var baseTables = []string{
 }
 
 // activeTable holds one row with the active command set and the program that last raised the
-// versions. The first Upgrade creates it, because the checksums of older states do not include it.
+// versions. The first Upgrade creates the table. It cannot be one of baseTables, because that would
+// change the checksums of states from older programs.
 const activeTable = `CREATE TABLE IF NOT EXISTS active (one INTEGER PRIMARY KEY CHECK (one = 1), commands INTEGER NOT NULL,
 	program TEXT NOT NULL) STRICT`
 
@@ -85,7 +86,8 @@ func (l layout) sumRows(ctx context.Context, q state.Querier) (s stateSum, err e
 			return s, err
 		}
 	}
-	// Automatic indexes have no SQL text. Shadow tables are derived, like their virtual table.
+	// Add the table definitions. Skip automatic indexes, which have no SQL text, and derived data,
+	// which includes virtual tables and their shadow tables.
 	err = h.addRows(ctx, q, &s, "sqlite_schema", `SELECT type, name, tbl_name, sql FROM sqlite_schema WHERE sql IS NOT NULL
 		AND tbl_name NOT LIKE 'sqlite\_%' ESCAPE '\' AND tbl_name NOT IN (SELECT name FROM derived)
 		AND tbl_name NOT IN (SELECT name FROM pragma_table_list WHERE schema = 'main' AND type IN ('virtual', 'shadow'))`)

@@ -24,9 +24,9 @@ const maxReaders = 4
 // Options configures a Machine. All fields are optional.
 type Options struct {
 	Log *slog.Logger
-	// Full is called with the reason when writes start to fail because the disk is full or another
-	// program has locked the database, and with nil when that ends. It must return quickly and must
-	// not call the Machine.
+	// Full is called with an error when writes start to fail because the disk is full or another
+	// program has locked the database. It is called with nil when writes succeed again. It must
+	// return quickly and must not call the Machine.
 	Full func(error)
 	// Verified makes Open skip its verification, because the file is a new copy of a database that
 	// has already been verified.
@@ -202,7 +202,7 @@ func (m *Machine) Versions() state.Versions { return m.current.Load().versions }
 
 // Upgrade returns the command that raises the state to the highest versions that this program
 // supports, but no higher than the given versions. It returns false if the state already has those
-// versions. The string argument is the ID of the node that will propose the command.
+// versions. The proposerID parameter is the ID of the node that will propose the command.
 func (m *Machine) Upgrade(proposerID string, supported state.Versions) (Upgrade, bool) {
 	active, program := m.current.Load().versions, m.reg.Versions()
 	if supported = program.Common(supported); active.Covers(supported) {

@@ -65,7 +65,7 @@ func (m *Machine) Hash(ctx context.Context) (hash string, index uint64, err erro
 // command is applied within 1,024 entries and the node has not restarted in between.
 //
 // Different SQLite versions may store different text for an altered table, which changes the hash.
-// The cluster therefore migrates its schemas when all nodes run the same version.
+// The cluster therefore migrates its schemas only when all nodes run the same version.
 func (m *Machine) CheckCommand(context.Context) (state.Command, error) {
 	if err := m.checkUsable(); err != nil {
 		return nil, stoppedError(err)

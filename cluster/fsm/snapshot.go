@@ -26,7 +26,8 @@ func parseReference(text string) (index uint64, err error) {
 	return index, nil
 }
 
-// snapshot is a reference to the database, which is durable at least up to this index.
+// snapshot is a Raft snapshot that contains no data. It refers to the database file, and states
+// that the file is durable at least up to this log index.
 type snapshot uint64
 
 // Persist writes the reference.
@@ -83,15 +84,17 @@ func (m *Machine) sync(ctx context.Context) (err error) {
 	if busy == 0 {
 		return nil
 	}
+	// Readers blocked the checkpoint. With synchronous=full, any commit syncs the WAL instead.
 	if _, err := m.w.conn.ExecContext(ctx, `UPDATE meta SET synced = applied`); err != nil {
 		return fmt.Errorf("sync WAL: %w", err)
 	}
 	return nil
 }
 
-// Restore installs a snapshot. For a reference, it only checks that the database is recent enough,
-// and returns ErrBehind otherwise. A copy from WriteCopy replaces the database while readers wait.
-// A corrupt copy causes ErrDamaged and changes nothing.
+// Restore installs a snapshot, which is either a reference (see Snapshot) or a full copy (see
+// WriteCopy). For a reference, it only checks that the database is recent enough, and returns
+// ErrBehind otherwise. A copy replaces the database while readers wait. A corrupt copy causes
+// ErrDamaged and changes nothing.
 func (m *Machine) Restore(rc io.ReadCloser) error {
 	defer rc.Close()
 	m.writeMu.Lock()

@@ -30,9 +30,9 @@ var (
 // (unix-excl in sqlite.org/vfs.html). No other process may then open the database, which the data
 // directory's lock already ensures.
 //
-// Even readers write to the WAL index. On a hung disk, a write to a mapped page is not a system
-// call, so it would block a Go scheduler processor, and then the whole node at the next garbage
-// collection.
+// A mapped WAL index is dangerous on a hung disk, and even readers write to the index. A write to a
+// mapped page is not a system call, so the Go scheduler cannot detach the blocked thread. The next
+// garbage collection would wait for that thread and freeze the whole node.
 const exclusiveVFS = "vfs=unix-excl"
 
 // dsn returns the data source name for a database with the given settings.
@@ -74,7 +74,7 @@ type writer struct {
 	err         error // the pre-update hook's first error
 
 	hasher   hasher
-	old, new []any
+	old, new []any // reusable buffers for a row's values before and after a change
 }
 
 // permissions determines which statements the authorizer allows.
@@ -185,12 +185,12 @@ func (w *writer) authorize(action sqlite.AuthorizerActionCode, arg1, arg2, _, _ 
 	case sqlite.AuthTransaction, sqlite.AuthSavepoint, sqlite.AuthAttach, sqlite.AuthDetach, sqlite.AuthAnalyze:
 		deny = true
 	case sqlite.AuthPragma:
-		// used by full-text search and ALTER TABLE
+		// Allow only the pragmas that full-text search and ALTER TABLE use internally.
 		deny = arg1 != "data_version" && arg1 != "quick_check"
 	case sqlite.AuthInsert, sqlite.AuthUpdate, sqlite.AuthDelete:
 		deny = slices.Contains(internalTables, arg1)
 	case sqlite.AuthRead:
-		deny = arg1 == "meta" // it depends on the batching
+		deny = arg1 == "meta" // its contents depend on how entries were batched
 	case sqlite.AuthFunction:
 		deny = slices.Contains(nondeterministicFuncs, arg2)
 	case sqlite.AuthCreateIndex, sqlite.AuthCreateTable, sqlite.AuthCreateTrigger, sqlite.AuthCreateView, sqlite.AuthCreateVTable, sqlite.AuthDropIndex,

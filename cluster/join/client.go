@@ -44,11 +44,12 @@ func Verify(t ca.Token) func(raw [][]byte) error {
 }
 
 // Ask sends a join request: it presents a token to a member and returns the node's new credentials.
-// The connection must have passed Verify, and key must come from the function Apply.
+// The connection must have passed Verify, and the private key must be the one that [Apply]
+// returned.
 //
 // Ask returns a *RefusedError if the node is rejected. After any other error, the node may or may
-// not have been admitted. Repeating the request with the same token, key and ID, at any member,
-// admits it as the same node.
+// not have been admitted. The request can then be repeated at any member. With the same token, key
+// and ID, the node is admitted as the same node.
 func Ask(ctx context.Context, c Conn, t ca.Token, key *ecdsa.PrivateKey, self Self) (Credentials, error) {
 	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
 	defer cancel()

@@ -16,11 +16,12 @@
 // and keying material exported from the TLS connection (RFC 5705). It is useless on any other
 // connection. Messages are length-prefixed JSON.
 //
-// In a pairing the member dials, for example because it is behind NAT. Both sides first prove in
-// the same way that they know the node's Code. The member then sends a token, and the exchange above
-// follows on the same connection.
+// Pairing reverses the direction: the member dials the new node, for example because the member is
+// behind NAT. Both sides first prove, with a similar HMAC, that they know the node's Code. The
+// member then sends a token, and the exchange above follows on the same connection.
 //
-// The package opens no sockets and does not change Raft's configuration. Its files are in the data
-// directory's cluster directory: ca.pem, node.pem, secret and joined.json. node.pem holds both the
-// certificate and the key, so that a renewal is atomic. next.json exists during a Rotation.
+// The package opens no sockets and does not change Raft's configuration. It keeps ca.pem, node.pem,
+// secret and joined.json in the "cluster" subdirectory of the data directory. The file node.pem
+// holds both the certificate and the key, so that a renewal is atomic. The file next.json exists
+// only during a Rotation.
 package join

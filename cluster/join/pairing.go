@@ -14,8 +14,9 @@ import (
 	"shoal/cluster/ca"
 )
 
-// Code is the secret that a new node shows, so that a member can dial it and add it. Its 80 bits
-// are few enough to type, and too many to recover from a proof while the code is valid.
+// Code is a pairing code: a secret that a new node displays, so that a member can dial the node and
+// add it to the cluster. At 80 bits, it is short enough to type, but too long to brute-force from a
+// proof while the code is valid.
 type Code [10]byte
 
 // Errors of pairing.
@@ -90,7 +91,8 @@ func (c Code) checkProof(conn Conn, side string) error {
 	return nil
 }
 
-// pairingMessage is a proof, an invitation or the outcome.
+// pairingMessage is one message of the pairing protocol. It carries a proof, a join token with the
+// dialed address, or the outcome of a step.
 type pairingMessage struct {
 	Proof   []byte `json:"proof,omitempty"`
 	Token   string `json:"token,omitempty"`
@@ -98,9 +100,9 @@ type pairingMessage struct {
 	Error   string `json:"error,omitempty"`
 }
 
-// Pair adds the node at the other end of c, which this member has dialed at address. It calls
-// newToken only after the node has proved that it knows the code. It returns a *RefusedError if the
-// node did not join.
+// Pair adds the node at the other end of c, which this member has dialed at the given address. It
+// calls newToken only after the node has proved that it knows the code. It returns a *RefusedError
+// if the node did not join.
 func (s *Server) Pair(ctx context.Context, c Conn, code Code, address string, newToken func() (ca.Token, error)) error {
 	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
 	defer cancel()
@@ -125,6 +127,7 @@ func (s *Server) Pair(ctx context.Context, c Conn, code Code, address string, ne
 	if m.Error != "" {
 		return &RefusedError{m.Error}
 	}
+	// The node is ready, and now sends an ordinary join request.
 	a, err := s.admit(ctx, c)
 	if err != nil {
 		_ = send(c, response{Error: publicMessage(err)})
@@ -176,5 +179,5 @@ func (p *Pairing) Report(outcome error) {
 	if outcome != nil {
 		m.Error = outcome.Error()
 	}
-	_ = send(p.conn, m) // the member reports a missing message
+	_ = send(p.conn, m) // if this is lost, the member fails with a read error
 }

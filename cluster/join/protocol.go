@@ -34,7 +34,8 @@ type Conn interface {
 	Export(label string, length int) ([]byte, error)
 }
 
-// Self is the record that a joining node sends about itself.
+// Self is the record that a joining node sends about itself. The fields match those of
+// members.Node.
 type Self struct {
 	ID        string   `json:"id"`
 	Name      string   `json:"name"`
@@ -59,11 +60,11 @@ type request struct {
 
 // response is the server's reply to a request.
 type response struct {
-	// for the operator; if set, all other fields are empty
+	// Error is a message for the operator. If it is set, all other fields are empty.
 	Error      string    `json:"error,omitempty"`
-	Leaf       []byte    `json:"leaf,omitempty"`
-	Authority  []byte    `json:"authority,omitempty"`
-	Secret     []byte    `json:"secret,omitempty"`
+	Leaf       []byte    `json:"leaf,omitempty"` // the node's certificate, DER
+	Authority  []byte    `json:"authority,omitempty"` // the CA's certificate, DER
+	Secret     []byte    `json:"secret,omitempty"` // decrypts the CA key
 	Cluster    string    `json:"cluster,omitempty"`
 	Generation uint64    `json:"generation,omitempty"`
 	Peers      []Peer    `json:"peers,omitempty"`
@@ -89,6 +90,7 @@ func computeProof(key []byte, c Conn, req *request) ([]byte, error) {
 	return m.Sum(nil), nil
 }
 
+// send writes v as JSON, prefixed with its length as a big-endian uint32.
 func send(w io.Writer, v any) error {
 	text, err := json.Marshal(v)
 	if err != nil {

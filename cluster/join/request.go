@@ -19,18 +19,20 @@ import (
 // pendingFile is the file that holds the key and token ID of a pending join request.
 const pendingFile = "asking.pem"
 
+// tokenHeader is the PEM header in pendingFile that holds the token's ID.
 const tokenHeader = "Token"
 
-// Asked reports whether dir has a pending join request for the token t, whose outcome is unknown.
+// Asked reports whether dir holds a pending join request for the given token. A request is pending
+// from Apply until Store.Save.
 func Asked(dir string, t ca.Token) bool {
 	_, token, err := readPending(dir)
 	return err == nil && token == t.ID
 }
 
-// Apply prepares a join request with the token t and returns the private key for it. If a request
-// with the same token is pending, it reuses that key. Otherwise it generates a key and writes it to
-// disk before returning. A node that missed the response or lost power therefore repeats the same
-// request. Store.Save clears the pending request.
+// Apply prepares a join request with the given token and returns the private key for it. If a
+// request with the same token is pending, it reuses that key. Otherwise it generates a key and
+// writes it to disk before returning. A node that missed the response or lost power therefore
+// repeats the same request. Store.Save clears the pending request.
 func Apply(dir string, t ca.Token) (*ecdsa.PrivateKey, error) {
 	key, token, err := readPending(dir)
 	switch {
@@ -53,6 +55,7 @@ func Apply(dir string, t ca.Token) (*ecdsa.PrivateKey, error) {
 	return key, nil
 }
 
+// readPending returns the private key and token ID of the pending join request in dir.
 func readPending(dir string) (key *ecdsa.PrivateKey, token string, err error) {
 	raw, err := os.ReadFile(filepath.Join(dir, pendingFile))
 	if err != nil {

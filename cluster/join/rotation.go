@@ -10,19 +10,19 @@ import (
 	"shoal/cluster/members"
 )
 
-// Rotation is a replacement of the cluster's CA that is in progress. BeginRotation creates the new
-// CA, Prepare gives each member credentials from it, and Commit activates it.
+// Rotation is an ongoing replacement of the cluster's CA. BeginRotation creates the new CA, Prepare
+// gives each member credentials from it, and Commit activates it.
 type Rotation struct {
 	server   *Server
 	issuer   *ca.Authority
 	secret   []byte // encrypts the issuer's key; only prepared nodes get it
-	replaces []byte // the members.Authority.Sealed that BeginRotation stored
+	replaces []byte // the sealed key that BeginRotation stored; it identifies this rotation
 	members  []string
 }
 
-// BeginRotation creates a CA and issues credentials from it to this node, whose ID is self. ids
-// must list all members. From now on no earlier Rotation can be committed, not even by a delayed
-// proposal.
+// BeginRotation creates a CA and issues credentials from it to this node, whose ID is self. The
+// memberIDs parameter must list all members. After BeginRotation succeeds, no earlier Rotation can
+// be committed, not even by a delayed proposal.
 func (s *Server) BeginRotation(ctx context.Context, self string, ids []string) (*Rotation, error) {
 	old, _, err := s.members.Authority(ctx)
 	if err != nil {
@@ -63,7 +63,8 @@ func (r *Rotation) issue(csr []byte, node string) (successor, error) {
 }
 
 // Prepare gives a member its credentials from the new CA, over a connection that has authenticated
-// the member as the given node ID. If Prepare succeeds, the credentials are on that member's disk.
+// the member as the given node ID. When Prepare succeeds, the member has written the credentials to
+// its disk.
 func (r *Rotation) Prepare(ctx context.Context, c net.Conn, node string) error {
 	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
 	defer cancel()
@@ -137,7 +138,8 @@ func (s *Server) setSuccessor(ctx context.Context, next successor) error {
 	})
 }
 
-// rotationMessage is what a member sends to the node that replaces the CA.
+// rotationMessage is sent by a member to the node that runs the rotation. It carries either a
+// certificate request or the outcome.
 type rotationMessage struct {
 	CSR   []byte `json:"csr,omitempty"`
 	Error string `json:"error,omitempty"`

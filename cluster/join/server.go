@@ -43,8 +43,8 @@ func NewServer(m *members.Members, s *Store, generation func() uint64, log *slog
 var errNoState = &RefusedError{"The node has just joined a cluster and is still synchronizing. Try again in a moment, or use another node."}
 
 // Found creates (founds) a cluster with this node as its only member. It creates a CA and the
-// node's own credentials. It does nothing if the node is already in a cluster. After an unknown
-// outcome it can be called again, and founds the same cluster.
+// node's own credentials. It does nothing if the node is already in a cluster. After
+// state.ErrUnknownOutcome it can be called again, and then creates the same cluster.
 func (s *Server) Found(ctx context.Context, self members.Node) error {
 	select {
 	case s.foundingLock <- struct{}{}:
@@ -69,7 +69,7 @@ func (s *Server) Found(ctx context.Context, self members.Node) error {
 		}
 	}
 	err = s.members.Found(ctx, members.Authority{Cluster: creds.Cluster, Certificate: creds.Authority, Sealed: creds.Sealed}, self)
-	if errors.Is(err, members.ErrFounded) { // perhaps by an earlier attempt
+	if errors.Is(err, members.ErrFounded) { // an earlier attempt by this node may have succeeded
 		now, _, rerr := s.members.Authority(ctx)
 		if rerr == nil && bytes.Equal(now.Certificate, creds.Authority) {
 			return nil
@@ -185,7 +185,7 @@ func (s *Server) admit(ctx context.Context, c Conn) (*response, error) {
 		}
 		return nil, err
 	}
-	keyDigest, err := ca.RequestKey(req.CSR)
+	keyDigest, err := ca.RequestKey(req.CSR) // fingerprint of the public key
 	if err != nil {
 		return nil, errInvalidRequest
 	}
@@ -265,6 +265,7 @@ func (s *Server) ServeRenewal(node string, c net.Conn) {
 	_ = send(c, resp)
 }
 
+// handleRenewal reads a renewal request and issues a certificate, if the node is still a member.
 func (s *Server) handleRenewal(ctx context.Context, node string, c net.Conn) (*response, error) {
 	var req request
 	if err := receive(c, &req, maxRequestSize); err != nil {
@@ -292,7 +293,8 @@ func (s *Server) handleRenewal(ctx context.Context, node string, c net.Conn) (*r
 	return nil, members.ErrNoMember
 }
 
-// RenewSelf renews this node's certificate locally, for when no other node is reachable.
+// RenewSelf renews this node's certificate without contacting another node. It is used when no
+// other node is reachable.
 func (s *Server) RenewSelf(ctx context.Context, node string) error {
 	issuer, err := s.loadCA(ctx)
 	if err != nil {

@@ -25,7 +25,8 @@ var ErrNoCredentials = errors.New("node has not joined a cluster yet")
 // certificates.
 var minTime = time.Date(2026, 11, 1, 0, 0, 0, 0, time.UTC)
 
-// Peer is another member, as a new node knows it before it has the replicated state.
+// Peer is the ID and addresses of another member. A new node uses its list of peers until it has
+// received the replicated state.
 type Peer struct {
 	ID        string   `json:"id"`
 	Addresses []string `json:"addresses"`
@@ -34,23 +35,23 @@ type Peer struct {
 // Credentials are a node's proof of membership in a cluster.
 type Credentials struct {
 	Cluster    string    `json:"cluster"`
-	Joined     bool      `json:"joined"` // joined with a token, so its state comes from the others
+	Joined     bool      `json:"joined"` // true if the node joined with a token, false if it created the cluster
 	Generation uint64    `json:"generation"`
-	Now        time.Time `json:"now"` // the cluster's time when they were issued
+	Now        time.Time `json:"now"` // the cluster's time when the credentials were issued
 	Peers      []Peer    `json:"peers,omitempty"`
 	// Address is the address that the member dialed when it added this node. It is empty if that
 	// address is one of this node's own addresses.
 	Address string `json:"address,omitempty"`
-	// Sealed is the encrypted CA key, on the founding node only. It is the only copy until the key
-	// has been committed.
+	// Sealed is the encrypted CA key. Only the node that created the cluster stores it here. This
+	// is the only copy until the key has been committed to the replicated state.
 	Sealed []byte `json:"sealed,omitempty"`
 
-	Authority []byte            `json:"-"` // DER
-	Leaf      []byte            `json:"-"` // DER
+	Authority []byte            `json:"-"` // the CA's certificate, DER
+	Leaf      []byte            `json:"-"` // the node's certificate, DER
 	Key       *ecdsa.PrivateKey `json:"-"`
 	Secret    []byte            `json:"-"` // decrypts the CA key
 
-	next *successor // nil unless the CA is being replaced, or an attempt has failed
+	next *successor // credentials from a pending or abandoned CA rotation; otherwise nil
 }
 
 // Store holds a node's credentials. It is safe for concurrent use.
@@ -102,7 +103,8 @@ func Open(dir string) (*Store, error) {
 	if c.next, err = readSuccessor(dir); err != nil {
 		return nil, s.damagedError(successorFile, err)
 	}
-	// Save writes ca.pem first, so if that file holds the successor's CA, a switch was interrupted.
+	// Save writes ca.pem first, so if that file holds the successor's CA, a Switch was interrupted.
+	// In that case, use the successor's credentials.
 	c.adoptSuccessor(c.Authority)
 	if err := s.activate(*c); err != nil {
 		return nil, s.damagedError("node.pem", err)
@@ -169,7 +171,7 @@ func (s *Store) prepareActivation(c *Credentials) (activate func(), err error) {
 }
 
 // Save validates, stores and activates credentials. It writes joined.json last, because Open
-// ignores the other files without it.
+// ignores the other files if joined.json is missing.
 func (s *Store) Save(c Credentials) error {
 	activate, err := s.prepareActivation(&c)
 	if err != nil {
@@ -249,8 +251,9 @@ func (s *Store) Now() time.Time {
 	return now
 }
 
-// UseClusterTime makes the Store issue and renew certificates by the cluster's time whenever this
-// node's clock is behind it. It must be called before the Store is shared.
+// UseClusterTime gives the Store the cluster's clock. The Store uses that clock to issue and renew
+// certificates whenever the local clock is behind it. UseClusterTime must be called before the
+// Store is used concurrently.
 func (s *Store) UseClusterTime(now func() time.Time) { s.clusterTime = now }
 
 // issueTime returns the time from which a new certificate's lifetime is counted.

@@ -12,7 +12,8 @@ import (
 	"shoal/internal/sys/atomicfile"
 )
 
-// successorFile holds the successor. It is deleted only when the other files have been replaced.
+// successorFile holds the successor credentials. It is deleted only after Switch has rewritten the
+// other credential files.
 const successorFile = "next.json"
 
 // successor is a node's credentials from a CA that may replace the current CA. Leaf certifies the
@@ -21,7 +22,7 @@ type successor struct {
 	Authority []byte `json:"authority"`
 	Leaf      []byte `json:"leaf"`
 	Secret    []byte `json:"secret"`
-	Replaces  []byte `json:"replaces"` // the members.Authority.Sealed that its Rotation expects
+	Replaces  []byte `json:"replaces"` // identifies the Rotation; see Rotation.replaces
 }
 
 // readSuccessor reads the successor credentials from dir. It returns nil if none are stored.
@@ -81,9 +82,9 @@ func (s *Store) activate(c Credentials) error {
 }
 
 // setSuccessor stores credentials from a new CA, and starts trusting and presenting them alongside
-// the current credentials. The committed function returns the CA in the replicated state. An
-// earlier successor is overwritten only if the committed CA shows that the earlier successor is no
-// longer needed.
+// the current credentials. The committed function returns the CA in the replicated state.
+// setSuccessor returns members.ErrRotated in two cases: the stored successor has been committed but
+// the node has not switched to it yet, or a newer rotation has superseded next.
 func (s *Store) setSuccessor(next successor, committed func() (members.Authority, error)) error {
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()
@@ -97,6 +98,7 @@ func (s *Store) setSuccessor(next successor, committed func() (members.Authority
 		return members.ErrRotated
 	}
 	c.next = &next
+	// Check now that the credentials will be usable after the switch.
 	future := c
 	future.adoptSuccessor(next.Authority)
 	if _, err := s.prepareActivation(&future); err != nil {

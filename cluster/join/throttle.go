@@ -9,7 +9,7 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// The number of invalid tokens that one network may present per period.
+// One network may present at most maxFailures invalid tokens per failureWindow.
 const (
 	maxFailures   = 10
 	failureWindow = time.Minute

@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// checkResult is the result of checking a file.
+// checkResult holds the range of log entries that check found in a file.
 type checkResult struct {
 	first, last uint64 // entry indexes; 0 if the log is empty
 }
@@ -18,7 +18,7 @@ var (
 	stableBucket = []byte("stable")
 )
 
-// check verifies a whole file of size bytes.
+// check verifies a whole bbolt file. The size parameter is the file's length in bytes.
 func check(r io.ReaderAt, size int64) (checkResult, error) {
 	var c checkResult
 	t, err := openTree(r, size)

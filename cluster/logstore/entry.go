@@ -11,9 +11,14 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// An entry's value has these little-endian fields: a CRC32C over the key and the rest (4 bytes),
-// format (1), type (1), term (8), time in Unix nanoseconds (8), length of the extensions (4),
-// extensions and data. The key is the big-endian index, so keys sort by index.
+// A log entry is stored under its index as a big-endian key, so that keys sort by index. The value
+// consists of these fields, with numbers in little-endian order:
+//
+//   - a CRC32C over the key and the remaining fields (4 bytes)
+//   - the format (1 byte) and the entry type (1 byte)
+//   - the term (8 bytes) and the time in Unix nanoseconds (8 bytes)
+//   - the length of the extensions (4 bytes)
+//   - the extensions, and then the data
 const (
 	entryFormat = 1
 	entryHeader = 4 + 1 + 1 + 8 + 8 + 4
@@ -56,7 +61,7 @@ func encodeEntry(l *raft.Log) []byte {
 	return b
 }
 
-// decodeEntry verifies and decodes an entry. The slices in l alias value.
+// decodeEntry verifies and decodes an entry. The slices in l share memory with the value parameter.
 func decodeEntry(key, value []byte, l *raft.Log) error {
 	index, err := entryIndex(key)
 	if err != nil {
@@ -90,7 +95,7 @@ func encodeStable(key, value []byte) []byte {
 	return append(binary.LittleEndian.AppendUint32(nil, checksum(key, value)), value...)
 }
 
-// decodeStable verifies and returns a stable value. The result aliases stored.
+// decodeStable verifies and returns a stable value. The result shares memory with the stored slice.
 func decodeStable(key, stored []byte) ([]byte, error) {
 	if len(stored) < 4 {
 		return nil, fmt.Errorf("value %q is truncated (%d bytes)", key, len(stored))

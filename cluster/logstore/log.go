@@ -95,8 +95,8 @@ func (s *Store) StoreLogs(logs []*raft.Log) error {
 	return nil
 }
 
-// dropAfter removes the entries after the given index. Such entries are left over from an
-// unacknowledged batch that was written but whose final sync failed.
+// dropAfter removes the entries after the given index. Such entries are left over when a batch was
+// written but its final sync failed. That batch was never acknowledged.
 func (s *Store) dropAfter(b *bbolt.Bucket, last uint64) error {
 	for {
 		key, _ := b.Cursor().Last()

@@ -7,9 +7,9 @@ import (
 	"io"
 )
 
-// The parts of bbolt's file format, version 2, that are needed to verify a file; see
-// internal/common in https://github.com/etcd-io/bbolt. Numbers are little endian on all supported
-// architectures.
+// These constants describe version 2 of bbolt's file format, as far as verifying a file requires.
+// See internal/common in https://github.com/etcd-io/bbolt. Numbers are little endian on all
+// supported architectures.
 const (
 	pageSize      = 4096
 	pageHeader    = 16 // id u64, flags u16, count u16, overflow u32
@@ -31,7 +31,7 @@ type meta struct {
 	root     uint64 // page of the root bucket
 	freelist uint64 // page of the freelist
 	pages    uint64 // number of pages in use or free
-	tx       uint64 // the transaction that wrote it
+	tx       uint64 // ID of the transaction that wrote the page
 }
 
 // parseMeta decodes and verifies a meta page. b starts after the page header.
@@ -45,7 +45,8 @@ func parseMeta(b []byte) (meta, bool) {
 	return meta{root: le.Uint64(b[16:]), freelist: le.Uint64(b[32:]), pages: le.Uint64(b[40:]), tx: le.Uint64(b[48:])}, true
 }
 
-// repairMeta decodes a meta page that has one flipped bit, to find out whether it is the newer one.
+// repairMeta tries to decode a damaged meta page by flipping each bit in turn. The result only
+// serves to tell whether the damaged page is the newer of the two. The file is not changed.
 func repairMeta(b []byte) (meta, bool) {
 	for i := range 8 * metaSize {
 		b[i/8] ^= 1 << (i % 8)
@@ -90,7 +91,7 @@ func openTree(r io.ReaderAt, size int64) (*pageTree, error) {
 	}
 	m := metas[newest]
 	switch {
-	case !valid[newest]: // damage to the older one is harmless: it is overwritten next
+	case !valid[newest]: // damage to the older page is harmless; the next write replaces it
 		return nil, fmt.Errorf("invalid meta page %d", newest)
 	case metas[1-newest].tx+1 != m.tx || m.tx%2 != uint64(newest):
 		return nil, fmt.Errorf("meta pages have inconsistent transaction IDs %d and %d", metas[0].tx, metas[1].tx)
@@ -102,7 +103,7 @@ func openTree(r io.ReaderAt, size int64) (*pageTree, error) {
 	return t, nil
 }
 
-// markUsed marks a page as used, and fails if it already is.
+// markUsed marks a page as used, and fails if the page is already marked.
 func (t *pageTree) markUsed(id uint64) error {
 	if id >= uint64(len(t.used)) {
 		return fmt.Errorf("page %d is out of range", id)
@@ -278,6 +279,7 @@ func (t *pageTree) checkFreelist() error {
 		return fmt.Errorf("page %d is not a freelist page", t.meta.freelist)
 	}
 	n, ids := uint64(le.Uint16(b[10:])), b[pageHeader:]
+	// The count does not fit in the page header, so bbolt stores it as the first element.
 	if n == 0xffff {
 		n, ids = le.Uint64(ids), ids[8:]
 	}

@@ -20,7 +20,8 @@ func (s *Store) Set(key, value []byte) error {
 }
 
 // Stage defers storing a value until the next write of any kind, and stores it atomically with that
-// write. Until then Get returns the value, but it is lost if the process ends.
+// write. Get returns a staged value at once, but the value is lost if the process ends before that
+// write.
 func (s *Store) Stage(key, value []byte) error {
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()

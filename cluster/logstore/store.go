@@ -43,7 +43,7 @@ type Store struct {
 	allocated   int64         // preallocated bytes; guarded by writeMu
 
 	stagedMu sync.Mutex
-	staged   map[string][]byte // for the next write; changed under both writeMu and stagedMu
+	staged   map[string][]byte // values for the next write (see Stage); changes need writeMu too
 
 	failed atomic.Pointer[error] // the permanent error, if any
 }
@@ -91,7 +91,8 @@ func verifyFile(path string) (checkResult, error) {
 	} else if err != nil {
 		return checkResult{}, fmt.Errorf("lock raft log: %w", err)
 	}
-	// Closing is not enough: a child process shares the lock between its fork and its exec.
+	// Unlock explicitly. Closing the file is not enough, because a child process shares the lock
+	// between its fork and its exec.
 	defer unix.Flock(int(f.Fd()), unix.LOCK_UN)
 	i, err := f.Stat()
 	if err != nil {

@@ -15,9 +15,9 @@ import (
 // time to carry a board from where it was set up to where it will run.
 const connectTimeout = 24 * time.Hour
 
-// storedNode is a node's stored record. Until the node first announces itself, the record also
-// identifies the token and key with which it was admitted. updateNode stores only the nodeInfo,
-// which clears those fields.
+// storedNode is a node's stored record, which is JSON in the "facts" column of the member table.
+// Until the node first announces itself, the record also identifies the token and key with which it
+// was admitted. The updateNode command stores only the nodeInfo, and so clears those two fields.
 type storedNode struct {
 	nodeInfo
 	Token   string `json:"token,omitempty"`
@@ -30,7 +30,7 @@ func (e storedNode) encode() (string, error) {
 }
 
 // createToken stores a token, and deletes those that expired over a day ago. A token with no uses
-// left is kept, so that a node that missed the response can retry.
+// left is kept, so that a node can retry its join if it missed the response.
 type createToken struct {
 	ID   string `json:"id"`
 	Key  []byte `json:"key"`
@@ -121,8 +121,8 @@ func (a admitNode) checkToken(tx *state.Tx) (role string, uses int64, err error)
 	return role, uses, nil
 }
 
-// isMember reports whether the node is a member. The second result is true if the node was admitted
-// by this same request and has not connected since.
+// isMember reports whether the node is a member. The isRetry result is true if the node was
+// admitted by this same request and has not connected since.
 func (a admitNode) isMember(tx *state.Tx) (exists, repeated bool, err error) {
 	var text string
 	err = tx.QueryRow(`SELECT facts FROM member WHERE id = ?`, a.ID).Scan(&text)

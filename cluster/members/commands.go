@@ -8,7 +8,7 @@ import (
 	"shoal/cluster/state"
 )
 
-// Refusals, with messages for the operator.
+// These errors report why a membership command was refused. Their texts are shown to the operator.
 var (
 	ErrFounded      = &state.Refusal{Code: "founded", Text: "The cluster already has a certificate authority."}
 	ErrNoToken      = &state.Refusal{Code: "token_unknown", Text: "The join token is unknown or has been revoked. Create a new one with \"shoal cluster token\"."}
@@ -66,7 +66,8 @@ CREATE TABLE member_authority (
 	reg.Add(foundCluster{}, createToken{}, revokeToken{}, admitNode{}, updateNode{}, setDraining{}, removeNode{}, removeAbsent{})
 }
 
-// nodeInfo is the record that a node announces about itself, as encoded in the log.
+// nodeInfo is the record that a node announces about itself, as encoded in the log. See Node for
+// the meaning of the fields.
 type nodeInfo struct {
 	Name      string   `json:"name"`
 	Addresses []string `json:"addresses,omitempty"`
@@ -93,9 +94,9 @@ func (n nodeInfo) valid() bool {
 	return true
 }
 
-// checkCompatible rejects a node whose wire or command versions do not overlap with those of some
-// member, because the two nodes could not communicate or apply each other's commands. It also
-// rejects a node that does not support the active versions.
+// checkCompatible rejects a node that does not support the active versions. It also rejects a node
+// if its range of wire or command versions does not overlap with the range of every member. Two
+// such nodes could not communicate or apply each other's commands.
 func (n nodeInfo) checkCompatible(tx *state.Tx) error {
 	if v := tx.Versions(); max(n.Command[1], 1) < v.Commands || n.Schemas != nil && !n.supported().Covers(v) {
 		return tooOldError(v.Program)

@@ -25,7 +25,7 @@ type Node struct {
 	ID        string
 	Name      string   // display name, at most 63 bytes
 	Addresses []string // UDP host:port for other nodes; may be empty
-	Site      string   // its local network; a stream is relayed into each site only once
+	Site      string   // name of its local network; a stream is relayed into each site only once
 	URL       string   // for viewers, such as "https://node1.example.org"; may be empty
 	RTMP      []string // host:port for encoders
 	Version   string   // program version
@@ -36,8 +36,8 @@ type Node struct {
 	Schemas map[string]int
 
 	Role     Role
-	Draining bool
-	Joined   time.Time
+	Draining bool // the node accepts no new streams
+	Joined   time.Time // when the node was admitted
 	// Expected is set if the node was admitted but has not connected yet. It may have missed the
 	// join response. See RemoveAbsent.
 	Expected bool
@@ -81,7 +81,7 @@ func New(p state.Proposer, r state.Reader) *Members { return &Members{proposer: 
 
 // Nodes returns the members, sorted by ID. There are none until the cluster is founded.
 func (m *Members) Nodes(ctx context.Context) (all []Node, err error) {
-	index := m.reader.Index() // before the read, which then sees at least this index
+	index := m.reader.Index() // get the index first, so that the rows are at least this recent
 	if cached := m.nodes.Load(); cached != nil && cached.index == index {
 		return slices.Clone(cached.all), nil
 	}
@@ -91,7 +91,8 @@ func (m *Members) Nodes(ctx context.Context) (all []Node, err error) {
 	return all, err
 }
 
-// nodeList holds the members as of a log index. Several loops read them every second.
+// nodeList holds the members as of a log index. It is a cache, because several loops read the
+// members every second.
 type nodeList struct {
 	index uint64
 	all   []Node
@@ -129,7 +130,8 @@ func (m *Members) Found(ctx context.Context, a Authority, self Node) error {
 	return err
 }
 
-// CreateToken stores a token and returns its expiry time. key is the SHA-256 of its secret.
+// CreateToken stores a token and returns its expiry time. The key parameter is the SHA-256 of the
+// token's secret.
 func (m *Members) CreateToken(ctx context.Context, id string, key []byte, role Role, ttl time.Duration, uses int) (time.Time, error) {
 	switch {
 	case role != Media && role != Witness:
@@ -148,7 +150,7 @@ func (m *Members) RevokeToken(ctx context.Context, id string) error {
 	return err
 }
 
-// Tokens returns the tokens that have uses left and have not expired at now.
+// Tokens returns the tokens that have uses left and have not expired at the given time.
 func (m *Members) Tokens(ctx context.Context, now time.Time) (all []Token, err error) {
 	return state.Get(ctx, m.reader, func(q state.Querier) ([]Token, error) {
 		return state.List(ctx, q, "join tokens", func(r state.Row) (t Token, err error) {
@@ -167,20 +169,21 @@ func (m *Members) Key(ctx context.Context, id string) (key []byte, err error) {
 	})
 }
 
-// Admit adds a node with the token's role. The node is Expected until it calls Update. A rejection
-// is a *state.Refusal.
+// Admit adds a node with the token's role. The node is marked as Expected (not connected yet) until
+// it calls Update. A rejection is a *state.Refusal.
 //
-// The request argument is the fingerprint of the public key in the node's certificate request (see
-// ca.RequestKey). While the node is Expected and the token has not expired, repeating the call with
-// the same request succeeds without using the token again, so an unknown outcome can be retried.
+// The keyFingerprint parameter is the fingerprint of the public key in the node's certificate
+// request (see ca.RequestKey). While the node is Expected and the token has not expired, repeating
+// the call with the same fingerprint succeeds without using the token again. The call can therefore
+// be retried after state.ErrUnknownOutcome.
 func (m *Members) Admit(ctx context.Context, token string, key, request []byte, n Node) error {
 	_, err := m.proposer.Propose(ctx, admitNode{token, key, n.ID, request, n.info()})
 	return err
 }
 
 // RemoveAbsent removes the nodes that were admitted at least a day ago and never connected, and
-// returns their IDs. now is used only to avoid a needless proposal. The command itself uses the
-// cluster's time.
+// returns their IDs. The now parameter is used only to avoid a needless proposal. The command
+// itself uses the cluster's time.
 func (m *Members) RemoveAbsent(ctx context.Context, now time.Time) ([]string, error) {
 	all, err := m.Nodes(ctx)
 	if err != nil {

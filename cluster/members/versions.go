@@ -19,9 +19,9 @@ func (n nodeInfo) supported() state.Versions {
 	return state.Versions{Program: n.Version, Commands: max(n.Command[1], 1), Schemas: n.Schemas}
 }
 
-// versionGuard is the state.Guard that requires every member to support the new versions. That
-// includes non-voters, and offline nodes, which will return with their old program. The proposer is
-// assumed to support the new versions.
+// versionGuard is the state.Guard that requires every member to support the new versions.
+// Non-voters count, and offline nodes count too, because they will come back with their old
+// program. The proposer is assumed to support the new versions.
 func versionGuard(tx *state.Tx, target state.Versions, proposerID string) error {
 	if tx.Versions().Schemas["members"] == 0 {
 		return nil // the member table does not exist yet

@@ -18,21 +18,22 @@ const (
 	// claimTimeout is how long a claim waits for quorum. Encoders give up after a few seconds, and
 	// a provisional claim is possible without quorum.
 	claimTimeout = time.Second
-	// claimAttempts is the number of attempts at a claim that loses a race with another claim.
+	// claimAttempts is how many times a claim is attempted if it keeps losing races with other
+	// claims.
 	claimAttempts = 3
 )
 
 // Claim implements broadcast.Claimer. It claims a stream for this node, and returns the new epoch
 // and the position at which the stream continues. The claim is on disk when Claim returns. It
-// returns the errors of state.Proposer. After an error, either nothing was claimed or the epoch
-// stays unused.
+// returns the errors of state.Proposer. After an error, the claim may still have been committed,
+// but this node does not use its epoch.
 func (s *Store) Claim(ctx context.Context, live media.LiveID) (media.Epoch, media.Position, error) {
 	return s.Take(ctx, live, broadcast.Terms{})
 }
 
-// Take is like Claim, but claims the stream only if the conditions in t hold. It first asks the
-// other nodes for the stream's position. A single node queries no peers and waits for as long as
-// ctx allows. Take implements broadcast.Cluster.
+// Take claims a stream like Claim, but only if the given conditions hold. It first asks the other
+// nodes for the stream's position. On a single node there are no peers to ask, and Take waits for
+// as long as ctx allows. Take implements broadcast.Cluster.
 func (s *Store) Take(ctx context.Context, live media.LiveID, t broadcast.Terms) (media.Epoch, media.Position, error) {
 	nonce := uuid.NewString()
 	if s.Alone() && t.Last == nil {
@@ -40,9 +41,9 @@ func (s *Store) Take(ctx context.Context, live media.LiveID, t broadcast.Terms) 
 		s.mu.Lock()
 		if h := s.held[live]; h != nil {
 			own := newMark("", h.epoch.N, h.position)
-			// A provisional epoch (P > 0) may have used numbers above the reservation. Its position
-			// is included but is not marked as exact, because other nodes may have advanced
-			// further.
+			// A provisional epoch (P > 0) may have used sequence numbers above the reservation. Its
+			// position is included but is not marked as exact, because other nodes may have
+			// advanced further.
 			c.Cursor, c.Exact = &own, h.epoch.P == 0
 		}
 		s.mu.Unlock()
@@ -80,7 +81,7 @@ func (s *Store) prepareClaim(ctx context.Context, live media.LiveID, t broadcast
 	}
 	peers := s.queryAll(ctx, query{Live: live}, r.owner, r.shadow)
 	if t.May != nil {
-		if err := t.May(peers.encoders); err != nil {
+		if err := t.May(peers.encoders); err != nil { // let the caller veto the claim
 			return claimCommand{}, media.Omitted{}, err
 		}
 	}
@@ -94,7 +95,8 @@ func (s *Store) setCursor(c *claimCommand, r *claimRow, peers *peerResponses) er
 	if peers.hasPosition {
 		at, seen = maxPosition(at, peers.position), true
 	}
-	// Numbers that a previous process used without quorum may be recorded only in the local file.
+	// Sequence numbers that a previous process used without quorum may be recorded only in the
+	// local file.
 	record, err := s.provisional.read(c.Live)
 	if err != nil {
 		return err
@@ -107,13 +109,15 @@ func (s *Store) setCursor(c *claimCommand, r *claimRow, peers *peerResponses) er
 	}
 	own := newMark("", r.Epoch, at)
 	c.Cursor = &own
-	// The owner has seen the whole epoch. The shadow has also seen all of it, except for chunks
-	// that were never sent to the shadow. Other nodes may have stopped relaying long ago.
+	// The position is exact if it comes from the last epoch's owner or from its standby node (the
+	// shadow). The owner has seen the whole epoch, and the standby has seen every chunk that was
+	// sent to it. Other nodes may have stopped relaying long ago.
 	c.Exact = peers.sawEpoch(r.owner, r.Epoch) || peers.sawEpoch(r.shadow, r.Epoch) || s.sawLastEpoch(c.Live, r)
 	return nil
 }
 
-// sawLastEpoch reports whether this node has seen the whole last epoch, as its owner or shadow.
+// sawLastEpoch reports whether this node has seen the whole last epoch, as its owner or its standby
+// node.
 func (s *Store) sawLastEpoch(live media.LiveID, r *claimRow) bool {
 	if r.owner == s.self {
 		s.mu.Lock()

@@ -11,13 +11,13 @@ import (
 	"shoal/internal/media"
 )
 
-// claimRow is a stream's row in the claim table. Its nonce identifies the last claim, so that a
-// retry is recognized. Its shadow is the backup node, which receives all of the stream's media.
+// claimRow is a stream's row in the claim table. The embedded streamMark holds the last epoch and
+// the position after its reserved sequence numbers.
 type claimRow struct {
 	streamMark
-	owner  string // the last claimant; "" after a release
-	nonce  string
-	shadow string
+	owner  string // the node that claimed the stream last; "" after a release
+	nonce  string // identifies the last claim, so that a retry is recognized
+	shadow string // the standby node, which receives all of the stream's media
 	// startSegment and startDiscontinuities are the position at which the last epoch started.
 	startSegment, startDiscontinuities uint64
 }
@@ -37,25 +37,28 @@ func readClaim(ctx context.Context, q state.Querier, live media.LiveID) (claimRo
 	return r, nil
 }
 
-// errSuperseded is the refusal behind broadcast.ErrSuperseded.
+// errSuperseded refuses a claim because another claim came first. The Store converts it to
+// broadcast.ErrSuperseded.
 var errSuperseded = &state.Refusal{Code: "superseded", Text: broadcast.ErrSuperseded.Error()}
 
-// claimCommand claims a stream for a node. Its result is the mark at which the new epoch starts.
-// Repeating it with the same nonce returns the original result.
+// claimCommand claims a stream for a node. Its result is the streamMark at which the new epoch
+// starts. Repeating the command with the same nonce returns the original result.
 type claimCommand struct {
 	Live  media.LiveID `json:"live"`
 	Node  string       `json:"node,omitempty"`
 	Nonce string       `json:"nonce"`
-	// Last, if set, must be the current epoch. Otherwise the result is errSuperseded.
+	// Last, if set, is the epoch that the claimant expects to be current. If the current epoch
+	// differs, the command fails with errSuperseded.
 	Last *uint64 `json:"last,omitempty"`
 	// Cursor is the furthest known position in the last epoch. It is ignored if there has been
 	// another epoch since.
 	Cursor *streamMark `json:"cursor,omitempty"`
-	// Exact is set if the cursor comes from a node that has the whole last epoch. The new epoch
-	// then skips no numbers. Otherwise it also starts after the reservation.
+	// Exact is set if Cursor comes from a node that has seen the whole last epoch. The new epoch
+	// then starts exactly at Cursor. Otherwise it starts at Cursor or after the reserved sequence
+	// numbers, whichever is later.
 	Exact  bool   `json:"exact,omitempty"`
-	Spare  uint64 `json:"spare"` // sequence numbers to reserve
-	Shadow string `json:"shadow,omitempty"`
+	Spare  uint64 `json:"spare"` // how many sequence numbers to reserve
+	Shadow string `json:"shadow,omitempty"` // the standby node for the new epoch
 }
 
 func (claimCommand) Kind() string { return "session.live.claim/2" }
@@ -92,9 +95,9 @@ func (c claimCommand) Apply(tx *state.Tx) (any, error) {
 	return m, err
 }
 
-// releaseCommand releases streams at a clean shutdown. They have no owner afterwards, and their
-// next epochs start exactly at the marks. Streams that have been claimed again since are skipped.
-// Its result is the number of streams released.
+// releaseCommand releases streams at a clean shutdown. A released stream has no owner, and its next
+// epoch starts exactly at the position in Marks. A stream is skipped if it has been claimed again
+// in the meantime. Its result is the number of streams released.
 type releaseCommand struct {
 	Marks []streamMark `json:"marks"`
 }
@@ -114,8 +117,8 @@ func (r releaseCommand) Apply(tx *state.Tx) (any, error) {
 	return moved, nil
 }
 
-// setShadow changes a stream's shadow, unless the stream has been claimed again since. Its result
-// is true if the shadow was changed.
+// setShadow changes a stream's standby node, unless the stream has been claimed again in the
+// meantime. Its result is true if the standby node was changed.
 type setShadow struct {
 	Live   media.LiveID `json:"live"`
 	Epoch  uint64       `json:"epoch"`

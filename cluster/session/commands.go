@@ -13,8 +13,8 @@ import (
 // Register adds the claim table and its commands to reg.
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "session", Steps: []string{
-		// For each stream that was ever claimed: the last claim's epoch, and where the next epoch
-		// starts.
+		// The table has a row for each stream that was ever claimed. The row holds the last claim's
+		// epoch and the position at which the next epoch starts.
 		`CREATE TABLE claim (
 			live              TEXT PRIMARY KEY,
 			epoch             INTEGER NOT NULL,
@@ -23,8 +23,9 @@ func Register(reg *state.Registry) {
 			part_target       INTEGER NOT NULL, -- nanoseconds
 			audio_part_target INTEGER NOT NULL
 		) STRICT, WITHOUT ROWID`,
-		// The last claim's node ('' for a standalone node or after a release), nonce and shadow,
-		// and where its epoch started.
+		// These columns describe the last claim: its node ('' for a standalone node or after a
+		// release), its nonce, its standby node (shadow), and the position at which its epoch
+		// started (began).
 		`ALTER TABLE claim ADD COLUMN node TEXT NOT NULL DEFAULT '';
 		ALTER TABLE claim ADD COLUMN nonce TEXT NOT NULL DEFAULT '';
 		ALTER TABLE claim ADD COLUMN shadow TEXT NOT NULL DEFAULT '';
@@ -115,8 +116,8 @@ func (c legacyClaim) Apply(tx *state.Tx) (any, error) {
 	return m, m.advanced(c.Spare).save(tx)
 }
 
-// reserveCommand extends the reserved sequence numbers of running streams, except those that have
-// been claimed again since. Its result is the number of streams changed.
+// reserveCommand extends the reserved sequence numbers of running streams, except streams that have
+// been claimed again in the meantime. Its result is the number of streams changed.
 type reserveCommand struct {
 	Marks []streamMark `json:"marks"`
 	Spare uint64       `json:"spare"`
@@ -126,8 +127,9 @@ func (reserveCommand) Kind() string { return "session.live.reserve/1" }
 
 func (r reserveCommand) Apply(tx *state.Tx) (any, error) { return advanceMarks(tx, r.Marks, r.Spare) }
 
-// legacyRelease returns unused sequence numbers at a clean shutdown, so that the next epochs start
-// exactly at the marks. Its result is like that of reserveCommand. New entries use releaseCommand.
+// legacyRelease gives back unused sequence numbers at a clean shutdown, so that the next epochs
+// start exactly at the marks. Its result is the number of streams changed. New entries use
+// releaseCommand.
 type legacyRelease struct {
 	Marks []streamMark `json:"marks"`
 }

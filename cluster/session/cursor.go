@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// Service is the service on which nodes ask each other for a stream's position.
+	// Service names the node-to-node service on which nodes ask each other for a stream's position.
 	Service = "cursor"
 	// queryTimeout is the timeout for a response. It is short because an encoder and its viewers
 	// are waiting.
@@ -39,9 +39,9 @@ type Peers interface {
 	Alive(node string) bool
 	// Nodes lists the other media nodes, reachable or not, except those that are draining.
 	Nodes() []string
-	// Open opens a stream to a service on another node. Handle registers a service, whose handler
-	// must close the stream.
+	// Open opens a connection to a service on another node.
 	Open(ctx context.Context, node, service string) (net.Conn, error)
+	// Handle registers a service. The handler must close the connection.
 	Handle(service string, f func(node string, c net.Conn))
 }
 
@@ -67,9 +67,9 @@ type response struct {
 	Seen    bool          `json:"seen,omitempty"` // the node has the stream: N, P, By, At and Omitted are valid
 	N       uint64        `json:"n,omitempty"`    // media.Epoch.N
 	P       uint32        `json:"p,omitempty"`    // media.Epoch.P
-	By      string        `json:"by,omitempty"`   // the node that made a provisional epoch
-	At      streamMark    `json:"at"`
-	Omitted media.Omitted `json:"omitted,omitzero"`  // the rest of the position
+	By      string        `json:"by,omitempty"`   // media.Epoch.Node: the node that made a provisional epoch
+	At      streamMark    `json:"at"` // the position at which the stream would continue
+	Omitted media.Omitted `json:"omitted,omitzero"`  // the part of media.Position that At does not hold
 	Feeding bool          `json:"feeding,omitempty"` // the node has an encoder for the stream
 	Silent  int64         `json:"silent,omitempty"`  // milliseconds since that encoder last sent media
 	Hears   bool          `json:"hears,omitempty"`   // the queried node is reachable
@@ -135,8 +135,9 @@ func (s *Store) reply(q query) response {
 	return resp
 }
 
-// localPosition returns the highest epoch and furthest position from this node's claim and its copy
-// of the stream.
+// localPosition returns a stream's highest epoch and furthest position on this node. It considers
+// both this node's claim and its local copy of the stream. The ok result is false if there is
+// neither.
 func (s *Store) localPosition(live media.LiveID) (epoch media.Epoch, at media.Position, ok bool) {
 	if l := s.localSource(); l != nil {
 		epoch, at, ok = l.Seen(live)
@@ -176,8 +177,8 @@ func (s *Store) queryNode(ctx context.Context, node string, q query) (response, 
 
 // peerResponses combines the other nodes' responses.
 type peerResponses struct {
-	epoch       media.Epoch // the highest that any node has seen
-	position    media.Position
+	epoch       media.Epoch // the highest epoch that any node has seen
+	position    media.Position // the furthest position; valid if hasPosition is set
 	hasPosition bool
 	encoders    []broadcast.Encoder
 	epochs      map[string]uint64 // the epoch that each node has seen
@@ -191,8 +192,9 @@ func (peers *peerResponses) sawEpoch(node string, epoch uint64) bool {
 	return ok && n == epoch
 }
 
-// queryAll sends q concurrently to all reachable media nodes, and to each of the extra nodes that
-// is reachable.
+// queryAll sends q concurrently to the media nodes and to the extra nodes, and combines their
+// responses. It skips unreachable nodes. If q only asks whether a node is reachable, that node
+// itself is not asked.
 func (s *Store) queryAll(ctx context.Context, q query, extra ...string) peerResponses {
 	all := peerResponses{epochs: map[string]uint64{}, responded: map[string]bool{}}
 	if s.peers == nil {

@@ -27,7 +27,8 @@ func Lock(dir string) (unlock func(), err error) {
 		return nil, fmt.Errorf("lock %s: %w; stop that node, or choose another directory with --data", dir, err)
 	}
 	return func() {
-		// Closing is not enough: a child process shares the lock between its fork and its exec.
+		// Unlock explicitly. Closing the file is not enough, because a child process shares the
+		// lock between its fork and its exec.
 		_ = syscall.Flock(int(f.Fd()), syscall.LOCK_UN)
 		_ = f.Close()
 	}, nil

@@ -11,8 +11,9 @@ import (
 	"shoal/internal/network/rendezvous"
 )
 
-// shadowGrace is how long a shadow, the backup node that receives all of a stream's media, must be
-// unreachable before it is replaced. A shadow that is only restarting still has most of the stream.
+// shadowGrace is how long a stream's shadow must be unreachable before it is replaced. The shadow
+// is the standby node that receives all of the stream's media. The delay exists because a shadow
+// that is only restarting still has most of the stream.
 const shadowGrace = 5 * time.Second
 
 // rowCache caches claim rows until the state's index changes.
@@ -121,8 +122,8 @@ func (s *Store) chooseShadow(live media.LiveID, r *claimRow) string {
 	return rendezvous.Rank(string(live), nodes)[0]
 }
 
-// Tend replaces the shadow (the backup node) of a stream that this node owns, if the shadow is
-// missing, draining or has been unreachable for shadowGrace.
+// Tend assigns a new shadow (standby node) to a stream that this node owns. It does so only if the
+// stream has no shadow, or if the shadow is draining or has been unreachable for shadowGrace.
 func (s *Store) Tend(ctx context.Context, live media.LiveID) error {
 	r, err := s.cachedClaim(ctx, live)
 	if err != nil || r.owner != s.self {
@@ -140,7 +141,8 @@ func (s *Store) Tend(ctx context.Context, live media.LiveID) error {
 func (s *Store) waitForShadow(live media.LiveID, shadow string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	// a reachable shadow gets here only if it is draining
+	// There is nothing to wait for if the stream has no shadow, or if the shadow is reachable. A
+	// reachable shadow is being replaced because it is draining.
 	if shadow == "" || s.peers.Alive(shadow) {
 		delete(s.shadowDownSince, live)
 		return false

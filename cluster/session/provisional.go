@@ -22,7 +22,7 @@ import (
 // silenceThreshold is how long an encoder must be silent before it counts as absent.
 const silenceThreshold = 3 * time.Second
 
-// errSettled means that the stream has no provisional claim.
+// errSettled means that Settle was called for a stream that has no provisional claim.
 var errSettled = errors.New("epoch is already committed")
 
 // Provisional claims a stream without quorum. The epoch and its reserved sequence numbers are on
@@ -40,6 +40,8 @@ func (s *Store) Provisional(ctx context.Context, live media.LiveID) (media.Epoch
 	peers := s.queryAll(ctx, query{Live: live}, r.owner, r.shadow)
 	seen, at, _ := s.localPosition(live)
 	at = maxPosition(maxPosition(at, peers.position), r.position())
+	// Choose an epoch above every known epoch, from the replicated state, this node, its peers and
+	// the local file.
 	e := media.Epoch{N: r.Epoch, Node: s.self}
 	for _, other := range []media.Epoch{seen, peers.epoch} {
 		e = epochAtLeast(e, other)
@@ -64,8 +66,9 @@ func (s *Store) Provisional(ctx context.Context, live media.LiveID) (media.Epoch
 	return e, at, nil
 }
 
-// adoptLateClaim takes over this node's own claim if it committed after the caller had stopped
-// waiting for it.
+// adoptLateClaim handles a claim by this node that was committed after its caller had stopped
+// waiting. If the stream's row shows such a claim, the Store starts using it and returns its epoch
+// and position. Otherwise the last result is false.
 func (s *Store) adoptLateClaim(live media.LiveID, r *claimRow) (media.Epoch, media.Position, bool) {
 	_, at, _ := s.localPosition(live)
 	s.mu.Lock()
@@ -85,7 +88,8 @@ func (s *Store) adoptLateClaim(live media.LiveID, r *claimRow) (media.Epoch, med
 	return e, at, true
 }
 
-// epochAtLeast raises a provisional epoch's numbers to at least those of seen.
+// epochAtLeast returns the provisional epoch e, raised if necessary so that its numbers N and P are
+// not behind the other epoch.
 func epochAtLeast(e, seen media.Epoch) media.Epoch {
 	switch {
 	case seen.N > e.N:
@@ -128,6 +132,7 @@ func (s *Store) settle(ctx context.Context, live media.LiveID, veto func([]broad
 	if err != nil {
 		return media.Epoch{}, media.Position{}, err
 	}
+	// A newer committed epoch with another nonce means that another node has claimed the stream.
 	superseded := r.Epoch > h.epoch.N && r.nonce != h.nonce
 	peers := s.queryAll(ctx, query{Live: live}, r.owner, r.shadow)
 	if superseded {

@@ -9,10 +9,13 @@
 //
 // # Terms
 //
-// A claim makes a node the owner of a stream and starts a new epoch. Without quorum, a node makes a
-// provisional claim, which it records in a local file and commits later. The shadow is the backup
-// node that receives all of a stream's media. A cursor is the furthest position that a stream has
-// reached. A reservation is a block of sequence numbers that is recorded before it is used.
+//   - A claim makes a node the owner of a stream and starts a new epoch. Epoch numbers only
+//     increase.
+//   - A provisional claim is made without quorum. The node records it in a local file and commits
+//     it later. Its epoch has a nonzero P (see media.Epoch).
+//   - The shadow is the standby node that receives all of a stream's media.
+//   - A cursor is the furthest position that a stream has reached.
+//   - A reservation is a block of sequence numbers that is recorded before it is used.
 package session
 
 import (
@@ -38,9 +41,9 @@ const (
 	// so that the numbers do not run out even if the SD card takes a minute to write. With 2 s
 	// segments, there is one write every 15 minutes.
 	reservationMargin = 64
-	// firstSegment is the sequence number of a stream's first segment. It is not 0, which hls.js
-	// 1.7 treats as "none" when it checks for evicted parts, and then refetches the first segment's
-	// parts endlessly.
+	// firstSegment is the sequence number of a stream's first segment. It is not 0 because hls.js
+	// 1.7 treats 0 as "none" when it checks for evicted parts, and would refetch the first
+	// segment's parts endlessly.
 	firstSegment = 1
 	// retryDelay is the delay before a failed write is retried.
 	retryDelay = time.Second
@@ -76,7 +79,7 @@ type Store struct {
 
 	mu              sync.Mutex
 	held            map[media.LiveID]*heldClaim
-	local           Local // nil before Attend
+	local           Local // nil until Attend is called
 	rows            rowCache
 	shadowDownSince map[media.LiveID]time.Time // since when each stream's shadow has been unreachable
 	wake            chan struct{}
@@ -87,7 +90,7 @@ type heldClaim struct {
 	epoch         media.Epoch
 	position      media.Position
 	reservedBelow uint64 // sequence numbers below this are reserved in the state or the provisional file
-	nonce         string // of a claim that is not known to be committed
+	nonce         string // identifies a claim that may not be committed yet; otherwise ""
 }
 
 // New returns a Store with no claims. The registry behind o.Proposer must include the commands of
@@ -117,7 +120,8 @@ func (s *Store) localSource() Local {
 	return s.local
 }
 
-// Reached records a stream's position. It does not block, because Run does the writing.
+// Reached records the position that a stream has reached. It does not block, because any new
+// reservation is written by Run.
 func (s *Store) Reached(live media.LiveID, at media.Position) {
 	s.mu.Lock()
 	h := s.held[live]

@@ -49,8 +49,8 @@ type Tx struct {
 	versions Versions
 }
 
-// NewTx is called by the state machine. index is the command's log index, now is the cluster's
-// time, and v holds the active versions.
+// NewTx returns the Tx for one command. Only the state machine calls it. The arguments are the SQL
+// transaction, the command's log index, the cluster's time and the active versions.
 func NewTx(tx *sql.Tx, index uint64, now time.Time, v Versions) *Tx { return &Tx{tx, index, now, v} }
 
 // Index returns the command's log index, which increases with every command.

@@ -37,8 +37,8 @@ func Find[T any](ctx context.Context, r Reader, errMissing error, f func(Querier
 	return v, errMissing
 }
 
-// Each runs a query and calls the given function for each row. The what argument names the data in
-// error messages, for example "comments".
+// Each runs a query and calls the given function for each row. The description parameter names the
+// data in error messages, for example "comments".
 func Each(ctx context.Context, q Querier, what string, row func(Row) error, query string, args ...any) error {
 	rows, err := q.QueryContext(ctx, query, args...)
 	if err == nil {

@@ -21,7 +21,7 @@ type Schema struct {
 	// Steps each migrate the schema by one version, starting with Steps[0] for version 1. A step
 	// may contain several statements. A released step must never change.
 	Steps []string
-	// Derived lists tables that are computed from others and excluded from the state's hash.
+	// Derived lists tables that are computed from other tables and excluded from the state's hash.
 	Derived []string
 }
 
@@ -34,7 +34,7 @@ type Registry struct {
 	schemas []Schema
 	guards  []Guard
 
-	essential []string // kinds without their version
+	essential []string // command names passed to MarkEssential
 }
 
 // commandKind is a registered command kind.
@@ -50,11 +50,12 @@ func NewRegistry() *Registry { return &Registry{kinds: map[string]commandKind{}}
 func (r *Registry) Add(prototypes ...Command) { r.AddSince(1, prototypes...) }
 
 // AddSince registers commands that were introduced with the given command set. Each prototype is a
-// struct or a pointer to one. A command that is added after a release needs a set that no release
-// has used, and is refused with ErrNotYet until all nodes support that set.
+// struct or a pointer to one. A command set is a version number for the list of commands. A command
+// that is added after a release needs a new number, and is refused with ErrNotYet until all nodes
+// support that command set.
 //
-// AddSince panics if set is less than 1, or if a Kind is malformed (see Command.Kind) or already
-// registered.
+// AddSince panics if commandSet is less than 1, or if a Kind is malformed (see Command.Kind) or
+// already registered.
 func (r *Registry) AddSince(set int, prototypes ...Command) {
 	if set < 1 {
 		panic(fmt.Sprintf("state: invalid command set version %d", set))

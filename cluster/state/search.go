@@ -9,8 +9,8 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// plainLetters maps the letters that Unicode does not decompose to ASCII. It also recomposes the
-// Cyrillic й, which is a letter of its own and must keep its breve.
+// plainLetters maps letters that have no Unicode decomposition to their ASCII equivalents. It also
+// recomposes the Cyrillic й, which is a letter of its own and must keep its breve.
 var plainLetters = strings.NewReplacer(
 	"æ", "ae", "œ", "oe", "ø", "o", "ł", "l", "ı", "i", "đ", "d", "ð", "d", "þ", "th", "ħ", "h", "ŧ", "t", "ŋ", "n",
 	"и\u0306", "й",
@@ -19,16 +19,17 @@ var plainLetters = strings.NewReplacer(
 // SearchFold removes differences of case, accents, ligatures and width from text. SQL calls it as
 // search_fold(text).
 //
-// The result depends on the binary's Unicode tables, so it may feed queries and derived tables but
-// never replicated rows. Changing the rules requires a schema step that rebuilds the search index.
+// The result depends on the binary's Unicode tables, so it may be used in queries and derived
+// tables, but must never be stored in replicated rows. Changing the rules requires a schema step
+// that rebuilds the search index.
 func SearchFold(text string) string {
 	if utf8.RuneCountInString(text) == len(text) {
 		return strings.ToLower(text)
 	}
 	text = plainLetters.Replace(cases.Fold().String(norm.NFKD.String(text)))
 	return norm.NFC.String(strings.Map(func(r rune) rune {
-		// Marks are optional in Latin, Greek, Cyrillic, Hebrew and Arabic, which end at U+06FF. In
-		// Indic scripts and kana, they distinguish words.
+		// Drop combining marks where they are optional, which is in Latin, Greek, Cyrillic, Hebrew
+		// and Arabic, which end at U+06FF. In Indic scripts and kana, they distinguish words.
 		if r >= 0x300 && r <= 0x6ff && unicode.Is(unicode.Mn, r) {
 			return -1
 		}

@@ -7,16 +7,17 @@ import (
 	"fmt"
 )
 
-// Errors of Propose, in addition to *Refusal and context errors.
+// Propose can return these errors, in addition to *Refusal and context errors.
 var (
 	// ErrUnavailable means that the command was not applied and never will be, for example because
 	// there is no leader, the disk is full or the node is stopping. It is safe to propose it again.
 	ErrUnavailable = errors.New("node cannot accept changes right now")
-	// ErrDiskFull is a cause of ErrUnavailable.
+	// ErrDiskFull is wrapped together with ErrUnavailable when the cause is a full disk.
 	ErrDiskFull = errors.New("disk is full")
 	// ErrUnknownOutcome means that the command may have been applied, or may be applied later.
 	ErrUnknownOutcome = errors.New("the change may or may not have been applied")
-	// ErrNoQuorum accompanies one of the above when the node cannot reach a majority of the voters.
+	// ErrNoQuorum is wrapped together with ErrUnavailable or ErrUnknownOutcome when the node cannot
+	// reach a majority of the voters.
 	ErrNoQuorum = errors.New("no quorum: this node cannot reach a majority of the cluster")
 )
 
@@ -51,8 +52,8 @@ type Querier interface {
 
 // Reader reads this node's copy of the state. It must be safe for concurrent use.
 type Reader interface {
-	// Read calls f with a consistent view of the state. The Querier is valid until f returns. f
-	// must not propose.
+	// Read calls f with a consistent view of the state. The Querier is valid until f returns. The
+	// function must not propose commands.
 	Read(ctx context.Context, f func(Querier) error) error
 	// Index returns the index of the last command that a new Read would see. It is cheap, so
 	// results can be cached until it changes.

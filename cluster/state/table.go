@@ -22,8 +22,8 @@ func (t *Tx) RequireTable(name string) error {
 	return ErrNotYet
 }
 
-// TableReader returns a Reader whose Read succeeds without calling its function until the table
-// exists.
+// TableReader returns a Reader for a table that may not exist yet. While the table is missing, Read
+// returns nil without calling its function.
 func TableReader(r Reader, table string) Reader { return tableReader{r, table} }
 
 type tableReader struct {

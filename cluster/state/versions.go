@@ -6,7 +6,8 @@ import (
 	"maps"
 )
 
-// Versions describes what a program supports, or what is active in a state.
+// Versions is a set of command-set and schema versions. It describes either the versions that a
+// program supports, or the versions that are active (in use) in the replicated state.
 type Versions struct {
 	// Program is a release version. For a program's supported versions, it is that program's
 	// release. For a state's active versions, it is the release that last raised them. It is only

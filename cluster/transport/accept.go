@@ -11,8 +11,8 @@ import (
 
 var errBusy = errors.New("too many connections")
 
-// admit applies the connection limits before the handshake. The source address is unverified unless
-// info says otherwise.
+// admit applies the connection limits before the handshake. At this point the source address may
+// still be spoofed.
 func (t *Transport) admit(ctx context.Context, info *quic.ClientInfo) (context.Context, error) {
 	if t.isMemberAddr(info) {
 		return ctx, nil // a flood must not partition the cluster
@@ -91,7 +91,7 @@ func (t *Transport) serveMember(ctx context.Context, conn *quic.Conn, k linkKind
 	p.run(ctx, l)
 }
 
-// acceptLink authenticates an accepted connection as a peer's and exchanges hellos.
+// acceptLink verifies that an accepted connection comes from a member, and exchanges hello frames.
 func (t *Transport) acceptLink(ctx context.Context, conn *quic.Conn, k linkKind) (*link, *peer, error) {
 	node, err := t.verifyPeer(conn.ConnectionState().TLS)
 	if err != nil {

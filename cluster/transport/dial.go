@@ -66,7 +66,8 @@ func (p *peer) dial(ctx context.Context, k linkKind, targets []string) (*link, e
 	return nil, fmt.Errorf("dial node %s: %w", p.id, bestError(failures))
 }
 
-// establishLink authenticates a dialed connection as the peer's and exchanges hellos.
+// establishLink verifies that a dialed connection has reached this peer, and exchanges hello
+// frames.
 func (p *peer) establishLink(ctx context.Context, conn *quic.Conn, k linkKind) (*link, error) {
 	node, err := p.t.verifyPeer(conn.ConnectionState().TLS)
 	if err == nil && node != p.id {
@@ -103,7 +104,8 @@ func bestError(failures []error) error {
 	return failures[0]
 }
 
-// resolve resolves names to at most maxAddrs addresses that pc's address family can reach.
+// resolve resolves host:port names to at most maxAddrs addresses. If pc is an IPv4 socket, it
+// returns only IPv4 addresses.
 func resolve(ctx context.Context, pc net.PacketConn, names []string) ([]net.Addr, error) {
 	family := "ip"
 	if local := listen.HostOf(pc.LocalAddr()); local.Is4() {

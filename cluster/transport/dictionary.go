@@ -13,8 +13,8 @@ import (
 // Raft's messages are MessagePack with field names and up to three copies of the sender's ID, and
 // an idle leader with two followers exchanges about 50 per second. Uncompressed, that is 28 KB/s
 // for three nodes, including UDP and IP headers. Known words are therefore sent as two bytes:
-// escapeByte and the word's number. MessagePack never uses this byte as a marker. Where it occurs
-// in data, it is followed by 0.
+// escapeByte and the word's number. MessagePack never uses escapeByte as a type marker. A literal
+// escapeByte in the data is sent as escapeByte followed by 0.
 const escapeByte = 0xc1
 
 // maxDictionaryMessage is the size of the longest message that is searched for words. Longer
@@ -30,7 +30,8 @@ var fieldNames = []string{
 
 var errUnknownWord = errors.New("unknown message type on raft stream")
 
-// dictionary is the immutable dictionary that a pair of nodes shares.
+// dictionary holds the words that are abbreviated on the Raft streams between two nodes. Both nodes
+// build the same dictionary. It is immutable.
 type dictionary struct {
 	words       [][]byte     // a word's number is its index plus 1
 	byFirstByte [256][]uint8 // indexes of the words that start with each byte, longest first
@@ -43,7 +44,7 @@ func newDictionary(a, b string) *dictionary {
 		w.words = append(w.words, []byte(word))
 	}
 	for i, word := range w.words {
-		if len(word) > 2 && word[0] != escapeByte { // other words would save nothing
+		if len(word) > 2 && word[0] != escapeByte { // abbreviating any other word would save nothing
 			w.byFirstByte[word[0]] = append(w.byFirstByte[word[0]], uint8(i))
 		}
 	}
@@ -55,6 +56,7 @@ func newDictionary(a, b string) *dictionary {
 
 // append appends p to dst, with words replaced by their codes.
 func (d *dictionary) append(dst, p []byte) []byte {
+	// A long message is only escaped, without a search for words.
 	if len(p) > maxDictionaryMessage {
 		for {
 			i := bytes.IndexByte(p, escapeByte)

@@ -17,9 +17,9 @@
 // before QUIC would notice. The connection stays open until QUIC's idle timeout of 6 s, so that a
 // brief wireless outage breaks no streams.
 //
-// Run starts three goroutines per peer (a watcher and two dialers), up to three per connection
-// (control stream, heartbeats, incoming streams) and one per incoming stream, and waits for all of
-// them. New starts none. A node without peers sends nothing and has no timers.
+// Run starts three goroutines per peer: a watcher and two dialers. Each connection adds up to three
+// more (control stream, heartbeats, incoming streams), and each incoming stream adds one. Run waits
+// for all of them. New starts no goroutines. A node without peers sends nothing and has no timers.
 //
 // Unauthenticated clients use bounded resources. Connections are limited per address and in total.
 // Each connection also has limits on its streams and unread bytes. Above a certain connection rate,
@@ -28,6 +28,7 @@
 //
 // The caller supplies the members (SetPeers), retries failed streams and closes the socket.
 //
-// Soft state is a node's latest status, such as its load, which is sent with heartbeats and never
-// stored. A guest is a connection from an address that is not a member's, and has lower limits.
+// Soft state is a node's latest status, such as its load. It is sent with heartbeats and never
+// stored. A guest is a connection from an address that does not belong to a member. Guests have
+// lower limits.
 package transport

@@ -21,7 +21,8 @@ func (t *Transport) HandleGuests(alpn string, config func(*tls.ClientHelloInfo) 
 	t.guests.Store(alpn, guestProtocol{config, serve})
 }
 
-// guestProtocol returns the first of the ALPNs that HandleGuests has registered.
+// guestProtocol returns the protocol for the first of the given ALPNs that was registered with
+// HandleGuests.
 func (t *Transport) guestProtocol(alpns ...string) (guestProtocol, bool) {
 	for _, alpn := range alpns {
 		if p, ok := t.guests.Load(alpn); ok {

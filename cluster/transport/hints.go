@@ -6,8 +6,8 @@ import (
 	"shoal/internal/network/listen"
 )
 
-// maxHints limits the addresses from Suggest, so that a peer's recorded addresses are still among
-// the maxAddrs that are dialed.
+// maxHints limits the number of addresses from Suggest. At most maxAddrs addresses are dialed, and
+// the limit leaves room for the peer's recorded addresses.
 const maxHints = maxAddrs / 2
 
 // Suggest sets address hints for an unreachable peer. Hints are unauthenticated addresses, for

@@ -65,7 +65,8 @@ func (c *joinConn) Close() error {
 	return nil
 }
 
-// serveJoin passes the connection's one stream to serve. The connection lasts at most joinTimeout.
+// serveJoin accepts the only stream of a join or pairing connection, and passes it to the serve
+// function. The connection lasts at most joinTimeout.
 func (t *Transport) serveJoin(ctx context.Context, conn *quic.Conn, serve func(JoinConn)) {
 	release, ok := t.joinSlots.Take(conn.RemoteAddr())
 	if !ok {
@@ -97,11 +98,12 @@ func (t *Transport) serveJoin(ctx context.Context, conn *quic.Conn, serve func(J
 	_ = conn.CloseWithError(codeBye, "")
 }
 
-// DialJoin connects to a member without a client certificate. verify receives the member's DER
-// certificates, leaf first, and is the only check on them. The addresses that addr resolves to are
-// tried in turn. ctx applies only to dialing; the member closes the connection after 30 s.
+// DialJoin connects to a member without a client certificate. The verify function receives the
+// member's DER certificates, leaf first, and is the only check on them. If addr resolves to several
+// addresses, they are tried in turn. The context applies only to dialing. The member closes the
+// connection after 30 s.
 //
-// pc must not be in use by a Transport. It stays open when the connection is closed.
+// The socket pc must not be in use by a Transport. It stays open when the connection is closed.
 func DialJoin(ctx context.Context, pc net.PacketConn, addr string, verify func(rawCerts [][]byte) error) (JoinConn, error) {
 	return dialNonMember(ctx, pc, addr, ALPNJoin, verify)
 }

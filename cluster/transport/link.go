@@ -33,15 +33,15 @@ type link struct {
 	isGuest  bool // accepted from an address that was not a member's
 
 	generation uint64 // this node's generation when the link was created
-	hello      hello  // the peer's
-	control    *quic.Stream
-	reader     *bufio.Reader // reads control
+	hello      hello  // the hello frame that the peer sent
+	control    *quic.Stream // carries the hello frames and heartbeats
+	reader     *bufio.Reader // reads the control stream
 	added      chan struct{} // closed once peer.add has accepted or rejected the link
 
-	streams atomic.Int64 // open streams in either direction, except control
+	streams atomic.Int64 // number of open streams in either direction, except the control stream
 
 	lastHeartbeat time.Time // guarded by peer.mu
-	retiredAt     time.Time // guarded by peer.mu; since when another link has been active
+	retiredAt     time.Time // guarded by peer.mu; when another link became the active one
 }
 
 func newLink(t *Transport, p *peer, k linkKind, conn *quic.Conn, dialed bool) *link {
@@ -199,8 +199,8 @@ func (l *link) readControl() error {
 	}
 }
 
-// sendHeartbeats sends a heartbeat every 500 ms while the link is active. If the soft state has
-// changed, it sends the new soft state in place of the heartbeat.
+// sendHeartbeats sends a heartbeat every 500 ms while the link is active. If this node's soft state
+// (see SetSoft) has changed, it sends that state in place of the heartbeat.
 func (l *link) sendHeartbeats() {
 	tick := retry.Tick(heartbeatInterval)
 	var sentVersion uint64
@@ -293,8 +293,9 @@ func (l *link) setRetired(retired bool, now time.Time) {
 	}
 }
 
-// shouldClose reports whether the link is an idle duplicate, and has been a duplicate for long
-// enough that the peer knows it too. The caller must hold peer.mu.
+// shouldClose reports whether the link is a duplicate that has no open streams. It waits for
+// retireDelay first, so that the peer has also stopped using the link. The caller must hold
+// peer.mu.
 func (l *link) shouldClose(now time.Time) bool {
 	return !l.retiredAt.IsZero() && now.Sub(l.retiredAt) >= retireDelay && l.streams.Load() == 0
 }

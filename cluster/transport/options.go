@@ -24,8 +24,8 @@ const (
 // heartbeats.
 const MaxSoft = 8 << 10
 
-// The range of wire protocol versions that this program supports. Version 2 can relay H.265, AV1,
-// Opus and MP3.
+// WireMin and WireMax are the range of wire protocol versions that this program supports. Version 2
+// can relay H.265, AV1, Opus and MP3.
 const (
 	WireMin = 1
 	WireMax = 2
@@ -40,7 +40,7 @@ const (
 	retireDelay       = 5 * time.Second        // time for the peer to notice a duplicate link
 	backoffMin        = 200 * time.Millisecond // first delay between attempts
 	backoffMax        = 5 * time.Second        // longest delay; an attempt costs ~5 KB per address
-	backoffRaft       = 2 * time.Second        // longest delay for Raft, which a severed peer rejects
+	backoffRaft       = 2 * time.Second        // longest delay for Raft; bounds recovery after Layer.Restore
 	minStableDuration = time.Second            // a connection that ends sooner counts as a failure
 	dialHeadStart     = 200 * time.Millisecond // head start for the lower ID, to avoid duplicates
 	dialStagger       = 150 * time.Millisecond // delay between addresses (RFC 8305, section 5)
@@ -148,8 +148,8 @@ type Peer struct {
 
 // Options configures a Transport. ID, Conn and Credentials are required.
 type Options struct {
-	ID          string         // of this node
-	Conn        net.PacketConn // read only by the Transport; the caller closes it after Run
+	ID          string         // this node's ID
+	Conn        net.PacketConn // only the Transport may read it; the caller closes it after Run
 	Credentials Credentials
 	Generation  func() uint64 // returns this node's cluster generation; nil means 0
 	// Behind, if set, is called from any goroutine each time a peer turns out to have a higher
@@ -159,8 +159,9 @@ type Options struct {
 	// while PairCertificate returns a certificate. PairCertificate may be nil.
 	Pair            func(c JoinConn)
 	PairCertificate func() *tls.Certificate
-	// Public configures TLS for other ALPNs, all of which it must list. If it is nil, they are
-	// rejected. Its GetConfigForClient is called for each handshake.
+	// Public is the TLS configuration for all other ALPNs, such as HTTP/3. It must list every such
+	// ALPN. If Public is nil, those connections are rejected. Its GetConfigForClient is called for
+	// each handshake.
 	Public *tls.Config
 	// ServePublic takes ownership of a connection negotiated with Public. Each call has its own
 	// goroutine, and Run waits for it to return. It should keep fewer than 512 connections in total

@@ -31,7 +31,7 @@ type peer struct {
 	id         string
 	dictionary *dictionary // dictionary for Raft streams
 
-	stop      context.CancelFunc          // stops its goroutines; guarded by t.mu; nil until they start
+	stop      context.CancelFunc          // stops the peer's goroutines; guarded by t.mu; nil until they start
 	wake      [numLinkKinds]chan struct{} // wakes the keepConnected goroutine of each kind
 	linkAdded chan struct{}               // wakes watch when a link is added
 
@@ -40,11 +40,11 @@ type peer struct {
 	addresses     []string
 	hints         []string // see Suggest
 	links         []*link  // open links, oldest first
-	active        [numLinkKinds]*link
+	active        [numLinkKinds]*link // the link of each kind that carries new streams
 	activeChanged chan struct{} // closed when active changes
 	alive         bool
 	since         time.Time // when alive last changed
-	lastHeartbeat time.Time // the last heartbeat
+	lastHeartbeat time.Time // when the last heartbeat arrived
 	lastSoftState []byte
 	err           error              // why the last attempt failed
 	cancelDial    context.CancelFunc // cancels the current attempt to dial a peer connection
@@ -83,8 +83,8 @@ func (p *peer) setAddresses(addresses []string) (replaced bool) {
 }
 
 // preferred reports whether a connection is in the direction that both sides prefer, which is from
-// the lower node ID to the higher. dialed is true for a connection that this node dialed, and false
-// for a connection that it accepted.
+// the lower node ID to the higher. The isDialer parameter is true if this node dialed the
+// connection, and false if it accepted the connection.
 func (p *peer) preferred(dialed bool) bool { return dialed == (p.t.o.ID < p.id) }
 
 // add registers a link. It returns false if the peer has been removed.
@@ -104,8 +104,10 @@ func (p *peer) add(l *link) bool {
 	if l.kind == kindPeer {
 		p.err = nil
 		p.lastHeartbeat = time.Now()
+		// An incoming link makes this node's own dial attempt unnecessary. Cancel the attempt only
+		// if the link has the preferred direction. Otherwise both sides could cancel.
 		if p.cancelDial != nil && !l.isDialer && p.preferred(false) {
-			p.cancelDial() // cancel only if the peer prefers this link too, or both sides could cancel
+			p.cancelDial()
 		}
 	}
 	changed := p.selectLinks(time.Now())
@@ -166,8 +168,9 @@ func (p *peer) selectLinks(now time.Time) (changed bool) {
 	return true
 }
 
-// isBetterLink reports whether the newer link a is preferable to b. Both sides reach the same
-// result.
+// isBetterLink reports whether the newer link a is preferable to b. The newer link wins, unless the
+// two links connect the same process in opposite directions. In that case the preferred direction
+// wins, so that both sides choose the same link.
 func (p *peer) isBetterLink(a, b *link) bool {
 	if a.hello.instance != b.hello.instance || a.isDialer == b.isDialer {
 		return true
@@ -175,7 +178,8 @@ func (p *peer) isBetterLink(a, b *link) bool {
 	return p.preferred(a.isDialer)
 }
 
-// notifyLiveness logs and announces a change of p.alive. The caller must hold no lock.
+// notifyLiveness logs and announces a change of p.alive. It does nothing if its argument is false.
+// The caller must hold no lock.
 func (p *peer) notifyLiveness(changed bool) {
 	if !changed {
 		return
@@ -218,8 +222,8 @@ func (p *peer) watch(ctx context.Context) {
 	}
 }
 
-// nextCheck returns the time until watch's next check, or 0 if it should wait for a link. The
-// caller must hold p.mu.
+// nextCheck returns the delay until the watch method must check the links again. It returns 0 if
+// there are no links to check. The caller must hold p.mu.
 func (p *peer) nextCheck(now time.Time) time.Duration {
 	if len(p.links) == 0 {
 		return 0

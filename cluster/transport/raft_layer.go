@@ -11,8 +11,9 @@ import (
 )
 
 // Layer is a raft.StreamLayer whose addresses are node IDs. It has its own connections, on which
-// either side can open streams. It can be severed, because a leader with a hung disk must lose its
-// followers, and Raft's heartbeats would continue.
+// either side can open streams. The layer can be cut off on purpose (see Sever). A leader with a
+// hung disk needs this, because it would otherwise keep sending Raft heartbeats and prevent a new
+// election.
 type Layer struct {
 	t         *Transport
 	incoming  chan net.Conn
@@ -155,8 +156,8 @@ func (l *Layer) Sever() {
 	l.closeLinks()
 }
 
-// Restore undoes Sever. Connections are re-established at once, or within 2 s if only the peer can
-// dial.
+// Restore undoes Sever. Connections are re-established at once if this node is the dialer. If the
+// peer is the dialer, that takes up to 2 s.
 func (l *Layer) Restore() {
 	l.mu.Lock()
 	if !l.severed {

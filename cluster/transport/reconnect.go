@@ -13,6 +13,7 @@ import (
 // keepConnected dials the connection of kind k, with backoff, whenever it is missing and this side
 // should dial.
 func (p *peer) keepConnected(ctx context.Context, k linkKind) {
+	// Give the node with the lower ID a head start, so that both sides rarely dial at once.
 	if k == kindPeer && !p.preferred(true) && !p.pause(ctx, k, dialHeadStart, false) {
 		return
 	}
@@ -39,7 +40,7 @@ func (p *peer) keepConnected(ctx context.Context, k linkKind) {
 			}
 			continue
 		}
-		if time.Since(connectedAt) < minStableDuration { // closed at once, so back off as after a failure
+		if time.Since(connectedAt) < minStableDuration { // the last link closed at once, so back off
 			connectedAt = time.Time{}
 			if !p.pause(ctx, k, jittered(), false) {
 				return
@@ -67,8 +68,8 @@ func (p *peer) keepConnected(ctx context.Context, k linkKind) {
 	}
 }
 
-// pause waits for d or, if interruptible is set, until the dialer is woken. It returns false if ctx
-// has ended.
+// pause waits for the duration d. If interruptible is true, wakeDialers ends the wait early. The
+// result is false if ctx has ended.
 func (p *peer) pause(ctx context.Context, k linkKind, d time.Duration, interruptible bool) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -96,7 +97,8 @@ func (p *peer) dialTargets(k linkKind) []string {
 		}
 		return slices.Concat(p.hints, p.addresses)
 	}
-	// The Raft connection follows the peer connection, so a node behind NAT dials both.
+	// The side that dialed the peer connection also dials the Raft connection, so a node behind NAT
+	// dials both.
 	l := p.active[kindPeer]
 	if l == nil || !l.isDialer || p.active[kindRaft] != nil || !raftAllowed {
 		return nil

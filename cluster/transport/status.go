@@ -7,14 +7,14 @@ type PeerStatus struct {
 	ID        string
 	Alive     bool
 	Since     time.Time     // when Alive last changed
-	LastHeard time.Time     // the last heartbeat; zero if there was none
+	LastHeard time.Time     // when the last heartbeat arrived; zero if none has
 	Address   string        // the peer's remote address; "" if not connected
-	RTT       time.Duration // smoothed, of the peer connection
-	MinRTT    time.Duration // the shortest on that connection
-	// Bytes of QUIC packets on all connections since the peer was added. UDP and IP headers add 28
-	// or 48 bytes per packet.
+	RTT       time.Duration // smoothed round-trip time of the peer connection
+	MinRTT    time.Duration // shortest round-trip time on that connection
+	// SentBytes and ReceivedBytes count QUIC packets on all connections since the peer was added.
+	// UDP and IP headers add 28 or 48 bytes per packet.
 	SentBytes, ReceivedBytes int64
-	// whether UDP segmentation offload is on; it about halves CPU use
+	// GSO reports whether UDP generic segmentation offload is on. It roughly halves CPU use.
 	GSO  bool
 	Raft bool  // whether there is a Raft connection
 	Err  error // why the last connection attempt failed; nil while alive

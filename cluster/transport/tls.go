@@ -14,7 +14,7 @@ import (
 // nodeURI precedes the node's ID in a certificate's URI SAN.
 const nodeURI = "shoal://node/"
 
-// maxChain limits the certificates of a peer that are examined.
+// maxChain is the maximum number of certificates that are examined in a peer's chain.
 const maxChain = 6
 
 // nodeID returns the node ID in a certificate.
@@ -43,7 +43,8 @@ func (t *Transport) serverTLS() *tls.Config {
 			case slices.ContainsFunc(h.SupportedProtos, func(p string) bool { return strings.HasPrefix(p, "shoal-") }):
 				return t.memberTLS(ALPNPeer, ALPNRaft)
 			case t.o.Public != nil && t.o.ServePublic != nil:
-				// crypto/tls does not call the GetConfigForClient of a returned config.
+				// Call Public's own GetConfigForClient here, because crypto/tls does not call it on
+				// a config that this callback returns.
 				if choose := t.o.Public.GetConfigForClient; choose != nil {
 					if chosen, err := choose(h); chosen != nil || err != nil {
 						return chosen, err
@@ -56,8 +57,9 @@ func (t *Transport) serverTLS() *tls.Config {
 	}
 }
 
-// memberTLS returns the configuration for both ends of a connection between members. Certificates
-// name nodes instead of hosts, which crypto/tls cannot check, so verifyPeer verifies them.
+// memberTLS returns the configuration for both ends of a connection between members. The
+// certificates contain node IDs instead of host names. Package crypto/tls cannot check those, so
+// verifyPeer does the verification.
 func (t *Transport) memberTLS(protocols ...string) (*tls.Config, error) {
 	cert, err := t.certificate()
 	if err != nil {
@@ -136,7 +138,7 @@ func (t *Transport) verifyPeer(cs tls.ConnectionState) (string, error) {
 	var failure error
 	for _, c := range chain {
 		if !bytes.Equal(c.RawSubjectPublicKeyInfo, chain[0].RawSubjectPublicKeyInfo) {
-			continue // the handshake proves possession of only that key
+			continue // the handshake proves possession of only the first certificate's key
 		}
 		_, err := c.Verify(x509.VerifyOptions{
 			Roots: roots, Intermediates: intermediates, CurrentTime: t.o.Credentials.Now(),
@@ -166,6 +168,7 @@ func (t *Transport) Reverify() {
 	}
 }
 
+// closeIfUntrusted closes the link if the peer's certificate is no longer valid.
 func (l *link) closeIfUntrusted() {
 	if node, err := l.t.verifyPeer(l.conn.ConnectionState().TLS); err != nil || node != l.peer.id {
 		_ = l.conn.CloseWithError(codeBye, "")

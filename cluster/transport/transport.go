@@ -29,12 +29,12 @@ type Transport struct {
 
 	servicesMu sync.RWMutex
 	services   map[string]func(node string, c net.Conn)
-	guests     sync.Map // of guestProtocol, by ALPN
+	guests     sync.Map // maps an ALPN to its guestProtocol
 
 	softState  atomic.Pointer[softState]
 	guestSlots listen.SlotCounter
 	joinSlots  listen.SlotCounter
-	newConns   *rate.Limiter
+	newConns   *rate.Limiter // above this rate, source addresses are validated with Retry
 	metrics    metrics
 
 	mu          sync.Mutex      // lock order: mu before peer.mu
@@ -101,9 +101,9 @@ func New(o Options) (*Transport, error) {
 	return t, nil
 }
 
-// Handle registers a service, whose name must be 1 to 64 bytes long. f runs on its own goroutine
-// for each stream that a peer opens, and must close c. Handle can be called at any time. Peers that
-// open a service before it is registered get ErrService.
+// Handle registers a service, whose name must be 1 to 64 bytes long. The handler runs on its own
+// goroutine for each stream that a peer opens, and must close the stream. Handle can be called at
+// any time. Peers that open a service before it is registered get ErrService.
 func (t *Transport) Handle(service string, f func(node string, c net.Conn)) {
 	t.servicesMu.Lock()
 	defer t.servicesMu.Unlock()
@@ -220,10 +220,10 @@ func (t *Transport) start(p *peer) {
 }
 
 // Open opens a stream to a service on a node, over a connection dialed by either side. It returns
-// ErrUnreachable at once if the node is not a peer or not alive. It blocks only if the connection's
-// stream limit is reached, and then until a stream is free or ctx ends. The limit is 1024 streams,
-// or 24 if the peer does not know this node's address, for example because this node is behind NAT.
-// If the peer has no such service, the first Read returns ErrService.
+// ErrUnreachable at once if the node is not a peer or not alive. If the connection's stream limit
+// is reached, it blocks until a stream is free or ctx ends. The limit is 1024 streams, or 24 if the
+// peer does not know this node's address, for example because this node is behind NAT. If the peer
+// has no such service, the first Read returns ErrService.
 func (t *Transport) Open(ctx context.Context, node, service string) (net.Conn, error) {
 	head, err := appendService(nil, service)
 	if err != nil {

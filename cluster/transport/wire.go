@@ -70,8 +70,8 @@ func parseHello(b []byte) (hello, error) {
 	return h, nil
 }
 
-// readFrame reads a frame into a new buffer. Unknown types are assumed to have a body, of limited
-// size.
+// readFrame reads a frame into a new buffer. A frame of an unknown type is assumed to have a body
+// of at most MaxSoft bytes.
 func readFrame(r *bufio.Reader) (kind byte, body []byte, err error) {
 	kind, err = r.ReadByte()
 	if err != nil || kind == frameHeartbeat {

@@ -11,7 +11,8 @@ import (
 	"shoal/firmware/helper"
 )
 
-// boardService serves the sensors, power, logs and clock, and keeps the last known time.
+// boardService handles the node's calls for sensors, power, logs and the clock. It also saves the
+// current time periodically, for restoreClock.
 func boardService(*flag.FlagSet) func(*server) error {
 	return func(s *server) error {
 		clock := newClock(s.stateDir, s.run, s.log)

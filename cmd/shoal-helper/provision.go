@@ -17,7 +17,7 @@ func thisSystem(log *slog.Logger) *provision.System {
 	return &provision.System{Root: "/", Run: helper.Run, Interfaces: provision.ListInterfaces, StartDNS: portal.StartDNS, Log: log}
 }
 
-// provisionBoot applies the files on the card. It runs once at each boot.
+// provisionBoot applies the setup files on the SD card. It runs once at each boot.
 func provisionBoot(ctx context.Context, log *slog.Logger, args []string) error {
 	if len(args) > 0 {
 		return fmt.Errorf("unexpected argument %q", args[0])

@@ -19,8 +19,9 @@ import (
 
 const defaultStateDir = "/data/system"
 
-// A service defines its flags and returns a function that runs after they are parsed. That function
-// registers calls on s.mux and starts loops with s.start.
+// A service is one part of "shoal-helper serve". It defines its flags, and returns a function that
+// runs after the flags are parsed. That function registers handlers on s.mux and background loops
+// with s.start.
 type service func(flags *flag.FlagSet) (attach func(s *server) error)
 
 // services are the parts of "shoal-helper serve".

@@ -35,6 +35,7 @@ func (c *invocation) runOnNamedNode(ctx context.Context, action func(context.Con
 	return err
 }
 
+// drain returns an action for runOnNamedNode that starts or stops draining a node.
 func (c *invocation) drain(on bool) func(context.Context, string) error {
 	return func(ctx context.Context, node string) error { return c.node.Drain(ctx, node, on) }
 }
@@ -56,6 +57,8 @@ func findNode(all []control.Member, name string) (control.Member, error) {
 	return control.Member{}, fmt.Errorf("%q matches several nodes; use a longer ID prefix", name)
 }
 
+// clusterToken creates a join token. Only the token goes to standard output, so that scripts can
+// capture it. The QR code and the instructions go to standard error.
 func clusterToken(ctx context.Context, c *invocation) error {
 	q := control.TokenRequest{Role: c.opts["role"]}
 	var err error
@@ -83,6 +86,7 @@ func clusterToken(ctx context.Context, c *invocation) error {
 	return err
 }
 
+// clusterJoin joins the local node to the cluster that issued a token.
 func clusterJoin(ctx context.Context, c *invocation) error {
 	if len(c.args) == 0 {
 		return fmt.Errorf("%w: expected a token; create one with \"shoal cluster token\" on a cluster node", errUsage)
@@ -94,6 +98,7 @@ func clusterJoin(ctx context.Context, c *invocation) error {
 	return err
 }
 
+// clusterPair prints a pairing code with which another cluster can add the local node.
 func clusterPair(ctx context.Context, c *invocation) error {
 	p, err := c.node.Pair(ctx, c.opts["discard"] == "true")
 	if err != nil {
@@ -106,6 +111,7 @@ func clusterPair(ctx context.Context, c *invocation) error {
 	return err
 }
 
+// clusterAdd adds the node that shows the given pairing code to the local node's cluster.
 func clusterAdd(ctx context.Context, c *invocation) error {
 	if len(c.args) < 1 || len(c.args) > 2 {
 		return fmt.Errorf("%w: expected a code and at most one address; get the code with \"shoal cluster pair\" on the new node", errUsage)
@@ -117,6 +123,7 @@ func clusterAdd(ctx context.Context, c *invocation) error {
 	return err
 }
 
+// clusterStatus prints the cluster's nodes as a table or as JSON.
 func clusterStatus(ctx context.Context, c *invocation) error {
 	s, err := c.node.Status(ctx, c.opts["hash"] == "true")
 	if err != nil {
@@ -195,6 +202,8 @@ func upgradeStatus(s control.Status) string {
 		s.Commands, newest, strings.Join(behind, ", "))
 }
 
+// clusterPromote makes the named node a voter. With --force, it makes the local node the only
+// voter.
 func clusterPromote(ctx context.Context, c *invocation) error {
 	if c.opts["force"] == "true" {
 		if len(c.args) > 0 {
@@ -221,6 +230,8 @@ func clusterRemove(ctx context.Context, c *invocation) error {
 	return c.runOnNamedNode(ctx, c.node.Remove, "removed from the cluster")
 }
 
+// clusterRevoke removes stolen nodes, replaces the cluster's secrets, and prints a checklist of the
+// secrets that the operator must replace by hand.
 func clusterRevoke(ctx context.Context, c *invocation) error {
 	s, err := c.node.Status(ctx, false)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"shoal/internal/network/control"
 )
 
-// command is a command, or a group of commands if run is nil.
+// command describes a CLI command. If its run field is nil, it is a group of subcommands.
 type command struct {
 	name        string // in full, such as "shoal cluster join"
 	args        string // synopsis of the positional arguments
@@ -32,7 +32,7 @@ type command struct {
 type configUse int
 
 const (
-	dataDirOnly configUse = iota
+	dataDirOnly configUse = iota // only the data directory, to find the node's control socket
 	wholeConfig
 	noConfig
 )
@@ -69,7 +69,7 @@ func (c *command) splitFlags(args []string) (o options, rest []string, err error
 		case !strings.HasPrefix(arg, "--") || i < 0:
 			rest = append(rest, arg)
 			continue
-		case inline:
+		case inline: // --name=value
 		case c.flags[i].value == "":
 			value = "true"
 		case len(args) == 0:
@@ -93,6 +93,7 @@ func (c *command) execute(ctx context.Context, args, environ []string, stdout, s
 		c.printHelp(stdout)
 		return 0
 	}
+	// The exit status is 2 if parsing fails, and 1 if the command itself fails.
 	status := 2
 	if err == nil {
 		status, err = 1, c.run(ctx, call)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 )
 
+// root is the tree of all commands, with their help texts.
 var root = command{
 	name: "shoal", args: "COMMAND",
 	summary: "Shoal is a live-streaming server for small boards",

@@ -20,7 +20,8 @@ import (
 	"shoal/internal/sys/retry"
 )
 
-// The demo's streams: one plays the embedded clip, and the other waits for the user's encoder.
+// These are the names of the demo's streams. The first plays the embedded clip, and the second
+// waits for the user's encoder.
 const (
 	demoStream = "demo"
 	userStream = "yours"
@@ -44,6 +45,7 @@ func demo(ctx context.Context, c *invocation) error {
 	defer os.RemoveAll(scratch)
 	cfg.Data = scratch
 	host, _, _ := net.SplitHostPort(cfg.HTTP)
+	// Use free ports for the optional listeners, unless the user has configured them.
 	listeners := map[string]*string{
 		"rtsp": &cfg.RTSP, "webtransport": &cfg.WebTransport, "icecast": &cfg.Icecast, "srt": &cfg.SRT, "webrtc": &cfg.WebRTC,
 	}
@@ -87,7 +89,7 @@ func demo(ctx context.Context, c *invocation) error {
 	return errors.Join(err, <-published)
 }
 
-// demoNode creates the node. If a default port is in use, it falls back to a free one, so that the
+// demoNode creates the node. If a default port is in use, it falls back to a free port, so that the
 // demo always starts.
 func demoNode(ctx context.Context, cfg *config.Config, o app.Options) (*app.Node, error) {
 	defaults := config.Default()

@@ -23,6 +23,7 @@ var relayCommand = command{
 	flags:   []option{{"upload-limit", "MBIT", "the most that the relay sends to the Internet, in Mbit/s (default 10)"}},
 }
 
+// relay runs this machine as a volunteer's relay, which forwards another instance's public streams.
 func relay(ctx context.Context, c *invocation) error {
 	if len(c.args) != 1 {
 		return fmt.Errorf("%w: expected one invitation", errUsage)
@@ -37,7 +38,7 @@ func relay(ctx context.Context, c *invocation) error {
 	}
 	if text, ok := c.opts["upload-limit"]; ok {
 		mbit, err := strconv.ParseFloat(text, 64)
-		if err != nil || !(mbit >= 0) {
+		if err != nil || !(mbit >= 0) { // also rejects NaN
 			return fmt.Errorf("%w: --upload-limit must be a number of Mbit/s, such as 20", errUsage)
 		}
 		settings.UploadLimit = int64(min(mbit, 1e9) * 1e6)

@@ -20,8 +20,8 @@ import (
 	"shoal/relay/volunteer"
 )
 
-// gcPercent is half of Go's default. Most of the heap is pointer-free media, which is cheap to
-// mark, and a board has less memory to spare than CPU.
+// gcPercent is half of Go's default, so garbage is collected more often. That is cheap, because
+// most of the heap is media without pointers, and a board is shorter of memory than of CPU time.
 const gcPercent = 50
 
 // tuneRuntime prepares the process for running a node or a relay.
@@ -39,8 +39,8 @@ func newNode(ctx context.Context, cfg *config.Config, o app.Options) (*app.Node,
 	return app.New(ctx, cfg, o)
 }
 
-// displayAddress returns the address to show to users. A board has no browser, so loopback is the
-// last resort.
+// displayAddress returns the address to show to users. It prefers an address that other machines
+// can reach, because the board itself has no browser.
 func displayAddress(addr net.Addr) string {
 	tcp := addr.(*net.TCPAddr)
 	if all := listen.Reachable(tcp.IP, tcp.Port); len(all) > 0 {
@@ -62,7 +62,7 @@ func serve(ctx context.Context, c *invocation) error {
 	wd := watchdog.Start(log)
 	defer wd.Stop()
 	if settings, err := (&volunteer.Store{Dir: cfg.Data}).Load(); err != nil {
-		log.Error("ignoring damaged relay settings; starting as a node", "error", err) // its admin pages can replace them
+		log.Error("ignoring damaged relay settings; starting as a node", "error", err) // the node's admin pages can replace them
 	} else if settings != nil {
 		return restartIfRequested(log, runRelay(ctx, c, app.RelayOptions{Settings: *settings, Stored: true, Log: log}, wd))
 	}

@@ -2,4 +2,5 @@
 
 package main
 
+// relaxTimers does nothing, because timer slack is specific to Linux.
 func relaxTimers() {}

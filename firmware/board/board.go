@@ -12,10 +12,10 @@ import (
 
 // Status is one reading of the sensors. A field is nil if the machine has no such sensor.
 type Status struct {
-	Celsius      *float64         // of the hottest thermal zone
-	Undervoltage *bool            // within the last two seconds
+	Celsius      *float64         // temperature of the hottest thermal zone
+	Undervoltage *bool            // the supply voltage was too low within the last two seconds
 	Throttled    *bool            // the CPU is slowed down by heat or low voltage
-	WrittenBytes map[string]int64 // since boot, by physical block device
+	WrittenBytes map[string]int64 // bytes written since boot, by physical block device
 }
 
 // throttledNow selects "frequency capped", "throttled" and "soft temperature limit" in the
@@ -48,9 +48,10 @@ func Undervoltage(root fs.FS) *bool {
 	return nil
 }
 
-// throttled prefers the firmware's flags, which Raspberry Pi's own kernels exposed until March 2025.
-// Otherwise, it infers a Pi's state from the two conditions in which the firmware throttles.
-// Other boards throttle through the kernel's cpufreq cooling devices.
+// throttled reports whether the CPU is being slowed down, or returns nil if that is unknown. It
+// prefers the firmware's flags, which Raspberry Pi's own kernels exposed until March 2025.
+// Otherwise, it infers a Pi's state from the two conditions in which the firmware throttles. Other
+// boards throttle through the kernel's cpufreq cooling devices.
 func throttled(root fs.FS, s Status) *bool {
 	for _, firmware := range glob(root, "sys/devices/platform/soc*/*firmware") {
 		if flags, err := strconv.ParseUint(readAttribute(root, firmware, "get_throttled"), 16, 32); err == nil {

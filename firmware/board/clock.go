@@ -17,7 +17,8 @@ import (
 const (
 	// saveInterval is how far the clock may move from the saved time before it is saved again.
 	saveInterval = time.Hour
-	// clockPollInterval is how soon a jump, such as the first NTP reply, is noticed.
+	// clockPollInterval is the interval between checks of the system clock. It determines how soon
+	// a jump, such as the first NTP reply, is noticed.
 	clockPollInterval = time.Minute
 )
 
@@ -29,11 +30,11 @@ const (
 
 // Clock keeps the time across boots on a board without a real-time clock.
 //
-// systemd-timesyncd can do the same, but it writes its file after every NTP reply, which wears the
-// card. Its file therefore stays in RAM.
+// systemd-timesyncd can do the same, but it writes its file after every NTP reply, which wears out
+// the SD card. The appliance therefore keeps timesyncd's file in RAM.
 type Clock struct {
-	// File stores the last known time as its modification time, which a power cut cannot leave half
-	// written.
+	// File is the path of an empty file whose modification time is the last known time. Unlike file
+	// contents, a modification time cannot be left half written by a power cut.
 	File         string
 	Run          helper.Runner
 	Synchronized func() *bool // normally ClockSynchronized
@@ -66,7 +67,7 @@ func (c *Clock) Set(ctx context.Context, t time.Time) error {
 	c.Log.Info("clock set manually", "to", t.UTC())
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if err := c.save(t); err != nil { // the clock is set, so the caller has what it asked for
+	if err := c.save(t); err != nil { // only logged, because the clock itself was set
 		c.Log.Error("failed to save the time", "error", err)
 	}
 	return nil

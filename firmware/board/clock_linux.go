@@ -14,7 +14,8 @@ func ClockSynchronized() *bool {
 		// Without a time source, the kernel's error estimate stays at its limit of 16 s.
 		return new(t.Maxerror < 16_000_000)
 	}
-	// A unit with ProtectClock blocks adjtimex, but systemd-timesyncd leaves a marker.
+	// A systemd unit with ProtectClock may not call adjtimex. In that case, look for the marker
+	// file that systemd-timesyncd creates.
 	if _, err := os.Stat("/run/systemd/timesync"); err != nil {
 		return nil
 	}

@@ -49,6 +49,7 @@ func (s Service) Register(mux *http.ServeMux) {
 	helper.HandleStream(mux, CallLogs, s.logs)
 }
 
+// power returns a handler that runs the given systemctl verb, such as "reboot".
 func (s Service) power(verb string) func(context.Context, struct{}) (struct{}, error) {
 	return func(ctx context.Context, _ struct{}) (struct{}, error) {
 		s.Log.Info("power action requested", "action", verb)
@@ -63,6 +64,7 @@ func (s Service) power(verb string) func(context.Context, struct{}) (struct{}, e
 // generatedPassword matches the line in which "shoal serve" prints root's first password.
 var generatedPassword = regexp.MustCompile(`(?m)(\]: +password  )\S+$`)
 
+// logs writes the end of the system journal to w, with the generated admin password redacted.
 func (s Service) logs(ctx context.Context, _ io.Reader, w io.Writer) error {
 	out, err := s.Run(ctx, "journalctl", "--no-pager", "--quiet", "--utc", "--output=short-iso-precise", "--lines=20000")
 	if err != nil {

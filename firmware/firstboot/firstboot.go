@@ -32,9 +32,9 @@ const (
 
 // Cluster is the node's membership of a cluster. agent.Agent implements it.
 type Cluster interface {
-	// Joined reports whether the node has joined a cluster that another node created, and Several
-	// reports whether its cluster has more than one node.
+	// Joined reports whether the node has joined a cluster that another node created.
 	Joined() bool
+	// Several reports whether the cluster has more than one node.
 	Several() bool
 	// Issued reports whether a join token was issued by the node's own cluster.
 	Issued(token string) (bool, error)
@@ -60,11 +60,11 @@ type Options struct {
 type Service struct {
 	o        Options
 	created  time.Time
-	fetched  chan struct{} // closed once pending is known
+	fetched  chan struct{} // closed once the card's values have been fetched from the helper
 	pending  atomic.Bool   // values from the card are still being applied
 	claiming chan struct{} // held during a claim, so that only one succeeds
 
-	passwordPending atomic.Bool // the card's password does not work yet
+	passwordPending atomic.Bool // the card's password has not been applied yet
 }
 
 // New returns a Service that is not ready until Run has heard from the helper.
@@ -82,6 +82,7 @@ func (s *Service) Run(ctx context.Context) {
 	s.pending.Store(tasks.AdminPassword != "" || tasks.JoinToken != "" || tasks.Relay != nil)
 	s.passwordPending.Store(tasks.AdminPassword != "")
 	close(s.fetched)
+	// Restart to complete a new join, or to start running as a relay.
 	if runner.Run(ctx, tasks) && !s.o.Cluster.Joined() || runner.RunRelay(ctx, tasks) {
 		s.o.Restart()
 	} else if ctx.Err() == nil {
@@ -89,8 +90,8 @@ func (s *Service) Run(ctx context.Context) {
 	}
 }
 
-// Ready fails until the password from the card works. It ignores a join, which can wait for its
-// cluster indefinitely.
+// Ready is a readiness check. It fails until the password from the card has been applied. It does
+// not wait for a join, because a join can wait for its cluster indefinitely.
 func (s *Service) Ready(context.Context) error {
 	select {
 	case <-s.fetched:
@@ -128,7 +129,8 @@ func (s *Service) Join(ctx context.Context, token string, addresses []string) er
 		}
 		return errors.New(`this board belongs to another cluster; enter the token again with "factory_reset: yes"`)
 	}
-	// Recordings without a video, such as those on a USB disk after a reset, are kept by a join.
+	// Only the catalog is checked. A join keeps recordings that have no video, such as those on a
+	// USB disk after a factory reset.
 	pristine, err := s.o.Catalog.IsPristine(ctx)
 	if err == nil && !pristine {
 		return errors.New(`this board has its own videos or users; to erase them, enter the token again with "factory_reset: yes"`)
@@ -146,12 +148,12 @@ func (s *Service) inCluster() bool { return s.o.Cluster.Joined() || s.o.Cluster.
 
 // IsLocal reports whether a request came directly from the local network.
 func (s *Service) IsLocal(r *http.Request) bool {
-	own, _ := net.InterfaceAddrs() // without them, only private addresses are accepted
+	own, _ := net.InterfaceAddrs() // on failure, only private addresses are accepted
 	return provision.IsLocalRequest(r, own)
 }
 
-// Unclaimed returns nil if a visitor may still choose root's password, and auth.ErrClaimed if not.
-// It waits briefly to learn whether the card sets a password.
+// Unclaimed returns nil if a visitor may still choose root's password, and auth.ErrClaimed
+// otherwise. It waits briefly to learn whether the card sets a password.
 func (s *Service) Unclaimed(ctx context.Context) error {
 	if err := s.checkNeverUsed(ctx); err != nil {
 		return err

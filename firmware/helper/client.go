@@ -30,8 +30,8 @@ func NewClient(socket string) *Client {
 	}}
 }
 
-// Call sends a JSON request and decodes the reply. Both "in" and "out" may be nil. The error is an
-// *Error if the handler failed or the helper is not running.
+// Call sends a JSON request and decodes the reply. Both the request and the destination for the
+// reply may be nil. The error is an *Error if the handler failed or the helper is not running.
 func (c *Client) Call(ctx context.Context, name string, in, out any) error {
 	request, err := json.Marshal(in)
 	if err != nil {
@@ -51,8 +51,9 @@ func (c *Client) Call(ctx context.Context, name string, in, out any) error {
 	return nil
 }
 
-// Stream sends body, which may be nil, and returns the reply once it starts. The caller must read
-// the reply to its end to learn whether the handler succeeded, and close it.
+// Stream sends a request body, which may be nil, and returns the reply as soon as it starts to
+// arrive. The caller must close the reply. It learns whether the handler succeeded only by reading
+// the reply to its end.
 func (c *Client) Stream(ctx context.Context, name string, body io.Reader) (io.ReadCloser, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://helper/"+name, body)
 	if err != nil {

@@ -9,7 +9,7 @@ import "errors"
 // DefaultSocket is where shoal-helper listens in the appliance image.
 const DefaultSocket = "/run/shoal-helper/helper.sock"
 
-// Error codes of this package. Handlers can define more.
+// These are the general values of Error.Code. Handlers can define more.
 const (
 	CodeInvalid     = "invalid"     // the request is malformed or has an invalid value
 	CodeUnknownCall = "unknown"     // the helper has no such call
@@ -17,7 +17,8 @@ const (
 	CodeUnavailable = "unavailable" // the helper could not be reached
 )
 
-// Error is an error that crosses the socket. Admins see Message, so it must not contain secrets.
+// Error is an error that the helper sends to the node. Admins see Message, so it must not contain
+// secrets.
 type Error struct {
 	Code    string `json:"code"`
 	Message string `json:"message"`
@@ -25,6 +26,7 @@ type Error struct {
 
 func (e *Error) Error() string { return e.Message }
 
+// toError converts err to an *Error. The code is CodeFailed unless err wraps an *Error.
 func toError(err error) *Error {
 	code := CodeFailed
 	if e, ok := errors.AsType[*Error](err); ok {

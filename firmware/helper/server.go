@@ -41,8 +41,8 @@ func Handle[In, Out any](mux *http.ServeMux, name string, f func(context.Context
 	})
 }
 
-// HandleStream registers a call that reads and writes bytes. Each write is sent at once. An error
-// that f returns after writing reaches the caller in place of io.EOF.
+// HandleStream registers a call that reads and writes bytes. Each write is sent at once. If f
+// returns an error after it has started writing, the caller reads that error in place of io.EOF.
 func HandleStream(mux *http.ServeMux, name string, f func(context.Context, io.Reader, io.Writer) error) {
 	mux.HandleFunc("POST /"+name, func(w http.ResponseWriter, r *http.Request) {
 		_ = http.NewResponseController(w).EnableFullDuplex() // fails only for a test recorder
@@ -60,6 +60,7 @@ func HandleStream(mux *http.ServeMux, name string, f func(context.Context, io.Re
 	})
 }
 
+// flushWriter flushes the HTTP response after every write.
 type flushWriter struct {
 	w       http.ResponseWriter
 	started bool
@@ -106,13 +107,14 @@ func Serve(ctx context.Context, socket string, h http.Handler) error {
 	return nil
 }
 
+// listen creates the Unix socket with mode 0660 and the group of its directory.
 func listen(ctx context.Context, socket string) (net.Listener, error) {
 	dir, err := os.Stat(filepath.Dir(socket))
 	if err != nil {
 		return nil, err
 	}
 	if old, err := os.Lstat(socket); err == nil && old.Mode().Type() == fs.ModeSocket {
-		_ = os.Remove(socket) // Listen reports a failure
+		_ = os.Remove(socket) // if this fails, Listen returns an error
 	}
 	l, err := new(net.ListenConfig).Listen(ctx, "unix", socket)
 	if err != nil {

@@ -1,4 +1,6 @@
-// Package machine implements the board routes of package appliance, mostly by calling the root helper.
+// Package machine implements the admin operations on the board itself, such as status, reboot,
+// clock and network settings. Package appliance defines their routes. Most operations call
+// shoal-helper, the appliance's root process.
 package machine
 
 import (
@@ -26,7 +28,7 @@ const reportTimeout = 10 * time.Second
 type Machine struct {
 	Helper     *helper.Client // nil unless this is an appliance
 	Streams    func() int     // counts the streams that the node ingests or relays
-	OnClockSet func()
+	OnClockSet func() // called after SetClock has succeeded
 }
 
 // Forward returns a handler that routes a board request by its "node" parameter. If the parameter

@@ -13,7 +13,8 @@ import (
 	"shoal/internal/catalog"
 )
 
-// networkFields maps the field names of package provision to those of the API, where they differ.
+// networkFields maps field names of package provision to the API's field names. It lists only the
+// names that differ.
 var networkFields = map[string]string{
 	"wifi.name": "wifiName", "wifi.password": "wifiPassword", "wifi.country": "wifiCountry",
 	"accessPoint.mode": "accessPointMode", "accessPoint.name": "accessPointName", "accessPoint.password": "accessPointPassword",

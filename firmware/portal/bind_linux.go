@@ -5,8 +5,9 @@ import (
 	"syscall"
 )
 
-// bindToInterface keeps packets from other interfaces out; Linux accepts a local address on any of
-// them. It also allows binding before networkd has assigned the address.
+// bindToInterface returns a socket control function that restricts the socket to one interface.
+// Binding to an address is not enough, because Linux accepts packets for a local address on any
+// interface. The function also allows binding before networkd has assigned the address.
 func bindToInterface(iface string) func(_, _ string, c syscall.RawConn) error {
 	return func(_, _ string, c syscall.RawConn) error {
 		var optionErr error

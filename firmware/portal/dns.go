@@ -10,11 +10,13 @@ import (
 	"github.com/miekg/dns"
 )
 
-// answerTTL is short, in seconds, so that clients forget the answers once they leave the network.
+// answerTTL is the TTL of DNS answers, in seconds. It is short so that clients forget the answers
+// once they leave the network.
 const answerTTL = 5
 
-// StartDNS answers queries that arrive on the interface iface until the result is closed. hostName
-// is the board's name without ".local". It needs Linux and the right to bind port 53.
+// StartDNS starts the captive portal's DNS server on the given interface. The server runs until the
+// returned io.Closer is closed. The hostName parameter is the board's name without ".local".
+// StartDNS needs Linux and permission to bind port 53.
 //
 // The server never forwards a query. Its replies are small, so it does not listen on TCP.
 func StartDNS(ctx context.Context, iface, hostName string) (io.Closer, error) {
@@ -29,6 +31,7 @@ func StartDNS(ctx context.Context, iface, hostName string) (io.Closer, error) {
 	return s, nil
 }
 
+// dnsServer is a running DNS server. Its done channel is closed when serve has returned.
 type dnsServer struct {
 	conn net.PacketConn
 	done chan struct{}
@@ -44,7 +47,7 @@ func (s dnsServer) serve(hostName string) {
 			return
 		}
 		if reply := answer(buf[:n], hostName); reply != nil {
-			_, _ = s.conn.WriteTo(reply, client) // the client repeats its query
+			_, _ = s.conn.WriteTo(reply, client) // on failure, the client repeats its query
 		}
 	}
 }
@@ -70,7 +73,7 @@ func answer(packet []byte, hostName string) []byte {
 	case name == hostName+".local." || name == hostName+".":
 		address = BoardAddress // for clients without mDNS
 	case dns.IsSubDomain("local.", name):
-		reply.Rcode = dns.RcodeNameError // other devices answer by mDNS
+		reply.Rcode = dns.RcodeNameError // other .local names are resolved by mDNS
 	}
 	if reply.Rcode == dns.RcodeSuccess && q.Qtype == dns.TypeA && q.Qclass == dns.ClassINET {
 		header := dns.RR_Header{Name: q.Name, Rrtype: dns.TypeA, Class: dns.ClassINET, Ttl: answerTTL}

@@ -1,8 +1,9 @@
 // Package portal makes the board's access point a captive portal.
 //
-// The helper's DNS server resolves every foreign name to RedirectAddress, and the node redirects
-// every HTTP request for that address to its own pages. This catches each system's connectivity
-// probe without a list of hosts, which vendors change.
+// The helper's DNS server resolves every external host name to RedirectAddress, and the node
+// redirects every HTTP request for that address to its own pages. This catches the connectivity
+// probe of every operating system. No list of probe hosts is needed, which matters because vendors
+// change those hosts.
 package portal
 
 import (
@@ -18,15 +19,17 @@ const (
 	BoardAddress = "10.42.0.1"
 	// RedirectAddress also reaches the board, because the board is its clients' router. It is a
 	// documentation address (RFC 5737). A private address would not work: if the probe's host
-	// resolves to one, some Android devices report "no Internet" without sending the probe.
+	// resolves to a private address, some Android devices report "no Internet" without sending the
+	// probe.
 	RedirectAddress = "203.0.113.1"
 )
 
+// apClientSubnet is the subnet of the access point's clients.
 var clients = netip.MustParsePrefix(BoardAddress + "/24")
 
 // Redirect returns a handler that intercepts plain HTTP requests from the access point's clients to
 // other sites. It redirects them to a path on the board, which the page function chooses. All other
-// requests go to the next handler, including requests for the host of publicURL. publicURL may be
+// requests go to the next handler, including requests for the host of publicURL, which may be
 // empty.
 func Redirect(publicURL string, page func(*http.Request) string, next http.Handler) http.Handler {
 	var publicHost string

@@ -22,7 +22,7 @@ const (
 // on the card are reported in a file on the card, and do not make Boot fail.
 func (s *System) Boot(ctx context.Context) error {
 	old, stateErr := s.loadState()
-	imagerErr := s.applyImagerFiles(&old) // first, so that the setup file overrides it
+	imagerErr := s.applyImagerFiles(&old) // first, so that the setup file overrides Imager's settings
 	current, setupErr := s.applySetupFile(old)
 	var resetErr error
 	if current.Resetting {

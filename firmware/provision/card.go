@@ -20,7 +20,8 @@ const (
 	maxLogSize       = 16 << 10
 )
 
-// Editors add their own extension, and Windows hides it.
+// These patterns accept extra extensions, because editors add their own and Windows hides them from
+// the user.
 var (
 	setupFileName  = regexp.MustCompile(`(?i)^shoal[-_ ]setup(\.ya?ml|\.txt|\.rtf)*$`)
 	configFileName = regexp.MustCompile(`(?i)^shoal\.ya?ml(\.ya?ml|\.txt|\.rtf)*$`)
@@ -41,6 +42,7 @@ func (s *System) cardFiles(pattern *regexp.Regexp) ([]string, error) {
 	return names, nil
 }
 
+// readCardFile reads and decodes a text file of at most maxCardFileBytes from the card.
 func (s *System) readCardFile(name string) (document, error) {
 	f, err := os.Open(s.path(cardDir, name))
 	if err != nil {
@@ -57,8 +59,9 @@ func (s *System) readCardFile(name string) (document, error) {
 	return decode(raw), nil
 }
 
-// writeCardFile writes to a file on the card and syncs it. Without os.O_TRUNC or os.O_APPEND in flag,
-// it overwrites the file's clusters; replacing the file would leave their content recoverable.
+// writeCardFile writes to a file on the card and syncs it. If flag includes neither os.O_TRUNC nor
+// os.O_APPEND, it overwrites the file in place. Secrets are erased this way, because replacing the
+// file would leave its old content recoverable.
 func (s *System) writeCardFile(name string, content []byte, flag int) error {
 	f, err := os.OpenFile(s.path(cardDir, name), os.O_WRONLY|flag, 0o600)
 	if err != nil {

@@ -22,7 +22,7 @@ const (
 	recordingsDir = "/var/lib/shoal/recordings"
 
 	diskPollInterval = time.Second
-	// diskSettleDelay gives a second, slower disk time to appear before the first one is erased.
+	// diskSettleDelay gives a second, slower disk time to appear before the first disk is erased.
 	diskSettleDelay = 10 * time.Second
 )
 
@@ -50,7 +50,7 @@ func (s *System) MountDisk(ctx context.Context, wait time.Duration) error {
 		return nil
 	}
 	if err == nil {
-		err = os.Remove(s.path(diskRequestFile)) // a request counts once, even if the unit is restarted
+		err = os.Remove(s.path(diskRequestFile)) // so that a restart of the unit does not repeat the request
 	}
 	var device string
 	if err == nil && string(request) == diskFormat {
@@ -136,8 +136,8 @@ func (s *System) formatDisk(ctx context.Context, wait time.Duration) (string, er
 	return device, nil
 }
 
-// mountDisk checks the device's file system, moves the card's recordings to it, and mounts its
-// recordings directory over the node's.
+// mountDisk checks the device's file system, moves the card's recordings to it, and mounts the
+// device's recordings directory over the node's recordings directory.
 func (s *System) mountDisk(ctx context.Context, device string) (err error) {
 	// e2fsck exits with 1 or 2 after it has repaired the file system.
 	if _, err := s.Run(ctx, "e2fsck", "-p", device); err != nil {
@@ -151,7 +151,8 @@ func (s *System) mountDisk(ctx context.Context, device string) (err error) {
 	if _, err := s.runWithTimeout(ctx, "mount", "-t", "ext4", "-o", "noatime,nodev,nosuid,noexec", device, s.path(diskMount)); err != nil {
 		return err
 	}
-	// The bind mount keeps the file system mounted.
+	// The temporary mount can be removed at the end, because the bind mount keeps the file system
+	// mounted.
 	defer func() {
 		if _, err := s.runWithTimeout(ctx, "umount", s.path(diskMount)); err != nil {
 			s.Log.Warn("failed to unmount the USB disk's root", "error", err)
@@ -162,7 +163,8 @@ func (s *System) mountDisk(ctx context.Context, device string) (err error) {
 		if err := os.Mkdir(dir, 0o750); err != nil && !errors.Is(err, fs.ErrExist) {
 			return err
 		}
-		// The node owns the first directory's parent and could have replaced it with a link.
+		// The unprivileged node owns the parent of onCard, and could have replaced the directory
+		// with a symbolic link.
 		if info, err := os.Lstat(dir); err != nil || !info.IsDir() {
 			return errors.Join(fmt.Errorf("%s is not a directory", dir), err)
 		}
@@ -170,7 +172,7 @@ func (s *System) mountDisk(ctx context.Context, device string) (err error) {
 	if _, err := s.runWithTimeout(ctx, "chown", "shoal:shoal", onCard); err != nil {
 		return err
 	}
-	// The disk may come from a board on which the user has another ID.
+	// The disk may come from a board on which the user "shoal" has a different ID.
 	if _, err := s.Run(ctx, "chown", "-R", "-h", "shoal:shoal", onDisk); err != nil {
 		return err
 	}
@@ -198,7 +200,8 @@ func (s *System) moveRecordings(ctx context.Context, from, to string) error {
 		}
 	}
 	for _, f := range files {
-		// The rename keeps a half-deleted recording from being taken for a whole one.
+		// Rename the recording first, so that a half-deleted recording is not mistaken for a
+		// complete one.
 		path := from + "/" + f.Name()
 		if trash := from + "/.trash-" + f.Name(); !strings.HasPrefix(f.Name(), ".") && os.Rename(path, trash) == nil {
 			path = trash

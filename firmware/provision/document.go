@@ -11,7 +11,7 @@ import (
 	"golang.org/x/text/encoding/charmap"
 )
 
-// char is a character and the bytes of the file that encode it.
+// char is a character of a document, with the range of bytes that encode it in the file.
 type char struct {
 	r          rune
 	start, end int
@@ -35,7 +35,8 @@ func decode(raw []byte) document {
 	case bytes.HasPrefix(raw, []byte(`{\rtf`)):
 		d.chars = decodeRTF(raw)
 	default:
-		// Deciding by character also reads a UTF-8 file that was extended in Windows-1252.
+		// Choose the encoding per character. This also handles a UTF-8 file to which an editor has
+		// added text in Windows-1252.
 		for i := 0; i < len(raw); {
 			r, size := utf8.DecodeRune(raw[i:])
 			if r == utf8.RuneError && size == 1 {
@@ -53,7 +54,8 @@ func decode(raw []byte) document {
 	return d
 }
 
-// utf16Order returns nil unless raw starts with a UTF-16 byte order mark or ASCII character.
+// utf16Order detects UTF-16 and returns its byte order. It returns nil unless raw starts with a
+// byte order mark or with an ASCII character in UTF-16.
 func utf16Order(raw []byte) binary.ByteOrder {
 	switch {
 	case len(raw) < 2:
@@ -73,6 +75,7 @@ func decodeUTF16(raw []byte, order binary.ByteOrder) (chars []char) {
 	return chars
 }
 
+// joinSurrogates merges each UTF-16 surrogate pair into one char, in place.
 func joinSurrogates(chars []char) []char {
 	out := chars[:0]
 	for _, c := range chars {
@@ -109,7 +112,7 @@ func (d document) blankOut(chars []char) []byte {
 	return out
 }
 
-// charsToString converts chars to a string, with ordinary spaces for no-break spaces.
+// charsToString converts chars to a string, and replaces no-break spaces with ordinary spaces.
 func charsToString(chars []char) string {
 	runes := make([]rune, len(chars))
 	for i, c := range chars {

@@ -10,9 +10,10 @@ import (
 	"strings"
 )
 
-// Raspberry Pi Imager writes firstrun.sh if the OS list says init_format "systemd". It writes
-// cloud-init's files if init_format is "cloudinit". Imager version 1 also writes those for any
-// image that it does not know.
+// imagerFileName matches the files in which Raspberry Pi Imager stores its customization. Imager
+// writes firstrun.sh if the OS list says init_format "systemd". It writes cloud-init's files if
+// init_format is "cloudinit". Imager version 1 also writes cloud-init's files for any image that it
+// does not know.
 var imagerFileName = regexp.MustCompile(`(?i)^(firstrun\.sh|user-data|network-config)$`)
 
 // cmdlineFileName matches the file in which Imager puts the country and the request to run its script.
@@ -61,9 +62,12 @@ func (s *System) applyImagerFiles(st *state) error {
 		sum.Write(doc.raw)
 	}
 	_, trial := s.runningSlot()
+	// Apply the settings, unless this boot is an update's trial or the same files have already been
+	// applied.
 	if digest := fmt.Sprintf("%x", sum.Sum(nil)); len(parsed) > 0 && trial {
-		// This is the first boot of an update, so the files are left from a release that ignored them.
-		// Applying them now would replace newer settings and could enable SSH.
+		// This is the first boot of an update, so the files were left on the card by an older
+		// release that ignored them. Applying them now would replace newer settings and could
+		// enable SSH.
 		s.logToCard("Ignored the settings from Raspberry Pi Imager, because they are older than this update.")
 	} else if len(parsed) > 0 && digest != st.UnerasedImager {
 		next, applied, lineErrors := settings.apply(*st)

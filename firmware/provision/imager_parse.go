@@ -33,7 +33,7 @@ func (in *imagerSettings) parseScript(script []byte) error {
 				in.name = assignedName
 			}
 		case words[1] == "set_wlan" && len(args) >= 3:
-			args = args[len(args)-3:] // -h comes first for a hidden network, which needs no setting here
+			args = args[len(args)-3:] // skip -h (hidden network), which needs no special setting
 			in.wifi.Name, in.wifi.Password = args[0], args[1]
 			in.setCountry(args[2])
 		case words[1] == "enable_ssh":
@@ -80,6 +80,7 @@ func shellWords(line string) (words []string, complete bool) {
 	return words, quote == 0
 }
 
+// parseCmdline reads the Wi-Fi country from the kernel command line.
 func (in *imagerSettings) parseCmdline(cmdline []byte) error {
 	for arg := range strings.FieldsSeq(string(cmdline)) {
 		if country, ok := strings.CutPrefix(arg, "cfg80211.ieee80211_regdom="); ok {
@@ -138,7 +139,8 @@ func (in *imagerSettings) parseNetworkConfig(data []byte) error {
 	return err
 }
 
-// parseYAML returns nodes instead of values, so that the password 00123456 does not become a number.
+// parseYAML returns the root node of a YAML document. It returns nodes instead of decoded values,
+// so that the password 00123456 does not become a number.
 func parseYAML(data []byte) (*yaml.Node, error) {
 	var doc yaml.Node
 	if yaml.Unmarshal(data, &doc) != nil {

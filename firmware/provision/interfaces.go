@@ -9,7 +9,8 @@ import (
 	"strings"
 )
 
-// ListInterfaces returns the wired and wireless interfaces of this network namespace, by name.
+// ListInterfaces returns the wired and wireless interfaces of this network namespace, sorted by
+// name.
 func ListInterfaces() ([]Interface, error) {
 	all, err := net.Interfaces()
 	if err != nil {

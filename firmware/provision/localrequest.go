@@ -9,15 +9,16 @@ import (
 	"strings"
 )
 
-// localDomains cannot be registered, so a website cannot point a name in them at the board.
+// localDomains lists domain suffixes that cannot be registered publicly. A malicious website
+// therefore cannot point such a name at the board.
 var localDomains = []string{".local", ".lan", ".home", ".home.arpa", ".internal", ".localdomain"}
 
 // proxyHeaders are prefixes of the headers that proxies and tunnels add.
 var proxyHeaders = []string{"Forwarded", "Via", "X-Forwarded-", "X-Real-Ip", "Cf-Connecting-Ip", "True-Client-Ip"}
 
-// IsLocalRequest reports whether r came directly from the local network and was not made by another
-// website, whether across origins or by DNS rebinding. The second argument lists the board's
-// addresses, as returned by net.InterfaceAddrs.
+// IsLocalRequest reports whether r came directly from the local network and was not triggered by
+// another website, either as a cross-origin request or through DNS rebinding. The ownAddrs
+// parameter lists the board's addresses, as returned by net.InterfaceAddrs.
 func IsLocalRequest(r *http.Request, own []net.Addr) bool {
 	for name := range r.Header {
 		if slices.ContainsFunc(proxyHeaders, func(prefix string) bool { return strings.HasPrefix(name, prefix) }) {
@@ -35,8 +36,9 @@ func IsLocalRequest(r *http.Request, own []net.Addr) bool {
 	return !strings.Contains(host, ".") || slices.ContainsFunc(localDomains, func(d string) bool { return strings.HasSuffix(host, d) })
 }
 
-// isLocalAddress accepts private, link-local and loopback addresses, and the board's own IPv6
-// subnets: in a home network with IPv6, a browser reaches shoal.local from a global address.
+// isLocalAddress reports whether an address is private, link-local, loopback or in one of the
+// board's own IPv6 subnets. The subnets count because, in a home network with IPv6, a browser
+// reaches shoal.local from a global address.
 func isLocalAddress(a netip.Addr, own []net.Addr) bool {
 	a = a.Unmap().WithZone("")
 	if a.IsPrivate() || a.IsLinkLocalUnicast() || a.IsLoopback() {

@@ -14,7 +14,8 @@ import (
 	"shoal/firmware/portal"
 )
 
-// Generated network configuration. Free text is written in hexadecimal, so it needs no escaping.
+// These are the generated network configuration files. Free text, such as an SSID, is written to
+// them in hexadecimal, so it needs no escaping.
 const (
 	wiredNetworkFile    = "/run/systemd/network/50-shoal-wired.network"
 	wirelessNetworkFile = "/run/systemd/network/50-shoal-wireless.network"
@@ -43,8 +44,9 @@ func (n Network) accessPointName() string {
 	return name[:min(len(name), 32)]
 }
 
-// clientNetwork returns a systemd.network(5) file. The static address, if any, applies only to the
-// primary interfaces. A lower metric makes their routes preferred.
+// clientNetwork returns a systemd.network(5) file for the interfaces whose names match the given
+// patterns. The static address, if there is one, is used only if isPrimary is true. Routes with a
+// lower metric are preferred.
 func clientNetwork(n Network, match string, primary bool, metric int) string {
 	var b strings.Builder
 	static := primary && n.Address != ""
@@ -62,7 +64,8 @@ func clientNetwork(n Network, match string, primary bool, metric int) string {
 			fmt.Fprintf(&b, "\n[Route]\nGateway=%s\nMetric=%d\n", n.Gateway, metric)
 		}
 	} else {
-		// The MAC address keeps the lease across factory resets, unlike the default identifier.
+		// Identify the DHCP client by its MAC address. Unlike the default identifier, that keeps
+		// the same lease across factory resets.
 		fmt.Fprintf(&b, "DHCP=yes\n\n[DHCPv4]\nClientIdentifier=mac\nUseHostname=no\nUseDNS=%t\nRouteMetric=%d\n", len(dns) == 0, metric)
 	}
 	fmt.Fprintf(&b, "\n[IPv6AcceptRA]\nUseDNS=%t\nRouteMetric=%d\n", len(n.DNS) == 0, metric)
@@ -121,9 +124,9 @@ func supplicantConfig(w WiFi) string {
 	return b.String()
 }
 
-// ssidSpellings returns name with straight and with typographic apostrophes. Editors change one
-// into the other, and both occur in real network names: an iPhone's hotspot uses the typographic
-// form.
+// ssidSpellings returns the SSID as given, plus its variants with straight and with typographic
+// apostrophes. Editors change one form into the other, and both occur in real network names. For
+// example, an iPhone's hotspot uses the typographic form.
 func ssidSpellings(name string) []string {
 	all := []string{name}
 	for _, other := range []string{plainPunctuation.Replace(name), strings.ReplaceAll(name, "'", "’")} {

@@ -29,7 +29,7 @@ const (
 
 // Access point modes.
 const (
-	AccessPointAuto   = "auto"   // open it while the board has no network
+	AccessPointAuto   = "auto"   // open the access point while the board has no network
 	AccessPointAlways = "always" // keep it open; the radio then does not join another network
 	AccessPointOff    = "off"
 )
@@ -87,12 +87,12 @@ type NetworkStatus struct {
 type Interface struct {
 	Name      string   `json:"name"`
 	Wireless  bool     `json:"wireless"`
-	Connected bool     `json:"connected"` // it has a carrier
+	Connected bool     `json:"connected"` // whether the link has a carrier
 	MAC       string   `json:"mac"`
 	Addresses []string `json:"addresses"` // with prefix lengths
 }
 
-// WiFiState is what the radio is doing.
+// WiFiState is the current state of the Wi-Fi radio.
 type WiFiState string
 
 // States of the radio.

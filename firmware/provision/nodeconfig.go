@@ -10,7 +10,8 @@ import (
 	"shoal/internal/sys/atomicfile"
 )
 
-// stagedConfig has the base name of the file on the card, which appears in the check's messages.
+// stagedConfig is where a new configuration is written for "shoal config check". It has the same
+// base name as the file on the card, because that name appears in the error messages.
 const stagedConfig = runDir + "/shoal.yaml"
 
 var httpKeyPattern = regexp.MustCompile(`(?m)^["']?http["']?\s*:`)
@@ -34,7 +35,8 @@ func (s *System) importNodeConfig(ctx context.Context) error {
 		lines = append(lines, strings.NewReplacer("“", `"`, "”", `"`).Replace(charsToString(line)))
 	}
 	content := strings.Join(lines, "\n")
-	// A blank file is what a power cut leaves between overwriting and removing it.
+	// Skip a blank file, which is left if the power fails between overwriting and removing the
+	// file.
 	if strings.TrimSpace(content) != "" {
 		if err := s.installNodeConfig(ctx, []byte(content), true); err != nil {
 			return fmt.Errorf("%s was not applied: %w", name, err)

@@ -15,7 +15,8 @@ import (
 )
 
 // The setup file is read line by line instead of with a YAML library. YAML would reject or change
-// many real passwords, stop at the first mistake, and not tell where a value ends.
+// many real passwords, and a library would stop at the first mistake. It would also not report
+// where a value ends, which is needed to erase the value from the card.
 
 // valueKind selects how the text after a key is read.
 type valueKind int
@@ -27,6 +28,7 @@ const (
 	secretValue                  // like textValue, and cleared to the end of the line
 )
 
+// setupKeys lists the keys of the setup file and the kind of value that each takes.
 var setupKeys = map[string]valueKind{
 	"name": wordValue, "wifi_name": textValue, "wifi_password": secretValue, "wifi_country": wordValue,
 	"address": wordValue, "gateway": wordValue, "dns": listValue,
@@ -45,8 +47,8 @@ var keyAliases = map[string]string{
 type entry struct {
 	line   int
 	key    string
-	value  string // "" for none
-	source []char // the characters to clear once the value is stored
+	value  string // "" if the file says "none" or has empty quotes
+	source []char // the characters to erase from the file once the value is stored
 	// truncated is true if a free-text value was cut off by a "#" comment. The user may have meant
 	// the "#" as part of the value.
 	truncated bool
@@ -92,12 +94,15 @@ func parse(d document) (entries []entry, lineErrors []lineError) {
 		default:
 			key, rest = canonicalKey(charsToString(line[:colon])), line[colon+1:]
 			content = charsToString(rest)
+			// An indented key is combined with its section, so "name" under "wifi:" is wifi_name.
+			// Any other key ends the section, and starts a new section if it has no value.
 			if nested := canonicalKey(section + "_" + key); indent > sectionIndent && section != "" && isKey(nested) {
 				key = nested
 			} else if section, sectionIndent = "", indent; textComment.ReplaceAllString(strings.TrimSpace(content), "") == "" {
 				section = key
 			}
 		}
+		// "wifi:" and "join:" only introduce nested keys, and are not settings themselves.
 		if section == key && (key == "wifi" || key == "join") {
 			continue
 		}
@@ -106,7 +111,7 @@ func parse(d document) (entries []entry, lineErrors []lineError) {
 		switch {
 		case err != nil:
 			lineErrors = append(lineErrors, lineError{i + 1, err.Error()})
-		case e.source == nil:
+		case e.source == nil: // the key has no value
 		case first >= 0 && setupKeys[key] != listValue:
 			lineErrors = append(lineErrors, lineError{i + 1, fmt.Sprintf("%s is already set on line %d; remove one of the two", key, entries[first].line)})
 		default:
@@ -117,6 +122,8 @@ func parse(d document) (entries []entry, lineErrors []lineError) {
 	return entries, lineErrors
 }
 
+// canonicalKey normalizes the spelling of a key, so that "Wi-Fi Name" becomes wifi_name, and
+// resolves aliases.
 func canonicalKey(s string) string {
 	s = strings.ToLower(strings.Trim(strings.TrimSpace(s), `"'“”‘’`))
 	s = strings.Replace(keySeparators.ReplaceAllString(s, "_"), "wi_fi", "wifi", 1)
@@ -128,7 +135,8 @@ func isKey(s string) bool {
 	return ok
 }
 
-// parseValue reads the trimmed text after a key. source holds the same text, untrimmed.
+// parseValue reads the trimmed text after a key. The source parameter holds the same text
+// untrimmed, with its positions in the file.
 func parseValue(key, value string, source []char) (entry, error) {
 	kind, ok := setupKeys[key]
 	if !ok {

@@ -13,25 +13,25 @@ const (
 	hostapdUnit    = "shoal-access-point.service"
 )
 
-// radio switches the wireless interface between client and access point. It cannot be both, because
-// a client must follow its network's channel. Only Service.Run uses it.
+// radio switches the wireless interface between client and access point. The interface cannot be
+// both at once, because a client must follow its network's channel. Only Service.Run uses it.
 type radio struct {
 	sys    *System
 	timing Timing
 
-	iface      string    // "" if the board has none
+	iface      string    // the wireless interface's name; "" if the board has none
 	fallback   bool      // the access point is open because there was no network
 	lastOnline time.Time // when the board last had a network or began to look for one
 	retryAt    time.Time // when to try the configured Wi-Fi again
-	busyUntil  time.Time // a client was using the access point; do not ask again before this time
-	applied    *radioConfig
+	busyUntil  time.Time // a client was using the access point; check again at this time
+	applied    *radioConfig // nil until the radio is first configured
 }
 
 // radioConfig identifies the inputs of the generated configuration files. The files are regenerated
 // only when this value changes.
 type radioConfig struct {
 	iface, unit string
-	revision    int // of the settings
+	revision    int // revision of the network settings; -1 after a failed attempt
 }
 
 // restartSearch makes the radio look for a network again.
@@ -77,7 +77,7 @@ func (r *radio) reconcile(ctx context.Context, n Network, revision int, all []In
 		return state, err
 	}
 	if r.applied = &want; want.unit == supplicantUnit {
-		r.lastOnline = time.Now() // the time to connect starts once wpa_supplicant runs
+		r.lastOnline = time.Now() // the connection timeout starts once wpa_supplicant runs
 	}
 	return state, nil
 }

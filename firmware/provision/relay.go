@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// invitationPattern only catches other text that was pasted instead of an invitation. The node
-// validates the invitation fully.
+// invitationPattern is a rough check that detects when something other than an invitation was
+// pasted. The node validates the invitation fully.
 var invitationPattern = regexp.MustCompile(`(?i)^SHOALRELAY1-[A-Z2-7]{64,}$`)
 
 // RelayTask makes the board a relay for another instance, changes the relay's settings, or stops

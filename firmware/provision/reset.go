@@ -15,9 +15,9 @@ import (
 // setup file, the update state and the saved clock. None of them holds the previous owner's data.
 var keptOnReset = []string{stateFile, systemDir + "/rauc", systemDir + "/clock"}
 
-// factoryReset erases the node's data, its configuration and the helper's state, except for st,
-// which holds only what the setup file contained. After a power cut st.Resetting is still set, so
-// the next boot completes the reset before the node starts.
+// factoryReset erases the node's data, its configuration and the helper's state. It keeps st, which
+// holds only the values from the setup file. After a power cut st.Resetting is still set, so the
+// next boot completes the reset before the node starts.
 func (s *System) factoryReset(ctx context.Context, st state) error {
 	var errs []error
 	for _, dir := range []string{nodeDataDir, configDir, systemDir} {
@@ -47,10 +47,11 @@ func (s *System) factoryReset(ctx context.Context, st state) error {
 	return nil
 }
 
-// trialCommittedFile is created by package update when it keeps the slot that was on trial.
+// trialCommittedFile is created by package update when an updated system has passed its trial boot.
 const trialCommittedFile = "/run/shoal-trial-committed"
 
-// runningSlot returns the name of the running slot, or "" if it is unknown, and reports whether the
+// runningSlot returns the name of the running slot (root partition, see package update), or "" if
+// it is unknown. The onTrial result is true if the slot holds an unconfirmed update, so that the
 // board can still roll back to the other slot.
 func (s *System) runningSlot() (slot string, trial bool) {
 	cmdline, _ := os.ReadFile(s.path("/proc/cmdline"))

@@ -23,9 +23,10 @@ var rtfHidden = []string{"*", "fonttbl", "colortbl", "stylesheet", "info", "pict
 
 // decodeRTF extracts the visible text of a file saved by TextEdit or WordPad.
 func decodeRTF(raw []byte) (chars []char) {
+	// A group is the state within a pair of braces.
 	type group struct {
 		hidden   bool
-		fallback int // number of substitute characters after each \u
+		fallback int // how many substitute characters follow each \u escape
 	}
 	var outer []group
 	current, skip := group{fallback: 1}, 0
@@ -65,6 +66,8 @@ func decodeRTF(raw []byte) (chars []char) {
 		}
 		switch {
 		case r < 0 || current.hidden:
+		// This is a substitute for the preceding \u escape, so count its bytes as part of that
+		// character.
 		case skip > 0:
 			chars[len(chars)-1].end = end
 			skip--

@@ -30,8 +30,8 @@ func DefaultTiming() Timing {
 	return Timing{AccessPointDelay: 45 * time.Second, WiFiRetryInterval: 3 * time.Minute}
 }
 
-// Service manages the network while the board runs, and answers the node's calls. Run owns all
-// fields, and calls execute on its goroutine.
+// Service manages the network while the board runs, and answers the node's calls. Only the
+// goroutine of Run uses the fields, so the handlers for those calls also run on that goroutine.
 type Service struct {
 	sys   *System
 	calls chan func()
@@ -42,7 +42,7 @@ type Service struct {
 	revision        int      // counts changes of state.Network
 	needsReload     bool     // networkd has not loaded the wired configuration yet
 	appliedRevision int      // the revision last applied to the host name and wired interfaces
-	previous        *Network // the settings before a change that has not connected yet
+	previous        *Network // settings to restore if the latest change fails to connect
 	lastError       string
 
 	dns       io.Closer // nil unless the access point is open
@@ -189,12 +189,15 @@ func (s *Service) confirmOrRevert(all []Interface) error {
 	return nil
 }
 
+// storeNetwork saves new network settings, which the next call of reconcile applies.
 func (s *Service) storeNetwork(n Network) error {
 	next := s.state
 	next.Network = n
 	if err := s.sys.saveState(next); err != nil {
 		return err
 	}
+	// Look for a network again, unless the fallback access point is open and the change does not
+	// affect Wi-Fi. In that case the access point stays open for its users.
 	if n.WiFi != s.state.Network.WiFi || !s.radio.fallback || n.accessPointMode() != AccessPointAuto {
 		s.radio.restartSearch()
 	}

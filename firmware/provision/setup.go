@@ -20,12 +20,12 @@ const (
 	diskFormat = "format"
 )
 
-// defaultClusterPort is the port in the default of the node's cluster.listen.
+// defaultClusterPort is the default port of the node's cluster.listen setting.
 const defaultClusterPort = "4433"
 
 var (
-	// tokenPattern only catches a token that was cut short or pasted wrongly. The node validates
-	// the token fully.
+	// tokenPattern is a rough check that detects a token that was cut short or pasted wrongly. The
+	// node validates the token fully.
 	tokenPattern = regexp.MustCompile(`(?i)^SHOAL1-[A-Z2-7]+-[A-Z2-7]{8}-[A-Z2-7]{32}$`)
 	hostPattern  = regexp.MustCompile(`^[\w.:%-]+$`)
 )
@@ -36,7 +36,7 @@ var fieldKeys = strings.NewReplacer("accessPoint.mode", "access_point", "accessP
 // setup is the result of applying a setup file to the stored state.
 type setup struct {
 	state
-	formatDisk bool // never stored, so that a disk plugged in later is not erased
+	formatDisk bool // format the USB disk; not stored, so that a later disk is not erased
 }
 
 // applyEntries returns the state that results from the entries, and the mistakes in their values.
@@ -84,7 +84,8 @@ func applyEntries(old state, entries []entry) (setup, []lineError) {
 	if s.Tasks.JoinToken != "" && s.Tasks.Relay != nil && !s.Tasks.Relay.Stop {
 		lineErrors = append(lineErrors, lineError{cmp.Or(lines["join_token"], lines["relay_invitation"], lines["relay_upload_limit"]), "a board cannot both join a cluster and be a relay; set join_token or relay_invitation to none"})
 	}
-	// A stored value can become invalid through a change to another key.
+	// A stored value can become invalid through a change to another key. The error is then reported
+	// on the line of that other key.
 	causes := map[string]string{"wifi_name": "wifi_password", "gateway": "address"}
 	for _, e := range s.Network.FieldErrors() {
 		key := fieldKeys.Replace(e.Field)

@@ -9,7 +9,8 @@ import (
 	"strings"
 )
 
-// maxLineErrors limits the report for a file that is not a setup file at all.
+// maxLineErrors limits the number of reported mistakes, which can be large for a file that is not a
+// setup file at all.
 const maxLineErrors = 20
 
 // setupFile is a setup file that contains values or mistakes.
@@ -20,7 +21,8 @@ type setupFile struct {
 	lineErrors []lineError
 }
 
-// findSetupFile returns nil if no setup file on the card has anything filled in.
+// findSetupFile reads and parses the setup file. It returns nil if no setup file on the card has
+// anything filled in.
 func (s *System) findSetupFile() (*setupFile, error) {
 	names, err := s.cardFiles(setupFileName)
 	if err != nil {
@@ -88,9 +90,9 @@ func (s *System) markCleared(st *state) error {
 
 // plan returns the entries to apply, their result, and a report of the file's mistakes.
 //
-// A file with a mistake is left as it is, except for a valid admin password: without it, the board
-// would offer its setup page to anyone nearby. If the file also requests a factory reset, the
-// password stays in the file too, because the reset would erase it again.
+// If the file has a mistake, only a valid admin password is applied. Without that password, the
+// board would offer its setup page to anyone nearby. If the file also requests a factory reset, the
+// password is not applied either, because the later reset would erase it.
 func (f *setupFile) plan(old state) (setup, []entry, error) {
 	next, invalid := applyEntries(old, f.entries)
 	lineErrors := slices.Concat(f.lineErrors, invalid)

@@ -19,8 +19,8 @@ type state struct {
 	Resetting bool `json:"resetting,omitempty"`
 	// ResetSlot names the system slot that completed a factory reset while its update could still
 	// be rolled back (see package update). The previous release cannot open the data that this
-	// release creates after the reset. So Resetting stays set in the file until the update is
-	// committed, and after a rollback the previous release repeats the reset.
+	// release creates after the reset. Resetting therefore stays set in the file until the update
+	// is committed, so that the previous release repeats the reset after a rollback.
 	ResetSlot string `json:"resetSlot,omitempty"`
 	// Uncleared is the checksum of a setup file that has been applied but still holds its values,
 	// after a power cut or on a write-protected card. That file is not applied again.
@@ -29,8 +29,8 @@ type state struct {
 	UnerasedImager string `json:"unerasedImager,omitempty"`
 }
 
-// loadState reads the stored state. If the file is missing or unreadable, it returns the defaults,
-// in the second case together with an error.
+// loadState reads the stored state. If the file is missing or unreadable, it returns the defaults.
+// An unreadable file also causes an error.
 func (s *System) loadState() (state, error) {
 	var st state
 	data, err := os.ReadFile(s.path(stateFile))
@@ -43,6 +43,7 @@ func (s *System) loadState() (state, error) {
 	if err != nil {
 		return state{}, fmt.Errorf("read the stored settings: %w", err)
 	}
+	// The reset must be repeated only if the board has rolled back to the other slot.
 	if st.ResetSlot != "" {
 		slot, _ := s.runningSlot()
 		st.Resetting = slot != "" && slot != st.ResetSlot

@@ -19,9 +19,9 @@ const (
 	taskRelay    = "relay"
 
 	maxResultLength = 500
-	// reportedAttempt is the number of the only attempt whose temporary failure is logged on the
-	// card. Earlier attempts often fail because the network is still starting, and logging later
-	// attempts would wear the card.
+	// A temporary failure is logged on the card only once, at attempt number reportedAttempt.
+	// Earlier attempts often fail because the network is still starting, and logging every later
+	// attempt would wear out the card.
 	reportedAttempt = 5
 )
 
@@ -63,7 +63,8 @@ func (s *Service) finishTask(r taskResult) (struct{}, error) {
 	default:
 		return struct{}{}, nil // a repeated report
 	}
-	// If a rollback repeats a reset, it needs the password again. finishReset saves the state later.
+	// Do not save the state while a rollback could still repeat a factory reset, because the
+	// repeated reset needs the password again. In that case finishReset saves the state later.
 	if !r.Retry && next.ResetSlot == "" {
 		if err := s.sys.saveState(next); err != nil {
 			return struct{}{}, err

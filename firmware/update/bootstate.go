@@ -13,8 +13,9 @@ import (
 	"strings"
 )
 
-// The boot state is a U-Boot environment of one sector, which firmware/image/boot/boot.cmd describes.
-// The boot script keeps a copy in the next sector, except on cards flashed with release 9f09750f.
+// The boot state tells the boot script which slot (root partition A or B) to start. It is a U-Boot
+// environment of one sector, described in firmware/image/boot/boot.cmd. The boot script keeps a
+// copy in the next sector, except on cards flashed with release 9f09750f.
 const (
 	diskDevice  = "dev/shoal-disk"
 	slotADevice = "dev/disk/by-partuuid/5348414c-02"
@@ -22,8 +23,8 @@ const (
 	sectorSize  = 512
 	copyOffset  = stateOffset + sectorSize
 
-	goodSlot = "9" // values of BOOT_x_LEFT
-	badSlot  = "0"
+	goodSlot = "9" // BOOT_x_LEFT (boot attempts left) of a confirmed slot
+	badSlot  = "0" // BOOT_x_LEFT of a slot that must not boot
 )
 
 // ErrWrongSlot is returned by New after it has requested a reboot into the other slot.
@@ -48,8 +49,8 @@ func (s bootState) encode() []byte {
 	return sector
 }
 
-// attemptsLeft returns the number of boot attempts that a slot has left. goodSlot marks a committed
-// slot.
+// attemptsLeft returns the number of boot attempts that a slot has left. The value goodSlot marks a
+// committed slot.
 func (s bootState) attemptsLeft(slot string) string { return lookup(s, "BOOT_"+slot+"_LEFT") }
 
 // nextSlot returns the slot that the next boot tries first, or "" if there is none.
@@ -69,8 +70,8 @@ func otherSlot(slot string) string {
 	return "A"
 }
 
-// newBootState returns a state that tries the given slot first, and then the other slot. firstLeft
-// and otherLeft are the remaining boot attempts of those two slots.
+// newBootState returns a state that tries the given slot first, and then the other slot. The
+// parameters firstLeft and otherLeft are the remaining boot attempts of those two slots.
 func (in *Installer) newBootState(first, firstLeft, otherLeft string) bootState {
 	other := otherSlot(first)
 	s := bootState{"BOOT_ORDER=" + first + " " + other, "BOOT_" + first + "_LEFT=" + firstLeft, "BOOT_" + other + "_LEFT=" + otherLeft}
@@ -80,8 +81,8 @@ func (in *Installer) newBootState(first, firstLeft, otherLeft string) bootState 
 	return s
 }
 
-// readBootState returns the state and its copy. Like the boot script, it treats a sector that cannot
-// be read as damaged.
+// readBootState returns the boot state and its backup copy. A damaged sector is returned as nil.
+// Like the boot script, it treats a sector that cannot be read as damaged.
 func (in *Installer) readBootState() (state, backup bootState) {
 	disk, err := os.Open(filepath.Join(in.o.Root, diskDevice))
 	if err != nil {
@@ -143,6 +144,8 @@ func (in *Installer) leaveWrongSlot() error {
 	if state, backup := in.readBootState(); state != nil || backup != nil || in.system.trial || r == nil || r.Slot == "" {
 		return nil
 	}
+	// The slot that ran the last installation is the confirmed slot, unless that update was
+	// committed.
 	confirmed := r.Slot
 	if r.State == Committed {
 		confirmed = otherSlot(r.Slot)
@@ -153,7 +156,7 @@ func (in *Installer) leaveWrongSlot() error {
 	// The running slot remains the fallback, in case the other cannot be loaded.
 	if err := in.writeBootState(in.newBootState(confirmed, goodSlot, goodSlot), stateOffset); err != nil {
 		in.o.Log.Error("failed to write the boot state", "error", err)
-		return nil // a reboot would only start this slot again
+		return nil // without a boot state, a reboot would start this slot again
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), rebootTimeout)
 	defer cancel()
@@ -175,6 +178,8 @@ func (in *Installer) protectSlotB() {
 	}
 }
 
+// eraseExt4Magic overwrites the signature of an ext4 file system, so that it can no longer be
+// booted.
 func eraseExt4Magic(device string) error {
 	const offset, ext4Magic = 0x438, "\x53\xef"
 	f, err := os.OpenFile(device, os.O_RDWR|os.O_EXCL, 0) // fails if the device is mounted

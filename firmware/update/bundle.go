@@ -18,9 +18,10 @@ import (
 )
 
 const (
-	// bundleMagic starts a SquashFS image, and therefore a bundle.
+	// bundleMagic is the first bytes of a SquashFS image. Every RAUC bundle starts with them.
 	bundleMagic = "hsqs"
-	// spaceReserve stays free for the node's database, which shares the partition.
+	// spaceReserve is the number of bytes that must stay free for the node's database, which shares
+	// the partition.
 	spaceReserve = 64 << 20
 )
 
@@ -60,8 +61,8 @@ func (in *Installer) checkFile(r checkRequest) error {
 	return nil
 }
 
-// reserve gives the caller exclusive use of the bundle file, and returns the bundle in it, or nil.
-// The caller must call release.
+// reserve gives the caller exclusive use of the bundle file, and returns the bundle that the file
+// holds, or nil if there is none. The caller must call release.
 func (in *Installer) reserve() (stored *Bundle, err error) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -105,7 +106,7 @@ func (in *Installer) receive(ctx context.Context, r io.Reader, w io.Writer) erro
 		return err
 	}
 	if err = in.checkFile(checkRequest{size, head}); err == nil {
-		in.removeLeftovers() // not truncated: an export may be reading the old file
+		in.removeLeftovers() // unlink instead of truncating: an export may be reading the old file
 		stored, err = in.store(ctx, size, body)
 	}
 	in.release(stored)

@@ -46,9 +46,10 @@ func (c Client) Status(ctx context.Context) (s Status, err error) {
 	return s, err
 }
 
-// Receive stores and verifies a bundle of size bytes, replacing the stored one.
+// Receive stores and verifies a bundle of size bytes, replacing any stored bundle.
 func (c Client) Receive(ctx context.Context, size int64, r io.Reader) (b Bundle, err error) {
-	// An early refusal of a large request can be lost when its connection is reset, so ask first.
+	// Ask the helper first. If it rejected the upload midway, the connection would be reset and its
+	// error message could be lost.
 	body := bufio.NewReader(r)
 	head, err := body.Peek(len(bundleMagic))
 	if err != nil && !errors.Is(err, io.EOF) {
@@ -80,7 +81,7 @@ func (c Client) Install(ctx context.Context, id, sha256 string) error {
 	return c.Helper.Call(ctx, callInstall, installRequest{id, sha256}, nil)
 }
 
-// Reboot boots the slot that has been installed.
+// Reboot restarts the board into the newly installed slot.
 func (c Client) Reboot(ctx context.Context) error { return c.Helper.Call(ctx, callReboot, nil, nil) }
 
 // Cancel disables the slot that has been installed, so that the next boot does not start it.

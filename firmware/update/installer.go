@@ -15,8 +15,8 @@ import (
 	"shoal/internal/sys/retry"
 )
 
-// rebootTimeout is how long the helper waits to be stopped after systemctl has reported a failure.
-// The shutdown that systemctl starts can itself kill systemctl.
+// rebootTimeout is how long the helper waits for a shutdown after "systemctl reboot" has reported a
+// failure. The failure may be spurious, because the shutdown itself can kill systemctl.
 const rebootTimeout = 2 * time.Minute
 
 // Options configures an Installer.
@@ -32,8 +32,8 @@ type Options struct {
 	Log                       *slog.Logger
 }
 
-// Installer is the helper's side of updates. Calls only record what is requested. Run changes the
-// slots, one operation at a time, so a caller that disconnects cannot interrupt it.
+// Installer is the helper's side of updates. The node's calls only queue jobs. Run executes the
+// jobs that change the slots, one at a time, so a caller that disconnects cannot interrupt them.
 type Installer struct {
 	o      Options
 	system system
@@ -41,14 +41,14 @@ type Installer struct {
 	health chan Health
 
 	mu       sync.Mutex
-	trial    bool
+	trial    bool // the running slot has not been committed yet
 	reserved bool // a transfer or a job is using the bundle file or the slots
-	bundle   *Bundle
-	last     *record // replaced, never modified
+	bundle   *Bundle // the stored bundle, or nil
+	last     *record // the last attempt; replaced instead of modified
 }
 
-// New removes the leftovers of an earlier process, determines the outcome of its attempt and repairs
-// the boot state.
+// New returns an Installer. It removes the files of an earlier process, determines the outcome of
+// the last update attempt and repairs the boot state.
 func New(o Options) (*Installer, error) {
 	if o.TrialSettle < 0 || o.TrialTimeout <= o.TrialSettle {
 		return nil, fmt.Errorf("trial timeout %v must be longer than the settle time %v", o.TrialTimeout, o.TrialSettle)
@@ -155,11 +155,12 @@ func (in *Installer) startInstall(r installRequest) error {
 	}
 	in.mu.Unlock()
 	if err == nil {
-		in.jobs <- in.install // the reservation guarantees room
+		in.jobs <- in.install // never blocks, because the reservation excludes other jobs
 	}
 	return err
 }
 
+// install is the job that writes the stored bundle to the inactive slot.
 func (in *Installer) install(ctx context.Context) {
 	// Without the record, a rollback could not be distinguished from an update that never started.
 	err := in.saveRecord(*in.lastRecord())
@@ -217,6 +218,8 @@ func (in *Installer) queueIfInstalled(job func(context.Context)) error {
 	return nil
 }
 
+// reboot is the job that restarts the board. If the board does not restart, it disables the new
+// slot and marks the attempt as failed.
 func (in *Installer) reboot(ctx context.Context) {
 	in.setState(Rebooting, nil)
 	_, err := in.o.Run(ctx, "systemctl", "reboot")

@@ -35,7 +35,8 @@ func raucInfo(ctx context.Context, run helper.Runner, path string) (Bundle, erro
 				text[strings.LastIndex(text, "signature verification failed"):])
 		case strings.Contains(text, "Invalid bundle format"), strings.Contains(text, "Signature size"),
 			strings.Contains(text, "Signature data"), strings.Contains(text, "failed to parse signature"):
-			// The signature is at the end of the file, whose start has been checked.
+			// The file's first bytes were already checked, and the signature is at its end, so the
+			// file is probably truncated.
 			return Bundle{}, Errorf(CodeTruncated, "The bundle is incomplete or damaged. Download it again.")
 		}
 		return Bundle{}, fmt.Errorf("verify bundle: %w", err)
@@ -84,7 +85,7 @@ var progressLine = regexp.MustCompile(`^(\d{1,2}|100)% `)
 type installOutput struct {
 	progress     func(percent int)
 	line         []byte
-	cause        string // the LastError line; without one, the last line that is not progress
+	cause        string // the LastError line, or else the last line that does not report progress
 	sawLastError bool
 }
 

@@ -14,11 +14,12 @@ import (
 
 const recordFile = "attempt.json"
 
-// record is the last attempt as it is stored. Both slots read and write it.
+// record is the stored form of the last update attempt. The helpers in both slots use the same
+// file.
 type record struct {
 	Attempt
 	Slot string `json:"slot"` // the slot that ran the installation
-	Boot string `json:"boot"` // the boot in which State was entered
+	Boot string `json:"boot"` // ID of the boot during which State was entered
 }
 
 func (in *Installer) lastRecord() *record {
@@ -77,14 +78,14 @@ func (in *Installer) recoverAttempt() {
 	}
 	sys := in.system
 	switch {
-	case sys.trial && r.State == RolledBack && r.Boot == sys.bootID: // runTrial finishes the rollback
+	case sys.trial && r.State == RolledBack && r.Boot == sys.bootID: // rollback in progress; runTrial finishes it
 	case sys.trial:
 		if in.last == nil || r.Slot == sys.slot || !r.State.Active() && r.Version != sys.version {
 			// The slot was installed without the helper, for example with rauc over SSH.
 			in.last = &record{Attempt: Attempt{Version: sys.version}}
 		}
 		in.setState(Trial, nil)
-	case !r.State.Active():
+	case !r.State.Active(): // the attempt has already ended
 	case r.Slot != sys.slot && (r.Slot != "" || r.Version == sys.version):
 		in.setState(Committed, nil) // power was lost just after the slot was marked good
 	case r.State == Installing:

@@ -15,9 +15,9 @@ const maxReportGap = 30 * time.Second
 // healthGate decides from the node's reports whether it has been healthy for long enough.
 type healthGate struct {
 	settleTime               time.Duration
-	instance                 string
-	healthySince, lastReport time.Time // since is zero while the node is unhealthy
-	problem                  string    // why the gate has not opened
+	instance                 string // Health.Instance of the last report
+	healthySince, lastReport time.Time // healthySince is zero while the node is unhealthy
+	problem                  string    // why the slot cannot be committed yet
 }
 
 // observe records the node's health and reports whether the slot can be committed.
@@ -33,7 +33,8 @@ func (g *healthGate) observe(h Health, now time.Time) bool {
 	return !g.healthySince.IsZero() && now.Sub(g.healthySince) >= g.settleTime
 }
 
-// runTrial commits the running slot, or marks it bad and reboots.
+// runTrial commits the running slot once the node has been healthy for long enough. If that does
+// not happen within TrialTimeout, it marks the slot bad and reboots.
 func (in *Installer) runTrial(ctx context.Context) error {
 	if in.lastRecord().State == RolledBack {
 		return in.rollBack(ctx) // the slot may be marked bad already, so it must not be committed
@@ -81,7 +82,8 @@ func (in *Installer) commit(ctx context.Context) error {
 
 func (in *Installer) rollBack(ctx context.Context) error {
 	if err := in.markSlot(ctx, "mark-bad"); err != nil {
-		// Rebooting still uses up the slot's boot attempts.
+		// Reboot anyway. Each reboot uses up one of the slot's boot attempts, so the board still
+		// falls back in the end.
 		in.o.Log.Error("failed to mark the slot bad", "error", err)
 	}
 	if _, err := in.o.Run(ctx, "systemctl", "reboot"); err != nil && ctx.Err() == nil {

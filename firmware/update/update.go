@@ -1,8 +1,8 @@
 // Package update installs signed system images (RAUC bundles) on the appliance.
 //
-// The card has two root partitions, slots A and B. A bundle is written to the one that is not
-// running. That slot then boots on trial: it is committed once the node has stayed healthy for a
-// while, and otherwise the board rolls back to the previous slot.
+// The card has two root partitions, slots A and B. A bundle is written to the slot that is not
+// running. That slot then boots on trial. It is committed (made permanent) once the node has stayed
+// healthy for a while. Otherwise the board rolls back to the previous slot.
 //
 // Installer runs as root in shoal-helper, and the node calls it through Client. During a rollout the
 // two sides, and different nodes, run different versions, so the JSON types may only gain fields.
@@ -83,7 +83,7 @@ type Attempt struct {
 	Version  string        `json:"version"`
 	Previous string        `json:"previous"` // the version that ran the installation
 	State    State         `json:"state"`
-	Percent  int           `json:"percent"` // of the installation
+	Percent  int           `json:"percent"` // progress of the installation
 	Time     time.Time     `json:"time"`    // when State was entered
 	Error    *helper.Error `json:"error,omitempty"`
 }
@@ -94,7 +94,7 @@ type Status struct {
 	Version string `json:"version"`
 	Slot    string `json:"slot"`
 	// Trial is true until the running slot is marked good. The previous slot must be able to open
-	// everything that is written meanwhile.
+	// everything that is written during the trial.
 	Trial  bool     `json:"trial"`
 	Bundle *Bundle  `json:"bundle,omitempty"` // stored and ready to install
 	Last   *Attempt `json:"last,omitempty"`

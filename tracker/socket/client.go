@@ -19,8 +19,9 @@ const (
 	idleTimeout = 2 * time.Minute
 	// writeTimeout is the write timeout for one message.
 	writeTimeout = 10 * time.Second
-	// maxClientQueue limits a player's send queue. It holds the offers of a swarm that has just
-	// formed. Excess messages are dropped, and later announces make up for them.
+	// maxClientQueue limits a player's send queue. The queue is large enough for the offers of a
+	// swarm that has just formed. Excess messages are dropped, and later announces make up for
+	// them.
 	maxClientQueue = 32
 	// A player may send burstBytes at once and then bytesPerSecond, enough to announce to several
 	// swarms and answer each offer. A message counts as no fewer than minMessageCost bytes. The
@@ -91,8 +92,8 @@ func (c *client) readLoop() {
 			return
 		}
 		c.server.route(c, text)
-		// A player over its limit is read more slowly. No message is larger than the burst, so
-		// WaitN fails only when the server stops.
+		// Slow down reading if the player exceeds its rate limit. No message is larger than the
+		// burst, so WaitN fails only when the server stops.
 		if limiter.WaitN(c.server.stopping, max(len(text), minMessageCost)) != nil {
 			return
 		}
@@ -123,8 +124,8 @@ func (c *client) readMessage() ([]byte, error) {
 }
 
 // send queues a message without blocking. It drops the message if the queue is full or the shared
-// budget is exhausted. The first message needs no budget, so players that have stopped reading
-// cannot starve the other players.
+// budget is exhausted. A message to an idle connection is written directly and needs no budget.
+// Players that have stopped reading therefore cannot starve the other players.
 func (c *client) send(text []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -132,7 +133,7 @@ func (c *client) send(text []byte) {
 	case c.closed || len(c.queue) >= maxClientQueue:
 	case !c.writing:
 		c.writing = true
-		c.server.wg.Go(func() { c.writeLoop(text) }) // safe: the reader still holds the WaitGroup
+		c.server.wg.Go(func() { c.writeLoop(text) }) // safe, because readLoop is still counted in wg
 	case c.server.queueBudget.reserve(len(text)):
 		c.queue = append(c.queue, text)
 	}

@@ -1,9 +1,10 @@
-// Package socket serves players' WebSocket connections (RFC 6455) to the tracker. So that viewers
-// on different nodes can find each other, every node forwards its players' messages to the same
-// coordinating node and relays the replies. If the coordinator changes, swarms form again as
-// players next announce.
+// Package socket serves players' WebSocket connections (RFC 6455) to the tracker. The tracker
+// introduces viewers to each other for peer-to-peer delivery. One node hosts all swarms (see
+// tracker/swarm), so that viewers on different nodes can find each other. The other nodes forward
+// their players' messages to the host node and relay the replies. If the host node changes, the
+// swarms form again with the players' next announces.
 //
-// Each connection has one goroutine, and a second while it is being written to. Each forwarding
-// node has two. Run starts one more and stops them all. Viewers are not identified, and their
-// addresses are never logged or forwarded.
+// Each player connection has one goroutine, and a second goroutine during writes. Each connection
+// from a forwarding node has two goroutines. Run starts one more and stops them all. Viewers are
+// not identified, and their addresses are never logged or forwarded.
 package socket

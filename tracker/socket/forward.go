@@ -38,8 +38,8 @@ type frame struct {
 	text     []byte
 }
 
-// frameHeaderSize is the size of a frame header: the text length (4 bytes), the number and the
-// place.
+// frameHeaderSize is the size of a frame header: the text length (4 bytes), the connection number
+// (8 bytes) and the location (three 8-byte hashes and one flag byte).
 const frameHeaderSize = 4 + 4*8 + 1
 
 var errFrame = errors.New("invalid tracker frame from cluster node")
@@ -64,7 +64,7 @@ func readFrame(r io.Reader) (f frame, err error) {
 	}
 	be := binary.BigEndian
 	size := be.Uint32(b[:])
-	// a reply can be longer than the message that caused it
+	// The limit is doubled because a reply can be longer than the message that caused it.
 	if size > 2*wire.MaxMessage || b[frameHeaderSize-1] > 1 {
 		return f, errFrame
 	}
@@ -144,6 +144,7 @@ func (s *Server) Handle(node string, c net.Conn) {
 	}
 	close(ended)
 	s.mu.Lock()
+	// Remove the node's peers, unless a newer connection from that node has replaced this one.
 	last := s.inbound[node] == l
 	if last {
 		delete(s.inbound, node)
@@ -156,7 +157,7 @@ func (s *Server) Handle(node string, c net.Conn) {
 	}
 }
 
-// hostLink forwards messages to the node that hosts the swarms, if that is not this node.
+// hostLink forwards messages to the node that hosts the swarms, when that is another node.
 type hostLink struct {
 	server *Server
 	queue  chan frame

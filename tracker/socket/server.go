@@ -28,7 +28,7 @@ type Mode uint8
 // Tracker modes.
 const (
 	Off   Mode = iota // the tracker is disabled
-	Local             // viewers on the same network; their addresses never leave it
+	Local             // only viewers on the same network, so addresses stay within it
 	On                // all viewers
 )
 
@@ -73,7 +73,7 @@ type Server struct {
 	closed     bool
 	lastNumber uint64 // number of the newest connection
 	clients    map[uint64]*client
-	inbound    map[string]*nodeConn // nodes that forward their players to this one
+	inbound    map[string]*nodeConn // connections from forwarding nodes, by node ID
 
 	swarmsMu sync.Mutex // guards swarms
 	swarms   *swarm.Swarms
@@ -89,7 +89,7 @@ func New(o Options) (*Server, error) {
 	s.upgrader = websocket.Upgrader{
 		// Connections are idle most of the time, so keep their buffers small.
 		ReadBufferSize: 512, WriteBufferSize: 4 << 10, WriteBufferPool: &sync.Pool{},
-		// players of other instances connect too, and no cookies are used
+		// Allow any origin, because players of other instances connect too. No cookies are used.
 		CheckOrigin: func(*http.Request) bool { return true },
 		Error: func(w http.ResponseWriter, _ *http.Request, status int, reason error) {
 			httpd.WriteError(w, &httpd.Error{Status: status, Message: "the P2P tracker requires a WebSocket connection: " + reason.Error()})
@@ -156,8 +156,8 @@ func (h hijacker) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	return http.NewResponseController(h.ResponseWriter).Hijack()
 }
 
-// locationOf returns a player's network location. It is unknown behind a proxy, where all players
-// share an address and forwarding headers can be forged.
+// locationOf returns a player's network location. The location is unknown behind a proxy, because
+// all players share an address and forwarding headers can be forged.
 func locationOf(r *http.Request) swarm.Place {
 	at, err := netip.ParseAddrPort(r.RemoteAddr)
 	if err != nil || len(r.Header["Forwarded"])+len(r.Header["X-Forwarded-For"])+len(r.Header["X-Real-Ip"]) > 0 {
@@ -240,7 +240,7 @@ func (s *Server) applyMessage(from swarm.Socket, place swarm.Place, text []byte)
 		return
 	}
 	s.swarmsMu.Lock()
-	messages := s.swarms.Hear(time.Now(), from, place, m, mode == Local) // handle it, and collect the replies
+	messages := s.swarms.Hear(time.Now(), from, place, m, mode == Local) // handle m and collect the replies
 	s.swarmsMu.Unlock()
 	for _, l := range messages {
 		if l.To != from {

@@ -30,13 +30,14 @@ func PlaceOf(a netip.Addr) Place {
 			p.Host = p.Link // an IPv6 host has many addresses
 		}
 	case p.Local:
-		p.Link, p.Region = hashPrefix(a, 24), 1
+		p.Link, p.Region = hashPrefix(a, 24), 1 // all private IPv4 addresses share one region
 	default:
 		p.Link, p.Region = p.Host, hashPrefix(a, 16)
 	}
 	return p
 }
 
+// hashPrefix hashes the first bits of an address. The result is never 0, because 0 means unknown.
 func hashPrefix(a netip.Addr, bits int) uint64 {
 	network, _ := a.Prefix(bits) // bits never exceeds a.BitLen()
 	sum := sha256.Sum256([]byte("place " + network.String()))

@@ -8,18 +8,19 @@ import (
 	"shoal/tracker/wire"
 )
 
-// Limits. A peer uses less than a kilobyte. Swarm IDs are not checked against an allowlist, because
-// each player release derives them from different inputs (URLs, bit rates, sizes, codecs). Any
-// client can therefore create a swarm, within these limits.
+// These limits bound memory use. A peer uses less than a kilobyte. Swarm IDs are not checked
+// against an allowlist, because each player release derives them from different inputs (URLs, bit
+// rates, sizes, codecs). Any client can therefore create a swarm, within these limits.
 const (
 	maxSwarms = 2000
-	// maxPeers lets every connection of a node join maxSwarmsPerSocket swarms, so that a few
-	// clients cannot exhaust the limit.
+	// maxPeers is the total number of peers. It is high enough for every connection of a node to
+	// join maxSwarmsPerSocket swarms, so a few clients cannot exhaust it.
 	maxPeers           = 32_000
 	maxSwarmsPerSocket = 8  // swarms per connection; a player joins one per rendition that it tries
 	maxPendingOffers   = 16 // offers that a peer may still answer
-	// maxLinks is the number of connections after which a peer is no longer matched. Peers do not
-	// report disconnects, so the count is halved every linkTTL.
+	// maxLinks is the number of connections after which a peer is no longer matched. A link is a
+	// WebRTC connection between two peers. Peers do not report disconnects, so each peer's link
+	// count is halved every linkTTL.
 	maxLinks = 12
 	linkTTL  = 5 * time.Minute
 	// scanLimit is how many peers are scanned in the search for nearby peers.
@@ -58,13 +59,15 @@ type Swarms struct {
 // New returns an empty set of swarms.
 func New() *Swarms { return &Swarms{byID: map[wire.ID]*swarm{}, bySocket: map[Socket][]*peer{}} }
 
+// swarm is the set of peers that share one rendition of a video.
 type swarm struct {
 	id          wire.ID
 	peers       map[wire.ID]*peer
 	list        []*peer // the same peers, unordered
-	seederCount int     // number of seeders
+	seederCount int     // number of peers that have the complete content
 }
 
+// peer is one player's membership of one swarm.
 type peer struct {
 	swarm    *swarm
 	index    int // index in swarm.list
@@ -75,7 +78,7 @@ type peer struct {
 	lastSeen time.Time
 
 	linkCount int            // estimated number of connections to other peers; see maxLinks
-	halvedAt  time.Time      // when links was last halved
+	halvedAt  time.Time      // when linkCount was last halved
 	pending   []pendingOffer // offers sent to this peer, oldest first
 }
 
@@ -125,6 +128,7 @@ func (s *Swarms) Hear(now time.Time, from Socket, place Place, m *wire.Message, 
 	return messages
 }
 
+// count returns the number of seeders (Whole) and leechers (Partial) in each of the given swarms.
 func (s *Swarms) count(ids []wire.ID) []wire.Count {
 	counts := make([]wire.Count, len(ids))
 	for i, id := range ids {
@@ -246,7 +250,8 @@ func (p *peer) atLinkLimit(now time.Time) bool {
 	return p.linkCount >= maxLinks
 }
 
-// addPending records an offer that p may answer, evicting the oldest at maxPendingOffers.
+// addPending records an offer that p may answer, and drops the oldest offer if p already has
+// maxPendingOffers.
 func (p *peer) addPending(o pendingOffer) {
 	if len(p.pending) == maxPendingOffers {
 		p.pending = slices.Delete(p.pending, 0, 1)
@@ -286,12 +291,15 @@ func (sw *swarm) chooseRecipients(now time.Time, p *peer, n int, localOnly bool)
 	eligible := func(q *peer) bool {
 		return q.socket != p.socket && !q.atLinkLimit(now) && (!localOnly || sameNetwork(&p.location, &q.location)) && !slices.Contains(chosen, q)
 	}
+	// Pick the random share first. A random pick may be ineligible, so allow four tries for each
+	// slot.
 	randomCount := (2*n + 2) / 5
 	for range 4 * randomCount {
 		if q := sw.list[rand.IntN(len(sw.list))]; len(chosen) < randomCount && eligible(q) {
 			chosen = append(chosen, q)
 		}
 	}
+	// Group the other eligible peers by proximity, scanning from a random position.
 	var byTier [numTiers][]*peer
 	start := rand.IntN(len(sw.list))
 	for i := range min(len(sw.list), scanLimit) {

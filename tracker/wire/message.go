@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 )
 
-// Message limits. A browser's offer is about 500 bytes, plus some for each network interface.
+// Message limits. A browser's offer is about 500 bytes, plus a few more for each network interface.
 const (
 	MaxMessage      = 64 << 10
 	MaxOffers       = 10
@@ -118,6 +118,7 @@ func Parse(b []byte) (*Message, error) {
 	return nil, fmt.Errorf("%w: action must be announce or scrape", ErrMessage)
 }
 
+// announce validates and converts an announce, which carries either offers or an answer.
 func (t *jsonMessage) announce() (*Message, error) {
 	m := &Message{Gone: t.Event == "stopped", Whole: t.Event == "completed" || t.Left != nil && *t.Left == 0, Offers: t.Offers}
 	if t.Peer == nil || json.Unmarshal(t.Hash, &m.Swarm) != nil {
@@ -148,6 +149,7 @@ func (d *Description) valid(kind string) bool {
 	return d.Type == kind && d.SDP != "" && len(d.SDP) <= maxSDPSize && !strings.ContainsFunc(d.SDP, func(r rune) bool { return r < ' ' && r != '\r' && r != '\n' && r != '\t' })
 }
 
+// scrape validates and converts a scrape, whose info_hash is either one ID or a list of IDs.
 func (t *jsonMessage) scrape() (*Message, error) {
 	m := &Message{Scrape: make([]ID, 1)}
 	if json.Unmarshal(t.Hash, &m.Scrape[0]) == nil {

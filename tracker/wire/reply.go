@@ -8,8 +8,8 @@ import (
 
 // Count is how many peers a swarm has.
 type Count struct {
-	Whole   int // Whole is the number of seeders.
-	Partial int // Partial is the number of leechers.
+	Whole   int // Whole is the number of seeders, which have the complete content.
+	Partial int // Partial is the number of leechers, which are all other peers.
 }
 
 // AppendAnnounced appends the reply to an announce, with the next interval and the peer counts.

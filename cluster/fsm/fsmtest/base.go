@@ -21,13 +21,13 @@ type baseDB struct {
 	results  []fsm.Result
 }
 
-// bases caches each base by its schemas and versions.
+// bases caches base databases, keyed by their schemas and versions.
 var bases struct {
 	sync.Mutex
 	cache map[string]*baseDB
 }
 
-// migratedBase returns the base with the schemas migrated to v.
+// migratedBase returns a base database with the schemas migrated to v.
 func migratedBase(t testing.TB, reg *state.Registry, v state.Versions) *baseDB {
 	t.Helper()
 	key := fmt.Sprintf("%q %v", reg.Schemas(), v)

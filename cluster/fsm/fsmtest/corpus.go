@@ -22,7 +22,7 @@ type Script struct {
 	Run  func(t *testing.T, s *State)
 }
 
-// expected is the last line of a recording.
+// expected is the last line of a recording. It holds the outcome that a replay must reproduce.
 type expected struct {
 	Hash    string   `json:"hash"`
 	Results []string `json:"results"` // one per entry, formatted by describe
@@ -31,14 +31,16 @@ type expected struct {
 // batchSizes are the batch sizes with which a recording is replayed.
 var batchSizes = []int{1, 7, 64}
 
-// Corpus replays every recording in folder. A recording has one log entry per line, and a last line
-// with the expected state hash and results. Each recording must produce that hash and those results
-// when it is applied in batches of 1, 7 and 64 entries. Every command kind that the register
-// function adds must appear in some recording. The built-in kinds are covered in cluster/fsm.
+// Corpus replays every recording in dir. A recording is a golden file of Raft commands. A recording
+// has one log entry per line, and a last line with the expected state hash and results. Each
+// recording must produce that hash and those results when it is applied in batches of 1, 7 and 64
+// entries. Every command kind that the register function adds must appear in some recording. The
+// built-in kinds are covered in cluster/fsm.
 //
-// A script without a recording fails the test, unless update is set, in which case it is run and
-// recorded. A recording is never overwritten. Once released it must not change, so a new command
-// kind needs a new script. Before a release, delete the file to record it again.
+// If a script has no recording and update is true, Corpus runs and records the script. If update is
+// false, the test fails instead. A recording is never overwritten. A released recording must not
+// change, so a new command kind needs a new script. To redo an unreleased recording, delete its
+// file.
 func Corpus(t *testing.T, folder string, update bool, register func(*state.Registry), scripts ...Script) {
 	t.Helper()
 	for _, s := range scripts {
@@ -58,6 +60,8 @@ func Corpus(t *testing.T, folder string, update bool, register func(*state.Regis
 	if err != nil {
 		t.Fatal(err)
 	}
+	// Start with all registered kinds except the built-in ones, and remove each kind that a
+	// recording covers.
 	missing := slices.DeleteFunc(newRegistry(register).Kinds(), func(k string) bool { return newRegistry(nil).Since(k) > 0 })
 	for _, path := range files {
 		t.Run(strings.TrimSuffix(filepath.Base(path), ".jsonl"), func(t *testing.T) {

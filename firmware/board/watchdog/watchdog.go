@@ -14,8 +14,9 @@ import (
 	"shoal/internal/sys/retry"
 )
 
-// startTimeout is how long a start may take without progress. Pings are needed before Ready, because
-// a node that joins a cluster restarts in the same process, with the watchdog running.
+// startTimeout is how long startup may take without progress before the pings stop. Pings must be
+// sent even before Ready. A node that joins a cluster restarts in the same process, so systemd's
+// watchdog is already running during that startup.
 const startTimeout = 30 * time.Minute
 
 // pingsPerTimeout lets several checks in a row fail before systemd restarts the service.
@@ -34,7 +35,8 @@ type Watchdog struct {
 	progressed atomic.Pointer[time.Time] // when the start began or last reported progress
 }
 
-// Start starts pinging at the rate that the unit asks for. The caller must call Stop.
+// Start starts pinging at a rate derived from the systemd unit's WatchdogSec. The caller must call
+// Stop.
 func Start(log *slog.Logger) *Watchdog {
 	timeout, err := daemon.SdWatchdogEnabled(false)
 	if err != nil {
@@ -57,7 +59,8 @@ func start(log *slog.Logger, timeout time.Duration, notify func(string) error) *
 }
 
 // Progress shows what a slow start is doing in "systemctl status", and extends its time limits.
-// A migration that was killed for being slow would start over, and never finish.
+// Without the extension, systemd would kill a slow migration, which would then start over and never
+// finish.
 func (w *Watchdog) Progress(activity string) {
 	w.progressed.Store(new(time.Now()))
 	w.send(fmt.Sprintf("STATUS=%s\nEXTEND_TIMEOUT_USEC=%d", activity, startTimeout.Microseconds()))

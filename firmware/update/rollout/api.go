@@ -36,7 +36,7 @@ func (u API) Start(ctx context.Context, sha256 string, force, reinstall bool) er
 	return updateRefusal(u.Service.Start(ctx, Request{SHA256: sha256, Force: force, Reinstall: reinstall}))
 }
 
-// Force continues the rollout while a stream is live.
+// Force lets the running rollout continue even while a stream is live.
 func (u API) Force(ctx context.Context) error { return updateRefusal(u.Service.Force(ctx)) }
 
 // Cancel cancels the rollout.

@@ -29,7 +29,7 @@ const (
 type driver struct {
 	*Service
 	plan         Plan
-	index        uint64    // of the state from which plan was read
+	index        uint64    // log index at which plan was read
 	watchHelper  bool      // the helper may have an unfinished attempt
 	lastResponse time.Time // when the current step's node last responded
 	lastError    string
@@ -88,6 +88,7 @@ func (d *driver) poll(ctx context.Context) error {
 	return nil
 }
 
+// helperStatus fetches the helper's status, and updates watchHelper and the metrics from it.
 func (d *driver) helperStatus(ctx context.Context) (update.Status, error) {
 	if d.o.Helper == nil {
 		return update.Status{}, errNotAppliance
@@ -187,7 +188,7 @@ func (d *driver) runIfUnblocked(ctx context.Context, act func(context.Context) e
 }
 
 // cancelAbandoned disables a slot that was installed for a rollout that has since ended. Otherwise
-// the next reboot would start it.
+// the next reboot would start that slot.
 func (d *driver) cancelAbandoned(ctx context.Context) error {
 	s, err := d.helperStatus(ctx)
 	if err != nil || s.Last == nil || s.Last.State != update.Installed {

@@ -12,8 +12,9 @@ import (
 	"shoal/internal/network/rpc"
 )
 
-// PeerService names the streams between nodes. Each stream carries one request and one response,
-// each a line of JSON. An upload request and an export response are followed by the bundle's bytes.
+// PeerService names the node-to-node service for updates. Each stream carries one request and one
+// response, each a line of JSON. An upload request and an export response are followed by the
+// bundle's bytes.
 const PeerService = "update"
 
 const (
@@ -71,7 +72,7 @@ func (s *Service) Handle(_ string, conn net.Conn) {
 	if err != nil {
 		r.Error = toError(err)
 	}
-	_ = c.Send(r) // the other node reports a broken stream
+	_ = c.Send(r) // on failure, the other node sees a broken stream
 	if bundle != nil {
 		_, _ = io.Copy(c, bundle)
 		_ = bundle.Close()
@@ -130,11 +131,11 @@ func (s *Service) send(ctx context.Context, node string, q request, body io.Read
 		_, writeErr = io.Copy(c, body)
 	}
 	if half, ok := conn.(interface{ CloseWrite() error }); ok {
-		_ = half.CloseWrite() // ends a short upload at once
+		_ = half.CloseWrite() // so that the receiver notices a truncated upload at once
 	}
 	switch err = c.Receive(&r); {
 	case err != nil && errors.Is(err, s.o.ErrNoService):
-		err = errNotAppliance // every image has the service
+		err = errNotAppliance // every appliance image has this service
 	case err != nil:
 		err = update.Errorf(CodeNodeOffline, "The node did not respond: %v", errors.Join(writeErr, err))
 	case r.Error != nil:

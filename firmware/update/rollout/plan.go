@@ -39,7 +39,7 @@ type Plan struct {
 	Started time.Time     `json:"started"`
 	Steps   []Step        `json:"steps"`
 
-	revision int64 // of the stored plan that this one replaces; 0 if there is none
+	revision int64 // revision of the stored plan that this value replaces; 0 if there is none
 }
 
 // Step is one node's part of a Plan.
@@ -59,7 +59,8 @@ func (p *Plan) currentStep() *Step {
 	return &p.Steps[i]
 }
 
-// finishStep returns the plan after its current step has succeeded, or has failed with cause.
+// finishStep returns the plan after its current step has succeeded, or has failed with the given
+// error. A nil error means success.
 func (p Plan) finishStep(cause *helper.Error) Plan {
 	p.Steps = slices.Clone(p.Steps)
 	step := p.currentStep()

@@ -62,7 +62,7 @@ type Member struct{ ID, Name string }
 type Options struct {
 	Self   string
 	Helper *helper.Client // nil if this node is not an appliance
-	URL    string         // of the bundle to download; may be empty
+	URL    string         // URL of the bundle to download; may be empty
 	State  State
 	// Members lists all nodes, including this one.
 	Members func(context.Context) ([]Member, error)
@@ -203,14 +203,14 @@ func (s *Service) changeBundle(ctx context.Context, node string, q request, body
 	return s.call(ctx, cmp.Or(node, s.o.Self), q, body)
 }
 
-// Request starts a rollout.
+// Request holds the arguments of Service.Start.
 type Request struct {
-	SHA256    string // of a bundle that some node stores
+	SHA256    string // checksum of a bundle that some node stores
 	Force     bool   // do not wait for streams
 	Reinstall bool   // include the nodes that already run the bundle's version
 }
 
-// Start starts a rollout on every node that the bundle fits.
+// Start starts a rollout on every node whose board matches the bundle.
 func (s *Service) Start(ctx context.Context, r Request) error {
 	previous, err := s.loadLatestPlan(ctx)
 	switch {
@@ -268,7 +268,7 @@ func newPlan(nodes []Node, r Request) (Plan, error) {
 			p.Steps = append(p.Steps, step)
 		}
 	}
-	p.Steps = append(p.Steps, source) // last, because installing removes the bundle
+	p.Steps = append(p.Steps, source) // the source node goes last, because installing deletes its bundle
 	if p.currentStep() == nil {
 		return p, update.Errorf(CodeUpToDate, "Every node with this board already runs version %s.", p.Bundle.Version)
 	}

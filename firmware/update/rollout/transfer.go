@@ -36,7 +36,8 @@ func (s *Service) status(ctx context.Context) Node {
 	if s.o.Helper == nil {
 		return Node{Status: NotAppliance}
 	}
-	// The transfer is read first, so that a finished one is never reported without its bundle.
+	// Read the transfer before the helper's status, so that a finished transfer is never reported
+	// without its bundle.
 	s.mu.Lock()
 	n := Node{Status: Ready, Waiting: s.waiting}
 	if s.transfer != nil {
@@ -69,7 +70,8 @@ func (s *Service) beginTransfer(ctx context.Context, source string) (context.Con
 	return ctx, nil
 }
 
-// endTransfer keeps a failure for the admin page, unless the transfer was canceled.
+// endTransfer ends the active transfer. It keeps a failed transfer for the admin page to show,
+// unless the transfer was canceled.
 func (s *Service) endTransfer(ctx context.Context, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -156,7 +158,7 @@ func (s *Service) startDownload(ctx context.Context) error {
 	if ctx, err = s.beginTransfer(context.WithoutCancel(ctx), FromURL); err != nil {
 		return err
 	}
-	s.downloads <- func(running context.Context) { // there is room, since no other transfer is active
+	s.downloads <- func(running context.Context) { // never blocks, since no other transfer is active
 		download, cancel := context.WithCancel(ctx)
 		defer cancel()
 		defer context.AfterFunc(running, cancel)()

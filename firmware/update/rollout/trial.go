@@ -17,8 +17,8 @@ import (
 
 const healthReportInterval = time.Second
 
-// Trial holds back migrations until the helper confirms that the running slot is not on trial, and
-// reports the node's health to the helper meanwhile.
+// Trial postpones database migrations while a newly installed version is on trial, which means that
+// the board may still roll back. During the trial, it reports the node's health to the helper.
 type Trial struct {
 	helper   update.Client
 	log      *slog.Logger
