@@ -14,8 +14,10 @@ type catchUpGroup struct {
 	running chan struct{} // closed when the current round ends; nil if there is none
 }
 
-// CatchUp is a best-effort Consistent for requests that unauthenticated clients can cause. It
-// returns at once without quorum, and has at most one request to the leader in flight.
+// CatchUp is a best-effort read barrier. Like Consistent, it waits until this node has applied the
+// cluster's latest changes, but it reports no failure and returns at once if there is no quorum.
+// Concurrent calls share one request to the leader, so CatchUp is safe to call on behalf of
+// unauthenticated clients.
 func (n *Node) CatchUp(ctx context.Context) {
 	if n.isOnlyMember() || !n.Quorum() {
 		return

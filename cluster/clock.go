@@ -41,9 +41,10 @@ func (c *stateClock) now(system, state time.Time) time.Time {
 	return system
 }
 
-// Now returns the system time or, if the system clock is behind the state's last change, the time
-// of that change plus the time elapsed since. A board without a real-time clock boots in 1970, but
-// signatures and expiry times must still be correct.
+// Now returns the current time. That is normally the system time. If the system clock is behind the
+// last change to the replicated state, Now extrapolates from the time of that change instead. A
+// board without a real-time clock boots in 1970, but signatures and expiry times must still be
+// correct.
 func (n *Node) Now() time.Time {
 	if n.wallClock != nil {
 		return n.clock.now(n.wallClock(), n.machine.Time())

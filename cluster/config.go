@@ -10,11 +10,11 @@ const (
 	// DefaultReserve is the default for Config.Reserve.
 	DefaultReserve = 16 << 20
 	// DefaultStall is the default for Config.Stall. A write takes about 20 ms on a good SD card,
-	// and occasionally half a second on a bad one.
+	// and occasionally half a second on a bad card.
 	DefaultStall = 5 * time.Second
 	// DefaultCopyRate is the default for Config.CopyRate. A state with 100,000 videos is about 100
-	// MB, or at most a third of that compressed, and a wiped node should receive and verify it
-	// within ten seconds.
+	// MB, and compresses to a third of that or less. At this rate, an empty node should receive and
+	// verify it within ten seconds.
 	DefaultCopyRate = 12 << 20
 )
 
@@ -34,12 +34,12 @@ type Config struct {
 	// log waits for the leader to contact it instead of bootstrapping a new cluster.
 	Joined bool
 	// Promote makes this node the only voter of a new cluster generation before it starts. It is
-	// for a standby whose voter is permanently lost. Changes that the voter acknowledged but did
-	// not replicate are lost.
+	// meant for a non-voting standby after the cluster's voter has been permanently lost. Changes
+	// that the old voter acknowledged but did not replicate are lost.
 	Promote bool
-	// Stall is how long a disk write may take before the node disconnects from Raft, so that the
-	// other nodes continue without it. Zero means DefaultStall. The only voter stays connected,
-	// because no other node could lead.
+	// Stall is the disk stall timeout: how long a disk write may take before the node disconnects
+	// from Raft, so that the other nodes continue without it. Zero means DefaultStall. The only
+	// voter stays connected, because no other node could lead.
 	Stall time.Duration
 	// CopyRate limits snapshot transfers to other nodes, in bytes per second, to leave bandwidth
 	// for media. Zero means DefaultCopyRate.

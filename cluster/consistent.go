@@ -11,7 +11,7 @@ import (
 
 // Consistent is a read barrier. It waits until this node has applied every change that any node
 // acknowledged before the call, so that a following Read is linearizable. It costs one round trip
-// to the leader and one from the leader to a majority. It returns a state.ErrUnavailable if no
+// to the leader and another from the leader to a majority. It returns a state.ErrUnavailable if no
 // majority responds within ten seconds or before ctx ends, or if this node is isolated or has
 // disconnected itself.
 func (n *Node) Consistent(ctx context.Context) error {
@@ -78,8 +78,8 @@ func (n *Node) readIndex(ctx context.Context) (response, error) {
 	return response{index, term}, nil
 }
 
-// lastCommand returns the index of the last command at or before the given index. Other entries
-// never advance the state's index.
+// lastCommand returns the index of the last command at or before the given index. Entries that are
+// not commands never advance the state's index, so a reader must not wait for them.
 func (n *Node) lastCommand(upTo uint64) (uint64, error) {
 	applied := n.machine.Applied()
 	for i := upTo; i > applied; i-- {

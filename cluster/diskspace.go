@@ -45,7 +45,9 @@ func freeSpace(dir string) (int64, error) {
 // checkReserve returns an ErrDiskFull if less than Config.Reserve is free.
 func (n *Node) checkReserve() error { return n.requireSpace(n.reserve, 0) }
 
-// checkSpaceFor checks the disk space for c. Essential commands may use the reserve and ballast.
+// checkSpaceFor returns an ErrDiskFull if there is too little disk space for the command c.
+// Essential commands may use the reserve and the ballast. If the reserve has been reached, a leader
+// also tries to hand leadership to another node.
 func (n *Node) checkSpaceFor(c state.Command) error {
 	err := n.checkReserve()
 	if err == nil {
@@ -58,8 +60,8 @@ func (n *Node) checkSpaceFor(c state.Command) error {
 	return err
 }
 
-// requireSpace returns an ErrDiskFull if the free space plus the extra bytes is less than the
-// required number of bytes.
+// requireSpace returns an ErrDiskFull if the free space plus extraBytes is less than needBytes, or
+// if a write is already waiting for space.
 func (n *Node) requireSpace(needBytes, extraBytes int64) error {
 	if n.logFull.Load() || n.stateFull.Load() {
 		return fmt.Errorf("%w: free up space in %s", ErrDiskFull, n.dir)

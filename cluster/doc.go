@@ -24,16 +24,16 @@
 //
 // Any node can propose. It forwards the command to the leader and takes the result from its own
 // state machine. Each entry carries a stamp with a nonce and the term in which it was proposed. If
-// the entry is appended in another term, every node ignores it (it is "void"). Once a later leader
-// has committed an entry, the proposer therefore knows the outcome: either the command has been
-// applied, or it never will be and is retried with the new leader. The outcome is unknown only if
-// there is no quorum in time.
+// the entry is appended in another term, every node ignores it (it is "void"). The proposer
+// therefore knows the outcome once a later leader has committed an entry. Either the command has
+// been applied, or it can never be applied and the proposer retries it with the new leader. The
+// outcome is unknown only if there is no quorum in time.
 //
 // Read uses the local database. Calling Consistent first makes it linearizable.
 //
 // A node whose writes hang, or whose log or database has failed, disconnects the Raft layer of its
-// Link. Otherwise its heartbeats would keep it the leader forever. The Link's other services
-// continue.
+// Link. Otherwise it would keep sending heartbeats and remain the leader forever. The Link's other
+// services continue.
 //
 // # Full disks
 //

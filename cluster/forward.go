@@ -94,6 +94,8 @@ func (n *Node) submitAndWait(ctx context.Context, leader string, s stamp, entry 
 		if err := n.awaitApplied(ctx, resp.index); err != nil {
 			return unknownOutcome(err)
 		}
+		// Normally the result has been delivered by now, and the caller ignores this error. A
+		// missing result means that the entry reached this node inside a snapshot.
 		return unknownOutcome(errReplacedBySnapshot)
 	case errors.Is(err, state.ErrUnavailable):
 		return err
@@ -105,8 +107,8 @@ func (n *Node) submitAndWait(ctx context.Context, leader string, s stamp, entry 
 }
 
 // announceCommit tells the local Raft instance that the leader has committed the entry at index. It
-// first waits for the entry, which may have been committed without this node. It gives up after
-// maxCommitDelay, when the leader will have announced the commit itself.
+// first waits for the entry to arrive, because a majority may have committed it without this node.
+// It gives up after maxCommitDelay, because by then the leader has announced the commit itself.
 func (n *Node) announceCommit(ctx context.Context, leader string, term, index uint64) {
 	ctx, cancel := context.WithTimeout(ctx, maxCommitDelay)
 	defer cancel()
@@ -122,12 +124,14 @@ func (n *Node) announceCommit(ctx context.Context, leader string, term, index ui
 
 // awaitLaterTerm waits until the outcome of a forwarded entry is certain, and reports whether that
 // point was reached. The entry was stamped with the given term and sent to the node sentTo. The
-// outcome is certain when the entry has been applied on this node or can never be applied. This is
-// true in two cases. First, a leader of a later term has committed an entry, and this node has
-// applied all earlier entries. The new leader's log holds all surviving entries of earlier terms
-// (Raft paper, section 5.4), and the forwarded entry is void in a later term. Second, a node other
-// than sentTo is the leader of the stamped term. This happens because Raft briefly reports the old
-// leader with the new term while leadership moves.
+// outcome is certain when the entry has been applied on this node or can never be applied. That is
+// true in two cases:
+//
+//   - A leader of a later term has committed an entry, and this node has applied all earlier
+//     entries. The new leader's log holds all surviving entries of earlier terms (Raft paper,
+//     section 5.4), and the forwarded entry is void in a later term.
+//   - A node other than sentTo is the leader of the stamped term. This can happen because Raft
+//     briefly reports the old leader with the new term while leadership moves.
 func (n *Node) awaitLaterTerm(ctx context.Context, sentTo string, term uint64) bool {
 	for ctx.Err() == nil && !n.closing() && n.Err() == nil {
 		if leader := n.Leader(); leader != sentTo || n.raft.CurrentTerm() > term {

@@ -29,7 +29,7 @@ type identity struct {
 // identityRecord is the content of node.json.
 type identityRecord struct {
 	identity
-	Begun bool `json:"begun,omitempty"` // the node has a log
+	Begun bool `json:"begun,omitempty"` // the node's Raft log has been created
 }
 
 // loadIdentity reads node.json. A missing file is created only if isNew is set, which means that
@@ -92,8 +92,9 @@ func Identity(data string) (id string, generation uint64, err error) {
 	return i.ID, i.Generation, err
 }
 
-// Enlist stores the generation of the cluster that the node has joined, since nodes with a lower
-// generation are rejected. It must be called before the first Open.
+// Enlist stores the generation of a newly joined cluster in the data directory. Without it, the
+// other nodes would reject this node as belonging to an older generation. Enlist must be called
+// before the first Open.
 func Enlist(data string, generation uint64) error {
 	dir := filepath.Join(data, dirName)
 	i, err := loadIdentity(dir, true)

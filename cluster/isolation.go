@@ -7,15 +7,16 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// updateIsolation severs or restores the link to match the node's condition. The link is severed
-// while the disk hangs, and permanently once the log or the database has failed. Raft sends
-// heartbeats and votes independently of its writes, so peers would not notice otherwise. Call
-// updateIsolation whenever one of these conditions may have changed.
+// updateIsolation disconnects this node from Raft or reconnects it, depending on the node's
+// condition. The node is disconnected (its Link is severed) while the disk hangs, and permanently
+// once the log or the database has failed. Raft sends heartbeats and votes independently of its
+// writes, so peers would not notice otherwise. Call updateIsolation whenever one of these
+// conditions may have changed.
 func (n *Node) updateIsolation() {
 	if n.link == nil {
 		return
 	}
-	// The lock keeps calls to the link in the order of the decisions.
+	// Hold the lock until the end, so that concurrent calls cannot reorder Sever and Restore.
 	n.severMu.Lock()
 	defer n.severMu.Unlock()
 	if n.closing() {
@@ -44,7 +45,7 @@ func (n *Node) updateIsolation() {
 }
 
 // yieldInterval is the minimum interval between attempts to transfer leadership because of a full
-// disk. The other nodes' disks may be full too.
+// disk. Attempts are limited because the other nodes' disks may be full too.
 const yieldInterval = 10 * time.Second
 
 // yieldLeadership transfers leadership, in the background, to a voter that has disk space, so that

@@ -17,13 +17,14 @@ import (
 type Link interface {
 	// RaftLayer carries Raft's connections. Its address is this node's ID.
 	RaftLayer() raft.StreamLayer
-	// Sever closes all Raft connections and rejects new ones until Restore, so that peers treat
-	// this node as down.
+	// Sever closes all Raft connections and rejects new connections, so that peers treat this node
+	// as down.
 	Sever()
+	// Restore undoes Sever.
 	Restore()
-	// Open opens a stream to a service on another node. Handle registers a service, whose handler
-	// must close the stream.
+	// Open opens a stream to a service on another node.
 	Open(ctx context.Context, node, service string) (net.Conn, error)
+	// Handle registers a service. The handler must close the stream.
 	Handle(service string, f func(node string, c net.Conn))
 }
 
@@ -51,12 +52,12 @@ var timeouts = map[Timing]struct{ heartbeat, lease time.Duration }{
 const rpcTimeout = 5 * time.Second
 
 // raftTransport is Raft's transport over a Link. It also lets the node inject RPCs into its own
-// Raft instance, which has no API for starting an election at once.
+// Raft instance. That is needed because Raft has no API for starting an election at once.
 type raftTransport struct {
 	*raft.NetworkTransport
 	pacer      *pacer
-	heartbeats sync.Map // from raft.ServerID to the time.Time of its latest heartbeat
-	rpcs       chan raft.RPC
+	heartbeats sync.Map // maps a raft.ServerID to the time.Time of the last heartbeat sent to it
+	rpcs       chan raft.RPC // received and injected RPCs, which Raft consumes
 	stop       chan struct{}
 	done       chan struct{}
 }
@@ -103,7 +104,8 @@ func (t *raftTransport) AppendEntries(id raft.ServerID, to raft.ServerAddress, r
 	return t.NetworkTransport.AppendEntries(id, to, req, resp)
 }
 
-// TimeoutNow implements raft.Transport.
+// TimeoutNow implements raft.Transport. A request to this node's own address is injected into the
+// local Raft instance, which then starts an election (see campaign).
 func (t *raftTransport) TimeoutNow(id raft.ServerID, to raft.ServerAddress, req *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
 	if to != t.LocalAddr() {
 		return t.NetworkTransport.TimeoutNow(id, to, req, resp)
@@ -157,7 +159,8 @@ type pipeline struct {
 	signalClosed func()
 	closed       chan struct{}
 
-	// The latest request without entries. Only Raft's sending goroutine uses these.
+	// idle is the latest request without entries, and idleAt is when it was sent. Only Raft's
+	// sending goroutine uses these fields.
 	idle   idleRequest
 	idleAt time.Time
 }
@@ -165,9 +168,10 @@ type pipeline struct {
 // idleRequest holds the meaningful fields of an AppendEntries request that has no entries.
 type idleRequest struct{ term, lastIndex, commitIndex uint64 }
 
-// AppendEntries implements raft.AppendPipeline. Raft repeats its commit index about 13 times a
-// second, which would be half of an idle cluster's traffic. Dropping a repetition is as safe as
-// losing it, and failures are detected by heartbeats, which do not use the pipeline.
+// AppendEntries implements raft.AppendPipeline. It drops most repetitions of a request without
+// entries. Raft repeats its commit index about 13 times a second, which would be half of an idle
+// cluster's traffic. Dropping a repetition is safe, because Raft tolerates lost messages. Failures
+// are still detected, because heartbeats do not use the pipeline.
 func (p *pipeline) AppendEntries(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
 	if len(req.Entries) == 0 {
 		request := idleRequest{req.Term, req.PrevLogEntry, req.LeaderCommitIndex}

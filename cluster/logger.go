@@ -9,9 +9,9 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// raftLogger adapts a slog.Logger for Raft, at reduced levels. Raft's warnings, such as a missed
-// heartbeat or a skipped entry, are of no use to an operator, and its errors either resolve
-// themselves or are reported by Node.Err.
+// raftLogger adapts a slog.Logger for Raft, and lowers the level of each message. Raft's warnings,
+// such as a missed heartbeat or a skipped entry, are of no use to an operator. Its errors either
+// resolve themselves or are reported by Node.Err.
 func raftLogger(log *slog.Logger) hclog.Logger {
 	l := hclog.NewInterceptLogger(&hclog.LoggerOptions{Output: io.Discard, Level: hclog.Off})
 	l.RegisterSink(raftSink{log.With("by", "raft")})

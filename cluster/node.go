@@ -62,10 +62,10 @@ type Node struct {
 	raft       *raft.Raft
 
 	started            atomic.Bool   // Raft's goroutines are running
-	severMu            sync.Mutex    // held while the link is severed or restored
+	severMu            sync.Mutex    // held during calls to Link.Sever and Link.Restore
 	severed            atomic.Bool   // disconnected from Raft; see updateIsolation
 	removed            atomic.Bool   // removed from the cluster; see checkMembership
-	wasMember          atomic.Bool   // has been a member since Open
+	wasMember          atomic.Bool   // has been a member at some point since Open
 	lastYieldNanos     atomic.Int64  // time since openedAt of the last yield attempt; 0 if none
 	committedTerm      atomic.Uint64 // the last term in which this node committed as leader
 	logFull, stateFull atomic.Bool   // a write is waiting for disk space
@@ -86,7 +86,7 @@ type Node struct {
 
 	mu        sync.Mutex
 	stopping  bool
-	proposals sync.WaitGroup // added to under mu, only before stopping is set
+	proposals sync.WaitGroup // goroutines of goTracked; Add needs mu and !stopping
 }
 
 var _ state.Reader = (*Node)(nil)
@@ -98,13 +98,13 @@ type Status struct {
 	Term     uint64
 	Applied  uint64 // index of the last applied command
 	LastLog  uint64 // index of the last log entry
-	Err      error  // why proposals are rejected until a restart
-	DiskFull bool   // only essential commands are accepted, if any
+	Err      error  // a permanent failure that blocks proposals until a restart
+	DiskFull bool   // the disk is nearly full, so at most essential commands are accepted
 	Severed  bool   // disconnected from Raft because of a hung disk or Err
 	Removed  bool   // no longer a member of the cluster
 	Quorum   bool   // see Node.Quorum
 
-	Stalled   bool // a write has hung for Config.Stall
+	Stalled   bool // a disk write has been blocked for at least Config.Stall
 	Migrating bool // a schema migration is being written
 
 	Generation uint64 // see Config.Promote
@@ -114,7 +114,7 @@ type Status struct {
 // Open opens or creates the node's log and database, and starts Raft. All commands and schemas must
 // already be in reg; Open adds the built-in commands of package fsm if they are missing. It returns
 // file system errors and the errors of logstore and fsm (ErrDamaged, ErrTooNew, ErrBehind,
-// ErrLocked), with advice for the operator. metrics may be nil.
+// ErrLocked), with advice for the operator. The metrics registerer may be nil.
 func Open(cfg Config, reg *state.Registry, log *slog.Logger, metrics prometheus.Registerer) (*Node, error) {
 	return open(cfg, reg, log, metrics, func(*raft.Config) {})
 }
@@ -195,7 +195,8 @@ func (n *Node) openStores() error {
 	return id.markLogCreated(n.dir)
 }
 
-// withAdvice adds advice to a corruption error on a joined node, whose peers still have the data.
+// withAdvice adds recovery advice to a corruption error if the node has joined a cluster. Such a
+// node should rejoin instead of restoring a backup, because its peers still have the data.
 func (n *Node) withAdvice(err error) error {
 	if err == nil || !n.joined {
 		return err
@@ -273,7 +274,7 @@ func (n *Node) setFull(flag *atomic.Bool, err error) {
 	case full:
 		flag.Store(true)
 		n.log.Error("disk is full; changes are rejected until space is freed", "folder", n.dir, "err", err)
-		n.adjustBallast(ballastSize) // the write may need more than the headroom
+		n.adjustBallast(ballastSize) // release the whole ballast, as one step may not be enough
 	default:
 		flag.Store(false)
 		n.log.Info("disk space is available again; changes resumed")
@@ -315,7 +316,7 @@ func (n *Node) closing() bool {
 	}
 }
 
-// Close rejects new proposals, waits for pending ones and closes the node. Proposals that are
+// Close rejects new proposals, waits for pending proposals and closes the node. Proposals that are
 // waiting for disk space are abandoned with an unknown outcome.
 func (n *Node) Close() error {
 	n.mu.Lock()

@@ -18,13 +18,13 @@ const (
 
 // pacer delays the routine requests of a leader until the next multiple of beatInterval, so that
 // they all share one wake-up. On a LAN, Raft would otherwise wake up about 27 times a second for
-// each follower, which would be most of an idle node's CPU time. A delay is as safe as a slow
-// network.
+// each follower, which would be most of an idle node's CPU time. The delay is safe, because Raft
+// cannot tell it from a slow network.
 type pacer struct {
 	mu        sync.Mutex
-	changed   chan struct{} // closed and replaced when hurried or lastIndex changes
-	hurried   int           // nothing is delayed while this is positive
-	lastIndex uint64        // of the entry that the log stored last
+	changed   chan struct{} // closed and replaced when hurryCount or lastIndex changes
+	hurried   int           // number of hurry calls in effect; nothing is delayed while positive
+	lastIndex uint64        // index of the entry that the log stored last
 }
 
 func newPacer() *pacer { return &pacer{changed: make(chan struct{})} }
@@ -35,7 +35,7 @@ func (p *pacer) hurry() (resume func()) {
 	return func() { p.update(func() { p.hurried-- }) }
 }
 
-// stored reports that the log now ends at index.
+// stored tells the pacer that the log now ends at the given index.
 func (p *pacer) stored(index uint64) { p.update(func() { p.lastIndex = index }) }
 
 func (p *pacer) update(change func()) {
@@ -46,9 +46,9 @@ func (p *pacer) update(change func()) {
 	p.changed = make(chan struct{})
 }
 
-// wait blocks until the last multiple of beatInterval that falls within the given interval after
-// the previous request, and then returns true. It returns false early if hurry is in effect or the
-// log has an entry beyond the given index.
+// wait delays a routine request and returns true when the request is due. The due time is the given
+// interval after the previous request, rounded down to a multiple of beatInterval. It returns false
+// early if hurry is in effect or the log has an entry beyond the given index.
 func (p *pacer) wait(previous time.Time, interval time.Duration, index uint64) bool {
 	early := previous.Sub(previous.Truncate(beatInterval))
 	beat := time.NewTimer(interval - early - time.Since(previous))

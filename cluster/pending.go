@@ -12,11 +12,12 @@ import (
 	"shoal/cluster/fsm"
 )
 
-// stamp is stored in the Extensions of each entry that is proposed in a multi-node cluster. The
-// nonce identifies the waiting proposer, and term is the term in which the entry must be appended.
-// In any other term the entry is void on every node. Without that rule, a delayed entry could reach
-// a leader that has since been re-elected, and a proposer that had seen the later term could not be
-// sure of the outcome.
+// A stamp ties a log entry to its proposer and to one Raft term. It is stored in the Extensions of
+// each entry that is proposed in a multi-node cluster. The nonce identifies the waiting proposer.
+//
+// If the entry is appended in any other term, it is void, which means that every node ignores it.
+// Without that rule, a delayed entry could reach a leader that has since been re-elected. A
+// proposer could then never be sure that the entry will not be applied later.
 type stamp struct{ nonce, term uint64 }
 
 // stampSize is the length of an encoded stamp.
@@ -46,9 +47,9 @@ const maxPending = 1024
 
 var errBusy = errors.New("too many pending changes")
 
-// pendingProposals tracks a node's proposals in a multi-node cluster. Results come from the local
-// state machine, whichever node leads, so they keep their Go type and a proposer reads its own
-// writes.
+// pendingProposals tracks a node's proposals in a multi-node cluster. Results always come from the
+// local state machine, even if another node is the leader. They therefore keep their Go type, and a
+// proposer can read its own writes.
 type pendingProposals struct {
 	mu        sync.Mutex
 	waiting   map[uint64]chan fsm.Result // by nonce
@@ -83,8 +84,8 @@ func (p *pendingProposals) unregister(s stamp) {
 	delete(p.waiting, s.nonce)
 }
 
-// deliver passes the results of an applied batch to the waiting proposers. upTo is the index of the
-// state after the batch.
+// deliver passes the results of an applied batch to the waiting proposers. The appliedIndex
+// parameter is the state's index after the batch.
 func (p *pendingProposals) deliver(upTo uint64, logs []*raft.Log, results []any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -21,7 +21,7 @@ const (
 	maxCommandSize = 4 << 20
 )
 
-// Causes of state.ErrUnavailable.
+// These errors are wrapped together with state.ErrUnavailable to give its cause.
 var (
 	// ErrDiskFull means that less than Config.Reserve is free.
 	ErrDiskFull = state.ErrDiskFull
@@ -68,8 +68,8 @@ func (n *Node) propose(ctx context.Context, c state.Command) (any, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	// The active version only increases, so a lagging node may reject a command for slightly too
-	// long but never accepts it too early.
+	// Reject a command whose command set is not active yet. The active version only increases, so a
+	// lagging node may reject a command for slightly too long, but never accepts it too early.
 	if n.reg.Since(c.Kind()) > n.machine.Versions().Commands {
 		return nil, state.ErrNotYet
 	}

@@ -32,9 +32,10 @@ type guardedLog struct {
 	canDefer func() bool
 }
 
-// recordFailure records err as the log's permanent error and returns it. raftWouldPanic is true if
-// Raft would panic on the error. In that case, once Raft is running, recordFailure ends the calling
-// goroutine instead of returning. Without raftWouldPanic, a full disk is not recorded as permanent.
+// recordFailure records err as the log's permanent error and returns it. The caller sets
+// raftWouldPanic if Raft would panic on the error. In that case, once Raft is running,
+// recordFailure ends the calling goroutine instead of returning. If raftWouldPanic is false, a full
+// disk is not recorded as a permanent error.
 func (g *guardedLog) recordFailure(err error, raftWouldPanic bool) error {
 	if err == nil || !raftWouldPanic && logstore.IsFull(err) {
 		return err
@@ -104,9 +105,9 @@ func (g *guardedLog) DeleteRange(low, high uint64) error {
 	return g.Store.DeleteRange(low, high)
 }
 
-// Set implements raft.StableStore. A single node need not persist its term and vote until it has an
-// entry of that term, so they are written with that entry. Startup then takes one write instead of
-// four.
+// Set implements raft.StableStore. A single node has to persist its term and vote only once it has
+// an entry of that term, so both are written together with that entry. Startup then takes one write
+// instead of four.
 func (g *guardedLog) Set(key, value []byte) error {
 	if g.canDefer() {
 		return g.recordFailure(g.Store.Stage(key, value), true)
@@ -136,8 +137,9 @@ func (w *watchedFSM) ApplyBatch(logs []*raft.Log) []any {
 	done := w.watchdog.watch("state")
 	results := w.Machine.ApplyBatch(maskVoidEntries(logs))
 	if w.snapshots.n.checkReserve() != nil {
-		// This empties the WAL, which would otherwise grow by more than the reserve. The machine
-		// keeps any error that matters.
+		// The disk is nearly full. Taking a snapshot empties the WAL, which would otherwise grow by
+		// more than the reserve. The error can be ignored, because the machine records serious
+		// errors itself.
 		_, _ = w.Machine.Snapshot()
 	}
 	done()
@@ -146,6 +148,7 @@ func (w *watchedFSM) ApplyBatch(logs []*raft.Log) []any {
 			results[i] = fsm.Result{Err: unavailable(errNotAccepted)}
 		}
 	}
+	// Report progress up to the end of the batch, unless some entry was not applied.
 	upTo := logs[len(logs)-1].Index
 	if missing := func(l *raft.Log) bool { return !isVoid(l) && l.Index > w.Applied() }; slices.ContainsFunc(logs, missing) {
 		upTo = w.Applied() // the state machine has stopped or is closed

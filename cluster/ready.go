@@ -12,9 +12,10 @@ import (
 )
 
 // Ready waits until the node can serve requests. A single node must be the leader, apply its whole
-// log and migrate to this program's versions. A node in a larger cluster must catch up with the
-// leader, and migration happens once all nodes support it (see Raise). Until then, reads may be
-// stale and proposals may be rejected. Ready fails if ctx ends or the node fails.
+// log and migrate to this program's versions. A node in a larger cluster must only catch up with
+// the leader, because such a cluster migrates later, once all nodes support the new versions (see
+// Raise). Until Ready returns, reads may be stale and proposals may be rejected. Ready fails if ctx
+// ends or the node fails.
 func (n *Node) Ready(ctx context.Context) error {
 	for {
 		err := n.awaitLeader(ctx)
@@ -26,8 +27,8 @@ func (n *Node) Ready(ctx context.Context) error {
 		if errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrLeadershipLost) {
 			continue
 		}
-		// A new node's first copy of the state, or a slow write, can take longer than a reader
-		// would wait.
+		// Retry after a timeout. Receiving the first copy of the state, or a slow write, can take
+		// longer than Consistent waits.
 		if errors.Is(err, state.ErrUnavailable) && ctx.Err() == nil && n.Err() == nil && !n.removed.Load() && !errors.Is(err, errClosing) {
 			n.waitBeforeRetry(ctx)
 			continue
@@ -46,9 +47,9 @@ func (n *Node) Ready(ctx context.Context) error {
 		return nil
 	}
 	// Members that are leaving or joining may not support the new versions. The node then continues
-	// with the old ones, and the autopilot retries. A full disk also postpones the migration, which
-	// must not use up the disk reserve. The exception is an empty state, which is unusable until it
-	// has been migrated.
+	// with the old versions, and the autopilot retries. A full disk also postpones the migration,
+	// which must not use up the disk reserve. The exception is an empty state, which is unusable
+	// until it has been migrated.
 	if err := n.Raise(ctx); err != nil && !state.IsRefusal(err) && (!errors.Is(err, ErrDiskFull) || len(n.Versions().Schemas) == 0) {
 		return err
 	} else if err != nil {
@@ -82,9 +83,10 @@ func (n *Node) awaitLogApplied(ctx context.Context) error {
 	return nil
 }
 
-// Raise migrates the state to the highest versions that this node and all the others support. It
-// must be called on the leader, and does nothing if the state already has those versions. It
-// returns a *state.Refusal if a guard rejects the migration.
+// Raise migrates the state to the highest versions that this node and all other nodes support. The
+// arguments are the versions that the other nodes support. It must be called on the leader, and
+// does nothing if the state already has those versions. It returns a *state.Refusal if a guard
+// rejects the migration.
 func (n *Node) Raise(ctx context.Context, others ...state.Versions) error {
 	supported := n.Can()
 	for _, o := range others {
@@ -106,8 +108,8 @@ func (n *Node) Raise(ctx context.Context, others ...state.Versions) error {
 func (n *Node) Versions() state.Versions { return n.machine.Versions() }
 
 // Can returns the highest command-set and schema versions that this node supports. While
-// Config.HoldVersions reports true, they are limited to the active versions, except for an empty
-// state, which is unusable until it is migrated.
+// Config.HoldVersions reports true, the result is limited to the active versions. An empty state is
+// exempt from that limit, because it is unusable until it is migrated.
 func (n *Node) Can() state.Versions {
 	supported, active := n.reg.Versions(), n.Versions()
 	if n.holdVersions != nil && n.holdVersions() && len(active.Schemas) > 0 {

@@ -22,7 +22,7 @@ import (
 var ErrNotEmpty = errors.New("directory already contains a node's data")
 
 // firstTerm is the term of a restored log. The original cluster's terms do not matter, because none
-// of its nodes belongs to the new one.
+// of its nodes belongs to the new cluster.
 const firstTerm = 1
 
 // stateName is the database's file name in the cluster directory.

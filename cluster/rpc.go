@@ -41,7 +41,9 @@ const (
 	maxResponseSize = 4 << 10
 )
 
-// response is a successful response. Its meaning depends on the request.
+// response is a successful response. For requestPropose, index is the new entry's index. For
+// requestIndex, index is the index that a linearizable read must wait for, and term is the leader's
+// term.
 type response struct{ index, term uint64 }
 
 // send writes parts as one length-prefixed message.
@@ -73,9 +75,9 @@ func receive(c io.Reader, limit int) ([]byte, error) {
 	return b, err
 }
 
-// request sends a request to node, which must be the leader except for requestDiskSpace. The error
-// is a state.ErrUnavailable if the request was definitely not carried out, and otherwise a
-// state.ErrUnknownOutcome.
+// request sends a request to the given node. Every request except requestDiskSpace must go to the
+// leader. The error is a state.ErrUnavailable if the request was definitely not carried out, and
+// otherwise a state.ErrUnknownOutcome.
 func (n *Node) request(ctx context.Context, node string, request ...[]byte) (response, error) {
 	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
@@ -105,8 +107,9 @@ func (n *Node) request(ctx context.Context, node string, request ...[]byte) (res
 	return parseResponse(raw)
 }
 
-// awaitLeaderChange returns when the given node is no longer the leader. A new leader is elected
-// seconds before a request to a dead leader would time out.
+// awaitLeaderChange returns when the given node is no longer the leader. Callers use it to abandon
+// a request early, because a new leader is elected seconds before a request to a dead leader would
+// time out.
 func (n *Node) awaitLeaderChange(ctx context.Context, leader string) {
 	for {
 		changed := n.Changed()

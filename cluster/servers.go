@@ -48,7 +48,7 @@ func (n *Node) Leader() string {
 }
 
 // Leads reports whether this node believes that it is the leader. Another node may already have
-// taken over, so work that must not happen twice has to be a command.
+// taken over, so any work that must not happen twice has to go through the Raft log as a command.
 func (n *Node) Leads() bool { return n.raft.State() == raft.Leader && !n.severed.Load() }
 
 // Quorum reports whether this node is the leader or has recently heard from the leader.
@@ -121,8 +121,8 @@ func (n *Node) checkMembership() {
 	all := n.servers()
 	isMember := slices.ContainsFunc(all, func(s raft.Server) bool { return string(s.ID) == n.id })
 	removed := len(all) > 0 && !isMember || n.raft.State() == raft.Shutdown && !n.closing()
-	// A joining node may receive a snapshot that predates its admission. The entry that adds it
-	// follows soon.
+	// Ignore an apparent removal if the node has never been a member. A joining node may receive a
+	// snapshot that predates its admission, and the entry that adds it follows soon.
 	if removed && !n.wasMember.Load() {
 		return
 	}
@@ -141,8 +141,9 @@ func (n *Node) checkMembership() {
 
 // AddNonvoter adds a node that receives the log but does not vote.
 //
-// Like the other membership changes, it can be called on any node, is forwarded to the leader and
-// returns the errors of state.Proposer. A change that is already in effect is not an error.
+// Like the other membership changes, AddNonvoter can be called on any node. It forwards the change
+// to the leader and returns the errors of state.Proposer. A change that is already in effect is not
+// an error.
 func (n *Node) AddNonvoter(ctx context.Context, id string) error {
 	return n.requestMembershipChange(ctx, opAdd, id)
 }

@@ -29,7 +29,7 @@ const outgoingCopyTTL = 10 * time.Minute
 type outgoingCache struct {
 	mu     sync.Mutex
 	path   string // "" if there is none
-	index  uint64 // of the last command in the copy
+	index  uint64 // log index of the last command in the copy
 	size   int64
 	expiry *time.Timer // drops the copy after outgoingCopyTTL
 }
@@ -59,7 +59,7 @@ func (s snapshotStore) openOutgoing(snap *storedSnapshot) (*raft.SnapshotMeta, i
 	return &meta, newOutgoingReader(f, s.n.copyRate), nil
 }
 
-// rebuild replaces the cached copy. Open readers of the old one are unaffected.
+// rebuild replaces the cached copy. Open readers of the old copy are unaffected.
 func (c *outgoingCache) rebuild(n *Node) (err error) {
 	c.drop()
 	f, err := os.CreateTemp(n.dir, "outgoing-*.copy")
@@ -149,7 +149,7 @@ type outgoingReader struct {
 	limiter *rate.Limiter // one token per byte
 }
 
-// maxBurst is the rate limiter's burst size, as the time that it takes to send that many bytes.
+// maxBurst limits a burst to the number of bytes that the configured rate allows in this time.
 const maxBurst = 250 * time.Millisecond
 
 func newOutgoingReader(f *os.File, bytesPerSecond int64) *outgoingReader {
@@ -191,7 +191,8 @@ func (s *snapshotSink) storeIncoming() error {
 	return s.save(incomingKey, storedSnapshot{Meta: s.meta})
 }
 
-// adoptIncoming makes the received copy this node's snapshot, after it has replaced the database.
+// adoptIncoming records the received copy as this node's snapshot. It is called after the copy has
+// replaced the database.
 func (s snapshotStore) adoptIncoming() error {
 	stored, err := s.read(incomingKey)
 	if err != nil || stored == nil {
@@ -233,7 +234,7 @@ func (s snapshotStore) dropIncoming() error {
 
 // resumeInstall completes a snapshot installation that a previous process left unfinished. If the
 // copy has replaced the database, it becomes the snapshot and the log restarts after it. Otherwise
-// it is dropped, and the leader sends it again.
+// the copy is dropped, and the leader sends it again.
 func (s snapshotStore) resumeInstall() error {
 	leftovers, err := filepath.Glob(filepath.Join(s.n.dir, "outgoing-*.copy"))
 	if err != nil {

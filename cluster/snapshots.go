@@ -30,8 +30,9 @@ type snapshotStore struct{ n *Node }
 type storedSnapshot struct {
 	Meta      raft.SnapshotMeta
 	Reference []byte
-	// Through is the index up to which the database may be ahead of the log, because a received
-	// copy can be newer than the snapshot that it represents.
+	// Through, if nonzero, is the database's applied index when the snapshot was stored. The
+	// database may be ahead of the log up to this index, because a received copy can be newer than
+	// the snapshot that it represents.
 	Through uint64 `json:",omitempty"`
 }
 
@@ -69,8 +70,9 @@ func (s snapshotStore) List() ([]*raft.SnapshotMeta, error) {
 	return []*raft.SnapshotMeta{&snap.Meta}, nil
 }
 
-// Open returns a snapshot's contents: the received copy if one awaits installation, the reference
-// while Raft is starting, and otherwise a copy to send to another node.
+// Open returns a snapshot's contents. If a received copy is waiting to be installed, Open returns
+// that copy. While Raft is starting, it returns the reference. At any other time Raft wants to send
+// the snapshot to another node, so Open returns a copy of the database.
 func (s snapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	if snap, err := s.read(incomingKey); err != nil {
 		return nil, nil, err
@@ -132,7 +134,7 @@ func (s *snapshotSink) Close() error {
 	}
 	s.done = true
 	if s.file == nil && bytes.HasPrefix(s.buf.Bytes(), zstdMagic) {
-		if err := s.spill(); err != nil { // a copy that is as small as a reference
+		if err := s.spill(); err != nil { // a database copy so small that Write did not spill it
 			return err
 		}
 	}

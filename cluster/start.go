@@ -129,8 +129,9 @@ func (n *Node) leadsOtherVoters() bool {
 	return n.link != nil && n.started.Load() && n.raft.State() == raft.Leader && !n.isOnlyVoter()
 }
 
-// raftConfig returns Raft's configuration. The timeouts matter only with peers: a single node does
-// not wait for them (see campaign), though it wakes up once per lease.
+// raftConfig returns Raft's configuration. The timeouts matter only if there are peers. A single
+// node elects itself without waiting (see campaign), although it still wakes up once per leader
+// lease.
 //
 // RestoreCommittedLogs must stay off. With it, raft 1.8.0 looks for its configuration only after
 // the restored entries and does not find it, so the node never leads again. It also puts those
@@ -145,7 +146,7 @@ func (n *Node) raftConfig() *raft.Config {
 	}
 	c.BatchApplyCh = true
 	c.TrailingLogs, c.SnapshotThreshold, c.SnapshotInterval = 4096, 1024, time.Minute
-	c.NoSnapshotRestoreOnStart = true // checkConsistency has restored it
+	c.NoSnapshotRestoreOnStart = true // checkConsistency has restored the snapshot
 	c.NoLegacyTelemetry = true
 	c.Logger = raftLogger(n.log)
 	return c
@@ -207,7 +208,8 @@ func (n *Node) bootstrap(c *raft.Config, log *guardedLog, s snapshotStore, t raf
 
 // campaign makes the only voter elect itself at once, by simulating a leadership transfer.
 func campaign(t raft.Transport, id raft.ServerID) {
-	// If Raft has already started its own election, that one counts and the error is harmless.
+	// If Raft has already started an election by itself, that election succeeds and the error is
+	// harmless.
 	_ = t.TimeoutNow(id, t.LocalAddr(), &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{
 		ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(id), Addr: []byte(id),
 	}}, new(raft.TimeoutNowResponse))

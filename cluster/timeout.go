@@ -12,7 +12,7 @@ import (
 
 const (
 	// quorumGrace is how long a request waits for an isolated node to reconnect. It is longer than
-	// the transport's heartbeat interval. It also keeps callers that retry from spinning.
+	// the transport's heartbeat interval. The wait also prevents a busy loop in callers that retry.
 	quorumGrace = 750 * time.Millisecond
 	// stallPollInterval is how often a waiting request checks whether to give up.
 	stallPollInterval = 100 * time.Millisecond
@@ -23,8 +23,9 @@ var errDiskStalled = errors.New("disk is not responding")
 // waitForDiskKey is the context key that WaitForDisk sets.
 type waitForDiskKey struct{}
 
-// WaitForDisk returns a context under which the only voter's proposals wait for its disk without
-// a time limit. It is for work that cannot be skipped, such as the first start.
+// WaitForDisk returns a context that lifts the time limit for slow disk writes. It affects only
+// proposals on a node that is the only voter. It is meant for work that cannot be skipped, such as
+// the first start.
 func WaitForDisk(ctx context.Context) context.Context {
 	return context.WithValue(ctx, waitForDiskKey{}, true)
 }
@@ -47,8 +48,8 @@ func (n *Node) Isolated() bool {
 	return reachable <= voters/2
 }
 
-// withStallTimeout runs a request that needs the log, and cancels it when waiting is pointless: the
-// node is isolated, or nothing has advanced for the duration of proposeTimeout.
+// withStallTimeout runs a request that needs the Raft log. It cancels the request if the node is
+// isolated, or if there has been no progress for proposeTimeout.
 func (n *Node) withStallTimeout(ctx context.Context, request func(context.Context) error) error {
 	limited, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -60,6 +61,8 @@ func (n *Node) withStallTimeout(ctx context.Context, request func(context.Contex
 		cause = fmt.Errorf("%w: %w", state.ErrNoQuorum, ctx.Err())
 	}
 	switch {
+	// If the request was aborted here or lacks a quorum, the next switch puts that cause into its
+	// error. Any other result is returned unchanged.
 	case errors.Is(cause, state.ErrNoQuorum):
 	case cause == nil, ctx.Err() != nil, !errors.Is(err, context.Canceled):
 		return err
@@ -80,7 +83,8 @@ func (n *Node) awaitAbortReason(ctx context.Context) error {
 	ticker := time.NewTicker(stallPollInterval)
 	defer ticker.Stop()
 	for !n.Isolated() {
-		// The only voter commits in order, so each finished write brings the request closer.
+		// The only voter commits in order, so each finished write counts as progress for this
+		// request.
 		before, onlyVoter := writes, n.isOnlyVoter()
 		writes = n.watchdog.finishedWrites.Load()
 		progressing := n.machine.Migrating() || onlyVoter && (writes != before || ctx.Value(waitForDiskKey{}) != nil)

@@ -31,7 +31,8 @@ type watchdog struct {
 // stalled reports whether a write has been running for longer than timeout.
 func (w *watchdog) stalled() bool { return w.stalledWrites.Load() > 0 }
 
-// watch starts timing a write to target. The caller must call done when the write returns.
+// watch starts timing a write to the target, which is "log" or "state". The caller must call done
+// when the write returns.
 func (w *watchdog) watch(target string) (done func()) {
 	start := time.Now()
 	var slow, finished, stalled atomic.Bool
