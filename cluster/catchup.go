@@ -24,28 +24,28 @@ func (n *Node) CatchUp(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
-	c := &n.catchUps
+	group := &n.catchUps
 	// A round is one call to Consistent. A round that is already running may have started before
 	// the change that the caller needs, so the caller waits for the next round too.
 	for range 2 {
-		c.mu.Lock()
-		done := c.running
+		group.mu.Lock()
+		done := group.running
 		if done == nil {
 			done = make(chan struct{})
-			c.running = done
-			c.mu.Unlock()
+			group.running = done
+			group.mu.Unlock()
 			// Other callers rely on this round, so it must continue even if this caller
 			// disconnects.
-			round, cancel := context.WithTimeout(context.WithoutCancel(ctx), catchUpTimeout)
-			_ = n.Consistent(round) // on failure the caller reads the state as it is
+			roundCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), catchUpTimeout)
+			_ = n.Consistent(roundCtx) // on failure the caller reads the state as it is
 			cancel()
-			c.mu.Lock()
-			c.running = nil
-			c.mu.Unlock()
+			group.mu.Lock()
+			group.running = nil
+			group.mu.Unlock()
 			close(done)
 			return
 		}
-		c.mu.Unlock()
+		group.mu.Unlock()
 		select {
 		case <-done:
 		case <-ctx.Done():

@@ -15,30 +15,30 @@ type stateClock struct {
 
 // clockSample pairs a timestamp of the replicated state with the monotonic time at which this node
 // first saw it.
-type clockSample struct{ state, seenAt time.Time }
+type clockSample struct{ stateTime, seenAt time.Time }
 
 // now returns the system time, unless the system time is earlier than the last change to the
 // replicated state. In that case it returns the time of that change plus the time elapsed since
 // this node first saw the change.
-func (c *stateClock) now(system, state time.Time) time.Time {
+func (c *stateClock) now(systemTime, stateTime time.Time) time.Time {
 	s := c.sample.Load()
-	if s == nil || !s.state.Equal(state) {
-		next := &clockSample{state, time.Now()}
-		if s != nil && state.After(s.state) {
+	if s == nil || !s.stateTime.Equal(stateTime) {
+		next := &clockSample{stateTime, time.Now()}
+		if s != nil && stateTime.After(s.stateTime) {
 			// If this change was seen late, backdate the sample to the time when the change should
 			// have arrived, so that the extrapolated time does not fall behind.
-			if due := s.seenAt.Add(state.Sub(s.state)); due.Before(next.seenAt) && next.seenAt.Sub(due) < clock.Tolerance {
-				next.seenAt = due
+			if expectedAt := s.seenAt.Add(stateTime.Sub(s.stateTime)); expectedAt.Before(next.seenAt) && next.seenAt.Sub(expectedAt) < clock.Tolerance {
+				next.seenAt = expectedAt
 			}
 		}
 		s = next
 		c.sample.Store(s)
 	}
-	extrapolated := state.Add(time.Since(s.seenAt))
-	if system.Before(state) || extrapolated.Sub(system) > clock.Tolerance {
+	extrapolated := stateTime.Add(time.Since(s.seenAt))
+	if systemTime.Before(stateTime) || extrapolated.Sub(systemTime) > clock.Tolerance {
 		return extrapolated
 	}
-	return system
+	return systemTime
 }
 
 // Now returns the current time. That is normally the system time. If the system clock is behind the

@@ -56,21 +56,21 @@ type Config struct {
 
 // Validate reports all errors in c.
 func (c Config) Validate() error {
-	var all []error
+	var errs []error
 	if c.Data == "" {
-		all = append(all, errors.New("data directory is required"))
+		errs = append(errs, errors.New("data directory is required"))
 	}
 	if c.Reserve < 0 {
-		all = append(all, fmt.Errorf("invalid disk reserve of %d bytes", c.Reserve))
+		errs = append(errs, fmt.Errorf("invalid disk reserve of %d bytes", c.Reserve))
 	}
 	if c.Timing != "" && timeouts[c.Timing].heartbeat == 0 {
-		all = append(all, fmt.Errorf("unknown timing profile %q", c.Timing))
+		errs = append(errs, fmt.Errorf("unknown timing profile %q", c.Timing))
 	}
 	if c.Stall < 0 {
-		all = append(all, fmt.Errorf("invalid disk stall timeout %v", c.Stall))
+		errs = append(errs, fmt.Errorf("invalid disk stall timeout %v", c.Stall))
 	}
 	if c.CopyRate < 0 {
-		all = append(all, fmt.Errorf("invalid snapshot transfer rate of %d bytes per second", c.CopyRate))
+		errs = append(errs, fmt.Errorf("invalid snapshot transfer rate of %d bytes per second", c.CopyRate))
 	}
-	return errors.Join(all...)
+	return errors.Join(errs...)
 }

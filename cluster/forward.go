@@ -45,20 +45,20 @@ func (n *Node) sendToLeader(ctx context.Context, leader string, data []byte) (an
 	if leader == "" {
 		return nil, unavailable(errNoLeader)
 	}
-	s, result, ok := n.pending.register(n.raft.CurrentTerm())
+	entryStamp, result, ok := n.pending.register(n.raft.CurrentTerm())
 	if !ok {
 		return nil, unavailable(errBusy)
 	}
-	defer n.pending.unregister(s)
-	ended := make(chan error, 1)
-	if !n.goTracked(func() { ended <- n.submitAndWait(ctx, leader, s, data) }) {
+	defer n.pending.unregister(entryStamp)
+	submitErr := make(chan error, 1)
+	if !n.goTracked(func() { submitErr <- n.submitAndWait(ctx, leader, entryStamp, data) }) {
 		return nil, unavailable(errClosing)
 	}
 	var failure error
 	select {
 	case r := <-result:
 		return r.Value, r.Err
-	case failure = <-ended:
+	case failure = <-submitErr:
 	case <-ctx.Done():
 		failure = unknownOutcome(ctx.Err())
 	case <-n.logFailed:
@@ -148,7 +148,7 @@ func (n *Node) awaitLaterTerm(ctx context.Context, sentTo string, term uint64) b
 // applyAsLeader appends an entry to the log and waits for it to be applied, provided that this node
 // is the leader in the stamp's term.
 func (n *Node) applyAsLeader(ctx context.Context, s stamp, entry []byte) (index uint64, err error) {
-	c, _, undecodable := n.reg.Decode(entry)
+	c, _, decodeErr := n.reg.Decode(entry)
 	if err := n.checkWritable(c); err != nil {
 		return 0, err
 	}
@@ -156,8 +156,8 @@ func (n *Node) applyAsLeader(ctx context.Context, s stamp, entry []byte) (index 
 		return 0, unavailable(raft.ErrNotLeader)
 	}
 	// An undecodable entry would stop the state machine on every node.
-	if undecodable != nil {
-		return 0, unavailable(fmt.Errorf("leader cannot decode the command: %w", undecodable))
+	if decodeErr != nil {
+		return 0, unavailable(fmt.Errorf("leader cannot decode the command: %w", decodeErr))
 	}
 	type applied struct {
 		index uint64

@@ -47,17 +47,17 @@ func loadIdentity(dir string, isNew bool) (identityRecord, error) {
 	if err != nil {
 		return identityRecord{}, fmt.Errorf("read node identity: %w", err)
 	}
-	var f identityRecord
-	if err := json.Unmarshal(raw, &f); err != nil {
+	var record identityRecord
+	if err := json.Unmarshal(raw, &record); err != nil {
 		return identityRecord{}, fmt.Errorf("read %s: %w. Restore the whole data directory from a backup", path, err)
 	}
-	if f.Version != identityVersion {
-		return identityRecord{}, fmt.Errorf("read %s: format version is %d, but this binary supports %d. Install a newer version of Shoal", path, f.Version, identityVersion)
+	if record.Version != identityVersion {
+		return identityRecord{}, fmt.Errorf("read %s: format version is %d, but this binary supports %d. Install a newer version of Shoal", path, record.Version, identityVersion)
 	}
-	if err := uuid.Validate(f.ID); err != nil {
+	if err := uuid.Validate(record.ID); err != nil {
 		return identityRecord{}, fmt.Errorf("read %s: invalid node ID: %w. Restore the whole data directory from a backup", path, err)
 	}
-	return f, nil
+	return record, nil
 }
 
 // save writes node.json for a node that has no log yet.
@@ -82,8 +82,8 @@ func (i identity) markLogCreated(dir string) error { return identityRecord{i, tr
 
 // Identity returns the node ID and the cluster generation stored in a data directory. It creates
 // the ID if there is none yet. It returns the same errors as Open.
-func Identity(data string) (id string, generation uint64, err error) {
-	dir := filepath.Join(data, dirName)
+func Identity(dataDir string) (id string, generation uint64, err error) {
+	dir := filepath.Join(dataDir, dirName)
 	if err := os.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return "", 0, fmt.Errorf("open cluster: %w", err)
 	}
@@ -95,8 +95,8 @@ func Identity(data string) (id string, generation uint64, err error) {
 // Enlist stores the generation of a newly joined cluster in the data directory. Without it, the
 // other nodes would reject this node as belonging to an older generation. Enlist must be called
 // before the first Open.
-func Enlist(data string, generation uint64) error {
-	dir := filepath.Join(data, dirName)
+func Enlist(dataDir string, generation uint64) error {
+	dir := filepath.Join(dataDir, dirName)
 	i, err := loadIdentity(dir, true)
 	if err != nil {
 		return err

@@ -56,21 +56,21 @@ const rpcTimeout = 5 * time.Second
 type raftTransport struct {
 	*raft.NetworkTransport
 	pacer      *pacer
-	heartbeats sync.Map // maps a raft.ServerID to the time.Time of the last heartbeat sent to it
+	heartbeats sync.Map      // maps a raft.ServerID to the time.Time of the last heartbeat sent to it
 	rpcs       chan raft.RPC // received and injected RPCs, which Raft consumes
 	stop       chan struct{}
 	done       chan struct{}
 }
 
 func newRaftTransport(layer raft.StreamLayer, pacer *pacer, log *slog.Logger) *raftTransport {
-	w := &raftTransport{
+	t := &raftTransport{
 		NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 			Stream: layer, MaxPool: 3, Timeout: rpcTimeout, Logger: raftLogger(log),
 		}),
 		pacer: pacer, rpcs: make(chan raft.RPC), stop: make(chan struct{}), done: make(chan struct{}),
 	}
-	go w.forward()
-	return w
+	go t.forward()
+	return t
 }
 
 // forward passes RPCs from other nodes to Raft.
@@ -129,12 +129,12 @@ func (t *raftTransport) TimeoutNow(id raft.ServerID, to raft.ServerAddress, req 
 // with the next entry or after up to 100 ms, so a proposer on a follower would otherwise have to
 // wait that long. Raft checks the local entry's term before it accepts the request.
 func (t *raftTransport) announceCommit(ctx context.Context, leader string, term, index uint64) {
-	q := &raft.AppendEntriesRequest{
+	req := &raft.AppendEntriesRequest{
 		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(leader), Addr: []byte(leader)},
 		Term:      term, PrevLogEntry: index, PrevLogTerm: term, LeaderCommitIndex: index,
 	}
 	select {
-	case t.rpcs <- raft.RPC{Command: q, RespChan: make(chan raft.RPCResponse, 1)}:
+	case t.rpcs <- raft.RPC{Command: req, RespChan: make(chan raft.RPCResponse, 1)}:
 	case <-ctx.Done():
 	case <-t.stop:
 	}
@@ -202,10 +202,10 @@ func newPipeline(inner raft.AppendPipeline, pacer *pacer) *pipeline {
 
 // forward passes responses on, followed by closedPipelineFuture when the pipeline closes.
 func (p *pipeline) forward() {
-	from := p.AppendPipeline.Consumer()
+	inner := p.AppendPipeline.Consumer()
 	for {
 		select {
-		case a := <-from:
+		case a := <-inner:
 			select {
 			case p.responses <- a:
 				continue

@@ -213,14 +213,14 @@ func (n *Node) withAdvice(err error) error {
 // closeStores closes whichever stores are open.
 func (n *Node) closeStores() error {
 	n.outgoingCache.close()
-	var all []error
+	var errs []error
 	if n.machine != nil {
-		all = append(all, n.machine.Close())
+		errs = append(errs, n.machine.Close())
 	}
 	if n.store != nil {
-		all = append(all, n.store.Close())
+		errs = append(errs, n.store.Close())
 	}
-	return errors.Join(all...)
+	return errors.Join(errs...)
 }
 
 // goTracked runs f on a new goroutine, and Close waits for that goroutine. It is used for calls

@@ -21,18 +21,18 @@ const (
 // each follower, which would be most of an idle node's CPU time. The delay is safe, because Raft
 // cannot tell it from a slow network.
 type pacer struct {
-	mu        sync.Mutex
-	changed   chan struct{} // closed and replaced when hurryCount or lastIndex changes
-	hurried   int           // number of hurry calls in effect; nothing is delayed while positive
-	lastIndex uint64        // index of the entry that the log stored last
+	mu         sync.Mutex
+	changed    chan struct{} // closed and replaced when hurryCount or lastIndex changes
+	hurryCount int           // number of hurry calls in effect; nothing is delayed while positive
+	lastIndex  uint64        // index of the entry that the log stored last
 }
 
 func newPacer() *pacer { return &pacer{changed: make(chan struct{})} }
 
 // hurry stops delaying requests until resume is called.
 func (p *pacer) hurry() (resume func()) {
-	p.update(func() { p.hurried++ })
-	return func() { p.update(func() { p.hurried-- }) }
+	p.update(func() { p.hurryCount++ })
+	return func() { p.update(func() { p.hurryCount-- }) }
 }
 
 // stored tells the pacer that the log now ends at the given index.
@@ -50,12 +50,12 @@ func (p *pacer) update(change func()) {
 // interval after the previous request, rounded down to a multiple of beatInterval. It returns false
 // early if hurry is in effect or the log has an entry beyond the given index.
 func (p *pacer) wait(previous time.Time, interval time.Duration, index uint64) bool {
-	early := previous.Sub(previous.Truncate(beatInterval))
-	beat := time.NewTimer(interval - early - time.Since(previous))
+	sinceLastBeat := previous.Sub(previous.Truncate(beatInterval))
+	beat := time.NewTimer(interval - sinceLastBeat - time.Since(previous))
 	defer beat.Stop()
 	for {
 		p.mu.Lock()
-		changed, released := p.changed, p.hurried > 0 || p.lastIndex > index
+		changed, released := p.changed, p.hurryCount > 0 || p.lastIndex > index
 		p.mu.Unlock()
 		if released {
 			return false

@@ -86,7 +86,7 @@ func (p *pendingProposals) unregister(s stamp) {
 
 // deliver passes the results of an applied batch to the waiting proposers. The appliedIndex
 // parameter is the state's index after the batch.
-func (p *pendingProposals) deliver(upTo uint64, logs []*raft.Log, results []any) {
+func (p *pendingProposals) deliver(appliedIndex uint64, logs []*raft.Log, results []any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.waiting) > 0 {
@@ -103,7 +103,7 @@ func (p *pendingProposals) deliver(upTo uint64, logs []*raft.Log, results []any)
 			}
 		}
 	}
-	p.delivered = max(p.delivered, upTo)
+	p.delivered = max(p.delivered, appliedIndex)
 	close(p.advanced)
 	p.advanced = make(chan struct{})
 }

@@ -149,11 +149,11 @@ func (w *watchedFSM) ApplyBatch(logs []*raft.Log) []any {
 		}
 	}
 	// Report progress up to the end of the batch, unless some entry was not applied.
-	upTo := logs[len(logs)-1].Index
-	if missing := func(l *raft.Log) bool { return !isVoid(l) && l.Index > w.Applied() }; slices.ContainsFunc(logs, missing) {
-		upTo = w.Applied() // the state machine has stopped or is closed
+	appliedIndex := logs[len(logs)-1].Index
+	if isUnapplied := func(l *raft.Log) bool { return !isVoid(l) && l.Index > w.Applied() }; slices.ContainsFunc(logs, isUnapplied) {
+		appliedIndex = w.Applied() // the state machine has stopped or is closed
 	}
-	w.pending.deliver(upTo, logs, results)
+	w.pending.deliver(appliedIndex, logs, results)
 	return results
 }
 
@@ -162,15 +162,15 @@ func maskVoidEntries(logs []*raft.Log) []*raft.Log {
 	if !slices.ContainsFunc(logs, isVoid) {
 		return logs
 	}
-	all := slices.Clone(logs)
-	for i, l := range all {
+	masked := slices.Clone(logs)
+	for i, l := range masked {
 		if isVoid(l) {
 			hidden := *l
 			hidden.Type = raft.LogNoop
-			all[i] = &hidden
+			masked[i] = &hidden
 		}
 	}
-	return all
+	return masked
 }
 
 // Restore installs a snapshot received from another node.

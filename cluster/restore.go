@@ -42,29 +42,29 @@ func (n *Node) WriteCopy(w io.Writer) (index uint64, err error) { return n.machi
 //
 // Restore returns ErrNotEmpty if the data directory already contains a node. Other errors come from
 // package fsm or the file system. After an error the cluster directory may be incomplete.
-func Restore(data, path string, generation uint64, reg *state.Registry) (id string, index uint64, err error) {
-	dir := filepath.Join(data, dirName)
+func Restore(dataDir, path string, generation uint64, reg *state.Registry) (id string, index uint64, err error) {
+	dir := filepath.Join(dataDir, dirName)
 	if err := os.Mkdir(dir, 0o700); errors.Is(err, os.ErrExist) {
 		return "", 0, fmt.Errorf("restore database: %w: %s", ErrNotEmpty, dir)
 	} else if err != nil {
 		return "", 0, fmt.Errorf("restore database: %w", err)
 	}
-	file := filepath.Join(dir, stateName)
-	if err := errors.Join(os.Rename(path, file), atomicfile.Sync(file)); err != nil {
+	dbPath := filepath.Join(dir, stateName)
+	if err := errors.Join(os.Rename(path, dbPath), atomicfile.Sync(dbPath)); err != nil {
 		return "", 0, fmt.Errorf("restore database: %w", err)
 	}
-	index, reference, err := inspectCopy(file, reg)
+	index, reference, err := inspectCopy(dbPath, reg)
 	if err != nil {
 		return "", 0, err
 	}
-	i := identity{identityVersion, uuid.NewString(), generation}
-	if err := i.save(dir); err != nil {
+	ident := identity{identityVersion, uuid.NewString(), generation}
+	if err := ident.save(dir); err != nil {
 		return "", 0, err
 	}
-	if err := createLogAt(filepath.Join(dir, logFile), i.ID, index, reference); err != nil {
+	if err := createLogAt(filepath.Join(dir, logFile), ident.ID, index, reference); err != nil {
 		return "", 0, fmt.Errorf("initialize raft log: %w", err)
 	}
-	return i.ID, index, nil
+	return ident.ID, index, nil
 }
 
 // inspectCopy verifies a database copy by opening it. It returns the index of the last command in

@@ -78,10 +78,10 @@ func receive(c io.Reader, limit int) ([]byte, error) {
 // request sends a request to the given node. Every request except requestDiskSpace must go to the
 // leader. The error is a state.ErrUnavailable if the request was definitely not carried out, and
 // otherwise a state.ErrUnknownOutcome.
-func (n *Node) request(ctx context.Context, node string, request ...[]byte) (response, error) {
+func (n *Node) request(ctx context.Context, node string, parts ...[]byte) (response, error) {
 	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
-	if kind := request[0][0]; kind == requestPropose || kind == requestIndex {
+	if kind := parts[0][0]; kind == requestPropose || kind == requestIndex {
 		watchDone := make(chan struct{})
 		defer func() { cancel(); <-watchDone }()
 		go func() {
@@ -97,7 +97,7 @@ func (n *Node) request(ctx context.Context, node string, request ...[]byte) (res
 	defer func() { _ = c.Close() }()
 	stop := context.AfterFunc(ctx, func() { _ = c.SetDeadline(time.Unix(1, 0)) })
 	defer stop()
-	if err := send(c, request...); err != nil {
+	if err := send(c, parts...); err != nil {
 		return response{}, unknownOutcome(err)
 	}
 	raw, err := receive(c, maxResponseSize)
@@ -148,13 +148,13 @@ func (n *Node) serve(_ string, c net.Conn) {
 		return
 	}
 	_ = c.SetDeadline(time.Now().Add(responseTimeout))
-	q, err := receive(c, maxCommandSize+64)
+	req, err := receive(c, maxCommandSize+64)
 	if err != nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), proposeTimeout)
 	defer cancel()
-	resp, err := n.handleRequest(ctx, q)
+	resp, err := n.handleRequest(ctx, req)
 	switch {
 	case err == nil:
 		_ = send(c, []byte{statusOK}, binary.BigEndian.AppendUint64(nil, resp.index), binary.BigEndian.AppendUint64(nil, resp.term))
@@ -166,17 +166,17 @@ func (n *Node) serve(_ string, c net.Conn) {
 }
 
 // handleRequest carries out a request, which must not be empty.
-func (n *Node) handleRequest(ctx context.Context, q []byte) (resp response, err error) {
-	switch body := q[1:]; {
-	case q[0] == requestPropose && len(body) > stampSize:
+func (n *Node) handleRequest(ctx context.Context, req []byte) (resp response, err error) {
+	switch body := req[1:]; {
+	case req[0] == requestPropose && len(body) > stampSize:
 		s, _ := parseStamp(body[:stampSize])
 		resp.index, err = n.applyAsLeader(ctx, s, body[stampSize:])
 		return resp, err
-	case q[0] == requestIndex:
+	case req[0] == requestIndex:
 		return n.readIndex(ctx)
-	case q[0] == requestServer && len(body) > 1:
+	case req[0] == requestServer && len(body) > 1:
 		return resp, n.applyMembershipChange(ctx, body[0], string(body[1:]))
-	case q[0] == requestDiskSpace:
+	case req[0] == requestDiskSpace:
 		return resp, n.checkWritable(nil)
 	}
 	return resp, unavailable(errors.New("request is not supported by this version of Shoal"))

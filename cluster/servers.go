@@ -93,7 +93,7 @@ func (n *Node) observe() {
 	n.raft.RegisterObserver(o)
 	n.observers.Go(func() {
 		defer n.raft.DeregisterObserver(o)
-		logFailed, failed := n.logFailed, n.machine.Failed()
+		logFailed, machineFailed := n.logFailed, n.machine.Failed()
 		for {
 			select {
 			case <-observations:
@@ -102,8 +102,8 @@ func (n *Node) observe() {
 			case <-logFailed:
 				logFailed = nil
 				n.updateIsolation()
-			case <-failed:
-				failed = nil
+			case <-machineFailed:
+				machineFailed = nil
 				n.updateIsolation()
 			case <-n.stop:
 				return
@@ -118,9 +118,9 @@ func (n *Node) checkMembership() {
 	if n.link == nil {
 		return
 	}
-	all := n.servers()
-	isMember := slices.ContainsFunc(all, func(s raft.Server) bool { return string(s.ID) == n.id })
-	removed := len(all) > 0 && !isMember || n.raft.State() == raft.Shutdown && !n.closing()
+	servers := n.servers()
+	isMember := slices.ContainsFunc(servers, func(s raft.Server) bool { return string(s.ID) == n.id })
+	removed := len(servers) > 0 && !isMember || n.raft.State() == raft.Shutdown && !n.closing()
 	// Ignore an apparent removal if the node has never been a member. A joining node may receive a
 	// snapshot that predates its admission, and the entry that adds it follows soon.
 	if removed && !n.wasMember.Load() {
@@ -204,16 +204,16 @@ func (n *Node) applyMembershipChange(ctx context.Context, op byte, id string) er
 		return unavailable(raft.ErrNotLeader)
 	}
 	address := raft.ServerAddress(id)
-	err := n.awaitFuture(ctx, func(wait time.Duration) raft.Future {
+	err := n.awaitFuture(ctx, func(timeout time.Duration) raft.Future {
 		switch op {
 		case opAdd:
-			return n.raft.AddNonvoter(raft.ServerID(id), address, 0, wait)
+			return n.raft.AddNonvoter(raft.ServerID(id), address, 0, timeout)
 		case opPromote:
-			return n.raft.AddVoter(raft.ServerID(id), address, 0, wait)
+			return n.raft.AddVoter(raft.ServerID(id), address, 0, timeout)
 		case opDemote:
-			return n.raft.DemoteVoter(raft.ServerID(id), 0, wait)
+			return n.raft.DemoteVoter(raft.ServerID(id), 0, timeout)
 		case opRemove:
-			return n.raft.RemoveServer(raft.ServerID(id), 0, wait)
+			return n.raft.RemoveServer(raft.ServerID(id), 0, timeout)
 		case opTransfer:
 			if id == "-" {
 				return n.raft.LeadershipTransfer()

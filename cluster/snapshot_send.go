@@ -71,12 +71,12 @@ func (c *outgoingCache) rebuild(n *Node) (err error) {
 			_ = os.Remove(f.Name())
 		}
 	}()
-	z, err := zstd.NewWriter(f, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1), zstd.WithLowerEncoderMem(true), zstd.WithWindowSize(copyWindow))
+	compressor, err := zstd.NewWriter(f, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1), zstd.WithLowerEncoderMem(true), zstd.WithWindowSize(copyWindow))
 	if err != nil {
 		return err
 	}
-	index, err := n.machine.WriteCopy(z)
-	if err = errors.Join(err, z.Close()); err != nil {
+	index, err := n.machine.WriteCopy(compressor)
+	if err = errors.Join(err, compressor.Close()); err != nil {
 		return err
 	}
 	size, err := f.Seek(0, io.SeekCurrent)

@@ -81,11 +81,11 @@ func (s snapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error
 		if err != nil {
 			return nil, nil, fmt.Errorf("open snapshot file: %w", err)
 		}
-		copied, err := newDecompressor(f)
+		reader, err := newDecompressor(f)
 		if err != nil {
 			return nil, nil, fmt.Errorf("open snapshot file: %w", err)
 		}
-		return &snap.Meta, copied, nil
+		return &snap.Meta, reader, nil
 	}
 	snap, err := s.last()
 	if err != nil {

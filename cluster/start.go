@@ -16,8 +16,8 @@ import (
 
 // start starts Raft on the open stores.
 func (n *Node) start(configure func(*raft.Config)) (err error) {
-	s := snapshotStore{n}
-	if err := n.checkConsistency(s); err != nil {
+	snapshots := snapshotStore{n}
+	if err := n.checkConsistency(snapshots); err != nil {
 		return err
 	}
 	n.pending.deliver(n.machine.Applied(), nil, nil)
@@ -39,23 +39,23 @@ func (n *Node) start(configure func(*raft.Config)) (err error) {
 	}
 	c := n.raftConfig()
 	configure(c)
-	machine := &watchedFSM{n.machine, n.watchdog, n.pending, s}
+	machine := &watchedFSM{n.machine, n.watchdog, n.pending, snapshots}
 	switch {
 	case n.promote:
-		if err := n.promoteAlone(c, machine, log, s, transport); err != nil {
+		if err := n.promoteAlone(c, machine, log, snapshots, transport); err != nil {
 			return err
 		}
 	case !n.joined:
-		if err := n.bootstrap(c, log, s, transport); err != nil {
+		if err := n.bootstrap(c, log, snapshots, transport); err != nil {
 			return err
 		}
 	}
-	if n.raft, err = startRaft(c, machine, log, s, transport); err != nil {
+	if n.raft, err = startRaft(c, machine, log, snapshots, transport); err != nil {
 		return err
 	}
 	n.started.Store(true)
 	servers := n.servers()
-	isMember := slices.ContainsFunc(servers, func(s raft.Server) bool { return string(s.ID) == n.id })
+	isMember := slices.ContainsFunc(servers, func(snapshots raft.Server) bool { return string(snapshots.ID) == n.id })
 	if n.link == nil && len(servers) > 0 && !isMember {
 		return errors.Join(fmt.Errorf("raft log in %s does not belong to node %s: node.json comes from another node. Restore the whole data directory from a backup",
 			n.dir, n.id), n.raft.Shutdown().Error())
@@ -161,9 +161,9 @@ func (n *Node) checkConsistency(s snapshotStore) error {
 	if err != nil {
 		return err
 	}
-	var snapshot, through uint64
+	var snapshotIndex, coveredIndex uint64
 	if snap != nil {
-		snapshot, through = snap.Meta.Index, max(snap.Meta.Index, snap.Through)
+		snapshotIndex, coveredIndex = snap.Meta.Index, max(snap.Meta.Index, snap.Through)
 		if err := n.machine.Restore(io.NopCloser(bytes.NewReader(snap.Reference))); err != nil {
 			return err
 		}
@@ -174,10 +174,10 @@ func (n *Node) checkConsistency(s snapshotStore) error {
 		return err
 	}
 	switch applied := n.machine.Applied(); {
-	case applied > max(last, through), last != 0 && last < snapshot:
+	case applied > max(last, coveredIndex), last != 0 && last < snapshotIndex:
 		return fmt.Errorf("%w: %s is truncated: it ends at index %d, but the database is at index %d and the snapshot at index %d. "+
-			"Nothing was changed. Restore the whole data directory from a backup", logstore.ErrDamaged, filepath.Join(n.dir, "log.db"), last, applied, snapshot)
-	case first > snapshot+1:
+			"Nothing was changed. Restore the whole data directory from a backup", logstore.ErrDamaged, filepath.Join(n.dir, "log.db"), last, applied, snapshotIndex)
+	case first > snapshotIndex+1:
 		return fmt.Errorf("%w: %s starts at index %d, and no snapshot covers the earlier entries. Nothing was changed. Restore the whole data directory from a backup",
 			logstore.ErrDamaged, filepath.Join(n.dir, "log.db"), first)
 	}

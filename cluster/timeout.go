@@ -36,27 +36,27 @@ func (n *Node) Isolated() bool {
 	if n.reachable == nil || n.Quorum() {
 		return false
 	}
-	voters, reachable := 0, 0
+	voterCount, reachableCount := 0, 0
 	for _, s := range n.Servers() {
 		if s.Voter {
-			voters++
+			voterCount++
 			if s.ID == n.id || n.reachable(s.ID) {
-				reachable++
+				reachableCount++
 			}
 		}
 	}
-	return reachable <= voters/2
+	return reachableCount <= voterCount/2
 }
 
 // withStallTimeout runs a request that needs the Raft log. It cancels the request if the node is
 // isolated, or if there has been no progress for proposeTimeout.
 func (n *Node) withStallTimeout(ctx context.Context, request func(context.Context) error) error {
-	limited, cancel := context.WithCancelCause(ctx)
+	requestCtx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	watch := time.AfterFunc(quorumGrace, func() { cancel(n.awaitAbortReason(limited)) })
-	defer watch.Stop()
-	err := request(limited)
-	cause := context.Cause(limited)
+	watchTimer := time.AfterFunc(quorumGrace, func() { cancel(n.awaitAbortReason(requestCtx)) })
+	defer watchTimer.Stop()
+	err := request(requestCtx)
+	cause := context.Cause(requestCtx)
 	if ctx.Err() != nil && n.Isolated() { // the caller's own deadline came first
 		cause = fmt.Errorf("%w: %w", state.ErrNoQuorum, ctx.Err())
 	}
@@ -85,9 +85,9 @@ func (n *Node) awaitAbortReason(ctx context.Context) error {
 	for !n.Isolated() {
 		// The only voter commits in order, so each finished write counts as progress for this
 		// request.
-		before, onlyVoter := writes, n.isOnlyVoter()
+		previousWrites, onlyVoter := writes, n.isOnlyVoter()
 		writes = n.watchdog.finishedWrites.Load()
-		progressing := n.machine.Migrating() || onlyVoter && (writes != before || ctx.Value(waitForDiskKey{}) != nil)
+		progressing := n.machine.Migrating() || onlyVoter && (writes != previousWrites || ctx.Value(waitForDiskKey{}) != nil)
 		switch {
 		case progressing && n.checkReserve() == nil:
 			lastProgress = time.Now()

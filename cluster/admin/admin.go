@@ -41,16 +41,16 @@ type Service struct {
 }
 
 // Status implements control.Node.
-func (s *Service) Status(ctx context.Context, hash bool) (control.Status, error) {
-	status, err := s.Agent.Status(ctx, hash)
+func (s *Service) Status(ctx context.Context, withHash bool) (control.Status, error) {
+	status, err := s.Agent.Status(ctx, withHash)
 	status.FloatingIP = s.FloatingIP(ctx)
 	status.Error = cmp.Or(status.Error, s.Revoker.Progress())
 	return status, err
 }
 
 // Revoke implements control.Node.
-func (s *Service) Revoke(ctx context.Context, q control.Revoke) (control.Revoked, error) {
-	return s.Revoker.Revoke(ctx, q)
+func (s *Service) Revoke(ctx context.Context, req control.Revoke) (control.Revoked, error) {
+	return s.Revoker.Revoke(ctx, req)
 }
 
 // PromoteAlone implements control.Node.
@@ -79,8 +79,8 @@ func (s *Service) Forget(ctx context.Context, id string, remaining []string) err
 }
 
 // Drain implements control.Node.
-func (s *Service) Drain(ctx context.Context, id string, on bool) error {
-	if err := s.Agent.SetDraining(ctx, id, on); err != nil || !on {
+func (s *Service) Drain(ctx context.Context, id string, draining bool) error {
+	if err := s.Agent.SetDraining(ctx, id, draining); err != nil || !draining {
 		return err
 	}
 	return s.Broadcasts.Drain(ctx, id)
@@ -98,12 +98,12 @@ type API struct{ *Service }
 
 // Tokens implements Manager.
 func (a API) Tokens(ctx context.Context) ([]nodes.JoinToken, error) {
-	all, err := a.Agent.Tokens(ctx)
+	tokens, err := a.Agent.Tokens(ctx)
 	if err != nil {
 		return nil, err
 	}
-	out := make([]nodes.JoinToken, len(all))
-	for i, t := range all {
+	out := make([]nodes.JoinToken, len(tokens))
+	for i, t := range tokens {
 		out[i] = nodes.JoinToken{ID: t.ID, Role: string(t.Role), Expires: t.Expires, Uses: t.Uses}
 	}
 	return out, nil
@@ -111,18 +111,18 @@ func (a API) Tokens(ctx context.Context) ([]nodes.JoinToken, error) {
 
 // CreateToken implements Manager.
 func (a API) CreateToken(ctx context.Context, role string, ttl time.Duration, uses int) (nodes.JoinToken, error) {
-	t, err := a.Token(ctx, control.TokenRequest{Role: role, TTL: ttl, Uses: uses})
+	created, err := a.Token(ctx, control.TokenRequest{Role: role, TTL: ttl, Uses: uses})
 	if err != nil {
 		return nodes.JoinToken{}, err
 	}
-	k, err := ca.ParseToken(t.Token)
-	return nodes.JoinToken{ID: k.ID, Role: role, Expires: t.Expires, Uses: max(uses, 1), Text: t.Token}, err
+	parsed, err := ca.ParseToken(created.Token)
+	return nodes.JoinToken{ID: parsed.ID, Role: role, Expires: created.Expires, Uses: max(uses, 1), Text: created.Token}, err
 }
 
 // asRefusal converts an error to a state.Refusal, so that the user sees its text.
 func asRefusal(err error) error {
-	var refused *state.Refusal
-	if err == nil || errors.As(err, &refused) || state.IsTemporary(err) {
+	var refusal *state.Refusal
+	if err == nil || errors.As(err, &refusal) || state.IsTemporary(err) {
 		return err
 	}
 	return &state.Refusal{Code: "cluster", Text: err.Error()}
@@ -135,8 +135,8 @@ func (a API) Promote(ctx context.Context, id string) error {
 
 // Drain implements Manager. It does not wait for the node to empty, because the page shows the
 // progress.
-func (a API) Drain(ctx context.Context, id string, on bool) error {
-	return a.Agent.SetDraining(ctx, id, on)
+func (a API) Drain(ctx context.Context, id string, draining bool) error {
+	return a.Agent.SetDraining(ctx, id, draining)
 }
 
 // Remove implements Manager.

@@ -18,13 +18,13 @@ import (
 )
 
 // Backup implements control.Node.
-func (s *Service) Backup(ctx context.Context, w io.Writer, recordings bool) error {
+func (s *Service) Backup(ctx context.Context, w io.Writer, includeRecordings bool) error {
 	src := backup.Source{
 		Generation: s.Node().Generation(), Program: s.Version, Now: time.Now(), State: s.Node().WriteCopy,
 		Pictures:   thumbnails(ctx, s.Catalog, s.Replicas),
-		Recordings: os.DirFS(filepath.Join(s.Data, "recordings")), Include: recordings,
+		Recordings: os.DirFS(filepath.Join(s.Data, "recordings")), Include: includeRecordings,
 	}
-	if recordings {
+	if includeRecordings {
 		var err error
 		if src.Remote, err = s.remoteRecordings(ctx); err != nil {
 			return err
@@ -52,15 +52,15 @@ func (s *Service) remoteRecordings(ctx context.Context) ([]backup.Remote, error)
 		}
 		return nil, fmt.Errorf("%w; restore the connection, remove a node that is lost for good, or back up without --recordings", offline)
 	}
-	var all []backup.Remote
+	var remotes []backup.Remote
 	for _, e := range exports {
 		r := backup.Remote{Dir: e.Session, Fetch: func(add func(string, func(io.Writer) error) error) error { return e.Fetch(ctx, add) }}
 		for _, f := range e.Files {
 			r.Files = append(r.Files, backup.Recording(f))
 		}
-		all = append(all, r)
+		remotes = append(remotes, r)
 	}
-	return all, err
+	return remotes, err
 }
 
 // videoLister is the part of the catalog that lists videos.
@@ -79,13 +79,13 @@ type thumbnailStore interface {
 func thumbnails(ctx context.Context, videos videoLister, store thumbnailStore) iter.Seq2[backup.Picture, error] {
 	return func(yield func(backup.Picture, error) bool) {
 		seen := map[string]bool{} // a new video can shift a listed video to the next page
-		f := catalog.VideoFilter{
+		filter := catalog.VideoFilter{
 			Viewer: catalog.Viewer{LoggedIn: true, Role: catalog.Admin}, Sort: "-createdAt", Count: 100,
 			States:    []catalog.VideoState{catalog.Published, catalog.WaitingForLive, catalog.LiveEnded},
 			Privacies: []catalog.Privacy{catalog.Public, catalog.Unlisted, catalog.Private, catalog.Internal, catalog.Protected},
 		}
 		for {
-			page, _, err := videos.Videos(ctx, f)
+			page, _, err := videos.Videos(ctx, filter)
 			if err != nil {
 				yield(backup.Picture{}, fmt.Errorf("list the videos: %w", err))
 				return
@@ -102,10 +102,10 @@ func thumbnails(ctx context.Context, videos videoLister, store thumbnailStore) i
 					}
 				}
 			}
-			if len(page) < f.Count {
+			if len(page) < filter.Count {
 				return
 			}
-			f.Start += len(page)
+			filter.Start += len(page)
 		}
 	}
 }

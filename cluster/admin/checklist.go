@@ -21,10 +21,10 @@ const (
 
 // checklist lists the stolen secrets that Shoal cannot replace by itself. The admin page has a
 // translation for each name.
-func (r *Revoker) checklist(ctx context.Context, keptStreamKeys bool) (all []control.ChecklistItem) {
+func (r *Revoker) checklist(ctx context.Context, keptStreamKeys bool) (items []control.ChecklistItem) {
 	add := func(applies bool, name, text string) {
 		if applies {
-			all = append(all, control.ChecklistItem{Name: name, Text: text})
+			items = append(items, control.ChecklistItem{Name: name, Text: text})
 		}
 	}
 	addIfUsed := func(name, text string) { add(r.Uses(ctx, name), name, text) }
@@ -44,5 +44,5 @@ func (r *Revoker) checklist(ctx context.Context, keptStreamKeys bool) (all []con
 	addIfUsed(ItemLocalCA, "Remove the old local CA certificate from all devices, and install the new one.")
 	addIfUsed(ItemFederation, "Ask remote instances to refresh your accounts and channels. Until then, they may trust the old signing key and reject the new one.")
 	add(true, "backup", "Make a new backup. Restoring an older one brings the stolen secrets back.")
-	return all
+	return items
 }

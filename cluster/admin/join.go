@@ -15,12 +15,12 @@ import (
 )
 
 // Join implements control.Node.
-func (s *Service) Join(ctx context.Context, j control.Join) error {
+func (s *Service) Join(ctx context.Context, req control.Join) error {
 	hasData, err := s.hasData(ctx)
-	if err != nil && !j.Discard {
+	if err != nil && !req.Discard {
 		return err
 	}
-	if err := s.Agent.Join(ctx, j, hasData); err != nil {
+	if err := s.Agent.Join(ctx, req, hasData); err != nil {
 		return err
 	}
 	s.Restart()
@@ -44,8 +44,8 @@ func (s *Service) Pair(ctx context.Context, discard bool) (control.Pairing, erro
 // hasData reports whether this node has videos, users or recordings of its own. Joining another
 // cluster would move that data aside.
 func (s *Service) hasData(ctx context.Context) (bool, error) {
-	untouched, err := s.Catalog.IsPristine(ctx)
-	return !untouched || s.Store.Usage() > 0, err
+	isPristine, err := s.Catalog.IsPristine(ctx)
+	return !isPristine || s.Store.Usage() > 0, err
 }
 
 type (
@@ -96,19 +96,19 @@ func (r JoinRoutes) getJoin(*api.Call, *api.None, *api.None) (joinStatus, error)
 	return joinStatus{r.Joined()}, nil
 }
 
-func (r JoinRoutes) postJoin(c *api.Call, _ *api.None, b *joinRequest) (api.None, error) {
-	if _, err := ca.ParseToken(b.Token); err != nil {
+func (r JoinRoutes) postJoin(c *api.Call, _ *api.None, body *joinRequest) (api.None, error) {
+	if _, err := ca.ParseToken(body.Token); err != nil {
 		return api.None{}, api.Invalid("token", "must be a whole join token, starting with SHOAL1-")
 	}
-	j := control.Join{Token: b.Token}
-	address, err := parseAddress(b.Address)
+	req := control.Join{Token: body.Token}
+	address, err := parseAddress(body.Address)
 	if err != nil {
 		return api.None{}, err
 	}
 	if address != "" {
-		j.Addresses = []string{address}
+		req.Addresses = []string{address}
 	}
-	return api.None{}, joinError(r.Join(c.Context(), j))
+	return api.None{}, joinError(r.Join(c.Context(), req))
 }
 
 func (r JoinRoutes) getNearby(c *api.Call, _, _ *api.None) (nearbyReply, error) {
@@ -124,15 +124,15 @@ func (r JoinRoutes) postPairing(c *api.Call, _, _ *api.None) (pairingReply, erro
 	return pairingReply{p.Code, p.Expires, api.NotNil(p.Addresses)}, joinError(err)
 }
 
-func (r JoinRoutes) postNode(c *api.Call, _ *api.None, b *addRequest) (api.None, error) {
-	if _, err := join.ParseCode(b.Code); err != nil {
+func (r JoinRoutes) postNode(c *api.Call, _ *api.None, body *addRequest) (api.None, error) {
+	if _, err := join.ParseCode(body.Code); err != nil {
 		return api.None{}, api.Invalid("code", "must be the 16 letters and digits that the new node shows")
 	}
-	address, err := parseAddress(b.Address)
+	address, err := parseAddress(body.Address)
 	if err != nil {
 		return api.None{}, err
 	}
-	return api.None{}, joinError(r.Add(c.Context(), control.Add{Code: b.Code, Address: address, Role: b.Role}))
+	return api.None{}, joinError(r.Add(c.Context(), control.Add{Code: body.Code, Address: address, Role: body.Role}))
 }
 
 // parseAddress validates an optional node address and adds the default port. It returns "" if no

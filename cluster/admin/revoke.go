@@ -45,10 +45,10 @@ type Revoker struct {
 	Restart func()
 	Log     *slog.Logger
 
-	wake    chan struct{}
-	mu      sync.Mutex // held while a revocation is planned, and while the file is written or removed
-	last    *revocation
-	problem string // why the last attempt failed
+	wake      chan struct{}
+	mu        sync.Mutex // held while a revocation is planned, and while the file is written or removed
+	last      *revocation
+	lastError string // why the last attempt failed
 }
 
 // revocation is the content of revocationFile. Its exported fields are immutable once stored.
@@ -83,8 +83,8 @@ func (r *Revoker) Load() error {
 }
 
 // Revoke implements control.Node.
-func (r *Revoker) Revoke(ctx context.Context, q control.Revoke) (control.Revoked, error) {
-	job, err := r.plan(ctx, q)
+func (r *Revoker) Revoke(ctx context.Context, req control.Revoke) (control.Revoked, error) {
+	job, err := r.plan(ctx, req)
 	if err != nil {
 		return control.Revoked{}, err
 	}
@@ -105,12 +105,12 @@ func (r *Revoker) Revoke(ctx context.Context, q control.Revoke) (control.Revoked
 
 // plan records a new revocation. If an earlier revocation is unfinished, the new revocation also
 // removes the nodes that the earlier one named.
-func (r *Revoker) plan(ctx context.Context, q control.Revoke) (*revocation, error) {
-	job := &revocation{KeepStreamKeys: q.KeepStreamKeys, outcome: make(chan error, 1)}
-	job.Result = control.Revoked{Pending: true, Kept: []string{}, Removed: []string{}, Checklist: r.checklist(ctx, q.KeepStreamKeys)}
+func (r *Revoker) plan(ctx context.Context, req control.Revoke) (*revocation, error) {
+	job := &revocation{KeepStreamKeys: req.KeepStreamKeys, outcome: make(chan error, 1)}
+	job.Result = control.Revoked{Pending: true, Kept: []string{}, Removed: []string{}, Checklist: r.checklist(ctx, req.KeepStreamKeys)}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	stolen := slices.Clone(q.Nodes)
+	stolen := slices.Clone(req.Nodes)
 	if r.last != nil && r.last.Result.Pending {
 		for i, id := range r.last.Drop {
 			if r.Agent.Knows(ctx, id) { // still a member
@@ -120,7 +120,7 @@ func (r *Revoker) plan(ctx context.Context, q control.Revoke) (*revocation, erro
 			}
 		}
 	}
-	keep, drop, err := r.Agent.PlanRotation(ctx, stolen, q.Force)
+	keep, drop, err := r.Agent.PlanRotation(ctx, stolen, req.Force)
 	if err != nil {
 		return nil, err
 	}
@@ -143,7 +143,7 @@ func (r *Revoker) store(job *revocation) error {
 		err = atomicfile.Write(filepath.Join(r.Data, revocationFile), raw, 0o600)
 	}
 	if err == nil {
-		r.last, r.problem = job, ""
+		r.last, r.lastError = job, ""
 	}
 	return err
 }
@@ -166,17 +166,17 @@ func (r *Revoker) Progress() string {
 	switch {
 	case r.last == nil || !r.last.Result.Pending:
 		return ""
-	case r.problem == "":
+	case r.lastError == "":
 		return text + "."
 	}
-	return fmt.Sprintf(`%s: %s. If this lasts, run "shoal cluster revoke" again.`, text, strings.TrimSuffix(r.problem, "."))
+	return fmt.Sprintf(`%s: %s. If this lasts, run "shoal cluster revoke" again.`, text, strings.TrimSuffix(r.lastError, "."))
 }
 
 // recordProblem logs why an attempt failed, unless the previous attempt failed in the same way.
 func (r *Revoker) recordProblem(err error) {
 	r.mu.Lock()
-	repeated := r.problem == err.Error()
-	r.problem = err.Error()
+	repeated := r.lastError == err.Error()
+	r.lastError = err.Error()
 	r.mu.Unlock()
 	if !repeated {
 		r.Log.Warn("failed to replace the cluster's secrets; retrying", "error", err)
@@ -187,7 +187,7 @@ func (r *Revoker) recordProblem(err error) {
 func (r *Revoker) Run(ctx context.Context) error {
 	backoff := retry.Backoff{Min: 500 * time.Millisecond, Max: 10 * time.Second}
 	for {
-		var again <-chan time.Time
+		var retryTimer <-chan time.Time
 		if job := r.current(); job != nil {
 			switch err := r.attempt(ctx, job); {
 			case err == nil:
@@ -200,13 +200,13 @@ func (r *Revoker) Run(ctx context.Context) error {
 				return nil
 			case ctx.Err() == nil:
 				r.recordProblem(err)
-				again = time.After(backoff.Next())
+				retryTimer = time.After(backoff.Next())
 			}
 		}
 		select {
 		case <-r.wake:
 			backoff.Reset()
-		case <-again:
+		case <-retryTimer:
 		case <-ctx.Done():
 			return nil
 		}

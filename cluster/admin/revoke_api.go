@@ -39,14 +39,14 @@ func (r *Revoker) Operations() []api.Operation {
 // reply converts result to an API reply. If the revocation is still pending, the reply includes the
 // error of the last attempt. The caller must hold r.mu.
 func (r *Revoker) reply(result control.Revoked) revocationReply {
-	s := &revocationState{Pending: result.Pending, Removed: result.Removed, Kept: result.Kept}
+	out := &revocationState{Pending: result.Pending, Removed: result.Removed, Kept: result.Kept}
 	if result.Pending {
-		s.Problem = r.problem
+		out.Problem = r.lastError
 	}
 	for _, item := range result.Checklist {
-		s.Checklist = append(s.Checklist, item.Name)
+		out.Checklist = append(out.Checklist, item.Name)
 	}
-	return revocationReply{s}
+	return revocationReply{out}
 }
 
 func (r *Revoker) get(*api.Call, *api.None, *api.None) (revocationReply, error) {
@@ -58,9 +58,9 @@ func (r *Revoker) get(*api.Call, *api.None, *api.None) (revocationReply, error) 
 	return r.reply(r.last.Result), nil
 }
 
-func (r *Revoker) post(c *api.Call, _ *api.None, b *revokeRequest) (revocationReply, error) {
-	isSet := func(b *bool) bool { return b != nil && *b }
-	result, err := r.Revoke(c.Context(), control.Revoke{Nodes: b.Nodes, Force: isSet(b.Force), KeepStreamKeys: isSet(b.KeepStreamKeys)})
+func (r *Revoker) post(c *api.Call, _ *api.None, body *revokeRequest) (revocationReply, error) {
+	isSet := func(body *bool) bool { return body != nil && *body }
+	result, err := r.Revoke(c.Context(), control.Revoke{Nodes: body.Nodes, Force: isSet(body.Force), KeepStreamKeys: isSet(body.KeepStreamKeys)})
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.reply(result), asRefusal(err)

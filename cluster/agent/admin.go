@@ -18,48 +18,48 @@ import (
 
 // Status returns this node's view of the cluster. If withHash is true, it also computes a checksum
 // of the whole replicated state.
-func (a *Agent) Status(ctx context.Context, hash bool) (control.Status, error) {
-	s := a.node.Status()
+func (a *Agent) Status(ctx context.Context, withHash bool) (control.Status, error) {
+	status := a.node.Status()
 	out := control.Status{
-		Node: s.ID, Leader: s.Leader, Quorum: s.Quorum, Term: s.Term, Applied: s.Applied, Generation: s.Generation,
+		Node: status.ID, Leader: status.Leader, Quorum: status.Quorum, Term: status.Term, Applied: status.Applied, Generation: status.Generation,
 		Commands: a.node.Versions().Commands,
 	}
 	switch {
-	case s.Err != nil:
-		out.Error = s.Err.Error()
-	case s.Severed:
+	case status.Err != nil:
+		out.Error = status.Err.Error()
+	case status.Severed:
 		out.Error = "This node's disk is not responding, so the node has disconnected from the cluster."
-	case s.Stalled:
+	case status.Stalled:
 		out.Error = "This node's disk is not responding."
-	case s.Removed:
+	case status.Removed:
 		out.Error = "This node was removed from the cluster. Empty its data directory to use it again."
-	case s.DiskFull:
+	case status.DiskFull:
 		out.Error = "The disk is full: changes are rejected until space is freed."
 	}
-	if hash {
+	if withHash {
 		var err error
 		if out.Hash, _, err = a.node.Hash(ctx); err != nil {
 			return out, err
 		}
 	}
 	if a.Standalone() {
-		out.Nodes = []control.Member{{ID: s.ID, Name: a.Name(), Role: string(members.Media), Voter: true, Alive: true, Version: a.o.Registry.Program, Commands: a.node.Can().Commands}}
+		out.Nodes = []control.Member{{ID: status.ID, Name: a.Name(), Role: string(members.Media), Voter: true, Alive: true, Version: a.opts.Registry.Program, Commands: a.node.Can().Commands}}
 		return out, nil
 	}
-	all, err := a.members.Nodes(ctx)
+	records, err := a.members.Nodes(ctx)
 	if err != nil {
 		return out, err
 	}
-	if len(all) == 0 {
-		all = []members.Node{a.selfRecord()}
+	if len(records) == 0 {
+		records = []members.Node{a.selfRecord()}
 	}
 	links := a.links()
-	for _, n := range all {
-		l := links[n.ID]
+	for _, n := range records {
+		link := links[n.ID]
 		m := control.Member{
-			ID: n.ID, Name: n.Name, Role: string(n.Role), Alive: l.Alive || n.ID == s.ID, Draining: n.Draining, Version: n.Version,
-			Site: n.Site, URL: n.URL, RTMP: n.RTMP, Address: l.Address, RTT: l.RTT.Seconds() * 1000, Expected: n.Expected && !l.Alive,
-			Voter: slices.Contains(s.Servers, cluster.Server{ID: n.ID, Voter: true}), Commands: n.Can().Commands,
+			ID: n.ID, Name: n.Name, Role: string(n.Role), Alive: link.Alive || n.ID == status.ID, Draining: n.Draining, Version: n.Version,
+			Site: n.Site, URL: n.URL, RTMP: n.RTMP, Address: link.Address, RTT: link.RTT.Seconds() * 1000, Expected: n.Expected && !link.Alive,
+			Voter: slices.Contains(status.Servers, cluster.Server{ID: n.ID, Voter: true}), Commands: n.Can().Commands,
 		}
 		out.Nodes = append(out.Nodes, m)
 	}
@@ -74,15 +74,15 @@ func (a *Agent) Promote(ctx context.Context, id string) error {
 		return ErrStandalone
 	}
 	view := autopilotCluster{a}
-	all, err := view.Members(ctx)
+	pilotMembers, err := view.Members(ctx)
 	if err != nil {
 		return err
 	}
-	nodes, reason := autopilot.Promotion(id, all, view.Servers())
+	toPromote, reason := autopilot.Promotion(id, pilotMembers, view.Servers())
 	if reason != "" {
 		return errors.New(reason)
 	}
-	for _, n := range nodes {
+	for _, n := range toPromote {
 		if err := a.node.Promote(ctx, n); err != nil {
 			return err
 		}
@@ -104,7 +104,7 @@ func (a *Agent) PromoteAlone() error {
 
 // requestPromotion creates the file that makes the next Open force a promotion.
 func (a *Agent) requestPromotion() error {
-	if err := atomicfile.Write(filepath.Join(a.o.Data, promoteFile), nil, 0o600); err != nil {
+	if err := atomicfile.Write(filepath.Join(a.opts.Data, promoteFile), nil, 0o600); err != nil {
 		return fmt.Errorf("prepare forced promotion: %w", err)
 	}
 	return nil
@@ -115,17 +115,17 @@ func (a *Agent) Remove(ctx context.Context, id string) (remaining []string, err 
 	if a.Standalone() {
 		return nil, ErrStandalone
 	}
-	all, err := a.members.Nodes(ctx)
+	records, err := a.members.Nodes(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if len(all) < 2 {
+	if len(records) < 2 {
 		return nil, errors.New("cannot remove the only node")
 	}
 	if err := a.members.Remove(ctx, id); err != nil {
 		return nil, err
 	}
-	for _, n := range all {
+	for _, n := range records {
 		if n.ID != id {
 			remaining = append(remaining, n.ID)
 		}
@@ -134,27 +134,27 @@ func (a *Agent) Remove(ctx context.Context, id string) (remaining []string, err 
 }
 
 // SetDraining sets whether a node is draining. It does not wait for the node's streams to end.
-func (a *Agent) SetDraining(ctx context.Context, id string, on bool) error {
+func (a *Agent) SetDraining(ctx context.Context, id string, draining bool) error {
 	if a.Standalone() {
 		return ErrStandalone
 	}
-	return a.members.Drain(ctx, id, on)
+	return a.members.Drain(ctx, id, draining)
 }
 
 // Token creates a join token. The first token also creates the cluster's certificate authority.
-func (a *Agent) Token(ctx context.Context, q control.TokenRequest) (control.Token, error) {
+func (a *Agent) Token(ctx context.Context, req control.TokenRequest) (control.Token, error) {
 	if a.Standalone() {
 		return control.Token{}, ErrStandalone
 	}
-	s := a.server
-	if err := s.Found(ctx, a.selfRecord()); err != nil { // create the cluster if there is none yet
+	server := a.server
+	if err := server.Found(ctx, a.selfRecord()); err != nil { // create the cluster if there is none yet
 		return control.Token{}, err
 	}
-	t, until, err := s.Token(ctx, members.Role(cmp.Or(q.Role, string(members.Media))), cmp.Or(q.TTL, time.Hour), cmp.Or(q.Uses, 1))
+	t, expires, err := server.Token(ctx, members.Role(cmp.Or(req.Role, string(members.Media))), cmp.Or(req.TTL, time.Hour), cmp.Or(req.Uses, 1))
 	if err != nil {
 		return control.Token{}, err
 	}
-	return control.Token{Token: t.String(), Expires: until, Addresses: a.addresses()}, nil
+	return control.Token{Token: t.String(), Expires: expires, Addresses: a.addresses()}, nil
 }
 
 // Tokens lists the join tokens that are still valid.

@@ -62,7 +62,7 @@ type Options struct {
 
 // Agent manages one node's membership of a cluster. It is safe for concurrent use.
 type Agent struct {
-	o               Options
+	opts            Options
 	log             *slog.Logger
 	id              string
 	node            *cluster.Node
@@ -84,15 +84,15 @@ type Agent struct {
 
 // Open completes a pending join or forced promotion, opens the replicated state and connects to
 // the other nodes. The caller runs Node().Run and Run, and calls Close after both have returned.
-func Open(ctx context.Context, o Options) (_ *Agent, err error) {
-	a := &Agent{o: o, log: o.Log}
+func Open(ctx context.Context, opts Options) (_ *Agent, err error) {
+	a := &Agent{opts: opts, log: opts.Log}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, a.Close())
 		}
 	}()
-	c := cluster.Config{Data: o.Data, Timing: o.Timing, HoldVersions: o.HoldVersions, Now: o.Now}
-	if c.Promote, err = completeJoin(o.Data); err != nil {
+	c := cluster.Config{Data: opts.Data, Timing: opts.Timing, HoldVersions: opts.HoldVersions, Now: opts.Now}
+	if c.Promote, err = completeJoin(opts.Data); err != nil {
 		return nil, err
 	}
 	if !a.Standalone() {
@@ -102,11 +102,11 @@ func Open(ctx context.Context, o Options) (_ *Agent, err error) {
 		c.Link, c.Joined = raftLink{a, a.network.RaftLayer()}, a.Credentials().Joined
 		c.Reachable = a.network.Alive
 	}
-	if a.node, err = cluster.Open(c, o.Registry, o.Log, o.Metrics); err != nil {
+	if a.node, err = cluster.Open(c, opts.Registry, opts.Log, opts.Metrics); err != nil {
 		return nil, err
 	}
 	if c.Promote {
-		if err := os.Remove(filepath.Join(o.Data, promoteFile)); err != nil {
+		if err := os.Remove(filepath.Join(opts.Data, promoteFile)); err != nil {
 			return nil, fmt.Errorf("complete forced promotion: %w", err)
 		}
 	}
@@ -153,7 +153,7 @@ func (a *Agent) ID() string { return a.id }
 func (a *Agent) Node() *cluster.Node { return a.node }
 
 // Standalone reports whether clustering is disabled.
-func (a *Agent) Standalone() bool { return a.o.Listen == "" }
+func (a *Agent) Standalone() bool { return a.opts.Listen == "" }
 
 // Credentials returns the node's credentials. It returns the zero value until the node creates or
 // joins a cluster.

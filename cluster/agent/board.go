@@ -9,7 +9,7 @@ import (
 // NewBoard returns a nodes.Board, the table of all nodes' load and health. It fills in the options
 // that describe the cluster.
 func (a *Agent) NewBoard(o nodes.Options) *nodes.Board {
-	o.Self, o.Name, o.URL, o.Quorum, o.Log = a.id, a.Name(), a.o.URL, a.quorum, a.log
+	o.Self, o.Name, o.URL, o.Quorum, o.Log = a.id, a.Name(), a.opts.URL, a.quorum, a.log
 	if !a.Standalone() {
 		o.Members, o.Network, o.Links = a.boardMembers, a.network, a.boardLinks
 	}

@@ -45,7 +45,7 @@ func (a *Agent) Join(ctx context.Context, j control.Join, hasData bool) error {
 	if a.Standalone() {
 		return ErrStandalone
 	}
-	t, err := ca.ParseToken(j.Token)
+	token, err := ca.ParseToken(j.Token)
 	if err != nil {
 		return err
 	}
@@ -61,8 +61,8 @@ func (a *Agent) Join(ctx context.Context, j control.Join, hasData bool) error {
 			return unreachableError(err)
 		}
 	}
-	return a.stageJoin(t, func(key *ecdsa.PrivateKey, self join.Self) (join.Credentials, error) {
-		return requestJoin(ctx, t, j.Addresses, discovered, key, self)
+	return a.stageJoin(token, func(key *ecdsa.PrivateKey, self join.Self) (join.Credentials, error) {
+		return requestJoin(ctx, token, j.Addresses, discovered, key, self)
 	})
 }
 
@@ -90,14 +90,14 @@ func unreachableError(err error) error {
 
 // stageJoin creates a new node ID and key, and calls the request function to obtain credentials for
 // them. It stores the result in joiningDir, where the next Open finds it (see completeJoin).
-func (a *Agent) stageJoin(t ca.Token, request func(*ecdsa.PrivateKey, join.Self) (join.Credentials, error)) (err error) {
+func (a *Agent) stageJoin(token ca.Token, request func(*ecdsa.PrivateKey, join.Self) (join.Credentials, error)) (err error) {
 	if !a.joining.CompareAndSwap(false, true) {
 		return errors.New("this node is already joining a cluster")
 	}
 	defer func() { a.joining.Store(err == nil) }()
-	staging := filepath.Join(a.o.Data, joiningDir)
+	staging := filepath.Join(a.opts.Data, joiningDir)
 	// A retry with the same token reuses the ID and key, in case the first response was lost.
-	if !join.Asked(filepath.Join(staging, "cluster"), t) {
+	if !join.Asked(filepath.Join(staging, "cluster"), token) {
 		if err := errors.Join(os.RemoveAll(staging), os.Mkdir(staging, 0o700)); err != nil {
 			return fmt.Errorf("prepare join directory: %w", err)
 		}
@@ -110,12 +110,12 @@ func (a *Agent) stageJoin(t ca.Token, request func(*ecdsa.PrivateKey, join.Self)
 	if err != nil {
 		return err
 	}
-	key, err := join.Apply(filepath.Join(staging, "cluster"), t) // create or reload the private key
+	key, err := join.Apply(filepath.Join(staging, "cluster"), token) // create or reload the private key
 	if err != nil {
 		return err
 	}
 	self := a.selfRecord()
-	got, err := request(key, join.Self{
+	issued, err := request(key, join.Self{
 		ID: id, Name: self.Name, Addresses: self.Addresses, Site: self.Site, URL: self.URL, RTMP: self.RTMP,
 		Version: self.Version, Wire: self.Wire, Command: self.Command, Schemas: self.Schemas,
 	})
@@ -123,7 +123,7 @@ func (a *Agent) stageJoin(t ca.Token, request func(*ecdsa.PrivateKey, join.Self)
 		return err
 	}
 	// Store the cluster's generation and the credentials.
-	return errors.Join(cluster.Enlist(staging, got.Generation), creds.Save(got))
+	return errors.Join(cluster.Enlist(staging, issued.Generation), creds.Save(issued))
 }
 
 // Joined reports whether this node has joined a cluster that another node created.
@@ -149,7 +149,7 @@ func IsJoinRefused(err error) bool {
 }
 
 // discoverMembers returns the addresses of cluster members on the local networks.
-func (a *Agent) discoverMembers(ctx context.Context) (all []string, err error) {
+func (a *Agent) discoverMembers(ctx context.Context) (addresses []string, err error) {
 	interfaces, ok := discover.Reach(a.Addr().IP)
 	if !ok {
 		return nil, errors.New("cannot discover nodes from the address in cluster.listen: pass the host:port printed by \"shoal cluster token\"")
@@ -160,41 +160,41 @@ func (a *Agent) discoverMembers(ctx context.Context) (all []string, err error) {
 	}
 	for _, f := range found {
 		if f.Cluster != "" {
-			all = append(all, f.Address)
+			addresses = append(addresses, f.Address)
 		}
 	}
-	if len(all) == 0 {
+	if len(addresses) == 0 {
 		return nil, errors.New("no cluster found on the local network: pass the host:port printed by \"shoal cluster token\"")
 	}
-	return all, nil
+	return addresses, nil
 }
 
 // requestJoin presents the token at each address until a node responds. If discovered is set, the
 // addresses come from discovery, and nodes of other clusters are skipped.
-func requestJoin(ctx context.Context, t ca.Token, addresses []string, discovered bool, key *ecdsa.PrivateKey, self join.Self) (join.Credentials, error) {
-	var all []error
-	for _, a := range addresses {
-		got, err := requestJoinAt(ctx, t, a, key, self)
+func requestJoin(ctx context.Context, token ca.Token, addresses []string, discovered bool, key *ecdsa.PrivateKey, self join.Self) (join.Credentials, error) {
+	var errs []error
+	for _, address := range addresses {
+		creds, err := requestJoinAt(ctx, token, address, key, self)
 		var refusal *join.RefusedError
 		isOtherCluster := errors.Is(err, join.ErrOtherCluster)
 		switch {
 		case err == nil || errors.As(err, &refusal):
-			return got, err
+			return creds, err
 		case isOtherCluster && !discovered:
-			return got, fmt.Errorf("%s: %w", a, join.ErrOtherCluster)
+			return creds, fmt.Errorf("%s: %w", address, join.ErrOtherCluster)
 		case !isOtherCluster:
-			all = append(all, fmt.Errorf("%s: %w", a, err))
+			errs = append(errs, fmt.Errorf("%s: %w", address, err))
 		}
 	}
 	if discovered {
 		return join.Credentials{}, unreachableError(errors.Join(fmt.Errorf("none of the %d node addresses on the local network belongs to the cluster that issued this token: "+
-			"start one of its nodes, or pass the host:port printed by \"shoal cluster token\"", len(addresses)), errors.Join(all...)))
+			"start one of its nodes, or pass the host:port printed by \"shoal cluster token\"", len(addresses)), errors.Join(errs...)))
 	}
-	return join.Credentials{}, unreachableError(fmt.Errorf("no cluster node responded: %w", errors.Join(all...)))
+	return join.Credentials{}, unreachableError(fmt.Errorf("no cluster node responded: %w", errors.Join(errs...)))
 }
 
 // requestJoinAt presents the token to the node at address, from a temporary socket.
-func requestJoinAt(ctx context.Context, t ca.Token, address string, key *ecdsa.PrivateKey, self join.Self) (join.Credentials, error) {
+func requestJoinAt(ctx context.Context, token ca.Token, address string, key *ecdsa.PrivateKey, self join.Self) (join.Credentials, error) {
 	pc, err := net.ListenPacket("udp", ":0")
 	if err != nil {
 		return join.Credentials{}, err
@@ -202,31 +202,31 @@ func requestJoinAt(ctx context.Context, t ca.Token, address string, key *ecdsa.P
 	defer func() { _ = pc.Close() }()
 	dialCtx, cancel := context.WithTimeout(ctx, joinDialTimeout)
 	defer cancel()
-	conn, err := transport.DialJoin(dialCtx, pc, address, join.Verify(t))
+	conn, err := transport.DialJoin(dialCtx, pc, address, join.Verify(token))
 	if err != nil {
 		return join.Credentials{}, err
 	}
 	defer func() { _ = conn.Close() }()
-	return join.Ask(ctx, conn, t, key, self)
+	return join.Ask(ctx, conn, token, key, self)
 }
 
 // completeJoin completes a join that the previous run prepared, and reports whether that run
 // requested a forced promotion.
-func completeJoin(data string) (promote bool, err error) {
-	if _, err := os.Stat(filepath.Join(data, promoteFile)); err == nil {
+func completeJoin(dataDir string) (promote bool, err error) {
+	if _, err := os.Stat(filepath.Join(dataDir, promoteFile)); err == nil {
 		promote = true
 	}
-	prepared := filepath.Join(data, joiningDir, "cluster")
+	prepared := filepath.Join(dataDir, joiningDir, "cluster")
 	if _, err := os.Stat(filepath.Join(prepared, "joined.json")); errors.Is(err, fs.ErrNotExist) {
 		return promote, nil
 	}
 	// Old data is moved aside, never deleted. After a crash, the next start resumes here.
-	discarded := filepath.Join(data, "discarded-"+strings.ReplaceAll(time.Now().UTC().Format("20060102-150405.000"), ".", "-"))
+	discarded := filepath.Join(dataDir, "discarded-"+strings.ReplaceAll(time.Now().UTC().Format("20060102-150405.000"), ".", "-"))
 	if err := os.Mkdir(discarded, 0o700); err != nil {
 		return false, fmt.Errorf("move old data aside: %w", err)
 	}
 	for _, name := range []string{"cluster", "recordings", "posters"} {
-		err := os.Rename(filepath.Join(data, name), filepath.Join(discarded, name))
+		err := os.Rename(filepath.Join(dataDir, name), filepath.Join(discarded, name))
 		if name == "recordings" && errors.Is(err, syscall.EBUSY) {
 			continue // a mounted disk cannot be renamed; the old recordings stay on it, unused
 		}
@@ -234,8 +234,8 @@ func completeJoin(data string) (promote bool, err error) {
 			return false, fmt.Errorf("move old data aside: %w", err)
 		}
 	}
-	if err := os.Rename(prepared, filepath.Join(data, "cluster")); err != nil {
+	if err := os.Rename(prepared, filepath.Join(dataDir, "cluster")); err != nil {
 		return false, fmt.Errorf("complete join: %w", err)
 	}
-	return promote, os.RemoveAll(filepath.Join(data, joiningDir))
+	return promote, os.RemoveAll(filepath.Join(dataDir, joiningDir))
 }

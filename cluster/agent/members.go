@@ -98,26 +98,26 @@ func (a *Agent) Knows(ctx context.Context, id string) bool {
 // RefusesEncoders reports whether this node must reject new encoder connections, because it is
 // draining or is a witness.
 func (a *Agent) RefusesEncoders() bool {
-	me, _ := a.selfMember()
-	return me.Draining || !a.Carries()
+	self, _ := a.selfMember()
+	return self.Draining || !a.Carries()
 }
 
 // Nodes returns the IDs of the other media nodes that are not draining, whether or not they are
 // reachable. It implements session.Peers.
-func (a *Agent) Nodes() (all []string) {
+func (a *Agent) Nodes() (ids []string) {
 	for _, n := range a.cachedMembers() {
 		if n.ID != a.id && n.Role == members.Media && !n.Draining {
-			all = append(all, n.ID)
+			ids = append(ids, n.ID)
 		}
 	}
-	return all
+	return ids
 }
 
 // Carries reports whether this node is a media node. It returns false for a witness, which is a
 // node that only votes. It implements session.Peers.
 func (a *Agent) Carries() bool {
-	me, isMember := a.selfMember()
-	return !isMember || me.Role == members.Media
+	self, isMember := a.selfMember()
+	return !isMember || self.Role == members.Media
 }
 
 // selfMember returns this node's member record.
@@ -144,19 +144,19 @@ func (a *Agent) updatePeers(ctx context.Context) {
 	a.peersMu.Lock()
 	defer a.peersMu.Unlock()
 	creds, _ := a.creds.Have()
-	all, err := a.members.Nodes(ctx)
+	records, err := a.members.Nodes(ctx)
 	if err != nil && a.node.Index() > 0 { // at index 0 the tables do not exist yet
 		a.log.Warn("failed to read cluster members", "error", err)
 		return
 	}
-	a.memberCache.Store(&all)
+	a.memberCache.Store(&records)
 	var peers []transport.Peer
-	for _, n := range all {
+	for _, n := range records {
 		if n.ID != a.id {
 			peers = append(peers, transport.Peer{ID: n.ID, Addresses: n.Addresses})
 		}
 	}
-	if len(all) == 0 {
+	if len(records) == 0 {
 		for _, p := range creds.Peers {
 			peers = append(peers, transport.Peer{ID: p.ID, Addresses: p.Addresses})
 		}
@@ -168,11 +168,11 @@ func (a *Agent) updatePeers(ctx context.Context) {
 func (a *Agent) trackMembers(ctx context.Context) error {
 	tick := retry.Tick(membershipPollInterval)
 	var lastIndex uint64
-	var lastAnnounce, lastCheck time.Time
+	var lastAnnounce, lastAddressCheck time.Time
 	addresses := a.addresses()
-	versionsHeld := a.o.HoldVersions != nil
+	versionsHeld := a.opts.HoldVersions != nil
 	for {
-		if versionsHeld && !a.o.HoldVersions() {
+		if versionsHeld && !a.opts.HoldVersions() {
 			versionsHeld, lastAnnounce = false, time.Time{} // announce now, because the migration waits for it
 		}
 		if now := a.node.Index(); now != lastIndex {
@@ -183,8 +183,8 @@ func (a *Agent) trackMembers(ctx context.Context) error {
 				a.log.Warn("failed to switch to the new cluster CA; retrying", "error", err)
 			}
 		}
-		if a.Several() && time.Since(lastCheck) >= membershipPollInterval {
-			lastCheck = time.Now()
+		if a.Several() && time.Since(lastAddressCheck) >= membershipPollInterval {
+			lastAddressCheck = time.Now()
 			if now := a.addresses(); !slices.Equal(now, addresses) {
 				addresses, lastAnnounce = now, time.Time{}
 			}

@@ -20,18 +20,18 @@ const renewalService = "renew"
 // listen opens the socket and prepares the transport. The transport's callbacks do not run until
 // the connect method has started it.
 func (a *Agent) listen(ctx context.Context) error {
-	id, generation, err := cluster.Identity(a.o.Data)
+	id, generation, err := cluster.Identity(a.opts.Data)
 	if err != nil {
 		return err
 	}
-	if a.creds, err = join.Open(filepath.Join(a.o.Data, "cluster")); err != nil {
+	if a.creds, err = join.Open(filepath.Join(a.opts.Data, "cluster")); err != nil {
 		return err
 	}
-	if a.udp, err = listen.ListenUDP(ctx, "other nodes", a.o.Listen); err != nil {
+	if a.udp, err = listen.ListenUDP(ctx, "other nodes", a.opts.Listen); err != nil {
 		return err
 	}
-	o := transport.Options{
-		ID: id, Conn: a.udp, Credentials: a.creds, Log: a.log, Metrics: a.o.Metrics,
+	opts := transport.Options{
+		ID: id, Conn: a.udp, Credentials: a.creds, Log: a.log, Metrics: a.opts.Metrics,
 		Generation: func() uint64 {
 			if a.node != nil {
 				return a.node.Generation()
@@ -42,10 +42,10 @@ func (a *Agent) listen(ctx context.Context) error {
 		Join:   func(c transport.JoinConn) { a.server.Serve(c) },
 		Pair:   a.servePairing, PairCertificate: a.pairingCertificate,
 	}
-	if a.o.ShareSocket != nil {
-		a.o.ShareSocket(&o)
+	if a.opts.ShareSocket != nil {
+		a.opts.ShareSocket(&opts)
 	}
-	a.network, err = transport.New(o)
+	a.network, err = transport.New(opts)
 	return err
 }
 

@@ -64,12 +64,12 @@ func (a *Agent) AwaitPairing(ctx context.Context, check func(context.Context) er
 	if err != nil {
 		return control.Pairing{}, err
 	}
-	p := &pairingOffer{code: join.NewCode(), cert: cert, expires: time.Now().Add(pairingCodeTTL), checkJoin: check, onJoined: onJoined}
+	offer := &pairingOffer{code: join.NewCode(), cert: cert, expires: time.Now().Add(pairingCodeTTL), checkJoin: check, onJoined: onJoined}
 	if old := a.currentPairing(); old != nil {
-		p.code, p.expires = old.code, old.expires
+		offer.code, offer.expires = old.code, old.expires
 	}
-	a.pairing.Store(p)
-	return control.Pairing{Code: p.code.String(), Expires: p.expires, Addresses: a.addresses()}, nil
+	a.pairing.Store(offer)
+	return control.Pairing{Code: offer.code.String(), Expires: offer.expires, Addresses: a.addresses()}, nil
 }
 
 // currentPairing returns the pairing offer, or nil if there is none or it has expired.
@@ -95,27 +95,27 @@ func (a *Agent) servePairing(c transport.JoinConn) {
 	if offer == nil {
 		return
 	}
-	p, err := join.AcceptPairing(c, offer.code)
+	pairing, err := join.AcceptPairing(c, offer.code)
 	if err != nil {
 		return // members try their code on every node that they discover
 	}
 	ctx := context.Background() // the connection has deadlines
 	if err = errors.Join(a.checkCanJoin(ctx), offer.checkJoin(ctx)); err == nil {
-		err = a.stageJoin(p.Token, func(key *ecdsa.PrivateKey, self join.Self) (join.Credentials, error) {
+		err = a.stageJoin(pairing.Token, func(key *ecdsa.PrivateKey, self join.Self) (join.Credentials, error) {
 			// Also advertise the address at which the member reached this node. Behind a cloud
 			// provider's NAT, none of the node's own addresses is reachable.
-			reachedAt := p.Address
-			if slices.Contains(self.Addresses, reachedAt) || len(a.o.Advertise) > 0 {
+			reachedAt := pairing.Address
+			if slices.Contains(self.Addresses, reachedAt) || len(a.opts.Advertise) > 0 {
 				reachedAt = ""
 			}
 			self.Addresses = prependAddress(reachedAt, self.Addresses)
-			p.Report(nil)
-			got, err := join.Ask(ctx, c, p.Token, key, self)
-			got.Address = reachedAt
-			return got, err
+			pairing.Report(nil)
+			creds, err := join.Ask(ctx, c, pairing.Token, key, self)
+			creds.Address = reachedAt
+			return creds, err
 		})
 	}
-	p.Report(err)
+	pairing.Report(err)
 	if err != nil {
 		a.log.Warn("failed to join the cluster that has this node's pairing code", "error", err)
 		return
@@ -126,34 +126,34 @@ func (a *Agent) servePairing(c transport.JoinConn) {
 
 // prependAddress adds an address to the front of the list, unless the address is empty or already
 // listed.
-func prependAddress(address string, all []string) []string {
-	if address == "" || slices.Contains(all, address) {
-		return all
+func prependAddress(address string, addresses []string) []string {
+	if address == "" || slices.Contains(addresses, address) {
+		return addresses
 	}
-	return append([]string{address}, all[:min(len(all), 15)]...) // a member record holds at most 16
+	return append([]string{address}, addresses[:min(len(addresses), 15)]...) // a member record holds at most 16
 }
 
 // Add dials a node that has called AwaitPairing, and admits it to this node's cluster. Without an
 // address, it looks for the node on the local networks.
-func (a *Agent) Add(ctx context.Context, q control.Add) error {
+func (a *Agent) Add(ctx context.Context, req control.Add) error {
 	if a.Standalone() {
 		return ErrStandalone
 	}
-	code, err := join.ParseCode(q.Code)
+	code, err := join.ParseCode(req.Code)
 	if err != nil {
 		return err
 	}
-	if q.Address != "" {
-		address, err := WithPort(q.Address)
+	if req.Address != "" {
+		address, err := WithPort(req.Address)
 		if err != nil {
 			return err
 		}
-		_, err = a.addAt(ctx, address, code, q.Role)
+		_, err = a.addAt(ctx, address, code, req.Role)
 		return err
 	}
 	found := a.findNearby(ctx)
 	for _, f := range found[:min(len(found), maxCandidates)] {
-		if matched, err := a.addAt(ctx, f.Address, code, q.Role); matched {
+		if matched, err := a.addAt(ctx, f.Address, code, req.Role); matched {
 			return err
 		}
 	}
@@ -199,9 +199,9 @@ func WithPort(address string) (string, error) {
 	if err != nil {
 		host, port = strings.Trim(address, "[]"), strconv.Itoa(defaultPort)
 	}
-	n, err := strconv.ParseUint(port, 10, 16)
+	portNumber, err := strconv.ParseUint(port, 10, 16)
 	isName := host != "" && len(host) <= 253 && !strings.ContainsAny(host, ":/@?#[] \t\r\n")
-	if err != nil || n == 0 || !isName && net.ParseIP(host) == nil {
+	if err != nil || portNumber == 0 || !isName && net.ParseIP(host) == nil {
 		return "", fmt.Errorf("invalid node address %q: expected a host name or IP address, with an optional UDP port", address)
 	}
 	return net.JoinHostPort(host, port), nil
@@ -216,7 +216,7 @@ func Refusal(err error) error {
 			members.ErrNoToken, members.ErrTokenExpired, members.ErrTokenUsed, members.ErrMember, members.ErrTooOld, members.ErrTooNew,
 			members.ErrFull, ErrHasData,
 		} {
-			if first, _, _ := strings.Cut(known.Text, ". "); strings.HasPrefix(refused.Text, first) {
+			if firstSentence, _, _ := strings.Cut(known.Text, ". "); strings.HasPrefix(refused.Text, firstSentence) {
 				return &state.Refusal{Code: known.Code, Text: refused.Text}
 			}
 		}

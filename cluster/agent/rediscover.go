@@ -67,10 +67,10 @@ func addressHints(found []discover.Found, cluster string, subnets []net.Addr) ma
 // addresses. Members do not advertise those, so the transport would treat such a connection as
 // coming from a non-member and apply stricter limits.
 func onLink(address string, subnets []net.Addr) bool {
-	at, err := netip.ParseAddrPort(address)
-	return err == nil && !at.Addr().IsLoopback() && at.Addr().Zone() == "" && slices.ContainsFunc(subnets, func(a net.Addr) bool {
+	addrPort, err := netip.ParseAddrPort(address)
+	return err == nil && !addrPort.Addr().IsLoopback() && addrPort.Addr().Zone() == "" && slices.ContainsFunc(subnets, func(a net.Addr) bool {
 		subnet, _ := netip.ParsePrefix(a.String())
-		return subnet.Contains(at.Addr())
+		return subnet.Contains(addrPort.Addr())
 	})
 }
 

@@ -30,7 +30,7 @@ var ErrMustRestart = errors.New("the node must restart as the only voter")
 // can receive new credentials, and the members that must be removed, which include the stolen
 // nodes. Unless force is set, it fails if a node that was not stolen would have to be removed.
 func (a *Agent) PlanRotation(ctx context.Context, stolen []string, force bool) (keep, drop []members.Node, err error) {
-	all, err := a.Members(ctx)
+	records, err := a.Members(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -38,32 +38,32 @@ func (a *Agent) PlanRotation(ctx context.Context, stolen []string, force bool) (
 		if id == a.id {
 			return nil, nil, &state.Refusal{Code: "remove_own_node", Text: "A node cannot revoke itself. Use another node."}
 		}
-		if !slices.ContainsFunc(all, func(n members.Node) bool { return n.ID == id }) {
+		if !slices.ContainsFunc(records, func(n members.Node) bool { return n.ID == id }) {
 			return nil, nil, members.ErrNoMember
 		}
 	}
 	if a.node.Can().Commands < rotationCommandSet {
 		return nil, nil, errOutdated(a.Name())
 	}
-	if len(all) == 0 {
+	if len(records) == 0 {
 		return []members.Node{{ID: a.id, Name: a.Name()}}, nil, nil
 	}
-	var ids []string
-	for _, n := range all {
+	var survivorIDs []string
+	for _, n := range records {
 		if a.Alive(n.ID) && !slices.Contains(stolen, n.ID) {
-			ids = append(ids, n.ID)
+			survivorIDs = append(survivorIDs, n.ID)
 		}
 	}
-	if !slices.Contains(ids, a.id) {
+	if !slices.Contains(survivorIDs, a.id) {
 		return nil, nil, errors.New("this node was removed from the cluster")
 	}
-	if !a.isMajority(ids) {
-		ids = []string{a.id} // a forced promotion is needed, which excludes all other nodes
+	if !a.isMajority(survivorIDs) {
+		survivorIDs = []string{a.id} // a forced promotion is needed, which excludes all other nodes
 	}
 	var offlineNames []string
-	for _, n := range all {
+	for _, n := range records {
 		switch {
-		case !slices.Contains(ids, n.ID):
+		case !slices.Contains(survivorIDs, n.ID):
 			if drop = append(drop, n); !slices.Contains(stolen, n.ID) {
 				offlineNames = append(offlineNames, n.Name)
 			}
@@ -105,21 +105,21 @@ func (a *Agent) isMajority(ids []string) bool {
 // has the old secrets. After any error or crash the kept members still form a cluster, and Rotate
 // can be called again.
 func (a *Agent) Rotate(ctx context.Context, keep, drop []string) error {
-	all, err := a.Members(ctx)
-	if err != nil || len(all) == 0 { // without members there is no CA
+	records, err := a.Members(ctx)
+	if err != nil || len(records) == 0 { // without members there is no CA
 		return err
 	}
 	if len(keep) > 1 || a.isMajority(keep) {
 		if err := a.catchUp(ctx); err != nil {
 			return err
 		}
-		if all, err = a.Members(ctx); err != nil {
+		if records, err = a.Members(ctx); err != nil {
 			return err
 		}
 	}
 	// The plan can be outdated if this node was switched off or downgraded after the plan was made.
 	var peers, stolen []members.Node
-	for _, n := range all {
+	for _, n := range records {
 		switch {
 		case slices.Contains(drop, n.ID):
 			stolen = append(stolen, n)
@@ -149,7 +149,7 @@ func (a *Agent) Rotate(ctx context.Context, keep, drop []string) error {
 
 // replaceCA creates a new CA and issues credentials from it to this node and its peers. The peers
 // must include every other member.
-func (a *Agent) replaceCA(ctx context.Context, ids []string, peers []members.Node) error {
+func (a *Agent) replaceCA(ctx context.Context, keepIDs []string, peers []members.Node) error {
 	for _, n := range peers {
 		if !a.Alive(n.ID) { // fail before writing to any disk, because the caller retries
 			return fmt.Errorf("node %s is unreachable", n.Name)
@@ -157,7 +157,7 @@ func (a *Agent) replaceCA(ctx context.Context, ids []string, peers []members.Nod
 	}
 	// If an outdated node has just left, this call returns state.ErrNotYet until the leader has
 	// migrated the state.
-	r, err := a.server.BeginRotation(ctx, a.id, ids)
+	rotation, err := a.server.BeginRotation(ctx, a.id, keepIDs)
 	if err != nil {
 		return fmt.Errorf("create cluster CA: %w", err)
 	}
@@ -166,7 +166,7 @@ func (a *Agent) replaceCA(ctx context.Context, ids []string, peers []members.Nod
 		g.Go(func() error {
 			c, err := a.network.Open(ctx, n.ID, rotationService)
 			if err == nil {
-				err = r.Prepare(ctx, c, n.ID)
+				err = rotation.Prepare(ctx, c, n.ID)
 				_ = c.Close()
 			}
 			if err != nil {
@@ -178,7 +178,7 @@ func (a *Agent) replaceCA(ctx context.Context, ids []string, peers []members.Nod
 	if err := g.Wait(); err != nil {
 		return err
 	}
-	if err := r.Commit(ctx); err != nil {
+	if err := rotation.Commit(ctx); err != nil {
 		return fmt.Errorf("replace cluster CA: %w", err)
 	}
 	return a.switchToCurrentCA(ctx)

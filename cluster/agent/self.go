@@ -25,8 +25,8 @@ func (a *Agent) Name() string {
 	if a.Standalone() {
 		return "this node"
 	}
-	if a.o.Name != "" {
-		return a.o.Name
+	if a.opts.Name != "" {
+		return a.opts.Name
 	}
 	if h, err := os.Hostname(); err == nil && len(h) > 0 && len(h) < 64 {
 		return h
@@ -37,12 +37,12 @@ func (a *Agent) Name() string {
 // selfRecord returns the record that this node announces to the cluster.
 func (a *Agent) selfRecord() members.Node {
 	n := members.Node{
-		ID: a.id, Name: a.Name(), Role: members.Media, Addresses: a.addresses(), Site: a.o.Site, URL: a.o.URL,
+		ID: a.id, Name: a.Name(), Role: members.Media, Addresses: a.addresses(), Site: a.opts.Site, URL: a.opts.URL,
 	}
-	if a.o.RTMP != nil {
-		n.RTMP = a.o.RTMP()
+	if a.opts.RTMP != nil {
+		n.RTMP = a.opts.RTMP()
 	}
-	n = WithVersions(n, a.o.Registry)
+	n = WithVersions(n, a.opts.Registry)
 	supported := a.node.Can() // lower than the build's versions while Options.HoldVersions is true
 	n.Command[1], n.Schemas = supported.Commands, supported.Schemas
 	return n
@@ -50,8 +50,8 @@ func (a *Agent) selfRecord() members.Node {
 
 // addresses returns the addresses at which other nodes can reach this node.
 func (a *Agent) addresses() []string {
-	if len(a.o.Advertise) > 0 {
-		return a.o.Advertise
+	if len(a.opts.Advertise) > 0 {
+		return a.opts.Advertise
 	}
 	return prependAddress(a.Credentials().Address, listen.Reachable(a.Addr().IP, a.Addr().Port))
 }

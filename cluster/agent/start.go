@@ -53,14 +53,14 @@ func (a *Agent) AwaitState(ctx context.Context, setUp func(context.Context) erro
 // after leaderTimeout, or has not caught up after catchUpTimeout.
 func (a *Agent) enforceStateTimeout(ctx context.Context, cancel func()) {
 	defer cancel()
-	limit := time.After(catchUpTimeout)
-	for check := time.After(leaderTimeout); ; check = time.After(leaderTimeout / 10) {
+	deadline := time.After(catchUpTimeout)
+	for quorumCheck := time.After(leaderTimeout); ; quorumCheck = time.After(leaderTimeout / 10) {
 		select {
-		case <-check:
+		case <-quorumCheck:
 			if !a.node.Quorum() {
 				return
 			}
-		case <-limit:
+		case <-deadline:
 			return
 		case <-ctx.Done():
 			return

@@ -111,26 +111,26 @@ func Plan(self string, members []Member, servers []Server, replaceAfter time.Dur
 	slices.SortStableFunc(deadVoters, func(a, b string) int { return cmp.Compare(byID[b].Gone, byID[a].Gone) })
 	// Order the candidates with media nodes before witnesses, and then by ID.
 	slices.SortStableFunc(candidates, func(a, b string) int { return promotionRank(byID[a]) - promotionRank(byID[b]) })
-	switch n := len(voters); {
-	case aliveVoters <= n/2: // no quorum, so no change is safe
-	case n%2 == 0 && len(candidates) > 0 && n < maxVoters:
+	switch voterCount := len(voters); {
+	case aliveVoters <= voterCount/2: // no quorum, so no change is safe
+	case voterCount%2 == 0 && len(candidates) > 0 && voterCount < maxVoters:
 		return Step{Promote, candidates[0]} // reach an odd number
-	case n%2 == 0 && n > 1 && len(deadVoters) > 0:
+	case voterCount%2 == 0 && voterCount > 1 && len(deadVoters) > 0:
 		return Step{Demote, deadVoters[0]} // no candidate can replace the unreachable voter
-	case n%2 == 0 && n > 1:
+	case voterCount%2 == 0 && voterCount > 1:
 		// No candidate can make the number odd, so demote a healthy voter.
 		if id := pickDemotion(voters, self, byID); id != "" {
 			return Step{Demote, id}
 		}
-	case needsReplacement && len(candidates) > 0 && n <= maxVoters:
+	case needsReplacement && len(candidates) > 0 && voterCount <= maxVoters:
 		return Step{Promote, candidates[0]} // the next step demotes the dead voter
-	case n+2 <= maxVoters && len(candidates) >= 2: // grow by two; the next step promotes the second
+	case voterCount+2 <= maxVoters && len(candidates) >= 2: // grow by two; the next step promotes the second
 		return Step{Promote, candidates[0]}
 	}
 	// A witness, a draining node or a non-member hands leadership to a healthy media voter.
 	if m, known := byID[self]; !known || m.Witness || m.Draining {
 		for _, id := range voters {
-			if o := byID[id]; id != self && o.Healthy > 0 && !o.Witness && !o.Draining {
+			if target := byID[id]; id != self && target.Healthy > 0 && !target.Witness && !target.Draining {
 				return Step{Transfer, id}
 			}
 		}
@@ -148,9 +148,9 @@ func promotionRank(m Member) int {
 
 // pickDemotion returns the best voter to demote, other than self. It prefers a draining node, then
 // a witness, since neither should lead.
-func pickDemotion(voters []string, self string, member map[string]Member) string {
+func pickDemotion(voters []string, self string, byID map[string]Member) string {
 	keepScore := func(id string) int {
-		switch m := member[id]; {
+		switch m := byID[id]; {
 		case m.Draining:
 			return 0
 		case m.Witness:
@@ -169,29 +169,29 @@ func pickDemotion(voters []string, self string, member map[string]Member) string
 
 // Advice tells the operator what the cluster needs in order to survive the loss of any node. It
 // returns "" if nothing is needed.
-func Advice(all []Member, servers []Server) string {
+func Advice(members []Member, servers []Server) string {
 	voterCount, unreachable := 0, []string(nil)
 	for _, s := range servers {
 		if !s.Voter {
 			continue
 		}
 		voterCount++
-		if i := slices.IndexFunc(all, func(m Member) bool { return m.ID == s.ID }); i >= 0 && all[i].Healthy == 0 {
-			unreachable = append(unreachable, cmp.Or(all[i].Name, all[i].ID))
+		if i := slices.IndexFunc(members, func(m Member) bool { return m.ID == s.ID }); i >= 0 && members[i].Healthy == 0 {
+			unreachable = append(unreachable, cmp.Or(members[i].Name, members[i].ID))
 		}
 	}
-	switch nodes := len(all); {
+	switch nodeCount := len(members); {
 	case voterCount >= 3 && len(unreachable) > 0 && voterCount-len(unreachable) == voterCount/2+1:
 		return fmt.Sprintf("The cluster has %d voters and cannot reach %d (%s). One more failure will break quorum and block all changes. Bring unreachable nodes back online. "+
 			"To replace a node permanently, join a new node, then remove the old one (shoal cluster remove).", voterCount, len(unreachable), strings.Join(unreachable, ", "))
-	case nodes <= 1:
+	case nodeCount <= 1:
 		return ""
-	case nodes == 2 && voterCount < 3:
+	case nodeCount == 2 && voterCount < 3:
 		return "This cluster has one voter and one standby. If the voter fails, live streams continue, but changes are blocked until you run " +
 			"\"shoal cluster promote --force\" on the standby. A second voter would not help, because quorum would need both. Add a third node for automatic failover; " +
 			"a small witness node is enough (shoal cluster token --role witness)."
 	case voterCount < 3:
-		return fmt.Sprintf("The cluster has one voter and %d nodes awaiting promotion. Promotion starts once two of them have been reachable for 30 seconds.", nodes-1)
+		return fmt.Sprintf("The cluster has one voter and %d nodes awaiting promotion. Promotion starts once two of them have been reachable for 30 seconds.", nodeCount-1)
 	}
 	return ""
 }
@@ -199,12 +199,12 @@ func Advice(all []Member, servers []Server) string {
 // Promotion returns the nodes to promote, in order, so that the given node becomes a voter without
 // waiting for the Patience delay. If that is impossible, it returns an explanation for the
 // operator.
-func Promotion(node string, all []Member, servers []Server) (nodes []string, reason string) {
-	voterCount, others := 0, []string(nil)
+func Promotion(node string, members []Member, servers []Server) (nodes []string, reason string) {
+	voterCount, otherCandidates := 0, []string(nil)
 	for _, s := range servers {
 		m := Member{}
-		if i := slices.IndexFunc(all, func(m Member) bool { return m.ID == s.ID }); i >= 0 {
-			m = all[i]
+		if i := slices.IndexFunc(members, func(m Member) bool { return m.ID == s.ID }); i >= 0 {
+			m = members[i]
 		}
 		switch {
 		case s.Voter && s.ID == node:
@@ -216,7 +216,7 @@ func Promotion(node string, all []Member, servers []Server) (nodes []string, rea
 		case s.ID == node:
 			nodes = append(nodes, node)
 		case m.Healthy > 0 && !m.Draining:
-			others = append(others, s.ID)
+			otherCandidates = append(otherCandidates, s.ID)
 		}
 	}
 	switch {
@@ -226,9 +226,9 @@ func Promotion(node string, all []Member, servers []Server) (nodes []string, rea
 		return nil, "The cluster already has the maximum of five voters. More voters would slow down every change."
 	case voterCount%2 == 0:
 		return nodes, ""
-	case len(others) == 0:
+	case len(otherCandidates) == 0:
 		return nil, fmt.Sprintf("Cannot have %d voters: an even number needs a larger quorum and tolerates no more failures. Add one more node "+
 			"(a small witness node is enough), and both will be promoted.", voterCount+1)
 	}
-	return append(nodes, others[0]), ""
+	return append(nodes, otherCandidates[0]), ""
 }

@@ -85,18 +85,18 @@ func (p *Pilot) Run(ctx context.Context) error {
 func (p *Pilot) step(ctx context.Context, checkedIndex uint64) uint64 {
 	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
 	defer cancel()
-	all, err := p.cluster.Members(ctx)
+	members, err := p.cluster.Members(ctx)
 	if err != nil {
 		p.log.Warn("failed to list cluster members", "error", err)
 		return checkedIndex
 	}
-	p.trackUnreachable(all, time.Now())
-	s := Plan(p.cluster.Self(), all, p.cluster.Servers(), p.replaceAfter)
-	if s.Act != Nothing {
-		if err := p.cluster.Do(ctx, s); err != nil {
-			p.log.Warn("failed to change cluster membership; will retry", "act", string(s.Act), "node", s.Node, "error", err)
+	p.trackUnreachable(members, time.Now())
+	next := Plan(p.cluster.Self(), members, p.cluster.Servers(), p.replaceAfter)
+	if next.Act != Nothing {
+		if err := p.cluster.Do(ctx, next); err != nil {
+			p.log.Warn("failed to change cluster membership; will retry", "act", string(next.Act), "node", next.Node, "error", err)
 		} else {
-			p.log.Info("cluster membership changed", "act", string(s.Act), "node", s.Node)
+			p.log.Info("cluster membership changed", "act", string(next.Act), "node", next.Node)
 		}
 		return checkedIndex
 	}
@@ -105,7 +105,7 @@ func (p *Pilot) step(ctx context.Context, checkedIndex uint64) uint64 {
 	}
 	applied := p.cluster.Applied()
 	switch {
-	case checkedIndex == 0 || len(all) < 2:
+	case checkedIndex == 0 || len(members) < 2:
 		return applied
 	case applied-checkedIndex < entriesPerCheck:
 		return checkedIndex
@@ -119,9 +119,9 @@ func (p *Pilot) step(ctx context.Context, checkedIndex uint64) uint64 {
 
 // trackUnreachable records when each member was first seen unreachable, and stores the resulting
 // downtime in the member's Gone field.
-func (p *Pilot) trackUnreachable(all []Member, now time.Time) {
+func (p *Pilot) trackUnreachable(members []Member, now time.Time) {
 	unreachable := map[string]time.Time{}
-	for i, m := range all {
+	for i, m := range members {
 		if m.Healthy > 0 {
 			continue
 		}
@@ -130,7 +130,7 @@ func (p *Pilot) trackUnreachable(all []Member, now time.Time) {
 			since = now
 		}
 		unreachable[m.ID] = since
-		all[i].Gone = now.Sub(since)
+		members[i].Gone = now.Sub(since)
 	}
 	p.unreachableSince = unreachable
 }

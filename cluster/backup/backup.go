@@ -106,8 +106,8 @@ func Write(ctx context.Context, out io.Writer, s Source) (summary Summary, err e
 }
 
 // writeBytes writes content as one section.
-func (b *writer) writeBytes(s section, content []byte) error {
-	_, err := b.writeSection(s, func(w io.Writer) (e sectionEnd, err error) {
+func (bw *writer) writeBytes(s section, content []byte) error {
+	_, err := bw.writeSection(s, func(w io.Writer) (e sectionEnd, err error) {
 		_, err = w.Write(content)
 		return e, err
 	})
@@ -115,12 +115,12 @@ func (b *writer) writeBytes(s section, content []byte) error {
 }
 
 // writeRecordings writes the list of recordings and, if s.Include is set, their files.
-func (b *writer) writeRecordings(s Source, summary *Summary) error {
+func (bw *writer) writeRecordings(src Source, summary *Summary) error {
 	isRemoteDir := map[string]bool{}
-	for _, r := range s.Remote {
+	for _, r := range src.Remote {
 		isRemoteDir[r.Dir] = true
 	}
-	err := fs.WalkDir(s.Recordings, ".", func(path string, d fs.DirEntry, err error) error {
+	err := fs.WalkDir(src.Recordings, ".", func(path string, d fs.DirEntry, err error) error {
 		if err == nil && d.IsDir() && isRemoteDir[path] {
 			return fs.SkipDir
 		}
@@ -139,7 +139,7 @@ func (b *writer) writeRecordings(s Source, summary *Summary) error {
 		return err
 	}
 	localFiles := summary.Recordings
-	for _, r := range s.Remote {
+	for _, r := range src.Remote {
 		summary.Recordings = append(summary.Recordings, r.Files...)
 	}
 	var list bytes.Buffer
@@ -150,11 +150,11 @@ func (b *writer) writeRecordings(s Source, summary *Summary) error {
 		}
 		list.Write(append(raw, '\n'))
 	}
-	if err := b.writeBytes(section{What: recordingsSection}, list.Bytes()); err != nil || !s.Include {
+	if err := bw.writeBytes(section{What: recordingsSection}, list.Bytes()); err != nil || !src.Include {
 		return err
 	}
 	addFile := func(name string, write func(io.Writer) error) error {
-		trailer, err := b.writeSection(section{fileSection, name}, func(w io.Writer) (sectionEnd, error) { return sectionEnd{}, write(w) })
+		trailer, err := bw.writeSection(section{fileSection, name}, func(w io.Writer) (sectionEnd, error) { return sectionEnd{}, write(w) })
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
@@ -163,7 +163,7 @@ func (b *writer) writeRecordings(s Source, summary *Summary) error {
 		return nil
 	}
 	for _, r := range localFiles {
-		f, err := s.Recordings.Open(r.Name)
+		f, err := src.Recordings.Open(r.Name)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
@@ -175,7 +175,7 @@ func (b *writer) writeRecordings(s Source, summary *Summary) error {
 			return err
 		}
 	}
-	for _, r := range s.Remote {
+	for _, r := range src.Remote {
 		if err := r.Fetch(addFile); err != nil {
 			return err
 		}

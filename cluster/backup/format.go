@@ -96,69 +96,69 @@ type writer struct {
 }
 
 func newWriter(ctx context.Context, w io.Writer) (*writer, error) {
-	b := &writer{ctx, w, sha256.New()}
-	return b, b.write([]byte(magic))
+	bw := &writer{ctx, w, sha256.New()}
+	return bw, bw.write([]byte(magic))
 }
 
-func (b *writer) write(p []byte) error {
-	if err := b.ctx.Err(); err != nil {
+func (bw *writer) write(p []byte) error {
+	if err := bw.ctx.Err(); err != nil {
 		return err
 	}
-	b.hash.Write(p)
-	if _, err := b.w.Write(p); err != nil {
+	bw.hash.Write(p)
+	if _, err := bw.w.Write(p); err != nil {
 		return fmt.Errorf("write backup: %w", err)
 	}
 	return nil
 }
 
-func (b *writer) writeRecord(kind byte, content []byte) error {
+func (bw *writer) writeRecord(kind byte, content []byte) error {
 	h := recordHeader(kind, content)
-	if err := b.write(h[:]); err != nil {
+	if err := bw.write(h[:]); err != nil {
 		return err
 	}
-	return b.write(content)
+	return bw.write(content)
 }
 
-func (b *writer) writeJSON(kind byte, content any) error {
+func (bw *writer) writeJSON(kind byte, content any) error {
 	raw, err := json.Marshal(content)
 	if err != nil {
 		return fmt.Errorf("write backup: %w", err)
 	}
-	return b.writeRecord(kind, raw)
+	return bw.writeRecord(kind, raw)
 }
 
 // writeSection writes a complete section. The fill function writes the data and returns the
 // trailer. writeSection sets the trailer's Bytes field.
-func (b *writer) writeSection(s section, fill func(io.Writer) (sectionEnd, error)) (sectionEnd, error) {
-	if err := b.writeJSON(kindSection, s); err != nil {
+func (bw *writer) writeSection(s section, fill func(io.Writer) (sectionEnd, error)) (sectionEnd, error) {
+	if err := bw.writeJSON(kindSection, s); err != nil {
 		return sectionEnd{}, err
 	}
-	d := &recordWriter{b: b}
-	w := bufio.NewWriterSize(d, maxDataRecord)
-	end, err := fill(w)
+	data := &recordWriter{records: bw}
+	w := bufio.NewWriterSize(data, maxDataRecord)
+	trailer, err := fill(w)
 	if err == nil {
 		err = w.Flush()
 	}
 	if err != nil {
-		return end, err
+		return trailer, err
 	}
-	end.Bytes = d.writtenBytes
-	return end, b.writeJSON(kindEnd, end)
+	trailer.Bytes = data.writtenBytes
+	return trailer, bw.writeJSON(kindEnd, trailer)
 }
 
 // writeLast writes the final record.
-func (b *writer) writeLast() error { return b.writeRecord(kindLast, b.hash.Sum(nil)) }
+func (bw *writer) writeLast() error { return bw.writeRecord(kindLast, bw.hash.Sum(nil)) }
 
 // recordWriter splits a section's bytes into data records.
 type recordWriter struct {
-	b            *writer
+	records      *writer
 	writtenBytes int64
 }
 
 func (p *recordWriter) Write(content []byte) (n int, err error) {
 	for len(content) > 0 {
 		chunk := content[:min(len(content), maxDataRecord)]
-		if err := p.b.writeRecord(kindData, chunk); err != nil {
+		if err := p.records.writeRecord(kindData, chunk); err != nil {
 			return n, err
 		}
 		n += len(chunk)
@@ -178,17 +178,17 @@ type reader struct {
 
 // newReader reads the magic bytes and the header.
 func newReader(ctx context.Context, r io.Reader) (*reader, Header, error) {
-	b := &reader{ctx: ctx, r: bufio.NewReader(r), hash: sha256.New()}
+	br := &reader{ctx: ctx, r: bufio.NewReader(r), hash: sha256.New()}
 	var h Header
-	begin := make([]byte, len(magic))
-	if _, err := io.ReadFull(b.r, begin); err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
+	prefix := make([]byte, len(magic))
+	if _, err := io.ReadFull(br.r, prefix); err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
 		return nil, h, fmt.Errorf("read backup: %w", err)
 	}
-	if string(begin) != magic {
+	if string(prefix) != magic {
 		return nil, h, ErrNotBackup
 	}
-	b.hash.Write(begin)
-	kind, content, err := b.next()
+	br.hash.Write(prefix)
+	kind, content, err := br.next()
 	switch {
 	case err != nil:
 		return nil, h, err
@@ -208,7 +208,7 @@ func newReader(ctx context.Context, r io.Reader) (*reader, Header, error) {
 	if err := json.Unmarshal(content, &h); err != nil || h.Format < 1 {
 		return nil, h, damagedError("invalid header")
 	}
-	return b, h, nil
+	return br, h, nil
 }
 
 func damagedError(detail string, args ...any) error {
@@ -217,12 +217,12 @@ func damagedError(detail string, args ...any) error {
 
 // next reads a record, whose content is valid until the next call. At the last record it verifies
 // the checksum of the whole backup.
-func (b *reader) next() (kind byte, content []byte, err error) {
-	if err := b.ctx.Err(); err != nil {
+func (br *reader) next() (kind byte, content []byte, err error) {
+	if err := br.ctx.Err(); err != nil {
 		return 0, nil, err
 	}
 	var h [recordHeaderSize]byte
-	if err := b.readFull(h[:]); err != nil {
+	if err := br.readFull(h[:]); err != nil {
 		return 0, nil, err
 	}
 	kind = h[0]
@@ -233,29 +233,29 @@ func (b *reader) next() (kind byte, content []byte, err error) {
 	if length > limit {
 		return 0, nil, damagedError("record is too large")
 	}
-	if uint32(cap(b.buffer)) < length {
-		b.buffer = make([]byte, max(length, maxSmallRecord))
+	if uint32(cap(br.buffer)) < length {
+		br.buffer = make([]byte, max(length, maxSmallRecord))
 	}
-	content = b.buffer[:length]
-	if err := b.readFull(content); err != nil {
+	content = br.buffer[:length]
+	if err := br.readFull(content); err != nil {
 		return 0, nil, err
 	}
 	if recordHeader(kind, content) != h {
 		return 0, nil, damagedError("record checksum mismatch")
 	}
 	if kind == kindLast {
-		if string(content) != string(b.hash.Sum(nil)) {
+		if string(content) != string(br.hash.Sum(nil)) {
 			return 0, nil, damagedError("file checksum mismatch")
 		}
 		return kind, nil, nil
 	}
-	b.hash.Write(h[:])
-	b.hash.Write(content)
+	br.hash.Write(h[:])
+	br.hash.Write(content)
 	return kind, content, nil
 }
 
-func (b *reader) readFull(p []byte) error {
-	switch _, err := io.ReadFull(b.r, p); {
+func (br *reader) readFull(p []byte) error {
+	switch _, err := io.ReadFull(br.r, p); {
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		return damagedError("unexpected end of file")
 	case err != nil:
@@ -265,14 +265,14 @@ func (b *reader) readFull(p []byte) error {
 }
 
 // walk reads all sections after the header, and copies each to the writer that openSection returns.
-func (b *reader) walk(openSection func(section) (io.WriteCloser, error)) error {
+func (br *reader) walk(openSection func(section) (io.WriteCloser, error)) error {
 	for {
-		kind, content, err := b.next()
+		kind, content, err := br.next()
 		switch {
 		case err != nil:
 			return err
 		case kind == kindLast:
-			switch _, err := b.r.ReadByte(); {
+			switch _, err := br.r.ReadByte(); {
 			case errors.Is(err, io.EOF):
 				return nil
 			case err != nil:
@@ -293,7 +293,7 @@ func (b *reader) walk(openSection func(section) (io.WriteCloser, error)) error {
 		if err != nil {
 			return err
 		}
-		if err := errors.Join(b.copySection(w), w.Close()); err != nil {
+		if err := errors.Join(br.copySection(w), w.Close()); err != nil {
 			return err
 		}
 	}
@@ -301,21 +301,21 @@ func (b *reader) walk(openSection func(section) (io.WriteCloser, error)) error {
 
 // copySection copies a section to w. If w has a method named end, copySection calls it with the
 // section's trailer.
-func (b *reader) copySection(w io.Writer) error {
-	var bytes int64
+func (br *reader) copySection(w io.Writer) error {
+	var size int64
 	for {
-		kind, content, err := b.next()
+		kind, content, err := br.next()
 		switch {
 		case err != nil:
 			return err
 		case kind == kindData:
-			bytes += int64(len(content))
+			size += int64(len(content))
 			if _, err := w.Write(content); err != nil {
 				return err
 			}
 		case kind == kindEnd:
 			var end sectionEnd
-			if err := json.Unmarshal(content, &end); err != nil || end.Bytes != bytes {
+			if err := json.Unmarshal(content, &end); err != nil || end.Bytes != size {
 				return damagedError("invalid section trailer")
 			}
 			if e, ok := w.(interface{ end(sectionEnd) }); ok {

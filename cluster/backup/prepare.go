@@ -23,8 +23,8 @@ const (
 // error. Prepare returns the same errors as Restore, and removes the unpacked files after an error.
 // t.Recordings must not be empty.
 func Prepare(ctx context.Context, in io.Reader, t Target, commit func() error) (err error) {
-	data := t.Data
-	t.Data, t.mediaDir = filepath.Join(data, unpackingDir), filepath.Join(data, t.Recordings, preparedMediaDir)
+	dataDir := t.Data
+	t.Data, t.mediaDir = filepath.Join(dataDir, unpackingDir), filepath.Join(dataDir, t.Recordings, preparedMediaDir)
 	cleanUp := func() error { return errors.Join(os.RemoveAll(t.Data), os.RemoveAll(t.mediaDir)) }
 	defer func() {
 		if err != nil {
@@ -40,10 +40,10 @@ func Prepare(ctx context.Context, in io.Reader, t Target, commit func() error) (
 	if err := errors.Join(syncFileSystem(t.mediaDir), commit()); err != nil {
 		return err
 	}
-	if err := os.Rename(t.Data, filepath.Join(data, preparedDir)); err != nil {
+	if err := os.Rename(t.Data, filepath.Join(dataDir, preparedDir)); err != nil {
 		return fmt.Errorf("restore backup: %w", err)
 	}
-	return syncFileSystem(data)
+	return syncFileSystem(dataDir)
 }
 
 // Complete replaces a stopped node's state with the state that Prepare unpacked, if there is any.

@@ -100,16 +100,16 @@ func Restore(ctx context.Context, in io.Reader, t Target) (result Restored, err 
 
 // checkEmpty returns ErrNotEmpty if dir contains anything but the lock, the staging directory and
 // the lost+found of a new file system.
-func checkEmpty(folder string) error {
-	all, err := os.ReadDir(folder)
+func checkEmpty(dir string) error {
+	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return fmt.Errorf("restore backup: %w", err)
 	}
-	for _, f := range all {
+	for _, f := range entries {
 		switch f.Name() {
 		case "lost+found", "lock", stagingDir:
 		default:
-			return fmt.Errorf("%w; %s contains %s. Stop the node and move its contents, or choose another directory with --data", ErrNotEmpty, folder, f.Name())
+			return fmt.Errorf("%w; %s contains %s. Stop the node and move its contents, or choose another directory with --data", ErrNotEmpty, dir, f.Name())
 		}
 	}
 	return nil
@@ -117,9 +117,9 @@ func checkEmpty(folder string) error {
 
 // Names in the staging directory.
 const (
-	stateFile       = "state.copy"
-	mediaDirName    = "media"
-	thumbnailFolder = "pictures"
+	stateFile        = "state.copy"
+	mediaDirName     = "media"
+	thumbnailDirName = "pictures"
 )
 
 // unpacker writes a backup's sections to files.
@@ -138,14 +138,14 @@ func (u *unpacker) open(s section) (io.WriteCloser, error) {
 	case stateSection:
 		path = filepath.Join(u.stage, stateFile)
 	default:
-		folder, wanted := u.mediaDir, u.restoreRecordings
+		dir, wanted := u.mediaDir, u.restoreRecordings
 		if s.What == thumbnailSection {
-			folder, wanted = filepath.Join(u.stage, thumbnailFolder), u.restoreThumbnails
+			dir, wanted = filepath.Join(u.stage, thumbnailDirName), u.restoreThumbnails
 		}
 		if !wanted {
 			return discard{}, nil
 		}
-		path = filepath.Join(folder, filepath.FromSlash(s.Name))
+		path = filepath.Join(dir, filepath.FromSlash(s.Name))
 		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 			return nil, fmt.Errorf("restore backup: %w", err)
 		}
@@ -189,93 +189,93 @@ func (t Target) resetMembership(ctx context.Context, stage string, result Restor
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
 	}
-	n, err := cluster.Open(cluster.Config{Data: stage}, t.Registry, log, nil)
+	node, err := cluster.Open(cluster.Config{Data: stage}, t.Registry, log, nil)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, n.Close()) }()
+	defer func() { err = errors.Join(err, node.Close()) }()
 	ctx = cluster.WaitForDisk(ctx)
-	if err := n.Ready(ctx); err != nil {
+	if err := node.Ready(ctx); err != nil {
 		return nil, err
 	}
-	m := members.New(n, n)
-	if removed, err = m.Nodes(ctx); err != nil {
+	membership := members.New(node, node)
+	if removed, err = membership.Nodes(ctx); err != nil {
 		return nil, err
 	}
 	for _, old := range removed {
-		if err := m.Remove(ctx, old.ID); err != nil {
+		if err := membership.Remove(ctx, old.ID); err != nil {
 			return nil, fmt.Errorf("remove node %s from the cluster: %w", old.ID, err)
 		}
 	}
 	// Run pending migrations, which the old members' versions may have been blocking.
-	if err := n.Raise(ctx); err != nil {
+	if err := node.Raise(ctx); err != nil {
 		return nil, err
 	}
-	tokens, err := m.Tokens(ctx, time.Unix(0, 0))
+	tokens, err := membership.Tokens(ctx, time.Unix(0, 0))
 	if err != nil {
 		return nil, err
 	}
-	for _, k := range tokens {
-		if err := m.RevokeToken(ctx, k.ID); err != nil {
+	for _, token := range tokens {
+		if err := membership.RevokeToken(ctx, token.ID); err != nil {
 			return nil, fmt.Errorf("revoke join token: %w", err)
 		}
 	}
 	if t.Adopt != nil {
-		if err := t.Adopt(ctx, n, n, removed); err != nil {
+		if err := t.Adopt(ctx, node, node, removed); err != nil {
 			return nil, err
 		}
 	}
-	a, ok, err := m.Authority(ctx)
+	authority, ok, err := membership.Authority(ctx)
 	switch {
 	case err != nil:
 		return nil, err
 	case ok && len(secret) == 0:
 		return nil, damagedError("missing the secret that decrypts the cluster CA key")
 	case ok:
-		err = t.registerSelf(ctx, m, a, filepath.Join(stage, "cluster"), result, secret)
+		err = t.registerSelf(ctx, membership, authority, filepath.Join(stage, "cluster"), result, secret)
 	}
 	return removed, err
 }
 
 // registerSelf registers the node as a member and stores new credentials for it. It follows the
 // normal admission procedure, using a join token that it creates for itself.
-func (t Target) registerSelf(ctx context.Context, m *members.Members, a members.Authority, folder string, result Restored, secret []byte) error {
-	issuer, err := ca.Open(a.Certificate, a.Sealed, secret)
+func (t Target) registerSelf(ctx context.Context, membership *members.Members, authority members.Authority, dir string, result Restored, secret []byte) error {
+	issuer, err := ca.Open(authority.Certificate, authority.Sealed, secret)
 	if err != nil {
 		return err
 	}
-	store, err := join.Open(folder)
+	store, err := join.Open(dir)
 	if err != nil {
 		return err
 	}
-	c := join.Credentials{
-		Cluster: a.Cluster, Generation: result.Generation, Now: laterOf(store.Now(), result.Made),
-		Authority: a.Certificate, Secret: secret,
+	creds := join.Credentials{
+		Cluster: authority.Cluster, Generation: result.Generation, Now: laterOf(store.Now(), result.Made),
+		Authority: authority.Certificate, Secret: secret,
 	}
 	var csr []byte
-	if c.Key, csr, err = ca.Request(); err != nil {
+	if creds.Key, csr, err = ca.Request(); err != nil {
 		return err
 	}
-	request, err := ca.RequestKey(csr) // fingerprint of the public key
+	keyFingerprint, err := ca.RequestKey(csr) // fingerprint of the public key
 	if err != nil {
 		return err
 	}
-	if c.Leaf, err = issuer.Issue(csr, result.Node, c.Now); err != nil {
+	if creds.Leaf, err = issuer.Issue(csr, result.Node, creds.Now); err != nil {
 		return err
 	}
-	if err := store.Save(c); err != nil {
+	if err := store.Save(creds); err != nil {
 		return err
 	}
 	self := t.Self
 	self.ID, self.Name = result.Node, cmp.Or(self.Name, result.Node[:8])
-	k := ca.NewToken(ca.Digest(issuer.Certificate))
-	if _, err := m.CreateToken(ctx, k.ID, k.Key(), members.Media, time.Hour, 1); err != nil {
+	token := ca.NewToken(ca.Digest(issuer.Certificate))
+	if _, err := membership.CreateToken(ctx, token.ID, token.Key(), members.Media, time.Hour, 1); err != nil {
 		return fmt.Errorf("register node as a cluster member: %w", err)
 	}
-	if err := m.Admit(ctx, k.ID, k.Key(), request, self); err != nil {
+	if err := membership.Admit(ctx, token.ID, token.Key(), keyFingerprint, self); err != nil {
 		return fmt.Errorf("register node as a cluster member: %w", err)
 	}
-	if err := m.Update(ctx, self); err != nil { // mark it as having connected
+	if err := membership.Update(ctx, self); err != nil { // mark it as having connected
 		return fmt.Errorf("register node as a cluster member: %w", err)
 	}
 	return nil
@@ -293,13 +293,13 @@ func laterOf(a, b time.Time) time.Time {
 // moveIntoPlace moves the staged files into place. The cluster directory goes last, because its
 // presence marks the data directory as belonging to a node.
 func (t Target) moveIntoPlace(stage string) error {
-	for staged, folder := range map[string]string{mediaDirName: t.Recordings, thumbnailFolder: t.Pictures} {
-		from, dst := filepath.Join(stage, staged), filepath.Join(t.Data, filepath.FromSlash(folder))
+	for staged, dir := range map[string]string{mediaDirName: t.Recordings, thumbnailDirName: t.Pictures} {
+		from, dst := filepath.Join(stage, staged), filepath.Join(t.Data, filepath.FromSlash(dir))
 		if _, err := os.Stat(from); errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
 		if err := errors.Join(os.MkdirAll(filepath.Dir(dst), 0o700), os.Rename(from, dst)); err != nil {
-			return fmt.Errorf("restore %s: %w", folder, err)
+			return fmt.Errorf("restore %s: %w", dir, err)
 		}
 	}
 	if err := syncFileSystem(t.Data); err != nil {
@@ -313,13 +313,13 @@ func (t Target) moveIntoPlace(stage string) error {
 
 // syncFileSystem flushes the whole file system that contains dir, which is cheaper than syncing
 // each new directory.
-func syncFileSystem(folder string) error {
-	f, err := os.Open(folder)
+func syncFileSystem(dir string) error {
+	f, err := os.Open(dir)
 	if err == nil {
 		err = errors.Join(unix.Syncfs(int(f.Fd())), f.Close())
 	}
 	if err != nil {
-		return fmt.Errorf("sync %s: %w", folder, err)
+		return fmt.Errorf("sync %s: %w", dir, err)
 	}
 	return nil
 }

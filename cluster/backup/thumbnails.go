@@ -30,9 +30,9 @@ type thumbnailSummary struct {
 }
 
 // writeThumbnails writes the thumbnails that fit within the limits, and then their summary.
-func (b *writer) writeThumbnails(s Source, summary *Summary) error {
+func (bw *writer) writeThumbnails(src Source, summary *Summary) error {
 	remaining := maxThumbnailTotal
-	for p, err := range s.Pictures {
+	for p, err := range src.Pictures {
 		if err != nil {
 			return err
 		}
@@ -44,7 +44,7 @@ func (b *writer) writeThumbnails(s Source, summary *Summary) error {
 		case err != nil:
 			return fmt.Errorf("%s: %w", p.Name, err)
 		}
-		if err := b.writeBytes(section{thumbnailSection, p.Name}, content); err != nil {
+		if err := bw.writeBytes(section{thumbnailSection, p.Name}, content); err != nil {
 			return fmt.Errorf("%s: %w", p.Name, err)
 		}
 		remaining -= int64(len(content))
@@ -54,7 +54,7 @@ func (b *writer) writeThumbnails(s Source, summary *Summary) error {
 	if err != nil {
 		return err
 	}
-	return b.writeBytes(section{What: thumbnailSummarySection}, raw)
+	return bw.writeBytes(section{What: thumbnailSummarySection}, raw)
 }
 
 // read reads the image, but at most one byte more than maxThumbnailSize.

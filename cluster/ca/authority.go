@@ -58,12 +58,12 @@ func New(cluster string, now time.Time) (*Authority, error) {
 	if err != nil {
 		return nil, fmt.Errorf("create cluster CA: %w", err)
 	}
-	c := &x509.Certificate{
+	template := &x509.Certificate{
 		SerialNumber: newSerialNumber(), Subject: pkix.Name{CommonName: "Shoal cluster " + cluster},
 		NotBefore: validFrom, NotAfter: now.Add(Life),
 		KeyUsage: x509.KeyUsageCertSign, IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true,
 	}
-	der, err := x509.CreateCertificate(rand.Reader, c, c, &key.PublicKey, key)
+	der, err := x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key)
 	if err != nil {
 		return nil, fmt.Errorf("create cluster CA: %w", err)
 	}
@@ -131,27 +131,27 @@ func RequestKey(csr []byte) ([]byte, error) {
 // The certificate is valid from the start of the CA's validity, not from now, so that a board whose
 // clock is behind accepts recently renewed certificates.
 func (a *Authority) Issue(csr []byte, node string, now time.Time) (der []byte, err error) {
-	r, err := x509.ParseCertificateRequest(csr)
+	request, err := x509.ParseCertificateRequest(csr)
 	if err != nil {
 		return nil, fmt.Errorf("parse certificate request: %w", err)
 	}
-	if err := r.CheckSignature(); err != nil {
+	if err := request.CheckSignature(); err != nil {
 		return nil, fmt.Errorf("verify certificate request: %w", err)
 	}
-	k, ok := r.PublicKey.(*ecdsa.PublicKey)
-	if !ok || k.Curve != elliptic.P256() {
+	publicKey, ok := request.PublicKey.(*ecdsa.PublicKey)
+	if !ok || publicKey.Curve != elliptic.P256() {
 		return nil, errors.New("verify certificate request: key must be ECDSA P-256")
 	}
 	notAfter := now.Add(NodeLife)
 	if end := a.Certificate.NotAfter; notAfter.After(end) {
 		notAfter = end
 	}
-	c := &x509.Certificate{
+	template := &x509.Certificate{
 		SerialNumber: newSerialNumber(), Subject: pkix.Name{CommonName: node}, URIs: []*url.URL{{Scheme: uriScheme, Host: uriHost, Path: "/" + node}},
 		NotBefore: a.Certificate.NotBefore, NotAfter: notAfter,
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}
-	if der, err = x509.CreateCertificate(rand.Reader, c, a.Certificate, k, a.key); err != nil {
+	if der, err = x509.CreateCertificate(rand.Reader, template, a.Certificate, publicKey, a.key); err != nil {
 		return nil, fmt.Errorf("sign node certificate: %w", err)
 	}
 	return der, nil

@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	tokenPrefix = "SHOAL1"
-	idSize      = 5
-	secretSize  = 20
+	tokenPrefix     = "SHOAL1"
+	tokenIDSize     = 5
+	tokenSecretSize = 20
 )
 
 // ErrToken means that a string is not a valid join token.
@@ -31,9 +31,9 @@ var encoding = base32.StdEncoding.WithPadding(base32.NoPadding)
 
 // NewToken returns a random token for the CA with the given digest.
 func NewToken(digest [DigestSize]byte) Token {
-	raw := make([]byte, idSize+secretSize)
+	raw := make([]byte, tokenIDSize+tokenSecretSize)
 	_, _ = rand.Read(raw)
-	return Token{digest, encoding.EncodeToString(raw[:idSize]), raw[idSize:]}
+	return Token{digest, encoding.EncodeToString(raw[:tokenIDSize]), raw[tokenIDSize:]}
 }
 
 // String returns SHOAL1-<digest>-<id>-<secret> in base 32, which fits a QR code's compact
@@ -55,7 +55,7 @@ func ParseToken(s string) (t Token, err error) {
 	digest, err1 := encoding.DecodeString(parts[1])
 	id, err2 := encoding.DecodeString(parts[2])
 	secret, err3 := encoding.DecodeString(parts[3])
-	if errors.Join(err1, err2, err3) != nil || len(digest) != DigestSize || len(id) != idSize || len(secret) != secretSize {
+	if errors.Join(err1, err2, err3) != nil || len(digest) != DigestSize || len(id) != tokenIDSize || len(secret) != tokenSecretSize {
 		return t, ErrToken
 	}
 	t = Token{[DigestSize]byte(digest), parts[2], secret}

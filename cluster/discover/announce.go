@@ -49,7 +49,7 @@ const maxNameSize = 200
 
 // txtRecord returns the node's TXT record.
 func (n Node) txtRecord() []string {
-	all := []string{"node=" + n.ID, "cluster=" + n.Cluster}
+	fields := []string{"node=" + n.ID, "cluster=" + n.Cluster}
 	if n.Site != nil {
 		if s := (*n.Site)(); s.HTTPPort != 0 {
 			// Percent-encode the name, because the DNS library would escape backslashes and
@@ -58,25 +58,25 @@ func (n Node) txtRecord() []string {
 			for r := []rune(s.Name); len(name) > maxNameSize; name = url.PathEscape(string(r)) {
 				r = r[:len(r)-1]
 			}
-			all = append(all, "http="+strconv.Itoa(s.HTTPPort), "name="+name)
+			fields = append(fields, "http="+strconv.Itoa(s.HTTPPort), "name="+name)
 		}
 	}
-	return all
+	return fields
 }
 
 // validate reports why n cannot be announced.
 func (n Node) validate() error {
-	var all []error
+	var errs []error
 	if n.ID == "" || len(n.ID) > 63 || strings.Contains(n.ID, ".") {
-		all = append(all, fmt.Errorf("node ID %q is not a valid DNS label", n.ID))
+		errs = append(errs, fmt.Errorf("node ID %q is not a valid DNS label", n.ID))
 	}
 	if len(n.Cluster) > 63 {
-		all = append(all, fmt.Errorf("cluster ID %q is too long", n.Cluster))
+		errs = append(errs, fmt.Errorf("cluster ID %q is too long", n.Cluster))
 	}
 	if n.Port < 1 || n.Port > 65535 {
-		all = append(all, fmt.Errorf("invalid port %d", n.Port))
+		errs = append(errs, fmt.Errorf("invalid port %d", n.Port))
 	}
-	return errors.Join(all...)
+	return errors.Join(errs...)
 }
 
 // Announcer answers mDNS queries for a node.
@@ -129,34 +129,34 @@ func (a *Announcer) Run(ctx context.Context) error {
 
 // refresh starts a server on each new interface and stops the servers whose interface is gone.
 func (a *Announcer) refresh() {
-	all, err := a.interfaces()
+	ifaces, err := a.interfaces()
 	if err != nil {
 		a.log.Warn("failed to list network interfaces; node will not be discoverable on new interfaces", "error", err)
 		return
 	}
 	present := map[int]bool{}
-	for _, i := range all {
-		present[i.Index] = true
+	for _, iface := range ifaces {
+		present[iface.Index] = true
 		// A server that started before DHCP gave the interface an address listens only on IPv6, so
 		// it is restarted when the interface gets an IPv4 address.
-		ips, _ := addresses(i)
+		ips, _ := addresses(iface)
 		hasIPv4 := slices.ContainsFunc(ips, func(ip net.IP) bool { return ip.To4() != nil })
-		if s := a.servers[i.Index]; s != nil {
-			if !hasIPv4 || a.hadIPv4[i.Index] {
+		if s := a.servers[iface.Index]; s != nil {
+			if !hasIPv4 || a.hadIPv4[iface.Index] {
 				continue
 			}
 			_ = s.Shutdown() // returns nil
-			delete(a.servers, i.Index)
+			delete(a.servers, iface.Index)
 		}
-		a.hadIPv4[i.Index] = hasIPv4
-		s, err := mdns.NewServer(&mdns.Config{Zone: &zone{i, a.node}, Iface: &i, Logger: discardLog})
+		a.hadIPv4[iface.Index] = hasIPv4
+		s, err := mdns.NewServer(&mdns.Config{Zone: &zone{iface, a.node}, Iface: &iface, Logger: discardLog})
 		switch {
 		case err == nil:
-			a.servers[i.Index] = s
-			delete(a.failureLogged, i.Index)
-		case !a.failureLogged[i.Index]:
-			a.failureLogged[i.Index] = true
-			a.log.Warn("mDNS discovery unavailable on interface; joining by address still works", "interface", i.Name, "error", err)
+			a.servers[iface.Index] = s
+			delete(a.failureLogged, iface.Index)
+		case !a.failureLogged[iface.Index]:
+			a.failureLogged[iface.Index] = true
+			a.log.Warn("mDNS discovery unavailable on interface; joining by address still works", "interface", iface.Name, "error", err)
 		}
 	}
 	for index, s := range a.servers {

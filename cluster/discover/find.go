@@ -54,21 +54,21 @@ func Find(ctx context.Context, names ...string) ([]Found, error) {
 }
 
 // find queries the interfaces concurrently, over IPv4 and IPv6.
-func find(ctx context.Context, ifaces []net.Interface, wait time.Duration) ([]Found, error) {
+func find(ctx context.Context, ifaces []net.Interface, timeout time.Duration) ([]Found, error) {
 	var (
 		mu       sync.Mutex
-		all      []Found
+		results  []Found
 		failures []error
-		reached  bool
+		anySent  bool
 		wg       sync.WaitGroup
 	)
 	for _, i := range ifaces {
-		for _, v6 := range []bool{false, true} {
+		for _, useIPv6 := range []bool{false, true} {
 			wg.Go(func() {
 				for range queryAttempts {
-					got, err := query(ctx, i, v6, wait)
+					got, err := query(ctx, i, useIPv6, timeout)
 					mu.Lock()
-					all, reached = append(all, got...), reached || err == nil
+					results, anySent = append(results, got...), anySent || err == nil
 					if err != nil {
 						failures = append(failures, fmt.Errorf("on %s: %w", i.Name, err))
 					}
@@ -82,13 +82,13 @@ func find(ctx context.Context, ifaces []net.Interface, wait time.Duration) ([]Fo
 	}
 	wg.Wait()
 	switch {
-	case ctx.Err() != nil && len(all) == 0:
+	case ctx.Err() != nil && len(results) == 0:
 		return nil, fmt.Errorf("discover nodes: %w", ctx.Err())
-	case !reached:
+	case !anySent:
 		return nil, fmt.Errorf("discover nodes: %w", errors.Join(failures...))
 	}
-	slices.SortFunc(all, compareFound)
-	return slices.Compact(all), nil
+	slices.SortFunc(results, compareFound)
+	return slices.Compact(results), nil
 }
 
 // compareFound is the sort order of Find's results.
@@ -106,9 +106,9 @@ var multicastGroups = map[bool]net.UDPAddr{
 // query sends one query from an ephemeral port, so that responses are unicast (RFC 6762, section
 // 6.7). The mdns library's client is not used because it joins groups on the default route's
 // interface, and a network without a gateway has no default route.
-func query(ctx context.Context, iface net.Interface, v6 bool, wait time.Duration) ([]Found, error) {
-	network, group := "udp4", multicastGroups[v6]
-	if v6 {
+func query(ctx context.Context, iface net.Interface, useIPv6 bool, timeout time.Duration) ([]Found, error) {
+	network, group := "udp4", multicastGroups[useIPv6]
+	if useIPv6 {
 		network = "udp6"
 	}
 	c, err := net.ListenUDP(network, nil)
@@ -116,7 +116,7 @@ func query(ctx context.Context, iface net.Interface, v6 bool, wait time.Duration
 		return nil, err
 	}
 	defer func() { _ = c.Close() }()
-	if v6 {
+	if useIPv6 {
 		err = ipv6.NewPacketConn(c).SetMulticastInterface(&iface)
 	} else {
 		err = ipv4.NewPacketConn(c).SetMulticastInterface(&iface)
@@ -131,26 +131,26 @@ func query(ctx context.Context, iface net.Interface, v6 bool, wait time.Duration
 	if err != nil {
 		return nil, err
 	}
-	if err := c.SetReadDeadline(time.Now().Add(wait)); err != nil {
+	if err := c.SetReadDeadline(time.Now().Add(timeout)); err != nil {
 		return nil, err
 	}
 	defer context.AfterFunc(ctx, func() { _ = c.SetReadDeadline(time.Unix(1, 0)) })()
 	if _, err := c.WriteToUDP(packet, &group); err != nil {
 		return nil, err
 	}
-	var all []Found
-	b := make([]byte, 9000) // the largest message (RFC 6762, section 17)
+	var results []Found
+	buf := make([]byte, 9000) // the largest message (RFC 6762, section 17)
 	for range maxResponses {
-		n, from, err := c.ReadFromUDP(b)
+		n, from, err := c.ReadFromUDP(buf)
 		if errors.Is(err, os.ErrDeadlineExceeded) {
 			break
 		}
 		if err != nil {
-			return all, err
+			return results, err
 		}
-		all = append(all, parseResponse(b[:n], msg.Id, from.Zone)...)
+		results = append(results, parseResponse(buf[:n], msg.Id, from.Zone)...)
 	}
-	return all, nil
+	return results, nil
 }
 
 // parseResponse extracts nodes from an untrusted response, using their SRV, TXT and address
@@ -164,7 +164,7 @@ func parseResponse(packet []byte, id uint16, zone string) []Found {
 	if len(records) > maxResponses {
 		return nil
 	}
-	var all []Found
+	var results []Found
 	for _, r := range records {
 		srv, ok := r.(*dns.SRV)
 		if !ok || !strings.HasSuffix(strings.ToLower(srv.Hdr.Name), suffix) || srv.Port == 0 {
@@ -185,16 +185,16 @@ func parseResponse(packet []byte, id uint16, zone string) []Found {
 			}
 			for _, host := range hostAddresses(records, srv.Target, zone) {
 				f.Address = net.JoinHostPort(host, strconv.Itoa(int(srv.Port)))
-				all = append(all, f)
+				results = append(results, f)
 			}
 		}
 	}
-	return all[:min(len(all), maxResponses)]
+	return results[:min(len(results), maxResponses)]
 }
 
 // hostAddresses returns the addresses that the records list for the given host name. The zone
 // parameter is the interface on which the response arrived.
-func hostAddresses(records []dns.RR, name, zone string) (all []string) {
+func hostAddresses(records []dns.RR, name, zone string) (hosts []string) {
 	for _, r := range records {
 		if !strings.EqualFold(r.Header().Name, name) {
 			continue
@@ -217,14 +217,14 @@ func hostAddresses(records []dns.RR, name, zone string) (all []string) {
 			}
 			ip = ip.WithZone(zone)
 		}
-		all = append(all, ip.String())
+		hosts = append(hosts, ip.String())
 	}
-	return all
+	return hosts
 }
 
 // txtValue returns a value from a TXT record (RFC 6763, section 6.4).
-func txtValue(all []string, key string) string {
-	for _, f := range all {
+func txtValue(fields []string, key string) string {
+	for _, f := range fields {
 		if len(f) >= len(key) && strings.EqualFold(f[:len(key)], key) {
 			return f[len(key):]
 		}

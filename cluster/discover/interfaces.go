@@ -61,13 +61,13 @@ func addresses(i net.Interface) ([]net.IP, error) {
 	if err != nil {
 		return nil, err
 	}
-	own, err := listen.OwnAddrs()
+	ownAddrs, err := listen.OwnAddrs()
 	if err != nil {
 		return nil, err
 	}
 	var out []net.IP
 	for _, a := range all {
-		if !slices.ContainsFunc(own, func(o net.Addr) bool { return o.String() == a.String() }) {
+		if !slices.ContainsFunc(ownAddrs, func(o net.Addr) bool { return o.String() == a.String() }) {
 			continue // a floating IP does not identify a node
 		}
 		if n, ok := a.(*net.IPNet); ok && !n.IP.IsMulticast() && !n.IP.IsUnspecified() {

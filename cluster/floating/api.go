@@ -14,7 +14,7 @@ import (
 
 // API reports and changes the floating IP.
 type API struct {
-	*Manager // nil on a standalone node
+	*Manager              // nil on a standalone node
 	Board    *nodes.Board // the table of node statuses
 }
 
@@ -53,7 +53,7 @@ func (a API) save(ctx context.Context, in payload.FloatingIP, old *storedSetting
 			return s, api.Invalid("name", "must differ from the name of every node")
 		}
 		for _, address := range m.Addresses {
-			if own, _ := netip.ParseAddrPort(address); own.Addr() == s.Address {
+			if memberAddr, _ := netip.ParseAddrPort(address); memberAddr.Addr() == s.Address {
 				return s, api.Invalid("address", "is the address of the node "+m.Name)
 			}
 		}
@@ -68,13 +68,13 @@ func (a API) status(ctx context.Context) (payload.FloatingIPStatus, error) {
 		return reply, nil
 	}
 	reply.Address, reply.Name = s.Address.String(), s.Name
-	for _, w := range a.Board.Routes() {
-		p := s.Problem(w.Node)
+	for _, route := range a.Board.Routes() {
+		p := s.Problem(route.Node)
 		reply.Nodes = append(reply.Nodes, payload.FloatingIPNode{
-			ID: w.Node, Name: a.Board.NameOf(w.Node), Holder: w.Node == s.Holder, Problem: p.Code, Detail: p.Detail,
+			ID: route.Node, Name: a.Board.NameOf(route.Node), Holder: route.Node == s.Holder, Problem: p.Code, Detail: p.Detail,
 		})
 	}
-	stored, err := a.stored(ctx)
+	stored, err := a.loadStored(ctx)
 	if a.isFromConfigFile(stored) {
 		reply.ConfiguredBy = a.Board.NameOf(stored.Node)
 	} else if a.configured.Address.IsValid() {

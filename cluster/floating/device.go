@@ -38,9 +38,9 @@ func Check(addr netip.Addr) error {
 	if _, err := findInterface(addr); err != nil {
 		return err
 	}
-	_, noSocket := os.Stat(HelperSocket)
-	_, noSystemd := os.Stat("/run/systemd/system") // under systemd, the socket appears when Shoal starts
-	if !privileged() && noSocket != nil && noSystemd != nil {
+	_, socketErr := os.Stat(HelperSocket)
+	_, systemdErr := os.Stat("/run/systemd/system") // under systemd, the socket appears when Shoal starts
+	if !privileged() && socketErr != nil && systemdErr != nil {
 		return Problem{Code: NoPrivilege}
 	}
 	return nil

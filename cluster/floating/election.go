@@ -55,18 +55,18 @@ func (all reports) holder() string {
 // address up if a healthy node is eligible. If there is no holder, the best healthy node takes the
 // address, or the best eligible node if none is healthy.
 func (all reports) shouldHold(self string) bool {
-	me, holder := all[self], all.holder()
-	if !me.Eligible || holder != "" && holder != self {
+	local, holder := all[self], all.holder()
+	if !local.Eligible || holder != "" && holder != self {
 		return false
 	}
-	if holder == self && (me.Healthy || me.Streams > 0) {
+	if holder == self && (local.Healthy || local.Streams > 0) {
 		return true
 	}
-	healthy := all.best(func(_ string, r report) bool { return r.Eligible && r.Healthy })
+	bestHealthy := all.best(func(_ string, r report) bool { return r.Eligible && r.Healthy })
 	if holder == self {
-		return healthy == ""
+		return bestHealthy == ""
 	}
-	return self == cmp.Or(healthy, all.best(func(_ string, r report) bool { return r.Eligible }))
+	return self == cmp.Or(bestHealthy, all.best(func(_ string, r report) bool { return r.Eligible }))
 }
 
 // hasOtherHolder reports whether any node knows of a holder other than self.

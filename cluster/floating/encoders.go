@@ -29,25 +29,25 @@ type encoderConn struct {
 // floating IP. Without a reset, an encoder would notice the failover only at its next TCP
 // retransmission, and the retransmission delay keeps doubling during the outage.
 type encoderResetter struct {
-	m      *Manager
-	node   Node
-	stored func(context.Context) (*[]encoderConn, error)
+	manager    *Manager
+	node       Node
+	loadStored func(context.Context) (*[]encoderConn, error)
 	// remaining counts the resets still to send. It is 0 for this node's own encoders.
 	remaining map[encoderConn]int
 }
 
 // run calls step periodically while this node holds the address, until ctx ends.
 func (s *encoderResetter) run(ctx context.Context) {
-	s.stored = siteconfig.Cached[[]encoderConn](s.m.settings, encodersSetting)
+	s.loadStored = siteconfig.Cached[[]encoderConn](s.manager.settings, encodersSetting)
 	for tick := time.Tick(sampleInterval); ; {
 		select {
-		case <-s.m.acquired:
+		case <-s.manager.acquired:
 			s.remaining = map[encoderConn]int{}
 		case <-tick:
 		case <-ctx.Done():
 			return
 		}
-		if status := s.m.Status(); status.Holder == s.m.agent.ID() && s.remaining != nil {
+		if status := s.manager.Status(); status.Holder == s.manager.agent.ID() && s.remaining != nil {
 			s.step(ctx, status.Address)
 		}
 	}
@@ -57,7 +57,7 @@ func (s *encoderResetter) run(ctx context.Context) {
 // connections. It rereads the stored list each time, because a node that has just started may still
 // be replaying its log.
 func (s *encoderResetter) step(ctx context.Context, addr netip.Addr) {
-	value, err := s.stored(ctx)
+	value, err := s.loadStored(ctx)
 	if err != nil {
 		return
 	}
@@ -65,8 +65,8 @@ func (s *encoderResetter) step(ctx context.Context, addr netip.Addr) {
 	if value != nil {
 		stored = *value
 	}
-	own, remaining, sentReset := s.localConns(addr), map[encoderConn]int{}, false
-	for _, c := range own {
+	localConns, remaining, sentReset := s.localConns(addr), map[encoderConn]int{}, false
+	for _, c := range localConns {
 		remaining[c] = 0
 	}
 	for _, c := range stored {
@@ -74,7 +74,7 @@ func (s *encoderResetter) step(ctx context.Context, addr netip.Addr) {
 		if !known {
 			resets = resetAttempts
 		}
-		if resets > 0 && !slices.Contains(own, c) {
+		if resets > 0 && !slices.Contains(localConns, c) {
 			s.reset(addr, c)
 			sentReset = true
 		}
@@ -82,20 +82,20 @@ func (s *encoderResetter) step(ctx context.Context, addr netip.Addr) {
 	}
 	s.remaining = remaining
 	// Replace the stored list only after all resets have been sent, and only if it has changed.
-	if sentReset || slices.Equal(own, stored) || !s.m.agent.Node().Quorum() {
+	if sentReset || slices.Equal(localConns, stored) || !s.manager.agent.Node().Quorum() {
 		return
 	}
-	if err := s.m.agent.Node().Consistent(ctx); err != nil {
+	if err := s.manager.agent.Node().Consistent(ctx); err != nil {
 		return
 	}
-	if current, err := s.stored(ctx); err != nil || current != value {
+	if current, err := s.loadStored(ctx); err != nil || current != value {
 		return // the stored list has changed; the next step handles it
 	}
-	if err := s.m.settings.Set(ctx, encodersSetting, own); err != nil {
-		s.m.o.Log.Debug("failed to replicate the floating IP's encoders; retrying", "error", err)
+	if err := s.manager.settings.Set(ctx, encodersSetting, localConns); err != nil {
+		s.manager.opts.Log.Debug("failed to replicate the floating IP's encoders; retrying", "error", err)
 		return
 	}
-	s.m.o.Log.Debug("floating IP's encoders replicated", "count", len(own))
+	s.manager.opts.Log.Debug("floating IP's encoders replicated", "count", len(localConns))
 }
 
 // localConns lists this node's encoders that may have connected to addr over TCP.
@@ -125,7 +125,7 @@ func (s *encoderResetter) listeners(protocol string) (names []string) {
 func (s *encoderResetter) reset(addr netip.Addr, c encoderConn) {
 	for _, name := range s.listeners(c.Protocol) {
 		if err := s.node.Listeners[name].ResetStale(addr, c.Remote); err != nil {
-			s.m.o.Log.Debug("failed to reset an encoder's stale connection", "listener", name, "error", err)
+			s.manager.opts.Log.Debug("failed to reset an encoder's stale connection", "listener", name, "error", err)
 		}
 	}
 }

@@ -32,7 +32,7 @@ type message struct {
 	Sequence uint64 `json:"sequence"`
 	report
 
-	received time.Time
+	receivedAt time.Time
 }
 
 // Serve receives one report from a node.
@@ -41,28 +41,28 @@ func (k *Keeper) Serve(node string, c net.Conn) {
 	if reportReceiver.Accept(c, &m) != nil {
 		return
 	}
-	m.received = time.Now()
+	m.receivedAt = time.Now()
 	k.mu.Lock()
-	old := k.received[node]
+	previous := k.received[node]
 	// A node restarts its sequence numbers when it reboots, so accept a lower number once the
 	// previous message is older than reportInterval.
-	if m.Sequence > old.Sequence || m.received.Sub(old.received) > reportInterval {
+	if m.Sequence > previous.Sequence || m.receivedAt.Sub(previous.receivedAt) > reportInterval {
 		k.received[node] = m
 	}
 	k.mu.Unlock()
-	if m.report != old.report {
+	if m.report != previous.report {
 		k.wake()
 	}
 }
 
 // peerReports returns the reports about addr from the nodes that are reachable.
 func (k *Keeper) peerReports(addr netip.Addr) reports {
-	peers := k.o.Peers()
+	peers := k.opts.Peers()
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	all, current := reports{}, map[string]message{}
 	for _, id := range peers {
-		if m, ok := k.received[id]; ok && time.Since(m.received) < reportLifetime {
+		if m, ok := k.received[id]; ok && time.Since(m.receivedAt) < reportLifetime {
 			current[id] = m
 			if m.Address == addr {
 				all[id] = m.report
@@ -82,7 +82,7 @@ func (k *Keeper) send(ctx context.Context, r report) {
 	}
 	k.sent, k.sentAt = r, time.Now()
 	k.sequence++
-	for _, id := range k.o.Peers() {
-		_ = reportSender.Call(ctx, k.o.Open, id, message{Sequence: k.sequence, report: r}, nil)
+	for _, id := range k.opts.Peers() {
+		_ = reportSender.Call(ctx, k.opts.Open, id, message{Sequence: k.sequence, report: r}, nil)
 	}
 }

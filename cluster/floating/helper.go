@@ -36,14 +36,14 @@ func serve(d device, r io.Reader, w io.Writer) error {
 	lines := bufio.NewScanner(r)
 	lines.Buffer(nil, maxRequestSize)
 	for lines.Scan() {
-		var q request
-		if err := json.Unmarshal(lines.Bytes(), &q); err != nil {
+		var req request
+		if err := json.Unmarshal(lines.Bytes(), &req); err != nil {
 			return fmt.Errorf("parse request: %w", err)
 		}
-		if !q.Addr.IsGlobalUnicast() {
-			return fmt.Errorf("%s cannot be a floating IP", q.Addr)
+		if !req.Addr.IsGlobalUnicast() {
+			return fmt.Errorf("%s cannot be a floating IP", req.Addr)
 		}
-		if err := json.NewEncoder(w).Encode(problemOf(d.do(q.Op, q.Addr))); err != nil {
+		if err := json.NewEncoder(w).Encode(problemOf(d.do(req.Op, req.Addr))); err != nil {
 			return err
 		}
 	}

@@ -48,7 +48,7 @@ type Options struct {
 // Keeper runs the election for the floating IP on one node, and holds the address while that node
 // is the winner. It is safe for concurrent use.
 type Keeper struct {
-	o      Options
+	opts   Options
 	device device
 	wakeup chan struct{}
 
@@ -72,7 +72,7 @@ type election struct {
 	attemptAfter   time.Time // earliest time of the next attempt to take the address
 	probeAfter     time.Time // earliest time of the next periodic conflict probe
 	announceUntil  time.Time // announcements are repeated until this time
-	peers          reports // the reports that the previous step used
+	peers          reports   // the reports that the previous step used
 
 	responder      io.Closer // answers mDNS queries for the name; may be nil
 	responderIndex int       // the responder's interface index, or 0 if none was started
@@ -80,7 +80,7 @@ type election struct {
 
 // New returns a Keeper without an address. It uses the helper unless the process is privileged.
 func New(o Options) *Keeper {
-	k := &Keeper{o: o, device: &helperClient{socket: HelperSocket}, wakeup: make(chan struct{}, 1), received: map[string]message{}}
+	k := &Keeper{opts: o, device: &helperClient{socket: HelperSocket}, wakeup: make(chan struct{}, 1), received: map[string]message{}}
 	if privileged() {
 		k.device = new(kernelDevice)
 	}
@@ -119,7 +119,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 			k.stopResponder()
 		}
 		if k.currentSetting = s; s.Address.IsValid() {
-			tick, peersChanged = time.After(renewInterval), k.o.PeersChanged()
+			tick, peersChanged = time.After(renewInterval), k.opts.PeersChanged()
 			k.step(ctx)
 		}
 		select {
@@ -134,16 +134,16 @@ func (k *Keeper) Run(ctx context.Context) error {
 
 // step takes, renews or releases the address, and reports to the other nodes.
 func (k *Keeper) step(ctx context.Context) {
-	self, addr := k.o.Self, k.currentSetting.Address
-	iface, me := k.localReport()
+	self, addr := k.opts.Self, k.currentSetting.Address
+	iface, local := k.localReport()
 	all := k.peerReports(addr)
-	all[self] = me
+	all[self] = local
 	wasHolding := k.holding
 	if all.shouldHold(self) {
 		k.acquire()
 	} else {
 		k.release()
-		if me.Eligible {
+		if local.Eligible {
 			k.problem = Problem{}
 		}
 	}
@@ -153,42 +153,42 @@ func (k *Keeper) step(ctx context.Context) {
 	}
 	// Update the local report. Record first whether this node holds the address, because all.holder
 	// reads that entry.
-	if me.Holder = ""; k.holding {
-		me.Holder = self
+	if local.Holder = ""; k.holding {
+		local.Holder = self
 	}
-	all[self] = me
+	all[self] = local
 	if !k.holding {
-		me.Holder = all.holder()
+		local.Holder = all.holder()
 	}
-	if me.Problem.Code == "" {
-		me.Problem = k.problem
+	if local.Problem.Code == "" {
+		local.Problem = k.problem
 	}
-	all[self], k.peers = me, all
+	all[self], k.peers = local, all
 	k.publish(all)
-	if k.holding && !wasHolding && k.o.Acquired != nil {
-		k.o.Acquired()
+	if k.holding && !wasHolding && k.opts.Acquired != nil {
+		k.opts.Acquired()
 	}
-	k.send(ctx, me)
+	k.send(ctx, local)
 }
 
 // localReport returns the interface for the address and the node's report before the step.
-func (k *Keeper) localReport() (iface *net.Interface, me report) {
-	me.Address = k.currentSetting.Address
-	if me.Activity, me.Problem = k.o.Local(); me.Problem.Code == "" {
+func (k *Keeper) localReport() (iface *net.Interface, local report) {
+	local.Address = k.currentSetting.Address
+	if local.Activity, local.Problem = k.opts.Local(); local.Problem.Code == "" {
 		var err error
-		if iface, err = findInterface(me.Address); err == nil {
-			err = k.device.do(opCheck, me.Address)
+		if iface, err = findInterface(local.Address); err == nil {
+			err = k.device.do(opCheck, local.Address)
 		}
-		me.Problem = problemOf(err)
+		local.Problem = problemOf(err)
 	}
 	// After a local failure, the node stays ineligible until attemptAfter, so that another node can
 	// try. An address conflict (InUse) is exempt, because it would affect every other node too.
-	failed := k.problem.Code != "" && k.problem.Code != InUse && time.Now().Before(k.attemptAfter)
-	me.Eligible = me.Problem.Code == "" && !failed
+	failedRecently := k.problem.Code != "" && k.problem.Code != InUse && time.Now().Before(k.attemptAfter)
+	local.Eligible = local.Problem.Code == "" && !failedRecently
 	if k.holding {
-		me.Holder = k.o.Self
+		local.Holder = k.opts.Self
 	}
-	return iface, me
+	return iface, local
 }
 
 // acquire adds the address or renews it. After a failure other than a conflict, it makes no attempt
@@ -207,7 +207,7 @@ func (k *Keeper) acquire() {
 	case !k.holding:
 		k.holding, k.problem = true, Problem{}
 		k.announceUntil, k.probeAfter = time.Now().Add(announcePeriod), time.Now().Add(conflictInterval)
-		k.o.Log.Info("floating IP acquired", "address", k.currentSetting.Address)
+		k.opts.Log.Info("floating IP acquired", "address", k.currentSetting.Address)
 	}
 }
 
@@ -219,7 +219,7 @@ func (k *Keeper) acquire() {
 // disconnect that node's encoders. After a partition, the probe detects such a holder even before
 // the transport has reconnected.
 func (k *Keeper) checkConflicts(all reports) {
-	now, contested := time.Now(), all.hasOtherHolder(k.o.Self)
+	now, contested := time.Now(), all.hasOtherHolder(k.opts.Self)
 	for id := range all {
 		if _, known := k.peers[id]; !known || contested {
 			k.announceUntil = now.Add(announcePeriod)
@@ -229,8 +229,8 @@ func (k *Keeper) checkConflicts(all reports) {
 		return
 	}
 	k.problem, k.probeAfter = problemOf(k.device.do(opProbe, k.currentSetting.Address)), now.Add(conflictInterval)
-	switch me := all[k.o.Self]; {
-	case k.problem.Code == InUse && me.Streams == 0 && !me.Viewers: // an idle holder gives way
+	switch local := all[k.opts.Self]; {
+	case k.problem.Code == InUse && local.Streams == 0 && !local.Viewers: // an idle holder gives way
 		k.release()
 	case k.problem.Code == InUse:
 		k.announceUntil = now.Add(announcePeriod)
@@ -246,7 +246,7 @@ func (k *Keeper) release() {
 	k.stopResponder()
 	_ = k.device.do(opRelease, k.currentSetting.Address) // on failure, the address expires anyway
 	k.holding = false
-	k.o.Log.Info("floating IP released", "address", k.currentSetting.Address)
+	k.opts.Log.Info("floating IP released", "address", k.currentSetting.Address)
 }
 
 // withdraw releases the address and lets the next node take it at once.
@@ -269,7 +269,7 @@ func (k *Keeper) startResponder(iface *net.Interface) {
 	k.responderIndex = iface.Index
 	var err error
 	if k.responder, err = serveName(iface, k.currentSetting); err != nil {
-		k.o.Log.Warn("failed to publish the floating IP's mDNS name", "name", k.currentSetting.Name, "error", err)
+		k.opts.Log.Warn("failed to publish the floating IP's mDNS name", "name", k.currentSetting.Name, "error", err)
 	}
 }
 

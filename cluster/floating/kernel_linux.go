@@ -60,8 +60,8 @@ func (k *kernelDevice) holds(iface *net.Interface, addr netip.Addr) bool {
 // hold renews addr if the device already holds it. Otherwise it probes for conflicts, adds the
 // address to iface and announces it.
 func (k *kernelDevice) hold(iface *net.Interface, addr netip.Addr) error {
-	renewal := k.holds(iface, addr)
-	if !renewal {
+	isRenewal := k.holds(iface, addr)
+	if !isRenewal {
 		k.close()
 		if err := probe(iface, addr); err != nil {
 			return err
@@ -72,7 +72,7 @@ func (k *kernelDevice) hold(iface *net.Interface, addr netip.Addr) error {
 		k.close()
 		return fmt.Errorf("add %s to %s: %w", addr, iface.Name, err)
 	}
-	if renewal {
+	if isRenewal {
 		return nil
 	}
 	return announce(iface, addr)

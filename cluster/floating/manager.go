@@ -37,7 +37,7 @@ type storedSetting struct {
 type Manager struct {
 	*Keeper
 	configured Setting // from this node's configuration file; zero if not set there
-	stored     func(context.Context) (*storedSetting, error)
+	loadStored func(context.Context) (*storedSetting, error)
 	agent      *agent.Agent
 	settings   *siteconfig.Store
 	acquired   chan struct{} // signaled when the node has taken the address
@@ -55,7 +55,7 @@ type nodeSample struct {
 // Node holds the parts of a node whose activity decides the election.
 type Node struct {
 	Listeners map[string]*listen.TCP // by name, with at least "http" and "rtmp"
-	Lives     *broadcast.Lives // the node's live streams
+	Lives     *broadcast.Lives       // the node's live streams
 	Audience  *audience.Audience
 	// LocalSources names the source protocols that do not connect to the node, such as camera
 	// pulls.
@@ -65,7 +65,7 @@ type Node struct {
 // NewManager returns a Manager that receives the other nodes' reports. The address and name
 // parameters come from the node's validated configuration, and may be empty.
 func NewManager(ctx context.Context, a *agent.Agent, settings *siteconfig.Store, address, name string, log *slog.Logger) (*Manager, error) {
-	m := &Manager{stored: siteconfig.Cached[storedSetting](settings, settingName), agent: a, settings: settings, acquired: make(chan struct{}, 1)}
+	m := &Manager{loadStored: siteconfig.Cached[storedSetting](settings, settingName), agent: a, settings: settings, acquired: make(chan struct{}, 1)}
 	if address != "" {
 		m.configured.Address, _ = listen.ParseFloatingIP(address)
 		m.configured.Name, _ = listen.ParseLocalName(name)
@@ -85,7 +85,7 @@ func NewManager(ctx context.Context, a *agent.Agent, settings *siteconfig.Store,
 		},
 	})
 	a.Handle(Service, m.Serve)
-	stored, err := m.stored(ctx)
+	stored, err := m.loadStored(ctx)
 	m.apply(stored)
 	return m, err
 }
@@ -112,27 +112,27 @@ func (m *Manager) Run(ctx context.Context, n Node) error {
 	wg.Go(func() { siteconfig.Watch(ctx, m.settings, settingName, m.apply) })
 	wg.Go(func() { repeat(sampleInterval, func() { m.sampleNode(n) }) })
 	wg.Go(func() { repeat(syncInterval, func() { m.replicateConfig(ctx) }) })
-	wg.Go(func() { (&encoderResetter{m: m, node: n}).run(ctx) })
+	wg.Go(func() { (&encoderResetter{manager: m, node: n}).run(ctx) })
 	return m.Keeper.Run(ctx)
 }
 
 // replicateConfig makes this node's cluster.virtual_ip apply to all nodes, and deletes the setting
 // once the key is removed. If several nodes set the key, the first node to store its value wins.
 func (m *Manager) replicateConfig(ctx context.Context) {
-	stored, err := m.stored(ctx)
+	stored, err := m.loadStored(ctx)
 	if err != nil || !m.agent.Node().Quorum() {
 		return
 	}
 	want := storedSetting{m.configured, m.agent.ID()}
-	switch owned := stored != nil && stored.Node == want.Node; {
-	case !want.Address.IsValid() && owned: // the key was removed from this node's configuration
+	switch isOurs := stored != nil && stored.Node == want.Node; {
+	case !want.Address.IsValid() && isOurs: // the key was removed from this node's configuration
 		err = m.settings.Delete(ctx, settingName)
 	// This node's value has changed, or no member's configuration file defines the setting yet.
-	case want.Address.IsValid() && (owned && *stored != want || !m.isFromConfigFile(stored)):
+	case want.Address.IsValid() && (isOurs && *stored != want || !m.isFromConfigFile(stored)):
 		err = m.settings.Set(ctx, settingName, want)
 	}
 	if err != nil { // this also happens while any node runs an older version
-		m.o.Log.Debug("failed to replicate cluster.virtual_ip; retrying", "error", err)
+		m.opts.Log.Debug("failed to replicate cluster.virtual_ip; retrying", "error", err)
 	}
 }
 
@@ -152,27 +152,27 @@ func (m *Manager) sampleNode(n Node) {
 		}
 		return a
 	}
-	bound := func(listener string) bool { return !listen.HostOf(n.Listeners[listener].Addr()).IsUnspecified() }
-	state := m.agent.Node().Status()
-	s := nodeSample{activity: Activity{
-		Healthy: !m.agent.RefusesEncoders() && state.Err == nil && !state.Stalled && !state.DiskFull,
+	isBoundToOneAddress := func(listener string) bool { return !listen.HostOf(n.Listeners[listener].Addr()).IsUnspecified() }
+	nodeStatus := m.agent.Node().Status()
+	sample := nodeSample{activity: Activity{
+		Healthy: !m.agent.RefusesEncoders() && nodeStatus.Err == nil && !nodeStatus.Stalled && !nodeStatus.DiskFull,
 		Viewers: n.Audience.Total(time.Now()) > 0,
 		Ports:   fmt.Sprint(address("http").Port(), address("https").Port(), address("rtmp").Port()),
 	}}
 	for _, l := range n.Lives.Running() {
 		if n.Lives.HasSource(l.ID) && !slices.Contains(n.LocalSources, l.Protocol) {
-			s.activity.Streams++
+			sample.activity.Streams++
 		}
 	}
 	switch {
-	case state.Removed || m.agent.Rejected():
-		s.problem.Code = Removed
+	case nodeStatus.Removed || m.agent.Rejected():
+		sample.problem.Code = Removed
 	case !m.agent.Carries(): // the node carries no media
-		s.problem.Code = Witness
-	case bound("http") || bound("rtmp"):
-		s.problem.Code = Listener
+		sample.problem.Code = Witness
+	case isBoundToOneAddress("http") || isBoundToOneAddress("rtmp"):
+		sample.problem.Code = Listener
 	}
-	m.sample.Store(&s)
+	m.sample.Store(&sample)
 }
 
 // Held returns the floating IP if a reachable node holds it, and the zero Addr otherwise. The

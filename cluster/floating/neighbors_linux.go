@@ -49,7 +49,7 @@ func openNeighborConn(iface *net.Interface, addr netip.Addr) (neighborConn, erro
 
 // probe returns an InUse problem if another machine answers for addr.
 func probe(iface *net.Interface, addr netip.Addr) error {
-	own, err := net.Interfaces() // this machine's other interfaces may answer too; ignore them
+	ownInterfaces, err := net.Interfaces() // this machine's other interfaces may answer too; ignore them
 	if err != nil {
 		return err
 	}
@@ -65,7 +65,7 @@ func probe(iface *net.Interface, addr netip.Addr) error {
 		for err = c.SetReadDeadline(time.Now().Add(probeTimeout)); err == nil; {
 			var mac net.HardwareAddr
 			mac, err = c.owner()
-			if mac != nil && !slices.ContainsFunc(own, func(i net.Interface) bool { return bytes.Equal(i.HardwareAddr, mac) }) {
+			if mac != nil && !slices.ContainsFunc(ownInterfaces, func(i net.Interface) bool { return bytes.Equal(i.HardwareAddr, mac) }) {
 				return Problem{InUse, mac.String()}
 			}
 		}

@@ -41,7 +41,7 @@ func (k *Keeper) publish(all reports) {
 		k.lastReports = all
 	}
 	k.mu.Unlock()
-	if p := all[k.o.Self].Problem; p.Code != k.sent.Problem.Code && p.Code != "" && p.Code != Witness {
-		k.o.Log.Warn("floating IP has a problem on this node", "address", k.currentSetting.Address, "error", p)
+	if p := all[k.opts.Self].Problem; p.Code != k.sent.Problem.Code && p.Code != "" && p.Code != Witness {
+		k.opts.Log.Warn("floating IP has a problem on this node", "address", k.currentSetting.Address, "error", p)
 	}
 }

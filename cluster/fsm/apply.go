@@ -130,18 +130,18 @@ func (m *Machine) tryBatch(entries []entry, results []any) error {
 	err := b.run(entries, results)
 	if err == nil {
 		m.current.Store(&b.stateSummary)
-		for _, p := range b.checkpoints {
-			m.recent.add(p)
+		for _, cp := range b.checkpoints {
+			m.recent.add(cp)
 		}
 		return b.stopErr
 	}
 	if b.committing {
 		// A commit that returned an error may still have taken effect, so ask the database.
-		current, e := m.load()
-		if e != nil {
+		current, loadErr := m.load()
+		if loadErr != nil {
 			// Neither error is wrapped, so that the caller does not retry this as a transient
 			// error.
-			return fmt.Errorf("%v; reload state after the failure: %v", err, e)
+			return fmt.Errorf("%v; reload state after the failure: %v", err, loadErr)
 		}
 		if current.applied == b.applied {
 			m.current.Store(current)

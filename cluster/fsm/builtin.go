@@ -47,7 +47,7 @@ var errBuiltinCommand = errors.New("built-in command must be applied by the stat
 type Upgrade struct {
 	By       string  `json:"by,omitempty"`      // ID of the proposing node, which supports the versions
 	Program  string  `json:"program,omitempty"` // the proposer's program version, for error messages
-	Commands int     `json:"commands"` // the new command-set version
+	Commands int     `json:"commands"`          // the new command-set version
 	Schemas  []Raise `json:"schemas,omitempty"`
 }
 
@@ -73,36 +73,36 @@ func Register(r *state.Registry) { r.Add(Raise{}, Check{}, Upgrade{}) }
 // raise applies Raise. It runs no guards, because the old programs that wrote such entries ran no
 // guards.
 func (b *batch) raise(c Raise) (any, error) {
-	before := b.versions.Schemas[c.Package]
+	previousVersion := b.versions.Schemas[c.Package]
 	if supported := b.m.reg.Versions(); c.Version > supported.Schemas[c.Package] {
 		return nil, fmt.Errorf("schema version %d of %s: %w", c.Version, c.Package, tooOldError(""))
 	}
-	if c.Version <= before {
-		return before, nil
+	if c.Version <= previousVersion {
+		return previousVersion, nil
 	}
 	if err := b.migrate(c); err != nil {
 		return nil, err
 	}
-	return before, b.recomputeSum()
+	return previousVersion, b.recomputeSum()
 }
 
 // upgrade applies Upgrade.
 func (b *batch) upgrade(c Upgrade, tx *state.Tx) (any, error) {
-	to := c.target()
-	if b.versions.Covers(to) {
+	target := c.target()
+	if b.versions.Covers(target) {
 		return false, nil
 	}
-	raised := b.versions.Raised(to)
+	raised := b.versions.Raised(target)
 	// Guards run first, so that a refusal is the same on every node, including a node that is too
 	// old for the new versions.
 	b.w.permissions = allowCommand
-	for _, g := range b.m.reg.Guards() {
-		if err := g(tx, raised, c.By); err != nil {
+	for _, guard := range b.m.reg.Guards() {
+		if err := guard(tx, raised, c.By); err != nil {
 			return nil, err
 		}
 	}
 	b.w.permissions = allowAll
-	if !b.m.reg.Versions().Covers(to) {
+	if !b.m.reg.Versions().Covers(target) {
 		return nil, fmt.Errorf("cluster was upgraded to command version %d: %w", c.Commands, tooOldError(c.Program))
 	}
 	if !b.m.migrating.Swap(true) {
@@ -134,16 +134,16 @@ func (b *batch) migrate(c Raise) error {
 			schema = s
 		}
 	}
-	before := b.versions.Schemas[c.Package]
-	if c.Version <= before {
+	previousVersion := b.versions.Schemas[c.Package]
+	if c.Version <= previousVersion {
 		return nil
 	}
-	for i, step := range schema.Steps[before:c.Version] {
+	for i, step := range schema.Steps[previousVersion:c.Version] {
 		b.w.permissions = allowMigration
 		_, err := b.tx.Exec(step)
 		b.w.permissions = allowAll
 		if err != nil {
-			return fmt.Errorf("migration step %d of schema %s: %w", before+i+1, c.Package, err)
+			return fmt.Errorf("migration step %d of schema %s: %w", previousVersion+i+1, c.Package, err)
 		}
 	}
 	b.versions = b.versions.Raised(state.Versions{Program: b.versions.Program, Schemas: map[string]int{c.Package: c.Version}})
@@ -179,27 +179,27 @@ func (b *batch) recordSchema(s state.Schema, version int) error {
 			return fmt.Errorf("register derived table: %w", err)
 		}
 	}
-	var mismatch string
+	var violation string
 	err = b.tx.QueryRow(`SELECT coalesce(
 		(SELECT 'AUTOINCREMENT is used: Tx.NextID is there for that' FROM sqlite_schema WHERE name = 'sqlite_sequence'),
 		(SELECT name || ' defers a foreign key: violations would be detected only at commit' FROM sqlite_schema
 			WHERE sql LIKE '%INITIALLY DEFERRED%' ORDER BY name LIMIT 1),
 		(SELECT 'the virtual table ' || name || ' is not declared as derived' FROM pragma_table_list
-			WHERE schema = 'main' AND type = 'virtual' AND name NOT IN (SELECT name FROM derived) ORDER BY name LIMIT 1), '')`).Scan(&mismatch)
+			WHERE schema = 'main' AND type = 'virtual' AND name NOT IN (SELECT name FROM derived) ORDER BY name LIMIT 1), '')`).Scan(&violation)
 	if err != nil {
 		return fmt.Errorf("inspect migrated tables: %w", err)
 	}
-	if mismatch != "" {
-		return fmt.Errorf("invalid schema %s: %s", s.Package, mismatch)
+	if violation != "" {
+		return fmt.Errorf("invalid schema %s: %s", s.Package, violation)
 	}
 	return nil
 }
 
 // check applies Check.
 func (b *batch) check(c Check) (any, error) {
-	for _, p := range b.checkpoints {
-		if p.applied == c.Index {
-			return compareHash(c, p.hash())
+	for _, cp := range b.checkpoints {
+		if cp.applied == c.Index {
+			return compareHash(c, cp.hash())
 		}
 	}
 	if hash, ok := b.m.recent.lookup(c.Index); ok {

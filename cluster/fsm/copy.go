@@ -37,14 +37,14 @@ func (m *Machine) WriteCopy(w io.Writer) (index uint64, err error) {
 	if err := m.copyInto(f.Name()); err != nil {
 		return 0, err
 	}
-	p, err := checkpointOf(f.Name())
+	cp, err := checkpointOf(f.Name())
 	if err != nil {
 		return 0, fmt.Errorf("copy database: %w", err)
 	}
 	if _, err := io.Copy(w, f); err != nil {
 		return 0, fmt.Errorf("copy database: %w", err)
 	}
-	return p.applied, nil
+	return cp.applied, nil
 }
 
 // copyInto copies the database into the empty file at path.
@@ -64,12 +64,12 @@ func (m *Machine) copyInto(path string) error {
 }
 
 // checkpointOf returns the applied index, time and checksum of a database copy.
-func checkpointOf(path string) (p checkpoint, err error) {
+func checkpointOf(path string) (cp checkpoint, err error) {
 	err = readDBFile(path, func(q state.Querier) error {
-		p, err = readCheckpoint(context.Background(), q)
+		cp, err = readCheckpoint(context.Background(), q)
 		return err
 	})
-	return p, err
+	return cp, err
 }
 
 // readDBFile calls f with a read-only transaction on a database file, which must not change during
@@ -146,8 +146,8 @@ func (m *Machine) receive(r io.Reader) (err error) {
 // finishRestore moves a verified copy into place, if there is one, and removes other temporary
 // copies.
 func finishRestore(path string) error {
-	folder := filepath.Dir(path)
-	files, err := os.ReadDir(folder)
+	dir := filepath.Dir(path)
+	files, err := os.ReadDir(dir)
 	if err != nil {
 		return fmt.Errorf("list temporary database copies: %w", err)
 	}
@@ -156,7 +156,7 @@ func finishRestore(path string) error {
 		if !matches || rest != incomingSuffix && !strings.HasPrefix(rest, outgoingSuffix) {
 			continue
 		}
-		if err := os.Remove(filepath.Join(folder, f.Name())); err != nil {
+		if err := os.Remove(filepath.Join(dir, f.Name())); err != nil {
 			return fmt.Errorf("remove temporary database copy: %w", err)
 		}
 	}
@@ -172,11 +172,11 @@ func finishRestore(path string) error {
 			return fmt.Errorf("restore database copy: %w", err)
 		}
 	}
-	if err := atomicfile.Sync(folder); err != nil {
+	if err := atomicfile.Sync(dir); err != nil {
 		return err
 	}
 	if err := os.Rename(path+readySuffix, path); err != nil {
 		return fmt.Errorf("restore database copy: %w", err)
 	}
-	return atomicfile.Sync(folder)
+	return atomicfile.Sync(dir)
 }

@@ -28,21 +28,21 @@ var (
 )
 
 // damagedError returns an ErrDamaged with advice for the operator.
-func damagedError(path, what string) error {
+func damagedError(path, detail string) error {
 	if strings.HasSuffix(path, incomingSuffix) {
-		return fmt.Errorf("%w: snapshot received from another node: %s. The snapshot was rejected", ErrDamaged, what)
+		return fmt.Errorf("%w: snapshot received from another node: %s. The snapshot was rejected", ErrDamaged, detail)
 	}
 	return fmt.Errorf("%w: %s: %s. Nothing was changed. Save a copy of %s, then restore the whole data directory from a backup; "+
-		"if the disk is failing, replace it first", ErrDamaged, path, what, filepath.Dir(path))
+		"if the disk is failing, replace it first", ErrDamaged, path, detail, filepath.Dir(path))
 }
 
 // tooNewError returns an ErrTooNew with advice for the operator. The program parameter is the
 // required Shoal version, or "" if it is unknown.
-func tooNewError(path, what, program string) error {
+func tooNewError(path, detail, program string) error {
 	if strings.HasSuffix(path, incomingSuffix) {
 		path = "snapshot received from another node"
 	}
-	return fmt.Errorf("%w: %s: %s. %s", ErrTooNew, path, what, installAdvice(program))
+	return fmt.Errorf("%w: %s: %s. %s", ErrTooNew, path, detail, installAdvice(program))
 }
 
 // tooOldError returns a state.ErrUnknownKind with advice for the operator.

@@ -6,8 +6,8 @@ const hashHistory = 1024
 
 // recentHashes is an in-memory ring of the hashes after the latest entries.
 type recentHashes struct {
-	all  []indexedHash
-	next int // the slot to overwrite once the ring is full
+	entries []indexedHash
+	next    int // the slot to overwrite once the ring is full
 }
 
 // indexedHash is the state's hash after an entry.
@@ -16,19 +16,19 @@ type indexedHash struct {
 	hash  string
 }
 
-func (r *recentHashes) add(p checkpoint) {
-	h := indexedHash{p.applied, p.hash()}
-	if len(r.all) < hashHistory {
-		r.all = append(r.all, h)
+func (r *recentHashes) add(cp checkpoint) {
+	h := indexedHash{cp.applied, cp.hash()}
+	if len(r.entries) < hashHistory {
+		r.entries = append(r.entries, h)
 		return
 	}
-	r.all[r.next] = h
+	r.entries[r.next] = h
 	r.next = (r.next + 1) % hashHistory
 }
 
 // lookup returns the hash after the entry at index, if it is still known.
 func (r *recentHashes) lookup(index uint64) (hash string, ok bool) {
-	for _, h := range r.all {
+	for _, h := range r.entries {
 		if h.index == index {
 			return h.hash, true
 		}

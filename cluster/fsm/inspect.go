@@ -94,13 +94,13 @@ func checkHeader(path string) (isNew bool, err error) {
 
 // verifyContents verifies a database's contents and versions.
 func verifyContents(ctx context.Context, q state.Querier, path string, reg *state.Registry) error {
-	var tables, id, version int64
+	var tableCount, id, version int64
 	err := q.QueryRowContext(ctx, `SELECT (SELECT count(*) FROM sqlite_schema), application_id, user_version FROM pragma_application_id, pragma_user_version`).
-		Scan(&tables, &id, &version)
+		Scan(&tableCount, &id, &version)
 	switch {
 	case err != nil:
 		return wrapDBError(path, "inspect database", err)
-	case tables == 0 && id == 0:
+	case tableCount == 0 && id == 0:
 		return nil // power failed while the database was being created
 	case id != applicationID:
 		return damagedError(path, "not a Shoal database")
@@ -110,11 +110,11 @@ func verifyContents(ctx context.Context, q state.Querier, path string, reg *stat
 	if err := checkIntegrity(ctx, q, path); err != nil {
 		return err
 	}
-	p, err := readCheckpoint(ctx, q)
+	cp, err := readCheckpoint(ctx, q)
 	if err != nil {
 		return wrapDBError(path, "inspect database", err)
 	}
-	if err := verifyRows(ctx, q, path, p); err != nil {
+	if err := verifyRows(ctx, q, path, cp); err != nil {
 		return err
 	}
 	versions, err := readVersions(ctx, q)
@@ -129,11 +129,11 @@ func verifyContents(ctx context.Context, q state.Querier, path string, reg *stat
 		return tooNewError(path, fmt.Sprintf("command version is %d, but this binary supports up to %d", versions.Commands, supported.Commands), versions.Program)
 	}
 	for _, name := range slices.Sorted(maps.Keys(versions.Schemas)) {
-		switch n, known := versions.Schemas[name], supported.Schemas[name]; {
-		case known == 0:
+		switch storedVersion, supportedVersion := versions.Schemas[name], supported.Schemas[name]; {
+		case supportedVersion == 0:
 			return tooNewError(path, "unknown schema "+name, versions.Program)
-		case n > known:
-			return tooNewError(path, fmt.Sprintf("schema %s has version %d, but this binary supports up to %d", name, n, known), versions.Program)
+		case storedVersion > supportedVersion:
+			return tooNewError(path, fmt.Sprintf("schema %s has version %d, but this binary supports up to %d", name, storedVersion, supportedVersion), versions.Program)
 		}
 	}
 	return nil
@@ -141,18 +141,18 @@ func verifyContents(ctx context.Context, q state.Querier, path string, reg *stat
 
 // checkIntegrity runs SQLite's integrity_check.
 func checkIntegrity(ctx context.Context, q state.Querier, path string) error {
-	found, err := state.List(ctx, q, "integrity report", state.Column[string], `PRAGMA integrity_check(3)`)
+	problems, err := state.List(ctx, q, "integrity report", state.Column[string], `PRAGMA integrity_check(3)`)
 	if err != nil {
 		return wrapDBError(path, "inspect database", err)
 	}
-	if found = slices.DeleteFunc(found, func(s string) bool { return s == "ok" }); len(found) > 0 {
-		return damagedError(path, strings.Join(found, "; "))
+	if problems = slices.DeleteFunc(problems, func(s string) bool { return s == "ok" }); len(problems) > 0 {
+		return damagedError(path, strings.Join(problems, "; "))
 	}
 	return nil
 }
 
 // verifyRows recomputes the checksum of all rows and compares it with p.
-func verifyRows(ctx context.Context, q state.Querier, path string, p checkpoint) error {
+func verifyRows(ctx context.Context, q state.Querier, path string, cp checkpoint) error {
 	l, err := readLayout(ctx, q)
 	if err != nil {
 		return wrapDBError(path, "inspect database", err)
@@ -161,7 +161,7 @@ func verifyRows(ctx context.Context, q state.Querier, path string, p checkpoint)
 	if err != nil {
 		return wrapDBError(path, "inspect database", err)
 	}
-	if s != p.rowSum {
+	if s != cp.rowSum {
 		return damagedError(path, "data checksum mismatch")
 	}
 	return nil
@@ -171,18 +171,18 @@ func verifyRows(ctx context.Context, q state.Querier, path string, p checkpoint)
 var errCheckpointChecksum = errors.New("applied index does not match its checksum")
 
 // readCheckpoint reads the meta row and checks its checksum.
-func readCheckpoint(ctx context.Context, q state.Querier) (p checkpoint, err error) {
+func readCheckpoint(ctx context.Context, q state.Querier) (cp checkpoint, err error) {
 	var applied int64
-	var s, checksum []byte
-	err = q.QueryRowContext(ctx, `SELECT applied, time, sum, seal FROM meta`).Scan(&applied, &p.time, &s, &checksum)
+	var rawSum, checksum []byte
+	err = q.QueryRowContext(ctx, `SELECT applied, time, sum, seal FROM meta`).Scan(&applied, &cp.time, &rawSum, &checksum)
 	if err != nil {
-		return p, state.RowError(err, "metadata", errCheckpointChecksum)
+		return cp, state.RowError(err, "metadata", errCheckpointChecksum)
 	}
-	p.applied = uint64(applied)
-	if p.rowSum, err = parseSum(s); err != nil || !p.verify(checksum) {
-		return p, errCheckpointChecksum
+	cp.applied = uint64(applied)
+	if cp.rowSum, err = parseSum(rawSum); err != nil || !cp.verify(checksum) {
+		return cp, errCheckpointChecksum
 	}
-	return p, nil
+	return cp, nil
 }
 
 // readVersions reads the active versions.
@@ -197,8 +197,8 @@ func readVersions(ctx context.Context, q state.Querier) (v state.Versions, err e
 	}, `SELECT package, version FROM schema ORDER BY package`); err != nil {
 		return v, err
 	}
-	raised, err := state.HasTable(ctx, q, "active")
-	if err == nil && raised {
+	hasActiveTable, err := state.HasTable(ctx, q, "active")
+	if err == nil && hasActiveTable {
 		err = q.QueryRowContext(ctx, `SELECT commands, program FROM active`).Scan(&v.Commands, &v.Program)
 	}
 	if err != nil {

@@ -150,11 +150,11 @@ func (m *Machine) create() error {
 	if err != nil {
 		return err
 	}
-	var p checkpoint
-	if p.rowSum, err = l.sumRows(ctx, tx); err != nil {
+	var cp checkpoint
+	if cp.rowSum, err = l.sumRows(ctx, tx); err != nil {
 		return err
 	}
-	if _, err := tx.Exec(`INSERT INTO meta (id, applied, time, sum, seal, synced) VALUES (1, 0, 0, ?, ?, 0)`, p.rowSum.bytes(), p.checksum()); err != nil {
+	if _, err := tx.Exec(`INSERT INTO meta (id, applied, time, sum, seal, synced) VALUES (1, 0, 0, ?, ?, 0)`, cp.rowSum.bytes(), cp.checksum()); err != nil {
 		return err
 	}
 	if err := tx.Commit(); err != nil {
@@ -166,7 +166,7 @@ func (m *Machine) create() error {
 // load reads the database's checkpoint and versions, and resets the writer to match.
 func (m *Machine) load() (*stateSummary, error) {
 	ctx := context.Background()
-	p, err := readCheckpoint(ctx, m.w.conn)
+	cp, err := readCheckpoint(ctx, m.w.conn)
 	if err != nil {
 		return nil, wrapDBError(m.path, "read database metadata", err)
 	}
@@ -178,8 +178,8 @@ func (m *Machine) load() (*stateSummary, error) {
 	if err != nil {
 		return nil, wrapDBError(m.path, "read database metadata", err)
 	}
-	m.w.layout, m.w.rowSum, m.w.err = l, p.rowSum, nil
-	return &stateSummary{p, versions}, nil
+	m.w.layout, m.w.rowSum, m.w.err = l, cp.rowSum, nil
+	return &stateSummary{cp, versions}, nil
 }
 
 // Applied returns the index of the last applied command, or 0 if there is none.
@@ -188,8 +188,8 @@ func (m *Machine) Applied() uint64 { return m.current.Load().applied }
 // Time returns the cluster's time at the last applied command, which is at least the latest clock
 // of any proposer. It is zero if no command has been applied.
 func (m *Machine) Time() time.Time {
-	if at := m.current.Load().time; at > 0 {
-		return time.UnixMilli(at)
+	if unixMillis := m.current.Load().time; unixMillis > 0 {
+		return time.UnixMilli(unixMillis)
 	}
 	return time.Time{}
 }

@@ -41,14 +41,14 @@ func (m *Machine) Read(ctx context.Context, f func(state.Querier) error) error {
 // scan.
 func (m *Machine) Hash(ctx context.Context) (hash string, index uint64, err error) {
 	err = m.Read(ctx, func(q state.Querier) error {
-		p, err := readCheckpoint(ctx, q)
+		cp, err := readCheckpoint(ctx, q)
 		if err != nil {
 			return wrapDBError(m.path, "hash database", err)
 		}
-		if err := verifyRows(ctx, q, m.path, p); err != nil {
+		if err := verifyRows(ctx, q, m.path, cp); err != nil {
 			return err
 		}
-		hash, index = p.hash(), p.applied
+		hash, index = cp.hash(), cp.applied
 		return nil
 	})
 	if err != nil {

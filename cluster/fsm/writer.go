@@ -38,8 +38,8 @@ const exclusiveVFS = "vfs=unix-excl"
 // dsn returns the data source name for a database with the given settings.
 func dsn(path string, pragmas []string, extra ...string) string {
 	q := url.Values{"_pragma": pragmas, "_dqs": {"0"}, "_error_rc": {"1"}}
-	for _, m := range extra {
-		k, v, _ := strings.Cut(m, "=")
+	for _, param := range extra {
+		k, v, _ := strings.Cut(param, "=")
 		q.Set(k, v)
 	}
 	return (&url.URL{Scheme: "file", OmitHost: true, Path: path, RawQuery: q.Encode()}).String()
@@ -73,8 +73,8 @@ type writer struct {
 	permissions permissions
 	err         error // the pre-update hook's first error
 
-	hasher   hasher
-	old, new []any // reusable buffers for a row's values before and after a change
+	hasher               hasher
+	oldValues, newValues []any // reusable buffers for a row's values before and after a change
 }
 
 // permissions determines which statements the authorizer allows.
@@ -131,22 +131,22 @@ func (w *writer) onPreUpdate(d sqlite.SQLitePreUpdateData) {
 // updateSum subtracts a row's old value from the checksum and adds its new value.
 func (w *writer) updateSum(t *table, d *sqlite.SQLitePreUpdateData) error {
 	n := d.Count()
-	w.old, w.new = slices.Grow(w.old[:0], n)[:n], slices.Grow(w.new[:0], n)[:n]
+	w.oldValues, w.newValues = slices.Grow(w.oldValues[:0], n)[:n], slices.Grow(w.newValues[:0], n)[:n]
 	if d.Op != sqlite3.SQLITE_INSERT {
-		if err := d.Old(w.old...); err != nil {
+		if err := d.Old(w.oldValues...); err != nil {
 			return fmt.Errorf("checksum table %s: %w", t.name, err)
 		}
-		hash, err := w.hasher.row(t.name, t.hashedValues(w.old))
+		hash, err := w.hasher.row(t.name, t.hashedValues(w.oldValues))
 		if err != nil {
 			return err
 		}
 		w.rowSum.sub(hash)
 	}
 	if d.Op != sqlite3.SQLITE_DELETE {
-		if err := d.New(w.new...); err != nil {
+		if err := d.New(w.newValues...); err != nil {
 			return fmt.Errorf("checksum table %s: %w", t.name, err)
 		}
-		hash, err := w.hasher.row(t.name, t.hashedValues(w.new))
+		hash, err := w.hasher.row(t.name, t.hashedValues(w.newValues))
 		if err != nil {
 			return err
 		}

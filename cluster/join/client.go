@@ -24,7 +24,7 @@ func (r *RefusedError) Error() string { return r.Text }
 // Verify returns a function that checks a member's certificate chain for a joining node. The chain
 // must contain the CA with the token's digest, and that CA must have signed the leaf. Validity
 // periods are ignored, because the node may have no clock.
-func Verify(t ca.Token) func(raw [][]byte) error {
+func Verify(token ca.Token) func(raw [][]byte) error {
 	return func(raw [][]byte) error {
 		var chain []*x509.Certificate
 		for _, r := range raw {
@@ -35,7 +35,7 @@ func Verify(t ca.Token) func(raw [][]byte) error {
 			chain = append(chain, c)
 		}
 		for _, c := range chain[min(1, len(chain)):] {
-			if ca.Digest(c) == t.Digest && c.IsCA && chain[0].CheckSignatureFrom(c) == nil {
+			if ca.Digest(c) == token.Digest && c.IsCA && chain[0].CheckSignatureFrom(c) == nil {
 				return nil
 			}
 		}
@@ -50,7 +50,7 @@ func Verify(t ca.Token) func(raw [][]byte) error {
 // Ask returns a *RefusedError if the node is rejected. After any other error, the node may or may
 // not have been admitted. The request can then be repeated at any member. With the same token, key
 // and ID, the node is admitted as the same node.
-func Ask(ctx context.Context, c Conn, t ca.Token, key *ecdsa.PrivateKey, self Self) (Credentials, error) {
+func Ask(ctx context.Context, c Conn, token ca.Token, key *ecdsa.PrivateKey, self Self) (Credentials, error) {
 	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { _ = c.SetDeadline(time.Unix(1, 0)) })()
@@ -58,8 +58,8 @@ func Ask(ctx context.Context, c Conn, t ca.Token, key *ecdsa.PrivateKey, self Se
 	if err != nil {
 		return Credentials{}, err
 	}
-	req := &request{Token: t.ID, CSR: csr, Self: self}
-	if req.Proof, err = computeProof(t.Key(), c, req); err != nil {
+	req := &request{Token: token.ID, CSR: csr, Self: self}
+	if req.Proof, err = computeProof(token.Key(), c, req); err != nil {
 		return Credentials{}, err
 	}
 	if err := send(c, req); err != nil {
@@ -72,15 +72,15 @@ func Ask(ctx context.Context, c Conn, t ca.Token, key *ecdsa.PrivateKey, self Se
 	if resp.Error != "" {
 		return Credentials{}, &RefusedError{resp.Error}
 	}
-	got := Credentials{
+	creds := Credentials{
 		Cluster: resp.Cluster, Joined: true, Generation: resp.Generation, Now: resp.Now, Peers: resp.Peers,
 		Authority: resp.Authority, Leaf: resp.Leaf, Key: key, Secret: resp.Secret,
 	}
 	caCert, err := x509.ParseCertificate(resp.Authority)
-	if err != nil || ca.Digest(caCert) != t.Digest {
+	if err != nil || ca.Digest(caCert) != token.Digest {
 		return Credentials{}, ErrOtherCluster
 	}
-	return got, nil
+	return creds, nil
 }
 
 // Renew requests a new certificate from a member, over a connection that has authenticated this

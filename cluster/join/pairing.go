@@ -113,11 +113,11 @@ func (s *Server) Pair(ctx context.Context, c Conn, code Code, address string, ne
 	if err := code.checkProof(c, nodeSide); err != nil {
 		return err
 	}
-	t, err := newToken()
+	token, err := newToken()
 	if err != nil {
 		return err
 	}
-	if err := send(c, pairingMessage{Token: t.String(), Address: address}); err != nil {
+	if err := send(c, pairingMessage{Token: token.String(), Address: address}); err != nil {
 		return fmt.Errorf("send join token: %w", err)
 	}
 	var m pairingMessage
@@ -128,12 +128,12 @@ func (s *Server) Pair(ctx context.Context, c Conn, code Code, address string, ne
 		return &RefusedError{m.Error}
 	}
 	// The node is ready, and now sends an ordinary join request.
-	a, err := s.admit(ctx, c)
+	resp, err := s.admit(ctx, c)
 	if err != nil {
 		_ = send(c, response{Error: publicMessage(err)})
 		return err
 	}
-	if err := send(c, a); err != nil {
+	if err := send(c, resp); err != nil {
 		return fmt.Errorf("send credentials: %w", err)
 	}
 	_ = c.SetReadDeadline(time.Time{})

@@ -62,9 +62,9 @@ type request struct {
 type response struct {
 	// Error is a message for the operator. If it is set, all other fields are empty.
 	Error      string    `json:"error,omitempty"`
-	Leaf       []byte    `json:"leaf,omitempty"` // the node's certificate, DER
+	Leaf       []byte    `json:"leaf,omitempty"`      // the node's certificate, DER
 	Authority  []byte    `json:"authority,omitempty"` // the CA's certificate, DER
-	Secret     []byte    `json:"secret,omitempty"` // decrypts the CA key
+	Secret     []byte    `json:"secret,omitempty"`    // decrypts the CA key
 	Cluster    string    `json:"cluster,omitempty"`
 	Generation uint64    `json:"generation,omitempty"`
 	Peers      []Peer    `json:"peers,omitempty"`

@@ -25,8 +25,8 @@ const tokenHeader = "Token"
 // Asked reports whether dir holds a pending join request for the given token. A request is pending
 // from Apply until Store.Save.
 func Asked(dir string, t ca.Token) bool {
-	_, token, err := readPending(dir)
-	return err == nil && token == t.ID
+	_, pendingID, err := readPending(dir)
+	return err == nil && pendingID == t.ID
 }
 
 // Apply prepares a join request with the given token and returns the private key for it. If a
@@ -34,9 +34,9 @@ func Asked(dir string, t ca.Token) bool {
 // writes it to disk before returning. A node that missed the response or lost power therefore
 // repeats the same request. Store.Save clears the pending request.
 func Apply(dir string, t ca.Token) (*ecdsa.PrivateKey, error) {
-	key, token, err := readPending(dir)
+	key, pendingID, err := readPending(dir)
 	switch {
-	case err == nil && token == t.ID:
+	case err == nil && pendingID == t.ID:
 		return key, nil
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return nil, fmt.Errorf("read key of pending join request: %s: %w. Delete the file to generate a new key", filepath.Join(dir, pendingFile), err)
@@ -56,7 +56,7 @@ func Apply(dir string, t ca.Token) (*ecdsa.PrivateKey, error) {
 }
 
 // readPending returns the private key and token ID of the pending join request in dir.
-func readPending(dir string) (key *ecdsa.PrivateKey, token string, err error) {
+func readPending(dir string) (key *ecdsa.PrivateKey, tokenID string, err error) {
 	raw, err := os.ReadFile(filepath.Join(dir, pendingFile))
 	if err != nil {
 		return nil, "", err

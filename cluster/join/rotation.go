@@ -13,36 +13,36 @@ import (
 // Rotation is an ongoing replacement of the cluster's CA. BeginRotation creates the new CA, Prepare
 // gives each member credentials from it, and Commit activates it.
 type Rotation struct {
-	server   *Server
-	issuer   *ca.Authority
-	secret   []byte // encrypts the issuer's key; only prepared nodes get it
-	replaces []byte // the sealed key that BeginRotation stored; it identifies this rotation
-	members  []string
+	server    *Server
+	issuer    *ca.Authority
+	secret    []byte // encrypts the issuer's key; only prepared nodes get it
+	replaces  []byte // the sealed key that BeginRotation stored; it identifies this rotation
+	memberIDs []string
 }
 
 // BeginRotation creates a CA and issues credentials from it to this node, whose ID is self. The
 // memberIDs parameter must list all members. After BeginRotation succeeds, no earlier Rotation can
 // be committed, not even by a delayed proposal.
-func (s *Server) BeginRotation(ctx context.Context, self string, ids []string) (*Rotation, error) {
-	old, _, err := s.members.Authority(ctx)
+func (s *Server) BeginRotation(ctx context.Context, self string, memberIDs []string) (*Rotation, error) {
+	authority, _, err := s.members.Authority(ctx)
 	if err != nil {
 		return nil, err
 	}
 	creds, _ := s.store.Have()
-	current, err := ca.Open(old.Certificate, old.Sealed, creds.Secret)
+	currentCA, err := ca.Open(authority.Certificate, authority.Sealed, creds.Secret)
 	if err != nil {
 		return nil, err
 	}
 	// Sealing the same key again yields different ciphertext, which serves as the identifier of
 	// this rotation.
-	r := &Rotation{server: s, secret: ca.NewSecret(), members: ids}
-	if r.replaces, err = current.Seal(creds.Secret); err != nil {
+	r := &Rotation{server: s, secret: ca.NewSecret(), memberIDs: memberIDs}
+	if r.replaces, err = currentCA.Seal(creds.Secret); err != nil {
 		return nil, err
 	}
-	if err := s.members.ReplaceAuthority(ctx, old.Sealed, old.Certificate, r.replaces, ids); err != nil {
+	if err := s.members.ReplaceAuthority(ctx, authority.Sealed, authority.Certificate, r.replaces, memberIDs); err != nil {
 		return nil, err
 	}
-	if r.issuer, err = ca.New(old.Cluster, s.store.issueTime()); err != nil {
+	if r.issuer, err = ca.New(authority.Cluster, s.store.issueTime()); err != nil {
 		return nil, err
 	}
 	csr, err := ca.RequestFor(creds.Key)
@@ -93,7 +93,7 @@ func (r *Rotation) Commit(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return r.server.members.ReplaceAuthority(ctx, r.replaces, r.issuer.Certificate.Raw, sealed, r.members)
+	return r.server.members.ReplaceAuthority(ctx, r.replaces, r.issuer.Certificate.Raw, sealed, r.memberIDs)
 }
 
 // ServeRotation serves Rotation.Prepare on a connection from another member, and closes it. The

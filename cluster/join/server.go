@@ -52,26 +52,26 @@ func (s *Server) Found(ctx context.Context, self members.Node) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	creds, ok := s.store.Have()
-	old, exists, err := s.members.Authority(ctx)
+	creds, hasCreds := s.store.Have()
+	authority, hasCA, err := s.members.Authority(ctx)
 	switch {
 	case err != nil:
 		return err
-	case exists && ok:
+	case hasCA && hasCreds:
 		return nil
-	case exists:
-		return fmt.Errorf("database belongs to cluster %s, but this node's cluster credentials are missing. Restore the data directory from a backup", old.Cluster)
-	case ok && creds.Joined:
+	case hasCA:
+		return fmt.Errorf("database belongs to cluster %s, but this node's cluster credentials are missing. Restore the data directory from a backup", authority.Cluster)
+	case hasCreds && creds.Joined:
 		return errNoState
-	case !ok || len(creds.Sealed) == 0:
+	case !hasCreds || len(creds.Sealed) == 0:
 		if creds, err = s.createCredentials(self.ID); err != nil {
 			return err
 		}
 	}
 	err = s.members.Found(ctx, members.Authority{Cluster: creds.Cluster, Certificate: creds.Authority, Sealed: creds.Sealed}, self)
 	if errors.Is(err, members.ErrFounded) { // an earlier attempt by this node may have succeeded
-		now, _, rerr := s.members.Authority(ctx)
-		if rerr == nil && bytes.Equal(now.Certificate, creds.Authority) {
+		committed, _, rerr := s.members.Authority(ctx)
+		if rerr == nil && bytes.Equal(committed.Certificate, creds.Authority) {
 			return nil
 		}
 	}
@@ -81,22 +81,22 @@ func (s *Server) Found(ctx context.Context, self members.Node) error {
 // createCredentials creates and saves the credentials of a new cluster. They must be on disk before
 // the encrypted CA key is committed, because they hold the only copy of the secret that decrypts
 // it.
-func (s *Server) createCredentials(self string) (c Credentials, err error) {
+func (s *Server) createCredentials(nodeID string) (c Credentials, err error) {
 	now := s.store.issueTime()
 	c = Credentials{Cluster: uuid.NewString(), Generation: s.generation(), Now: now, Secret: ca.NewSecret()}
-	a, err := ca.New(c.Cluster, now)
+	issuer, err := ca.New(c.Cluster, now)
 	if err != nil {
 		return c, err
 	}
-	c.Authority = a.Certificate.Raw
-	if c.Sealed, err = a.Seal(c.Secret); err != nil {
+	c.Authority = issuer.Certificate.Raw
+	if c.Sealed, err = issuer.Seal(c.Secret); err != nil {
 		return c, err
 	}
 	var csr []byte
 	if c.Key, csr, err = ca.Request(); err != nil {
 		return c, err
 	}
-	if c.Leaf, err = a.Issue(csr, self, now); err != nil {
+	if c.Leaf, err = issuer.Issue(csr, nodeID, now); err != nil {
 		return c, err
 	}
 	return c, s.store.Save(c)
@@ -105,13 +105,13 @@ func (s *Server) createCredentials(self string) (c Credentials, err error) {
 // Token creates a join token, stores the hash of its secret, and returns the token and its expiry
 // time.
 func (s *Server) Token(ctx context.Context, role members.Role, ttl time.Duration, uses int) (ca.Token, time.Time, error) {
-	a, err := s.loadCA(ctx)
+	issuer, err := s.loadCA(ctx)
 	if err != nil {
 		return ca.Token{}, time.Time{}, err
 	}
-	t := ca.NewToken(ca.Digest(a.Certificate))
-	until, err := s.members.CreateToken(ctx, t.ID, t.Key(), role, ttl, uses)
-	return t, until, err
+	t := ca.NewToken(ca.Digest(issuer.Certificate))
+	expires, err := s.members.CreateToken(ctx, t.ID, t.Key(), role, ttl, uses)
+	return t, expires, err
 }
 
 // loadCA loads the CA and decrypts its key.
@@ -198,22 +198,22 @@ func (s *Server) admit(ctx context.Context, c Conn) (*response, error) {
 	if err != nil {
 		return nil, errInvalidRequest
 	}
-	n := members.Node{
+	node := members.Node{
 		ID: req.Self.ID, Name: req.Self.Name, Addresses: req.Self.Addresses, Site: req.Self.Site, URL: req.Self.URL, RTMP: req.Self.RTMP,
 		Version: req.Self.Version, Wire: req.Self.Wire, Command: req.Self.Command, Schemas: req.Self.Schemas,
 	}
-	if err := s.admitWithRetry(ctx, req.Token, key, keyDigest, n); err != nil {
+	if err := s.admitWithRetry(ctx, req.Token, key, keyDigest, node); err != nil {
 		return nil, err
 	}
-	s.log.Info("node joined the cluster", "node", n.ID, "name", n.Name)
-	all, err := s.members.Nodes(ctx)
+	s.log.Info("node joined the cluster", "node", node.ID, "name", node.Name)
+	records, err := s.members.Nodes(ctx)
 	if err != nil {
 		return nil, err
 	}
 	creds, _ := s.store.Have()
 	resp := &response{Leaf: leaf, Authority: creds.Authority, Secret: creds.Secret, Cluster: creds.Cluster, Generation: s.generation(), Now: now}
-	for _, m := range all {
-		if m.ID != n.ID {
+	for _, m := range records {
+		if m.ID != node.ID {
 			resp.Peers = append(resp.Peers, Peer{m.ID, m.Addresses})
 		}
 	}
@@ -271,11 +271,11 @@ func (s *Server) handleRenewal(ctx context.Context, node string, c net.Conn) (*r
 	if err := receive(c, &req, maxRequestSize); err != nil {
 		return nil, fmt.Errorf("read join request: %w", err)
 	}
-	all, err := s.members.Nodes(ctx)
+	records, err := s.members.Nodes(ctx)
 	if err != nil {
 		return nil, err
 	}
-	for _, m := range all {
+	for _, m := range records {
 		if m.ID != node {
 			continue
 		}

@@ -81,32 +81,32 @@ func Open(dir string) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read node credentials: %w", err)
 	}
-	c := new(Credentials)
-	if err := json.Unmarshal(raw, c); err != nil {
+	creds := new(Credentials)
+	if err := json.Unmarshal(raw, creds); err != nil {
 		return nil, s.damagedError("joined.json", err)
 	}
 	for _, f := range []struct {
 		name, kind string
 		dst        *[]byte
-	}{{"ca.pem", "CERTIFICATE", &c.Authority}, {"node.pem", "CERTIFICATE", &c.Leaf}, {"secret", "SHOAL SECRET", &c.Secret}} {
+	}{{"ca.pem", "CERTIFICATE", &creds.Authority}, {"node.pem", "CERTIFICATE", &creds.Leaf}, {"secret", "SHOAL SECRET", &creds.Secret}} {
 		if *f.dst, err = readPEM(filepath.Join(dir, f.name), f.kind); err != nil {
 			return nil, s.damagedError(f.name, err)
 		}
 	}
 	key, err := readPEM(filepath.Join(dir, "node.pem"), "EC PRIVATE KEY")
 	if err == nil {
-		c.Key, err = x509.ParseECPrivateKey(key)
+		creds.Key, err = x509.ParseECPrivateKey(key)
 	}
 	if err != nil {
 		return nil, s.damagedError("node.pem", err)
 	}
-	if c.next, err = readSuccessor(dir); err != nil {
+	if creds.next, err = readSuccessor(dir); err != nil {
 		return nil, s.damagedError(successorFile, err)
 	}
 	// Save writes ca.pem first, so if that file holds the successor's CA, a Switch was interrupted.
 	// In that case, use the successor's credentials.
-	c.adoptSuccessor(c.Authority)
-	if err := s.activate(*c); err != nil {
+	creds.adoptSuccessor(creds.Authority)
+	if err := s.activate(*creds); err != nil {
 		return nil, s.damagedError("node.pem", err)
 	}
 	return s, nil

@@ -99,9 +99,9 @@ func (s *Store) setSuccessor(next successor, committed func() (members.Authority
 	}
 	c.next = &next
 	// Check now that the credentials will be usable after the switch.
-	future := c
-	future.adoptSuccessor(next.Authority)
-	if _, err := s.prepareActivation(&future); err != nil {
+	afterSwitch := c
+	afterSwitch.adoptSuccessor(next.Authority)
+	if _, err := s.prepareActivation(&afterSwitch); err != nil {
 		return err
 	}
 	raw, err := json.Marshal(next)

@@ -42,23 +42,23 @@ type failureCount struct {
 }
 
 // allow reports whether a network may try another token.
-func (t *throttle) allow(from netip.Prefix, now time.Time) bool {
+func (t *throttle) allow(network netip.Prefix, now time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	p, _ := t.networks.Peek(from)
-	return p.count < maxFailures || now.Sub(p.since) >= failureWindow
+	failures, _ := t.networks.Peek(network)
+	return failures.count < maxFailures || now.Sub(failures.since) >= failureWindow
 }
 
 // recordFailure counts an invalid token.
-func (t *throttle) recordFailure(from netip.Prefix, now time.Time) {
+func (t *throttle) recordFailure(network netip.Prefix, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	p, ok := t.networks.Peek(from)
-	if !ok || now.Sub(p.since) >= failureWindow {
-		p = failureCount{since: now}
+	failures, ok := t.networks.Peek(network)
+	if !ok || now.Sub(failures.since) >= failureWindow {
+		failures = failureCount{since: now}
 	}
-	p.count++
-	t.networks.Add(from, p)
+	failures.count++
+	t.networks.Add(network, failures)
 }
 
 // shouldLog reports whether to log a rejected request, and how many log messages have been

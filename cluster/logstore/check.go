@@ -39,7 +39,7 @@ func check(r io.ReaderAt, size int64) (checkResult, error) {
 		return c, err
 	}
 	if err := t.walkBucket(buckets[1], func(e element) error {
-		if e.bucket {
+		if e.isBucket {
 			return fmt.Errorf("value %q is a bucket", e.key)
 		}
 		_, err := decodeStable(e.key, e.value)
@@ -52,7 +52,7 @@ func check(r io.ReaderAt, size int64) (checkResult, error) {
 
 // add verifies the next entry and extends the range of indexes.
 func (c *checkResult) add(e element) error {
-	if e.bucket {
+	if e.isBucket {
 		return fmt.Errorf("entry %x is a bucket", e.key)
 	}
 	var l raft.Log

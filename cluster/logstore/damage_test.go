@@ -83,7 +83,7 @@ func isVaried(s *Store) error {
 func kinds(b []byte) map[int]string {
 	all := map[int]string{0: "meta 0", 1: "meta 1"}
 	newest, _ := openTree(bytes.NewReader(b), int64(len(b)))
-	for id := 2; id < int(newest.meta.pages); id++ {
+	for id := 2; id < int(newest.meta.pageCount); id++ {
 		p := b[id*pageSize:]
 		kind := map[uint16]string{branchPage: "branch", leafPage: "leaf", freelistPage: "freelist"}[binary.LittleEndian.Uint16(p[8:])]
 		if uint64(id) == newest.meta.root {
@@ -177,7 +177,7 @@ func TestFlippedBits(t *testing.T) {
 	newest := "meta 0"
 	if tr, err := openTree(bytes.NewReader(good), int64(len(good))); err != nil {
 		t.Fatal(err)
-	} else if tr.meta.tx%2 == 1 {
+	} else if tr.meta.txID%2 == 1 {
 		newest = "meta 1"
 	}
 	for _, kind := range []string{newest, "root", "branch", "leaf", "big leaf", "continuation", "freelist"} {
@@ -212,9 +212,9 @@ func everyBit(t *testing.T, n uint64) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	newest := int(tr.meta.tx % 2)
+	newest := int(tr.meta.txID % 2)
 	for page, kind := range kinds(b) {
-		used := pageHeader
+		used := pageHeaderSize
 		switch kind {
 		case "free", "meta 0", "meta 1":
 			used = 0
@@ -234,7 +234,7 @@ func everyBit(t *testing.T, n uint64) {
 		}
 		offset := page * pageSize
 		if page == newest {
-			offset += pageHeader
+			offset += pageHeaderSize
 		}
 		for bit := range 8 * used {
 			b[offset+bit/8] ^= 1 << (bit % 8)
@@ -252,13 +252,13 @@ func TestALostNewestMetaIsDamage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	newest := int64(tr.meta.tx % 2)
+	newest := int64(tr.meta.txID % 2)
 	for name, harm := range map[string]func(page []byte){
 		"zeros": func(p []byte) { clear(p) },
 		"garbage": func(p []byte) {
-			copy(p[pageHeader:], "garbage of some length, longer than a meta would be, or at least as long")
+			copy(p[pageHeaderSize:], "garbage of some length, longer than a meta would be, or at least as long")
 		},
-		"one bit": func(p []byte) { p[pageHeader+50] ^= 4 },
+		"one bit": func(p []byte) { p[pageHeaderSize+50] ^= 4 },
 	} {
 		for which, page := range map[string]int64{"newest": newest, "older": 1 - newest} {
 			t.Run(name+" in the "+which, func(t *testing.T) {

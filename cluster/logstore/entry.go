@@ -20,8 +20,8 @@ import (
 //   - the length of the extensions (4 bytes)
 //   - the extensions, and then the data
 const (
-	entryFormat = 1
-	entryHeader = 4 + 1 + 1 + 8 + 8 + 4
+	entryFormat     = 1
+	entryHeaderSize = 4 + 1 + 1 + 8 + 8 + 4
 	// noTime encodes the zero time, which does not fit in Unix nanoseconds.
 	noTime = math.MinInt64
 )
@@ -46,14 +46,14 @@ func checksum(key, rest []byte) uint32 {
 }
 
 func encodeEntry(l *raft.Log) []byte {
-	at := int64(noTime)
+	appendedNanos := int64(noTime)
 	if !l.AppendedAt.IsZero() {
-		at = l.AppendedAt.UnixNano()
+		appendedNanos = l.AppendedAt.UnixNano()
 	}
-	b := make([]byte, 4, entryHeader+len(l.Extensions)+len(l.Data))
+	b := make([]byte, 4, entryHeaderSize+len(l.Extensions)+len(l.Data))
 	b = append(b, entryFormat, byte(l.Type))
 	b = binary.LittleEndian.AppendUint64(b, l.Term)
-	b = binary.LittleEndian.AppendUint64(b, uint64(at))
+	b = binary.LittleEndian.AppendUint64(b, uint64(appendedNanos))
 	b = binary.LittleEndian.AppendUint32(b, uint32(len(l.Extensions)))
 	b = append(b, l.Extensions...)
 	b = append(b, l.Data...)
@@ -67,7 +67,7 @@ func decodeEntry(key, value []byte, l *raft.Log) error {
 	if err != nil {
 		return err
 	}
-	if len(value) < entryHeader {
+	if len(value) < entryHeaderSize {
 		return fmt.Errorf("entry %d is truncated (%d bytes)", index, len(value))
 	}
 	if binary.LittleEndian.Uint32(value) != checksum(key, value[4:]) {
@@ -76,16 +76,16 @@ func decodeEntry(key, value []byte, l *raft.Log) error {
 	if value[4] != entryFormat {
 		return fmt.Errorf("entry %d has format %d, but this binary supports %d", index, value[4], entryFormat)
 	}
-	rest, extensions := value[entryHeader:], uint64(binary.LittleEndian.Uint32(value[22:]))
-	if extensions > uint64(len(rest)) {
-		return fmt.Errorf("entry %d: invalid extensions length %d", index, extensions)
+	rest, extensionsSize := value[entryHeaderSize:], uint64(binary.LittleEndian.Uint32(value[22:]))
+	if extensionsSize > uint64(len(rest)) {
+		return fmt.Errorf("entry %d: invalid extensions length %d", index, extensionsSize)
 	}
-	*l = raft.Log{Index: index, Type: raft.LogType(value[5]), Term: binary.LittleEndian.Uint64(value[6:]), Data: rest[extensions:]}
-	if extensions > 0 {
-		l.Extensions = rest[:extensions]
+	*l = raft.Log{Index: index, Type: raft.LogType(value[5]), Term: binary.LittleEndian.Uint64(value[6:]), Data: rest[extensionsSize:]}
+	if extensionsSize > 0 {
+		l.Extensions = rest[:extensionsSize]
 	}
-	if at := int64(binary.LittleEndian.Uint64(value[14:])); at != noTime {
-		l.AppendedAt = time.Unix(0, at)
+	if appendedNanos := int64(binary.LittleEndian.Uint64(value[14:])); appendedNanos != noTime {
+		l.AppendedAt = time.Unix(0, appendedNanos)
 	}
 	return nil
 }

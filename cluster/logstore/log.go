@@ -63,22 +63,22 @@ func (s *Store) StoreLogs(logs []*raft.Log) error {
 	}
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()
-	first, before := logs[0].Index, s.last.Load()
-	if first == 0 || before != 0 && first != before+1 {
-		return fmt.Errorf("%w: entry %d should follow entry %d", ErrGap, first, before)
+	first, previousLast := logs[0].Index, s.last.Load()
+	if first == 0 || previousLast != 0 && first != previousLast+1 {
+		return fmt.Errorf("%w: entry %d should follow entry %d", ErrGap, first, previousLast)
 	}
 	size := 0
 	for i, l := range logs {
 		if l.Index != first+uint64(i) {
 			return fmt.Errorf("%w: entry %d should follow entry %d", ErrGap, l.Index, first+uint64(i)-1)
 		}
-		size += entryHeader + elementSize + 8 + len(l.Extensions) + len(l.Data)
+		size += entryHeaderSize + elementSize + 8 + len(l.Extensions) + len(l.Data)
 	}
 	last := logs[len(logs)-1].Index
 	if err := s.write(size, func(tx *bbolt.Tx) error {
 		b := tx.Bucket(logBucket)
 		b.FillPercent = 1 // entries are only appended
-		if err := s.dropAfter(b, before); err != nil {
+		if err := s.dropAfter(b, previousLast); err != nil {
 			return err
 		}
 		for _, l := range logs {

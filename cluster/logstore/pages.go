@@ -11,27 +11,27 @@ import (
 // See internal/common in https://github.com/etcd-io/bbolt. Numbers are little endian on all
 // supported architectures.
 const (
-	pageSize      = 4096
-	pageHeader    = 16 // id u64, flags u16, count u16, overflow u32
-	elementSize   = 16
-	branchPage    = 0x01
-	leafPage      = 0x02
-	freelistPage  = 0x10
-	metaMagic     = 0xED0CDAED
-	metaVersion   = 2
-	metaSize      = 64
-	bucketHeader  = 16 // root u64, sequence u64
-	bucketElement = 0x01
+	pageSize          = 4096
+	pageHeaderSize    = 16 // id u64, flags u16, count u16, overflow u32
+	elementSize       = 16
+	branchPage        = 0x01
+	leafPage          = 0x02
+	freelistPage      = 0x10
+	metaMagic         = 0xED0CDAED
+	metaVersion       = 2
+	metaSize          = 64
+	bucketHeaderSize  = 16 // root u64, sequence u64
+	bucketElementFlag = 0x01
 	// maxDepth is the maximum depth of a tree. Four levels hold a billion entries.
 	maxDepth = 8
 )
 
 // meta is one of the two meta pages, from which all other pages are reached.
 type meta struct {
-	root     uint64 // page of the root bucket
-	freelist uint64 // page of the freelist
-	pages    uint64 // number of pages in use or free
-	tx       uint64 // ID of the transaction that wrote the page
+	root      uint64 // page of the root bucket
+	freelist  uint64 // page of the freelist
+	pageCount uint64 // number of pages in use or free
+	txID      uint64 // ID of the transaction that wrote the page
 }
 
 // parseMeta decodes and verifies a meta page. b starts after the page header.
@@ -42,7 +42,7 @@ func parseMeta(b []byte) (meta, bool) {
 	if le.Uint32(b) != metaMagic || le.Uint32(b[4:]) != metaVersion || le.Uint32(b[8:]) != pageSize || le.Uint64(b[56:]) != h.Sum64() {
 		return meta{}, false
 	}
-	return meta{root: le.Uint64(b[16:]), freelist: le.Uint64(b[32:]), pages: le.Uint64(b[40:]), tx: le.Uint64(b[48:])}, true
+	return meta{root: le.Uint64(b[16:]), freelist: le.Uint64(b[32:]), pageCount: le.Uint64(b[40:]), txID: le.Uint64(b[48:])}, true
 }
 
 // repairMeta tries to decode a damaged meta page by flipping each bit in turn. The result only
@@ -73,7 +73,7 @@ func openTree(r io.ReaderAt, size int64) (*pageTree, error) {
 	var valid [2]bool
 	for i := range metas {
 		b := make([]byte, metaSize)
-		if _, err := r.ReadAt(b, int64(i)*pageSize+pageHeader); err != nil {
+		if _, err := r.ReadAt(b, int64(i)*pageSize+pageHeaderSize); err != nil {
 			return nil, fmt.Errorf("read page %d: %w", i, err)
 		}
 		metas[i], valid[i] = parseMeta(b)
@@ -86,19 +86,19 @@ func openTree(r io.ReaderAt, size int64) (*pageTree, error) {
 		}
 	}
 	newest := 0
-	if metas[1].tx > metas[0].tx {
+	if metas[1].txID > metas[0].txID {
 		newest = 1
 	}
 	m := metas[newest]
 	switch {
 	case !valid[newest]: // damage to the older page is harmless; the next write replaces it
 		return nil, fmt.Errorf("invalid meta page %d", newest)
-	case metas[1-newest].tx+1 != m.tx || m.tx%2 != uint64(newest):
-		return nil, fmt.Errorf("meta pages have inconsistent transaction IDs %d and %d", metas[0].tx, metas[1].tx)
-	case m.pages < 4 || m.pages > uint64(size)/pageSize:
-		return nil, fmt.Errorf("invalid page count %d for a file of %d bytes", m.pages, size)
+	case metas[1-newest].txID+1 != m.txID || m.txID%2 != uint64(newest):
+		return nil, fmt.Errorf("meta pages have inconsistent transaction IDs %d and %d", metas[0].txID, metas[1].txID)
+	case m.pageCount < 4 || m.pageCount > uint64(size)/pageSize:
+		return nil, fmt.Errorf("invalid page count %d for a file of %d bytes", m.pageCount, size)
 	}
-	t := &pageTree{r: r, meta: m, used: make([]bool, m.pages)}
+	t := &pageTree{r: r, meta: m, used: make([]bool, m.pageCount)}
 	t.used[0], t.used[1] = true, true
 	return t, nil
 }
@@ -117,18 +117,18 @@ func (t *pageTree) markUsed(id uint64) error {
 
 // readPage reads a page and its overflow pages, and marks them as used.
 func (t *pageTree) readPage(id uint64) ([]byte, error) {
-	if id < 2 || id >= t.meta.pages {
+	if id < 2 || id >= t.meta.pageCount {
 		return nil, fmt.Errorf("page %d does not exist", id)
 	}
 	b := make([]byte, pageSize)
 	if _, err := t.r.ReadAt(b, int64(id)*pageSize); err != nil {
 		return nil, fmt.Errorf("read page %d: %w", id, err)
 	}
-	if self := binary.LittleEndian.Uint64(b); self != id {
-		return nil, fmt.Errorf("page %d has ID %d in its header", id, self)
+	if storedID := binary.LittleEndian.Uint64(b); storedID != id {
+		return nil, fmt.Errorf("page %d has ID %d in its header", id, storedID)
 	}
 	overflow := uint64(binary.LittleEndian.Uint32(b[12:]))
-	if overflow >= t.meta.pages-id {
+	if overflow >= t.meta.pageCount-id {
 		return nil, fmt.Errorf("page %d extends past the end of the file", id)
 	}
 	for i := range overflow + 1 {
@@ -147,51 +147,51 @@ func (t *pageTree) readPage(id uint64) ([]byte, error) {
 
 // element is a key in a page, with either a child page or a value.
 type element struct {
-	bucket bool
-	page   uint64
-	key    []byte
-	value  []byte
+	isBucket bool
+	page     uint64
+	key      []byte
+	value    []byte
 }
 
 // parseElements decodes a branch or leaf page, and checks that its keys are sorted and stored
 // contiguously.
-func parseElements(b []byte) (kind uint16, all []element, err error) {
+func parseElements(b []byte) (kind uint16, elements []element, err error) {
 	le := binary.LittleEndian
 	kind = le.Uint16(b[8:])
 	if kind != branchPage && kind != leafPage {
 		return 0, nil, fmt.Errorf("unexpected page type %#x in tree", kind)
 	}
-	n := int(le.Uint16(b[10:]))
-	end := pageHeader + n*elementSize
+	count := int(le.Uint16(b[10:]))
+	end := pageHeaderSize + count*elementSize
 	if end > len(b) {
-		return 0, nil, fmt.Errorf("invalid element count %d", n)
+		return 0, nil, fmt.Errorf("invalid element count %d", count)
 	}
-	all = make([]element, n)
-	for i := range all {
+	elements = make([]element, count)
+	for i := range elements {
 		var e element
-		at := pageHeader + i*elementSize
-		var position, key, value uint64
+		headerOffset := pageHeaderSize + i*elementSize
+		var dataOffset, keySize, valueSize uint64
 		if kind == branchPage {
-			position, key, e.page = uint64(le.Uint32(b[at:])), uint64(le.Uint32(b[at+4:])), le.Uint64(b[at+8:])
+			dataOffset, keySize, e.page = uint64(le.Uint32(b[headerOffset:])), uint64(le.Uint32(b[headerOffset+4:])), le.Uint64(b[headerOffset+8:])
 		} else {
-			flags := le.Uint32(b[at:])
-			if flags > bucketElement {
+			flags := le.Uint32(b[headerOffset:])
+			if flags > bucketElementFlag {
 				return 0, nil, fmt.Errorf("invalid element flags %#x", flags)
 			}
-			e.bucket = flags == bucketElement
-			position, key, value = uint64(le.Uint32(b[at+4:])), uint64(le.Uint32(b[at+8:])), uint64(le.Uint32(b[at+12:]))
+			e.isBucket = flags == bucketElementFlag
+			dataOffset, keySize, valueSize = uint64(le.Uint32(b[headerOffset+4:])), uint64(le.Uint32(b[headerOffset+8:])), uint64(le.Uint32(b[headerOffset+12:]))
 		}
-		if uint64(at)+position != uint64(end) || key+value > uint64(len(b)-end) {
+		if uint64(headerOffset)+dataOffset != uint64(end) || keySize+valueSize > uint64(len(b)-end) {
 			return 0, nil, fmt.Errorf("element %d has an invalid offset or length", i)
 		}
-		e.key, e.value = b[end:end+int(key)], b[end+int(key):end+int(key+value)]
-		end += int(key + value)
-		if len(e.key) == 0 || i > 0 && string(all[i-1].key) >= string(e.key) {
+		e.key, e.value = b[end:end+int(keySize)], b[end+int(keySize):end+int(keySize+valueSize)]
+		end += int(keySize + valueSize)
+		if len(e.key) == 0 || i > 0 && string(elements[i-1].key) >= string(e.key) {
 			return 0, nil, fmt.Errorf("keys are out of order")
 		}
-		all[i] = e
+		elements[i] = e
 	}
-	return kind, all, nil
+	return kind, elements, nil
 }
 
 // walk visits the leaf elements under a page in ascending order. Every key must be in the range
@@ -204,18 +204,18 @@ func (t *pageTree) walk(id uint64, low, high []byte, depth int, visit func(eleme
 	if err != nil {
 		return err
 	}
-	kind, all, err := parseElements(b)
+	kind, elements, err := parseElements(b)
 	if err != nil {
 		return fmt.Errorf("page %d: %w", id, err)
 	}
-	n := len(all)
+	n := len(elements)
 	if n == 0 { // bbolt stores an empty bucket inline
 		return fmt.Errorf("page %d is empty", id)
 	}
-	if string(all[0].key) < string(low) || high != nil && string(all[n-1].key) >= string(high) {
+	if string(elements[0].key) < string(low) || high != nil && string(elements[n-1].key) >= string(high) {
 		return fmt.Errorf("page %d: keys are outside the parent's range", id)
 	}
-	for i, e := range all {
+	for i, e := range elements {
 		if kind == leafPage {
 			if err := visit(e); err != nil {
 				return err
@@ -224,7 +224,7 @@ func (t *pageTree) walk(id uint64, low, high []byte, depth int, visit func(eleme
 		}
 		next := high
 		if i+1 < n {
-			next = all[i+1].key
+			next = elements[i+1].key
 		}
 		if err := t.walk(e.page, e.key, next, depth+1, visit); err != nil {
 			return err
@@ -236,31 +236,31 @@ func (t *pageTree) walk(id uint64, low, high []byte, depth int, visit func(eleme
 // walkBucket visits every element of the bucket e. A small bucket is stored inline in e's value.
 func (t *pageTree) walkBucket(e element, visit func(element) error) error {
 	le := binary.LittleEndian
-	if !e.bucket || len(e.value) < bucketHeader || le.Uint64(e.value[8:]) != 0 {
+	if !e.isBucket || len(e.value) < bucketHeaderSize || le.Uint64(e.value[8:]) != 0 {
 		return fmt.Errorf("invalid bucket %q", e.key)
 	}
 	if root := le.Uint64(e.value); root != 0 {
-		if len(e.value) != bucketHeader {
+		if len(e.value) != bucketHeaderSize {
 			return fmt.Errorf("bucket %q has both inline data and a root page", e.key)
 		}
 		return t.walk(root, nil, nil, 0, visit)
 	}
-	b := e.value[bucketHeader:]
-	if len(b) < pageHeader || le.Uint64(b) != 0 || le.Uint32(b[12:]) != 0 {
+	b := e.value[bucketHeaderSize:]
+	if len(b) < pageHeaderSize || le.Uint64(b) != 0 || le.Uint32(b[12:]) != 0 {
 		return fmt.Errorf("bucket %q has an invalid header", e.key)
 	}
-	kind, all, err := parseElements(b)
+	kind, elements, err := parseElements(b)
 	if err != nil {
 		return fmt.Errorf("bucket %q: %w", e.key, err)
 	}
-	size := pageHeader
-	for _, e := range all {
+	size := pageHeaderSize
+	for _, e := range elements {
 		size += elementSize + len(e.key) + len(e.value)
 	}
 	if kind != leafPage || size != len(b) {
 		return fmt.Errorf("bucket %q is not a leaf page of %d bytes", e.key, len(b))
 	}
-	for _, e := range all {
+	for _, e := range elements {
 		if err := visit(e); err != nil {
 			return err
 		}
@@ -278,7 +278,7 @@ func (t *pageTree) checkFreelist() error {
 	if kind := le.Uint16(b[8:]); kind != freelistPage {
 		return fmt.Errorf("page %d is not a freelist page", t.meta.freelist)
 	}
-	n, ids := uint64(le.Uint16(b[10:])), b[pageHeader:]
+	n, ids := uint64(le.Uint16(b[10:])), b[pageHeaderSize:]
 	// The count does not fit in the page header, so bbolt stores it as the first element.
 	if n == 0xffff {
 		n, ids = le.Uint64(ids), ids[8:]

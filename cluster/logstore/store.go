@@ -66,13 +66,13 @@ func Open(path string) (*Store, error) {
 			return nil, fmt.Errorf("create raft log: %w", err)
 		}
 	}
-	found, err := verifyFile(path)
+	indexes, err := verifyFile(path)
 	if err != nil {
 		return nil, err
 	}
 	s := &Store{path: path, staged: map[string][]byte{}}
-	s.first.Store(found.first)
-	s.last.Store(found.last)
+	s.first.Store(indexes.first)
+	s.last.Store(indexes.last)
 	if err := s.catchPanic(s.connect); err != nil {
 		return nil, err
 	}
@@ -94,13 +94,13 @@ func verifyFile(path string) (checkResult, error) {
 	// Unlock explicitly. Closing the file is not enough, because a child process shares the lock
 	// between its fork and its exec.
 	defer unix.Flock(int(f.Fd()), unix.LOCK_UN)
-	i, err := f.Stat()
+	info, err := f.Stat()
 	if err != nil {
 		return checkResult{}, fmt.Errorf("open raft log: %w", err)
 	}
 	// The check reads pages in random order, which is slow on an SD card without read-ahead.
-	_ = unix.Fadvise(int(f.Fd()), 0, i.Size(), unix.FADV_WILLNEED)
-	c, err := check(f, i.Size())
+	_ = unix.Fadvise(int(f.Fd()), 0, info.Size(), unix.FADV_WILLNEED)
+	c, err := check(f, info.Size())
 	if err != nil {
 		return checkResult{}, damagedError(path, "%v", err)
 	}

@@ -24,8 +24,8 @@ type storedNode struct {
 	Request []byte `json:"request,omitempty"` // SHA-256 of the node's public key
 }
 
-func (e storedNode) encode() (string, error) {
-	raw, err := json.Marshal(e)
+func (n storedNode) encode() (string, error) {
+	raw, err := json.Marshal(n)
 	return string(raw), err
 }
 
@@ -71,11 +71,11 @@ func (a admitNode) Apply(tx *state.Tx) (any, error) {
 	case !a.Facts.valid() || len(a.Request) == 0:
 		return nil, ErrInvalid
 	}
-	exists, repeated, err := a.isMember(tx)
+	exists, isRetry, err := a.isMember(tx)
 	switch {
 	case err != nil:
 		return nil, err
-	case exists && !repeated:
+	case exists && !isRetry:
 		return nil, ErrMember
 	case !exists && uses <= 0:
 		return nil, ErrTokenUsed
@@ -87,7 +87,7 @@ func (a admitNode) Apply(tx *state.Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if repeated {
+	if isRetry {
 		_, err = tx.Exec(`UPDATE member SET facts = ? WHERE id = ?`, text, a.ID)
 		return nil, err
 	}
@@ -123,7 +123,7 @@ func (a admitNode) checkToken(tx *state.Tx) (role string, uses int64, err error)
 
 // isMember reports whether the node is a member. The isRetry result is true if the node was
 // admitted by this same request and has not connected since.
-func (a admitNode) isMember(tx *state.Tx) (exists, repeated bool, err error) {
+func (a admitNode) isMember(tx *state.Tx) (exists, isRetry bool, err error) {
 	var text string
 	err = tx.QueryRow(`SELECT facts FROM member WHERE id = ?`, a.ID).Scan(&text)
 	if err != nil {
@@ -156,18 +156,18 @@ func (removeAbsent) Apply(tx *state.Tx) (any, error) {
 
 // neverConnected returns the sorted IDs of the nodes that have not connected within connectTimeout
 // of their admission.
-func neverConnected(tx *state.Tx) (all []string, err error) {
+func neverConnected(tx *state.Tx) (ids []string, err error) {
 	err = state.Each(context.Background(), tx, "nodes that never finished joining", func(r state.Row) error {
 		var id, text string
-		var e storedNode
+		var record storedNode
 		if err := r.Scan(&id, &text); err != nil {
 			return err
 		}
-		err := json.Unmarshal([]byte(text), &e)
-		if e.Token != "" {
-			all = append(all, id)
+		err := json.Unmarshal([]byte(text), &record)
+		if record.Token != "" {
+			ids = append(ids, id)
 		}
 		return err
 	}, `SELECT id, facts FROM member WHERE joined <= ? ORDER BY id`, tx.Now().Add(-connectTimeout).UnixMilli())
-	return all, err
+	return ids, err
 }

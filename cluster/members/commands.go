@@ -138,17 +138,17 @@ type foundCluster struct {
 
 func (foundCluster) Kind() string { return "members.cluster.found/1" }
 
-func (info foundCluster) Apply(tx *state.Tx) (any, error) {
-	n, err := tx.Exec(`INSERT INTO member_authority (one, cluster, certificate, sealed) VALUES (1, ?, ?, ?) ON CONFLICT DO NOTHING`, info.Cluster, info.Certificate, info.Sealed)
+func (c foundCluster) Apply(tx *state.Tx) (any, error) {
+	n, err := tx.Exec(`INSERT INTO member_authority (one, cluster, certificate, sealed) VALUES (1, ?, ?, ?) ON CONFLICT DO NOTHING`, c.Cluster, c.Certificate, c.Sealed)
 	switch {
 	case err != nil:
 		return nil, err
 	case n == 0:
 		return nil, ErrFounded
-	case !info.Facts.valid():
+	case !c.Facts.valid():
 		return nil, ErrInvalid
 	}
-	return nil, insertMember(tx, info.ID, string(Media), info.Facts)
+	return nil, insertMember(tx, c.ID, string(Media), c.Facts)
 }
 
 // revokeToken deletes a token.

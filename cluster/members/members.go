@@ -36,7 +36,7 @@ type Node struct {
 	Schemas map[string]int
 
 	Role     Role
-	Draining bool // the node accepts no new streams
+	Draining bool      // the node accepts no new streams
 	Joined   time.Time // when the node was admitted
 	// Expected is set if the node was admitted but has not connected yet. It may have missed the
 	// join response. See RemoveAbsent.
@@ -83,7 +83,7 @@ func New(p state.Proposer, r state.Reader) *Members { return &Members{proposer: 
 func (m *Members) Nodes(ctx context.Context) (all []Node, err error) {
 	index := m.reader.Index() // get the index first, so that the rows are at least this recent
 	if cached := m.nodes.Load(); cached != nil && cached.index == index {
-		return slices.Clone(cached.all), nil
+		return slices.Clone(cached.nodes), nil
 	}
 	if all, err = m.readNodes(ctx); err == nil {
 		m.nodes.Store(&nodeList{index, slices.Clone(all)})
@@ -95,7 +95,7 @@ func (m *Members) Nodes(ctx context.Context) (all []Node, err error) {
 // members every second.
 type nodeList struct {
 	index uint64
-	all   []Node
+	nodes []Node
 }
 
 func (m *Members) readNodes(ctx context.Context) ([]Node, error) {
@@ -176,8 +176,8 @@ func (m *Members) Key(ctx context.Context, id string) (key []byte, err error) {
 // request (see ca.RequestKey). While the node is Expected and the token has not expired, repeating
 // the call with the same fingerprint succeeds without using the token again. The call can therefore
 // be retried after state.ErrUnknownOutcome.
-func (m *Members) Admit(ctx context.Context, token string, key, request []byte, n Node) error {
-	_, err := m.proposer.Propose(ctx, admitNode{token, key, n.ID, request, n.info()})
+func (m *Members) Admit(ctx context.Context, token string, key, keyFingerprint []byte, n Node) error {
+	_, err := m.proposer.Propose(ctx, admitNode{token, key, n.ID, keyFingerprint, n.info()})
 	return err
 }
 
@@ -228,8 +228,8 @@ func normalize(info nodeInfo) nodeInfo {
 }
 
 // Drain sets whether a node is draining. It returns ErrNoMember if the node is not a member.
-func (m *Members) Drain(ctx context.Context, id string, on bool) error {
-	_, err := m.proposer.Propose(ctx, setDraining{id, on})
+func (m *Members) Drain(ctx context.Context, id string, draining bool) error {
+	_, err := m.proposer.Propose(ctx, setDraining{id, draining})
 	return err
 }
 

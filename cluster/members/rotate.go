@@ -42,7 +42,7 @@ func (r replaceAuthority) Apply(tx *state.Tx) (any, error) {
 // it expects to replace, which must equal the stored Authority.Sealed. The list of node IDs must
 // include every member, because an unlisted member would be locked out. If either condition fails,
 // ReplaceAuthority returns ErrRotated.
-func (m *Members) ReplaceAuthority(ctx context.Context, old, certificate, sealed []byte, members []string) error {
-	_, err := m.proposer.Propose(ctx, replaceAuthority{old, certificate, sealed, members})
+func (m *Members) ReplaceAuthority(ctx context.Context, oldSealed, certificate, sealed []byte, memberIDs []string) error {
+	_, err := m.proposer.Propose(ctx, replaceAuthority{oldSealed, certificate, sealed, memberIDs})
 	return err
 }

@@ -24,17 +24,17 @@ type claimRow struct {
 
 // readClaim returns a stream's row, with epoch 0 if the stream was never claimed.
 func readClaim(ctx context.Context, q state.Querier, live media.LiveID) (claimRow, error) {
-	r := claimRow{streamMark: streamMark{Live: live, Listed: true}}
+	row := claimRow{streamMark: streamMark{Live: live, Listed: true}}
 	err := q.QueryRowContext(ctx, `SELECT epoch, segment, discontinuities, part_target, audio_part_target, node, nonce, shadow, began, began_discontinuities
 		FROM claim WHERE live = ?`, live).
-		Scan(&r.Epoch, &r.Segment, &r.Discontinuities, &r.PartTarget, &r.AudioPartTarget, &r.owner, &r.nonce, &r.shadow, &r.startSegment, &r.startDiscontinuities)
+		Scan(&row.Epoch, &row.Segment, &row.Discontinuities, &row.PartTarget, &row.AudioPartTarget, &row.owner, &row.nonce, &row.shadow, &row.startSegment, &row.startDiscontinuities)
 	if errors.Is(err, sql.ErrNoRows) {
 		return claimRow{streamMark: streamMark{Live: live, Segment: firstSegment}}, nil
 	}
 	if err != nil {
 		return claimRow{}, fmt.Errorf("read claim on stream %s: %w", live, err)
 	}
-	return r, nil
+	return row, nil
 }
 
 // errSuperseded refuses a claim because another claim came first. The Store converts it to
@@ -57,7 +57,7 @@ type claimCommand struct {
 	// then starts exactly at Cursor. Otherwise it starts at Cursor or after the reserved sequence
 	// numbers, whichever is later.
 	Exact  bool   `json:"exact,omitempty"`
-	Spare  uint64 `json:"spare"` // how many sequence numbers to reserve
+	Spare  uint64 `json:"spare"`            // how many sequence numbers to reserve
 	Shadow string `json:"shadow,omitempty"` // the standby node for the new epoch
 }
 
@@ -79,12 +79,12 @@ func (c claimCommand) Apply(tx *state.Tx) (any, error) {
 	m := r.streamMark
 	// A cursor from before the start of the last epoch says nothing about that epoch.
 	if c.Cursor != nil && c.Cursor.Epoch == m.Epoch && c.Cursor.Segment >= r.startSegment {
-		own := *c.Cursor
+		cursor := *c.Cursor
 		if !c.Exact {
-			own = newMark("", m.Epoch, maxPosition(own.position(), m.position()))
+			cursor = newMark("", m.Epoch, maxPosition(cursor.position(), m.position()))
 		}
-		own.Live = c.Live
-		m = own
+		cursor.Live = c.Live
+		m = cursor
 	}
 	m.Epoch++
 	if err := m.advanced(c.Spare).save(tx); err != nil {
@@ -105,7 +105,7 @@ type releaseCommand struct {
 func (releaseCommand) Kind() string { return "session.live.release/2" }
 
 func (r releaseCommand) Apply(tx *state.Tx) (any, error) {
-	moved, err := advanceMarks(tx, r.Marks, 0)
+	changedCount, err := advanceMarks(tx, r.Marks, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -114,7 +114,7 @@ func (r releaseCommand) Apply(tx *state.Tx) (any, error) {
 			return nil, err
 		}
 	}
-	return moved, nil
+	return changedCount, nil
 }
 
 // setShadow changes a stream's standby node, unless the stream has been claimed again in the

@@ -47,8 +47,8 @@ type streamMark struct {
 }
 
 // newMark converts a position to a mark.
-func newMark(live media.LiveID, epoch uint64, at media.Position) streamMark {
-	return streamMark{live, epoch, at.Segment, at.Discontinuity, at.DiscontinuitySequence, int64(at.PartTarget), int64(at.AudioPartTarget)}
+func newMark(live media.LiveID, epoch uint64, pos media.Position) streamMark {
+	return streamMark{live, epoch, pos.Segment, pos.Discontinuity, pos.DiscontinuitySequence, int64(pos.PartTarget), int64(pos.AudioPartTarget)}
 }
 
 // position is the inverse of newMark.
@@ -108,9 +108,9 @@ func (c legacyClaim) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	if c.Own != nil && c.Own.Epoch == m.Epoch {
-		own := *c.Own
-		own.Live = c.Live
-		m = own
+		cursor := *c.Own
+		cursor.Live = c.Live
+		m = cursor
 	}
 	m.Epoch++
 	return m, m.advanced(c.Spare).save(tx)
@@ -140,7 +140,7 @@ func (r legacyRelease) Apply(tx *state.Tx) (any, error) { return advanceMarks(tx
 
 // advanceMarks sets the start of each stream's next epoch to the stream's mark plus n. It skips
 // marks whose epoch is no longer current, and returns the number of streams changed.
-func advanceMarks(tx *state.Tx, marks []streamMark, n uint64) (moved int, err error) {
+func advanceMarks(tx *state.Tx, marks []streamMark, n uint64) (changedCount int, err error) {
 	for _, m := range marks {
 		current, err := loadMark(tx, m.Live)
 		if err != nil {
@@ -152,7 +152,7 @@ func advanceMarks(tx *state.Tx, marks []streamMark, n uint64) (moved int, err er
 		if err := m.advanced(n).save(tx); err != nil {
 			return 0, err
 		}
-		moved++
+		changedCount++
 	}
-	return moved, nil
+	return changedCount, nil
 }

@@ -64,11 +64,11 @@ type query struct {
 
 // response is a node's reply to a query.
 type response struct {
-	Seen    bool          `json:"seen,omitempty"` // the node has the stream: N, P, By, At and Omitted are valid
-	N       uint64        `json:"n,omitempty"`    // media.Epoch.N
-	P       uint32        `json:"p,omitempty"`    // media.Epoch.P
-	By      string        `json:"by,omitempty"`   // media.Epoch.Node: the node that made a provisional epoch
-	At      streamMark    `json:"at"` // the position at which the stream would continue
+	Seen    bool          `json:"seen,omitempty"`    // the node has the stream: N, P, By, At and Omitted are valid
+	N       uint64        `json:"n,omitempty"`       // media.Epoch.N
+	P       uint32        `json:"p,omitempty"`       // media.Epoch.P
+	By      string        `json:"by,omitempty"`      // media.Epoch.Node: the node that made a provisional epoch
+	At      streamMark    `json:"at"`                // the position at which the stream would continue
 	Omitted media.Omitted `json:"omitted,omitzero"`  // the part of media.Position that At does not hold
 	Feeding bool          `json:"feeding,omitempty"` // the node has an encoder for the stream
 	Silent  int64         `json:"silent,omitempty"`  // milliseconds since that encoder last sent media
@@ -123,10 +123,10 @@ func (s *Store) reply(q query) response {
 	if q.Live == "" {
 		return resp
 	}
-	epoch, at, seen := s.localPosition(q.Live)
+	epoch, pos, seen := s.localPosition(q.Live)
 	if seen {
-		resp.Seen, resp.N, resp.P, resp.By, resp.At = true, epoch.N, epoch.P, epoch.Node, newMark("", epoch.N, at)
-		resp.Omitted = at.Omitted
+		resp.Seen, resp.N, resp.P, resp.By, resp.At = true, epoch.N, epoch.P, epoch.Node, newMark("", epoch.N, pos)
+		resp.Omitted = pos.Omitted
 	}
 	if l := s.localSource(); l != nil {
 		silence, feeding := l.Feeding(q.Live)
@@ -138,19 +138,19 @@ func (s *Store) reply(q query) response {
 // localPosition returns a stream's highest epoch and furthest position on this node. It considers
 // both this node's claim and its local copy of the stream. The ok result is false if there is
 // neither.
-func (s *Store) localPosition(live media.LiveID) (epoch media.Epoch, at media.Position, ok bool) {
+func (s *Store) localPosition(live media.LiveID) (epoch media.Epoch, pos media.Position, ok bool) {
 	if l := s.localSource(); l != nil {
-		epoch, at, ok = l.Seen(live)
+		epoch, pos, ok = l.Seen(live)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if h := s.held[live]; h != nil {
-		at, ok = maxPosition(at, h.position), true
+		pos, ok = maxPosition(pos, h.position), true
 		if h.epoch.Compare(epoch) > 0 {
 			epoch = h.epoch
 		}
 	}
-	return epoch, at, ok
+	return epoch, pos, ok
 }
 
 // maxPosition returns a position that is at least as far as both a and b.
@@ -177,7 +177,7 @@ func (s *Store) queryNode(ctx context.Context, node string, q query) (response, 
 
 // peerResponses combines the other nodes' responses.
 type peerResponses struct {
-	epoch       media.Epoch // the highest epoch that any node has seen
+	epoch       media.Epoch    // the highest epoch that any node has seen
 	position    media.Position // the furthest position; valid if hasPosition is set
 	hasPosition bool
 	encoders    []broadcast.Encoder
@@ -196,9 +196,9 @@ func (peers *peerResponses) sawEpoch(node string, epoch uint64) bool {
 // responses. It skips unreachable nodes. If q only asks whether a node is reachable, that node
 // itself is not asked.
 func (s *Store) queryAll(ctx context.Context, q query, extra ...string) peerResponses {
-	all := peerResponses{epochs: map[string]uint64{}, responded: map[string]bool{}}
+	responses := peerResponses{epochs: map[string]uint64{}, responded: map[string]bool{}}
 	if s.peers == nil {
-		return all
+		return responses
 	}
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
@@ -219,12 +219,12 @@ func (s *Store) queryAll(ctx context.Context, q query, extra ...string) peerResp
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			all.add(node, &resp)
+			responses.add(node, &resp)
 		})
 	}
 	wg.Wait()
-	slices.SortFunc(all.encoders, func(resp, b broadcast.Encoder) int { return cmp.Compare(resp.Node, b.Node) })
-	return all
+	slices.SortFunc(responses.encoders, func(resp, b broadcast.Encoder) int { return cmp.Compare(resp.Node, b.Node) })
+	return responses
 }
 
 // add merges one node's response.

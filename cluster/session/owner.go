@@ -26,14 +26,14 @@ type rowCache struct {
 func (s *Store) cachedClaim(ctx context.Context, live media.LiveID) (claimRow, error) {
 	index := s.reader.Index()
 	s.mu.Lock()
-	r, ok := s.rows.byStream[live]
+	row, ok := s.rows.byStream[live]
 	ok = ok && s.rows.index == index
 	s.mu.Unlock()
 	if ok {
-		return r, nil
+		return row, nil
 	}
 	err := s.reader.Read(ctx, func(q state.Querier) (err error) {
-		r, err = readClaim(ctx, q, live)
+		row, err = readClaim(ctx, q, live)
 		return err
 	})
 	if err != nil {
@@ -44,8 +44,8 @@ func (s *Store) cachedClaim(ctx context.Context, live media.LiveID) (claimRow, e
 	if s.rows.index != index || s.rows.byStream == nil {
 		s.rows = rowCache{index, map[media.LiveID]claimRow{}}
 	}
-	s.rows.byStream[live] = r
-	return r, nil
+	s.rows.byStream[live] = row
+	return row, nil
 }
 
 // Owner returns a stream's owner, shadow and epoch from the local state. Like the other exported
@@ -80,12 +80,12 @@ func (s *Store) Alive(node string) bool {
 // nodes that are reachable and not draining. It also contains this node, unless this node is a
 // witness.
 func (s *Store) Media() []string {
-	all := s.shadowCandidates()
+	ids := s.shadowCandidates()
 	if s.peers == nil || s.peers.Carries() {
-		all = append(all, s.self)
+		ids = append(ids, s.self)
 	}
-	slices.Sort(all)
-	return all
+	slices.Sort(ids)
+	return ids
 }
 
 // shadowCandidates lists the reachable nodes that can be a shadow for this node's streams.
@@ -93,13 +93,13 @@ func (s *Store) shadowCandidates() []string {
 	if s.peers == nil {
 		return nil
 	}
-	var all []string
+	var ids []string
 	for _, node := range s.peers.Nodes() {
 		if node != s.self && s.peers.Alive(node) {
-			all = append(all, node)
+			ids = append(ids, node)
 		}
 	}
-	return all
+	return ids
 }
 
 // Dead reports whether node is unreachable from this node and from every peer that responds.
@@ -109,9 +109,9 @@ func (s *Store) Dead(ctx context.Context, node string) bool {
 
 // chooseShadow chooses the shadow for a stream that this node owns or is about to claim. It prefers
 // nodes that already have the stream: the current shadow, then the previous owner.
-func (s *Store) chooseShadow(live media.LiveID, r *claimRow) string {
+func (s *Store) chooseShadow(live media.LiveID, row *claimRow) string {
 	nodes := s.shadowCandidates()
-	for _, node := range []string{r.shadow, r.owner} {
+	for _, node := range []string{row.shadow, row.owner} {
 		if slices.Contains(nodes, node) {
 			return node
 		}
@@ -125,15 +125,15 @@ func (s *Store) chooseShadow(live media.LiveID, r *claimRow) string {
 // Tend assigns a new shadow (standby node) to a stream that this node owns. It does so only if the
 // stream has no shadow, or if the shadow is draining or has been unreachable for shadowGrace.
 func (s *Store) Tend(ctx context.Context, live media.LiveID) error {
-	r, err := s.cachedClaim(ctx, live)
-	if err != nil || r.owner != s.self {
+	row, err := s.cachedClaim(ctx, live)
+	if err != nil || row.owner != s.self {
 		return err
 	}
 	nodes := s.shadowCandidates()
-	if slices.Contains(nodes, r.shadow) || len(nodes) == 0 || s.waitForShadow(live, r.shadow) {
+	if slices.Contains(nodes, row.shadow) || len(nodes) == 0 || s.waitForShadow(live, row.shadow) {
 		return nil
 	}
-	_, err = s.proposer.Propose(ctx, setShadow{Live: live, Epoch: r.Epoch, Shadow: s.chooseShadow(live, &r)})
+	_, err = s.proposer.Propose(ctx, setShadow{Live: live, Epoch: row.Epoch, Shadow: s.chooseShadow(live, &row)})
 	return err
 }
 

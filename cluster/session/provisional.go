@@ -30,62 +30,62 @@ var errSettled = errors.New("epoch is already committed")
 // outcome turns out to have committed, Provisional returns that claim's epoch instead. It
 // implements broadcast.Cluster.
 func (s *Store) Provisional(ctx context.Context, live media.LiveID) (media.Epoch, media.Position, error) {
-	r, err := s.cachedClaim(ctx, live)
+	row, err := s.cachedClaim(ctx, live)
 	if err != nil {
 		return media.Epoch{}, media.Position{}, err
 	}
-	if e, at, ok := s.adoptLateClaim(live, &r); ok {
-		return e, at, nil
+	if epoch, pos, ok := s.adoptLateClaim(live, &row); ok {
+		return epoch, pos, nil
 	}
-	peers := s.queryAll(ctx, query{Live: live}, r.owner, r.shadow)
-	seen, at, _ := s.localPosition(live)
-	at = maxPosition(maxPosition(at, peers.position), r.position())
+	peers := s.queryAll(ctx, query{Live: live}, row.owner, row.shadow)
+	localEpoch, pos, _ := s.localPosition(live)
+	pos = maxPosition(maxPosition(pos, peers.position), row.position())
 	// Choose an epoch above every known epoch, from the replicated state, this node, its peers and
 	// the local file.
-	e := media.Epoch{N: r.Epoch, Node: s.self}
-	for _, other := range []media.Epoch{seen, peers.epoch} {
-		e = epochAtLeast(e, other)
+	epoch := media.Epoch{N: row.Epoch, Node: s.self}
+	for _, other := range []media.Epoch{localEpoch, peers.epoch} {
+		epoch = epochAtLeast(epoch, other)
 	}
 	record, err := s.provisional.read(live)
 	if err != nil {
 		return media.Epoch{}, media.Position{}, err
 	}
-	e = epochAtLeast(e, media.Epoch{N: record.Epoch, P: record.P})
-	at = maxPosition(at, record.position())
-	e.P++
-	if err := s.provisional.write(provisionalRecord{newMark(live, e.N, at).advanced(reservationSize), e.P}); err != nil {
+	epoch = epochAtLeast(epoch, media.Epoch{N: record.Epoch, P: record.P})
+	pos = maxPosition(pos, record.position())
+	epoch.P++
+	if err := s.provisional.write(provisionalRecord{newMark(live, epoch.N, pos).advanced(reservationSize), epoch.P}); err != nil {
 		return media.Epoch{}, media.Position{}, err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	h := s.heldClaimFor(live)
-	h.epoch, h.position, h.reservedBelow = e, at, at.Segment+reservationSize
-	if h.nonce == "" {
-		h.nonce = uuid.NewString()
+	held := s.heldClaimFor(live)
+	held.epoch, held.position, held.reservedBelow = epoch, pos, pos.Segment+reservationSize
+	if held.nonce == "" {
+		held.nonce = uuid.NewString()
 	}
-	return e, at, nil
+	return epoch, pos, nil
 }
 
 // adoptLateClaim handles a claim by this node that was committed after its caller had stopped
 // waiting. If the stream's row shows such a claim, the Store starts using it and returns its epoch
 // and position. Otherwise the last result is false.
-func (s *Store) adoptLateClaim(live media.LiveID, r *claimRow) (media.Epoch, media.Position, bool) {
-	_, at, _ := s.localPosition(live)
+func (s *Store) adoptLateClaim(live media.LiveID, row *claimRow) (media.Epoch, media.Position, bool) {
+	_, pos, _ := s.localPosition(live)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	h := s.held[live]
-	e := media.Epoch{N: r.Epoch}
-	if h == nil || h.nonce == "" || h.nonce != r.nonce || h.epoch.Compare(e) >= 0 {
+	held := s.held[live]
+	epoch := media.Epoch{N: row.Epoch}
+	if held == nil || held.nonce == "" || held.nonce != row.nonce || held.epoch.Compare(epoch) >= 0 {
 		return media.Epoch{}, media.Position{}, false
 	}
-	reserved := r.Segment
-	r.Segment, r.Discontinuities = r.startSegment, r.startDiscontinuities
-	at = maxPosition(at, r.position())
-	h.epoch, h.position, h.reservedBelow, h.nonce = e, at, reserved, ""
-	if h.needsReservation() {
+	reserved := row.Segment
+	row.Segment, row.Discontinuities = row.startSegment, row.startDiscontinuities
+	pos = maxPosition(pos, row.position())
+	held.epoch, held.position, held.reservedBelow, held.nonce = epoch, pos, reserved, ""
+	if held.needsReservation() {
 		s.wakeUp()
 	}
-	return e, at, true
+	return epoch, pos, true
 }
 
 // epochAtLeast returns the provisional epoch e, raised if necessary so that its numbers N and P are
@@ -105,38 +105,38 @@ func epochAtLeast(e, seen media.Epoch) media.Epoch {
 // set, can reject the claim based on the encoders at other nodes. Settle implements
 // broadcast.Cluster.
 func (s *Store) Settle(ctx context.Context, live media.LiveID, veto func([]broadcast.Encoder) error) (media.Epoch, media.Position, error) {
-	for n := 1; ; n++ {
-		e, at, err := s.settle(ctx, live, veto)
+	for attempt := 1; ; attempt++ {
+		epoch, pos, err := s.settle(ctx, live, veto)
 		switch {
-		case errors.Is(err, errSuperseded) && n < claimAttempts:
+		case errors.Is(err, errSuperseded) && attempt < claimAttempts:
 			continue // the local state was stale
 		case errors.Is(err, errSuperseded):
 			err = broadcast.ErrSuperseded
 		}
-		return e, at, err
+		return epoch, pos, err
 	}
 }
 
 // settle makes one attempt for Settle.
 func (s *Store) settle(ctx context.Context, live media.LiveID, veto func([]broadcast.Encoder) error) (media.Epoch, media.Position, error) {
 	s.mu.Lock()
-	var h heldClaim
+	var held heldClaim
 	if current := s.held[live]; current != nil {
-		h = *current
+		held = *current
 	}
 	s.mu.Unlock()
-	if h.epoch.P == 0 {
+	if held.epoch.P == 0 {
 		return media.Epoch{}, media.Position{}, errSettled
 	}
-	r, err := s.cachedClaim(ctx, live)
+	row, err := s.cachedClaim(ctx, live)
 	if err != nil {
 		return media.Epoch{}, media.Position{}, err
 	}
 	// A newer committed epoch with another nonce means that another node has claimed the stream.
-	superseded := r.Epoch > h.epoch.N && r.nonce != h.nonce
-	peers := s.queryAll(ctx, query{Live: live}, r.owner, r.shadow)
+	superseded := row.Epoch > held.epoch.N && row.nonce != held.nonce
+	peers := s.queryAll(ctx, query{Live: live}, row.owner, row.shadow)
 	if superseded {
-		if err := s.checkOwnerHasNoEncoder(ctx, &r, &peers); err != nil {
+		if err := s.checkOwnerHasNoEncoder(ctx, &row, &peers); err != nil {
 			return media.Epoch{}, media.Position{}, err
 		}
 	}
@@ -145,17 +145,17 @@ func (s *Store) settle(ctx context.Context, live media.LiveID, veto func([]broad
 			return media.Epoch{}, media.Position{}, err
 		}
 	}
-	c := claimCommand{Live: live, Node: s.self, Nonce: h.nonce, Last: &h.epoch.N, Spare: reservationSize, Shadow: s.chooseShadow(live, &r)}
-	if err := s.setCursor(&c, &r, &peers); err != nil {
+	c := claimCommand{Live: live, Node: s.self, Nonce: held.nonce, Last: &held.epoch.N, Spare: reservationSize, Shadow: s.chooseShadow(live, &row)}
+	if err := s.setCursor(&c, &row, &peers); err != nil {
 		return media.Epoch{}, media.Position{}, err
 	}
 	if superseded {
-		c.Last = &r.Epoch
+		c.Last = &row.Epoch
 	} else {
-		c.Cursor.Epoch = h.epoch.N // Cursor is set, because this node holds the stream
+		c.Cursor.Epoch = held.epoch.N // Cursor is set, because this node holds the stream
 		// Only the owner's position is exact here. Any other node may be behind the committed
 		// epoch's reservation.
-		c.Exact = peers.sawEpoch(r.owner, h.epoch.N)
+		c.Exact = peers.sawEpoch(row.owner, held.epoch.N)
 	}
 	return s.proposeClaim(ctx, c)
 }
@@ -163,18 +163,18 @@ func (s *Store) settle(ctx context.Context, live media.LiveID, veto func([]broad
 // checkOwnerHasNoEncoder checks that the node with the committed claim has no encoder for the
 // stream. It returns broadcast.ErrSuperseded if that node has an encoder or might have one. Any
 // other error is temporary.
-func (s *Store) checkOwnerHasNoEncoder(ctx context.Context, r *claimRow, peers *peerResponses) error {
+func (s *Store) checkOwnerHasNoEncoder(ctx context.Context, row *claimRow, peers *peerResponses) error {
 	for _, e := range peers.encoders {
 		if e.Epoch.P == 0 && e.Silent < silenceThreshold {
 			return broadcast.ErrSuperseded // a committed claim wins, even over a newer provisional claim
 		}
 	}
 	switch {
-	case r.owner == "" || r.owner == s.self || peers.responded[r.owner]:
+	case row.owner == "" || row.owner == s.self || peers.responded[row.owner]:
 		return nil
-	case s.Alive(r.owner):
+	case s.Alive(row.owner):
 		return fmt.Errorf("%w: the node that owns the stream is not responding", state.ErrUnavailable)
-	case !s.Dead(ctx, r.owner):
+	case !s.Dead(ctx, row.owner):
 		return broadcast.ErrSuperseded
 	}
 	return nil
@@ -182,17 +182,17 @@ func (s *Store) checkOwnerHasNoEncoder(ctx context.Context, r *claimRow, peers *
 
 // extendProvisional extends the reservations of provisional claims, in the local file.
 func (s *Store) extendProvisional() error {
-	for _, m := range s.marks(func(h *heldClaim) bool { return h.epoch.P > 0 && h.needsReservation() }) {
+	for _, m := range s.marks(func(held *heldClaim) bool { return held.epoch.P > 0 && held.needsReservation() }) {
 		s.mu.Lock()
-		h := s.held[m.Live]
-		p := h.epoch.P
+		held := s.held[m.Live]
+		provisionalNumber := held.epoch.P
 		s.mu.Unlock()
-		if err := s.provisional.write(provisionalRecord{m.advanced(reservationSize), p}); err != nil {
+		if err := s.provisional.write(provisionalRecord{m.advanced(reservationSize), provisionalNumber}); err != nil {
 			return err
 		}
 		s.mu.Lock()
-		if h.epoch.N == m.Epoch && h.epoch.P == p {
-			h.reservedBelow = max(h.reservedBelow, m.Segment+reservationSize)
+		if held.epoch.N == m.Epoch && held.epoch.P == provisionalNumber {
+			held.reservedBelow = max(held.reservedBelow, m.Segment+reservationSize)
 		}
 		s.mu.Unlock()
 	}
@@ -223,11 +223,11 @@ type provisionalRecord struct {
 // provisionalFile stores provisional claims, which cannot be committed, in a local file. It is safe
 // for concurrent use.
 type provisionalFile struct {
-	folder string
-	mu     sync.Mutex
+	dir string
+	mu  sync.Mutex
 }
 
-func (f *provisionalFile) path() string { return filepath.Join(f.folder, "provisional.json") }
+func (f *provisionalFile) path() string { return filepath.Join(f.dir, "provisional.json") }
 
 // read returns a stream's record, or the zero record if there is none.
 func (f *provisionalFile) read(live media.LiveID) (provisionalRecord, error) {
@@ -238,17 +238,17 @@ func (f *provisionalFile) read(live media.LiveID) (provisionalRecord, error) {
 }
 
 // write replaces a stream's record. It never lowers P within an epoch.
-func (f *provisionalFile) write(p provisionalRecord) error {
+func (f *provisionalFile) write(record provisionalRecord) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	records, err := f.load()
 	if err != nil {
 		return err
 	}
-	if old := records[p.Live]; old.Epoch == p.Epoch {
-		p.P = max(p.P, old.P)
+	if old := records[record.Live]; old.Epoch == record.Epoch {
+		record.P = max(record.P, old.P)
 	}
-	records[p.Live] = p
+	records[record.Live] = record
 	text, err := json.Marshal(records)
 	if err != nil {
 		return err

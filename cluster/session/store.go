@@ -97,7 +97,7 @@ type heldClaim struct {
 // Register.
 func New(o Options) *Store {
 	s := &Store{
-		proposer: o.Proposer, reader: o.Reader, self: o.Self, log: o.Log, peers: o.Peers, readBarrier: o.Certain, provisional: &provisionalFile{folder: o.Folder},
+		proposer: o.Proposer, reader: o.Reader, self: o.Self, log: o.Log, peers: o.Peers, readBarrier: o.Certain, provisional: &provisionalFile{dir: o.Folder},
 		held: map[media.LiveID]*heldClaim{}, shadowDownSince: map[media.LiveID]time.Time{}, wake: make(chan struct{}, 1),
 	}
 	if s.peers != nil {
@@ -122,12 +122,12 @@ func (s *Store) localSource() Local {
 
 // Reached records the position that a stream has reached. It does not block, because any new
 // reservation is written by Run.
-func (s *Store) Reached(live media.LiveID, at media.Position) {
+func (s *Store) Reached(live media.LiveID, pos media.Position) {
 	s.mu.Lock()
 	h := s.held[live]
 	needsReservation := false
-	if h != nil && at.Segment >= h.position.Segment {
-		h.position = at
+	if h != nil && pos.Segment >= h.position.Segment {
+		h.position = pos
 		needsReservation = h.needsReservation()
 	}
 	s.mu.Unlock()

@@ -39,7 +39,7 @@ func Find[T any](ctx context.Context, r Reader, errMissing error, f func(Querier
 
 // Each runs a query and calls the given function for each row. The description parameter names the
 // data in error messages, for example "comments".
-func Each(ctx context.Context, q Querier, what string, row func(Row) error, query string, args ...any) error {
+func Each(ctx context.Context, q Querier, description string, row func(Row) error, query string, args ...any) error {
 	rows, err := q.QueryContext(ctx, query, args...)
 	if err == nil {
 		defer func() { _ = rows.Close() }()
@@ -49,15 +49,15 @@ func Each(ctx context.Context, q Querier, what string, row func(Row) error, quer
 		err = cmp.Or(err, rows.Err())
 	}
 	if err != nil {
-		return fmt.Errorf("read %s: %w", what, err)
+		return fmt.Errorf("read %s: %w", description, err)
 	}
 	return nil
 }
 
 // List is like Each, but scans all rows. It returns nil if there are none.
-func List[T any](ctx context.Context, q Querier, what string, scan func(Row) (T, error), query string, args ...any) ([]T, error) {
+func List[T any](ctx context.Context, q Querier, description string, scan func(Row) (T, error), query string, args ...any) ([]T, error) {
 	var all []T
-	if err := Each(ctx, q, what, func(r Row) error {
+	if err := Each(ctx, q, description, func(r Row) error {
 		v, err := scan(r)
 		all = append(all, v)
 		return err
@@ -69,32 +69,32 @@ func List[T any](ctx context.Context, q Querier, what string, scan func(Row) (T,
 
 // One is like List for the first row. If the query returns no row, One returns the zero value and
 // the given "not found" error, which may be nil.
-func One[T any](ctx context.Context, q Querier, what string, errMissing error, scan func(Row) (T, error), query string, args ...any) (T, error) {
+func One[T any](ctx context.Context, q Querier, description string, errMissing error, scan func(Row) (T, error), query string, args ...any) (T, error) {
 	v, err := scan(q.QueryRowContext(ctx, query, args...))
 	if err != nil {
 		var zero T
-		return zero, RowError(err, what, errMissing)
+		return zero, RowError(err, description, errMissing)
 	}
 	return v, nil
 }
 
 // Value runs a query that always returns one value, such as a count.
-func Value[T any](ctx context.Context, q Querier, what, query string, args ...any) (T, error) {
+func Value[T any](ctx context.Context, q Querier, description, query string, args ...any) (T, error) {
 	v, err := Column[T](q.QueryRowContext(ctx, query, args...))
 	if err != nil {
-		err = fmt.Errorf("read %s: %w", what, err)
+		err = fmt.Errorf("read %s: %w", description, err)
 	}
 	return v, err
 }
 
 // RowError translates the error from scanning a single row. It replaces sql.ErrNoRows with the
 // given "not found" error, and wraps other errors in the same way as Each.
-func RowError(err error, what string, errMissing error) error {
+func RowError(err error, description string, errMissing error) error {
 	switch {
 	case errors.Is(err, sql.ErrNoRows):
 		return errMissing
 	case err != nil:
-		return fmt.Errorf("read %s: %w", what, err)
+		return fmt.Errorf("read %s: %w", description, err)
 	}
 	return nil
 }

@@ -56,9 +56,9 @@ func (r *Registry) Add(prototypes ...Command) { r.AddSince(1, prototypes...) }
 //
 // AddSince panics if commandSet is less than 1, or if a Kind is malformed (see Command.Kind) or
 // already registered.
-func (r *Registry) AddSince(set int, prototypes ...Command) {
-	if set < 1 {
-		panic(fmt.Sprintf("state: invalid command set version %d", set))
+func (r *Registry) AddSince(commandSet int, prototypes ...Command) {
+	if commandSet < 1 {
+		panic(fmt.Sprintf("state: invalid command set version %d", commandSet))
 	}
 	for _, p := range prototypes {
 		kind := p.Kind()
@@ -73,7 +73,7 @@ func (r *Registry) AddSince(set int, prototypes ...Command) {
 		if t.Kind() == reflect.Pointer {
 			t = t.Elem()
 		}
-		r.kinds[kind] = commandKind{t, set}
+		r.kinds[kind] = commandKind{t, commandSet}
 	}
 }
 

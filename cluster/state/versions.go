@@ -20,20 +20,20 @@ type Versions struct {
 }
 
 // Covers reports whether every version in v is at least as high as the corresponding version in o.
-func (v Versions) Covers(o Versions) bool {
-	for name, n := range o.Schemas {
+func (v Versions) Covers(other Versions) bool {
+	for name, n := range other.Schemas {
 		if v.Schemas[name] < n {
 			return false
 		}
 	}
-	return v.Commands >= o.Commands
+	return v.Commands >= other.Commands
 }
 
 // Common returns the minimum of each version in v and o.
-func (v Versions) Common(o Versions) Versions {
-	c := Versions{Program: v.Program, Commands: min(v.Commands, o.Commands), Schemas: map[string]int{}}
+func (v Versions) Common(other Versions) Versions {
+	c := Versions{Program: v.Program, Commands: min(v.Commands, other.Commands), Schemas: map[string]int{}}
 	for name, n := range v.Schemas {
-		if n = min(n, o.Schemas[name]); n > 0 {
+		if n = min(n, other.Schemas[name]); n > 0 {
 			c.Schemas[name] = n
 		}
 	}
@@ -41,12 +41,12 @@ func (v Versions) Common(o Versions) Versions {
 }
 
 // Raised returns the maximum of each version in v and o, with the Program of o.
-func (v Versions) Raised(o Versions) Versions {
-	r := Versions{Program: o.Program, Commands: max(v.Commands, o.Commands), Schemas: maps.Clone(v.Schemas)}
+func (v Versions) Raised(other Versions) Versions {
+	r := Versions{Program: other.Program, Commands: max(v.Commands, other.Commands), Schemas: maps.Clone(v.Schemas)}
 	if r.Schemas == nil {
 		r.Schemas = map[string]int{}
 	}
-	for name, n := range o.Schemas {
+	for name, n := range other.Schemas {
 		r.Schemas[name] = max(r.Schemas[name], n)
 	}
 	return r
@@ -67,8 +67,8 @@ var ErrNotYet = &Refusal{
 // Newest proposes alternative versions of a command in turn, and stops at the first that does not
 // fail with ErrNotYet. The versions must be ordered from newest to oldest, and the last version
 // must always be active. A program can thus use a new command and still work with older nodes.
-func Newest(ctx context.Context, p Proposer, versions ...Command) (v any, err error) {
-	for _, c := range versions {
+func Newest(ctx context.Context, p Proposer, alternatives ...Command) (v any, err error) {
+	for _, c := range alternatives {
 		if v, err = p.Propose(ctx, c); !errors.Is(err, ErrNotYet) {
 			return v, err
 		}

@@ -71,11 +71,11 @@ func (t *Transport) serve(ctx context.Context, conn *quic.Conn) {
 	case ALPNRaft:
 		t.serveMember(ctx, conn, kindRaft)
 	case ALPNJoin:
-		t.serveJoin(ctx, conn, t.o.Join)
+		t.serveJoin(ctx, conn, t.opts.Join)
 	case ALPNPair:
-		t.serveJoin(ctx, conn, t.o.Pair)
+		t.serveJoin(ctx, conn, t.opts.Pair)
 	default:
-		t.o.ServePublic(conn)
+		t.opts.ServePublic(conn)
 	}
 }
 
@@ -85,7 +85,7 @@ func (t *Transport) serveMember(ctx context.Context, conn *quic.Conn, k linkKind
 	if err != nil {
 		_ = conn.CloseWithError(t.closeReason(err))
 		t.metrics.refused.WithLabelValues(reasonLabel(err)).Inc()
-		t.o.Log.Debug("cluster connection rejected", "reason", reasonLabel(err), "error", err)
+		t.opts.Log.Debug("cluster connection rejected", "reason", reasonLabel(err), "error", err)
 		return
 	}
 	p.run(ctx, l)

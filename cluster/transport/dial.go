@@ -27,7 +27,7 @@ func (p *peer) dial(ctx context.Context, k linkKind, targets []string) (*link, e
 	if err != nil {
 		return nil, err
 	}
-	addrs, err := resolve(ctx, p.t.o.Conn, targets)
+	addrs, err := resolve(ctx, p.t.opts.Conn, targets)
 	if err != nil {
 		return nil, err
 	}
@@ -36,28 +36,28 @@ func (p *peer) dial(ctx context.Context, k linkKind, targets []string) (*link, e
 	results := make(chan dialResult, len(addrs))
 	for i, addr := range addrs {
 		p.t.wg.Go(func() {
-			var d dialResult
-			if d.err = retry.Sleep(ctx, time.Duration(i)*dialStagger); d.err == nil {
+			var result dialResult
+			if result.err = retry.Sleep(ctx, time.Duration(i)*dialStagger); result.err == nil {
 				var conn *quic.Conn
-				if conn, d.err = p.t.quic.Dial(ctx, addr, conf, p.t.dialConfig); d.err == nil {
-					d.link, d.err = p.establishLink(ctx, conn, k)
+				if conn, result.err = p.t.quic.Dial(ctx, addr, conf, p.t.dialConfig); result.err == nil {
+					result.link, result.err = p.establishLink(ctx, conn, k)
 				}
 			}
-			results <- d
+			results <- result
 		})
 	}
 	var winner *link
 	var failures []error
 	for range addrs {
-		d := <-results
+		result := <-results
 		switch {
-		case d.err != nil:
-			failures = append(failures, d.err)
+		case result.err != nil:
+			failures = append(failures, result.err)
 		case winner == nil:
-			winner = d.link
+			winner = result.link
 			cancel()
 		default: // another address won the race
-			_ = d.link.conn.CloseWithError(codeDuplicate, "")
+			_ = result.link.conn.CloseWithError(codeDuplicate, "")
 		}
 	}
 	if winner != nil {

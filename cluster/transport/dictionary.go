@@ -39,19 +39,19 @@ type dictionary struct {
 
 // newDictionary returns the dictionary for the nodes with the IDs a and b, in either order.
 func newDictionary(a, b string) *dictionary {
-	w := &dictionary{}
+	d := &dictionary{}
 	for _, word := range append([]string{min(a, b), max(a, b)}, fieldNames...) {
-		w.words = append(w.words, []byte(word))
+		d.words = append(d.words, []byte(word))
 	}
-	for i, word := range w.words {
+	for i, word := range d.words {
 		if len(word) > 2 && word[0] != escapeByte { // abbreviating any other word would save nothing
-			w.byFirstByte[word[0]] = append(w.byFirstByte[word[0]], uint8(i))
+			d.byFirstByte[word[0]] = append(d.byFirstByte[word[0]], uint8(i))
 		}
 	}
-	for _, indexes := range w.byFirstByte {
-		slices.SortStableFunc(indexes, func(i, j uint8) int { return len(w.words[j]) - len(w.words[i]) })
+	for _, indexes := range d.byFirstByte {
+		slices.SortStableFunc(indexes, func(i, j uint8) int { return len(d.words[j]) - len(d.words[i]) })
 	}
-	return w
+	return d
 }
 
 // append appends p to dst, with words replaced by their codes.
@@ -146,18 +146,18 @@ func (r *wordReader) Read(b []byte) (int, error) {
 type raftStream struct {
 	*stream
 	dictionary *dictionary
-	in         wordReader
+	reader     wordReader
 
 	out sync.Mutex
 	buf []byte // used by Write; guarded by out
 }
 
 func newRaftStream(c *stream) *raftStream {
-	w := c.link.peer.dictionary
-	return &raftStream{stream: c, dictionary: w, in: wordReader{dictionary: w, src: c}}
+	dict := c.link.peer.dictionary
+	return &raftStream{stream: c, dictionary: dict, reader: wordReader{dictionary: dict, src: c}}
 }
 
-func (c *raftStream) Read(b []byte) (int, error) { return c.in.Read(b) }
+func (c *raftStream) Read(b []byte) (int, error) { return c.reader.Read(b) }
 
 // Write writes all of b or fails. After a failure, it is unknown how much arrived.
 func (c *raftStream) Write(b []byte) (int, error) {

@@ -25,10 +25,10 @@ import (
 func public(t testing.TB) func(*node) {
 	cert := newAuthority(t).issue(t, "public").cert
 	return func(n *node) {
-		n.o.Public = &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
+		n.opts.Public = &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
 			return &tls.Config{Certificates: []tls.Certificate{*cert}, NextProtos: []string{"h3"}}, nil
 		}}
-		n.o.ServePublic = func(c *quic.Conn) {
+		n.opts.ServePublic = func(c *quic.Conn) {
 			s := http3.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				_, _ = io.Copy(io.Discard, r.Body)
 				_, _ = io.WriteString(w, "part")
@@ -121,7 +121,7 @@ func (c *crowd) greedy(ctx context.Context, i int, in *atomic.Int32) {
 			_, _ = s.Write([]byte{1, 0x80, 0, 0x40, 0}) // HEADERS of 16 KiB
 			opened++
 		}
-		if opened > guestStreams {
+		if opened > maxGuestStreams {
 			c.t.Errorf("a stranger opened %d requests", opened)
 		}
 		if s, err := conn.OpenUniStream(); err == nil && i%6 == 0 { // all of them would overrun a busy test's sockets
@@ -262,7 +262,7 @@ func TestGuests(t *testing.T) {
 	defer member.Close()
 	home.SetPeers([]Peer{{ID: "other", Addresses: []string{member.LocalAddr().String()}}})
 	home.run(t)
-	for from, want := range map[string]int{"127.0.1.8:0": guestStreams, "127.0.1.9:0": maxStreams} {
+	for from, want := range map[string]int{"127.0.1.8:0": maxGuestStreams, "127.0.1.9:0": maxStreams} {
 		pc := socket(t, from)
 		tr := &quic.Transport{Conn: pc}
 		c := newCrowd(t, home)

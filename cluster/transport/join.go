@@ -78,8 +78,8 @@ func (t *Transport) serveJoin(ctx context.Context, conn *quic.Conn, serve func(J
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { _ = conn.CloseWithError(codeBye, "") })()
-	first, stop := context.WithTimeout(ctx, headerTimeout)
-	s, err := conn.AcceptStream(first)
+	acceptCtx, stop := context.WithTimeout(ctx, headerTimeout)
+	s, err := conn.AcceptStream(acceptCtx)
 	stop()
 	if err != nil {
 		_ = conn.CloseWithError(codeProtocol, "")

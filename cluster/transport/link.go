@@ -32,21 +32,21 @@ type link struct {
 	isDialer bool // dialed by this node
 	isGuest  bool // accepted from an address that was not a member's
 
-	generation uint64 // this node's generation when the link was created
-	hello      hello  // the hello frame that the peer sent
-	control    *quic.Stream // carries the hello frames and heartbeats
+	generation uint64        // this node's generation when the link was created
+	hello      hello         // the hello frame that the peer sent
+	control    *quic.Stream  // carries the hello frames and heartbeats
 	reader     *bufio.Reader // reads the control stream
 	added      chan struct{} // closed once peer.add has accepted or rejected the link
 
-	streams atomic.Int64 // number of open streams in either direction, except the control stream
+	openStreams atomic.Int64 // number of open streams in either direction, except the control stream
 
 	lastHeartbeat time.Time // guarded by peer.mu
 	retiredAt     time.Time // guarded by peer.mu; when another link became the active one
 }
 
-func newLink(t *Transport, p *peer, k linkKind, conn *quic.Conn, dialed bool) *link {
+func newLink(t *Transport, p *peer, k linkKind, conn *quic.Conn, isDialer bool) *link {
 	return &link{
-		t: t, peer: p, kind: k, conn: conn, isDialer: dialed,
+		t: t, peer: p, kind: k, conn: conn, isDialer: isDialer,
 		generation: t.generation(), added: make(chan struct{}), lastHeartbeat: time.Now(),
 	}
 }
@@ -112,14 +112,14 @@ func (l *link) checkHello() error {
 
 // closeError translates the peer's close code, if it has closed the connection, to an error.
 func (l *link) closeError(err error) error {
-	var closed *quic.ApplicationError
+	var appErr *quic.ApplicationError
 	if cause := context.Cause(l.conn.Context()); cause != nil {
 		err = cause // more informative than the stream's error
 	}
-	if !errors.As(err, &closed) || !closed.Remote {
+	if !errors.As(err, &appErr) || !appErr.Remote {
 		return err
 	}
-	switch closed.ErrorCode {
+	switch appErr.ErrorCode {
 	case codeNotMember:
 		return ErrNotMember
 	case codeVersion:
@@ -129,7 +129,7 @@ func (l *link) closeError(err error) error {
 	case codeNewGeneration:
 		return errPeerOldGeneration
 	case codeOldGeneration:
-		if generation, e := strconv.ParseUint(closed.ErrorMessage, 10, 64); e == nil {
+		if generation, e := strconv.ParseUint(appErr.ErrorMessage, 10, 64); e == nil {
 			l.t.reportNewerGeneration(generation)
 		}
 		return ErrOldGeneration
@@ -255,14 +255,14 @@ func (l *link) serve(c *stream) {
 		return
 	}
 	l.t.servicesMu.RLock()
-	f := l.t.services[service]
+	handler := l.t.services[service]
 	l.t.servicesMu.RUnlock()
-	if f == nil {
+	if handler == nil {
 		c.abort(streamUnknownService)
 		return
 	}
 	_ = c.SetReadDeadline(time.Time{})
-	f(l.peer.id, c)
+	handler(l.peer.id, c)
 }
 
 // open opens a stream to the peer.
@@ -297,5 +297,5 @@ func (l *link) setRetired(retired bool, now time.Time) {
 // retireDelay first, so that the peer has also stopped using the link. The caller must hold
 // peer.mu.
 func (l *link) shouldClose(now time.Time) bool {
-	return !l.retiredAt.IsZero() && now.Sub(l.retiredAt) >= retireDelay && l.streams.Load() == 0
+	return !l.retiredAt.IsZero() && now.Sub(l.retiredAt) >= retireDelay && l.openStreams.Load() == 0
 }

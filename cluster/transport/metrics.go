@@ -8,8 +8,8 @@ import (
 
 // metrics holds a transport's metrics.
 type metrics struct {
-	refused *prometheus.CounterVec
-	failed  prometheus.Counter
+	refused      *prometheus.CounterVec
+	dialFailures prometheus.Counter
 }
 
 func newMetrics(r prometheus.Registerer, t *Transport) metrics {
@@ -17,7 +17,7 @@ func newMetrics(r prometheus.Registerer, t *Transport) metrics {
 	m := metrics{
 		refused: f.CounterVec("shoal_transport_refused_total",
 			"Rejected cluster connections by reason: busy, not_member, generation, version, severed or protocol.", "reason"),
-		failed: f.Counter("shoal_transport_dial_failures_total", "Connection attempts that failed on all addresses of a node."),
+		dialFailures: f.Counter("shoal_transport_dial_failures_total", "Connection attempts that failed on all addresses of a node."),
 	}
 	if r != nil {
 		r.MustRegister(&collector{t: t})

@@ -48,7 +48,7 @@ const (
 	maxStreams        = 1024                   // open streams per peer connection
 	peerIdleTimeout   = 6 * time.Second        // QUIC idle timeout between nodes
 	idleTimeout       = 30 * time.Second       // QUIC idle timeout for other clients
-	keepAlive         = 2 * time.Second        // sent by the dialer, only on an otherwise idle link
+	keepAliveInterval = 2 * time.Second        // sent by the dialer, only on an otherwise idle link
 	streamWindow      = 128 << 10              // the window that one unread stream can occupy
 	connWindow        = 32 * streamWindow      // 32 stalled streams block a connection
 	joinTimeout       = 30 * time.Second       // lifetime of a join connection
@@ -67,8 +67,8 @@ const (
 const (
 	// RFC 9114, section 6.1, recommends 100 requests, but each request with an unfinished header
 	// costs about 15 KB.
-	guestStreams    = 24
-	guestUniStreams = 16 // HTTP/3 needs three
+	maxGuestStreams    = 24
+	maxGuestUniStreams = 16 // HTTP/3 needs three
 	// Initial connection window. A stream's window starts at an eighth of this size. Both windows
 	// grow up to eightfold if data is read quickly.
 	guestWindow = 128 << 10

@@ -38,10 +38,10 @@ type peer struct {
 	mu            sync.Mutex
 	removed       bool
 	addresses     []string
-	hints         []string // see Suggest
-	links         []*link  // open links, oldest first
+	hints         []string            // see Suggest
+	links         []*link             // open links, oldest first
 	active        [numLinkKinds]*link // the link of each kind that carries new streams
-	activeChanged chan struct{} // closed when active changes
+	activeChanged chan struct{}       // closed when active changes
 	alive         bool
 	since         time.Time // when alive last changed
 	lastHeartbeat time.Time // when the last heartbeat arrived
@@ -53,7 +53,7 @@ type peer struct {
 }
 
 func newPeer(t *Transport, id string) *peer {
-	p := &peer{t: t, id: id, dictionary: newDictionary(t.o.ID, id), since: time.Now(), activeChanged: make(chan struct{}), linkAdded: make(chan struct{}, 1)}
+	p := &peer{t: t, id: id, dictionary: newDictionary(t.opts.ID, id), since: time.Now(), activeChanged: make(chan struct{}), linkAdded: make(chan struct{}, 1)}
 	for k := range p.wake {
 		p.wake[k] = make(chan struct{}, 1)
 	}
@@ -85,7 +85,7 @@ func (p *peer) setAddresses(addresses []string) (replaced bool) {
 // preferred reports whether a connection is in the direction that both sides prefer, which is from
 // the lower node ID to the higher. The isDialer parameter is true if this node dialed the
 // connection, and false if it accepted the connection.
-func (p *peer) preferred(dialed bool) bool { return dialed == (p.t.o.ID < p.id) }
+func (p *peer) preferred(isDialer bool) bool { return isDialer == (p.t.opts.ID < p.id) }
 
 // add registers a link. It returns false if the peer has been removed.
 func (p *peer) add(l *link) bool {
@@ -184,7 +184,7 @@ func (p *peer) notifyLiveness(changed bool) {
 	if !changed {
 		return
 	}
-	p.t.o.Log.Info("node reachability changed", "node", p.id, "alive", p.isAlive())
+	p.t.opts.Log.Info("node reachability changed", "node", p.id, "alive", p.isAlive())
 	p.wakeDialers()
 	p.t.notifyChange()
 }

@@ -130,7 +130,7 @@ func (l *Layer) Accept() (net.Conn, error) {
 }
 
 // Addr returns the node's ID.
-func (l *Layer) Addr() net.Addr { return nodeAddr(l.t.o.ID) }
+func (l *Layer) Addr() net.Addr { return nodeAddr(l.t.opts.ID) }
 
 // Close closes the Raft connections, and rejects new ones until RaftLayer is called again. It
 // always returns nil.

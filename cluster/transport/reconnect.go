@@ -133,6 +133,6 @@ func (p *peer) recordDialFailure(err error) {
 		return
 	}
 	p.recordError(err)
-	p.t.metrics.failed.Inc()
-	p.t.o.Log.Debug("failed to connect to node", "node", p.id, "error", err)
+	p.t.metrics.dialFailures.Inc()
+	p.t.opts.Log.Debug("failed to connect to node", "node", p.id, "error", err)
 }

@@ -19,7 +19,7 @@ type stream struct {
 }
 
 func newStream(l *link, s *quic.Stream) *stream {
-	l.streams.Add(1)
+	l.openStreams.Add(1)
 	return &stream{link: l, s: s}
 }
 
@@ -53,7 +53,7 @@ func (c *stream) Close() error {
 		} else {
 			c.s.CancelWrite(streamClosed)
 		}
-		c.link.streams.Add(-1)
+		c.link.openStreams.Add(-1)
 	})
 	return nil
 }
@@ -62,10 +62,10 @@ func (c *stream) Close() error {
 func (c *stream) abort(code quic.StreamErrorCode) {
 	c.s.CancelWrite(code)
 	c.s.CancelRead(code)
-	c.closeOnce.Do(func() { c.link.streams.Add(-1) })
+	c.closeOnce.Do(func() { c.link.openStreams.Add(-1) })
 }
 
-func (c *stream) LocalAddr() net.Addr                { return nodeAddr(c.link.t.o.ID) }
+func (c *stream) LocalAddr() net.Addr                { return nodeAddr(c.link.t.opts.ID) }
 func (c *stream) RemoteAddr() net.Addr               { return nodeAddr(c.link.peer.id) }
 func (c *stream) SetDeadline(t time.Time) error      { return c.s.SetDeadline(t) }
 func (c *stream) SetReadDeadline(t time.Time) error  { return c.s.SetReadDeadline(t) }

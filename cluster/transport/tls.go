@@ -11,20 +11,20 @@ import (
 	"strings"
 )
 
-// nodeURI precedes the node's ID in a certificate's URI SAN.
-const nodeURI = "shoal://node/"
+// nodeURIPrefix precedes the node's ID in a certificate's URI SAN.
+const nodeURIPrefix = "shoal://node/"
 
-// maxChain is the maximum number of certificates that are examined in a peer's chain.
-const maxChain = 6
+// maxChainLength is the maximum number of certificates that are examined in a peer's chain.
+const maxChainLength = 6
 
 // nodeID returns the node ID in a certificate.
 func nodeID(cert *x509.Certificate) (string, error) {
 	for _, uri := range cert.URIs {
-		if id, ok := strings.CutPrefix(uri.String(), nodeURI); ok && id != "" {
+		if id, ok := strings.CutPrefix(uri.String(), nodeURIPrefix); ok && id != "" {
 			return id, nil
 		}
 	}
-	return "", fmt.Errorf("certificate has no node ID (URI SAN %s<id>)", nodeURI)
+	return "", fmt.Errorf("certificate has no node ID (URI SAN %s<id>)", nodeURIPrefix)
 }
 
 // serverTLS returns a configuration that dispatches on the ALPNs in the ClientHello.
@@ -42,15 +42,15 @@ func (t *Transport) serverTLS() *tls.Config {
 				return t.pairTLS()
 			case slices.ContainsFunc(h.SupportedProtos, func(p string) bool { return strings.HasPrefix(p, "shoal-") }):
 				return t.memberTLS(ALPNPeer, ALPNRaft)
-			case t.o.Public != nil && t.o.ServePublic != nil:
+			case t.opts.Public != nil && t.opts.ServePublic != nil:
 				// Call Public's own GetConfigForClient here, because crypto/tls does not call it on
 				// a config that this callback returns.
-				if choose := t.o.Public.GetConfigForClient; choose != nil {
+				if choose := t.opts.Public.GetConfigForClient; choose != nil {
 					if chosen, err := choose(h); chosen != nil || err != nil {
 						return chosen, err
 					}
 				}
-				return t.o.Public, nil
+				return t.opts.Public, nil
 			}
 			return nil, errors.New("no supported ALPN protocol offered")
 		},
@@ -69,7 +69,7 @@ func (t *Transport) memberTLS(protocols ...string) (*tls.Config, error) {
 		MinVersion:             tls.VersionTLS13,
 		NextProtos:             protocols,
 		Certificates:           []tls.Certificate{*cert},
-		Time:                   t.o.Credentials.Now,
+		Time:                   t.opts.Credentials.Now,
 		ClientAuth:             tls.RequireAnyClientCert,
 		InsecureSkipVerify:     true, // VerifyConnection checks the chain instead
 		SessionTicketsDisabled: true,
@@ -82,7 +82,7 @@ func (t *Transport) memberTLS(protocols ...string) (*tls.Config, error) {
 
 // joinTLS returns a configuration that presents the node's certificate and requests none.
 func (t *Transport) joinTLS() (*tls.Config, error) {
-	if t.o.Join == nil {
+	if t.opts.Join == nil {
 		return nil, errors.New("this node does not accept join requests")
 	}
 	cert, err := t.certificate()
@@ -97,8 +97,8 @@ func (t *Transport) joinTLS() (*tls.Config, error) {
 
 // pairTLS is like joinTLS for a node that waits to be added to a cluster.
 func (t *Transport) pairTLS() (*tls.Config, error) {
-	if t.o.PairCertificate != nil {
-		if cert := t.o.PairCertificate(); cert != nil {
+	if t.opts.PairCertificate != nil {
+		if cert := t.opts.PairCertificate(); cert != nil {
 			return &tls.Config{
 				MinVersion: tls.VersionTLS13, NextProtos: []string{ALPNPair},
 				Certificates: []tls.Certificate{*cert}, SessionTicketsDisabled: true,
@@ -109,7 +109,7 @@ func (t *Transport) pairTLS() (*tls.Config, error) {
 }
 
 func (t *Transport) certificate() (*tls.Certificate, error) {
-	cert, err := t.o.Credentials.Certificate()
+	cert, err := t.opts.Credentials.Certificate()
 	if err != nil {
 		return nil, fmt.Errorf("load node certificate: %w", err)
 	}
@@ -126,11 +126,11 @@ func (t *Transport) verifyPeer(cs tls.ConnectionState) (string, error) {
 	if len(cs.PeerCertificates) == 0 {
 		return "", errors.New("peer presented no certificate")
 	}
-	roots := t.o.Credentials.Roots()
+	roots := t.opts.Credentials.Roots()
 	if roots == nil { // nil would mean the system's roots
 		return "", ErrNotReady
 	}
-	chain := cs.PeerCertificates[:min(len(cs.PeerCertificates), maxChain)]
+	chain := cs.PeerCertificates[:min(len(cs.PeerCertificates), maxChainLength)]
 	intermediates := x509.NewCertPool()
 	for _, c := range chain[1:] {
 		intermediates.AddCert(c)
@@ -141,7 +141,7 @@ func (t *Transport) verifyPeer(cs tls.ConnectionState) (string, error) {
 			continue // the handshake proves possession of only the first certificate's key
 		}
 		_, err := c.Verify(x509.VerifyOptions{
-			Roots: roots, Intermediates: intermediates, CurrentTime: t.o.Credentials.Now(),
+			Roots: roots, Intermediates: intermediates, CurrentTime: t.opts.Credentials.Now(),
 			KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 		})
 		if err == nil {

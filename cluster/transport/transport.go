@@ -21,7 +21,7 @@ import (
 
 // Transport manages a node's connections to the rest of its cluster. It is safe for concurrent use.
 type Transport struct {
-	o                        Options
+	opts                     Options
 	instance                 uint64 // see hello.instance
 	quic                     *quic.Transport
 	acceptConfig, dialConfig *quic.Config
@@ -62,7 +62,7 @@ func New(o Options) (*Transport, error) {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
 	t := &Transport{
-		o:        o,
+		opts:     o,
 		instance: rand.Uint64(),
 		acceptConfig: &quic.Config{
 			HandshakeIdleTimeout:           dialTimeout,
@@ -86,12 +86,12 @@ func New(o Options) (*Transport, error) {
 		changed:     make(chan struct{}),
 	}
 	t.guestConfig = t.acceptConfig.Clone()
-	t.guestConfig.MaxIncomingStreams, t.guestConfig.MaxIncomingUniStreams = guestStreams, guestUniStreams
+	t.guestConfig.MaxIncomingStreams, t.guestConfig.MaxIncomingUniStreams = maxGuestStreams, maxGuestUniStreams
 	t.guestConfig.InitialStreamReceiveWindow, t.guestConfig.MaxStreamReceiveWindow = guestWindow/8, guestWindow
 	t.guestConfig.InitialConnectionReceiveWindow, t.guestConfig.MaxConnectionReceiveWindow = guestWindow, 8*guestWindow
 	t.dialConfig = t.acceptConfig.Clone()
 	t.dialConfig.MaxIdleTimeout = peerIdleTimeout // the lower of the two sides' timeouts applies
-	t.dialConfig.KeepAlivePeriod = keepAlive
+	t.dialConfig.KeepAlivePeriod = keepAliveInterval
 	t.quic = &quic.Transport{
 		Conn:                o.Conn,
 		VerifySourceAddress: func(net.Addr) bool { return !t.newConns.Allow() },
@@ -104,10 +104,10 @@ func New(o Options) (*Transport, error) {
 // Handle registers a service, whose name must be 1 to 64 bytes long. The handler runs on its own
 // goroutine for each stream that a peer opens, and must close the stream. Handle can be called at
 // any time. Peers that open a service before it is registered get ErrService.
-func (t *Transport) Handle(service string, f func(node string, c net.Conn)) {
+func (t *Transport) Handle(service string, handler func(node string, c net.Conn)) {
 	t.servicesMu.Lock()
 	defer t.servicesMu.Unlock()
-	t.services[service] = f
+	t.services[service] = handler
 }
 
 // Run accepts and dials connections until ctx ends. It then closes all connections, which makes
@@ -116,11 +116,11 @@ func (t *Transport) Handle(service string, f func(node string, c net.Conn)) {
 func (t *Transport) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	listening := t.acceptConfig.Clone()
-	listening.GetConfigForClient = t.configForClient
-	listener, err := t.quic.Listen(t.serverTLS(), listening)
+	listenConfig := t.acceptConfig.Clone()
+	listenConfig.GetConfigForClient = t.configForClient
+	listener, err := t.quic.Listen(t.serverTLS(), listenConfig)
 	if err != nil {
-		return fmt.Errorf("listen for cluster connections on %s: %w", t.o.Conn.LocalAddr(), err)
+		return fmt.Errorf("listen for cluster connections on %s: %w", t.opts.Conn.LocalAddr(), err)
 	}
 	t.mu.Lock()
 	t.ctx = ctx
@@ -144,13 +144,13 @@ func (t *Transport) Run(ctx context.Context) error {
 	_ = listener.Close() // rejects connections that were not accepted yet
 	// This also closes the connections of ServePublic. The peers' close frames have been sent by
 	// now.
-	closed := t.quic.Close()
+	closeErr := t.quic.Close()
 	t.wg.Wait()
 	if err != nil {
 		return fmt.Errorf("accept cluster connection: %w", err)
 	}
-	if closed != nil {
-		return fmt.Errorf("close cluster connections: %w", closed)
+	if closeErr != nil {
+		return fmt.Errorf("close cluster connections: %w", closeErr)
 	}
 	return nil
 }
@@ -162,7 +162,7 @@ func (t *Transport) SetPeers(peers []Peer) {
 	wanted := make(map[string]Peer, len(peers))
 	t.memberAddrs = make(map[netip.Addr]bool)
 	for _, p := range peers {
-		if p.ID == t.o.ID || p.ID == "" {
+		if p.ID == t.opts.ID || p.ID == "" {
 			continue
 		}
 		p.Addresses = slices.Clone(p.Addresses[:min(len(p.Addresses), maxAddrs)])
@@ -181,13 +181,13 @@ func (t *Transport) SetPeers(peers []Peer) {
 			delete(t.peers, id)
 		}
 	}
-	for id, w := range wanted {
+	for id, member := range wanted {
 		p := t.peers[id]
 		if p == nil {
 			p = newPeer(t, id)
 			t.peers[id] = p
 		}
-		if p.setAddresses(w.Addresses) {
+		if p.setAddresses(member.Addresses) {
 			redial = append(redial, t.guestLinks(p)...)
 		}
 		if p.stop == nil && t.ctx != nil {
@@ -225,7 +225,7 @@ func (t *Transport) start(p *peer) {
 // peer does not know this node's address, for example because this node is behind NAT. If the peer
 // has no such service, the first Read returns ErrService.
 func (t *Transport) Open(ctx context.Context, node, service string) (net.Conn, error) {
-	head, err := appendService(nil, service)
+	header, err := appendService(nil, service)
 	if err != nil {
 		return nil, err
 	}
@@ -237,7 +237,7 @@ func (t *Transport) Open(ctx context.Context, node, service string) (net.Conn, e
 	if err != nil {
 		return nil, fmt.Errorf("open %s on node %s: %w", service, node, err)
 	}
-	if _, err := c.Write(head); err != nil {
+	if _, err := c.Write(header); err != nil {
 		_ = c.Close()
 		return nil, fmt.Errorf("open %s on node %s: %w: %w", service, node, ErrUnreachable, err)
 	}
@@ -274,16 +274,16 @@ func (t *Transport) sortedPeers() []*peer {
 }
 
 func (t *Transport) generation() uint64 {
-	if t.o.Generation == nil {
+	if t.opts.Generation == nil {
 		return 0
 	}
-	return t.o.Generation()
+	return t.opts.Generation()
 }
 
 // reportNewerGeneration reports a peer's newer generation to Options.Behind.
 func (t *Transport) reportNewerGeneration(generation uint64) {
-	if t.o.Behind != nil {
-		t.o.Behind(generation)
+	if t.opts.Behind != nil {
+		t.opts.Behind(generation)
 	}
 }
 
@@ -292,7 +292,7 @@ func (t *Transport) reportNewerGeneration(generation uint64) {
 // may reuse b.
 func (t *Transport) SetSoft(b []byte) {
 	if len(b) > MaxSoft {
-		t.o.Log.Error("node status is too large to send; peers keep the previous status", "bytes", len(b), "most", MaxSoft)
+		t.opts.Log.Error("node status is too large to send; peers keep the previous status", "bytes", len(b), "most", MaxSoft)
 		return
 	}
 	for {

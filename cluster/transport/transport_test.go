@@ -418,7 +418,7 @@ func TestStream(t *testing.T) {
 		t.Errorf("a service that is not there answered %v", err)
 	}
 	_ = c.Close()
-	until(t, "all streams are forgotten", func() bool { return a.usableLink("b", kindPeer).streams.Load() == 0 })
+	until(t, "all streams are forgotten", func() bool { return a.usableLink("b", kindPeer).openStreams.Load() == 0 })
 	for _, to := range []string{"nobody", "a"} {
 		if _, err := a.Open(t.Context(), to, "all"); !errors.Is(err, ErrUnreachable) {
 			t.Errorf("opened to %s: %v", to, err)

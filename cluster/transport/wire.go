@@ -18,8 +18,8 @@ const (
 	frameSoftState = 2
 	frameHello     = 3
 
-	maxHello   = 256
-	maxService = 64
+	maxHelloSize       = 256
+	maxServiceNameSize = 64
 )
 
 // hello is the first frame that each side sends.
@@ -83,7 +83,7 @@ func readFrame(r *bufio.Reader) (kind byte, body []byte, err error) {
 	}
 	limit := uint64(MaxSoft)
 	if kind == frameHello {
-		limit = maxHello
+		limit = maxHelloSize
 	}
 	if n > limit {
 		return 0, nil, fmt.Errorf("frame of type %d has %d bytes, exceeding the limit of %d", kind, n, limit)
@@ -104,21 +104,21 @@ func appendSoftState(b, soft []byte) []byte {
 
 // appendService appends a service stream's header to b.
 func appendService(b []byte, service string) ([]byte, error) {
-	if len(service) == 0 || len(service) > maxService {
-		return nil, fmt.Errorf("service name must be 1 to %d bytes long, got %d", maxService, len(service))
+	if len(service) == 0 || len(service) > maxServiceNameSize {
+		return nil, fmt.Errorf("service name must be 1 to %d bytes long, got %d", maxServiceNameSize, len(service))
 	}
 	return append(append(b, byte(len(service))), service...), nil
 }
 
 // readService reads a service stream's header, without reading ahead.
 func readService(r io.Reader) (string, error) {
-	var b [maxService]byte
+	var b [maxServiceNameSize]byte
 	if _, err := io.ReadFull(r, b[:1]); err != nil {
 		return "", err
 	}
 	n := int(b[0])
-	if n == 0 || n > maxService {
-		return "", fmt.Errorf("service name must be 1 to %d bytes long, got %d", maxService, n)
+	if n == 0 || n > maxServiceNameSize {
+		return "", fmt.Errorf("service name must be 1 to %d bytes long, got %d", maxServiceNameSize, n)
 	}
 	if _, err := io.ReadFull(r, b[:n]); err != nil {
 		return "", unexpectedEOF(err)

@@ -17,15 +17,15 @@ func updateService(flags *flag.FlagSet) func(*server) error {
 	settle := flags.Duration("trial-settle", time.Minute,
 		"confirm an update once the node has been healthy for this long (SHOAL_TRIAL_SETTLE)")
 	// The flags are parsed later, so they override the environment.
-	var invalid error
+	var envErr error
 	for name, variable := range map[string]string{"trial-timeout": "SHOAL_TRIAL_TIMEOUT", "trial-settle": "SHOAL_TRIAL_SETTLE"} {
 		if value := os.Getenv(variable); value != "" && flags.Set(name, value) != nil {
-			invalid = fmt.Errorf("%s is %q: must be a duration such as 90s", variable, value)
+			envErr = fmt.Errorf("%s is %q: must be a duration such as 90s", variable, value)
 		}
 	}
 	return func(s *server) error {
-		if invalid != nil {
-			return invalid
+		if envErr != nil {
+			return envErr
 		}
 		installer, err := update.New(update.Options{
 			Dir: filepath.Join(s.stateDir, "update"), Root: "/", Run: s.run, Follow: update.Follow,

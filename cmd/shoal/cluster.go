@@ -36,14 +36,14 @@ func (c *invocation) runOnNamedNode(ctx context.Context, action func(context.Con
 }
 
 // drain returns an action for runOnNamedNode that starts or stops draining a node.
-func (c *invocation) drain(on bool) func(context.Context, string) error {
-	return func(ctx context.Context, node string) error { return c.node.Drain(ctx, node, on) }
+func (c *invocation) drain(draining bool) func(context.Context, string) error {
+	return func(ctx context.Context, node string) error { return c.node.Drain(ctx, node, draining) }
 }
 
 // findNode looks up a node by name or ID prefix.
-func findNode(all []control.Member, name string) (control.Member, error) {
+func findNode(members []control.Member, name string) (control.Member, error) {
 	var found []control.Member
-	for _, m := range all {
+	for _, m := range members {
 		if m.Name == name || name != "" && strings.HasPrefix(m.ID, name) {
 			found = append(found, m)
 		}
@@ -60,29 +60,29 @@ func findNode(all []control.Member, name string) (control.Member, error) {
 // clusterToken creates a join token. Only the token goes to standard output, so that scripts can
 // capture it. The QR code and the instructions go to standard error.
 func clusterToken(ctx context.Context, c *invocation) error {
-	q := control.TokenRequest{Role: c.opts["role"]}
+	req := control.TokenRequest{Role: c.opts["role"]}
 	var err error
 	if s, ok := c.opts["ttl"]; ok {
-		if q.TTL, err = time.ParseDuration(s); err != nil || q.TTL <= 0 {
+		if req.TTL, err = time.ParseDuration(s); err != nil || req.TTL <= 0 {
 			return fmt.Errorf("%w: --ttl must be a positive duration such as 1h, not %q", errUsage, s)
 		}
 	}
 	if s, ok := c.opts["uses"]; ok {
-		if q.Uses, err = strconv.Atoi(s); err != nil || q.Uses < 1 {
+		if req.Uses, err = strconv.Atoi(s); err != nil || req.Uses < 1 {
 			return fmt.Errorf("%w: --uses must be 1 or more, not %q", errUsage, s)
 		}
 	}
-	t, err := c.node.Token(ctx, q)
+	token, err := c.node.Token(ctx, req)
 	if err != nil {
 		return err
 	}
-	qr, err := ca.QR(t.Token)
+	qr, err := ca.QR(token.Token)
 	if err != nil {
 		return err
 	}
 	fmt.Fprintf(c.errOut, "%s\nOn the new node:  shoal cluster join %s %s\nValid until %s. Keep it secret: anyone who has it can join the cluster.\n",
-		qr, t.Token, strings.Join(t.Addresses, " "), t.Expires.Local().Format(time.DateTime))
-	_, err = fmt.Fprintln(c.out, t.Token)
+		qr, token.Token, strings.Join(token.Addresses, " "), token.Expires.Local().Format(time.DateTime))
+	_, err = fmt.Fprintln(c.out, token.Token)
 	return err
 }
 
@@ -125,27 +125,27 @@ func clusterAdd(ctx context.Context, c *invocation) error {
 
 // clusterStatus prints the cluster's nodes as a table or as JSON.
 func clusterStatus(ctx context.Context, c *invocation) error {
-	s, err := c.node.Status(ctx, c.opts["hash"] == "true")
+	status, err := c.node.Status(ctx, c.opts["hash"] == "true")
 	if err != nil {
 		return err
 	}
 	if c.opts["json"] == "true" {
 		e := json.NewEncoder(c.out)
 		e.SetIndent("", "  ")
-		return e.Encode(s)
+		return e.Encode(status)
 	}
 	w := tabwriter.NewWriter(c.out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "NODE\tID\tROLE\tVOTE\tLINK\tVERSION")
-	for _, m := range s.Nodes {
+	for _, m := range status.Nodes {
 		vote, link := "no", "offline"
 		switch {
-		case m.ID == s.Leader:
+		case m.ID == status.Leader:
 			vote = "leader"
 		case m.Voter:
 			vote = "yes"
 		}
 		switch {
-		case m.ID == s.Node:
+		case m.ID == status.Node:
 			link = "this node"
 		case m.Alive:
 			link = fmt.Sprintf("%s, %.1f ms", m.Address, m.RTT)
@@ -160,19 +160,19 @@ func clusterStatus(ctx context.Context, c *invocation) error {
 	if err := w.Flush(); err != nil {
 		return err
 	}
-	if line := upgradeStatus(s); line != "" {
+	if line := upgradeStatus(status); line != "" {
 		fmt.Fprintln(c.out, line)
 	}
-	if !s.Quorum {
+	if !status.Quorum {
 		fmt.Fprintln(c.out, "No quorum: live streams continue, but changes are rejected until a majority of the voters is reachable.")
 	}
-	if f := s.FloatingIP; f != nil {
+	if f := status.FloatingIP; f != nil {
 		fmt.Fprintf(c.out, "Floating IP %s (%s) is held by %s.\n", f.Address, f.Name, cmp.Or(f.Holder, "no node"))
 		for _, p := range f.Problems {
 			fmt.Fprintf(c.out, "  %s: %s\n", p.Node, p.Text)
 		}
 	}
-	for _, line := range []string{s.Error, s.Advice} {
+	for _, line := range []string{status.Error, status.Advice} {
 		if line != "" {
 			fmt.Fprintln(c.out, line)
 		}
@@ -183,23 +183,23 @@ func clusterStatus(ctx context.Context, c *invocation) error {
 // upgradeStatus describes a pending cluster upgrade and lists the nodes that still run an older
 // release. It returns "" if no upgrade is pending.
 func upgradeStatus(s control.Status) string {
-	newest, behind := s.Commands, []string(nil)
+	newest, outdatedNodes := s.Commands, []string(nil)
 	for _, m := range s.Nodes {
 		newest = max(newest, m.Commands)
 	}
 	for _, m := range s.Nodes {
 		if m.Commands < newest {
-			behind = append(behind, m.Name)
+			outdatedNodes = append(outdatedNodes, m.Name)
 		}
 	}
 	switch {
 	case newest == s.Commands:
 		return ""
-	case behind == nil:
+	case outdatedNodes == nil:
 		return fmt.Sprintf("Cluster version %d is active; version %d will be activated shortly.", s.Commands, newest)
 	}
 	return fmt.Sprintf("Cluster version %d is active. To activate version %d, upgrade or remove these nodes: %s.",
-		s.Commands, newest, strings.Join(behind, ", "))
+		s.Commands, newest, strings.Join(outdatedNodes, ", "))
 }
 
 // clusterPromote makes the named node a voter. With --force, it makes the local node the only
@@ -237,25 +237,25 @@ func clusterRevoke(ctx context.Context, c *invocation) error {
 	if err != nil {
 		return err
 	}
-	q := control.Revoke{Force: c.opts["force"] == "true", KeepStreamKeys: c.opts["keep-stream-keys"] == "true"}
+	req := control.Revoke{Force: c.opts["force"] == "true", KeepStreamKeys: c.opts["keep-stream-keys"] == "true"}
 	for _, name := range c.args {
 		m, err := findNode(s.Nodes, name)
 		if err != nil {
 			return err
 		}
-		q.Nodes = append(q.Nodes, m.ID)
+		req.Nodes = append(req.Nodes, m.ID)
 	}
-	r, err := c.node.Revoke(ctx, q)
+	result, err := c.node.Revoke(ctx, req)
 	if err != nil {
 		return err
 	}
-	if r.Pending {
+	if result.Pending {
 		fmt.Fprintln(c.out, `The node is still replacing the secrets, and may restart. "shoal cluster status" reports this until it is done.`)
 	} else {
 		fmt.Fprintln(c.out, "The secrets were replaced, and everyone is logged out.")
 	}
-	fmt.Fprintf(c.out, "Removed nodes: %s\nRemaining nodes: %s\n\nWhat you must do yourself:\n", cmp.Or(strings.Join(r.Removed, ", "), "none"), strings.Join(r.Kept, ", "))
-	for _, item := range r.Checklist {
+	fmt.Fprintf(c.out, "Removed nodes: %s\nRemaining nodes: %s\n\nWhat you must do yourself:\n", cmp.Or(strings.Join(result.Removed, ", "), "none"), strings.Join(result.Kept, ", "))
+	for _, item := range result.Checklist {
 		fmt.Fprintln(c.out, "  -", item.Text)
 	}
 	return nil

@@ -39,9 +39,9 @@ const (
 
 // option is a flag of one command, as opposed to a configuration flag.
 type option struct {
-	name  string
-	value string // placeholder shown in the help; "" for a boolean flag
-	help  string
+	name        string
+	placeholder string // placeholder shown in the help; "" for a boolean flag
+	help        string
 }
 
 // options holds the values of a command's own flags by name. It excludes configuration flags.
@@ -63,14 +63,14 @@ func (c *command) splitFlags(args []string) (o options, rest []string, err error
 	for len(args) > 0 {
 		arg := args[0]
 		args = args[1:]
-		name, value, inline := strings.Cut(strings.TrimLeft(arg, "-"), "=")
+		name, value, hasInlineValue := strings.Cut(strings.TrimLeft(arg, "-"), "=")
 		i := slices.IndexFunc(c.flags, func(f option) bool { return f.name == name })
 		switch {
 		case !strings.HasPrefix(arg, "--") || i < 0:
 			rest = append(rest, arg)
 			continue
-		case inline: // --name=value
-		case c.flags[i].value == "":
+		case hasInlineValue: // --name=value
+		case c.flags[i].placeholder == "":
 			value = "true"
 		case len(args) == 0:
 			return nil, nil, fmt.Errorf("%w: %s needs a value", errUsage, arg)

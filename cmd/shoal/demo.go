@@ -38,12 +38,12 @@ func demo(ctx context.Context, c *invocation) error {
 	if err != nil {
 		return err
 	}
-	scratch, err := os.MkdirTemp("", "shoal-demo-")
+	tempDir, err := os.MkdirTemp("", "shoal-demo-")
 	if err != nil {
 		return fmt.Errorf("create demo directory: %w", err)
 	}
-	defer os.RemoveAll(scratch)
-	cfg.Data = scratch
+	defer os.RemoveAll(tempDir)
+	cfg.Data = tempDir
 	host, _, _ := net.SplitHostPort(cfg.HTTP)
 	// Use free ports for the optional listeners, unless the user has configured them.
 	listeners := map[string]*string{
@@ -63,28 +63,28 @@ func demo(ctx context.Context, c *invocation) error {
 		return fmt.Errorf("set up the demo: %w", err)
 	}
 	password := ""
-	n, err := demoNode(ctx, cfg, app.Options{Log: log, DemoStream: userStream, OnRootCreated: func(_ net.Addr, generated string) { password = generated }})
+	node, err := demoNode(ctx, cfg, app.Options{Log: log, DemoStream: userStream, OnRootCreated: func(_ net.Addr, generated string) { password = generated }})
 	if err != nil {
 		return err
 	}
-	if err := n.EnableSharing(ctx); err != nil {
-		n.Close()
+	if err := node.EnableSharing(ctx); err != nil {
+		node.Close()
 		return err
 	}
 	clip, err := encoder.Demo()
 	if err != nil {
-		n.Close()
+		node.Close()
 		return fmt.Errorf("load the demo clip: %w", err)
 	}
-	server := "rtmp://" + listen.Dialable(n.Addr("rtmp")) + "/live"
-	p := &encoder.Publisher{URL: server + "/" + keys[demoStream], Source: clip.Loop()}
-	p.Accepted = func() { printURLs(stdout, n, server, keys[userStream], password) }
+	server := "rtmp://" + listen.Dialable(node.Addr("rtmp")) + "/live"
+	publisher := &encoder.Publisher{URL: server + "/" + keys[demoStream], Source: clip.Loop()}
+	publisher.Accepted = func() { printURLs(stdout, node, server, keys[userStream], password) }
 
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	published := make(chan error, 1)
-	go func() { published <- keepPublishing(ctx, p, log) }()
-	err = n.Run(ctx)
+	go func() { published <- keepPublishing(ctx, publisher, log) }()
+	err = node.Run(ctx)
 	cancel()
 	return errors.Join(err, <-published)
 }

@@ -23,9 +23,9 @@ func runDoctor(ctx context.Context, c *invocation) error {
 	if c.opts["capacity"] != "true" {
 		return doctor.Run(ctx, c.out, cfg)
 	}
-	self, err := os.Executable()
+	executable, err := os.Executable()
 	if err != nil {
 		return err
 	}
-	return doctor.Capacity{Program: self, MaxViewers: 800, Step: 10 * time.Second, HTTPS: cfg.HTTPS != ""}.Run(ctx, c.out)
+	return doctor.Capacity{Program: executable, MaxViewers: 800, Step: 10 * time.Second, HTTPS: cfg.HTTPS != ""}.Run(ctx, c.out)
 }

@@ -45,7 +45,7 @@ func (c *command) printHelp(w io.Writer) {
 	case c.config != noConfig:
 		fmt.Fprintln(table, "\nFlags:")
 		for _, f := range slices.Concat(c.flags, dataDirFlags) {
-			fmt.Fprintf(table, "  --%s %s\t%s\n", f.name, f.value, f.help)
+			fmt.Fprintf(table, "  --%s %s\t%s\n", f.name, f.placeholder, f.help)
 		}
 	}
 }

@@ -87,10 +87,10 @@ func restartIfRequested(log *slog.Logger, err error) error {
 		return err
 	}
 	log.Info("restarting")
-	self, err := os.Executable()
+	executable, err := os.Executable()
 	if err != nil {
 		return fmt.Errorf("restart: %w", err)
 	}
 	// Exec keeps the PID, so a supervisor does not notice the restart.
-	return fmt.Errorf("restart: %w", syscall.Exec(self, os.Args, os.Environ()))
+	return fmt.Errorf("restart: %w", syscall.Exec(executable, os.Args, os.Environ()))
 }

@@ -18,9 +18,9 @@ type Status struct {
 	WrittenBytes map[string]int64 // bytes written since boot, by physical block device
 }
 
-// throttledNow selects "frequency capped", "throttled" and "soft temperature limit" in the
+// throttledNowMask selects "frequency capped", "throttled" and "soft temperature limit" in the
 // Raspberry Pi firmware's get_throttled value.
-const throttledNow = 0b1110
+const throttledNowMask = 0b1110
 
 // piThrottleCelsius is the temperature at which a Raspberry Pi's firmware starts to slow the CPU.
 const piThrottleCelsius = 80
@@ -29,8 +29,8 @@ const piThrottleCelsius = 80
 func Read(root fs.FS) Status {
 	s := Status{Undervoltage: Undervoltage(root), WrittenBytes: writtenBytes(root)}
 	for _, zone := range glob(root, "sys/class/thermal/thermal_zone*") {
-		milli, err := strconv.Atoi(readAttribute(root, zone, "temp"))
-		if c := float64(milli) / 1000; err == nil && (s.Celsius == nil || c > *s.Celsius) {
+		milliCelsius, err := strconv.Atoi(readAttribute(root, zone, "temp"))
+		if c := float64(milliCelsius) / 1000; err == nil && (s.Celsius == nil || c > *s.Celsius) {
 			s.Celsius = &c
 		}
 	}
@@ -55,7 +55,7 @@ func Undervoltage(root fs.FS) *bool {
 func throttled(root fs.FS, s Status) *bool {
 	for _, firmware := range glob(root, "sys/devices/platform/soc*/*firmware") {
 		if flags, err := strconv.ParseUint(readAttribute(root, firmware, "get_throttled"), 16, 32); err == nil {
-			return new(flags&throttledNow != 0)
+			return new(flags&throttledNowMask != 0)
 		}
 	}
 	if strings.HasPrefix(model(root), "Raspberry Pi") && s.Celsius != nil {
@@ -75,13 +75,13 @@ func throttled(root fs.FS, s Status) *bool {
 
 func writtenBytes(root fs.FS) map[string]int64 {
 	// The kernel counts 512-byte sectors, whatever the device's own sector size.
-	const sectorsWritten, sectorSize = 6, 512
+	const sectorsWrittenField, sectorSize = 6, 512
 	written := map[string]int64{}
 	// Loop, RAM and mapped devices have no "device" link.
 	for _, link := range glob(root, "sys/block/*/device") {
 		disk := path.Dir(link)
-		if fields := strings.Fields(readAttribute(root, disk, "stat")); len(fields) > sectorsWritten {
-			if n, err := strconv.ParseInt(fields[sectorsWritten], 10, 64); err == nil {
+		if fields := strings.Fields(readAttribute(root, disk, "stat")); len(fields) > sectorsWrittenField {
+			if n, err := strconv.ParseInt(fields[sectorsWrittenField], 10, 64); err == nil {
 				written[path.Base(disk)] = n * sectorSize
 			}
 		}

@@ -58,23 +58,23 @@ type Options struct {
 
 // Service sets up a new appliance. It is safe for concurrent use.
 type Service struct {
-	o        Options
-	created  time.Time
-	fetched  chan struct{} // closed once the card's values have been fetched from the helper
-	pending  atomic.Bool   // values from the card are still being applied
-	claiming chan struct{} // held during a claim, so that only one succeeds
+	opts      Options
+	createdAt time.Time
+	fetched   chan struct{} // closed once the card's values have been fetched from the helper
+	pending   atomic.Bool   // values from the card are still being applied
+	claiming  chan struct{} // held during a claim, so that only one succeeds
 
 	passwordPending atomic.Bool // the card's password has not been applied yet
 }
 
 // New returns a Service that is not ready until Run has heard from the helper.
 func New(o Options) *Service {
-	return &Service{o: o, created: time.Now(), fetched: make(chan struct{}), claiming: make(chan struct{}, 1)}
+	return &Service{opts: o, createdAt: time.Now(), fetched: make(chan struct{}), claiming: make(chan struct{}, 1)}
 }
 
 // Run applies the values from the card. It returns when they are applied or ctx ends.
 func (s *Service) Run(ctx context.Context) {
-	runner := provision.TaskRunner{Helper: s.o.Helper, Node: s, Relay: s.o.Relay, Log: s.o.Log}
+	runner := provision.TaskRunner{Helper: s.opts.Helper, Node: s, Relay: s.opts.Relay, Log: s.opts.Log}
 	tasks, err := runner.Fetch(ctx)
 	if err != nil {
 		return
@@ -83,8 +83,8 @@ func (s *Service) Run(ctx context.Context) {
 	s.passwordPending.Store(tasks.AdminPassword != "")
 	close(s.fetched)
 	// Restart to complete a new join, or to start running as a relay.
-	if runner.Run(ctx, tasks) && !s.o.Cluster.Joined() || runner.RunRelay(ctx, tasks) {
-		s.o.Restart()
+	if runner.Run(ctx, tasks) && !s.opts.Cluster.Joined() || runner.RunRelay(ctx, tasks) {
+		s.opts.Restart()
 	} else if ctx.Err() == nil {
 		s.pending.Store(false)
 	}
@@ -99,7 +99,7 @@ func (s *Service) Ready(context.Context) error {
 			return errors.New("applying the password from the setup file")
 		}
 	default:
-		if time.Since(s.created) < helperStartTimeout {
+		if time.Since(s.createdAt) < helperStartTimeout {
 			return errors.New("waiting for shoal-helper")
 		}
 	}
@@ -108,7 +108,7 @@ func (s *Service) Ready(context.Context) error {
 
 // SetAdminPassword sets root's password to the one from the card. It implements provision.Node.
 func (s *Service) SetAdminPassword(ctx context.Context, password string) error {
-	_, err := s.o.Auth.ResetPassword(ctx, rootUser, password)
+	_, err := s.opts.Auth.ResetPassword(ctx, rootUser, password)
 	if err == nil || errors.Is(err, catalog.ErrNotFound) {
 		s.passwordPending.Store(false)
 		return err
@@ -119,7 +119,7 @@ func (s *Service) SetAdminPassword(ctx context.Context, password string) error {
 // Join joins the cluster that issued the card's token, unless the node has its own data or already
 // belongs to another cluster. It implements provision.Node.
 func (s *Service) Join(ctx context.Context, token string, addresses []string) error {
-	isOwnCluster, err := s.o.Cluster.Issued(token)
+	isOwnCluster, err := s.opts.Cluster.Issued(token)
 	if err != nil {
 		return err
 	}
@@ -131,25 +131,25 @@ func (s *Service) Join(ctx context.Context, token string, addresses []string) er
 	}
 	// Only the catalog is checked. A join keeps recordings that have no video, such as those on a
 	// USB disk after a factory reset.
-	pristine, err := s.o.Catalog.IsPristine(ctx)
+	pristine, err := s.opts.Catalog.IsPristine(ctx)
 	if err == nil && !pristine {
 		return errors.New(`this board has its own videos or users; to erase them, enter the token again with "factory_reset: yes"`)
 	}
 	if err == nil {
-		err = s.o.Cluster.Join(ctx, control.Join{Token: token, Addresses: addresses}, false)
+		err = s.opts.Cluster.Join(ctx, control.Join{Token: token, Addresses: addresses}, false)
 	}
-	if err == nil || s.o.IsJoinRefused(err) {
+	if err == nil || s.opts.IsJoinRefused(err) {
 		return err
 	}
 	return fmt.Errorf("%w (%w)", err, provision.ErrRetry)
 }
 
-func (s *Service) inCluster() bool { return s.o.Cluster.Joined() || s.o.Cluster.Several() }
+func (s *Service) inCluster() bool { return s.opts.Cluster.Joined() || s.opts.Cluster.Several() }
 
 // IsLocal reports whether a request came directly from the local network.
 func (s *Service) IsLocal(r *http.Request) bool {
-	own, _ := net.InterfaceAddrs() // on failure, only private addresses are accepted
-	return provision.IsLocalRequest(r, own)
+	ownAddrs, _ := net.InterfaceAddrs() // on failure, only private addresses are accepted
+	return provision.IsLocalRequest(r, ownAddrs)
 }
 
 // Unclaimed returns nil if a visitor may still choose root's password, and auth.ErrClaimed
@@ -175,12 +175,12 @@ func (s *Service) Unclaimed(ctx context.Context) error {
 // start and the instance has no data. Resetting root to a temporary password later therefore does
 // not reopen the welcome page.
 func (s *Service) checkNeverUsed(ctx context.Context) error {
-	root, _, err := s.o.Catalog.UserByName(ctx, rootUser)
+	root, _, err := s.opts.Catalog.UserByName(ctx, rootUser)
 	if errors.Is(err, catalog.ErrNotFound) || err == nil && !root.MustChange || s.inCluster() {
 		return auth.ErrClaimed
 	}
-	settings, settingsErr := s.o.Catalog.Settings(ctx)
-	pristine, pristineErr := s.o.Catalog.IsPristine(ctx)
+	settings, settingsErr := s.opts.Catalog.Settings(ctx)
+	pristine, pristineErr := s.opts.Catalog.IsPristine(ctx)
 	if err := errors.Join(err, settingsErr, pristineErr); err != nil {
 		return err
 	}
@@ -202,7 +202,7 @@ func (s *Service) Claim(ctx context.Context, password string) error {
 		return err
 	}
 	// If the client disconnects, the change must still finish before the next claim is checked.
-	_, err := s.o.Auth.ResetPassword(context.WithoutCancel(ctx), rootUser, password)
+	_, err := s.opts.Auth.ResetPassword(context.WithoutCancel(ctx), rootUser, password)
 	return err
 }
 

@@ -15,7 +15,7 @@ type Runner func(ctx context.Context, name string, args ...string) ([]byte, erro
 // Run is the Runner that starts real programs. Its error includes the end of the program's standard
 // error, but not the arguments.
 func Run(ctx context.Context, name string, args ...string) ([]byte, error) {
-	const maxStderr = 1000
+	const maxStderrBytes = 1000
 	var stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.Stderr = &stderr
@@ -25,7 +25,7 @@ func Run(ctx context.Context, name string, args ...string) ([]byte, error) {
 		return out, nil
 	}
 	if text := bytes.TrimSpace(stderr.Bytes()); len(text) > 0 {
-		return out, fmt.Errorf("%s: %w: %s", name, err, text[max(0, len(text)-maxStderr):])
+		return out, fmt.Errorf("%s: %w: %s", name, err, text[max(0, len(text)-maxStderrBytes):])
 	}
 	return out, fmt.Errorf("%s: %w", name, err)
 }

@@ -28,7 +28,7 @@ const reportTimeout = 10 * time.Second
 type Machine struct {
 	Helper     *helper.Client // nil unless this is an appliance
 	Streams    func() int     // counts the streams that the node ingests or relays
-	OnClockSet func() // called after SetClock has succeeded
+	OnClockSet func()         // called after SetClock has succeeded
 }
 
 // Forward returns a handler that routes a board request by its "node" parameter. If the parameter
@@ -55,26 +55,26 @@ func Forward(local http.Handler, proxy *forward.Proxy, self string, isMember fun
 // Status returns the board's sensors and versions. It asks the helper first, which also shows
 // whether the helper responds. Without a reply, it reads the sensors directly.
 func (m Machine) Status(ctx context.Context) appliance.Board {
-	var r board.Report
+	var report board.Report
 	var helperError string
 	if m.Helper != nil {
 		ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 		defer cancel()
-		if err := m.Helper.Call(ctx, board.CallReport, nil, &r); err != nil {
+		if err := m.Helper.Call(ctx, board.CallReport, nil, &report); err != nil {
 			helperError = err.Error()
 		}
 	}
 	if m.Helper == nil || helperError != "" {
-		r = board.Machine{Root: os.DirFS("/"), Synchronized: board.ClockSynchronized}.Report()
+		report = board.Machine{Root: os.DirFS("/"), Synchronized: board.ClockSynchronized}.Report()
 	}
 	disks := []appliance.BoardDisk{}
-	for _, name := range slices.Sorted(maps.Keys(r.WrittenBytes)) {
-		disks = append(disks, appliance.BoardDisk{Name: name, Written: r.WrittenBytes[name]})
+	for _, name := range slices.Sorted(maps.Keys(report.WrittenBytes)) {
+		disks = append(disks, appliance.BoardDisk{Name: name, Written: report.WrittenBytes[name]})
 	}
 	return appliance.Board{
-		HelperError: helperError, Model: r.Model, System: r.System, Image: r.Image, Kernel: r.Kernel,
-		Uptime: int64(r.Uptime / time.Second), Temperature: r.Celsius, Undervoltage: r.Undervoltage, Throttled: r.Throttled,
-		Disks: disks, Time: time.Now().UTC(), Synchronized: r.Synchronized, Streams: m.Streams(),
+		HelperError: helperError, Model: report.Model, System: report.System, Image: report.Image, Kernel: report.Kernel,
+		Uptime: int64(report.Uptime / time.Second), Temperature: report.Celsius, Undervoltage: report.Undervoltage, Throttled: report.Throttled,
+		Disks: disks, Time: time.Now().UTC(), Synchronized: report.Synchronized, Streams: m.Streams(),
 	}
 }
 

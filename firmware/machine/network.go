@@ -28,21 +28,21 @@ func (m Machine) Network(ctx context.Context) (appliance.Network, error) {
 }
 
 // SetNetwork validates and applies network settings.
-func (m Machine) SetNetwork(ctx context.Context, c appliance.NetworkChange) (appliance.Network, error) {
+func (m Machine) SetNetwork(ctx context.Context, req appliance.NetworkChange) (appliance.Network, error) {
 	change := provision.NetworkChange{
 		Network: provision.Network{
-			Name: c.Name, Address: c.Address, Gateway: c.Gateway, DNS: c.DNS,
-			WiFi:        provision.WiFi{Name: c.WiFiName, Country: c.WiFiCountry},
-			AccessPoint: provision.AccessPoint{Mode: c.AccessPointMode, Name: c.AccessPointName},
+			Name: req.Name, Address: req.Address, Gateway: req.Gateway, DNS: req.DNS,
+			WiFi:        provision.WiFi{Name: req.WiFiName, Country: req.WiFiCountry},
+			AccessPoint: provision.AccessPoint{Mode: req.AccessPointMode, Name: req.AccessPointName},
 		},
-		KeepWiFiPassword:        c.WiFiPassword == nil && c.WiFiName != "",
-		KeepAccessPointPassword: c.AccessPointPassword == nil,
+		KeepWiFiPassword:        req.WiFiPassword == nil && req.WiFiName != "",
+		KeepAccessPointPassword: req.AccessPointPassword == nil,
 	}
-	if c.WiFiPassword != nil {
-		change.Network.WiFi.Password = *c.WiFiPassword
+	if req.WiFiPassword != nil {
+		change.Network.WiFi.Password = *req.WiFiPassword
 	}
-	if c.AccessPointPassword != nil {
-		change.Network.AccessPoint.Password = *c.AccessPointPassword
+	if req.AccessPointPassword != nil {
+		change.Network.AccessPoint.Password = *req.AccessPointPassword
 	}
 	// The helper validates again, but its error does not list the fields.
 	var invalid schema.FieldErrors
@@ -83,10 +83,10 @@ func networkReply(s provision.NetworkStatus) appliance.Network {
 // the setup page on a new board.
 func PortalPage(c *catalog.Catalog) func(*http.Request) string {
 	return func(r *http.Request) string {
-		live, _, err := c.Videos(r.Context(), catalog.VideoFilter{IsLive: new(true), Count: 2})
-		if err != nil || len(live) != 1 {
+		liveVideos, _, err := c.Videos(r.Context(), catalog.VideoFilter{IsLive: new(true), Count: 2})
+		if err != nil || len(liveVideos) != 1 {
 			return "/"
 		}
-		return "/w/" + live[0].UUID
+		return "/w/" + liveVideos[0].UUID
 	}
 }

@@ -25,7 +25,7 @@ const (
 )
 
 // apClientSubnet is the subnet of the access point's clients.
-var clients = netip.MustParsePrefix(BoardAddress + "/24")
+var apClientSubnet = netip.MustParsePrefix(BoardAddress + "/24")
 
 // Redirect returns a handler that intercepts plain HTTP requests from the access point's clients to
 // other sites. It redirects them to a path on the board, which the page function chooses. All other
@@ -37,17 +37,17 @@ func Redirect(publicURL string, page func(*http.Request) string, next http.Handl
 		publicHost = u.Hostname()
 	}
 	redirectIP := net.ParseIP(RedirectAddress)
-	intercepted := func(r *http.Request) bool {
+	shouldIntercept := func(r *http.Request) bool {
 		local, ok := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr)
 		if !ok || !local.IP.Equal(redirectIP) || r.TLS != nil {
 			return false
 		}
 		client, err := netip.ParseAddrPort(r.RemoteAddr)
-		return err == nil && clients.Contains(client.Addr().Unmap()) &&
+		return err == nil && apClientSubnet.Contains(client.Addr().Unmap()) &&
 			(publicHost == "" || !strings.EqualFold((&url.URL{Host: r.Host}).Hostname(), publicHost))
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !intercepted(r) {
+		if !shouldIntercept(r) {
 			next.ServeHTTP(w, r)
 			return
 		}

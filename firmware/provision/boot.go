@@ -21,9 +21,9 @@ const (
 // before networkd, the helper and the node start. A failed step does not stop the others. Mistakes
 // on the card are reported in a file on the card, and do not make Boot fail.
 func (s *System) Boot(ctx context.Context) error {
-	old, stateErr := s.loadState()
-	imagerErr := s.applyImagerFiles(&old) // first, so that the setup file overrides Imager's settings
-	current, setupErr := s.applySetupFile(old)
+	stored, stateErr := s.loadState()
+	imagerErr := s.applyImagerFiles(&stored) // first, so that the setup file overrides Imager's settings
+	current, setupErr := s.applySetupFile(stored)
 	var resetErr error
 	if current.Resetting {
 		resetErr = s.factoryReset(ctx, current.state)
@@ -33,20 +33,20 @@ func (s *System) Boot(ctx context.Context) error {
 		s.Log.Warn("setup from the card is incomplete", "error", problems)
 	}
 
-	var keys, disk string
+	var authorizedKeys, diskRequest string
 	if len(current.SSHKeys) > 0 {
-		keys = strings.Join(current.SSHKeys, "\n") + "\n"
+		authorizedKeys = strings.Join(current.SSHKeys, "\n") + "\n"
 	}
 	if current.formatDisk {
-		disk = diskFormat
+		diskRequest = diskFormat
 	} else if current.USBDisk {
-		disk = diskUse
+		diskRequest = diskUse
 	}
 	_, networkErr := s.configureHost(current.Network)
 	return errors.Join(
 		networkErr,
-		s.writeOrRemove(authorizedKeysFile, keys, 0o600),
-		s.writeOrRemove(diskRequestFile, disk, 0o600),
+		s.writeOrRemove(authorizedKeysFile, authorizedKeys, 0o600),
+		s.writeOrRemove(diskRequestFile, diskRequest, 0o600),
 		s.limitMemory(),
 		s.reportErrors(problems),
 	)

@@ -17,7 +17,7 @@ const (
 
 const (
 	maxCardFileBytes = 64 << 10
-	maxLogSize       = 16 << 10
+	maxLogBytes      = 16 << 10
 )
 
 // These patterns accept extra extensions, because editors add their own and Windows hides them from
@@ -110,7 +110,7 @@ func (s *System) logToCard(format string, args ...any) {
 		return
 	}
 	flag := os.O_CREATE | os.O_APPEND
-	if len(old) > maxLogSize {
+	if len(old) > maxLogBytes {
 		flag |= os.O_TRUNC
 	}
 	if err := s.writeCardFile(logFile, []byte(line), flag); err != nil {

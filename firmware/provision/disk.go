@@ -44,7 +44,7 @@ func (d blockDevice) mounted() bool {
 // first moves the existing recordings from the card to the disk. It must finish before the node
 // starts. If no disk appears within the given time, or anything fails, the node records to the card
 // and the card's log says why.
-func (s *System) MountDisk(ctx context.Context, wait time.Duration) error {
+func (s *System) MountDisk(ctx context.Context, timeout time.Duration) error {
 	request, err := os.ReadFile(s.path(diskRequestFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -54,9 +54,9 @@ func (s *System) MountDisk(ctx context.Context, wait time.Duration) error {
 	}
 	var device string
 	if err == nil && string(request) == diskFormat {
-		device, err = s.formatDisk(ctx, wait)
+		device, err = s.formatDisk(ctx, timeout)
 	} else if err == nil {
-		device, err = s.findDisk(ctx, wait)
+		device, err = s.findDisk(ctx, timeout)
 	}
 	if err == nil {
 		err = s.mountDisk(ctx, device)
@@ -85,8 +85,8 @@ func (s *System) usbDisks(ctx context.Context) ([]blockDevice, error) {
 
 // awaitDevices polls the USB disks until the choose function selects a device or the given time has
 // passed.
-func (s *System) awaitDevices(ctx context.Context, wait time.Duration, choose func(blockDevice) []blockDevice) (found []blockDevice, err error) {
-	for deadline := time.Now().Add(wait); ; {
+func (s *System) awaitDevices(ctx context.Context, timeout time.Duration, choose func(blockDevice) []blockDevice) (found []blockDevice, err error) {
+	for deadline := time.Now().Add(timeout); ; {
 		disks, err := s.usbDisks(ctx)
 		for _, d := range disks {
 			found = append(found, choose(d)...)
@@ -98,8 +98,8 @@ func (s *System) awaitDevices(ctx context.Context, wait time.Duration, choose fu
 }
 
 // findDisk returns the path of the one USB disk or partition that has diskLabel.
-func (s *System) findDisk(ctx context.Context, wait time.Duration) (string, error) {
-	found, err := s.awaitDevices(ctx, wait, func(d blockDevice) []blockDevice {
+func (s *System) findDisk(ctx context.Context, timeout time.Duration) (string, error) {
+	found, err := s.awaitDevices(ctx, timeout, func(d blockDevice) []blockDevice {
 		return slices.DeleteFunc(append(d.Partitions, d), func(d blockDevice) bool { return d.Label != diskLabel })
 	})
 	switch {
@@ -113,8 +113,8 @@ func (s *System) findDisk(ctx context.Context, wait time.Duration) (string, erro
 
 // formatDisk erases and formats the USB disk, and returns its path. It fails unless there is
 // exactly one USB disk.
-func (s *System) formatDisk(ctx context.Context, wait time.Duration) (string, error) {
-	disks, err := s.awaitDevices(ctx, wait, func(d blockDevice) []blockDevice { return []blockDevice{d} })
+func (s *System) formatDisk(ctx context.Context, timeout time.Duration) (string, error) {
+	disks, err := s.awaitDevices(ctx, timeout, func(d blockDevice) []blockDevice { return []blockDevice{d} })
 	if len(disks) == 1 && retry.Sleep(ctx, diskSettleDelay) == nil {
 		disks, err = s.usbDisks(ctx)
 	}

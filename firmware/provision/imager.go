@@ -61,10 +61,10 @@ func (s *System) applyImagerFiles(st *state) error {
 		settings, parsed = next, append(parsed, name)
 		sum.Write(doc.raw)
 	}
-	_, trial := s.runningSlot()
+	_, onTrial := s.runningSlot()
 	// Apply the settings, unless this boot is an update's trial or the same files have already been
 	// applied.
-	if digest := fmt.Sprintf("%x", sum.Sum(nil)); len(parsed) > 0 && trial {
+	if digest := fmt.Sprintf("%x", sum.Sum(nil)); len(parsed) > 0 && onTrial {
 		// This is the first boot of an update, so the files were left on the card by an older
 		// release that ignored them. Applying them now would replace newer settings and could
 		// enable SSH.
@@ -79,8 +79,8 @@ func (s *System) applyImagerFiles(st *state) error {
 		if len(applied) > 0 {
 			s.logApplied("the settings from Raspberry Pi Imager", applied)
 		}
-		for _, m := range lineErrors {
-			err := fmt.Errorf("a setting from Raspberry Pi Imager was not applied: %s; enter it in shoal-setup.yaml", m.text)
+		for _, lineErr := range lineErrors {
+			err := fmt.Errorf("a setting from Raspberry Pi Imager was not applied: %s; enter it in shoal-setup.yaml", lineErr.text)
 			s.logToCard("Warning: %v.", err) // the errors file lasts only until the next boot
 			errs = append(errs, err)
 		}
@@ -106,7 +106,7 @@ func (s *System) markImagerErased(st *state) error {
 // apply validates the settings in the same way as a setup file, and returns st with the valid
 // settings applied. An invalid setting does not block the others, because the user cannot be
 // expected to edit Imager's files.
-func (in imagerSettings) apply(st state) (_ state, applied []entry, lineErrors []lineError) {
+func (s imagerSettings) apply(st state) (_ state, applied []entry, lineErrors []lineError) {
 	try := func(entries ...entry) {
 		if len(entries) == 0 || entries[0].value == "" {
 			return
@@ -116,11 +116,11 @@ func (in imagerSettings) apply(st state) (_ state, applied []entry, lineErrors [
 			st, applied = next.state, append(applied, entries...)
 		}
 	}
-	try(entry{key: "name", value: in.name})
-	try(entry{key: "wifi_name", value: in.wifi.Name}, entry{key: "wifi_password", value: in.wifi.Password})
-	try(entry{key: "wifi_country", value: in.wifi.Country})
+	try(entry{key: "name", value: s.name})
+	try(entry{key: "wifi_name", value: s.wifi.Name}, entry{key: "wifi_password", value: s.wifi.Password})
+	try(entry{key: "wifi_country", value: s.wifi.Country})
 	var keys []entry
-	for _, key := range in.sshKeys {
+	for _, key := range s.sshKeys {
 		e := entry{key: "ssh_key", value: key}
 		if _, invalid := applyEntries(state{}, []entry{e}); len(invalid) > 0 {
 			lineErrors = append(lineErrors, invalid...)

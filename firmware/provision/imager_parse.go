@@ -13,7 +13,7 @@ import (
 
 // parseScript reads firstrun.sh without running it. Imager passes each setting
 // to Raspberry Pi OS's imager_custom on one line. The rest of the script is a fallback for other systems.
-func (in *imagerSettings) parseScript(script []byte) error {
+func (s *imagerSettings) parseScript(script []byte) error {
 	const nameVariable = "IMAGER_HOSTNAME"
 	var assignedName string
 	for line := range strings.Lines(string(script)) {
@@ -29,18 +29,18 @@ func (in *imagerSettings) parseScript(script []byte) error {
 		}
 		switch args := words[2:]; {
 		case words[1] == "set_hostname" && len(args) > 0:
-			if in.name = strings.Join(args, " "); in.name == "$"+nameVariable {
-				in.name = assignedName
+			if s.name = strings.Join(args, " "); s.name == "$"+nameVariable {
+				s.name = assignedName
 			}
 		case words[1] == "set_wlan" && len(args) >= 3:
 			args = args[len(args)-3:] // skip -h (hidden network), which needs no special setting
-			in.wifi.Name, in.wifi.Password = args[0], args[1]
-			in.setCountry(args[2])
+			s.wifi.Name, s.wifi.Password = args[0], args[1]
+			s.setCountry(args[2])
 		case words[1] == "enable_ssh":
-			in.sshKeys = slices.DeleteFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "-") })
+			s.sshKeys = slices.DeleteFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "-") })
 		}
 	}
-	if in.wifi.Name == "" && strings.Contains(string(script), "wpa_supplicant.conf") {
+	if s.wifi.Name == "" && strings.Contains(string(script), "wpa_supplicant.conf") {
 		return errors.New("its Wi-Fi settings are from an old version of Imager, or the network's name is not UTF-8")
 	}
 	return nil
@@ -81,27 +81,27 @@ func shellWords(line string) (words []string, complete bool) {
 }
 
 // parseCmdline reads the Wi-Fi country from the kernel command line.
-func (in *imagerSettings) parseCmdline(cmdline []byte) error {
+func (s *imagerSettings) parseCmdline(cmdline []byte) error {
 	for arg := range strings.FieldsSeq(string(cmdline)) {
 		if country, ok := strings.CutPrefix(arg, "cfg80211.ieee80211_regdom="); ok {
-			in.setCountry(country)
+			s.setCountry(country)
 		}
 	}
 	return nil
 }
 
-func (in *imagerSettings) setCountry(country string) {
+func (s *imagerSettings) setCountry(country string) {
 	if country != "" {
-		in.wifi.Country = country
+		s.wifi.Country = country
 	}
 }
 
 // parseUserData reads a cloud-init configuration. Imager describes the account under "user" or, in
 // older versions, in the list "users".
-func (in *imagerSettings) parseUserData(data []byte) error {
+func (s *imagerSettings) parseUserData(data []byte) error {
 	root, err := parseYAML(data)
 	if name := yamlField(root, "hostname").Value; name != "" {
-		in.name = name
+		s.name = name
 	}
 	var keys []string
 	for _, account := range slices.Concat([]*yaml.Node{root, yamlField(root, "user")}, yamlField(root, "users").Content) {
@@ -110,13 +110,13 @@ func (in *imagerSettings) parseUserData(data []byte) error {
 		}
 	}
 	if keys != nil {
-		in.sshKeys = keys
+		s.sshKeys = keys
 	}
 	return err
 }
 
 // parseNetworkConfig reads the first Wi-Fi network of a Netplan configuration.
-func (in *imagerSettings) parseNetworkConfig(data []byte) error {
+func (s *imagerSettings) parseNetworkConfig(data []byte) error {
 	root, err := parseYAML(data)
 	// Version 1 of Imager omits the key "network".
 	for _, device := range slices.Concat(yamlField(root, "wifis").Content, yamlField(yamlField(root, "network"), "wifis").Content) {
@@ -129,11 +129,11 @@ func (in *imagerSettings) parseNetworkConfig(data []byte) error {
 		if raw, err := charmap.ISO8859_1.NewEncoder().String(name); err == nil && utf8.ValidString(raw) {
 			name = raw
 		}
-		in.wifi.Name, in.wifi.Password = name, yamlField(settings, "password").Value
-		if in.wifi.Password == "" {
-			in.wifi.Password = yamlField(yamlField(settings, "auth"), "password").Value
+		s.wifi.Name, s.wifi.Password = name, yamlField(settings, "password").Value
+		if s.wifi.Password == "" {
+			s.wifi.Password = yamlField(yamlField(settings, "auth"), "password").Value
 		}
-		in.setCountry(yamlField(device, "regulatory-domain").Value)
+		s.setCountry(yamlField(device, "regulatory-domain").Value)
 		break
 	}
 	return err

@@ -12,19 +12,19 @@ import (
 // ListInterfaces returns the wired and wireless interfaces of this network namespace, sorted by
 // name.
 func ListInterfaces() ([]Interface, error) {
-	all, err := net.Interfaces()
+	netInterfaces, err := net.Interfaces()
 	if err != nil {
 		return nil, err
 	}
 	list := []Interface{}
-	for _, i := range all {
+	for _, i := range netInterfaces {
 		_, err := os.Stat("/sys/class/net/" + i.Name + "/phy80211")
 		wireless := err == nil
 		if !wireless && !isWired(i.Name) {
 			continue
 		}
 		// A wireless client is not "running" until its password has been accepted.
-		found := Interface{
+		entry := Interface{
 			Name: i.Name, Wireless: wireless, Connected: i.Flags&net.FlagRunning != 0,
 			MAC: i.HardwareAddr.String(), Addresses: []string{},
 		}
@@ -33,9 +33,9 @@ func ListInterfaces() ([]Interface, error) {
 			return nil, err
 		}
 		for _, a := range addrs {
-			found.Addresses = append(found.Addresses, a.String())
+			entry.Addresses = append(entry.Addresses, a.String())
 		}
-		list = append(list, found)
+		list = append(list, entry)
 	}
 	slices.SortFunc(list, func(a, b Interface) int { return cmp.Compare(a.Name, b.Name) })
 	return list, nil

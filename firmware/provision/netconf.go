@@ -47,18 +47,18 @@ func (n Network) accessPointName() string {
 // clientNetwork returns a systemd.network(5) file for the interfaces whose names match the given
 // patterns. The static address, if there is one, is used only if isPrimary is true. Routes with a
 // lower metric are preferred.
-func clientNetwork(n Network, match string, primary bool, metric int) string {
+func clientNetwork(n Network, namePatterns string, isPrimary bool, metric int) string {
 	var b strings.Builder
-	static := primary && n.Address != ""
-	fmt.Fprintf(&b, "[Match]\nName=%s\n\n[Network]\nLinkLocalAddressing=yes\nMulticastDNS=yes\n", match)
+	isStatic := isPrimary && n.Address != ""
+	fmt.Fprintf(&b, "[Match]\nName=%s\n\n[Network]\nLinkLocalAddressing=yes\nMulticastDNS=yes\n", namePatterns)
 	dns := n.DNS
-	if static && len(dns) == 0 && n.Gateway != "" {
+	if isStatic && len(dns) == 0 && n.Gateway != "" {
 		dns = []string{n.Gateway}
 	}
 	for _, server := range dns {
 		fmt.Fprintf(&b, "DNS=%s\n", server)
 	}
-	if static {
+	if isStatic {
 		fmt.Fprintf(&b, "\n[Address]\nAddress=%s\nRouteMetric=%d\n", n.Address, metric)
 		if n.Gateway != "" {
 			fmt.Fprintf(&b, "\n[Route]\nGateway=%s\nMetric=%d\n", n.Gateway, metric)
@@ -128,13 +128,13 @@ func supplicantConfig(w WiFi) string {
 // apostrophes. Editors change one form into the other, and both occur in real network names. For
 // example, an iPhone's hotspot uses the typographic form.
 func ssidSpellings(name string) []string {
-	all := []string{name}
+	spellings := []string{name}
 	for _, other := range []string{plainPunctuation.Replace(name), strings.ReplaceAll(name, "'", "’")} {
-		if validSSID(other) && !slices.Contains(all, other) {
-			all = append(all, other)
+		if validSSID(other) && !slices.Contains(spellings, other) {
+			spellings = append(spellings, other)
 		}
 	}
-	return all
+	return spellings
 }
 
 // hostapdConfig returns a hostapd.conf file. Channel 6 is allowed in every country.

@@ -54,8 +54,8 @@ func (s *System) importNodeConfig(ctx context.Context) error {
 }
 
 // installNodeConfig replaces the node's configuration file, optionally after checking it.
-func (s *System) installNodeConfig(ctx context.Context, content []byte, check bool) error {
-	if check {
+func (s *System) installNodeConfig(ctx context.Context, content []byte, shouldCheck bool) error {
+	if shouldCheck {
 		if _, err := s.writeFile(stagedConfig, content, 0o600); err != nil {
 			return err
 		}
@@ -65,14 +65,14 @@ func (s *System) installNodeConfig(ctx context.Context, content []byte, check bo
 		}
 	}
 	// The group is set before the rename, so that the node can read the file after any power cut.
-	const next = configFile + ".new"
-	if _, err := s.writeFile(next, content, 0o640); err != nil {
+	const tempPath = configFile + ".new"
+	if _, err := s.writeFile(tempPath, content, 0o640); err != nil {
 		return err
 	}
-	if _, err := s.runWithTimeout(ctx, "chgrp", "shoal", s.path(next)); err != nil {
+	if _, err := s.runWithTimeout(ctx, "chgrp", "shoal", s.path(tempPath)); err != nil {
 		return err
 	}
-	if err := os.Rename(s.path(next), s.path(configFile)); err != nil {
+	if err := os.Rename(s.path(tempPath), s.path(configFile)); err != nil {
 		return err
 	}
 	return atomicfile.Sync(s.path(configDir))

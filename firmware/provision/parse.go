@@ -107,13 +107,13 @@ func parse(d document) (entries []entry, lineErrors []lineError) {
 			continue
 		}
 		e, err := parseValue(key, strings.TrimSpace(content), rest)
-		first := slices.IndexFunc(entries, func(other entry) bool { return other.key == key })
+		firstIndex := slices.IndexFunc(entries, func(other entry) bool { return other.key == key })
 		switch {
 		case err != nil:
 			lineErrors = append(lineErrors, lineError{i + 1, err.Error()})
 		case e.source == nil: // the key has no value
-		case first >= 0 && setupKeys[key] != listValue:
-			lineErrors = append(lineErrors, lineError{i + 1, fmt.Sprintf("%s is already set on line %d; remove one of the two", key, entries[first].line)})
+		case firstIndex >= 0 && setupKeys[key] != listValue:
+			lineErrors = append(lineErrors, lineError{i + 1, fmt.Sprintf("%s is already set on line %d; remove one of the two", key, entries[firstIndex].line)})
 		default:
 			e.line = i + 1
 			entries = append(entries, e)
@@ -141,8 +141,8 @@ func parseValue(key, value string, source []char) (entry, error) {
 	kind, ok := setupKeys[key]
 	if !ok {
 		keys := slices.Sorted(maps.Keys(setupKeys))
-		if near := spelling.Nearest(key, keys); near != "" {
-			return entry{}, fmt.Errorf("unknown setting %s; did you mean %s?", key, near)
+		if suggestion := spelling.Nearest(key, keys); suggestion != "" {
+			return entry{}, fmt.Errorf("unknown setting %s; did you mean %s?", key, suggestion)
 		}
 		return entry{}, errors.New("unknown setting; use one of " + strings.Join(keys, ", "))
 	}

@@ -19,12 +19,12 @@ type radio struct {
 	sys    *System
 	timing Timing
 
-	iface      string    // the wireless interface's name; "" if the board has none
-	fallback   bool      // the access point is open because there was no network
-	lastOnline time.Time // when the board last had a network or began to look for one
-	retryAt    time.Time // when to try the configured Wi-Fi again
-	busyUntil  time.Time // a client was using the access point; check again at this time
-	applied    *radioConfig // nil until the radio is first configured
+	iface        string       // the wireless interface's name; "" if the board has none
+	fallbackOpen bool         // the access point is open because there was no network
+	lastOnline   time.Time    // when the board last had a network or began to look for one
+	retryAt      time.Time    // when to try the configured Wi-Fi again
+	busyUntil    time.Time    // a client was using the access point; check again at this time
+	applied      *radioConfig // nil until the radio is first configured
 }
 
 // radioConfig identifies the inputs of the generated configuration files. The files are regenerated
@@ -35,22 +35,22 @@ type radioConfig struct {
 }
 
 // restartSearch makes the radio look for a network again.
-func (r *radio) restartSearch() { r.fallback, r.lastOnline = false, time.Now() }
+func (r *radio) restartSearch() { r.fallbackOpen, r.lastOnline = false, time.Now() }
 
 // offlineTooLong reports whether the board has had no network for the whole fallback delay.
 func (r *radio) offlineTooLong() bool { return time.Since(r.lastOnline) >= r.timing.AccessPointDelay }
 
 // reconcile decides what the radio should do now and configures it.
-func (r *radio) reconcile(ctx context.Context, n Network, revision int, all []Interface) (WiFiState, error) {
-	i := slices.IndexFunc(all, func(i Interface) bool { return i.Wireless && i.Name == r.iface })
+func (r *radio) reconcile(ctx context.Context, n Network, revision int, interfaces []Interface) (WiFiState, error) {
+	i := slices.IndexFunc(interfaces, func(i Interface) bool { return i.Wireless && i.Name == r.iface })
 	if i < 0 {
 		r.iface = ""
-		if i = slices.IndexFunc(all, func(i Interface) bool { return i.Wireless }); i >= 0 {
-			r.iface = all[i].Name
+		if i = slices.IndexFunc(interfaces, func(i Interface) bool { return i.Wireless }); i >= 0 {
+			r.iface = interfaces[i].Name
 			r.restartSearch()
 		}
 	}
-	online := slices.ContainsFunc(all, Interface.online)
+	online := slices.ContainsFunc(interfaces, Interface.online)
 	if online {
 		r.lastOnline = time.Now()
 	}
@@ -62,9 +62,9 @@ func (r *radio) reconcile(ctx context.Context, n Network, revision int, all []In
 	switch {
 	case i < 0:
 		state = WiFiAbsent
-	case r.fallback || n.accessPointMode() == AccessPointAlways:
+	case r.fallbackOpen || n.accessPointMode() == AccessPointAlways:
 		state, want.unit = WiFiAccessPoint, hostapdUnit
-	case n.joinsWiFi() && all[i].online():
+	case n.joinsWiFi() && interfaces[i].online():
 		state, want.unit = WiFiConnected, supplicantUnit
 	case n.joinsWiFi():
 		state, want.unit = WiFiConnecting, supplicantUnit
@@ -88,9 +88,9 @@ func (r *radio) updateFallback(ctx context.Context, n Network, online bool) {
 	now := time.Now()
 	switch {
 	case n.accessPointMode() != AccessPointAuto:
-		r.fallback = false
-	case !r.fallback:
-		r.fallback, r.retryAt = r.offlineTooLong(), now.Add(r.timing.WiFiRetryInterval)
+		r.fallbackOpen = false
+	case !r.fallbackOpen:
+		r.fallbackOpen, r.retryAt = r.offlineTooLong(), now.Add(r.timing.WiFiRetryInterval)
 	case now.Before(r.busyUntil):
 	case online || n.joinsWiFi() && !now.Before(r.retryAt):
 		stations, err := r.sys.runWithTimeout(ctx, "iw", "dev", r.iface, "station", "dump")

@@ -30,14 +30,14 @@ func (s *System) factoryReset(ctx context.Context, st state) error {
 			}
 		}
 	}
-	fresh, err := os.ReadFile(s.path(freshConfig))
+	fresh, err := os.ReadFile(s.path(defaultConfigFile))
 	if err == nil {
 		err = s.installNodeConfig(ctx, fresh, false)
 	}
 	syscall.Sync()
 	// The flag is cleared even after an error. Otherwise the next boot would erase new data.
 	st.Resetting, st.ResetSlot = false, ""
-	if slot, trial := s.runningSlot(); trial {
+	if slot, onTrial := s.runningSlot(); onTrial {
 		st.ResetSlot = slot
 	}
 	if err := errors.Join(append(errs, err, s.saveState(st))...); err != nil {
@@ -53,16 +53,16 @@ const trialCommittedFile = "/run/shoal-trial-committed"
 // runningSlot returns the name of the running slot (root partition, see package update), or "" if
 // it is unknown. The onTrial result is true if the slot holds an unconfirmed update, so that the
 // board can still roll back to the other slot.
-func (s *System) runningSlot() (slot string, trial bool) {
+func (s *System) runningSlot() (slot string, onTrial bool) {
 	cmdline, _ := os.ReadFile(s.path("/proc/cmdline"))
 	for arg := range strings.FieldsSeq(string(cmdline)) {
 		if name, ok := strings.CutPrefix(arg, "rauc.slot="); ok {
 			slot = name
 		}
-		trial = trial || arg == "shoal.trial=1"
+		onTrial = onTrial || arg == "shoal.trial=1"
 	}
 	_, err := os.Stat(s.path(trialCommittedFile))
-	return slot, trial && err != nil
+	return slot, onTrial && err != nil
 }
 
 // finishReset finalizes a factory reset that happened during an update's trial, once that trial has
@@ -71,7 +71,7 @@ func (s *Service) finishReset() error {
 	if s.state.ResetSlot == "" {
 		return nil
 	}
-	if _, trial := s.sys.runningSlot(); trial {
+	if _, onTrial := s.sys.runningSlot(); onTrial {
 		return nil
 	}
 	next := s.state

@@ -29,7 +29,7 @@ func decodeRTF(raw []byte) (chars []char) {
 		fallback int // how many substitute characters follow each \u escape
 	}
 	var outer []group
-	current, skip := group{fallback: 1}, 0
+	current, substitutesLeft := group{fallback: 1}, 0
 	for i, end := 0, 0; i < len(raw); i = end {
 		end = i + 1
 		r, isUnicode := rune(-1), false
@@ -40,7 +40,7 @@ func decodeRTF(raw []byte) (chars []char) {
 			if len(outer) <= 1 {
 				return chars
 			}
-			current, outer, skip = outer[len(outer)-1], outer[:len(outer)-1], 0
+			current, outer, substitutesLeft = outer[len(outer)-1], outer[:len(outer)-1], 0
 		case '\r', '\n':
 		case '\\':
 			m := rtfToken.FindSubmatch(raw[i:])
@@ -55,7 +55,7 @@ func decodeRTF(raw []byte) (chars []char) {
 			} else if known, ok := rtfCharacters[name]; ok {
 				r = known
 			} else if name == "u" {
-				r, isUnicode, skip = rune(uint16(parameter)), true, 0
+				r, isUnicode, substitutesLeft = rune(uint16(parameter)), true, 0
 			} else if name == "uc" {
 				current.fallback = parameter
 			} else if slices.Contains(rtfHidden, name) {
@@ -68,13 +68,13 @@ func decodeRTF(raw []byte) (chars []char) {
 		case r < 0 || current.hidden:
 		// This is a substitute for the preceding \u escape, so count its bytes as part of that
 		// character.
-		case skip > 0:
+		case substitutesLeft > 0:
 			chars[len(chars)-1].end = end
-			skip--
+			substitutesLeft--
 		default:
 			chars = append(chars, char{r, i, end})
 			if isUnicode {
-				skip = current.fallback
+				substitutesLeft = current.fallback
 			}
 		}
 	}

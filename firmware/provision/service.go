@@ -42,7 +42,7 @@ type Service struct {
 	revision        int      // counts changes of state.Network
 	needsReload     bool     // networkd has not loaded the wired configuration yet
 	appliedRevision int      // the revision last applied to the host name and wired interfaces
-	previous        *Network // settings to restore if the latest change fails to connect
+	previousNetwork *Network // settings to restore if the latest change fails to connect
 	lastError       string
 
 	dns       io.Closer // nil unless the access point is open
@@ -108,20 +108,20 @@ func (s *Service) Run(ctx context.Context) error {
 func (s *Service) reconcile(ctx context.Context) {
 	changed := s.appliedRevision != s.revision
 	err := errors.Join(s.finishReset(), s.applyHost(ctx))
-	all, listErr := s.sys.Interfaces()
+	interfaces, listErr := s.sys.Interfaces()
 	if err = errors.Join(err, listErr); listErr == nil {
 		before := s.wifiState
 		var radioErr error
-		s.wifiState, radioErr = s.radio.reconcile(ctx, s.state.Network, s.revision, all)
+		s.wifiState, radioErr = s.radio.reconcile(ctx, s.state.Network, s.revision, interfaces)
 		if err = errors.Join(err, radioErr, s.updateDNS(ctx)); s.wifiState != before {
 			s.sys.Log.Info("Wi-Fi state changed", "state", s.wifiState, "interface", s.radio.iface)
-			if before == WiFiConnecting && s.radio.fallback {
+			if before == WiFiConnecting && s.radio.fallbackOpen {
 				s.sys.logToCard("Could not join the Wi-Fi network %q. Check its name, password and country. The board opened the access point %q instead.",
 					s.state.Network.WiFi.Name, s.state.Network.accessPointName())
 			}
 		}
 		if !changed { // otherwise the interfaces were listed under the old settings
-			err = errors.Join(err, s.confirmOrRevert(all))
+			err = errors.Join(err, s.confirmOrRevert(interfaces))
 		}
 	}
 	if err == nil {
@@ -174,16 +174,16 @@ func (s *Service) applyHost(ctx context.Context) error {
 }
 
 // confirmOrRevert undoes a change that has left the board with neither a network nor an access point.
-func (s *Service) confirmOrRevert(all []Interface) error {
+func (s *Service) confirmOrRevert(interfaces []Interface) error {
 	switch {
-	case s.previous == nil:
-	case s.wifiState == WiFiAccessPoint || slices.ContainsFunc(all, Interface.online):
-		s.previous = nil
+	case s.previousNetwork == nil:
+	case s.wifiState == WiFiAccessPoint || slices.ContainsFunc(interfaces, Interface.online):
+		s.previousNetwork = nil
 	case s.radio.offlineTooLong():
-		if err := s.storeNetwork(*s.previous); err != nil {
+		if err := s.storeNetwork(*s.previousNetwork); err != nil {
 			return err
 		}
-		s.previous = nil
+		s.previousNetwork = nil
 		s.sys.logToCard("The new network settings did not connect, so the previous ones were restored.")
 	}
 	return nil
@@ -198,7 +198,7 @@ func (s *Service) storeNetwork(n Network) error {
 	}
 	// Look for a network again, unless the fallback access point is open and the change does not
 	// affect Wi-Fi. In that case the access point stays open for its users.
-	if n.WiFi != s.state.Network.WiFi || !s.radio.fallback || n.accessPointMode() != AccessPointAuto {
+	if n.WiFi != s.state.Network.WiFi || !s.radio.fallbackOpen || n.accessPointMode() != AccessPointAuto {
 		s.radio.restartSearch()
 	}
 	s.state = next
@@ -221,18 +221,18 @@ func (s *Service) setNetwork(c NetworkChange) (NetworkStatus, error) {
 	if err := s.storeNetwork(n); err != nil {
 		return NetworkStatus{}, err
 	}
-	if s.previous == nil {
-		s.previous = &old
+	if s.previousNetwork == nil {
+		s.previousNetwork = &old
 	}
 	return s.status()
 }
 
 func (s *Service) status() (NetworkStatus, error) {
-	all, err := s.sys.Interfaces()
+	interfaces, err := s.sys.Interfaces()
 	n := s.state.Network
 	status := NetworkStatus{
 		HasWiFiPassword: n.WiFi.Password != "", HasAccessPointPassword: n.AccessPoint.Password != "",
-		Interfaces: all, WiFiState: s.wifiState,
+		Interfaces: interfaces, WiFiState: s.wifiState,
 	}
 	n.Name, n.AccessPoint.Mode, n.DNS = n.hostName(), n.accessPointMode(), append([]string{}, n.DNS...)
 	n.WiFi.Password, n.AccessPoint.Password = "", ""

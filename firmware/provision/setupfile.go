@@ -101,8 +101,8 @@ func (f *setupFile) plan(old state) (setup, []entry, error) {
 	}
 	slices.SortStableFunc(lineErrors, func(a, b lineError) int { return cmp.Compare(a.line, b.line) })
 	var report strings.Builder
-	for _, m := range lineErrors[:min(len(lineErrors), maxLineErrors)] {
-		fmt.Fprintf(&report, "%s, line %d: %s\n", f.name, m.line, m.text)
+	for _, lineErr := range lineErrors[:min(len(lineErrors), maxLineErrors)] {
+		fmt.Fprintf(&report, "%s, line %d: %s\n", f.name, lineErr.line, lineErr.text)
 	}
 	report.WriteString("\nThe values that are still in the file, including any passwords, were not applied.")
 

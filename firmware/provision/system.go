@@ -18,14 +18,14 @@ import (
 
 // Paths in the image.
 const (
-	cardDir     = "/boot/firmware"
-	runDir      = "/run/shoal-provision"
-	systemDir   = "/data/system"
-	stateFile   = systemDir + "/provision.json"
-	nodeDataDir = "/data/shoal"
-	configDir   = "/data/config"
-	configFile  = configDir + "/shoal.yaml"
-	freshConfig = "/usr/share/shoal/shoal.yaml"
+	cardDir           = "/boot/firmware"
+	runDir            = "/run/shoal-provision"
+	systemDir         = "/data/system"
+	stateFile         = systemDir + "/provision.json"
+	nodeDataDir       = "/data/shoal"
+	configDir         = "/data/config"
+	configFile        = configDir + "/shoal.yaml"
+	defaultConfigFile = "/usr/share/shoal/shoal.yaml"
 )
 
 // commandTimeout limits commands whose duration does not depend on the size of a disk.

@@ -46,7 +46,7 @@ func newBoard(t *testing.T) *board {
 	}
 	b.write("/proc/meminfo", "MemTotal:         471040 kB\nMemFree:          300000 kB\n")
 	b.write("/proc/sys/kernel/hostname", "localhost")
-	b.write(freshConfig, "http: \":80\"\n")
+	b.write(defaultConfigFile, "http: \":80\"\n")
 	b.write(configFile, "http: \":80\"\n")
 	return b
 }

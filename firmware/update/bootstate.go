@@ -75,7 +75,7 @@ func otherSlot(slot string) string {
 func (in *Installer) newBootState(first, firstLeft, otherLeft string) bootState {
 	other := otherSlot(first)
 	s := bootState{"BOOT_ORDER=" + first + " " + other, "BOOT_" + first + "_LEFT=" + firstLeft, "BOOT_" + other + "_LEFT=" + otherLeft}
-	if id, _ := os.ReadFile(filepath.Join(in.o.Root, "etc/machine-id")); len(bytes.TrimSpace(id)) == 32 {
+	if id, _ := os.ReadFile(filepath.Join(in.opts.Root, "etc/machine-id")); len(bytes.TrimSpace(id)) == 32 {
 		s = append(s, "MACHINE_ID="+string(id[:32]))
 	}
 	return s
@@ -84,7 +84,7 @@ func (in *Installer) newBootState(first, firstLeft, otherLeft string) bootState 
 // readBootState returns the boot state and its backup copy. A damaged sector is returned as nil.
 // Like the boot script, it treats a sector that cannot be read as damaged.
 func (in *Installer) readBootState() (state, backup bootState) {
-	disk, err := os.Open(filepath.Join(in.o.Root, diskDevice))
+	disk, err := os.Open(filepath.Join(in.opts.Root, diskDevice))
 	if err != nil {
 		return nil, nil
 	}
@@ -98,7 +98,7 @@ func (in *Installer) readBootState() (state, backup bootState) {
 }
 
 func (in *Installer) writeBootState(s bootState, offset int64) error {
-	disk, err := os.OpenFile(filepath.Join(in.o.Root, diskDevice), os.O_WRONLY, 0)
+	disk, err := os.OpenFile(filepath.Join(in.opts.Root, diskDevice), os.O_WRONLY, 0)
 	if err != nil {
 		return err
 	}
@@ -118,13 +118,13 @@ func (in *Installer) syncBootState() {
 		} else if backup == nil {
 			backup = in.newBootState(in.system.slot, goodSlot, badSlot)
 		}
-		in.o.Log.Warn("the boot state is unreadable; rewriting it", "next", backup.nextSlot())
+		in.opts.Log.Warn("the boot state is unreadable; rewriting it", "next", backup.nextSlot())
 		err = in.writeBootState(backup, stateOffset)
 	case backup != nil && !slices.Equal(state, backup):
 		err = in.writeBootState(state, copyOffset)
 	}
 	if err != nil {
-		in.o.Log.Error("failed to write the boot state", "error", err)
+		in.opts.Log.Error("failed to write the boot state", "error", err)
 	}
 }
 
@@ -132,7 +132,7 @@ func (in *Installer) syncBootState() {
 func (in *Installer) markSlot(ctx context.Context, args ...string) error {
 	in.syncBootState()
 	defer in.syncBootState()
-	_, err := in.o.Run(ctx, "rauc", append([]string{"status"}, args...)...)
+	_, err := in.opts.Run(ctx, "rauc", append([]string{"status"}, args...)...)
 	return err
 }
 
@@ -140,27 +140,27 @@ func (in *Installer) markSlot(ctx context.Context, args ...string) error {
 // That can happen when the boot state is unreadable and the script has to guess. The running slot
 // may then hold an old release, or an update that never passed its trial.
 func (in *Installer) leaveWrongSlot() error {
-	r := in.last
-	if state, backup := in.readBootState(); state != nil || backup != nil || in.system.trial || r == nil || r.Slot == "" {
+	last := in.last
+	if state, backup := in.readBootState(); state != nil || backup != nil || in.system.onTrial || last == nil || last.Slot == "" {
 		return nil
 	}
 	// The slot that ran the last installation is the confirmed slot, unless that update was
 	// committed.
-	confirmed := r.Slot
-	if r.State == Committed {
-		confirmed = otherSlot(r.Slot)
+	confirmed := last.Slot
+	if last.State == Committed {
+		confirmed = otherSlot(last.Slot)
 	}
 	if confirmed == in.system.slot {
 		return nil
 	}
 	// The running slot remains the fallback, in case the other cannot be loaded.
 	if err := in.writeBootState(in.newBootState(confirmed, goodSlot, goodSlot), stateOffset); err != nil {
-		in.o.Log.Error("failed to write the boot state", "error", err)
+		in.opts.Log.Error("failed to write the boot state", "error", err)
 		return nil // without a boot state, a reboot would start this slot again
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), rebootTimeout)
 	defer cancel()
-	_, err := in.o.Run(ctx, "systemctl", "reboot")
+	_, err := in.opts.Run(ctx, "systemctl", "reboot")
 	return errors.Join(ErrWrongSlot, err)
 }
 
@@ -173,8 +173,8 @@ func (in *Installer) protectSlotB() {
 	if backup != nil || in.system.slot != "B" || in.status().Trial || state.nextSlot() != "B" || state.attemptsLeft("B") != goodSlot {
 		return
 	}
-	if err := eraseExt4Magic(filepath.Join(in.o.Root, slotADevice)); err != nil {
-		in.o.Log.Warn("failed to disable slot A", "error", err)
+	if err := eraseExt4Magic(filepath.Join(in.opts.Root, slotADevice)); err != nil {
+		in.opts.Log.Warn("failed to disable slot A", "error", err)
 	}
 }
 

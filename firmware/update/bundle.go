@@ -25,7 +25,7 @@ const (
 	spaceReserve = 64 << 20
 )
 
-func (in *Installer) bundlePath() string { return filepath.Join(in.o.Dir, "bundle.raucb") }
+func (in *Installer) bundlePath() string { return filepath.Join(in.opts.Dir, "bundle.raucb") }
 
 // checkTransfer reports whether a transfer would be accepted now.
 func (in *Installer) checkTransfer(r checkRequest) error {
@@ -47,16 +47,16 @@ func (in *Installer) checkFile(r checkRequest) error {
 		return Errorf(CodeTooLarge, "The bundle is larger than the limit of %d MiB.", MaxBundleSize>>20)
 	}
 	var fs syscall.Statfs_t
-	if err := syscall.Statfs(in.o.Dir, &fs); err != nil {
+	if err := syscall.Statfs(in.opts.Dir, &fs); err != nil {
 		return fmt.Errorf("check free space: %w", err)
 	}
-	free := int64(fs.Bavail) * int64(fs.Bsize)
+	freeBytes := int64(fs.Bavail) * int64(fs.Bsize)
 	if old, err := os.Stat(in.bundlePath()); err == nil {
-		free += old.Size()
+		freeBytes += old.Size()
 	}
-	if need := r.Size + spaceReserve; free < need {
+	if needBytes := r.Size + spaceReserve; freeBytes < needBytes {
 		return Errorf(CodeNoSpace, "The update needs %d MiB of free space, but only %d MiB is free. Delete some videos and try again.",
-			need>>20, free>>20)
+			needBytes>>20, freeBytes>>20)
 	}
 	return nil
 }
@@ -132,7 +132,7 @@ func (in *Installer) store(ctx context.Context, size int64, r io.Reader) (*Bundl
 	case err != nil:
 		return nil, fmt.Errorf("store bundle: %w", err)
 	}
-	b, err := raucInfo(ctx, in.o.Run, in.bundlePath())
+	b, err := raucInfo(ctx, in.opts.Run, in.bundlePath())
 	if err != nil {
 		return nil, err
 	}

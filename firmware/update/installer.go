@@ -35,14 +35,14 @@ type Options struct {
 // Installer is the helper's side of updates. The node's calls only queue jobs. Run executes the
 // jobs that change the slots, one at a time, so a caller that disconnects cannot interrupt them.
 type Installer struct {
-	o      Options
+	opts   Options
 	system system
 	jobs   chan func(context.Context)
 	health chan Health
 
 	mu       sync.Mutex
-	trial    bool // the running slot has not been committed yet
-	reserved bool // a transfer or a job is using the bundle file or the slots
+	onTrial  bool    // the running slot has not been committed yet
+	reserved bool    // a transfer or a job is using the bundle file or the slots
 	bundle   *Bundle // the stored bundle, or nil
 	last     *record // the last attempt; replaced instead of modified
 }
@@ -58,7 +58,7 @@ func New(o Options) (*Installer, error) {
 		return nil, err
 	}
 	in := &Installer{
-		o: o, system: sys, trial: sys.trial,
+		opts: o, system: sys, onTrial: sys.onTrial,
 		jobs: make(chan func(context.Context), 1), health: make(chan Health, 1),
 	}
 	if err := os.MkdirAll(o.Dir, 0o700); err != nil {
@@ -105,7 +105,7 @@ func (in *Installer) Register(mux *http.ServeMux) {
 
 // Run first conducts the trial if this is a trial boot. It then installs bundles until ctx ends.
 func (in *Installer) Run(ctx context.Context) error {
-	if in.system.trial {
+	if in.system.onTrial {
 		if err := in.runTrial(ctx); err != nil {
 			return err
 		}
@@ -127,7 +127,7 @@ func (in *Installer) status() Status {
 }
 
 func (in *Installer) statusLocked() Status {
-	s := Status{Board: in.system.board, Version: in.system.version, Slot: in.system.slot, Trial: in.trial, Bundle: in.bundle}
+	s := Status{Board: in.system.board, Version: in.system.version, Slot: in.system.slot, Trial: in.onTrial, Bundle: in.bundle}
 	if in.last != nil {
 		s.Last = &in.last.Attempt
 	}
@@ -166,7 +166,7 @@ func (in *Installer) install(ctx context.Context) {
 	err := in.saveRecord(*in.lastRecord())
 	if err == nil {
 		in.syncBootState()
-		err = raucInstall(ctx, in.o.Follow, in.bundlePath(), func(percent int) {
+		err = raucInstall(ctx, in.opts.Follow, in.bundlePath(), func(percent int) {
 			in.mu.Lock()
 			defer in.mu.Unlock()
 			r := *in.last
@@ -185,8 +185,8 @@ func (in *Installer) install(ctx context.Context) {
 // killed, so a failure counts only once the service has stopped without activating the new slot.
 func (in *Installer) endInstall(ctx context.Context, state State, cause *helper.Error) {
 	if state != Installed {
-		if err := raucWait(ctx, in.o.Run); err != nil && ctx.Err() == nil {
-			in.o.Log.Error("failed to query RAUC", "error", err)
+		if err := raucWait(ctx, in.opts.Run); err != nil && ctx.Err() == nil {
+			in.opts.Log.Error("failed to query RAUC", "error", err)
 		}
 		other := otherSlot(in.system.slot)
 		if boot, _ := in.readBootState(); boot.nextSlot() == other && boot.attemptsLeft(other) != goodSlot {
@@ -222,7 +222,7 @@ func (in *Installer) queueIfInstalled(job func(context.Context)) error {
 // slot and marks the attempt as failed.
 func (in *Installer) reboot(ctx context.Context) {
 	in.setState(Rebooting, nil)
-	_, err := in.o.Run(ctx, "systemctl", "reboot")
+	_, err := in.opts.Run(ctx, "systemctl", "reboot")
 	if err == nil {
 		return
 	}

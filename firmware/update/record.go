@@ -33,7 +33,7 @@ func (in *Installer) saveRecord(r record) error {
 	if err != nil {
 		return err
 	}
-	return atomicfile.Write(filepath.Join(in.o.Dir, recordFile), text, 0o600)
+	return atomicfile.Write(filepath.Join(in.opts.Dir, recordFile), text, 0o600)
 }
 
 // setState moves the last attempt to a state and ends the reservation. A full disk must not prevent
@@ -42,59 +42,59 @@ func (in *Installer) setState(state State, cause *helper.Error) {
 	r := *in.lastRecord()
 	r.State, r.Error, r.Time, r.Boot = state, cause, time.Now(), in.system.bootID
 	if err := in.saveRecord(r); err != nil {
-		in.o.Log.Error("failed to record update state", "error", err)
+		in.opts.Log.Error("failed to record update state", "error", err)
 	}
 	in.protectSlotB()
 	in.mu.Lock()
 	in.last, in.reserved = &r, false
 	in.mu.Unlock()
 	if cause != nil {
-		in.o.Log.Error("update failed", "version", r.Version, "state", state, "error", cause)
+		in.opts.Log.Error("update failed", "version", r.Version, "state", state, "error", cause)
 		return
 	}
-	in.o.Log.Info("update state changed", "version", r.Version, "state", state)
+	in.opts.Log.Info("update state changed", "version", r.Version, "state", state)
 }
 
 // loadRecord reads the last attempt, if there is one.
 func (in *Installer) loadRecord() {
 	var r record
-	text, err := os.ReadFile(filepath.Join(in.o.Dir, recordFile))
+	text, err := os.ReadFile(filepath.Join(in.opts.Dir, recordFile))
 	if err == nil {
 		err = json.Unmarshal(text, &r)
 	}
 	if err == nil {
 		in.last = &r
 	} else if !errors.Is(err, fs.ErrNotExist) {
-		in.o.Log.Warn("ignoring unreadable update record", "error", err)
+		in.opts.Log.Warn("ignoring unreadable update record", "error", err)
 	}
 }
 
 // recoverAttempt determines the state of the last attempt after a reboot or a restart of the
 // helper, from its record and the slot that is running.
 func (in *Installer) recoverAttempt() {
-	var r record
+	var last record
 	if in.last != nil {
-		r = *in.last
+		last = *in.last
 	}
 	sys := in.system
 	switch {
-	case sys.trial && r.State == RolledBack && r.Boot == sys.bootID: // rollback in progress; runTrial finishes it
-	case sys.trial:
-		if in.last == nil || r.Slot == sys.slot || !r.State.Active() && r.Version != sys.version {
+	case sys.onTrial && last.State == RolledBack && last.Boot == sys.bootID: // rollback in progress; runTrial finishes it
+	case sys.onTrial:
+		if in.last == nil || last.Slot == sys.slot || !last.State.Active() && last.Version != sys.version {
 			// The slot was installed without the helper, for example with rauc over SSH.
 			in.last = &record{Attempt: Attempt{Version: sys.version}}
 		}
 		in.setState(Trial, nil)
-	case !r.State.Active(): // the attempt has already ended
-	case r.Slot != sys.slot && (r.Slot != "" || r.Version == sys.version):
+	case !last.State.Active(): // the attempt has already ended
+	case last.Slot != sys.slot && (last.Slot != "" || last.Version == sys.version):
 		in.setState(Committed, nil) // power was lost just after the slot was marked good
-	case r.State == Installing:
+	case last.State == Installing:
 		in.setState(Interrupted, Errorf(CodeInterrupted,
 			"The installation was interrupted by a power cut or a restart. The previous version is unchanged."))
-	case r.State == Trial:
+	case last.State == Trial:
 		in.setState(RolledBack, Errorf(CodeTrialInterrupted,
 			"The board restarted before the new version was confirmed, and returned to the previous version."))
-	case r.Boot == sys.bootID:
+	case last.Boot == sys.bootID:
 		in.setState(Installed, nil) // only the helper has restarted
 	default:
 		in.setState(RolledBack, Errorf(CodeBootFailed,
@@ -104,13 +104,13 @@ func (in *Installer) recoverAttempt() {
 
 // removeLeftovers deletes bundles and temporary files.
 func (in *Installer) removeLeftovers() {
-	entries, err := os.ReadDir(in.o.Dir)
+	entries, err := os.ReadDir(in.opts.Dir)
 	for _, e := range entries {
 		if e.Name() != recordFile {
-			err = errors.Join(err, os.RemoveAll(filepath.Join(in.o.Dir, e.Name())))
+			err = errors.Join(err, os.RemoveAll(filepath.Join(in.opts.Dir, e.Name())))
 		}
 	}
 	if err != nil {
-		in.o.Log.Warn("failed to remove update files", "error", err)
+		in.opts.Log.Warn("failed to remove update files", "error", err)
 	}
 }

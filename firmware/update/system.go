@@ -22,7 +22,7 @@ const (
 type system struct {
 	board, version, slot string
 	bootID               string // changes with every boot
-	trial                bool
+	onTrial              bool
 }
 
 func readSystem(root string) (system, error) {
@@ -39,7 +39,7 @@ func readSystem(root string) (system, error) {
 		version: lookup(lines, "IMAGE_VERSION"),
 		slot:    lookup(args, "rauc.slot"),
 		bootID:  strings.TrimSpace(string(boot)),
-		trial:   slices.Contains(args, "shoal.trial=1") && err != nil,
+		onTrial: slices.Contains(args, "shoal.trial=1") && err != nil,
 	}, nil
 }
 

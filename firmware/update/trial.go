@@ -15,17 +15,17 @@ const maxReportGap = 30 * time.Second
 // healthGate decides from the node's reports whether it has been healthy for long enough.
 type healthGate struct {
 	settleTime               time.Duration
-	instance                 string // Health.Instance of the last report
+	instance                 string    // Health.Instance of the last report
 	healthySince, lastReport time.Time // healthySince is zero while the node is unhealthy
 	problem                  string    // why the slot cannot be committed yet
 }
 
 // observe records the node's health and reports whether the slot can be committed.
 func (g *healthGate) observe(h Health, now time.Time) bool {
-	const maxProblem = 500
+	const maxProblemBytes = 500
 	switch {
 	case h.Problem != "":
-		g.healthySince, g.problem = time.Time{}, h.Problem[:min(len(h.Problem), maxProblem)]
+		g.healthySince, g.problem = time.Time{}, h.Problem[:min(len(h.Problem), maxProblemBytes)]
 	case g.healthySince.IsZero() || h.Instance != g.instance || now.Sub(g.lastReport) > maxReportGap:
 		g.healthySince, g.problem = now, fmt.Sprintf("Shoal did not stay healthy for %v", g.settleTime)
 	}
@@ -39,24 +39,24 @@ func (in *Installer) runTrial(ctx context.Context) error {
 	if in.lastRecord().State == RolledBack {
 		return in.rollBack(ctx) // the slot may be marked bad already, so it must not be committed
 	}
-	deadline := time.NewTimer(in.o.TrialTimeout)
+	deadline := time.NewTimer(in.opts.TrialTimeout)
 	defer deadline.Stop()
-	g := healthGate{settleTime: in.o.TrialSettle, problem: "Shoal did not start"}
+	gate := healthGate{settleTime: in.opts.TrialSettle, problem: "Shoal did not start"}
 	for {
 		select {
 		case h := <-in.health:
-			if !g.observe(h, time.Now()) {
+			if !gate.observe(h, time.Now()) {
 				continue
 			}
 			err := in.commit(ctx)
 			if err == nil {
 				return nil
 			}
-			in.o.Log.Error("failed to mark the slot good; retrying", "error", err)
-			g.problem = err.Error()
+			in.opts.Log.Error("failed to mark the slot good; retrying", "error", err)
+			gate.problem = err.Error()
 		case <-deadline.C:
 			in.setState(RolledBack, Errorf(CodeUnhealthy,
-				"The new version was not healthy within %v, and the board returned to the previous version: %s", in.o.TrialTimeout, g.problem))
+				"The new version was not healthy within %v, and the board returned to the previous version: %s", in.opts.TrialTimeout, gate.problem))
 			return in.rollBack(ctx)
 		case <-ctx.Done():
 			return nil
@@ -70,11 +70,11 @@ func (in *Installer) commit(ctx context.Context) error {
 	if err := in.markSlot(ctx, "mark-good"); err != nil {
 		return err
 	}
-	if err := os.WriteFile(filepath.Join(in.o.Root, committedMarker), nil, 0o644); err != nil {
+	if err := os.WriteFile(filepath.Join(in.opts.Root, committedMarker), nil, 0o644); err != nil {
 		return err
 	}
 	in.mu.Lock()
-	in.trial = false
+	in.onTrial = false
 	in.mu.Unlock()
 	in.setState(Committed, nil)
 	return nil
@@ -84,9 +84,9 @@ func (in *Installer) rollBack(ctx context.Context) error {
 	if err := in.markSlot(ctx, "mark-bad"); err != nil {
 		// Reboot anyway. Each reboot uses up one of the slot's boot attempts, so the board still
 		// falls back in the end.
-		in.o.Log.Error("failed to mark the slot bad", "error", err)
+		in.opts.Log.Error("failed to mark the slot bad", "error", err)
 	}
-	if _, err := in.o.Run(ctx, "systemctl", "reboot"); err != nil && ctx.Err() == nil {
+	if _, err := in.opts.Run(ctx, "systemctl", "reboot"); err != nil && ctx.Err() == nil {
 		return fmt.Errorf("reboot into the previous slot: %w", err)
 	}
 	return nil

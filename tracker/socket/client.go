@@ -94,7 +94,7 @@ func (c *client) readLoop() {
 		c.server.route(c, text)
 		// Slow down reading if the player exceeds its rate limit. No message is larger than the
 		// burst, so WaitN fails only when the server stops.
-		if limiter.WaitN(c.server.stopping, max(len(text), minMessageCost)) != nil {
+		if limiter.WaitN(c.server.stopCtx, max(len(text), minMessageCost)) != nil {
 			return
 		}
 	}

@@ -103,7 +103,7 @@ func writeFrame(c net.Conn, f *frame) error {
 // with the transport under Service.
 func (s *Server) Handle(node string, c net.Conn) {
 	defer c.Close()
-	l := &nodeConn{c, make(chan frame, maxNodeQueue)}
+	link := &nodeConn{c, make(chan frame, maxNodeQueue)}
 	s.mu.Lock()
 	if s.closed {
 		s.mu.Unlock()
@@ -111,17 +111,17 @@ func (s *Server) Handle(node string, c net.Conn) {
 	}
 	s.wg.Add(1)
 	defer s.wg.Done()
-	old := s.inbound[node]
-	s.inbound[node] = l
+	previous := s.inbound[node]
+	s.inbound[node] = link
 	s.mu.Unlock()
-	if old != nil {
-		_ = old.conn.Close()
+	if previous != nil {
+		_ = previous.conn.Close()
 	}
 	ended := make(chan struct{})
 	s.wg.Go(func() {
 		for {
 			select {
-			case f := <-l.queue:
+			case f := <-link.queue:
 				if writeFrame(c, &f) != nil {
 					_ = c.Close()
 				}
@@ -145,12 +145,12 @@ func (s *Server) Handle(node string, c net.Conn) {
 	close(ended)
 	s.mu.Lock()
 	// Remove the node's peers, unless a newer connection from that node has replaced this one.
-	last := s.inbound[node] == l
-	if last {
+	isCurrent := s.inbound[node] == link
+	if isCurrent {
 		delete(s.inbound, node)
 	}
 	s.mu.Unlock()
-	if last {
+	if isCurrent {
 		s.swarmsMu.Lock()
 		s.swarms.LeaveAll(node)
 		s.swarmsMu.Unlock()
@@ -170,7 +170,7 @@ func (h *hostLink) enqueue(f frame) { (&nodeConn{queue: h.queue}).send(f) }
 // swarms move to a different node.
 func (h *hostLink) run() {
 	s := h.server
-	var node string
+	var connectedNode string
 	var c net.Conn
 	var lastAttempt time.Time
 	disconnect := func() {
@@ -180,30 +180,30 @@ func (h *hostLink) run() {
 		}
 	}
 	defer disconnect()
-	t := time.NewTicker(maintenanceInterval)
-	defer t.Stop()
+	ticker := time.NewTicker(maintenanceInterval)
+	defer ticker.Stop()
 	for {
 		var f frame
 		select {
 		case f = <-h.queue:
-		case <-t.C:
-		case <-s.stopping.Done():
+		case <-ticker.C:
+		case <-s.stopCtx.Done():
 			return
 		}
 		if !s.isHostedRemotely() {
 			disconnect()
 			continue
 		}
-		if home := s.Home(); home != node {
+		if hostNode := s.Home(); hostNode != connectedNode {
 			disconnect()
-			node, lastAttempt = home, time.Time{}
+			connectedNode, lastAttempt = hostNode, time.Time{}
 		}
 		if f.number == 0 { // woken by the ticker, with nothing to send
 			continue
 		}
 		if c == nil && time.Since(lastAttempt) > redialDelay {
 			lastAttempt = time.Now()
-			c = h.open(node)
+			c = h.open(connectedNode)
 		}
 		if c != nil && writeFrame(c, &f) != nil {
 			disconnect()
@@ -215,7 +215,7 @@ func (h *hostLink) run() {
 // node is unreachable.
 func (h *hostLink) open(node string) net.Conn {
 	s := h.server
-	ctx, cancel := context.WithTimeout(s.stopping, openTimeout)
+	ctx, cancel := context.WithTimeout(s.stopCtx, openTimeout)
 	defer cancel()
 	c, err := s.Network.Open(ctx, node, Service)
 	if err != nil {

@@ -65,9 +65,9 @@ type Server struct {
 
 	queueBudget, largeMessageBudget byteBudget
 
-	stopping context.Context
-	stop     context.CancelFunc
-	wg       sync.WaitGroup // connection goroutines
+	stopCtx context.Context
+	stop    context.CancelFunc
+	wg      sync.WaitGroup // connection goroutines
 
 	mu         sync.Mutex // guards the fields below; never held during I/O
 	closed     bool
@@ -84,7 +84,7 @@ type Server struct {
 func New(o Options) (*Server, error) {
 	s := &Server{Options: o, clients: map[uint64]*client{}, inbound: map[string]*nodeConn{}, swarms: swarm.New()}
 	s.queueBudget.size, s.largeMessageBudget.size = maxQueuedBytes, maxLargeMessageBytes
-	s.stopping, s.stop = context.WithCancel(context.Background())
+	s.stopCtx, s.stop = context.WithCancel(context.Background())
 	s.host = &hostLink{queue: make(chan frame, maxNodeQueue), server: s}
 	s.upgrader = websocket.Upgrader{
 		// Connections are idle most of the time, so keep their buffers small.
@@ -159,11 +159,11 @@ func (h hijacker) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 // locationOf returns a player's network location. The location is unknown behind a proxy, because
 // all players share an address and forwarding headers can be forged.
 func locationOf(r *http.Request) swarm.Place {
-	at, err := netip.ParseAddrPort(r.RemoteAddr)
+	remote, err := netip.ParseAddrPort(r.RemoteAddr)
 	if err != nil || len(r.Header["Forwarded"])+len(r.Header["X-Forwarded-For"])+len(r.Header["X-Real-Ip"]) > 0 {
 		return swarm.Place{}
 	}
-	return swarm.PlaceOf(at.Addr())
+	return swarm.PlaceOf(remote.Addr())
 }
 
 // Run expires peers until ctx ends, and then closes all connections.
@@ -196,16 +196,16 @@ func (s *Server) closeAll() {
 	}
 	var inbound []*nodeConn
 	if s.closed {
-		for _, l := range s.inbound {
-			inbound = append(inbound, l)
+		for _, link := range s.inbound {
+			inbound = append(inbound, link)
 		}
 	}
 	s.mu.Unlock()
 	for _, c := range clients {
 		_ = c.conn.Close()
 	}
-	for _, l := range inbound {
-		_ = l.conn.Close()
+	for _, link := range inbound {
+		_ = link.conn.Close()
 	}
 }
 
@@ -228,7 +228,7 @@ func (s *Server) isHostedRemotely() bool {
 }
 
 // applyMessage applies a message to the local swarms and delivers the resulting messages.
-func (s *Server) applyMessage(from swarm.Socket, place swarm.Place, text []byte) {
+func (s *Server) applyMessage(from swarm.Socket, location swarm.Place, text []byte) {
 	mode := s.Mode()
 	if mode == Off {
 		return
@@ -240,26 +240,26 @@ func (s *Server) applyMessage(from swarm.Socket, place swarm.Place, text []byte)
 		return
 	}
 	s.swarmsMu.Lock()
-	messages := s.swarms.Hear(time.Now(), from, place, m, mode == Local) // handle m and collect the replies
+	messages := s.swarms.Hear(time.Now(), from, location, m, mode == Local) // handle m and collect the replies
 	s.swarmsMu.Unlock()
-	for _, l := range messages {
-		if l.To != from {
+	for _, outgoing := range messages {
+		if outgoing.To != from {
 			s.forwarded.Inc()
 		}
-		s.deliver(l)
+		s.deliver(outgoing)
 	}
 }
 
 // deliver sends a message to a player on this or another node.
-func (s *Server) deliver(l swarm.Letter) {
+func (s *Server) deliver(outgoing swarm.Letter) {
 	s.mu.Lock()
-	c, link := s.clients[l.To.Number], s.inbound[l.To.Node]
+	c, link := s.clients[outgoing.To.Number], s.inbound[outgoing.To.Node]
 	s.mu.Unlock()
 	switch {
-	case l.To.Node == s.Self && c != nil:
-		c.send(l.Text)
-	case l.To.Node != s.Self && link != nil:
-		link.send(frame{number: l.To.Number, text: l.Text})
+	case outgoing.To.Node == s.Self && c != nil:
+		c.send(outgoing.Text)
+	case outgoing.To.Node != s.Self && link != nil:
+		link.send(frame{number: outgoing.To.Number, text: outgoing.Text})
 	}
 }
 

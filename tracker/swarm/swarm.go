@@ -94,11 +94,11 @@ func (s *Swarms) Len() (swarms, peers int) { return len(s.byID), s.peerCount }
 // Hear handles an incoming message from a peer, and returns the outgoing messages that the caller
 // must send. The Socket and the Place are the sender's connection and network location. If
 // localOnly is set, only peers on the same network are matched.
-func (s *Swarms) Hear(now time.Time, from Socket, place Place, m *wire.Message, localOnly bool) []Letter {
+func (s *Swarms) Hear(now time.Time, from Socket, location Place, m *wire.Message, localOnly bool) []Letter {
 	if m.Scrape != nil {
 		return []Letter{{from, wire.AppendScraped(nil, m.Scrape, s.count(m.Scrape))}}
 	}
-	p, refusal := s.findOrAddPeer(now, from, place, m)
+	p, refusal := s.findOrAddPeer(now, from, location, m)
 	if refusal != "" {
 		return []Letter{{from, wire.AppendFailure(nil, &m.Swarm, refusal)}}
 	}
@@ -121,9 +121,9 @@ func (s *Swarms) Hear(now time.Time, from Socket, place Place, m *wire.Message, 
 		interval = smallSwarmInterval
 	}
 	messages := []Letter{{from, wire.AppendAnnounced(nil, sw.id, interval, wire.Count{Whole: sw.seederCount, Partial: len(sw.list) - sw.seederCount})}}
-	for i, q := range sw.chooseRecipients(now, p, len(m.Offers), localOnly) {
-		q.addPending(pendingOffer{p, m.Offers[i].ID})
-		messages = append(messages, Letter{q.socket, wire.AppendOffer(nil, sw.id, p.id, &m.Offers[i])})
+	for i, recipient := range sw.chooseRecipients(now, p, len(m.Offers), localOnly) {
+		recipient.addPending(pendingOffer{p, m.Offers[i].ID})
+		messages = append(messages, Letter{recipient.socket, wire.AppendOffer(nil, sw.id, p.id, &m.Offers[i])})
 	}
 	return messages
 }
@@ -141,7 +141,7 @@ func (s *Swarms) count(ids []wire.ID) []wire.Count {
 
 // findOrAddPeer finds or creates the sender of m. It returns nil for an unknown sender that is only
 // leaving or answering.
-func (s *Swarms) findOrAddPeer(now time.Time, from Socket, place Place, m *wire.Message) (p *peer, refusal string) {
+func (s *Swarms) findOrAddPeer(now time.Time, from Socket, location Place, m *wire.Message) (p *peer, refusal string) {
 	sw := s.byID[m.Swarm]
 	if sw != nil {
 		p = sw.peers[m.Peer]
@@ -165,7 +165,7 @@ func (s *Swarms) findOrAddPeer(now time.Time, from Socket, place Place, m *wire.
 		sw = &swarm{id: m.Swarm, peers: map[wire.ID]*peer{}}
 		s.byID[m.Swarm] = sw
 	}
-	p = &peer{swarm: sw, index: len(sw.list), id: m.Peer, socket: from, location: place, lastSeen: now, halvedAt: now}
+	p = &peer{swarm: sw, index: len(sw.list), id: m.Peer, socket: from, location: location, lastSeen: now, halvedAt: now}
 	sw.peers[p.id], sw.list = p, append(sw.list, p)
 	s.bySocket[from] = append(s.bySocket[from], p)
 	s.peerCount++
@@ -176,12 +176,12 @@ func (s *Swarms) findOrAddPeer(now time.Time, from Socket, place Place, m *wire.
 // announce, if there is room.
 func (s *Swarms) evictSmallSwarm() {
 	var smallest *swarm
-	seen := 0
+	sampledCount := 0
 	for _, sw := range s.byID { // map order is random
 		if smallest == nil || len(sw.list) < len(smallest.list) {
 			smallest = sw
 		}
-		if seen++; seen == 50 || len(smallest.list) == 1 {
+		if sampledCount++; sampledCount == 50 || len(smallest.list) == 1 {
 			break
 		}
 	}
@@ -266,46 +266,46 @@ func (p *peer) forwardAnswer(now time.Time, m *wire.Message) []Letter {
 	if i < 0 {
 		return nil
 	}
-	to := p.pending[i].from
+	offerer := p.pending[i].from
 	p.pending = slices.Delete(p.pending, i, i+1)
-	if p.swarm.peers[to.id] != to {
+	if p.swarm.peers[offerer.id] != offerer {
 		return nil // the offering peer has left
 	}
-	for _, each := range []*peer{p, to} {
+	for _, each := range []*peer{p, offerer} {
 		if each.linkCount == 0 {
 			each.halvedAt = now
 		}
 		each.linkCount++
 	}
-	return []Letter{{to.socket, wire.AppendAnswer(nil, m)}}
+	return []Letter{{offerer.socket, wire.AppendAnswer(nil, m)}}
 }
 
 // chooseRecipients selects up to n recipients for p's offers. It picks two fifths of them at
 // random, and fills the remaining slots with the nearest peers.
-func (sw *swarm) chooseRecipients(now time.Time, p *peer, n int, localOnly bool) []*peer {
+func (sw *swarm) chooseRecipients(now time.Time, sender *peer, n int, localOnly bool) []*peer {
 	n = min(n, len(sw.list)-1)
-	if n <= 0 || p.atLinkLimit(now) {
+	if n <= 0 || sender.atLinkLimit(now) {
 		return nil
 	}
 	chosen := make([]*peer, 0, n)
-	eligible := func(q *peer) bool {
-		return q.socket != p.socket && !q.atLinkLimit(now) && (!localOnly || sameNetwork(&p.location, &q.location)) && !slices.Contains(chosen, q)
+	eligible := func(candidate *peer) bool {
+		return candidate.socket != sender.socket && !candidate.atLinkLimit(now) && (!localOnly || sameNetwork(&sender.location, &candidate.location)) && !slices.Contains(chosen, candidate)
 	}
 	// Pick the random share first. A random pick may be ineligible, so allow four tries for each
 	// slot.
 	randomCount := (2*n + 2) / 5
 	for range 4 * randomCount {
-		if q := sw.list[rand.IntN(len(sw.list))]; len(chosen) < randomCount && eligible(q) {
-			chosen = append(chosen, q)
+		if candidate := sw.list[rand.IntN(len(sw.list))]; len(chosen) < randomCount && eligible(candidate) {
+			chosen = append(chosen, candidate)
 		}
 	}
 	// Group the other eligible peers by proximity, scanning from a random position.
 	var byTier [numTiers][]*peer
 	start := rand.IntN(len(sw.list))
 	for i := range min(len(sw.list), scanLimit) {
-		q := sw.list[(start+i)%len(sw.list)]
-		if tier := proximity(&p.location, &q.location); len(byTier[tier]) < n && eligible(q) {
-			byTier[tier] = append(byTier[tier], q)
+		candidate := sw.list[(start+i)%len(sw.list)]
+		if tier := proximity(&sender.location, &candidate.location); len(byTier[tier]) < n && eligible(candidate) {
+			byTier[tier] = append(byTier[tier], candidate)
 		}
 	}
 	for _, tier := range byTier {

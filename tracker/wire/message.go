@@ -99,47 +99,47 @@ type jsonMessage struct {
 
 // Parse reads a message. The error wraps ErrMessage.
 func Parse(b []byte) (*Message, error) {
-	var t jsonMessage
+	var raw jsonMessage
 	if len(b) > MaxMessage {
 		return nil, fmt.Errorf("%w: message too long", ErrMessage)
 	}
-	if err := json.Unmarshal(b, &t); err != nil {
+	if err := json.Unmarshal(b, &raw); err != nil {
 		if errors.Is(err, ErrMessage) {
 			return nil, err
 		}
 		return nil, fmt.Errorf("%w: malformed JSON", ErrMessage)
 	}
-	switch t.Action {
+	switch raw.Action {
 	case "announce":
-		return t.announce()
+		return raw.announce()
 	case "scrape":
-		return t.scrape()
+		return raw.scrape()
 	}
 	return nil, fmt.Errorf("%w: action must be announce or scrape", ErrMessage)
 }
 
 // announce validates and converts an announce, which carries either offers or an answer.
-func (t *jsonMessage) announce() (*Message, error) {
-	m := &Message{Gone: t.Event == "stopped", Whole: t.Event == "completed" || t.Left != nil && *t.Left == 0, Offers: t.Offers}
-	if t.Peer == nil || json.Unmarshal(t.Hash, &m.Swarm) != nil {
+func (j *jsonMessage) announce() (*Message, error) {
+	m := &Message{Gone: j.Event == "stopped", Whole: j.Event == "completed" || j.Left != nil && *j.Left == 0, Offers: j.Offers}
+	if j.Peer == nil || json.Unmarshal(j.Hash, &m.Swarm) != nil {
 		return nil, fmt.Errorf("%w: info_hash or peer_id is missing", ErrMessage)
 	}
-	m.Peer = *t.Peer
-	if len(t.Offers) > MaxOffers {
+	m.Peer = *j.Peer
+	if len(j.Offers) > MaxOffers {
 		return nil, fmt.Errorf("%w: more than %d offers", ErrMessage, MaxOffers)
 	}
-	for i := range t.Offers {
-		if !t.Offers[i].Offer.valid("offer") {
+	for i := range j.Offers {
+		if !j.Offers[i].Offer.valid("offer") {
 			return nil, fmt.Errorf("%w: invalid offer", ErrMessage)
 		}
 	}
-	if t.Answer == nil {
+	if j.Answer == nil {
 		return m, nil
 	}
-	if t.To == nil || t.Offer == nil || !t.Answer.valid("answer") {
+	if j.To == nil || j.Offer == nil || !j.Answer.valid("answer") {
 		return nil, fmt.Errorf("%w: invalid answer, or missing to_peer_id or offer_id", ErrMessage)
 	}
-	m.Answer, m.To, m.OfferID, m.Offers = t.Answer, *t.To, *t.Offer, nil
+	m.Answer, m.To, m.OfferID, m.Offers = j.Answer, *j.To, *j.Offer, nil
 	return m, nil
 }
 
@@ -150,12 +150,12 @@ func (d *Description) valid(kind string) bool {
 }
 
 // scrape validates and converts a scrape, whose info_hash is either one ID or a list of IDs.
-func (t *jsonMessage) scrape() (*Message, error) {
+func (j *jsonMessage) scrape() (*Message, error) {
 	m := &Message{Scrape: make([]ID, 1)}
-	if json.Unmarshal(t.Hash, &m.Scrape[0]) == nil {
+	if json.Unmarshal(j.Hash, &m.Scrape[0]) == nil {
 		return m, nil
 	}
-	if err := json.Unmarshal(t.Hash, &m.Scrape); err != nil || len(m.Scrape) == 0 || len(m.Scrape) > maxScrapeSwarms {
+	if err := json.Unmarshal(j.Hash, &m.Scrape); err != nil || len(m.Scrape) == 0 || len(m.Scrape) > maxScrapeSwarms {
 		return nil, fmt.Errorf("%w: scrape must list 1 to %d info hashes", ErrMessage, maxScrapeSwarms)
 	}
 	return m, nil

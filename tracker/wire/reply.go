@@ -13,14 +13,14 @@ type Count struct {
 }
 
 // AppendAnnounced appends the reply to an announce, with the next interval and the peer counts.
-func AppendAnnounced(b []byte, swarm ID, interval time.Duration, n Count) []byte {
+func AppendAnnounced(b []byte, swarm ID, interval time.Duration, count Count) []byte {
 	return appendJSON(b, struct {
 		Action     string `json:"action"`
 		Interval   int    `json:"interval"`
 		Hash       ID     `json:"info_hash"`
 		Complete   int    `json:"complete"`
 		Incomplete int    `json:"incomplete"`
-	}{"announce", int(interval / time.Second), swarm, n.Whole, n.Partial})
+	}{"announce", int(interval / time.Second), swarm, count.Whole, count.Partial})
 }
 
 // relayedMessage is the JSON form of a relayed offer or answer.

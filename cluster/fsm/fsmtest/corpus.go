@@ -41,10 +41,10 @@ var batchSizes = []int{1, 7, 64}
 // false, the test fails instead. A recording is never overwritten. A released recording must not
 // change, so a new command kind needs a new script. To redo an unreleased recording, delete its
 // file.
-func Corpus(t *testing.T, folder string, update bool, register func(*state.Registry), scripts ...Script) {
+func Corpus(t *testing.T, dir string, update bool, register func(*state.Registry), scripts ...Script) {
 	t.Helper()
 	for _, s := range scripts {
-		path := filepath.Join(folder, s.Name+".jsonl")
+		path := filepath.Join(dir, s.Name+".jsonl")
 		_, err := os.Stat(path)
 		switch {
 		case err == nil:
@@ -56,7 +56,7 @@ func Corpus(t *testing.T, folder string, update bool, register func(*state.Regis
 			t.Errorf("%s is not there: run the test with -update to record it", path)
 		}
 	}
-	files, err := filepath.Glob(filepath.Join(folder, "*.jsonl"))
+	files, err := filepath.Glob(filepath.Join(dir, "*.jsonl"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -71,15 +71,15 @@ func Corpus(t *testing.T, folder string, update bool, register func(*state.Regis
 		})
 	}
 	if !t.Failed() {
-		failUncovered(t, folder, missing)
+		failUncovered(t, dir, missing)
 	}
 }
 
 // failUncovered fails the test if any kinds are missing from the recordings.
-func failUncovered(t testing.TB, folder string, kinds []string) {
+func failUncovered(t testing.TB, dir string, kinds []string) {
 	t.Helper()
 	if len(kinds) > 0 {
-		t.Errorf("no recording in %s has %s: add a script", folder, strings.Join(kinds, ", "))
+		t.Errorf("no recording in %s has %s: add a script", dir, strings.Join(kinds, ", "))
 	}
 }
 

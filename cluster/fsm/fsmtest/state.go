@@ -144,21 +144,21 @@ func (s *State) verifyReplay(t testing.TB) {
 
 // apply opens a copy of the base database and applies the entries that the base does not contain
 // yet, in batches of the given size. It returns the final hash and the results of all entries.
-func apply(t testing.TB, from *baseDB, reg *state.Registry, entries [][]byte, size int) (hash string, results []fsm.Result) {
+func apply(t testing.TB, base *baseDB, reg *state.Registry, entries [][]byte, batchSize int) (hash string, results []fsm.Result) {
 	t.Helper()
-	m := from.open(t, reg)
+	m := base.open(t, reg)
 	defer m.Close()
-	results = slices.Clone(from.results)
-	for at := len(results); at < len(entries); at += size {
+	results = slices.Clone(base.results)
+	for start := len(results); start < len(entries); start += batchSize {
 		var batch []*raft.Log
-		for i := at; i < min(at+size, len(entries)); i++ {
+		for i := start; i < min(start+batchSize, len(entries)); i++ {
 			batch = append(batch, &raft.Log{Index: uint64(i + 1), Type: raft.LogCommand, Data: entries[i]})
 		}
 		for _, r := range m.ApplyBatch(batch) {
 			results = append(results, r.(fsm.Result))
 		}
 		if err := m.Err(); err != nil {
-			t.Fatalf("in the batch after entry %d: %v", at, err)
+			t.Fatalf("in the batch after entry %d: %v", start, err)
 		}
 	}
 	hash, _, err := m.Hash(context.Background())

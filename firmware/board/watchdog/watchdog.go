@@ -32,7 +32,7 @@ type Watchdog struct {
 	check  atomic.Pointer[Check] // nil until Ready
 	cancel context.CancelFunc
 
-	progressed atomic.Pointer[time.Time] // when the start began or last reported progress
+	lastProgressAt atomic.Pointer[time.Time] // when the start began or last reported progress
 }
 
 // Start starts pinging at a rate derived from the systemd unit's WatchdogSec. The caller must call
@@ -51,7 +51,7 @@ func Start(log *slog.Logger) *Watchdog {
 func start(log *slog.Logger, timeout time.Duration, notify func(string) error) *Watchdog {
 	ctx, cancel := context.WithCancel(context.Background())
 	w := &Watchdog{log: log, notify: notify, cancel: cancel}
-	w.progressed.Store(new(time.Now()))
+	w.lastProgressAt.Store(new(time.Now()))
 	if interval := timeout / pingsPerTimeout; interval > 0 {
 		go w.run(ctx, interval)
 	}
@@ -62,7 +62,7 @@ func start(log *slog.Logger, timeout time.Duration, notify func(string) error) *
 // Without the extension, systemd would kill a slow migration, which would then start over and never
 // finish.
 func (w *Watchdog) Progress(activity string) {
-	w.progressed.Store(new(time.Now()))
+	w.lastProgressAt.Store(new(time.Now()))
 	w.send(fmt.Sprintf("STATUS=%s\nEXTEND_TIMEOUT_USEC=%d", activity, startTimeout.Microseconds()))
 }
 
@@ -82,7 +82,7 @@ func (w *Watchdog) run(ctx context.Context, interval time.Duration) {
 		var err error
 		if check := w.check.Load(); check != nil {
 			err = (*check)(ctx)
-		} else if time.Since(*w.progressed.Load()) > startTimeout {
+		} else if time.Since(*w.lastProgressAt.Load()) > startTimeout {
 			err = context.DeadlineExceeded
 		}
 		switch {

@@ -43,7 +43,7 @@ func (d *driver) run(ctx context.Context) {
 		err := d.poll(ctx)
 		if err != nil && ctx.Err() == nil && err.Error() != d.lastError {
 			d.lastError = err.Error()
-			d.o.Log.Warn("update step failed; retrying", "error", err)
+			d.opts.Log.Warn("update step failed; retrying", "error", err)
 		}
 		interval := idlePollInterval
 		if d.plan.State == Running {
@@ -61,7 +61,7 @@ func (d *driver) run(ctx context.Context) {
 // poll reloads the plan and advances the current step if that step belongs to this node. Otherwise
 // it fails the rollout if the current node has been unreachable for nodeLostTimeout.
 func (d *driver) poll(ctx context.Context) error {
-	if index := d.o.State.Index(); index != d.index {
+	if index := d.opts.State.Index(); index != d.index {
 		plan, err := d.loadPlan(ctx)
 		if err != nil {
 			return err
@@ -73,11 +73,11 @@ func (d *driver) poll(ctx context.Context) error {
 		d.metrics.setRollout(plan.State)
 	}
 	step := d.plan.currentStep()
-	if step != nil && step.Node == d.o.Self {
+	if step != nil && step.Node == d.opts.Self {
 		return d.advance(ctx)
 	}
 	d.setWaiting("")
-	if step != nil && d.o.Alive(step.Node) {
+	if step != nil && d.opts.Alive(step.Node) {
 		d.lastResponse = time.Now()
 	} else if step != nil && time.Since(d.lastResponse) > nodeLostTimeout {
 		return d.recordOutcome(ctx, update.Errorf(CodeNodeLost, "The node did not come back. Check its power and network."))
@@ -90,7 +90,7 @@ func (d *driver) poll(ctx context.Context) error {
 
 // helperStatus fetches the helper's status, and updates watchHelper and the metrics from it.
 func (d *driver) helperStatus(ctx context.Context) (update.Status, error) {
-	if d.o.Helper == nil {
+	if d.opts.Helper == nil {
 		return update.Status{}, errNotAppliance
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
@@ -105,7 +105,7 @@ func (d *driver) helperStatus(ctx context.Context) (update.Status, error) {
 
 // advance takes the next action of this node's step.
 func (d *driver) advance(ctx context.Context) error {
-	s, err := d.helperStatus(ctx)
+	status, err := d.helperStatus(ctx)
 	if err != nil {
 		if time.Since(d.lastResponse) > nodeLostTimeout {
 			return d.recordOutcome(ctx, update.Errorf(CodeNodeLost, "The node's helper did not respond: %v", err))
@@ -113,9 +113,9 @@ func (d *driver) advance(ctx context.Context) error {
 		return err
 	}
 	d.lastResponse = time.Now()
-	switch last := s.Last; {
+	switch last := status.Last; {
 	case last == nil || last.ID != d.plan.ID:
-		return d.beginStep(ctx, s.Bundle)
+		return d.beginStep(ctx, status.Bundle)
 	case last.State == update.Installed:
 		return d.runIfUnblocked(ctx, d.helper.Reboot)
 	case last.State.Active():
@@ -137,7 +137,7 @@ func (d *driver) beginStep(ctx context.Context, stored *update.Bundle) error {
 			d.watchHelper = true
 			return d.helper.Install(callCtx, d.plan.ID, want.SHA256)
 		}
-		if d.plan.Source == d.o.Self {
+		if d.plan.Source == d.opts.Self {
 			return d.recordOutcome(ctx, update.ErrNoBundle)
 		}
 		return d.copyBundle(ctx)
@@ -166,17 +166,17 @@ func (d *driver) copyBundle(ctx context.Context) error {
 // runIfUnblocked runs an action with callTimeout. It skips the action if any node is offline, or if
 // the plan has changed since it was read. Unless the rollout is forced, it also skips the action
 // while a stream is live.
-func (d *driver) runIfUnblocked(ctx context.Context, act func(context.Context) error) error {
+func (d *driver) runIfUnblocked(ctx context.Context, action func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	members, err := d.o.Members(ctx)
+	members, err := d.opts.Members(ctx)
 	switch {
 	case err != nil:
 		return err
-	case slices.ContainsFunc(members, func(m Member) bool { return !d.o.Alive(m.ID) }):
+	case slices.ContainsFunc(members, func(m Member) bool { return !d.opts.Alive(m.ID) }):
 		d.setWaiting(WaitOffline)
 		return nil
-	case !d.plan.Force && d.o.Streaming():
+	case !d.plan.Force && d.opts.Streaming():
 		d.setWaiting(WaitStream)
 		return nil
 	}
@@ -184,19 +184,19 @@ func (d *driver) runIfUnblocked(ctx context.Context, act func(context.Context) e
 	if latest, err := d.loadLatestPlan(ctx); err != nil || latest.revision != d.plan.revision {
 		return err
 	}
-	return act(ctx)
+	return action(ctx)
 }
 
 // cancelAbandoned disables a slot that was installed for a rollout that has since ended. Otherwise
 // the next reboot would start that slot.
 func (d *driver) cancelAbandoned(ctx context.Context) error {
-	s, err := d.helperStatus(ctx)
-	if err != nil || s.Last == nil || s.Last.State != update.Installed {
+	status, err := d.helperStatus(ctx)
+	if err != nil || status.Last == nil || status.Last.State != update.Installed {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	if latest, err := d.loadLatestPlan(ctx); err != nil || latest.ID == s.Last.ID && latest.State == Running {
+	if latest, err := d.loadLatestPlan(ctx); err != nil || latest.ID == status.Last.ID && latest.State == Running {
 		return err
 	}
 	return d.helper.Cancel(ctx)
@@ -216,5 +216,5 @@ func (d *driver) recordOutcome(ctx context.Context, cause *helper.Error) error {
 func (s *Service) setWaiting(reason string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.waiting = reason
+	s.waitReason = reason
 }

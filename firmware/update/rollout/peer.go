@@ -55,24 +55,24 @@ func toError(err error) *helper.Error {
 func (s *Service) Handle(_ string, conn net.Conn) {
 	c := peerService.Attach(context.Background(), conn)
 	defer c.Close()
-	var q request
-	if c.Receive(&q) != nil {
+	var req request
+	if c.Receive(&req) != nil {
 		return
 	}
 	// The context needs no deadline for a transfer, which ends when the stream stalls or closes.
 	ctx := context.Background()
-	var r response
+	var resp response
 	var bundle io.ReadCloser
 	var err error
-	if q.Op == opExport && s.o.Helper != nil {
-		bundle, err = s.helper.Export(ctx, q.SHA256)
+	if req.Op == opExport && s.opts.Helper != nil {
+		bundle, err = s.helper.Export(ctx, req.SHA256)
 	} else {
-		r, err = s.serve(ctx, q, c)
+		resp, err = s.serve(ctx, req, c)
 	}
 	if err != nil {
-		r.Error = toError(err)
+		resp.Error = toError(err)
 	}
-	_ = c.Send(r) // on failure, the other node sees a broken stream
+	_ = c.Send(resp) // on failure, the other node sees a broken stream
 	if bundle != nil {
 		_, _ = io.Copy(c, bundle)
 		_ = bundle.Close()
@@ -80,70 +80,70 @@ func (s *Service) Handle(_ string, conn net.Conn) {
 }
 
 // serve performs a request on this node.
-func (s *Service) serve(ctx context.Context, q request, body io.Reader) (r response, err error) {
-	if q.Op != opUpload {
+func (s *Service) serve(ctx context.Context, req request, body io.Reader) (resp response, err error) {
+	if req.Op != opUpload {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, callTimeout)
 		defer cancel()
 	}
 	switch {
-	case q.Op == opStatus:
-		r.Node = s.status(ctx)
-	case s.o.Helper == nil:
+	case req.Op == opStatus:
+		resp.Node = s.status(ctx)
+	case s.opts.Helper == nil:
 		err = errNotAppliance
-	case q.Op == opUpload:
-		r.Bundle, err = s.upload(ctx, q.Size, body)
-	case q.Op == opDownload:
+	case req.Op == opUpload:
+		resp.Bundle, err = s.upload(ctx, req.Size, body)
+	case req.Op == opDownload:
 		err = s.startDownload(ctx)
-	case q.Op == opDiscard:
+	case req.Op == opDiscard:
 		err = s.discard(ctx)
 	default:
-		err = update.Errorf(helper.CodeUnknownCall, "unknown update request %q", q.Op)
+		err = update.Errorf(helper.CodeUnknownCall, "unknown update request %q", req.Op)
 	}
-	return r, err
+	return resp, err
 }
 
 // call performs a request on any node.
-func (s *Service) call(ctx context.Context, node string, q request, body io.Reader) (response, error) {
-	if node == s.o.Self {
-		return s.serve(ctx, q, body)
+func (s *Service) call(ctx context.Context, node string, req request, body io.Reader) (response, error) {
+	if node == s.opts.Self {
+		return s.serve(ctx, req, body)
 	}
-	r, c, err := s.send(ctx, node, q, body)
+	resp, c, err := s.send(ctx, node, req, body)
 	if err == nil {
 		c.Close()
 	}
-	return r, err
+	return resp, err
 }
 
 // send sends a request to another node. On success the caller must close the stream.
-func (s *Service) send(ctx context.Context, node string, q request, body io.Reader) (r response, c *rpc.Conn, err error) {
-	if !s.o.Alive(node) {
-		return r, nil, update.Errorf(CodeNodeOffline, "The node is offline, or is not in the cluster.")
+func (s *Service) send(ctx context.Context, node string, req request, body io.Reader) (resp response, c *rpc.Conn, err error) {
+	if !s.opts.Alive(node) {
+		return resp, nil, update.Errorf(CodeNodeOffline, "The node is offline, or is not in the cluster.")
 	}
-	conn, err := s.o.Open(ctx, node)
+	conn, err := s.opts.Open(ctx, node)
 	if err != nil {
-		return r, nil, update.Errorf(CodeNodeOffline, "The node is unreachable: %v", err)
+		return resp, nil, update.Errorf(CodeNodeOffline, "The node is unreachable: %v", err)
 	}
 	c = peerService.Attach(ctx, conn)
 	// A node that refuses a bundle stops reading it, so its response matters more than a write error.
-	writeErr := c.Send(q)
+	writeErr := c.Send(req)
 	if writeErr == nil && body != nil {
 		_, writeErr = io.Copy(c, body)
 	}
 	if half, ok := conn.(interface{ CloseWrite() error }); ok {
 		_ = half.CloseWrite() // so that the receiver notices a truncated upload at once
 	}
-	switch err = c.Receive(&r); {
-	case err != nil && errors.Is(err, s.o.ErrNoService):
+	switch err = c.Receive(&resp); {
+	case err != nil && errors.Is(err, s.opts.ErrNoService):
 		err = errNotAppliance // every appliance image has this service
 	case err != nil:
 		err = update.Errorf(CodeNodeOffline, "The node did not respond: %v", errors.Join(writeErr, err))
-	case r.Error != nil:
-		err = r.Error
+	case resp.Error != nil:
+		err = resp.Error
 	}
 	if err != nil {
 		c.Close()
-		return r, nil, err
+		return resp, nil, err
 	}
-	return r, c, nil
+	return resp, c, nil
 }

@@ -14,10 +14,10 @@ import (
 // The messages are those of release 9f09750f.
 func TestPeerWireFormat(t *testing.T) {
 	f := newFixture(t)
-	f.o.Alive = func(string) bool { return true }
+	f.opts.Alive = func(string) bool { return true }
 	expect := func(request, reply string) {
 		open := rpctest.Peer(t, "update", request, reply)
-		f.o.Open = func(ctx context.Context, node string) (net.Conn, error) { return open(ctx, node, PeerService) }
+		f.opts.Open = func(ctx context.Context, node string) (net.Conn, error) { return open(ctx, node, PeerService) }
 	}
 	sum := fmt.Sprintf("%x", sha256.Sum256(f.bundle))
 	upload := fmt.Sprintf(`{"op":"upload","size":%d}`+"\n%s", len(f.bundle), f.bundle)

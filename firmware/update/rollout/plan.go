@@ -112,7 +112,7 @@ func (c putPlan) Apply(tx *state.Tx) (any, error) {
 
 // loadPlan returns the latest plan that this node has applied. Its ID is empty if there is none.
 func (s *Service) loadPlan(ctx context.Context) (p Plan, err error) {
-	err = state.TableReader(s.o.State, "rollout").Read(ctx, func(q state.Querier) error {
+	err = state.TableReader(s.opts.State, "rollout").Read(ctx, func(q state.Querier) error {
 		var text []byte
 		if err := q.QueryRowContext(ctx, `SELECT revision, plan FROM rollout`).Scan(&p.revision, &text); err != nil {
 			return err
@@ -124,7 +124,7 @@ func (s *Service) loadPlan(ctx context.Context) (p Plan, err error) {
 
 // loadLatestPlan is like loadPlan, but uses a linearizable read. It fails without a quorum.
 func (s *Service) loadLatestPlan(ctx context.Context) (Plan, error) {
-	if err := s.o.State.Consistent(ctx); err != nil {
+	if err := s.opts.State.Consistent(ctx); err != nil {
 		return Plan{}, err
 	}
 	return s.loadPlan(ctx)
@@ -135,7 +135,7 @@ func (s *Service) storePlan(ctx context.Context, p Plan) error {
 	if err != nil {
 		return err
 	}
-	if _, err = s.o.State.Propose(ctx, putPlan{p.revision, string(text)}); err != nil {
+	if _, err = s.opts.State.Propose(ctx, putPlan{p.revision, string(text)}); err != nil {
 		return err
 	}
 	select {

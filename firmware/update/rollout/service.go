@@ -99,7 +99,7 @@ type Overview struct {
 // Service implements updates on one node. Its errors wrap a *helper.Error if the cause is known. In
 // its methods, an empty node ID means this node. It is safe for concurrent use.
 type Service struct {
-	o         Options
+	opts      Options
 	helper    update.Client
 	metrics   metrics
 	wake      chan struct{}
@@ -108,12 +108,12 @@ type Service struct {
 	mu             sync.Mutex
 	transfer       *Transfer
 	cancelTransfer context.CancelFunc
-	waiting        string
+	waitReason     string
 }
 
 // New returns a Service. The caller must call Run, and pass other nodes' streams to Handle.
 func New(o Options) *Service {
-	s := &Service{o: o, helper: update.Client{Helper: o.Helper}, wake: make(chan struct{}, 1), downloads: make(chan func(context.Context), 1)}
+	s := &Service{opts: o, helper: update.Client{Helper: o.Helper}, wake: make(chan struct{}, 1), downloads: make(chan func(context.Context), 1)}
 	if s.metrics = newMetrics(); o.Helper != nil {
 		o.Metrics.MustRegister(s.metrics.attempt, s.metrics.rollout)
 	}
@@ -124,7 +124,7 @@ func New(o Options) *Service {
 func (s *Service) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	wg.Go(func() { (&driver{Service: s, watchHelper: s.o.Helper != nil}).run(ctx) })
+	wg.Go(func() { (&driver{Service: s, watchHelper: s.opts.Helper != nil}).run(ctx) })
 	for {
 		select {
 		case download := <-s.downloads:
@@ -141,7 +141,7 @@ func (s *Service) Overview(ctx context.Context) (Overview, error) {
 	if err != nil {
 		return Overview{}, err
 	}
-	o := Overview{Self: s.o.Self, Streaming: s.o.Streaming()}
+	o := Overview{Self: s.opts.Self, Streaming: s.opts.Streaming()}
 	if plan.ID != "" {
 		o.Plan = &plan
 	}
@@ -150,7 +150,7 @@ func (s *Service) Overview(ctx context.Context) (Overview, error) {
 }
 
 func (s *Service) nodes(ctx context.Context) ([]Node, error) {
-	members, err := s.o.Members(ctx)
+	members, err := s.opts.Members(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -193,14 +193,14 @@ func (s *Service) Discard(ctx context.Context, node string) error {
 }
 
 // changeBundle sends a request that changes a node's stored bundle, unless a rollout is running.
-func (s *Service) changeBundle(ctx context.Context, node string, q request, body io.Reader) (response, error) {
+func (s *Service) changeBundle(ctx context.Context, node string, req request, body io.Reader) (response, error) {
 	switch plan, err := s.loadPlan(ctx); {
 	case err != nil:
 		return response{}, err
 	case plan.State == Running:
 		return response{}, update.ErrBusy
 	}
-	return s.call(ctx, cmp.Or(node, s.o.Self), q, body)
+	return s.call(ctx, cmp.Or(node, s.opts.Self), req, body)
 }
 
 // Request holds the arguments of Service.Start.
@@ -211,21 +211,21 @@ type Request struct {
 }
 
 // Start starts a rollout on every node whose board matches the bundle.
-func (s *Service) Start(ctx context.Context, r Request) error {
+func (s *Service) Start(ctx context.Context, req Request) error {
 	previous, err := s.loadLatestPlan(ctx)
 	switch {
 	case err != nil:
 		return err
 	case previous.State == Running:
 		return update.ErrBusy
-	case !r.Force && s.o.Streaming():
+	case !req.Force && s.opts.Streaming():
 		return update.Errorf(CodeStreaming, "A stream is live. Wait until it ends, or force the update.")
 	}
 	nodes, err := s.nodes(ctx)
 	if err != nil {
 		return err
 	}
-	plan, err := newPlan(nodes, r)
+	plan, err := newPlan(nodes, req)
 	if err != nil {
 		return err
 	}
@@ -234,8 +234,8 @@ func (s *Service) Start(ctx context.Context, r Request) error {
 }
 
 // newPlan returns a plan with a step for each node, or an error if a rollout cannot start now.
-func newPlan(nodes []Node, r Request) (Plan, error) {
-	p := Plan{ID: rand.Text(), State: Running, Force: r.Force, Started: time.Now()}
+func newPlan(nodes []Node, req Request) (Plan, error) {
+	p := Plan{ID: rand.Text(), State: Running, Force: req.Force, Started: time.Now()}
 	for _, n := range nodes {
 		switch b := n.System.Bundle; {
 		case n.Status == Offline: // rebooting another node could cost the quorum
@@ -244,7 +244,7 @@ func newPlan(nodes []Node, r Request) (Plan, error) {
 			return p, update.Errorf(CodeNodeOffline, "shoal-helper is not responding on node %s. Restart that node.", n.Name)
 		case n.System.Busy(), n.Transfer != nil && n.Transfer.Active:
 			return p, update.ErrBusy
-		case b != nil && b.SHA256 == r.SHA256:
+		case b != nil && b.SHA256 == req.SHA256:
 			p.Source, p.Bundle = n.ID, *b
 		}
 	}
@@ -259,7 +259,7 @@ func newPlan(nodes []Node, r Request) (Plan, error) {
 			step.State = NotAppliance
 		case n.System.Board != p.Bundle.Board:
 			step.State = OtherBoard
-		case n.System.Version == p.Bundle.Version && !r.Reinstall:
+		case n.System.Version == p.Bundle.Version && !req.Reinstall:
 			step.State = UpToDate
 		}
 		if n.ID == p.Source {

@@ -174,8 +174,8 @@ func TestFailedCopyIsRetried(t *testing.T) {
 	bundle := update.Bundle{Version: "2", Board: "pi", Size: int64(len(f.bundle)), SHA256: source.Store(f.bundle)}
 	peer := New(Options{Helper: source.Client().Helper, Metrics: prometheus.NewRegistry()})
 	var copies, cuts int
-	f.o.Alive = func(string) bool { return true }
-	f.o.Open = func(context.Context, string) (net.Conn, error) {
+	f.opts.Alive = func(string) bool { return true }
+	f.opts.Open = func(context.Context, string) (net.Conn, error) {
 		near, far := net.Pipe()
 		if copies++; copies <= cuts {
 			far = &cutConn{far, len(f.bundle) / 2}
@@ -288,7 +288,7 @@ func TestDownload(t *testing.T) {
 	}
 	ended := func(t *Transfer) bool { return t == nil || !t.Active }
 
-	f.o.URL = server.URL + "/latest/{board}"
+	f.opts.URL = server.URL + "/latest/{board}"
 	if n := f.status(ctx); n.URL != server.URL+"/latest/pi" || requests.Load() != 0 {
 		t.Errorf("the URL is %q, and was requested %d times without an admin", n.URL, requests.Load())
 	}
@@ -299,13 +299,13 @@ func TestDownload(t *testing.T) {
 	for _, tc := range [][2]string{
 		{"/missing", CodeDownload}, {"/chunked", CodeDownload}, {"/page", update.CodeNotBundle}, {"/cut", update.CodeTruncated},
 	} {
-		f.o.URL = server.URL + tc[0]
+		f.opts.URL = server.URL + tc[0]
 		f.must(f.Download(ctx, ""))
 		f.wantCode(await(ended).Transfer.Error, tc[1])
 	}
 
 	f.board.StartHelper() // waits until the helper has noticed the end of the last transfer
-	f.o.URL = server.URL + "/stalled"
+	f.opts.URL = server.URL + "/stalled"
 	f.must(f.Download(ctx, ""))
 	await(func(t *Transfer) bool { return t.Received == 100_000 && t.Size == int64(len(f.bundle)) })
 	f.wantCode(f.Download(ctx, ""), update.CodeBusy)
@@ -319,7 +319,7 @@ func TestTrialHoldsMigrations(t *testing.T) {
 	f.step()
 	f.board.AwaitReboot()
 	f.board.BootWithoutHelper()
-	trial := NewTrial(f.o.Helper, f.o.Log, prometheus.NewRegistry())
+	trial := NewTrial(f.opts.Helper, f.opts.Log, prometheus.NewRegistry())
 	healthy := func(context.Context) error { return nil }
 	if err := trial.report(t.Context(), "one", healthy); err == nil || !trial.Held() {
 		t.Fatalf("without a helper: error %v, held %t", err, trial.Held())

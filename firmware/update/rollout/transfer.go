@@ -33,13 +33,13 @@ type Transfer struct {
 
 // status returns this node's status.
 func (s *Service) status(ctx context.Context) Node {
-	if s.o.Helper == nil {
+	if s.opts.Helper == nil {
 		return Node{Status: NotAppliance}
 	}
 	// Read the transfer before the helper's status, so that a finished transfer is never reported
 	// without its bundle.
 	s.mu.Lock()
-	n := Node{Status: Ready, Waiting: s.waiting}
+	n := Node{Status: Ready, Waiting: s.waitReason}
 	if s.transfer != nil {
 		t := *s.transfer
 		n.Transfer = &t
@@ -54,7 +54,7 @@ func (s *Service) status(ctx context.Context) Node {
 }
 
 func (s *Service) bundleURL(board string) string {
-	return strings.ReplaceAll(s.o.URL, "{board}", board)
+	return strings.ReplaceAll(s.opts.URL, "{board}", board)
 }
 
 // beginTransfer registers a transfer, which the caller must end with endTransfer. The returned
@@ -148,7 +148,7 @@ func (s *Service) copyFrom(ctx context.Context, node string, want update.Bundle)
 }
 
 func (s *Service) startDownload(ctx context.Context) error {
-	if s.o.URL == "" {
+	if s.opts.URL == "" {
 		return update.Errorf(CodeNoURL, "This node has no update URL. Set appliance.update_url, or upload a bundle.")
 	}
 	system, err := s.helper.Status(ctx)
@@ -158,11 +158,11 @@ func (s *Service) startDownload(ctx context.Context) error {
 	if ctx, err = s.beginTransfer(context.WithoutCancel(ctx), FromURL); err != nil {
 		return err
 	}
-	s.downloads <- func(running context.Context) { // never blocks, since no other transfer is active
-		download, cancel := context.WithCancel(ctx)
+	s.downloads <- func(runCtx context.Context) { // never blocks, since no other transfer is active
+		downloadCtx, cancel := context.WithCancel(ctx)
 		defer cancel()
-		defer context.AfterFunc(running, cancel)()
-		s.endTransfer(ctx, s.download(download, s.bundleURL(system.Board)))
+		defer context.AfterFunc(runCtx, cancel)()
+		s.endTransfer(ctx, s.download(downloadCtx, s.bundleURL(system.Board)))
 	}
 	return nil
 }

@@ -39,12 +39,12 @@ func (t *Trial) Held() bool { return !t.released.Load() }
 
 // Run sends the result of the health check to the helper until the trial ends. It then retries the
 // migration until it succeeds. It returns early if ctx ends.
-func (t *Trial) Run(ctx context.Context, healthy, migrate func(context.Context) error) {
+func (t *Trial) Run(ctx context.Context, checkHealth, migrate func(context.Context) error) {
 	instance, lastError := rand.Text(), ""
 	for {
 		var err error
 		if t.Held() {
-			err = t.report(ctx, instance, healthy)
+			err = t.report(ctx, instance, checkHealth)
 		}
 		if !t.Held() {
 			if err = migrate(ctx); err == nil {
@@ -62,7 +62,7 @@ func (t *Trial) Run(ctx context.Context, healthy, migrate func(context.Context) 
 }
 
 // report sends the node's health to the helper, or releases the migrations if the trial has ended.
-func (t *Trial) report(ctx context.Context, instance string, healthy func(context.Context) error) error {
+func (t *Trial) report(ctx context.Context, instance string, checkHealth func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*callTimeout)
 	defer cancel()
 	s, err := t.helper.Status(ctx)
@@ -73,10 +73,10 @@ func (t *Trial) report(ctx context.Context, instance string, healthy func(contex
 		t.released.Store(true)
 		return nil
 	}
-	probe, cancelProbe := context.WithTimeout(ctx, callTimeout)
+	probeCtx, cancelProbe := context.WithTimeout(ctx, callTimeout)
 	defer cancelProbe()
 	h := update.Health{Instance: instance}
-	if err := healthy(probe); err != nil {
+	if err := checkHealth(probeCtx); err != nil {
 		h.Problem = err.Error()
 	}
 	return t.helper.Report(ctx, h)
