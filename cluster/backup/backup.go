@@ -114,7 +114,7 @@ func (bw *writer) writeBytes(s section, content []byte) error {
 	return err
 }
 
-// writeRecordings writes the list of recordings and, if s.Include is set, their files.
+// writeRecordings writes the list of recordings and, if src.Include is set, their files.
 func (bw *writer) writeRecordings(src Source, summary *Summary) error {
 	isRemoteDir := map[string]bool{}
 	for _, r := range src.Remote {

@@ -151,7 +151,7 @@ func checkIntegrity(ctx context.Context, q state.Querier, path string) error {
 	return nil
 }
 
-// verifyRows recomputes the checksum of all rows and compares it with p.
+// verifyRows recomputes the checksum of all rows and compares it with cp.
 func verifyRows(ctx context.Context, q state.Querier, path string, cp checkpoint) error {
 	l, err := readLayout(ctx, q)
 	if err != nil {

@@ -19,7 +19,7 @@ type Versions struct {
 	Schemas map[string]int
 }
 
-// Covers reports whether every version in v is at least as high as the corresponding version in o.
+// Covers reports whether every version in v is at least as high as the same version in other.
 func (v Versions) Covers(other Versions) bool {
 	for name, n := range other.Schemas {
 		if v.Schemas[name] < n {
@@ -29,7 +29,7 @@ func (v Versions) Covers(other Versions) bool {
 	return v.Commands >= other.Commands
 }
 
-// Common returns the minimum of each version in v and o.
+// Common returns the minimum of each version in v and other.
 func (v Versions) Common(other Versions) Versions {
 	c := Versions{Program: v.Program, Commands: min(v.Commands, other.Commands), Schemas: map[string]int{}}
 	for name, n := range v.Schemas {
@@ -40,7 +40,7 @@ func (v Versions) Common(other Versions) Versions {
 	return c
 }
 
-// Raised returns the maximum of each version in v and o, with the Program of o.
+// Raised returns the maximum of each version in v and other, with the Program of other.
 func (v Versions) Raised(other Versions) Versions {
 	r := Versions{Program: other.Program, Commands: max(v.Commands, other.Commands), Schemas: maps.Clone(v.Schemas)}
 	if r.Schemas == nil {
