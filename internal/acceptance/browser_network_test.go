@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"encoding/pem"
+	"net/http"
 	"net/http/httptest"
 	"os"
 	"os/exec"
@@ -66,9 +67,16 @@ func TestBrowserHTTPS(t *testing.T) {
 	// A browser that has seen only HTTPS has a secure cookie, which HTTP cannot replace.
 	p = v.open("https://"+n.host.Addr.String()+":8443", "/admin/network")
 	p.choose("#https-mode", "off")
+	before = boot()
 	p.press(applyNetwork)
 	p.sees("#network-continue", n.origin)
 	p.keep("https-leaving")
+	// An HTTPS page cannot check an HTTP address, so it offers the link while the node restarts.
+	for range retry.Poll(soon(t), 50*time.Millisecond) {
+		if status, now, _ := n.Get(t.Context(), n.URL("/api/v1/shoal/boot")); status == http.StatusOK && string(now) != before {
+			break
+		}
+	}
 	p.press("#network-continue")
 	p.logIn()
 	p.sees("#https-mode", "")
