@@ -1,6 +1,7 @@
 // Package fsm is the Raft state machine: a SQLite database to which hashicorp/raft applies the
-// commands in its log. Its only built-in commands raise versions and compare states. Other packages
-// define their own commands with cluster/state.
+// commands in its log. Its only built-in commands upgrade the cluster's command set and schemas,
+// and check that all nodes have the same database checksum. Other packages define their own
+// commands with cluster/state.
 //
 // Raft calls Apply, ApplyBatch, Snapshot and Restore sequentially, and reads can come from any
 // goroutine. The package never deletes or repairs a corrupt database and never exits the process. A

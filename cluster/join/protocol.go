@@ -44,8 +44,8 @@ type Self struct {
 	URL       string   `json:"url,omitempty"`
 	RTMP      []string `json:"rtmp,omitempty"`
 	Version   string   `json:"version,omitempty"`
-	Wire      [2]int   `json:"wire"`
-	Command   [2]int   `json:"command"`
+	Wire      [2]int   `json:"wire"`    // lowest and highest supported wire protocol version
+	Command   [2]int   `json:"command"` // lowest and highest supported Raft command set
 	// Schemas holds the schema versions that the node supports, by package.
 	Schemas map[string]int `json:"schemas,omitempty"`
 }

@@ -76,6 +76,7 @@ func (s *synchronizer) send(t *Track, p ingest.Packet) error {
 		return s.emit(t, p)
 	}
 	s.held, s.heldBytes = append(s.held, p), s.heldBytes+len(p.Data)
+	// A packet with a Codec carries codec parameters. Any other packet is a frame.
 	s.hasVideo = s.hasVideo || t == s.video && p.Codec == nil
 	if t == s.audio && p.Codec == nil {
 		s.hasAudio = t.clock.mediaTime()-media.Ticks(p.DTS, p.Timescale) <= maxConversionLag
@@ -104,6 +105,7 @@ func (s *synchronizer) ready(now time.Time) bool {
 	if !s.hasVideo {
 		return waited >= videoTimeout
 	}
+	// If audio is arriving but its conversion has not caught up, wait longer.
 	if !s.hasAudio && s.audio.clock.arrivalZero() != unknownTime {
 		return waited >= conversionTimeout
 	}

@@ -13,8 +13,9 @@ import (
 // times as long.
 const gzipLevel = 5
 
-// Compressor gzips playlists one at a time, because an encoder holds about a megabyte and a live
-// playlist takes only 0.1 ms. The zero value is ready to use, and it is safe for concurrent use.
+// Compressor gzips playlists one at a time, because an encoder holds about a megabyte and
+// compression is fast (see gzipLevel). The zero value is ready to use, and it is safe for
+// concurrent use.
 type Compressor struct {
 	mu  sync.Mutex
 	enc *gzip.Writer // created on first use

@@ -12,8 +12,8 @@
 // decode time (tfdt) of the next sample. A unit carries its time on the encoder's clock and an
 // estimated duration. Its sample starts at the written clock and ends when the next unit is
 // expected. One sample therefore absorbs any rounding error or lateness, errors do not accumulate,
-// and a unit can be written without waiting for the next unit. Decode times are contiguous, unless
-// frames are so long that lateness can never be recovered (see track.gapBefore).
+// and a unit can be written without waiting for the next unit. Decode times are contiguous, except
+// at very low frame rates (see track.gapBefore).
 //
 // After a discontinuity, the new run continues from the furthest written clock, so decode times
 // never decrease within an epoch. Begin.NotBefore carries the clock over from the previous epoch.
@@ -34,8 +34,8 @@
 //
 // An audio frame belongs to the part whose video covers the frame's start time. Early audio is held
 // until that video arrives, and late audio goes into the open part. As a result, a started part
-// always has video, a chunk's numbers are final when it is emitted, and a segment's audio is about
-// as long as its video.
+// always has video, a chunk's segment and part numbers are final when it is emitted, and a
+// segment's audio is about as long as its video.
 //
 // If video stops, audio is held for videoPauseThreshold, because late or bursty video may still
 // fill the pause, and the same period must not appear in two parts. After that time, and at the end

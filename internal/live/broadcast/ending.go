@@ -109,6 +109,7 @@ func (a *actor) end(ctx context.Context, reason string) error {
 		a.stream.End(a.epoch)
 	}
 	a.setState(Ended)
+	// A broadcast that ends for another reason does not count as having lost its source.
 	a.sourceLost = a.sourceLost && reason == reasonLost
 	settings, session, started, endedAt := a.settings, a.broadcastUUID, a.startedAt, a.stateChangedAt
 	a.mu.Unlock()

@@ -106,8 +106,9 @@ func requestJSON[T any](p *peer, r request, limit int64) (v T, err error) {
 	return v, nil
 }
 
-// listings returns the indexes of the node's runs of a session. It downloads only the indexes that
-// differ from the local listings.
+// listings returns the peer's Listing, which is a parsed index file, for each run of a session. It
+// first requests a short summary (outline) of each run, and then downloads only the listings that
+// differ from those in local.
 func (p *peer) listings(session string, local []recording.Listing) ([]recording.Listing, error) {
 	return p.listingsOf(request{Type: requestOutline, Session: session}, local)
 }
