@@ -111,7 +111,7 @@ func (a *actor) end(ctx context.Context, reason string) error {
 	a.setState(Ended)
 	// A broadcast that ends for another reason does not count as having lost its source.
 	a.sourceLost = a.sourceLost && reason == reasonLost
-	settings, session, started, endedAt := a.settings, a.broadcastUUID, a.startedAt, a.stateChangedAt
+	settings, broadcastUUID, started, endedAt := a.settings, a.broadcastUUID, a.startedAt, a.stateChangedAt
 	a.mu.Unlock()
 	if settings.RehearsalOf != "" {
 		a.lives.Log.Info("rehearsal ended", "live", settings.Name)
@@ -120,7 +120,7 @@ func (a *actor) end(ctx context.Context, reason string) error {
 		a.lives.Log.Info("broadcast ended", "live", settings.Name, "reason", reason, "lasted", endedAt.Sub(started).Round(time.Second))
 	}
 
-	err := a.commitEnd(ctx, session, endedAt)
+	err := a.commitEnd(ctx, broadcastUUID, endedAt)
 	retention := endedRetention
 	// If the encoder was rejected before it sent any media, keep the actor longer, so that the
 	// owner can still see the reason.
@@ -139,8 +139,8 @@ func (a *actor) end(ctx context.Context, reason string) error {
 // commitEnd finishes the recording and commits the end to the register, retrying until it succeeds
 // or the node gives up. Without quorum it journals the end instead. It returns ErrSuperseded if the
 // broadcast continues on another node.
-func (a *actor) commitEnd(ctx context.Context, session string, at time.Time) error {
-	outcome, err := a.finishWithRetry(ctx, session, at)
+func (a *actor) commitEnd(ctx context.Context, broadcastUUID string, at time.Time) error {
+	outcome, err := a.finishWithRetry(ctx, broadcastUUID, at)
 	if err != nil {
 		return err
 	}
@@ -171,7 +171,7 @@ func (a *actor) commitEnd(ctx context.Context, session string, at time.Time) err
 		noQuorum := errors.Is(err, state.ErrNoQuorum) || isQuorumError(err) && time.Since(start) > minTakeoverWait
 		if noQuorum && a.lives.cluster() != nil && a.journalEnd(outcome) == nil {
 			if ended := a.lives.OnUncommittedEnd; ended != nil {
-				ended(ctx, a.id, session)
+				ended(ctx, a.id, broadcastUUID)
 			}
 			a.lives.Log.Warn("no quorum; end of broadcast will be committed when quorum returns", "live", a.liveName())
 			return nil
@@ -186,17 +186,17 @@ func (a *actor) commitEnd(ctx context.Context, session string, at time.Time) err
 // finishWithRetry finishes the recording. It retries for finishRetryTimeout, because an SD card
 // error or a full disk may be temporary. After that it returns an Outcome with the error, and the
 // files stay on disk.
-func (a *actor) finishWithRetry(ctx context.Context, session string, at time.Time) (Outcome, error) {
+func (a *actor) finishWithRetry(ctx context.Context, broadcastUUID string, at time.Time) (Outcome, error) {
 	outcome := Outcome{At: at}
 	deadline := time.Now().Add(finishRetryTimeout)
 	backoff := retry.Backoff{Min: minBackoff, Max: maxBackoff}
 	for {
 		var err error
-		if outcome.Recorded, err = a.finishOrRecover(ctx, session); err == nil {
+		if outcome.Recorded, err = a.finishOrRecover(ctx, broadcastUUID); err == nil {
 			return outcome, nil
 		}
 		if outcome.Recorded != nil || time.Now().After(deadline) {
-			a.lives.Log.Error("failed to finalize recording; keeping partial recording", "live", a.liveName(), "session", session, "error", err)
+			a.lives.Log.Error("failed to finalize recording; keeping partial recording", "live", a.liveName(), "session", broadcastUUID, "error", err)
 			outcome.Error = "The recording could not be finalized: " + err.Error()
 			return outcome, nil
 		}
@@ -208,7 +208,7 @@ func (a *actor) finishWithRetry(ctx context.Context, session string, at time.Tim
 }
 
 // finishOrRecover finishes the running recording, or recovers one that a previous process left.
-func (a *actor) finishOrRecover(ctx context.Context, session string) (*Recorded, error) {
+func (a *actor) finishOrRecover(ctx context.Context, broadcastUUID string) (*Recorded, error) {
 	a.mu.Lock()
 	r, isRecorded := a.recording, a.settings.Record
 	a.mu.Unlock()
@@ -216,7 +216,7 @@ func (a *actor) finishOrRecover(ctx context.Context, session string) (*Recorded,
 	case r != nil:
 		return r.Finish(ctx)
 	case isRecorded && a.lives.Recorder != nil: // only if needed, because Recover waits for offline nodes
-		return a.lives.Recorder.Recover(ctx, session)
+		return a.lives.Recorder.Recover(ctx, broadcastUUID)
 	}
 	return nil, nil
 }
