@@ -47,8 +47,10 @@ func (b *bench) attack(ctx context.Context) error {
 		if attackers.connections.Load() == 0 {
 			return errors.New("no attacker reached the node")
 		}
+		// Child processes are left out, because ffmpeg creates the thumbnail during one of the windows.
+		growth := loaded.server.OwnAnonPeak - baseline.server.OwnAnonPeak
 		return b.report.add(
-			figure{"attack", "growth of RssAnon", mb(loaded.server.AnonPeak - baseline.server.AnonPeak), "MB", 16, note},
+			figure{"attack", "growth of RssAnon", mb(growth), "MB", 16, note},
 			figure{
 				"attack", "added viewer latency, max", loaded.frameLatency.Max - baseline.frameLatency.Max, "ms", 100,
 				fmt.Sprintf("%d viewers; max %.0f ms before the attack, %.0f ms during it", probeViewers, baseline.frameLatency.Max, loaded.frameLatency.Max),

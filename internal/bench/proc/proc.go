@@ -109,7 +109,8 @@ func processTree(pid int, except []int) []int {
 	return out
 }
 
-// machineCPU is the CPU time that the whole machine has used.
+// machineCPU is the CPU time that the whole machine has used. On a virtual machine, it includes
+// the time that the host gave to other guests, which delays a benchmark just as much.
 func machineCPU() time.Duration {
 	b, _ := os.ReadFile("/proc/stat")
 	return parseBusy(b)
@@ -119,7 +120,7 @@ func parseBusy(stat []byte) (sum time.Duration) {
 	line, _, _ := strings.Cut(string(stat), "\n")
 	for i, w := range strings.Fields(line) {
 		switch i {
-		case 1, 2, 3, 6, 7: // user, nice, system, irq, softirq; the guests' time is in user
+		case 1, 2, 3, 6, 7, 8: // user, nice, system, irq, softirq, steal; user includes guest
 			n, _ := strconv.ParseInt(w, 10, 64)
 			sum += time.Duration(n) * tick
 		}
@@ -134,6 +135,8 @@ type Usage struct {
 	RSSPeak  int64 // bytes
 	AnonPeak int64 // bytes
 	AnonMean int64 // bytes
+	// OwnAnonPeak is AnonPeak without the descendants.
+	OwnAnonPeak int64
 	// OtherCPU is the CPU use, in cores, of everything but the sampled process and this one.
 	// Latencies are unreliable when it is high.
 	OtherCPU float64
@@ -194,13 +197,16 @@ func (s *Sampler) run() {
 }
 
 func (s *Sampler) sample() {
-	var m Memory
+	var m, own Memory
 	times := map[int]time.Duration{}
 	for _, p := range processTree(s.pid, s.except) {
 		if usage, err := ReadMemory(p); err == nil {
 			m.RSS += usage.RSS
 			m.Anon += usage.Anon
 			times[p] = cpuOrZero(p)
+			if p == s.pid {
+				own = usage
+			}
 		}
 	}
 	s.mu.Lock()
@@ -210,6 +216,7 @@ func (s *Sampler) sample() {
 	}
 	s.usage.RSSPeak = max(s.usage.RSSPeak, m.RSS)
 	s.usage.AnonPeak = max(s.usage.AnonPeak, m.Anon)
+	s.usage.OwnAnonPeak = max(s.usage.OwnAnonPeak, own.Anon)
 	s.anonSum += m.Anon
 	s.sampleCount++
 }

@@ -22,8 +22,8 @@ func TestParse(t *testing.T) {
 		t.Errorf("memory %+v, want %+v", got, want)
 	}
 	machine := "cpu  100 20 30 4000 500 6 7 800 9 10\ncpu0 1 1 1 1\n"
-	if got := parseBusy([]byte(machine)); got != 1630*time.Millisecond {
-		t.Errorf("machine %v, want 1.63 s", got)
+	if got := parseBusy([]byte(machine)); got != 9630*time.Millisecond {
+		t.Errorf("machine %v, want 9.63 s", got)
 	}
 }
 
@@ -71,6 +71,9 @@ func TestSamplerSeesDescendants(t *testing.T) {
 	u, without := s.Stop(), own.Stop()
 	if u.CPU <= 0 || u.AnonPeak <= 0 || u.RSSPeak < u.AnonPeak || u.AnonMean > u.AnonPeak || u.Cores() <= 0 {
 		t.Errorf("%+v", u)
+	}
+	if u.OwnAnonPeak <= 0 || u.OwnAnonPeak > u.AnonPeak {
+		t.Errorf("OwnAnonPeak = %d, want 1 to %d", u.OwnAnonPeak, u.AnonPeak)
 	}
 	if slices.Contains(processTree(os.Getpid(), []int{cmd.Process.Pid}), cmd.Process.Pid) || without.AnonPeak <= 0 {
 		t.Errorf("without the child: %+v", without)
