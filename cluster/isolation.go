@@ -30,7 +30,7 @@ func (n *Node) updateIsolation() {
 	switch {
 	case logFailed:
 		n.severed.Store(true)
-		n.log.Error("unrecoverable error; disconnecting from Raft so that another node can lead; live streams continue", "err", n.Err())
+		n.log.Error("unrecoverable error; disconnecting from Raft so that another node can lead; live streams continue", "error", n.Err())
 		n.link.Sever()
 	case stalled:
 		n.severed.Store(true)
@@ -61,7 +61,7 @@ func (n *Node) yieldLeadership(reason error) {
 	n.goTracked(func() {
 		for _, s := range n.Servers() {
 			if s.ID != n.id && s.Voter && !n.closing() && n.tryTransferLeadership(s.ID) {
-				n.log.Warn("leadership transferred because the disk is full", "node", s.ID, "err", reason)
+				n.log.Warn("leadership transferred because the disk is full", "node", s.ID, "error", reason)
 				return
 			}
 		}

@@ -244,7 +244,7 @@ func (n *Node) Run(ctx context.Context) error {
 	case <-n.logFailed:
 	case <-n.machine.Failed():
 	}
-	n.log.Error("changes are rejected until the node restarts; running streams continue, but logins and new streams will fail", "err", n.Err())
+	n.log.Error("changes are rejected until the node restarts; running streams continue, but logins and new streams will fail", "error", n.Err())
 	<-ctx.Done()
 	return nil
 }
@@ -273,7 +273,7 @@ func (n *Node) setFull(flag *atomic.Bool, err error) {
 	case full == flag.Load():
 	case full:
 		flag.Store(true)
-		n.log.Error("disk is full; changes are rejected until space is freed", "folder", n.dir, "err", err)
+		n.log.Error("disk is full; changes are rejected until space is freed", "folder", n.dir, "error", err)
 		n.adjustBallast(ballastSize) // release the whole ballast, as one step may not be enough
 	default:
 		flag.Store(false)

@@ -99,7 +99,7 @@ func (m *Machine) applyWithRetry(entries []entry, results []any) error {
 		if err != nil && isTransient(err, m.path) {
 			if !wasBlocked {
 				wasBlocked = true
-				m.log.Warn("cannot write to the database; changes are paused", "err", err)
+				m.log.Warn("cannot write to the database; changes are paused", "error", err)
 				m.onFull(err)
 			}
 			select {

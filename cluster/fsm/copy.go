@@ -100,7 +100,7 @@ func (m *Machine) restoreCopy(r io.Reader) error {
 	}
 	// This is the point of no return. After a crash, Open completes the restore.
 	if err := m.disconnect(); err != nil {
-		m.log.Warn("failed to close the previous database", "err", err)
+		m.log.Warn("failed to close the previous database", "error", err)
 	}
 	if err := finishRestore(m.path); err != nil {
 		return m.failReopen(err)

@@ -75,7 +75,7 @@ func (s *Server) Serve(l net.Listener) error {
 		case errors.Is(err, net.ErrClosed):
 			return fmt.Errorf("accept RTMP connections: %w", err)
 		default:
-			s.limiter.Warn("failed to accept RTMP connection; retrying", "err", err)
+			s.limiter.Warn("failed to accept RTMP connection; retrying", "error", err)
 			_ = backoff.Wait(s.ctx)
 		}
 	}

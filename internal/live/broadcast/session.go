@@ -167,7 +167,7 @@ func (s *Session) Close(d Departure) {
 		d = Expelled
 	}
 	if err := s.cutter.Close(); err != nil && !errors.Is(err, live.ErrEpoch) && !errors.Is(err, ErrExpelled) {
-		s.actor.lives.Log.Error("failed to flush final segment", "live", s.Name(), "err", err)
+		s.actor.lives.Log.Error("failed to flush final segment", "live", s.Name(), "error", err)
 	}
 	s.actor.sessionEnded(s, d)
 	close(s.ended)

@@ -121,7 +121,7 @@ func (e *Encoders) firstWorking(ctx context.Context, candidates []Encoder) Encod
 			e.log.Info("using a hardware video encoder", "encoder", c.Name, "devices", c.Devices)
 			return c
 		}
-		e.log.Info("hardware video encoder is not usable", "encoder", c.Name, "devices", c.Devices, "err", err)
+		e.log.Info("hardware video encoder is not usable", "encoder", c.Name, "devices", c.Devices, "error", err)
 	}
 	return Software()
 }
