@@ -5,8 +5,7 @@ SHELL := bash
 .DEFAULT_GOAL := help
 MAKEFLAGS += --no-print-directory
 
-# Builds, linters and tests use the same settings, so each package is compiled once per
-# architecture, plus once for the race detector. With -trimpath, all clones share the caches.
+# With -trimpath, all clones share the build cache.
 export GOFLAGS := $(filter-out -trimpath,$(GOFLAGS)) -trimpath
 export CGO_ENABLED := 0
 
@@ -111,6 +110,14 @@ check-release:
 
 # Testing
 
+# make test compiles Shoal five times, and inlining and debug information take a third of that time.
+# It leaves both out, but still inlines the packages in which tests and linters spend their time,
+# and m3u8, whose tests count allocations. The soak and bench suites compile as a release does.
+INLINED := std modernc.org/... golang.org/x/crypto/... golang.org/x/image/... golang.org/x/tools/... \
+	honnef.co/... shoal/internal/live/m3u8
+QUICK_COMPILE := '-gcflags=all=-dwarf=false -l' $(foreach p,$(INLINED),-gcflags=$p=-dwarf=false)
+test test-go test-sequential test-browser test-acceptance lint lint-go lint-web: GOFLAGS += $(QUICK_COMPILE)
+
 # -count=1 bypasses the test cache. Linking is faster without debug information.
 GOTEST := TEST_BINARY="$(CURDIR)/build/test/shoal" go test -count=1 -vet=off -ldflags='-s -w' \
 	-toolexec="'$(CURDIR)/internal/tools/linkcache.sh'"
@@ -157,7 +164,7 @@ test-stages:
 	@$(MAKE) -j2 stage-test-browser stage-test-go
 	@$(MAKE) -j2 stage-test-acceptance stage-test-sequential
 
-# The Go linters and the web UI's API types reuse what test-binaries has compiled.
+# The web UI's API types reuse what test-binaries has compiled.
 test-host:
 	@$(MAKE) stage-test-binaries
 	@$(MAKE) stage-lint-web
@@ -282,10 +289,13 @@ bench-figures: deps-bench ## measure the published figures in an hour (ARGS="-se
 lint: lint-go lint-web ## run all linters, and check the import rules and generated files
 	$(GOTEST) -skip TestBoardBinary ./internal/archtest ./internal/tools/notices
 
-# The analyzers spend a third of their time collecting garbage unless they may use more memory.
+# The analyzers need every package and test compiled, so they use test-go's settings and share its
+# build. They spend a third of their time collecting garbage unless they may use more memory.
+ANALYZE = CGO_ENABLED=1 GOFLAGS="$$GOFLAGS $(RACE)" GOGC=400 GOMEMLIMIT=3GiB
+
 lint-go: deps
-	GOGC=400 GOMEMLIMIT=2GiB go vet ./...
-	GOGC=400 GOMEMLIMIT=3GiB $(STATICCHECK) ./...
+	$(ANALYZE) go vet ./...
+	$(ANALYZE) $(STATICCHECK) ./...
 	@unformatted=$$($(GOFILES) | xargs $(GOFUMPT) -l); \
 		[ -z "$$unformatted" ] || { printf 'Run "make fmt" to format these files:\n%s\n' "$$unformatted"; exit 1; }
 

@@ -25,7 +25,7 @@ func TestKnownHashOnBoards(t *testing.T) {
 			testenv.Program(t, run[0])
 			binary := filepath.Join(t.TempDir(), "fsm.test")
 			build := exec.CommandContext(t.Context(), "go", "test", "-c", "-trimpath", "-vet=off", "-ldflags=-s -w", "-o", binary, ".")
-			build.Env = append(os.Environ(), "GOOS=linux", "GOARCH="+goarch, "CGO_ENABLED=0", "GOFLAGS=")
+			build.Env = append(os.Environ(), "GOOS=linux", "GOARCH="+goarch, "CGO_ENABLED=0")
 			if out, err := build.CombinedOutput(); err != nil {
 				t.Fatalf("%v\n%s", err, out)
 			}
