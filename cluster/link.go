@@ -56,7 +56,7 @@ const rpcTimeout = 5 * time.Second
 type raftTransport struct {
 	*raft.NetworkTransport
 	pacer      *pacer
-	heartbeats sync.Map      // maps a raft.ServerID to the time.Time of the last heartbeat sent to it
+	heartbeats sync.Map      // maps a raft.ServerID to the time.Time of the last heartbeat to it
 	rpcs       chan raft.RPC // received and injected RPCs, which Raft consumes
 	stop       chan struct{}
 	done       chan struct{}

@@ -92,7 +92,7 @@ func thumbnails(ctx context.Context, videos videoLister, store thumbnailStore) i
 			}
 			for i := range page {
 				v := &page[i]
-				if v.Poster == 0 || seen[v.UUID] { // Poster is the thumbnail's version, or 0 for none
+				if v.Poster == 0 || seen[v.UUID] { // Poster is the thumbnail's version; 0 for none
 					continue
 				}
 				seen[v.UUID] = true

@@ -45,16 +45,18 @@ type Revoker struct {
 	Restart func()
 	Log     *slog.Logger
 
-	wake      chan struct{}
-	mu        sync.Mutex // held while a revocation is planned, and while the file is written or removed
+	wake chan struct{}
+	// mu is held while a revocation is planned, and while the file is written or removed.
+	mu        sync.Mutex
 	last      *revocation
 	lastError string // why the last attempt failed
 }
 
 // revocation is the content of revocationFile. Its exported fields are immutable once stored.
 type revocation struct {
-	Keep           []string        `json:"keep"` // IDs of the nodes that get new credentials
-	Drop           []string        `json:"drop"` // IDs of the nodes to remove, in the order of Result.Removed
+	Keep []string `json:"keep"` // IDs of the nodes that get new credentials
+	// Drop holds the IDs of the nodes to remove, in the order of Result.Removed.
+	Drop           []string        `json:"drop"`
 	KeepStreamKeys bool            `json:"keepStreamKeys"`
 	Result         control.Revoked `json:"result"`
 
@@ -158,7 +160,7 @@ func (r *Revoker) current() *revocation {
 	return r.last
 }
 
-// Progress describes an unfinished revocation for the cluster's status. It is empty if there is none.
+// Progress describes an unfinished revocation for the cluster's status. It is empty if none exists.
 func (r *Revoker) Progress() string {
 	const text = "The cluster's secrets are still being replaced"
 	r.mu.Lock()

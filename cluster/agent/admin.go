@@ -147,7 +147,8 @@ func (a *Agent) Token(ctx context.Context, req control.TokenRequest) (control.To
 		return control.Token{}, ErrStandalone
 	}
 	server := a.server
-	if err := server.Found(ctx, a.selfRecord()); err != nil { // create the cluster if there is none yet
+	// Create the cluster if there is none yet.
+	if err := server.Found(ctx, a.selfRecord()); err != nil {
 		return control.Token{}, err
 	}
 	t, expires, err := server.Token(ctx, members.Role(cmp.Or(req.Role, string(members.Media))), cmp.Or(req.TTL, time.Hour), cmp.Or(req.Uses, 1))

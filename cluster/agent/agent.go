@@ -68,11 +68,12 @@ type Agent struct {
 	node            *cluster.Node
 	members         *members.Members
 	memberCache     atomic.Pointer[[]members.Node]
-	newerGeneration atomic.Uint64 // a newer generation that peers have formed without this node, or 0
+	newerGeneration atomic.Uint64 // a newer generation that peers formed without this node, or 0
 	pairing         atomic.Pointer[pairingOffer]
 	joining         atomic.Bool // a join is in progress, or will complete at the next Open
 	site            atomic.Pointer[func() discover.Site]
-	peersMu         sync.Mutex // held by updatePeers, so that a stale peer list never replaces a newer list
+	// peersMu is held by updatePeers, so that a stale peer list never replaces a newer list.
+	peersMu sync.Mutex
 
 	// These are nil on a standalone node.
 	udp         *net.UDPConn

@@ -110,7 +110,8 @@ func (a *Agent) stageJoin(token ca.Token, request func(*ecdsa.PrivateKey, join.S
 	if err != nil {
 		return err
 	}
-	key, err := join.Apply(filepath.Join(staging, "cluster"), token) // create or reload the private key
+	// Create or reload the private key.
+	key, err := join.Apply(filepath.Join(staging, "cluster"), token)
 	if err != nil {
 		return err
 	}

@@ -173,7 +173,8 @@ func (a *Agent) trackMembers(ctx context.Context) error {
 	versionsHeld := a.opts.HoldVersions != nil
 	for {
 		if versionsHeld && !a.opts.HoldVersions() {
-			versionsHeld, lastAnnounce = false, time.Time{} // announce now, because the migration waits for it
+			// Announce now, because the migration waits for the announcement.
+			versionsHeld, lastAnnounce = false, time.Time{}
 		}
 		if now := a.node.Index(); now != lastIndex {
 			lastIndex = now

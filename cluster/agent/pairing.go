@@ -130,7 +130,8 @@ func prependAddress(address string, addresses []string) []string {
 	if address == "" || slices.Contains(addresses, address) {
 		return addresses
 	}
-	return append([]string{address}, addresses[:min(len(addresses), 15)]...) // a member record holds at most 16
+	// A member record holds at most 16 addresses.
+	return append([]string{address}, addresses[:min(len(addresses), 15)]...)
 }
 
 // Add dials a node that has called AwaitPairing, and admits it to this node's cluster. Without an

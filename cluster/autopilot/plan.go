@@ -124,7 +124,8 @@ func Plan(self string, members []Member, servers []Server, replaceAfter time.Dur
 		}
 	case needsReplacement && len(candidates) > 0 && voterCount <= maxVoters:
 		return Step{Promote, candidates[0]} // the next step demotes the dead voter
-	case voterCount+2 <= maxVoters && len(candidates) >= 2: // grow by two; the next step promotes the second
+	case voterCount+2 <= maxVoters && len(candidates) >= 2:
+		// Grow by two voters. The next step promotes the second.
 		return Step{Promote, candidates[0]}
 	}
 	// A witness, a draining node or a non-member hands leadership to a healthy media voter.

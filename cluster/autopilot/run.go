@@ -46,7 +46,8 @@ type Pilot struct {
 	replaceAfter time.Duration
 	log          *slog.Logger
 
-	unreachableSince map[string]time.Time // when this leader first saw each member unreachable; owned by Run
+	// unreachableSince records when this leader first saw each member unreachable. Run owns it.
+	unreachableSince map[string]time.Time
 }
 
 // New returns a Pilot for c. See Plan for the meaning of replaceAfter.

@@ -131,7 +131,8 @@ func (r *Routes) restore(c *api.Call) error {
 	}
 	if err != nil {
 		r.restoring.Store(false)
-		_, _ = io.Copy(io.Discard, c.Request.Body) // browsers read the response only after sending the whole body
+		// Browsers read the response only after sending the whole body.
+		_, _ = io.Copy(io.Discard, c.Request.Body)
 		return restoreError(err)
 	}
 	r.Restart()

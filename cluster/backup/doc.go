@@ -3,8 +3,8 @@
 // recordings and, optionally, their files.
 //
 // Restoring creates a single-node cluster with a new node ID, a new certificate and the next
-// generation, so that surviving nodes of the old cluster are rejected. A restore never replaces files
-// that are in use, and rejects a corrupt or truncated backup before any file is in place.
+// generation, so that surviving nodes of the old cluster are rejected. A restore never replaces
+// files that are in use, and rejects a corrupt or truncated backup before any file is in place.
 //
 // A backup gives full access to the instance and its private data. It must be protected like a
 // password.

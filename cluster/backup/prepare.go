@@ -53,7 +53,8 @@ func Complete(t Target) error {
 	prepared, recordings := filepath.Join(t.Data, preparedDir), filepath.Join(t.Data, t.Recordings)
 	media := filepath.Join(recordings, preparedMediaDir)
 	if !exists(prepared) {
-		_, _ = os.RemoveAll(filepath.Join(t.Data, unpackingDir)), os.RemoveAll(media) // best effort: leftovers are harmless
+		// Errors are ignored, because leftover files are harmless.
+		_, _ = os.RemoveAll(filepath.Join(t.Data, unpackingDir)), os.RemoveAll(media)
 		return nil
 	}
 	// Move in the recordings that the node does not have yet.

@@ -39,7 +39,8 @@ func Check(addr netip.Addr) error {
 		return err
 	}
 	_, socketErr := os.Stat(HelperSocket)
-	_, systemdErr := os.Stat("/run/systemd/system") // under systemd, the socket appears when Shoal starts
+	// Under systemd, the socket appears when Shoal starts.
+	_, systemdErr := os.Stat("/run/systemd/system")
 	if !privileged() && socketErr != nil && systemdErr != nil {
 		return Problem{Code: NoPrivilege}
 	}

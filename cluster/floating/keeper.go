@@ -230,12 +230,14 @@ func (k *Keeper) checkConflicts(all reports) {
 	}
 	k.problem, k.probeAfter = problemOf(k.device.do(opProbe, k.currentSetting.Address)), now.Add(conflictInterval)
 	switch local := all[k.opts.Self]; {
-	case k.problem.Code == InUse && local.Streams == 0 && !local.Viewers: // an idle holder gives way
+	case k.problem.Code == InUse && local.Streams == 0 && !local.Viewers:
+		// An idle holder gives up the address.
 		k.release()
 	case k.problem.Code == InUse:
 		k.announceUntil = now.Add(announcePeriod)
 	case now.Before(k.announceUntil):
-		_ = k.device.do(opAnnounce, k.currentSetting.Address) // the next renewal reports a broken interface
+		// The error is ignored, because the next renewal reports a broken interface.
+		_ = k.device.do(opAnnounce, k.currentSetting.Address)
 	}
 }
 

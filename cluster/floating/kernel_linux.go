@@ -92,7 +92,8 @@ func (k *kernelDevice) sendNetlink(kind netlink.HeaderType, flags netlink.Header
 	header := make([]byte, unix.SizeofIfAddrmsg)
 	header[0], header[1] = unix.AF_INET, byte(k.addr.BitLen())
 	if k.addr.Is6() {
-		header[0], header[2] = unix.AF_INET6, unix.IFA_F_NODAD // the hold method has already probed for duplicates
+		// The hold method has already probed for duplicates.
+		header[0], header[2] = unix.AF_INET6, unix.IFA_F_NODAD
 	}
 	binary.NativeEndian.PutUint32(header[4:], uint32(k.iface.Index))
 	lifetimes := make([]byte, unix.SizeofIfaCacheinfo)

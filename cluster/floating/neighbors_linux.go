@@ -49,7 +49,8 @@ func openNeighborConn(iface *net.Interface, addr netip.Addr) (neighborConn, erro
 
 // probe returns an InUse problem if another machine answers for addr.
 func probe(iface *net.Interface, addr netip.Addr) error {
-	ownInterfaces, err := net.Interfaces() // this machine's other interfaces may answer too; ignore them
+	// This machine's other interfaces may answer too. Their answers are ignored.
+	ownInterfaces, err := net.Interfaces()
 	if err != nil {
 		return err
 	}

@@ -45,8 +45,8 @@ var errBuiltinCommand = errors.New("built-in command must be applied by the stat
 // upgrade. If a node's program is too old for the new versions, its state machine stops and reports
 // which version to install. The result is a bool that reports whether any version was raised.
 type Upgrade struct {
-	By       string  `json:"by,omitempty"`      // ID of the proposing node, which supports the versions
-	Program  string  `json:"program,omitempty"` // the proposer's program version, for error messages
+	By       string  `json:"by,omitempty"`      // ID of the proposer, which supports the versions
+	Program  string  `json:"program,omitempty"` // proposer's program version, for error messages
 	Commands int     `json:"commands"`          // the new command-set version
 	Schemas  []Raise `json:"schemas,omitempty"`
 }

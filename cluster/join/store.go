@@ -34,8 +34,9 @@ type Peer struct {
 
 // Credentials are a node's proof of membership in a cluster.
 type Credentials struct {
-	Cluster    string    `json:"cluster"`
-	Joined     bool      `json:"joined"` // true if the node joined with a token, false if it created the cluster
+	Cluster string `json:"cluster"`
+	// Joined is true if the node joined with a token, and false if it created the cluster.
+	Joined     bool      `json:"joined"`
 	Generation uint64    `json:"generation"`
 	Now        time.Time `json:"now"` // the cluster's time when the credentials were issued
 	Peers      []Peer    `json:"peers,omitempty"`

@@ -31,7 +31,8 @@ type throttle struct {
 }
 
 func newThrottle() *throttle {
-	networks, _ := simplelru.NewLRU[netip.Prefix, failureCount](maxNetworks, nil) // fails only for a size below 1
+	// NewLRU fails only for a size below 1.
+	networks, _ := simplelru.NewLRU[netip.Prefix, failureCount](maxNetworks, nil)
 	return &throttle{networks: networks, logs: rate.NewLimiter(rate.Every(logInterval), 1)}
 }
 

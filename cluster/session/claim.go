@@ -162,7 +162,8 @@ func (s *Store) propose(ctx context.Context, c claimCommand) (media.Epoch, media
 	if e := (media.Epoch{N: start.Epoch}); held.epoch.Compare(e) < 0 {
 		held.epoch, held.reservedBelow, held.nonce = e, start.Segment+reservationSize, ""
 	}
-	if held.position.Segment < start.Segment { // the encoder being replaced may have advanced in the meantime
+	// The encoder being replaced may have advanced in the meantime.
+	if held.position.Segment < start.Segment {
 		held.position = start.position()
 	}
 	if held.needsReservation() {

@@ -37,13 +37,14 @@ func Register(reg *state.Registry) {
 
 // streamMark, or "mark", is a stream's epoch and its position in that epoch, as encoded in the log.
 type streamMark struct {
-	Live            media.LiveID `json:"live"`
-	Epoch           uint64       `json:"epoch"`
-	Segment         uint64       `json:"segment"` // the next media sequence number
-	Listed          bool         `json:"listed"`  // earlier segments exist, so the next segment is a discontinuity
-	Discontinuities uint64       `json:"discontinuities"`
-	PartTarget      int64        `json:"part_target"` // nanoseconds
-	AudioPartTarget int64        `json:"audio_part_target"`
+	Live    media.LiveID `json:"live"`
+	Epoch   uint64       `json:"epoch"`
+	Segment uint64       `json:"segment"` // the next media sequence number
+	// Listed is true if earlier segments exist, so that the next segment is a discontinuity.
+	Listed          bool   `json:"listed"`
+	Discontinuities uint64 `json:"discontinuities"`
+	PartTarget      int64  `json:"part_target"` // nanoseconds
+	AudioPartTarget int64  `json:"audio_part_target"`
 }
 
 // newMark converts a position to a mark.

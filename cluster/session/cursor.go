@@ -64,14 +64,17 @@ type query struct {
 
 // response is a node's reply to a query.
 type response struct {
-	Seen    bool          `json:"seen,omitempty"`    // the node has the stream: N, P, By, At and Omitted are valid
-	N       uint64        `json:"n,omitempty"`       // media.Epoch.N
-	P       uint32        `json:"p,omitempty"`       // media.Epoch.P
-	By      string        `json:"by,omitempty"`      // media.Epoch.Node: the node that made a provisional epoch
-	At      streamMark    `json:"at"`                // the position at which the stream would continue
-	Omitted media.Omitted `json:"omitted,omitzero"`  // the part of media.Position that At does not hold
+	// Seen is true if the node has the stream. Only then are N, P, By, At and Omitted valid.
+	Seen bool   `json:"seen,omitempty"`
+	N    uint64 `json:"n,omitempty"` // media.Epoch.N
+	P    uint32 `json:"p,omitempty"` // media.Epoch.P
+	// By is media.Epoch.Node, the node that created a provisional epoch.
+	By string `json:"by,omitempty"`
+	// At is the position at which the stream would continue.
+	At      streamMark    `json:"at"`
+	Omitted media.Omitted `json:"omitted,omitzero"`  // the part of media.Position that is not in At
 	Feeding bool          `json:"feeding,omitempty"` // the node has an encoder for the stream
-	Silent  int64         `json:"silent,omitempty"`  // milliseconds since that encoder last sent media
+	Silent  int64         `json:"silent,omitempty"`  // ms since that encoder last sent media
 	Hears   bool          `json:"hears,omitempty"`   // the queried node is reachable
 }
 

@@ -166,7 +166,8 @@ func (s *Store) settle(ctx context.Context, live media.LiveID, veto func([]broad
 func (s *Store) checkOwnerHasNoEncoder(ctx context.Context, row *claimRow, peers *peerResponses) error {
 	for _, e := range peers.encoders {
 		if e.Epoch.P == 0 && e.Silent < silenceThreshold {
-			return broadcast.ErrSuperseded // a committed claim wins, even over a newer provisional claim
+			// A committed claim wins, even over a newer provisional claim.
+			return broadcast.ErrSuperseded
 		}
 	}
 	switch {

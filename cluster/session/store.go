@@ -81,15 +81,17 @@ type Store struct {
 	held            map[media.LiveID]*heldClaim
 	local           Local // nil until Attend is called
 	rows            rowCache
-	shadowDownSince map[media.LiveID]time.Time // since when each stream's shadow has been unreachable
+	shadowDownSince map[media.LiveID]time.Time // when each stream's shadow became unreachable
 	wake            chan struct{}
 }
 
 // heldClaim is a claim that this process holds.
 type heldClaim struct {
-	epoch         media.Epoch
-	position      media.Position
-	reservedBelow uint64 // sequence numbers below this are reserved in the state or the provisional file
+	epoch    media.Epoch
+	position media.Position
+	// reservedBelow is the end of the reservation: lower sequence numbers are reserved in the state
+	// or the provisional file.
+	reservedBelow uint64
 	nonce         string // identifies a claim that may not be committed yet; otherwise ""
 }
 

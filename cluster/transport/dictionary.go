@@ -44,7 +44,8 @@ func newDictionary(a, b string) *dictionary {
 		d.words = append(d.words, []byte(word))
 	}
 	for i, word := range d.words {
-		if len(word) > 2 && word[0] != escapeByte { // abbreviating any other word would save nothing
+		// Abbreviating any other word would save nothing.
+		if len(word) > 2 && word[0] != escapeByte {
 			d.byFirstByte[word[0]] = append(d.byFirstByte[word[0]], uint8(i))
 		}
 	}

@@ -38,7 +38,7 @@ type link struct {
 	reader     *bufio.Reader // reads the control stream
 	added      chan struct{} // closed once peer.add has accepted or rejected the link
 
-	openStreams atomic.Int64 // number of open streams in either direction, except the control stream
+	openStreams atomic.Int64 // counts open streams in either direction, except the control stream
 
 	lastHeartbeat time.Time // guarded by peer.mu
 	retiredAt     time.Time // guarded by peer.mu; when another link became the active one

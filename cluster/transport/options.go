@@ -40,7 +40,8 @@ const (
 	retireDelay       = 5 * time.Second        // time for the peer to notice a duplicate link
 	backoffMin        = 200 * time.Millisecond // first delay between attempts
 	backoffMax        = 5 * time.Second        // longest delay; an attempt costs ~5 KB per address
-	backoffRaft       = 2 * time.Second        // longest delay for Raft; bounds recovery after Layer.Restore
+	// backoffRaft is the longest delay for Raft. It bounds the recovery after Layer.Restore.
+	backoffRaft       = 2 * time.Second
 	minStableDuration = time.Second            // a connection that ends sooner counts as a failure
 	dialHeadStart     = 200 * time.Millisecond // head start for the lower ID, to avoid duplicates
 	dialStagger       = 150 * time.Millisecond // delay between addresses (RFC 8305, section 5)

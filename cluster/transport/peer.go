@@ -31,7 +31,8 @@ type peer struct {
 	id         string
 	dictionary *dictionary // dictionary for Raft streams
 
-	stop      context.CancelFunc          // stops the peer's goroutines; guarded by t.mu; nil until they start
+	// stop stops the peer's goroutines. It is nil until they start, and is guarded by t.mu.
+	stop      context.CancelFunc
 	wake      [numLinkKinds]chan struct{} // wakes the keepConnected goroutine of each kind
 	linkAdded chan struct{}               // wakes watch when a link is added
 

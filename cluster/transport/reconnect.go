@@ -21,7 +21,8 @@ func (p *peer) keepConnected(ctx context.Context, k linkKind) {
 	if k == kindRaft {
 		maxDelay = backoffRaft
 	}
-	backoff := retry.Backoff{Min: backoffMin, Max: maxDelay * 2 / 3} // so that the delay with jitter is at most maxDelay
+	// Max leaves room for the jitter, so that the delay is at most maxDelay.
+	backoff := retry.Backoff{Min: backoffMin, Max: maxDelay * 2 / 3}
 	jittered := func() time.Duration {
 		d := backoff.Next()
 		return d/2 + rand.N(d)
@@ -40,7 +41,8 @@ func (p *peer) keepConnected(ctx context.Context, k linkKind) {
 			}
 			continue
 		}
-		if time.Since(connectedAt) < minStableDuration { // the last link closed at once, so back off
+		if time.Since(connectedAt) < minStableDuration {
+			// The last link closed at once, so back off.
 			connectedAt = time.Time{}
 			if !p.pause(ctx, k, jittered(), false) {
 				return
