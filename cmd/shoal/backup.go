@@ -75,7 +75,8 @@ func restore(ctx context.Context, c *invocation) error {
 	if err != nil {
 		return err
 	}
+	// Made is the backup's creation time.
 	_, err = fmt.Fprintf(c.out, "Restored the state at index %d (backed up %s) to %s as a new single-node cluster.\nStart the node, then join any other nodes to it.\n",
-		restored.Index, restored.Made.Local().Format("2006-01-02 15:04"), c.cfg.Data) // Made is the backup's creation time
+		restored.Index, restored.Made.Local().Format("2006-01-02 15:04"), c.cfg.Data)
 	return err
 }

@@ -62,7 +62,8 @@ func serve(ctx context.Context, c *invocation) error {
 	wd := watchdog.Start(log)
 	defer wd.Stop()
 	if settings, err := (&volunteer.Store{Dir: cfg.Data}).Load(); err != nil {
-		log.Error("ignoring damaged relay settings; starting as a node", "error", err) // the node's admin pages can replace them
+		// The node's admin pages can replace the damaged settings.
+		log.Error("ignoring damaged relay settings; starting as a node", "error", err)
 	} else if settings != nil {
 		return restartIfRequested(log, runRelay(ctx, c, app.RelayOptions{Settings: *settings, Stored: true, Log: log}, wd))
 	}
