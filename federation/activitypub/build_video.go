@@ -50,7 +50,8 @@ func (b Builder) Video(input VideoFacts) (*Video, error) {
 	if page == "" {
 		page = id
 	}
-	v.URL = []Link{{Type: TypeLink, MediaType: MediaHTML, Href: page}} // Mastodon needs the page link to come first
+	// Mastodon needs the page link to come first.
+	v.URL = []Link{{Type: TypeLink, MediaType: MediaHTML, Href: page}}
 	if playable != nil {
 		hls, err := playable.link(input.UUID)
 		if err != nil {

@@ -49,9 +49,10 @@ type VideoFacts struct {
 	Seconds    int64 // duration; 0 for a live stream
 	Views      int64
 
-	Page       string     // watch page URL; "" for the video's ID
-	Embed      string     // embedded player URL, or ""
-	Pictures   []Image    // JPEG thumbnails, ideally 280x157 and 850x480; the Builder sets their types
+	Page  string // watch page URL; "" for the video's ID
+	Embed string // embedded player URL, or ""
+	// Pictures are JPEG thumbnails, ideally 280x157 and 850x480. The Builder sets their types.
+	Pictures   []Image
 	Storyboard *TileSheet // nil if there is none
 	Captions   []Subtitle
 	Aspect     float64 // width divided by height; 0 if unknown
@@ -101,7 +102,7 @@ type CommentFacts struct {
 	Markdown  bool // otherwise Content is HTML
 	Published time.Time
 	Updated   time.Time
-	To        []string // recipients besides Public: the video's owner and the parent comment's author
+	To        []string // recipients besides Public: the video's owner and the parent's author
 	Cc        []string // the commenter's followers collection
 	Approval  string   // id of the ApproveReply, "" if there is none
 }

@@ -57,9 +57,11 @@ type Actor struct {
 	Icon              []Image         `json:"icon,omitempty"`
 	Image             []Image         `json:"image,omitempty"`
 	RestrictedToMods  bool            `json:"postingRestrictedToMods,omitempty"` // for Lemmy
-	Discoverable      bool            `json:"discoverable,omitempty"`            // Mastodon may list and suggest the actor
-	Indexable         bool            `json:"indexable,omitempty"`               // Mastodon's search may find its public posts
-	AttributedTo      []Attribution   `json:"attributedTo,omitempty"`
+	// Discoverable allows Mastodon to list and suggest the actor.
+	Discoverable bool `json:"discoverable,omitempty"`
+	// Indexable allows Mastodon's search to find the actor's public posts.
+	Indexable    bool          `json:"indexable,omitempty"`
+	AttributedTo []Attribution `json:"attributedTo,omitempty"`
 }
 
 // ObjectType implements Object.
@@ -85,7 +87,7 @@ type Note struct {
 	Cc            []string        `json:"cc"`
 	Type          string          `json:"type"`
 	ID            string          `json:"id"`
-	Content       string          `json:"content"`             // HTML, or Markdown if MediaType says so
+	Content       string          `json:"content"`             // HTML or Markdown; see MediaType
 	MediaType     string          `json:"mediaType,omitempty"` // text/markdown; empty means HTML
 	Summary       string          `json:"summary,omitempty"`   // Mastodon's content warning
 	Sensitive     bool            `json:"sensitive,omitempty"`

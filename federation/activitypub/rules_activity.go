@@ -4,7 +4,8 @@ const (
 	maxReportLength  = 3000 // characters in a report's text
 	statusCompleted  = "CompletedActionStatus"
 	interactionWatch = TypeWatchAction // interactionType of a Counter of all viewers
-	interactionView  = "ViewAction"    // interactionType (schema.org) of a Counter that weights a View
+	// interactionView is the interactionType (schema.org) of a Counter that weights a View.
+	interactionView = "ViewAction"
 )
 
 // Activity validates an activity and its embedded object, if any. The caller must check that the
@@ -44,7 +45,8 @@ func (r Rules) Activity(a *Activity) error {
 		v.require(counter == nil || counter.Type == typeCounter && (counter.InteractionType == interactionWatch && counter.Count >= 0 && a.Expires != nil || counter.InteractionType == interactionView && counter.Count > 0), "result")
 	case TypeFlag:
 		v.require(len(a.Object.IDs) > 0, "object")
-		v.require(lengthWithin(a.Content, 0, maxReportLength), "content") // Mastodon does not require a reason
+		// The content may be empty, because Mastodon does not require a reason.
+		v.require(lengthWithin(a.Content, 0, maxReportLength), "content")
 		v.require((a.StartAt == nil || *a.StartAt >= 0) && (a.EndAt == nil || *a.EndAt >= 0), "startAt or endAt")
 	case TypeApproveReply, TypeRejectReply:
 		v.require(r.validURL(a.InReplyTo), "inReplyTo")

@@ -45,9 +45,10 @@ var ErrNone = errors.New("remote file unavailable")
 
 // fileClass describes an expected file type.
 type fileClass struct {
-	accept   string
-	ttl      time.Duration                                       // cache lifetime; 0 for unlimited
-	validate func(body []byte) (data []byte, contentType string) // contentType is "" for the wrong type
+	accept string
+	ttl    time.Duration // cache lifetime; 0 for unlimited
+	// validate returns an empty contentType if the body has the wrong type.
+	validate func(body []byte) (data []byte, contentType string)
 }
 
 var (

@@ -68,7 +68,8 @@ func (c *Cards) Video(r *http.Request, ref string) string {
 	if !ok {
 		return ""
 	}
-	page, embed, thumbnail := h.origin+links.Page(&v), h.origin+links.Embed(&v), h.origin+links.Picture(&v, true) // large thumbnail
+	// Use the large thumbnail.
+	page, embed, thumbnail := h.origin+links.Page(&v), h.origin+links.Embed(&v), h.origin+links.Picture(&v, true)
 	if v.Privacy == catalog.Unlisted {
 		h.meta("name", "robots", "noindex")
 	}

@@ -34,7 +34,8 @@ type Owners interface {
 	ChannelByID(ctx context.Context, id int64) (catalog.Channel, error)
 }
 
-// DescribePlaylists enables previews and oEmbed for playlists. It must be called before the first request.
+// DescribePlaylists enables previews and oEmbed for playlists. It must be called before the first
+// request.
 func (c *Cards) DescribePlaylists(p Playlists, o Owners) { c.playlists, c.owners = p, o }
 
 // playlistCard holds the playlist details that may be shown to anyone who has the link.

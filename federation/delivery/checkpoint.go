@@ -16,7 +16,7 @@ func (s *scheduler) takeCheckpoint(now time.Time) checkpoint {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var cp checkpoint
-	cp.Left, s.removedInboxes = s.removedInboxes, nil // the fields are described at the checkpoint type
+	cp.Left, s.removedInboxes = s.removedInboxes, nil // see the checkpoint type for the fields
 	cp.Letters, s.finishedDirect = s.finishedDirect, nil
 	cp.Well, s.recovered = s.recovered, nil
 	hasMore := false

@@ -87,7 +87,7 @@ func (d queueDirect) Apply(tx *state.Tx) (any, error) {
 // checkpoint is the command that records delivery progress. It is safe to repeat, even from a
 // former leader, because a cursor never moves backwards.
 type checkpoint struct {
-	Left    []string        `json:"left,omitempty"`    // inboxes that no longer receive public changes
+	Left    []string        `json:"left,omitempty"`    // inboxes that no longer get public changes
 	Seen    []cursor        `json:"seen,omitempty"`    // new and advanced cursors
 	Letters []int64         `json:"letters,omitempty"` // delivered or abandoned direct activities
 	Well    []string        `json:"well,omitempty"`    // hosts and inboxes that no longer fail

@@ -65,12 +65,13 @@ type inbox struct {
 	seen       int64    // its cursor: the last change log entry that it has received
 	// caughtUpSeq is the value of seen when the inbox was last fully caught up. The inbox may have
 	// missed later entries, because a subject moves to the end of the log when it changes.
-	caughtUpSeq        int64
-	committed          bool    // a cursor is committed, though it may be stale
-	dirty              bool    // the cursor needs to be committed
-	direct             []int64 // IDs of its queued direct activities
-	failure            failureState
-	refusals           [2]int    // refusal counts: [0] of the next log entry, [1] of the next direct activity
+	caughtUpSeq int64
+	committed   bool    // a cursor is committed, though it may be stale
+	dirty       bool    // the cursor needs to be committed
+	direct      []int64 // IDs of its queued direct activities
+	failure     failureState
+	// refusals counts the refusals of the next log entry [0] and of the next direct activity [1].
+	refusals           [2]int
 	skipForwardedUntil time.Time // the inbox gets no forwarded activities before this time
 	lastTurn           uint64    // value of scheduler.turns when it was last served
 }
@@ -345,7 +346,8 @@ func (s *scheduler) recordResult(h *host, work item, res result, now time.Time) 
 		s.advance(in, work, res, now)
 	case outcomeGone:
 		s.recordSuccess(&h.failure, now)
-		deleted = !isExtraAttempt && in.failure.failures > 0 && in.failure.error == res.error // the previous failure was a 410 too
+		// The inbox counts as deleted only if the previous failure was a 410 too.
+		deleted = !isExtraAttempt && in.failure.failures > 0 && in.failure.error == res.error
 		lost = in.failure.recordFailure(now, res.error, lostRetryInterval, s.random())
 		s.dropDirect(in, now)
 	case outcomeRefused:

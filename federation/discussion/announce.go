@@ -89,7 +89,8 @@ func (d *Discussion) Tell(ctx context.Context, change catalog.News, cursor int64
 		actor := d.o.At.Account(cmp.Or(author, change.Account))
 		a = d.build.Delete(actor, d.commentID(&c), activitypub.Followers(actor))
 	case c.URL != "": // a remote comment, which is forwarded unchanged
-		if message.Body, err = d.Letter(ctx, id); err != nil || message.Body == nil { // the original activity
+		// Letter returns the original activity.
+		if message.Body, err = d.Letter(ctx, id); err != nil || message.Body == nil {
 			return nil, err
 		}
 		message.Actor, message.Except = d.o.At.Instance(), activitypub.HostOf(c.URL)

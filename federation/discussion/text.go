@@ -113,7 +113,8 @@ func linkText(label, href string) string {
 	_, bare, _ := strings.Cut(href, "://")
 	switch {
 	case strings.HasPrefix(label, "@") && !strings.Contains(label[1:], "@"):
-		return label + "@" + activitypub.HostOf(href) // without a host it would read as a local user
+		// Without a host, the mention would look like a local user.
+		return label + "@" + activitypub.HostOf(href)
 	case strings.HasPrefix(label, "@"), strings.HasPrefix(label, "#"):
 		return label
 	case label == "", strings.Contains(href, label), strings.HasPrefix(bare, strings.TrimSuffix(label, "…")):

@@ -100,7 +100,7 @@ func New(o Options) *Handler {
 	if o.Podcast == nil {
 		o.Podcast = func(context.Context, int64) (podcasts.Settings, error) { return podcasts.Default, nil }
 	}
-	artwork, _ := lru.New[string, []byte](artworkCacheSize) // fails only if the size is not positive
+	artwork, _ := lru.New[string, []byte](artworkCacheSize) // fails only for a size below 1
 	return &Handler{Options: o, artwork: artwork}
 }
 

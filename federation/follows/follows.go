@@ -20,7 +20,8 @@ const (
 	undoneTTL            = time.Hour
 )
 
-// Follower limits must be the same on every node. They are variables only so that tests can lower them.
+// Follower limits must be the same on every node. They are variables only so that tests can lower
+// them.
 var (
 	maxPerLocalActor = 20_000  // followers of one local actor; see putFollower.checkLimits
 	maxPerHost       = 5_000   // followers from one host

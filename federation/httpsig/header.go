@@ -14,7 +14,7 @@ const (
 	maxSignedHeaders = 32       // signed headers
 	maxKeyID         = 2000     // PeerTube's limit on IDs
 	maxSignatureSize = 8192 / 8 // bytes, for an 8192-bit key
-	maxUnixTime      = 1 << 40  // bounds created and expires; far in the future, but cannot overflow
+	maxUnixTime      = 1 << 40  // bounds created and expires; far in the future, yet no overflow
 )
 
 // Header is a Signature header, draft-cavage-http-signatures-12 section 2.1.

@@ -143,7 +143,8 @@ func (i *Intake) importOutbox(ctx context.Context, actor *activitypub.Actor, see
 		if !ok {
 			return videoCount, fmt.Errorf("%w: got type %.40s, expected a collection", ErrRefused, o.ObjectType())
 		}
-		if nextPage = page.Next; len(page.Items) == 0 && nextPage == "" { // an outbox without items only links to its first page
+		// An outbox without items only links to its first page.
+		if nextPage = page.Next; len(page.Items) == 0 && nextPage == "" {
 			nextPage = page.First
 		}
 		for _, item := range page.Items {

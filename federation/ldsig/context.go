@@ -187,7 +187,8 @@ var reservedSchemes = map[string]bool{
 // checkDefinition checks that a definition sets only a term's IRI, value type and container.
 func checkDefinition(term string, definition any) error {
 	invalid := func(reason string) error { return fmt.Errorf("%w: %.80q %s", ErrContext, term, reason) }
-	if !termPattern.MatchString(strings.TrimPrefix(term, "_")) || reservedSchemes[strings.ToLower(term)] { // Mastodon defines _misskey_quote
+	// A leading underscore is allowed, because Mastodon defines _misskey_quote.
+	if !termPattern.MatchString(strings.TrimPrefix(term, "_")) || reservedSchemes[strings.ToLower(term)] {
 		return invalid("is not an allowed term")
 	}
 	iri := definition

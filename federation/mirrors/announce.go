@@ -92,11 +92,11 @@ func (h *Herald) reconcile(ctx context.Context) (changed bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	stored := map[string]offer{} // stored offers by URL; those left after the next loop are obsolete
+	stored := map[string]offer{} // by URL; offers left after the next loop are obsolete
 	for _, o := range storedOffers {
 		stored[o.URL] = o
 	}
-	var beforeSending, afterSending writeOffers // committed before and after the announcements, respectively
+	var beforeSending, afterSending writeOffers // committed before and after the announcements
 	var due []offer
 	for _, o := range wanted {
 		if h.At.Owns(o.Playlist) || o.Inbox == "" {

@@ -13,14 +13,16 @@ type Kind int
 
 // The supported kinds.
 const (
-	NewVideo      Kind = 1  // in a subscribed channel
-	NewLive       Kind = 21 // a subscribed channel is live
-	NewComment    Kind = 2  // on the user's video; it may await approval
-	Answer        Kind = 11 // a reply to the user's comment, or a mention
-	NewFollower   Kind = 10 // of the user's account or channel
-	Ready         Kind = 6  // the user's upload or replay is playable
-	Failed        Kind = 8  // processing the upload or replay failed
-	Removed       Kind = 4  // a moderator deleted the user's video; PeerTube uses it for a blocked video
+	NewVideo    Kind = 1  // in a subscribed channel
+	NewLive     Kind = 21 // a subscribed channel is live
+	NewComment  Kind = 2  // on the user's video; it may await approval
+	Answer      Kind = 11 // a reply to the user's comment, or a mention
+	NewFollower Kind = 10 // of the user's account or channel
+	Ready       Kind = 6  // the user's upload or replay is playable
+	Failed      Kind = 8  // processing the upload or replay failed
+	// Removed means that a moderator deleted the user's video. PeerTube uses it for a blocked
+	// video.
+	Removed       Kind = 4
 	ReportJudged  Kind = 15 // the user's report was accepted or rejected
 	ReportMessage Kind = 16 // a new message about a report, for the reporter or the moderators
 

@@ -36,7 +36,7 @@ type API struct {
 	commentLimiter    *userLimiter // limits comments, ratings and reports
 	lookupLimiter     *userLimiter // limits remote lookups
 	avatarLimiter     *userLimiter // limits avatar and banner uploads
-	createLimiter     *userLimiter // limits the creation of streams, channels, playlists and captions
+	createLimiter     *userLimiter // limits creating streams, channels, playlists and captions
 }
 
 // MaxBody is the largest body in bytes that an operation accepts, apart from uploads (see

@@ -15,7 +15,7 @@ import (
 	"shoal/internal/storage/uploads"
 )
 
-// Error codes specific to Shoal. Clients translate errors by code, so a released code never changes.
+// Error codes specific to Shoal. Clients translate errors by code, so released codes never change.
 const (
 	codeBlockLocalUser      = "block_local_user"
 	codeBlockOwnInstance    = "block_own_instance"

@@ -68,7 +68,8 @@ func (c *call) listFollows(q *followsQuery, outgoing bool) (reply shape.Page[sha
 	switch {
 	case empty || c.api.Follows == nil:
 	case outgoing:
-		f.Quiet = new(bool) // false: omit the private follows that exist only for users' subscriptions
+		// False omits the private follows that exist only for users' subscriptions.
+		f.Quiet = new(bool)
 		list, total, err = c.api.Follows.Following(c.Context(), f)
 	default:
 		list, total, err = c.api.Follows.Followers(c.Context(), f)

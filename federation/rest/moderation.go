@@ -145,7 +145,8 @@ func (a *API) postForward(c *call, _ *None, _ *None) (None, error) {
 	if a.Moderator.Office == nil {
 		return None{}, api.ErrNotFederated
 	}
-	return None{}, a.Moderator.Office.Pass(c.Context(), c.report.ID, c.User.Account.Name) // forward the report
+	// Forward the report.
+	return None{}, a.Moderator.Office.Pass(c.Context(), c.report.ID, c.User.Account.Name)
 }
 
 // postPurge removes all videos and comments of a local or remote account, and optionally blocks the

@@ -139,7 +139,7 @@ func (c *call) notificationAbuse(id int64) (*shape.NoticedAbuse, error) {
 	case moderation.OfVideo:
 		reply.Video, err = c.notificationVideo(report.About.Ref, true)
 	case moderation.OfComment:
-		commentID, _ := strconv.ParseInt(report.About.Ref, 10, 64) // Ref was formatted from a number
+		commentID, _ := strconv.ParseInt(report.About.Ref, 10, 64) // Ref is a formatted number
 		comment, lookupErr := c.api.Remarks.Comment(c.Context(), commentID)
 		if errors.Is(lookupErr, comments.ErrNotFound) {
 			return reply, nil

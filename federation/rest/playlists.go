@@ -187,7 +187,8 @@ func (a *API) getPlaylistVideos(c *call, q *page, _ *None) (shape.Page[shape.Pla
 	for i := range elements {
 		v, err := a.catalog.Video(c.Context(), strconv.FormatInt(elements[i].Video, 10))
 		switch {
-		case err != nil || auth.CanWatch(c.Caller(), &v) != auth.Open: // an error means that the video has just been deleted
+		case err != nil || auth.CanWatch(c.Caller(), &v) != auth.Open:
+			// An error means that the video has just been deleted.
 			kinds[i] = elementPrivate
 		case slices.Contains(muted.Accounts, v.Channel.Account.Name) || v.Remote != nil && slices.Contains(muted.Hosts, strings.ToLower(v.Remote.Host)):
 			kinds[i] = elementUnavailable

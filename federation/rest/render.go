@@ -182,7 +182,8 @@ func (c *call) videoDetails(v *catalog.Video) (shape.VideoDetails, error) {
 	case len(details.StreamingPlaylists) > 0:
 		details.Files = details.StreamingPlaylists[0].Files
 	case v.State == catalog.Processing:
-		// After an upload, peertube-cli polls until files[0] has a torrentUrl. It crashes on an empty list.
+		// After an upload, peertube-cli polls until files[0] has a torrentUrl. It crashes on an
+		// empty list.
 		details.Files = []shape.VideoFile{{ID: v.ID}}
 	}
 	if err := c.addSharing(v, &details); err != nil {

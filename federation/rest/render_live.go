@@ -159,7 +159,8 @@ func stateOf(v *catalog.Video, s *broadcast.Status, hasStatus bool) string {
 		return stateReplay
 	case hasStatus && s.State == broadcast.Ended && s.Info.Init == nil && v.State != catalog.LiveEnded &&
 		v.Live != nil && !v.Live.Permanent:
-		return broadcast.Waiting.String() // the broadcast carried no media, so the stream is still open
+		// The broadcast carried no media, so the stream is still open.
+		return broadcast.Waiting.String()
 	case hasStatus:
 		return s.State.String()
 	case v.State == catalog.Published:

@@ -179,7 +179,8 @@ func (c *call) findChannel(text string) (catalog.Channel, error) {
 	}
 	name = found.PreferredUsername + "@" + activitypub.HostOf(found.ID)
 	if ch, err = c.api.catalog.Channel(c.Context(), name); errors.Is(err, catalog.ErrNotFound) {
-		return stubChannel(name, found.Name, found.ID, c.Now), nil // users can still subscribe to it
+		// Users can still subscribe to a channel that is not in the catalog.
+		return stubChannel(name, found.Name, found.ID, c.Now), nil
 	}
 	return ch, err
 }

@@ -122,7 +122,8 @@ func (a *API) postEnd(c *call, _ *None, _ *None) (None, error) {
 	if errors.Is(err, broadcast.ErrNotRunning) {
 		return None{}, api.CodeErrorf(http.StatusConflict, codeLiveNotRunning, "The stream is not live.")
 	}
-	if errors.Is(err, state.ErrNoQuorum) { // the broadcast continues on an unreachable node, so undo the return to rehearsal
+	if errors.Is(err, state.ErrNoQuorum) {
+		// The broadcast continues on an unreachable node, so undo the return to rehearsal.
 		err = errors.Join(err, c.setReleased(c.Context(), true))
 	}
 	return None{}, err

@@ -147,7 +147,8 @@ func (c *call) channelToFollow(text string) (found subscriptions.Channel, err er
 	}
 	remote, err := c.api.Finder.FindChannel(c.Context(), text)
 	switch {
-	case remote != nil && remote.Type == activitypub.TypeGroup: // a channel; subscribe even if importing its videos failed
+	case remote != nil && remote.Type == activitypub.TypeGroup:
+		// The actor is a channel. Subscribe even if importing its videos failed.
 		return subscriptions.Channel{Name: remote.PreferredUsername + "@" + activitypub.HostOf(remote.ID), URL: remote.ID}, nil
 	case c.Context().Err() != nil:
 		return found, err

@@ -158,7 +158,7 @@ func (l *localIndex) plan(ctx context.Context) (*crawl.Plan, error) {
 	return plan, err
 }
 
-// planAndBlocks returns the instances to index under the current settings, and the blocked accounts.
+// planAndBlocks returns the instances to index with the current settings, and the blocked accounts.
 func (l *localIndex) planAndBlocks(ctx context.Context) (*crawl.Plan, []string, error) {
 	settings, err := l.service.settings(ctx)
 	if err != nil {

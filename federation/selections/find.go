@@ -53,7 +53,8 @@ func (s *Selections) Find(ctx context.Context, id string) error {
 }
 
 // importOwner returns the ID of the account that owns a playlist's channel. The catalog stores a
-// remote account only together with a video, so the channel's newest videos may have to be imported.
+// remote account only together with a video, so the channel's newest videos may have to be
+// imported.
 func (s *Selections) importOwner(ctx context.Context, p *activitypub.Playlist) (string, error) {
 	if len(p.AttributedTo) == 0 || !activitypub.SameHost(p.AttributedTo[0].ID, p.ID) {
 		return "", fmt.Errorf("%w: the playlist has no channel on its host", activitypub.ErrRefused)

@@ -85,7 +85,7 @@ type Selections struct {
 	mu        sync.Mutex
 	waiting   map[string]*fetchTask // by playlist ID
 	nextFetch map[string]time.Time  // earliest time of the next fetch
-	importing map[*fetchTask]bool   // imports in progress; the value is true if the playlist was deleted meanwhile
+	importing map[*fetchTask]bool   // imports in progress; true if the playlist was since deleted
 	queued    chan struct{}         // signaled when a playlist is queued
 }
 
@@ -118,7 +118,8 @@ func (s *Selections) Told(ctx context.Context, actor string, p *activitypub.Play
 	if !p.IsPublic() {
 		return s.Gone(ctx, actor, p.ID) // no longer public, so remove it
 	}
-	if _, err := s.o.Videos.VideoOfElsewhere(ctx, actor); err != nil { // the account must have a stored video
+	// The account must have a stored video.
+	if _, err := s.o.Videos.VideoOfElsewhere(ctx, actor); err != nil {
 		return catalog.IgnoreNotFound(err)
 	}
 	s.enqueue(&fetchTask{account: actor, playlist: p, limit: maxVideos}, fetchDelay)

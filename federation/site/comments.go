@@ -20,7 +20,8 @@ func (h *Handler) serveComment(w http.ResponseWriter, r *http.Request, p activit
 	if n, ok := o.(*activitypub.Note); ok && len(p.Below) == 3 {
 		return sendActivity(w, r)(h.build.Create(n.AttributedTo, n))
 	}
-	return sendObject(w, r, o) // even a Tombstone gets 200; otherwise PeerTube would drop the replies
+	// Even a Tombstone gets status 200. Otherwise PeerTube would drop the replies.
+	return sendObject(w, r, o)
 }
 
 // commentItems lists a page of a video's comment IDs.

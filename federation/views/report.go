@@ -93,7 +93,8 @@ func (v *Views) sendReports(ctx context.Context) {
 		r, n := v.reports[video], viewers[video]
 		dueSlots, viewsDue := r.dueSlots(n, now), r.views > 0 && now.Sub(r.viewsSentAt) >= minResendInterval
 		if len(dueSlots) == 0 && !viewsDue {
-			if n == 0 && r.views == 0 && (len(r.sentAt) == 0 || now.Sub(r.sentAt[0]) > viewerTTL) { // nothing left to report or renew
+			if n == 0 && r.views == 0 && (len(r.sentAt) == 0 || now.Sub(r.sentAt[0]) > viewerTTL) {
+				// Nothing is left to report or renew.
 				delete(v.reports, video)
 			}
 			continue

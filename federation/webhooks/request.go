@@ -42,7 +42,7 @@ func newClient() *http.Client {
 
 // message is a pending delivery with all that is needed to send it.
 type message struct {
-	id, at, retryAt, version     int64 // times are Unix milliseconds; see the webhook_delivery table
+	id, at, retryAt, version     int64 // times in Unix milliseconds; see the webhook_delivery table
 	attempts                     int
 	event, data                  string
 	webhook, url, secret, origin string

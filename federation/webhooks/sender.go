@@ -29,7 +29,7 @@ type Sender struct {
 	Cluster Cluster
 	// Nodes lists the cluster's members. It is called only if a webhook subscribes to NodeLost.
 	Nodes     func(context.Context) ([]Node, error)
-	PublicURL string // base URL of links in payloads; if empty, each webhook's stored origin is used
+	PublicURL string // base URL of links in payloads; empty for each webhook's stored origin
 	Log       *slog.Logger
 
 	client *http.Client

@@ -207,7 +207,8 @@ func (c *Crawler) claim(plan *Plan, hasRoom bool) (claimed []task, wait time.Dur
 		switch untilDue := t.dueAt(plan.Interval).Sub(now); {
 		case t.busy:
 			freeWorkers--
-		case t.deleting, plan.Origins[host] == "" && !plan.Partial: // deletions run even if the disk is full
+		case t.deleting, plan.Origins[host] == "" && !plan.Partial:
+			// Deletions run even if the disk is full.
 			due = append(due, t)
 		case plan.Origins[host] == "": // missing from a partial plan: neither crawled nor deleted
 		case untilDue > 0:

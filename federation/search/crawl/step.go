@@ -104,7 +104,8 @@ func (c *Crawler) backOff(ctx context.Context, s *site, cause error) error {
 		s.FailingSince = now
 		c.o.Log.Info("search index cannot crawl an instance", "host", s.Host, "error", cause)
 	} else if delay := now.Sub(s.NotBefore); delay > maxBackoff && !s.NotBefore.IsZero() {
-		s.FailingSince = s.FailingSince.Add(delay) // nothing was tried meanwhile: the node was off, or the clock jumped
+		// Nothing was tried in the meantime, because the node was off or the clock jumped.
+		s.FailingSince = s.FailingSince.Add(delay)
 	}
 	wait := max(min(minBackoff<<min(s.Failures, 10), maxBackoff), s.delay())
 	if status, ok := errors.AsType[*fetch.StatusError](cause); ok {
@@ -223,7 +224,8 @@ func (c *Crawler) store(ctx context.Context, s *site, items []json.RawMessage) e
 		}
 		e := index.Entry{Item: item}
 		if v, ok := item.(*sepia.Video); ok {
-			if time.Until(v.PublishedAt) > 24*time.Hour { // a future date would keep it first among the newest
+			if time.Until(v.PublishedAt) > 24*time.Hour {
+				// A future date would keep the video first among the newest.
 				continue
 			}
 			if e.Incomplete, err = c.keepDetails(ctx, s, v); err != nil {

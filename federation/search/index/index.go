@@ -59,7 +59,8 @@ const (
 	ageShift      = 28
 	kindShift     = 60
 	maxInstanceID = 1<<(ageShift-instanceShift) - 1
-	maxAge        = 1<<(kindShift-ageShift) - 1 // the largest age; an age is maxAge minus the Unix time of publication
+	// maxAge is the largest age. An item's age is maxAge minus the Unix time of its publication.
+	maxAge = 1<<(kindShift-ageShift) - 1
 )
 
 // firstID returns the lowest possible ID of an item that was published in the same second as t.

@@ -44,8 +44,9 @@ func byViews(a, b *candidate) int { return cmp.Compare(a.views, b.views) }
 
 // sorts maps each sort field to a comparison for ascending order.
 var sorts = map[string]comparison{
-	"match":                 func(a, b *candidate) int { return cmp.Compare(a.score, b.score) },
-	"publishedAt":           func(a, b *candidate) int { return cmp.Compare(b.id, a.id) }, // newer items have lower IDs
+	"match": func(a, b *candidate) int { return cmp.Compare(a.score, b.score) },
+	// Newer items have lower IDs.
+	"publishedAt":           func(a, b *candidate) int { return cmp.Compare(b.id, a.id) },
 	"createdAt":             func(a, b *candidate) int { return cmp.Compare(a.created, b.created) },
 	"originallyPublishedAt": func(a, b *candidate) int { return cmp.Compare(a.original, b.original) },
 	"duration":              func(a, b *candidate) int { return cmp.Compare(a.duration, b.duration) },
