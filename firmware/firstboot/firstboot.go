@@ -124,7 +124,8 @@ func (s *Service) Join(ctx context.Context, token string, addresses []string) er
 		return err
 	}
 	if s.inCluster() {
-		if isOwnCluster { // after a power cut, the helper may not have learned that this token was used
+		if isOwnCluster {
+			// After a power cut, the helper may not have learned that this token was used.
 			return nil
 		}
 		return errors.New(`this board belongs to another cluster; enter the token again with "factory_reset: yes"`)

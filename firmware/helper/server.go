@@ -80,8 +80,8 @@ func writeError(w http.ResponseWriter, err error) {
 	_ = json.NewEncoder(w).Encode(toError(err))
 }
 
-// Serve serves h on a Unix socket until ctx ends, and then returns nil. The socket has mode 0660 and
-// the group of its directory. It replaces a socket left by an earlier process.
+// Serve serves h on a Unix socket until ctx ends, and then returns nil. The socket has mode 0660
+// and the group of its directory. It replaces a socket left by an earlier process.
 func Serve(ctx context.Context, socket string, h http.Handler) error {
 	l, err := listen(ctx, socket)
 	if err != nil {

@@ -22,7 +22,8 @@ const (
 // on the card are reported in a file on the card, and do not make Boot fail.
 func (s *System) Boot(ctx context.Context) error {
 	stored, stateErr := s.loadState()
-	imagerErr := s.applyImagerFiles(&stored) // first, so that the setup file overrides Imager's settings
+	// Imager's files come first, so that the setup file overrides their settings.
+	imagerErr := s.applyImagerFiles(&stored)
 	current, setupErr := s.applySetupFile(stored)
 	var resetErr error
 	if current.Resetting {
@@ -54,7 +55,8 @@ func (s *System) Boot(ctx context.Context) error {
 
 var memTotalPattern = regexp.MustCompile(`(?m)^MemTotal:\s+(\d+) kB`)
 
-// limitMemory gives the node's heap half of the RAM. The rest is for ffmpeg, sockets and the system.
+// limitMemory gives the node's heap half of the RAM. The rest is for ffmpeg, sockets and the
+// system.
 func (s *System) limitMemory() error {
 	info, err := os.ReadFile(s.path("/proc/meminfo"))
 	if err != nil {

@@ -50,7 +50,8 @@ func (s *System) MountDisk(ctx context.Context, timeout time.Duration) error {
 		return nil
 	}
 	if err == nil {
-		err = os.Remove(s.path(diskRequestFile)) // so that a restart of the unit does not repeat the request
+		// Remove the file, so that a restart of the unit does not repeat the request.
+		err = os.Remove(s.path(diskRequestFile))
 	}
 	var device string
 	if err == nil && string(request) == diskFormat {

@@ -16,8 +16,8 @@ import (
 // does not know.
 var imagerFileName = regexp.MustCompile(`(?i)^(firstrun\.sh|user-data|network-config)$`)
 
-// cmdlineFileName matches the file in which Imager puts the country and the request to run its script.
-// Imager creates the file if it is missing. The boot script ignores it.
+// cmdlineFileName matches the file in which Imager puts the country and the request to run its
+// script. Imager creates the file if it is missing. The boot script ignores it.
 var cmdlineFileName = regexp.MustCompile(`(?i)^cmdline\.txt$`)
 
 // imagerSettings holds the part of Imager's customization that applies to Shoal.

@@ -11,8 +11,8 @@ import (
 	"golang.org/x/text/encoding/charmap"
 )
 
-// parseScript reads firstrun.sh without running it. Imager passes each setting
-// to Raspberry Pi OS's imager_custom on one line. The rest of the script is a fallback for other systems.
+// parseScript reads firstrun.sh without running it. Imager passes each setting to Raspberry Pi OS's
+// imager_custom on one line. The rest of the script is a fallback for other systems.
 func (s *imagerSettings) parseScript(script []byte) error {
 	const nameVariable = "IMAGER_HOSTNAME"
 	var assignedName string
@@ -125,7 +125,8 @@ func (s *imagerSettings) parseNetworkConfig(data []byte) error {
 			continue
 		}
 		name, settings := networks.Content[0].Value, networks.Content[1]
-		// Newer versions write each byte of the name as \xNN, which YAML reads as a Latin-1 character.
+		// Newer versions write each byte of the name as \xNN, which YAML reads as a Latin-1
+		// character.
 		if raw, err := charmap.ISO8859_1.NewEncoder().String(name); err == nil && utf8.ValidString(raw) {
 			name = raw
 		}
@@ -144,7 +145,8 @@ func (s *imagerSettings) parseNetworkConfig(data []byte) error {
 func parseYAML(data []byte) (*yaml.Node, error) {
 	var doc yaml.Node
 	if yaml.Unmarshal(data, &doc) != nil {
-		return new(yaml.Node), errors.New("it is not valid YAML") // the library's message can quote a secret
+		// The library's message is omitted, because it can quote a secret.
+		return new(yaml.Node), errors.New("it is not valid YAML")
 	}
 	if len(doc.Content) == 0 {
 		return new(yaml.Node), nil

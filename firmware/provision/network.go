@@ -20,8 +20,8 @@ const (
 	// CallNetworkGet takes an empty object and returns a NetworkStatus.
 	CallNetworkGet = "network/get"
 	// CallNetworkSet takes a NetworkChange and returns a NetworkStatus. The helper applies the
-	// change shortly after it replies, so that the reply still reaches the browser. Invalid settings
-	// give a *helper.Error with the code CodeInvalid.
+	// change shortly after it replies, so that the reply still reaches the browser. Invalid
+	// settings give a *helper.Error with the code CodeInvalid.
 	CallNetworkSet = "network/set"
 	// CodeInvalid is the error code for settings that Validate rejects.
 	CodeInvalid = "invalid_network"
@@ -44,7 +44,7 @@ const (
 type Network struct {
 	Name        string      `json:"name"` // host name; the board answers to NAME.local
 	WiFi        WiFi        `json:"wifi"`
-	Address     string      `json:"address"` // static address such as 192.168.1.10/24; empty for DHCP
+	Address     string      `json:"address"` // static, such as 192.168.1.10/24; empty for DHCP
 	Gateway     string      `json:"gateway"` // only with Address
 	DNS         []string    `json:"dns"`
 	AccessPoint AccessPoint `json:"accessPoint"`
@@ -76,7 +76,8 @@ type NetworkChange struct {
 
 // NetworkStatus holds the settings and the current state of the network.
 type NetworkStatus struct {
-	Network                Network     `json:"network"` // with Name and AccessPoint.Mode filled in, and no passwords
+	// Network has Name and AccessPoint.Mode filled in, and holds no passwords.
+	Network                Network     `json:"network"`
 	HasWiFiPassword        bool        `json:"hasWifiPassword"`
 	HasAccessPointPassword bool        `json:"hasAccessPointPassword"`
 	Interfaces             []Interface `json:"interfaces"`
@@ -190,7 +191,8 @@ func printable(s string) bool {
 	return utf8.ValidString(s) && !strings.ContainsFunc(s, unicode.IsControl)
 }
 
-// validHostPrefix rejects multicast and loopback addresses, and IPv4 network and broadcast addresses.
+// validHostPrefix rejects multicast and loopback addresses, and IPv4 network and broadcast
+// addresses.
 func validHostPrefix(p netip.Prefix) bool {
 	a := p.Addr()
 	if !a.IsGlobalUnicast() || a.Is4In6() || p.Bits() == 0 {

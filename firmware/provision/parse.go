@@ -64,7 +64,8 @@ var (
 	keySeparators = regexp.MustCompile(`[\s_.\-–]+`)
 	wordComment   = regexp.MustCompile(`(^|\s+)#.*`)
 	textComment   = regexp.MustCompile(`(^|\s+)#(\s.*|$)`)
-	// Editors choose the direction of a typographic quote by context, so any of them closes a value.
+	// Editors choose the direction of a typographic quote by context, so any of them closes a
+	// value.
 	doubleQuoted = regexp.MustCompile(`^(?:["“”„]|« ?)(.*?)(?:["“”]| ?»)(\s+#.*)?$`)
 	singleQuoted = regexp.MustCompile(`^['‘’](.*?)['‘’](\s+#.*)?$`)
 	// plainPunctuation undoes the automatic substitutions of TextEdit and word processors.

@@ -21,7 +21,8 @@ const (
 type Timing struct {
 	// AccessPointDelay is how long the board looks for a network before it opens the access point.
 	AccessPointDelay time.Duration
-	// WiFiRetryInterval is how long an unused access point stays open between attempts to join Wi-Fi.
+	// WiFiRetryInterval is how long an unused access point stays open between attempts to join
+	// Wi-Fi.
 	WiFiRetryInterval time.Duration
 }
 
@@ -173,7 +174,8 @@ func (s *Service) applyHost(ctx context.Context) error {
 	return err
 }
 
-// confirmOrRevert undoes a change that has left the board with neither a network nor an access point.
+// confirmOrRevert undoes a change that has left the board with neither a network nor an access
+// point.
 func (s *Service) confirmOrRevert(interfaces []Interface) error {
 	switch {
 	case s.previousNetwork == nil:

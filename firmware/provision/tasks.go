@@ -25,7 +25,8 @@ const (
 	reportedAttempt = 5
 )
 
-// retryUnit is the shortest delay before a retry. A task's delay doubles up to 64 units. Tests shorten it.
+// retryUnit is the shortest delay before a retry. A task's delay doubles up to 64 units. Tests
+// shorten it.
 var retryUnit = time.Second
 
 // ErrRetry marks the error of a task that may succeed later. Any other error ends the task.

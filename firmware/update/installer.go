@@ -69,7 +69,8 @@ func New(o Options) (*Installer, error) {
 		return nil, err
 	}
 	if r := in.last; r != nil && r.State == Installing && r.Boot == sys.bootID {
-		// Only the helper has restarted. RAUC's service may still be using the bundle and the boot state.
+		// Only the helper has restarted. RAUC's service may still be using the bundle and the boot
+		// state.
 		in.reserved = true
 		in.jobs <- func(ctx context.Context) {
 			in.endInstall(ctx, Interrupted, Errorf(CodeInterrupted, "The installation was interrupted by a restart. The previous version is unchanged."))
@@ -142,7 +143,8 @@ func (in *Installer) startInstall(r installRequest) error {
 	in.mu.Lock()
 	var err error
 	switch {
-	case in.reserved || in.statusLocked().Busy(): // during a trial, the inactive slot is the only good one
+	case in.reserved || in.statusLocked().Busy():
+		// A trial counts as busy, because the inactive slot is then the only good one.
 		err = ErrBusy
 	case in.bundle == nil || in.bundle.SHA256 != r.SHA256:
 		err = ErrNoBundle

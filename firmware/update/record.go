@@ -78,7 +78,8 @@ func (in *Installer) recoverAttempt() {
 	}
 	sys := in.system
 	switch {
-	case sys.onTrial && last.State == RolledBack && last.Boot == sys.bootID: // rollback in progress; runTrial finishes it
+	case sys.onTrial && last.State == RolledBack && last.Boot == sys.bootID:
+		// A rollback is in progress, and runTrial finishes it.
 	case sys.onTrial:
 		if in.last == nil || last.Slot == sys.slot || !last.State.Active() && last.Version != sys.version {
 			// The slot was installed without the helper, for example with rauc over SSH.

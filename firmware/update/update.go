@@ -4,8 +4,9 @@
 // running. That slot then boots on trial. It is committed (made permanent) once the node has stayed
 // healthy for a while. Otherwise the board rolls back to the previous slot.
 //
-// Installer runs as root in shoal-helper, and the node calls it through Client. During a rollout the
-// two sides, and different nodes, run different versions, so the JSON types may only gain fields.
+// Installer runs as root in shoal-helper, and the node calls it through Client. During a rollout
+// the two sides, and different nodes, run different versions, so the JSON types may only gain
+// fields.
 package update
 
 import (

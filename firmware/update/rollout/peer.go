@@ -125,7 +125,8 @@ func (s *Service) send(ctx context.Context, node string, req request, body io.Re
 		return resp, nil, update.Errorf(CodeNodeOffline, "The node is unreachable: %v", err)
 	}
 	c = peerService.Attach(ctx, conn)
-	// A node that refuses a bundle stops reading it, so its response matters more than a write error.
+	// A node that refuses a bundle stops reading it, so its response matters more than a write
+	// error.
 	writeErr := c.Send(req)
 	if writeErr == nil && body != nil {
 		_, writeErr = io.Copy(c, body)

@@ -29,7 +29,8 @@ const (
 	UpToDate     = "up_to_date"
 )
 
-// Plan is a rollout and its progress. Nodes of different versions share it, so it may only gain fields.
+// Plan is a rollout and its progress. Nodes of different versions share it, so it may only gain
+// fields.
 type Plan struct {
 	ID      string        `json:"id"`
 	Bundle  update.Bundle `json:"bundle"`

@@ -268,7 +268,8 @@ func newPlan(nodes []Node, req Request) (Plan, error) {
 			p.Steps = append(p.Steps, step)
 		}
 	}
-	p.Steps = append(p.Steps, source) // the source node goes last, because installing deletes its bundle
+	// The source node goes last, because installing deletes its bundle.
+	p.Steps = append(p.Steps, source)
 	if p.currentStep() == nil {
 		return p, update.Errorf(CodeUpToDate, "Every node with this board already runs version %s.", p.Bundle.Version)
 	}
