@@ -37,9 +37,10 @@ type Service struct {
 	Limiter  *limit.Limiter
 	Jobs     *jobs.Supervisor
 
-	Self  string                                                            // this node's ID
-	Nodes func() []Node                                                     // this node first
-	Open  func(ctx context.Context, node, service string) (net.Conn, error) // connects to another node
+	Self  string        // this node's ID
+	Nodes func() []Node // this node first
+	// Open connects to another node.
+	Open func(ctx context.Context, node, service string) (net.Conn, error)
 }
 
 // Register adds the capture job and returns the setting's routes.

@@ -74,8 +74,8 @@ func Wait(ctx context.Context, s Setting) {
 	}
 }
 
-// findDevices finds the setting's devices among the connected ones. A result is nil if the setting has
-// no device of that kind.
+// findDevices finds the setting's devices among the connected ones. A result is nil if the setting
+// has no device of that kind.
 func (s Setting) findDevices(all Devices) (audio, video *Device, err error) {
 	if s.Audio != "" {
 		audio, err = all.find(all.Audio, s.Audio)

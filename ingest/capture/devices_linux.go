@@ -166,7 +166,8 @@ func listModes(fd int, fourCC [4]byte, format string) (modes []cameraMode) {
 func maxFrameRate(fd int, fourCC [4]byte, width, height uint32) (rate int) {
 	for i := range uint32(maxEnumerated) {
 		v := v4l2FrameInterval{index: i, fourCC: fourCC, width: width, height: height}
-		if ioctl(fd, iocReadWrite, 'V', 75, &v) != nil || v.numerator == 0 { // VIDIOC_ENUM_FRAMEINTERVALS
+		// Request 75 is VIDIOC_ENUM_FRAMEINTERVALS.
+		if ioctl(fd, iocReadWrite, 'V', 75, &v) != nil || v.numerator == 0 {
 			break
 		}
 		rate = max(rate, int((v.denominator+v.numerator/2)/v.numerator))

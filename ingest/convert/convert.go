@@ -41,7 +41,8 @@ const (
 	rawQueueDuration                 = 5 * time.Second
 	// outputQueueLength holds 11 s of frames, more than a source sends between two writes.
 	outputQueueLength = 512
-	// stallTimeout is how long ffmpeg may refuse input. Its first start on a board can take that long.
+	// stallTimeout is how long ffmpeg may refuse input. Its first start on a board can take that
+	// long.
 	stallTimeout = time.Minute
 	flushTimeout = 5 * time.Second
 )
@@ -54,7 +55,8 @@ var (
 // Input describes the source's audio.
 type Input struct {
 	// Format is "mulaw", "alaw", "s16be", "s16le", "s24be" or "u8" for interleaved samples, "mp3"
-	// (which includes MP2), "ac3" or "eac3" for frames, or "ogg" for an Ogg stream, which may be chained.
+	// (which includes MP2), "ac3" or "eac3" for frames, or "ogg" for an Ogg stream, which may be
+	// chained.
 	Format string
 	// SampleRate in Hz and Channels are ignored for Ogg, which is always converted to stereo.
 	SampleRate, Channels int

@@ -57,8 +57,8 @@ type Player struct {
 	Programs func(context.Context) ([]Program, error)
 	// OnProgram is called after OnPlay, with the program's name and any recent problem.
 	OnProgram func(name, title string, problem error)
-	// Station returns a radio station's format, and the gain in dB that evens out a video's loudness.
-	// The format is zero for other streams.
+	// Station returns a radio station's format, and the gain in dB that evens out a video's
+	// loudness. The format is zero for other streams.
 	Station func(ctx context.Context, video int64) (mpegaudio.Format, float64)
 	// Deficit returns how much audio listeners have missed while sources changed. When the fallback
 	// starts, it sends that much extra audio in advance to refill the listeners' buffers.

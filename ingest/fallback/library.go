@@ -73,8 +73,8 @@ func (l Library) Choose(ctx context.Context, stream *catalog.Video, user int64, 
 	return l.choose(ctx, stream, user, Setting{Video: video, Playlist: playlist}, consent, false)
 }
 
-// ChooseForStation is like Choose, but consent to one of the owner's playlists also covers the videos
-// that are added to it later.
+// ChooseForStation is like Choose, but consent to one of the owner's playlists also covers the
+// videos that are added to it later.
 func (l Library) ChooseForStation(ctx context.Context, stream *catalog.Video, user int64, video, playlist string, consent bool) (Setting, error) {
 	return l.choose(ctx, stream, user, Setting{Video: video, Playlist: playlist}, consent, true)
 }
@@ -102,7 +102,8 @@ func (l Library) choose(ctx context.Context, stream *catalog.Video, userID int64
 	case len(public)+len(restricted) == 0:
 		return Setting{}, ErrNothingToPlay
 	case hasConsent && isOwner && isStation && ownPlaylist:
-		maps.Copy(restricted, public) // list public videos too, so that they stop playing if made private
+		// List public videos too, so that they stop playing if they are made private.
+		maps.Copy(restricted, public)
 		setting.Consent = &Consent{restricted, stream.Privacy, stream.Live.ReplayPrivacy, []string{setting.Playlist}}
 	case len(restricted) == 0:
 	case hasConsent && !isOwner:

@@ -32,7 +32,7 @@ type sender struct {
 	deficit   func() time.Duration // see Player.Deficit; may be nil
 	audioOnly bool
 	format    audioFormat // target format of the conversion; used only if audioOnly
-	gain      float64     // in dB; applied here to MP3, and to other formats when they are converted
+	gain      float64     // in dB; applied here to MP3, and to other formats during conversion
 
 	session   ingest.Session // nil until there is something to send
 	err       error          // why the session has ended

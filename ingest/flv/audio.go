@@ -52,7 +52,8 @@ func readAudio(tags []tag, b []byte) ([]tag, error) {
 		if len(b) < 2 {
 			return nil, malformed("truncated AAC tag header")
 		}
-		if b[1] > exCodedFrames { // AACPacketType has the values of the first two enhanced packet types
+		// AACPacketType has the values of the first two enhanced packet types.
+		if b[1] > exCodedFrames {
 			return nil, malformed("unknown AAC packet type")
 		}
 		return append(tags, tag{packetType: b[1], codec: fourCCAAC, data: b[2:]}), nil

@@ -100,7 +100,8 @@ func (tr *track) appendVideo(packets []ingest.Packet, p ingest.Packet, t tag) (_
 	switch t.packetType {
 	case exSequenceStart:
 		switch {
-		case t.codec != fourCCAV1 && codec.HasStartCode(t.data): // bare parameter sets instead of a record
+		case t.codec != fourCCAV1 && codec.HasStartCode(t.data):
+			// The tag holds bare parameter sets instead of a configuration record.
 			return tr.appendFrame(packets, p, t.data), nil
 		case isPlaceholder(t.data):
 			return packets, nil
@@ -226,7 +227,8 @@ func (tr *track) parseVideoHeader(record []byte) error {
 	return nil
 }
 
-// parseAudioHeader reads an AudioSpecificConfig (ISO/IEC 14496-3, section 1.6.2.1) or an Opus header.
+// parseAudioHeader reads an AudioSpecificConfig (ISO/IEC 14496-3, section 1.6.2.1) or an Opus
+// header.
 func (tr *track) parseAudioHeader(config []byte) error {
 	if tr.codec != nil && bytes.Equal(config, tr.header) {
 		return nil

@@ -24,7 +24,8 @@ var (
 	vorbisComments = []byte("\x03vorbis")
 )
 
-// A Vorbis stream starts with three header packets, and its audio on a new page (Vorbis I, appendix A).
+// A Vorbis stream starts with three header packets, and its audio on a new page
+// (Vorbis I, appendix A).
 const (
 	vorbisHeaders = 3
 	// maxHeaderSize bounds the header pages that are kept, which may contain cover art.

@@ -19,8 +19,8 @@ import (
 
 const maxEncoderName = 100
 
-// unsupportedTypes maps the content types that sources may announce to format names. Other types are
-// not trusted: ffmpeg announces audio/mpeg for everything by default.
+// unsupportedTypes maps the content types that sources may announce to format names. Other types
+// are not trusted: ffmpeg announces audio/mpeg for everything by default.
 var unsupportedTypes = map[string]string{
 	"audio/webm": "WebM", "video/webm": "WebM", "audio/x-matroska": "Matroska", "video/x-matroska": "Matroska",
 	"audio/flac": "FLAC", "audio/x-flac": "FLAC", "audio/wav": "WAV", "audio/x-wav": "WAV", "video/mp2t": "MPEG-TS",

@@ -30,7 +30,8 @@ type Options struct {
 	Worker *Worker // this node's worker
 	// Peers returns the other nodes that may transcode.
 	Peers func() []string
-	Open  func(ctx context.Context, node, service string) (net.Conn, error) // connects to another node
+	// Open connects to another node.
+	Open func(ctx context.Context, node, service string) (net.Conn, error)
 }
 
 // Ladder runs the rungs of the streams that a node ingests. It is safe for concurrent use.

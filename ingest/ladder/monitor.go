@@ -9,8 +9,8 @@ const (
 	checkInterval = 250 * time.Millisecond
 	// startTimeout is how long the first frame may take, including a cold start of ffmpeg.
 	startTimeout = time.Minute
-	// pipelineFrames is how many frames a decoder and an encoder may hold without being behind. At a
-	// low frame rate they span seconds.
+	// pipelineFrames is how many frames a decoder and an encoder may hold without being behind. At
+	// a low frame rate they span seconds.
 	pipelineFrames = 8
 )
 

@@ -178,8 +178,8 @@ func (p *Peer) Release() {
 // Refuse counts and logs a connection that the server rejects. The reason is a metric label, such
 // as "malformed". err must not contain the stream key.
 func (p *Peer) Refuse(reason string, err error) {
-	// Viewers use some of the same ports, so the client's address must not be logged. Network errors
-	// contain it.
+	// Viewers use some of the same ports, so the client's address must not be logged. Network
+	// errors contain it.
 	if op, ok := errors.AsType[*net.OpError](err); ok {
 		err = op.Err
 	}

@@ -32,7 +32,8 @@ func NewMetrics(protocol string, reg prometheus.Registerer) *Metrics {
 			"Publishing sessions ended, by outcome: goodbye (clean stop), lost (connection lost), expelled (closed by the server).", "departure"),
 	}
 	for _, d := range []broadcast.Departure{broadcast.Goodbye, broadcast.Lost, broadcast.Expelled} {
-		m.Departures.WithLabelValues(d.String()) // start at zero, so that rate() sees the first increment
+		// Start at zero, so that rate() sees the first increment.
+		m.Departures.WithLabelValues(d.String())
 	}
 	return m
 }

@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	// A network may send wrongKeyBurst wrong keys, and one more every wrongKeyInterval. Beyond that,
-	// each of its attempts waits wrongKeyDelay. Attempts are delayed instead of refused, so that one
-	// misconfigured encoder does not lock out others behind the same router.
+	// A network may send wrongKeyBurst wrong keys, and one more every wrongKeyInterval. Beyond
+	// that, each of its attempts waits wrongKeyDelay. Attempts are delayed instead of refused, so
+	// that one misconfigured encoder does not lock out others behind the same router.
 	wrongKeyBurst    = 10
 	wrongKeyInterval = 5 * time.Second
 	wrongKeyDelay    = time.Second

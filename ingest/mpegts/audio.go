@@ -60,7 +60,8 @@ func parseFrame(data []byte) (audioFrameInfo, bool) {
 		}
 		size := int(data[3]&3)<<11 | int(data[4])<<3 | int(data[5]>>5)
 		return audioFrameInfo{"AAC", size, 1024, c.SampleRate()}, size > 0
-	case len(data) >= loasHeaderSize && data[0] == 0x56 && data[1] >= 0xe0: // ISO/IEC 14496-3, section 1.7.2
+	case len(data) >= loasHeaderSize && data[0] == 0x56 && data[1] >= 0xe0:
+		// ISO/IEC 14496-3, section 1.7.2, defines the LOAS header.
 		return audioFrameInfo{name: "LATM", size: loasHeaderSize + int(binary.BigEndian.Uint16(data[1:])&0x1fff)}, true
 	case mpeg.Unmarshal(data) == nil:
 		if mpeg.Layer == 2 {
@@ -70,7 +71,8 @@ func parseFrame(data []byte) (audioFrameInfo, bool) {
 		return audioFrameInfo{"MP3", size, mpeg.SampleCount(), mpeg.SampleRate}, err == nil
 	case enhanced.Unmarshal(data) == nil:
 		f := audioFrameInfo{"E-AC-3", enhanced.FrameSize(), enhanced.NumBlocks() * 256, enhanced.SampleRate()}
-		if enhanced.Strmtyp == 1 || enhanced.Substreamid != 0 { // a substream that adds channels, not time
+		if enhanced.Strmtyp == 1 || enhanced.Substreamid != 0 {
+			// This substream adds channels, not time.
 			f.samples = 0
 		}
 		return f, f.rate > 0
@@ -201,7 +203,8 @@ func (a *audioTrack) writeOpus(pts int64, data []byte) error {
 			break
 		}
 		flags, size := data[1], 255*n+int(data[2+n])
-		_, rest := splitAt(data[3+n:], 2*int(flags>>4&1+flags>>3&1)) // samples to trim at the start and the end
+		// Skip the numbers of samples to trim at the start and the end.
+		_, rest := splitAt(data[3+n:], 2*int(flags>>4&1+flags>>3&1))
 		if flags&4 != 0 && len(rest) > 0 {
 			_, rest = splitAt(rest[1:], int(rest[0])) // an extension
 		}

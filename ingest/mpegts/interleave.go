@@ -14,7 +14,8 @@ const (
 	// maxAudioLagMillis is how far audio may be behind before video stops waiting for it, in ms.
 	maxAudioLagMillis = 1500
 	// maxConversionLagMillis replaces maxAudioLagMillis for transcoded audio. maxStartLagMillis
-	// applies until the first transcoded frame, because ffmpeg starts slowly on a busy Raspberry Pi.
+	// applies until the first transcoded frame, because ffmpeg starts slowly on a busy Raspberry
+	// Pi.
 	maxConversionLagMillis, maxStartLagMillis = 3000, 10_000
 	maxHeldFrames, maxHeldBytes               = 1024, 16 << 20
 )
@@ -44,7 +45,8 @@ func (il *interleaver) setExpectAudio(audio bool) {
 
 func (il *interleaver) writeVideo(p ingest.Packet) error {
 	t := decodeMillis(p)
-	if !il.hasAudioTime { // the first frame waits too, so that the broadcast starts with both tracks
+	if !il.hasAudioTime {
+		// The first frame waits too, so that the broadcast starts with both tracks.
 		il.hasAudioTime, il.audioMillis = true, t-videoLeadMillis-1
 	}
 	jumpedBack := len(il.held) > 0 && t < decodeMillis(il.held[len(il.held)-1])

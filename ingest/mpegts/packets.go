@@ -42,8 +42,9 @@ func (r *packetReader) next() (packet, error) {
 			r.consecutivePackets, r.skippedBytes = 0, r.skippedBytes+1
 			continue
 		}
-		_, _ = r.r.Discard(packetSize)                        // the bytes stay valid until the next Peek
-		if r.consecutivePackets++; r.consecutivePackets > 4 { // random data has sync bytes too, but not in a row
+		_, _ = r.r.Discard(packetSize) // the bytes stay valid until the next Peek
+		// Random data has sync bytes too, but not in consecutive packets.
+		if r.consecutivePackets++; r.consecutivePackets > 4 {
 			r.skippedBytes = 0
 		} else {
 			r.skippedBytes += packetSize
@@ -99,7 +100,8 @@ func (d *demuxer) assemble(s *pesStream, p packet) (err error) {
 		if counter == s.counter && bytes.HasSuffix(s.pes, payload) {
 			return nil // a packet may be sent twice
 		}
-		err = d.finishPES(s, s.padded && p.startsPayloadUnit()) // a source that restarts resets its counters
+		// The PES packet may still be complete, because a source that restarts resets its counters.
+		err = d.finishPES(s, s.padded && p.startsPayloadUnit())
 		s.lost = true
 	} else if p.startsPayloadUnit() {
 		err = d.finishPES(s, true)
@@ -126,7 +128,8 @@ func (d *demuxer) finishPES(s *pesStream, complete bool) (err error) {
 		err = d.handlePayload(s, pts, dts, payload)
 	}
 	d.unfinishedBytes -= len(s.pes)
-	if s.pes = s.pes[:0]; s != d.video.stream { // writeVideo copies its data, but audio keeps the buffer
+	if s.pes = s.pes[:0]; s != d.video.stream {
+		// Only the video buffer is reused: writeVideo copies its data, but audio keeps the buffer.
 		s.pes = nil
 	}
 	return err

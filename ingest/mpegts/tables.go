@@ -143,7 +143,8 @@ func readTracks(entries []byte) (tracks []track) {
 	if len(entries) < 4 {
 		return nil
 	}
-	_, entries = splitAt(entries[4:], sectionLength(entries[2:])) // the clock's PID and the program's descriptors
+	// Skip the clock's PID and the program's descriptors.
+	_, entries = splitAt(entries[4:], sectionLength(entries[2:]))
 	for len(entries) >= 5 && len(tracks) < maxTracks {
 		t := track{pid: pidOf(entries[1:]), kind: streamTypes[entries[0]]}
 		var descriptors []byte

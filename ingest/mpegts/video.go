@@ -28,7 +28,8 @@ type videoTrack struct {
 
 func (v *videoTrack) setStream(s *pesStream) {
 	if s != nil && s != v.stream {
-		v.isH265, s.lost = s.kind == h265Track, v.stream != nil // after a switch of streams, wait for a keyframe
+		// After a switch of streams, wait for a keyframe.
+		v.isH265, s.lost = s.kind == h265Track, v.stream != nil
 	}
 	v.stream = s
 }
@@ -57,7 +58,8 @@ func (d *demuxer) writeVideo(pts, dts int64, data []byte) (err error) {
 		return nil
 	}
 	p := ingest.Packet{Kind: media.Video, Timescale: clockRate, DTS: dts, PTS: pts}
-	if v.isH265 != v.declaredH265 { // the session assumes H.264, and finds changes within a codec itself
+	// The session assumes H.264, and detects changes within a codec by itself.
+	if v.isH265 != v.declaredH265 {
 		if !v.startsSequence(data) {
 			return nil
 		}

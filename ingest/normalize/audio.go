@@ -54,7 +54,7 @@ type audioTrack struct {
 
 	// Per-session state.
 	arrival            time.Time // arrival time of the last unit
-	changePendingSince time.Time // arrival of the first frame that needs a run with other parameters
+	changePendingSince time.Time // arrival of the first frame needing a run with other parameters
 	shift              int64     // offset from the encoder's audio clock to its video clock, in ms
 	held               queue     // frames waiting for video to jump to their clock
 	silenceThreshold   int64     // video lead at which silence is inserted, in ms
@@ -145,7 +145,8 @@ func (n *Normalizer) classifyAudio(s *sample) audioClass {
 	aheadMillis := n.timestampOffset(s)
 	minAheadMillis := int64(-jumpThresholdMillis)
 	if a.inSilence || !a.started {
-		minAheadMillis = -maxTrackSkewMillis // audio may resume this far back into silence or an empty track
+		// Audio may resume this far back into silence or an empty track.
+		minAheadMillis = -maxTrackSkewMillis
 	}
 	// Allow two frames of overlap. Encoders that timestamp frames on arrival jitter this much, and
 	// it averages out.

@@ -28,7 +28,8 @@ func (n *Normalizer) reframe(p ingest.Packet, t int64) error {
 		if c := n.framer.Parameters(p.Data); c != nil {
 			n.setCodec(c)
 		} else if n.video.awaitingKeySince.IsZero() {
-			n.video.awaitingKeySince = p.Arrival // delay the start until a keyframe brings parameters
+			// Delay the start until a keyframe brings parameters.
+			n.video.awaitingKeySince = p.Arrival
 		}
 	}
 	return n.handleAccessUnit(p, t)

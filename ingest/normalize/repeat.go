@@ -52,7 +52,7 @@ type videoFill struct {
 	reorderDelay    int64 // smallest composition offset of a keyframe
 	hasReorderDelay bool  // reorderDelay is known
 	lastPTS         int64 // highest presentation time so far
-	minPTS          int64 // real frames must not be presented before this; 0 if nothing was inserted
+	minPTS          int64 // earliest PTS allowed for real frames; 0 if nothing was inserted
 }
 
 // replacedByRepeats reports whether repeated frames have taken the place of a real frame.

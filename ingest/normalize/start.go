@@ -57,7 +57,7 @@ func (n *Normalizer) startIndex(timedOut bool, now time.Time) int {
 		return v
 	}
 	waitStart := n.video.awaitingKeySince
-	awaitingKey := !waitStart.IsZero() && now.Sub(waitStart) < keyframeWait // still waiting for a keyframe
+	awaitingKey := !waitStart.IsZero() && now.Sub(waitStart) < keyframeWait
 	if awaitingKey || !timedOut && (n.video.codec != nil || n.announced.Video) {
 		return -1
 	}

@@ -125,7 +125,8 @@ func describe(ctx context.Context, dialer dialer, u *url.URL, fingerprint string
 	c := &camera{scheme: u.Scheme, authenticator: authenticator{user: u.User}, abort: abort}
 	host := net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), defaultPorts[u.Scheme]))
 	c.Client = &gortsplib.Client{
-		Scheme: "rtsp", // so that the library leaves TLS to cameraConn; onRequest sets the real scheme
+		// With this scheme, the library leaves TLS to cameraConn. onRequest sets the real scheme.
+		Scheme: "rtsp",
 		Host:   host, UserAgent: "Shoal", ReadTimeout: cameraTimeout, WriteTimeout: cameraTimeout,
 		// Over UDP, the camera could choose where our packets go, and so bypass the dialer's
 		// address check.
@@ -204,8 +205,8 @@ func (c *camera) onResponse(r *base.Response) {
 	if c.request.Method == base.Setup && r.StatusCode == base.StatusOK {
 		r.Header["Transport"] = repairTransport(c.request.Header["Transport"], r.Header["Transport"])
 	}
-	// Some cameras do not implement OPTIONS. The library would repeat it before every request, which
-	// fails during PLAY and panics once the connection has ended.
+	// Some cameras do not implement OPTIONS. The library would repeat it before every request,
+	// which fails during PLAY and panics once the connection has ended.
 	if c.request.Method == base.Options && r.StatusCode == base.StatusNotFound {
 		r.StatusCode = base.StatusOK
 	}

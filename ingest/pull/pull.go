@@ -1,6 +1,7 @@
 // Package pull fetches a stream from an IP camera or another RTSP server and publishes it.
 //
-// A Puller makes one attempt. Package jobs retries it, and moves it to another node if this one fails.
+// A Puller makes one attempt. Package jobs retries it, and moves it to another node if this one
+// fails.
 package pull
 
 import (
@@ -133,7 +134,8 @@ func (a *attempt) play() error {
 		i := len(a.tracks)
 		a.tracks = append(a.tracks, t)
 		cam.routeTrack(t.Media, response, func(p *pion.Packet) {
-			// The broadcast starts with the first packet, so a camera without media never goes live.
+			// The broadcast starts with the first packet, so a camera without media never goes
+			// live.
 			a.openOnce.Do(func() {
 				if err := a.openSession(reports[:len(a.tracks)]); err != nil {
 					a.stop(err)

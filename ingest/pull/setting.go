@@ -23,7 +23,7 @@ type Request struct {
 
 // Setting is a stream's camera, as stored.
 type Setting struct {
-	URL      string `json:"url"` // without user information, but its path and query may hold secrets
+	URL      string `json:"url"` // has no user information, but path and query may hold secrets
 	Username string `json:"username,omitempty"`
 	Password string `json:"password,omitempty"`
 	// LiteralPassword is tried if Password fails. It is the password exactly as entered, because

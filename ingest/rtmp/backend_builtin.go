@@ -68,7 +68,8 @@ func (b *builtinConn) handshake() error {
 	}
 	var s0s1s2 [1 + 2*handshakeBlockSize]byte
 	s0s1s2[0] = 3
-	_, _ = rand.Read(s0s1s2[1+8 : 1+handshakeBlockSize]) // after four bytes of time and four zeros; never fails
+	// The random bytes follow four bytes of time and four zeros. Read never fails.
+	_, _ = rand.Read(s0s1s2[1+8 : 1+handshakeBlockSize])
 	copy(s0s1s2[1+handshakeBlockSize:], c0c1[1:])
 	if _, err := b.rw.Write(s0s1s2[:]); err != nil {
 		return err

@@ -40,14 +40,16 @@ func newGoRTMP(log *slog.Logger) goRTMP {
 func (g goRTMP) start(rw io.ReadWriteCloser, h handler) {
 	c := &handlerAdapter{handler: h}
 	cfg := &gortmp.ConnConfig{
-		Handler:                                 c,
-		SkipHandshakeVerification:               true, // the echo proves nothing over TCP, and not all encoders send it
+		Handler: c,
+		// The echo proves nothing over TCP, and not all encoders send it.
+		SkipHandshakeVerification:               true,
 		IgnoreMessagesOnNotExistStream:          true,
 		IgnoreMessagesOnNotExistStreamThreshold: 100,
 		ReaderBufferSize:                        1 << 10, // commands are a few hundred bytes
-		WriterBufferSize:                        1 << 10, // more than a chunk, so that each is one Write (see guard)
-		ControlState:                            gortmp.StreamControlStateConfig{MaxMessageStreams: maxStreams},
-		Logger:                                  g.log,
+		// The buffer is larger than a chunk, so that each chunk is one Write (see guard).
+		WriterBufferSize: 1 << 10,
+		ControlState:     gortmp.StreamControlStateConfig{MaxMessageStreams: maxStreams},
+		Logger:           g.log,
 	}
 	server := gortmp.NewServer(&gortmp.ServerConfig{
 		OnConnect: func(net.Conn) (io.ReadWriteCloser, *gortmp.ConnConfig) { return waitingConn{rw, c}, cfg },

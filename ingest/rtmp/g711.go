@@ -19,7 +19,8 @@ type g711Conversion struct {
 	err    error // the session's first error
 }
 
-// convertG711 passes an audio message to the converter if it holds G.711, and reports whether it did.
+// convertG711 passes an audio message to the converter if it holds G.711, and reports whether it
+// did.
 func (c *connection) convertG711(m guard.Message) (bool, error) {
 	law, channels, samples := flv.G711(m.Payload)
 	if m.Kind != guard.Audio || law == "" || c.server.Converter == nil {

@@ -53,7 +53,7 @@ type detector struct {
 
 	windowStart                time.Time     // when the measurement of the clock rate started
 	audioAtStart, videoAtStart time.Duration // the tracks' media times at windowStart
-	suspectedRate              int           // the rate that the previous window suggested instead, or 0
+	suspectedRate              int           // other rate suggested by the previous window, or 0
 	average                    speedAverage  // used without video
 }
 
@@ -63,7 +63,9 @@ type speedAverage struct {
 	rate           uint32
 	since          time.Time
 	startMediaTime time.Duration // media time at the start of the measurement
-	accurate       bool          // the clock has kept to real time, so any later deviation is caused by the network
+	// accurate is true once the clock has kept to real time. Any later deviation is then caused by
+	// the network.
+	accurate bool
 }
 
 // confirms reports whether the clock's mean speed matches the speed measured in the latest window.

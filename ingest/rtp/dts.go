@@ -16,7 +16,7 @@ const (
 // and with picture order count type 1, all of which are common with cameras.
 type dtsExtractor struct {
 	depth      int                    // declared by the stream, and raised if it reorders more
-	pending    []int64                // sorted presentation times that have not become decode times yet
+	pending    []int64                // sorted presentation times not yet used as decode times
 	recent     [maxReorderDepth]int64 // the latest presentation times
 	frameCount int64                  // frames so far
 	lastDTS    int64                  // the previous decode time

@@ -50,8 +50,8 @@ type Options struct {
 	OnLoss func(packets int)
 }
 
-// Receiver handles at most one audio track and one video track, which may have simulcast layers. Its
-// methods and those of its tracks must not be called concurrently.
+// Receiver handles at most one audio track and one video track, which may have simulcast layers.
+// Its methods and those of its tracks must not be called concurrently.
 type Receiver struct {
 	// Tracks has one track for each format given to NewReceiver, followed by the tracks from
 	// AddLayer.

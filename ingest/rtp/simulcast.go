@@ -118,7 +118,8 @@ func (s *synchronizer) selectLayer(l *layer, p ingest.Packet) error {
 	// Keep the current main layer.
 	case l != best || l.track == s.video:
 	case l.video.isKeyframe:
-		s.updateOffset(l.track, media.Ticks(p.DTS, p.Timescale)) // a new layer continues the old one's timeline
+		// A new layer continues the old layer's timeline.
+		s.updateOffset(l.track, media.Ticks(p.DTS, p.Timescale))
 		s.video.layer.declaredTrack, s.video = undeclared, l.track
 	default:
 		l.track.requestKeyframe(p.Arrival)

@@ -106,7 +106,8 @@ func (v *videoDepacketizer) add(u []byte, at time.Time) error {
 	isPicture, key := v.syntax.inspect(u)
 	if isPicture && v.marked && v.track.detector != nil {
 		if v.syntax.isContinuationSlice(u) {
-			v.markerBetweenSlices, v.damaged = true, v.damaged || !v.hasPicture // the first slices are gone
+			// If the frame has no picture yet, its first slices are gone.
+			v.markerBetweenSlices, v.damaged = true, v.damaged || !v.hasPicture
 		} else if v.marked = false; v.hasPicture { // two pictures with one timestamp
 			if err := v.endFrame(at); err != nil {
 				return err
@@ -140,7 +141,8 @@ func (v *videoDepacketizer) endFrame(at time.Time) error {
 	}
 	dts := v.dts.extract(v.pts)
 	if v.dts.settling() {
-		v.track.clock.forgetArrivals() // a decode time that is too late would understate the transit time
+		// A decode time that is too late would understate the transit time.
+		v.track.clock.forgetArrivals()
 	}
 	v.track.observe(dts, v.lastArrival)
 	if v.isKeyframe || at.Sub(v.awaitingKeySince) >= keyframeTimeout {

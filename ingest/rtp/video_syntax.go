@@ -48,8 +48,8 @@ func ignoreIncomplete[T any](result T, err, errNeedMore error) (T, error) {
 	return result, err
 }
 
-// splitUnits splits NAL units at start codes. Some recorders fragment a piece of an Annex B stream as
-// if it were one unit.
+// splitUnits splits NAL units at start codes. Some recorders fragment a piece of an Annex B stream
+// as if it were one unit.
 func splitUnits(units [][]byte) [][]byte {
 	startCode := []byte{0, 0, 1}
 	if !slices.ContainsFunc(units, func(u []byte) bool { return bytes.Contains(u, startCode) }) {

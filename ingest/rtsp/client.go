@@ -41,7 +41,8 @@ type client struct {
 	tornDown      atomic.Bool
 	playHeader    atomic.Pointer[base.Header] // for the pending response to PLAY
 
-	// The library handles a connection's requests in turn, but closes a session on another goroutine.
+	// The library handles a connection's requests in turn, but closes a session on another
+	// goroutine.
 	mu        sync.Mutex
 	publisher *publisher
 	player    *player
@@ -98,7 +99,8 @@ func (handler) OnRequest(conn *gortsplib.ServerConn, r *base.Request) {
 		if r.Body, err = RepairSDP(r.Body); err != nil { // the library then answers 400
 			clientOf(conn).peer.Refuse("malformed", err)
 		}
-		r.Body = bytes.ReplaceAll(r.Body, []byte("a=sendonly\r\n"), nil) // a publisher has no back channel
+		// A publisher has no back channel.
+		r.Body = bytes.ReplaceAll(r.Body, []byte("a=sendonly\r\n"), nil)
 	case base.Teardown:
 		clientOf(conn).tornDown.Store(true)
 	}
@@ -137,7 +139,8 @@ func (handler) OnSetup(r *gortsplib.ServerHandlerOnSetupCtx) (*base.Response, *g
 	c := clientOf(r.Conn)
 	if r.Session.State() != gortsplib.ServerSessionStatePreRecord {
 		if r.Transport == gortsplib.TransportUDP && !c.repliesFromContactedAddress() {
-			return &base.Response{StatusCode: base.StatusUnsupportedTransport}, nil, nil // players retry over TCP
+			// After this status, players retry over TCP.
+			return &base.Response{StatusCode: base.StatusUnsupportedTransport}, nil, nil
 		}
 		return c.describe(r.Request, r.Path, r.Query)
 	}

@@ -60,7 +60,8 @@ func (c *client) describe(r *base.Request, path, query string) (*base.Response, 
 func (p *player) play(r *gortsplib.ServerHandlerOnPlayCtx) *base.Response {
 	c := p.client
 	c.authenticated.Store(true)
-	c.peer.Release() // players have their own limit, and must not use the encoders' connection slots
+	// Players have their own limit, and must not use the encoders' connection slots.
+	c.peer.Release()
 
 	p.mu.Lock()
 	currentSession := p.session

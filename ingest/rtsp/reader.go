@@ -52,8 +52,8 @@ type Reader struct {
 // NewReader returns a Reader that passes everything on until Divert is called.
 func NewReader(r io.Reader) *Reader { return &Reader{in: bufio.NewReader(r)} }
 
-// Divert sends the RTP packets of a channel, and the sender reports of the next channel, to callbacks
-// that run during Read. It may be called from any goroutine.
+// Divert sends the RTP packets of a channel, and the sender reports of the next channel, to
+// callbacks that run during Read. It may be called from any goroutine.
 func (r *Reader) Divert(channel int, onRTP func(*pion.Packet), onRTCP func(rtcp.Packet)) {
 	r.channels[byte(channel)].Store(new(func(data []byte) {
 		if p := new(pion.Packet); p.Unmarshal(data) == nil {
@@ -144,7 +144,8 @@ func (r *Reader) readLine() error {
 	case len(line) == 0:
 		r.inHeader, r.rawBytes = false, r.bodySize
 	case bytes.EqualFold(name, []byte("Content-Length")):
-		size, _ := strconv.ParseUint(string(bytes.TrimSpace(value)), 10, 30) // the library refuses an invalid one
+		// The error is ignored, because the library refuses an invalid length.
+		size, _ := strconv.ParseUint(string(bytes.TrimSpace(value)), 10, 30)
 		r.bodySize = int(size)
 	}
 	r.buffer = append(r.buffer, "\r\n"...)

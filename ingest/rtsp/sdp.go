@@ -183,8 +183,8 @@ func formatAttribute(m *psdp.MediaDescription, key string) (found string) {
 	return found
 }
 
-// aacDefaults returns the parameters that fmtp lacks, for AAC-LC in the usual mode (RFC 3640, section
-// 3.3.6). The clock is RATE or RATE/CHANNELS.
+// aacDefaults returns the parameters that fmtp lacks, for AAC-LC in the usual mode (RFC 3640,
+// section 3.3.6). The clock is RATE or RATE/CHANNELS.
 func aacDefaults(clock, fmtp string) (defaults string) {
 	if fmtp = strings.ToLower(fmtp); !strings.Contains(fmtp, "sizelength=") {
 		defaults = "sizelength=13;indexlength=3;indexdeltalength=3;"

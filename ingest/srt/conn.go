@@ -109,7 +109,8 @@ func (c *conn) rekey(p packet.Packet, now time.Time) {
 	if c.keys == nil || p.UnmarshalCIF(km) != nil {
 		return
 	}
-	if !bytes.Equal(km.Wrap, c.wrappedKeys) { // senders repeat the request until they get the response
+	// Senders repeat the request until they get the response, so the keys may be known already.
+	if !bytes.Equal(km.Wrap, c.wrappedKeys) {
 		if !c.rekeyLimiter.AllowN(now, 1) || c.keys.UnmarshalKM(km, c.server.opts.Passphrase) != nil {
 			return
 		}

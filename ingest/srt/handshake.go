@@ -46,7 +46,8 @@ const (
 func (s *Server) handshake(ctx context.Context, p packet.Packet, from route, now time.Time) {
 	defer p.Decommission()
 	hs := &packet.CIFHandshake{}
-	if p.Len()%4 != 0 || p.UnmarshalCIF(hs) != nil { // the parser panics on a partial extension header
+	// The length is checked first, because the parser panics on a partial extension header.
+	if p.Len()%4 != 0 || p.UnmarshalCIF(hs) != nil {
 		return
 	}
 	hs.PeerIP.FromNetIP(from.remote.Addr().AsSlice())

@@ -42,7 +42,7 @@ type receiver struct {
 	newestArrival   time.Duration
 
 	ackNumber             uint32             // number of the last ACK
-	ackTimes              [128]time.Duration // when each ACK was sent, by ackNumber; 0 once answered
+	ackTimes              [128]time.Duration // send time of each ACK, by ackNumber; 0 once answered
 	ackedSequence         circular.Number    // sequence number in the last ACK
 	ackConfirmed          bool               // the sender has answered the last ACK
 	lastACKAt, lastSentAt time.Duration

@@ -90,7 +90,8 @@ func (s *Server) Run(ctx context.Context) error {
 	}()
 	for ctx.Err() == nil {
 		if len(s.conns) == 0 {
-			_ = s.socket.wait(ctx) // on failure (no free descriptor, for example), the loop polls instead
+			// If wait fails, for example because no descriptor is free, the loop polls instead.
+			_ = s.socket.wait(ctx)
 		}
 		count := s.receive(ctx)
 		now, pause := time.Now(), readInterval

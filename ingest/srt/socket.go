@@ -46,7 +46,8 @@ func newSocket(udp *net.UDPConn) (*socket, error) {
 	defer udp.Close()
 	_ = udp.SetReadBuffer(socketBufferSize)
 	if udp.LocalAddr().(*net.UDPAddr).IP.IsUnspecified() && ipv6.NewPacketConn(udp).SetControlMessage(ipv6.FlagDst, true) != nil {
-		_ = ipv4.NewPacketConn(udp).SetControlMessage(ipv4.FlagDst, true) // without it, the kernel picks the address
+		// Without this control message, the kernel picks the source address of replies.
+		_ = ipv4.NewPacketConn(udp).SetControlMessage(ipv4.FlagDst, true)
 	}
 	raw, err := udp.SyscallConn()
 	if err != nil {

@@ -75,7 +75,8 @@ func (s *Service) saveSchedule(ctx context.Context, r api.SettingRequest, in sch
 
 // addConsent merges the consent for one playlist into the schedule's consent.
 func addConsent(schedule *stations.Schedule, c *fallback.Consent) {
-	if len(c.Playlists) > 0 { // consent to the playlist covers its private videos, so do not list thousands of them
+	if len(c.Playlists) > 0 {
+		// Consent to the playlist covers its private videos, so do not list thousands of them.
 		maps.DeleteFunc(c.Videos, func(_ string, p catalog.Privacy) bool { return p == catalog.Private })
 	}
 	if schedule.Consent == nil {

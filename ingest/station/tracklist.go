@@ -90,7 +90,8 @@ func trackList(plays []stations.Play, duration time.Duration, maxBytes int) stri
 		switch p.Title = cmp.Or(p.Title, p.Name); {
 		// Skip entries that have no title, start at the very end, or are out of order.
 		case p.Title == "", p.Position > duration-cutMargin, last >= 0 && p.Position < listed[last].Position:
-		case last >= 0 && p.Position-listed[last].Position < cutMargin: // nearly simultaneous: keep the later title
+		case last >= 0 && p.Position-listed[last].Position < cutMargin:
+			// The entries are nearly simultaneous, so keep the later title.
 			listed[last].Title = p.Title
 		default:
 			listed = append(listed, p)

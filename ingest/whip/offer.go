@@ -15,9 +15,11 @@ import (
 )
 
 const (
-	// Browsers send Opus in mono at 32 kbit/s unless the receiver asks for more (RFC 7587, section 6.1).
+	// Browsers send Opus in mono at 32 kbit/s unless the receiver asks for more
+	// (RFC 7587, section 6.1).
 	opusPreferences = "stereo=1;maxaveragebitrate=128000"
-	// Chromium otherwise starts at 300 kbit/s, and changes the resolution several times as it ramps up.
+	// Chromium otherwise starts at 300 kbit/s, and changes the resolution several times as it ramps
+	// up.
 	videoPreferences = "x-google-start-bitrate=1500"
 	maxCodecName     = 32
 	// maxLayers allows for the main rendition plus the maximum number of alternates in a session.
@@ -93,7 +95,7 @@ func acceptSimulcast(kind pion.RTPCodecType, m *sdp.MediaDescription) (rids []st
 		m.Attributes = slices.DeleteFunc(m.Attributes, func(a sdp.Attribute) bool { return a.Key == "simulcast" || a.Key == "rid" })
 		return nil, nil
 	}
-	m.WithValueAttribute("msid", "whip video") // pion ignores the layers of a track that has no msid
+	m.WithValueAttribute("msid", "whip video") // pion ignores the layers of a track without an msid
 	return rids, nil
 }
 

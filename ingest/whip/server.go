@@ -1,4 +1,5 @@
-// Package whip accepts live streams over WebRTC, using the WebRTC-HTTP Ingestion Protocol (RFC 9725).
+// Package whip accepts live streams over WebRTC, using the WebRTC-HTTP Ingestion Protocol
+// (RFC 9725).
 //
 // The bearer token is the stream key. The server is an ICE-lite agent, so it accepts trickled
 // candidates but does not need them. It does not support ICE restarts.
@@ -58,7 +59,8 @@ type Server struct {
 // New returns a server. The caller must close it.
 func New(o Options) *Server {
 	s := &Server{opts: o, sessions: map[string]*session{}}
-	s.terminated, _ = simplelru.NewLRU[string, struct{}](maxTerminatedSessions, nil) // the size is valid
+	// NewLRU fails only for a size below 1.
+	s.terminated, _ = simplelru.NewLRU[string, struct{}](maxTerminatedSessions, nil)
 	s.ctx, s.cancel = context.WithCancelCause(context.Background())
 	return s
 }

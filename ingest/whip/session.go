@@ -239,7 +239,8 @@ func (sess *session) receive() error {
 // of the track's first packet.
 func (sess *session) write(in trackPacket) (err error) {
 	defer func() {
-		if v := recover(); v != nil { // a bug in a codec parser must end only this stream, not crash the node
+		// A bug in a codec parser must end only this stream, not crash the node.
+		if v := recover(); v != nil {
 			err = fmt.Errorf("%w: %v", rtp.ErrMalformed, v)
 		}
 	}()
