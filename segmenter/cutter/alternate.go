@@ -94,12 +94,12 @@ type alternate struct {
 	id            media.RenditionID // empty until the alternate has an aligned keyframe
 	init          *media.Init       // Init of the main rendition, at the last part
 	nextPartIndex int               // history index of the next part to emit
-	dtsShift      int64             // a frame's DTS in the main rendition minus its DTS in this track
+	dtsShift      int64             // a frame's DTS in the main rendition minus that in this track
 	ptsShift      int64             // the same difference for the PTS
 	segment       uint64
 	part          uint32
 	emptyParts    int // parts in a row without a frame
-	missedKeys    int // keyframes that arrived in time but matched no keyframe of the main rendition
+	missedKeys    int // keyframes that arrived in time but matched none in the main rendition
 }
 
 // Alternate accepts a frame of an additional video track, with times on the encoder's clock (see

@@ -51,18 +51,25 @@ type Cutter struct {
 	closed          bool
 
 	// State of the current run, which lasts from one Begin to the next.
-	init                                    *media.Init   // nil before the first Begin; emitted with the first chunk
-	hasDate                                 bool          // the first unit has arrived and set init.Date
-	initSent                                bool          // init was emitted
-	runStart                                time.Duration // the run's time zero on the written clocks
-	video, audio                            *track        // nil if the run has no such track
-	plannedFrameTicks                       int64         // audio frame duration that the chunk sizes assume; 0 until planned
-	framesPerChunk, framesPerAudioOnlyChunk int           // audio frames per chunk, with and without video
-	hadKeyframe                             bool          // the run has had a keyframe
-	lastKeyframeDTS                         int64         // DTS of the last keyframe, as given by its unit
-	keyframeInterval                        time.Duration // last keyframe interval; 0 if unknown
-	audioSinceVideo                         int64         // audio received since the last video frame, in audio ticks
-	lastPartEnd                             time.Duration // end of the last closed part, on the written clocks
+
+	// init is nil before the first Begin. It is emitted with the first chunk.
+	init         *media.Init
+	hasDate      bool          // the first unit has arrived and set init.Date
+	initSent     bool          // init was emitted
+	runStart     time.Duration // the run's time zero on the written clocks
+	video, audio *track        // nil if the run has no such track
+	// plannedFrameTicks is the audio frame duration that the chunk sizes assume, or 0 until they
+	// are planned.
+	plannedFrameTicks int64
+	// framesPerChunk and framesPerAudioOnlyChunk count the audio frames in a chunk with and without
+	// video.
+	framesPerChunk, framesPerAudioOnlyChunk int
+
+	hadKeyframe      bool          // the run has had a keyframe
+	lastKeyframeDTS  int64         // DTS of the last keyframe, as given by its unit
+	keyframeInterval time.Duration // last keyframe interval; 0 if unknown
+	audioSinceVideo  int64         // audio received since the last video frame, in audio ticks
+	lastPartEnd      time.Duration // end of the last closed part, on the written clocks
 
 	segment    segment
 	part       part
@@ -71,9 +78,9 @@ type Cutter struct {
 	origin               time.Duration // the run's time zero on the encoder's clock
 	history              history
 	alternates           []*alternate
-	alternateOut         AlternateOutput              // nil if the output does not accept alternates
+	alternateOut         AlternateOutput              // nil if the output accepts no alternates
 	alternateInitCount   uint32                       // number of inits emitted for alternates
-	nextAlternateSegment map[media.RenditionID]uint64 // first unused segment number of each alternate
+	nextAlternateSegment map[media.RenditionID]uint64 // first unused segment number per alternate
 }
 
 // New returns a Cutter that continues a stream from the given position. Zero fields of cfg take

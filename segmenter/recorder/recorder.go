@@ -163,7 +163,8 @@ func (r *Recorder) updateProgress() {
 	if p.Err = fault; fault == nil {
 		r.firstUnwritten.Store(max(r.writers[0].nextSegment, r.cfg.From))
 	} else {
-		r.firstUnwritten.Store(math.MaxUint64) // a full or failed disk must not tie up scarce memory
+		// A full or failed disk must not tie up scarce memory.
+		r.firstUnwritten.Store(math.MaxUint64)
 	}
 	r.mu.Lock()
 	r.progress = p

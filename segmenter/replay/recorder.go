@@ -184,7 +184,8 @@ func (r Recorder) LatestInit(lives *broadcast.Lives, id media.LiveID) (init []by
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	continuation, _ := r.Catalog.Continuation(ctx, status.Session) // the current session is usually enough
+	// The error is ignored, because the current session is usually enough.
+	continuation, _ := r.Catalog.Continuation(ctx, status.Session)
 	for _, session := range []string{status.Session, continuation.Previous} {
 		rec, err := r.Store.Open(session)
 		if err != nil {
