@@ -133,7 +133,8 @@ func (c *client) send(text []byte) {
 	case c.closed || len(c.queue) >= maxClientQueue:
 	case !c.writing:
 		c.writing = true
-		c.server.wg.Go(func() { c.writeLoop(text) }) // safe, because readLoop is still counted in wg
+		// Adding to wg is safe here, because readLoop is still counted in it.
+		c.server.wg.Go(func() { c.writeLoop(text) })
 	case c.server.queueBudget.reserve(len(text)):
 		c.queue = append(c.queue, text)
 	}

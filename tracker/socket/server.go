@@ -240,7 +240,8 @@ func (s *Server) applyMessage(from swarm.Socket, location swarm.Place, text []by
 		return
 	}
 	s.swarmsMu.Lock()
-	messages := s.swarms.Hear(time.Now(), from, location, m, mode == Local) // handle m and collect the replies
+	// Handle m and collect the replies.
+	messages := s.swarms.Hear(time.Now(), from, location, m, mode == Local)
 	s.swarmsMu.Unlock()
 	for _, outgoing := range messages {
 		if outgoing.To != from {
