@@ -112,8 +112,8 @@ func (c *Call) VideoAccess(v *catalog.Video, ref string) auth.Access {
 	return auth.CanWatch(c.Caller(), v)
 }
 
-// CheckVideo rejects a caller who may not see the video requested by ref, with 401 if anonymous and 403
-// if logged in. This follows checkCanSeeVideo in PeerTube's
+// CheckVideo rejects a caller who may not see the video requested by ref, with 401 if anonymous and
+// 403 if logged in. This follows checkCanSeeVideo in PeerTube's
 // server/core/middlewares/validators/shared/videos.ts.
 func (c *Call) CheckVideo(v *catalog.Video, ref string) error {
 	access := c.VideoAccess(v, ref)

@@ -27,7 +27,8 @@ type Call struct {
 	Origin  Origin // the instance's origin as the client sees it
 
 	User *catalog.User // nil for an anonymous caller
-	// Grant is set by CheckVideo for a caller who has access only through a media token or password.
+	// Grant is set by CheckVideo for a caller who has access only through a media token
+	// or password.
 	Grant Grant
 
 	// The resource that the path names, set by the operation's Subject.

@@ -66,8 +66,8 @@ type Operation struct {
 	Inline bool
 	// SkipAuth skips authentication, so that an invalid token cannot prevent logging in or out.
 	SkipAuth bool
-	// SkipVideoCheck means that the handler checks access to the video itself, because the password is in
-	// the body.
+	// SkipVideoCheck means that the handler checks access to the video itself, because the password
+	// is in the body.
 	SkipVideoCheck bool
 	// Images means that the body may contain images. Server.Images limits how many such bodies are
 	// read at once.

@@ -44,7 +44,7 @@ type core struct {
 	endpoints     []rest.Endpoint     // see advertise
 	addrs         map[string]net.Addr // by listener name
 	previousPorts map[string]uint16   // see openPreferringLastPort
-	urlOnTrial    bool                // the public URL is new, and reverts unless an administrator confirms it
+	urlOnTrial    bool                // the new public URL reverts unless an admin confirms it
 	tcpListeners  map[string]*listen.TCP
 	listenMetrics *listen.Metrics
 	servers       []actor // in start order

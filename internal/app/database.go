@@ -26,7 +26,8 @@ import (
 // database is the build step that holds the replicated state and the stores that use it.
 type database struct {
 	*sockets
-	updateTrial  *rollout.Trial // delays migrations until an update is confirmed; nil unless this is an appliance
+	// updateTrial delays migrations until an update is confirmed. It is nil except on an appliance.
+	updateTrial  *rollout.Trial
 	agent        *agent.Agent
 	cluster      *cluster.Node
 	catalog      *catalog.Catalog
@@ -79,7 +80,8 @@ func openDatabase(ctx context.Context, s *sockets) (_ *database, err error) {
 	n.auth = auth.New(n.offline, n.cfg.Auth, n.log, n.metrics)
 	n.auth.SetClock(db.Now)
 	n.auth.CatchUpWith(db.CatchUp)
-	n.auth.BindMediaTokensWhen(func() bool { return db.Versions().Commands >= 7 }) // all nodes run 0.3.0 or later
+	// Command version 7 means that all nodes run 0.3.0 or later.
+	n.auth.BindMediaTokensWhen(func() bool { return db.Versions().Commands >= 7 })
 	if err := n.reportProgress(n.agent.StartActivity, func() error { return n.setUpState(ctx) }); err != nil {
 		return nil, err
 	}

@@ -47,7 +47,8 @@ func newFeatures(o *outputs) *features {
 	n.mount(n.capture.Register())
 	n.agent.Handle(capture.DevicesService, capture.ServeDevices)
 	n.station = n.attachStations()
-	n.mount(breaks.Routes(n.lives, func() bool { return n.cluster.Versions().Commands >= 7 })) // all nodes run 0.3.0 or later
+	// Command version 7 means that all nodes run 0.3.0 or later.
+	n.mount(breaks.Routes(n.lives, func() bool { return n.cluster.Versions().Commands >= 7 }))
 	n.serve(task("breaks", func(ctx context.Context) { breaks.Watch(ctx, n.settings, n.lives) }))
 	n.attachAlerts(n.attachDeadAir())
 	n.attachAttendance()

@@ -39,7 +39,8 @@ func newIdentity(ctx context.Context, db *database) (_ *identity, err error) {
 // the instance.
 func (n *identity) inheritDomain(ctx context.Context) error {
 	host, unconfirmed, err := follows.New(n.cluster, n.cluster).Domain(ctx)
-	inherits := !n.hasOwnDomain && host != "" && !unconfirmed && (n.agent.Joined() || n.agent.Several()) // Several: the cluster has other nodes
+	// Several reports whether the cluster has other nodes.
+	inherits := !n.hasOwnDomain && host != "" && !unconfirmed && (n.agent.Joined() || n.agent.Several())
 	if inherits || n.cfg.IsLegacyDomain(host) {
 		n.cfg.PublicURL = "https://" + host
 	}

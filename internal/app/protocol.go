@@ -13,7 +13,8 @@ import (
 // protocol that is disabled returns nil, nil.
 type protocol func(ctx context.Context, n *core) (attachFunc, error)
 
-// An attachFunc mounts routes on n.mux, and registers servers with n.serve and cleanups with n.onClose.
+// An attachFunc mounts routes on n.mux, and registers servers with n.serve and cleanups
+// with n.onClose.
 type attachFunc func(n *site) error
 
 // protocols are attached in this order and stopped in reverse. Sources stop first, so that the

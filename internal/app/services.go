@@ -88,7 +88,8 @@ func (n *streams) newStatusBoard() *nodes.Board {
 	if !n.agent.Standalone() {
 		o.Claim = func(streamID string) (owner, shadow string, ok bool) {
 			st, ok := n.lives.Get(media.LiveID(streamID))
-			return st.Node, st.Shadow, ok && n.agent.Several() // Shadow is the standby node; a single node reports no claims
+			// Shadow is the standby node. A single node reports no claims.
+			return st.Node, st.Shadow, ok && n.agent.Several()
 		}
 	}
 	return n.agent.NewBoard(o)

@@ -35,7 +35,7 @@ func (n *database) finishSetup(ctx context.Context) {
 	if err == nil {
 		err = agent.RetryCommit(ctx, n.commitConfig)
 	}
-	if err != nil && ctx.Err() == nil { // only log it, because stopping the node would end its streams
+	if err != nil && ctx.Err() == nil { // only log it: stopping the node would end its streams
 		n.log.Error("failed to apply the configured streams", "error", err)
 	}
 }

@@ -130,7 +130,7 @@ func (n *streams) buildBroadcasts() {
 			return cmp.Or(s.Node, n.agent.ID()), ok && s.State.IsOpen()
 		},
 	})
-	reg := register.New(n.catalog, n.retention.Discard) // the persistent record of streams and broadcasts
+	reg := register.New(n.catalog, n.retention.Discard) // persists streams and broadcasts
 	reg.Now, reg.Presenter = n.cluster.Now, n.stations.Login
 	reg.Shows = station.Shows{Store: n.stations, Status: status, Now: n.cluster.Now}
 	reg.OnReplay = func(video string) {
@@ -165,7 +165,8 @@ func (n *streams) buildBroadcasts() {
 		// node (its "shadow").
 		o.Cluster, o.Provisional, o.Draining = n.claims, true, n.agent.RefusesEncoders
 		o.Shadows, o.InUse, o.Folder = n.relay, n.relay.Follows, filepath.Join(n.cfg.Data, "cluster")
-		o.CanFill = func() bool { return n.cluster.Versions().Commands >= 7 } // all nodes run 0.3.0 or later
+		// Command version 7 means that all nodes run 0.3.0 or later.
+		o.CanFill = func() bool { return n.cluster.Versions().Commands >= 7 }
 		o.OnUncommittedEnd = func(ctx context.Context, id media.LiveID, session string) {
 			if err := n.offline.BroadcastEnded(ctx, string(id), session); err != nil {
 				n.log.Warn("failed to return stream to rehearsal", "video", id, "error", err)
@@ -188,7 +189,8 @@ var _ hls.Follower = (*peer.Relay)(nil)
 
 // newRelay returns the relay that pulls streams from other nodes.
 func (n *streams) newRelay() *peer.Relay {
-	var shadows map[media.LiveID]string // standby nodes; set by Owners, and read under the same router lock
+	// Owners sets the standby nodes, and Shadow reads them under the same router lock.
+	var shadows map[media.LiveID]string
 	router := &peer.Router{
 		Self: n.agent.ID(), Index: n.cluster.Index, Topology: n.statusBoard.Topology,
 		Shadow: func(id media.LiveID) string { return shadows[id] },

@@ -19,7 +19,8 @@ func (n *identity) setUpTLS() (err error) {
 	tlsCfg := n.cfg.TLS
 	if tlsCfg.LocalCA {
 		n.mux.Handle("GET /ca.pem", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			w.Header().Set("Content-Type", "application/x-x509-ca-cert") // makes devices offer to trust it
+			// This content type makes devices offer to trust the certificate.
+			w.Header().Set("Content-Type", "application/x-x509-ca-cert")
 			http.ServeFile(w, r, filepath.Join(n.cfg.Data, listen.AuthorityFile))
 		}))
 	}

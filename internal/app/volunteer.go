@@ -112,7 +112,8 @@ func (n *Relay) serveHTTP(ctx context.Context, relay *volunteer.Relay, store *vo
 func localOnly(h http.Handler) http.Handler {
 	return httpd.HandlerFunc(func(w http.ResponseWriter, r *http.Request) error {
 		if !setupfile.IsLocalRequest(r, nil) {
-			if ownAddrs, _ := net.InterfaceAddrs(); !setupfile.IsLocalRequest(r, ownAddrs) { // costly, and needed only for IPv6
+			// Listing the interface addresses is costly, and needed only for IPv6.
+			if ownAddrs, _ := net.InterfaceAddrs(); !setupfile.IsLocalRequest(r, ownAddrs) {
 				return &httpd.Error{Status: http.StatusForbidden, Message: "a relay serves only its local network: open it by its private IP address or .local name"}
 			}
 		}

@@ -47,7 +47,8 @@ func (b *bench) attack(ctx context.Context) error {
 		if attackers.connections.Load() == 0 {
 			return errors.New("no attacker reached the node")
 		}
-		// Child processes are left out, because ffmpeg creates the thumbnail during one of the windows.
+		// Child processes are left out, because ffmpeg creates the thumbnail during one of
+		// the windows.
 		growth := loaded.server.OwnAnonPeak - baseline.server.OwnAnonPeak
 		return b.report.add(
 			figure{"attack", "growth of RssAnon", mb(growth), "MB", 16, note},
@@ -121,7 +122,8 @@ func rtmpChunk(stream byte, kind byte, length int, body []byte) []byte {
 // sendUnfinishedMessages starts a 16 MB message on each chunk stream and completes none.
 func sendUnfinishedMessages(ctx context.Context, w io.Writer, _ *rand.Rand) error {
 	const size, video = 256 << 10, 9
-	b := append(rtmpHandshake(), rtmpChunk(2, 1, 4, binary.BigEndian.AppendUint32(nil, size))...) // Set Chunk Size
+	// The handshake is followed by a Set Chunk Size message.
+	b := append(rtmpHandshake(), rtmpChunk(2, 1, 4, binary.BigEndian.AppendUint32(nil, size))...)
 	if _, err := w.Write(b); err != nil {
 		return err
 	}

@@ -194,7 +194,8 @@ func (b *bench) watchHLS(ctx context.Context, addrs []string, pids []int, dir st
 	return r, context.Cause(ctx)
 }
 
-// followHLS reloads a playlist once per segment duration and fetches each new segment, until it fails.
+// followHLS reloads a playlist once per segment duration and fetches each new segment, until
+// it fails.
 func followHLS(ctx context.Context, addr, dir string, received *atomic.Int64) error {
 	c, err := wire.New(ctx, addr)
 	if err != nil {

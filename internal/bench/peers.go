@@ -139,7 +139,8 @@ func (p *peers) receive(text []byte, now time.Time) error {
 		if _, known := p.updates[a.ID]; !known {
 			u := update{delay: now.Sub(v.Updated.Time)}
 			if v.IsLiveBroadcast && v.State == activitypub.StatePublished {
-				u = update{delay: now.Sub(v.Published.Time), isStart: true} // not Updated, which changes with each new thumbnail
+				// Use Published here, because Updated changes with each new thumbnail.
+				u = update{delay: now.Sub(v.Published.Time), isStart: true}
 			}
 			p.updates[a.ID] = u
 		}

@@ -16,7 +16,7 @@ type publisher struct {
 	done   chan struct{}
 	err    error // valid once done is closed
 
-	firstKeyframeAt atomic.Int64 // when the first keyframe was sent, nanoseconds since the epoch; 0 if not yet
+	firstKeyframeAt atomic.Int64 // when the first keyframe was sent, in Unix ns; 0 if not yet
 	bytes           atomic.Int64 // payload bytes sent so far
 }
 

@@ -49,7 +49,8 @@ type pushCase struct {
 var pushCases = []pushCase{
 	{"http", "ws", "tcp", nil, []int{peerViewers, 1000, memoryViewers}},
 	{"https", "wss", "tls", nil, []int{peerViewers, 1000}},
-	{"https-no-aes", "wss", "tls", []string{"GODEBUG=cpu.aes=off"}, []int{peerViewers, 1000}}, // as on a Raspberry Pi 4
+	// This case runs without AES instructions, as on a Raspberry Pi 4.
+	{"https-no-aes", "wss", "tls", []string{"GODEBUG=cpu.aes=off"}, []int{peerViewers, 1000}},
 	{"webtransport", "https", "", nil, []int{100}},
 }
 
@@ -163,8 +164,9 @@ func (r *pushRun) measureCase(ctx context.Context, c pushCase) (err error) {
 
 // pushPeer is a server to compare with the node.
 type pushPeer struct {
-	name    string
-	target  float64                                     // limit for the CPU ratio of node to peer; 0 for none
+	name string
+	// target is the limit for the CPU ratio of node to peer, or 0 for none.
+	target  float64
 	measure func(context.Context) (*observation, error) // nil if there is no peer
 }
 
@@ -216,7 +218,8 @@ func (r *pushRun) measureNode(ctx context.Context, c pushCase) (result *observat
 	args := []string{
 		"--https", "127.0.0.1:0", "--tls.cert", r.pemFile, "--tls.key", r.pemFile, "--webtransport", "127.0.0.1:0",
 		"--moq.max-connections", strconv.Itoa(r.viewers),
-		"--live.floor", "12s", "--live.bytes", "1MiB", // the stream's buffer is full before the viewers join
+		// With these limits, the stream's buffer is full before the viewers join.
+		"--live.floor", "12s", "--live.bytes", "1MiB",
 	}
 	err = r.withNode(ctx, nodeSpec{streamCount: 1, args: args, env: c.env}, func(n *node) (err error) {
 		pub := publish(ctx, n, n.lives[0], r.clip)

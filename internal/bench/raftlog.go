@@ -94,7 +94,8 @@ func (c *testCluster) measureStreamWrites(ctx context.Context, clip *encoder.Cli
 			return writeCost{}, err
 		}
 		previous := totals
-		totals = writeCost{int64(s.Applied), written} // the applied index approximates the number of entries
+		// The applied index approximates the number of entries.
+		totals = writeCost{int64(s.Applied), written}
 		return writeCost{totals.entries - previous.entries, totals.bytes - previous.bytes}, nil
 	}
 	if err := c.awaitIdle(ctx); err != nil {

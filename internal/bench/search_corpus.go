@@ -127,7 +127,8 @@ func fillIndex(ctx context.Context, idx *index.Index, hosts []string, videos int
 		for n := i * videosPerHost; n < min((i+1)*videosPerHost, videos); n++ {
 			entries = append(entries, index.Entry{Item: c.video(host, n)})
 		}
-		instance.Finished, instance.NotBefore = time.Now(), time.Now().AddDate(100, 0, 0) // the node must not crawl
+		// These dates keep the node from crawling the instance.
+		instance.Finished, instance.NotBefore = time.Now(), time.Now().AddDate(100, 0, 0)
 		if err := errors.Join(idx.Put(ctx, instance.ID, sepia.Videos, 0, entries), idx.SaveProgress(ctx, instance)); err != nil {
 			return err
 		}

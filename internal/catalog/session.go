@@ -30,7 +30,8 @@ type EndSession struct {
 	// and to the stream's name with the date.
 	ReplayUUID string
 	ReplayName string
-	// Epoch is the broadcast's last epoch. It is zero if no node can still have its media in memory.
+	// Epoch is the broadcast's last epoch. It is zero if no node can still have its media
+	// in memory.
 	Epoch media.Epoch
 	// Empty means that the broadcast carried no media. The stream then goes back to waiting for an
 	// encoder.

@@ -143,7 +143,8 @@ func (c *Catalog) CreateUpload(ctx context.Context, n NewUpload) (Video, error) 
 	}
 	v, err := c.proposeCompound(ctx, createUploadV2{create, video})
 	if v.UUID != "" {
-		return v, nil // only the thumbnail can be missing; an error would make the caller discard the file
+		// Only the thumbnail can be missing, and an error would make the caller discard the file.
+		return v, nil
 	}
 	return v, err
 }

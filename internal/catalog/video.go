@@ -28,7 +28,8 @@ type VideoChange struct {
 	Original    *time.Time // original publication date; the zero time for none
 	Aspect      *int64     // see Video.Aspect
 	Poster      *int64     // thumbnail version; see Video.Poster
-	// PasswordHashes replace the video's passwords. They are kept only while the privacy is Protected.
+	// PasswordHashes replace the video's passwords. They are kept only while the privacy
+	// is Protected.
 	PasswordHashes *[]string
 }
 

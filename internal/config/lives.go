@@ -19,8 +19,10 @@ const minSafeKeyLength = 12
 const minPasswordLength = 6
 
 var (
-	liveName  = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,62}$`)
-	streamKey = regexp.MustCompile(`^[A-Za-z0-9._~-]{1,128}$`) // keys appear in URLs, so only unreserved characters (RFC 3986, section 2.3)
+	liveName = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,62}$`)
+	// streamKey allows only unreserved characters (RFC 3986, section 2.3), because keys appear
+	// in URLs.
+	streamKey = regexp.MustCompile(`^[A-Za-z0-9._~-]{1,128}$`)
 )
 
 // Live is a stream declared in the configuration.

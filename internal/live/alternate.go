@@ -277,7 +277,8 @@ func (s *Stream) pruneChildren() {
 			if w == nil && time.Since(child.alt.createdAt) > maxAlternateLag || w != nil && s.isTooFarBehind(w) {
 				child.drop()
 			} else if w != nil && !groupsCover(w.Groups, w.Last()) && groupsCover(s.groups, w.Last()) {
-				child.findRendition(child.alt.id).dirty = true // the parent has caught up, so the child can list its last group
+				// The parent has caught up, so the child can list its last group.
+				child.findRendition(child.alt.id).dirty = true
 				child.publish()
 			}
 		case w != nil && s.main.segmentByNumber(w.Last().Number) == nil:

@@ -29,9 +29,12 @@ const (
 // Breaks is an immutable description of a stream's breaks at one moment. A break is a period during
 // a broadcast in which the encoder is disconnected. The zero value has no breaks.
 type Breaks struct {
-	fillerCounts []fillerCount // sorted by segment; the first entry also applies to all earlier segments
-	finalBelow   uint64        // groups that end at or below this segment number cannot grow
-	refillFrom   uint64        // the first segment after the latest long break without fillers, or 0; see InsertFillers
+	// fillerCounts is sorted by segment. The first entry also applies to all earlier segments.
+	fillerCounts []fillerCount
+	finalBelow   uint64 // groups that end at or below this segment number cannot grow
+	// refillFrom is the first segment after the latest long break without fillers, or 0.
+	// See InsertFillers.
+	refillFrom uint64
 }
 
 // fillerCount records the total number of fillers that precede a segment. The same total applies to
@@ -41,8 +44,10 @@ type fillerCount struct{ firstSegment, total uint64 }
 // breakState tracks a stream's breaks. It is guarded by the stream's lock.
 type breakState struct {
 	Breaks
-	lastChunkAt          time.Time // arrival of the latest chunk
-	stalledAt, resumedAt time.Time // arrival of the chunks before and after the latest gap of over a second
+	lastChunkAt time.Time // arrival of the latest chunk
+	// stalledAt and resumedAt are the arrival times of the chunks before and after the latest gap
+	// of over a second.
+	stalledAt, resumedAt time.Time
 }
 
 // recordArrival notes the arrival of a chunk.
@@ -122,7 +127,8 @@ func (s *Stream) FillersOnReturn() uint64 {
 	if away := s.breaks.silence(now); !s.ended && away >= minBreakDuration && s.fillable() && s.hasFillerKeyframe() {
 		return total + uint64(away.Round(FillerDuration)/FillerDuration)
 	}
-	return total + fillersListedAfter(s.breakDuration(now)+listingDelay/2) // other nodes may have listed this many by now
+	// Other nodes may have listed this many fillers by now.
+	return total + fillersListedAfter(s.breakDuration(now)+listingDelay/2)
 }
 
 // fillable reports whether fillers can follow the latest segment. An audio track must use a codec

@@ -204,7 +204,8 @@ func (s *Stream) addToGroup(segment *media.Segment) {
 		g.Target = max(g.Target, (merged.Duration + margin).Round(time.Second))
 	}
 	if g != s.groups[lastIndex] {
-		s.groups = append(s.groups[:lastIndex:lastIndex], g) // published windows share the old array
+		// Copy the slice, because published windows share the old array.
+		s.groups = append(s.groups[:lastIndex:lastIndex], g)
 	}
 }
 

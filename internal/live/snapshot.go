@@ -229,7 +229,8 @@ func (s *Stream) applyEnd(snap *Snapshot) {
 // mergePlan describes how a snapshot is fitted to the segments already listed.
 type mergePlan struct {
 	listFrom uint64 // segments below this number must not be listed; 0 if none
-	shift    uint64 // added to the snapshot's discontinuity sequence numbers, so that they never decrease
+	// shift is added to the snapshot's discontinuity sequence numbers, so that they never decrease.
+	shift uint64
 }
 
 // planMerge computes the mergePlan for a snapshot. The boolean argument is true if the snapshot's
@@ -314,7 +315,8 @@ func (s *Stream) adoptSnapshot(snap *Snapshot, plan mergePlan) {
 		}
 		r.discontinuitySeq = incoming.Discontinuity + plan.shift
 		if len(incoming.Segments) > 0 && incoming.First > incoming.Segments[0].Number {
-			r.firstListed = max(r.firstListed, incoming.First) // the sending node has already unlisted the older segments
+			// The sending node has already unlisted the older segments.
+			r.firstListed = max(r.firstListed, incoming.First)
 		}
 		r.listFrom = max(r.listFrom, plan.listFrom)
 		r.peakBitRate, r.measuredBytes, r.measuredDuration = max(r.peakBitRate, incoming.Peak), max(r.measuredBytes, incoming.Bytes), max(r.measuredDuration, incoming.Listening)

@@ -10,7 +10,9 @@ type Begin struct {
 	// VideoExpected reports that the encoder announced video, even if its parameters have not
 	// arrived yet. It determines the part target of a new stream.
 	VideoExpected bool
-	Reason        string // why a run begins: "start", "clock", "late", "parameters", "track"; for logs and metrics
+	// Reason tells logs and metrics why a run begins: "start", "clock", "late", "parameters"
+	// or "track".
+	Reason string
 	// NotBefore is the earliest decode time of the run's chunks. It lets the run continue the
 	// timeline of an earlier epoch.
 	NotBefore time.Duration
@@ -25,7 +27,9 @@ type Position struct {
 	Discontinuity bool   // segments were published before
 	// DiscontinuitySequence is the number of discontinuities so far.
 	DiscontinuitySequence uint64
-	PartTarget            time.Duration // part target of the main rendition; constant for a stream, 0 until set
+	// PartTarget is the part target of the main rendition. It is 0 until set, and then constant for
+	// a stream.
+	PartTarget time.Duration
 	// AudioPartTarget is the part target of the audio-only rendition.
 	AudioPartTarget time.Duration
 	Omitted         Omitted
@@ -36,8 +40,10 @@ type Position struct {
 // these counts. The counts are not persisted, because starting again from zero only makes those
 // numbers skip ahead.
 type Omitted struct {
-	Segments        uint64 `json:"segments,omitempty"`        // segments that were merged into the previous segment
-	Discontinuities uint64 `json:"discontinuities,omitempty"` // discontinuities where the media continued seamlessly
+	// Segments counts the segments that were merged into the previous segment.
+	Segments uint64 `json:"segments,omitempty"`
+	// Discontinuities counts the discontinuities where the media continued seamlessly.
+	Discontinuities uint64 `json:"discontinuities,omitempty"`
 	// Fillers counts the filler segments that those playlists have added during breaks; see
 	// Init.Fillers. Losing this count would make the media sequence number decrease.
 	Fillers uint64 `json:"fillers,omitempty"`

@@ -34,7 +34,8 @@ type Segment struct {
 	Duration              time.Duration // total duration of the parts that it has so far
 	Parts                 []*Part
 	Complete              bool // no part will be added
-	// Independent reports that video starts with a random access point. It is always true for audio only.
+	// Independent reports that video starts with a random access point. It is always true for
+	// audio only.
 	Independent bool
 	Size        int // in bytes, of the parts that it has so far
 
@@ -48,7 +49,9 @@ type digest struct {
 	known bool
 	sum   [sha256.Size]byte
 
-	merged sync.Map // results of Merge that end with this segment: first segment's number to *digest
+	// merged holds the results of Merge that end with this segment. It maps the first segment's
+	// number to a *digest.
+	merged sync.Map
 }
 
 // Finish marks the segment complete. It must be called before the segment is published.

@@ -29,7 +29,8 @@ func (h *Handler) playlistPage(name string) http.HandlerFunc {
 			h.allowFraming(w.Header(), r)
 		}
 		if name == "embed" && h.playlistVideos != nil {
-			position, _ := strconv.Atoi(r.URL.Query().Get("playlistPosition")) // the default is the start
+			// A missing or invalid position means the start.
+			position, _ := strconv.Atoi(r.URL.Query().Get("playlistPosition"))
 			start := (max(position, 1) - 1) / playlistBlock * playlistBlock
 			h.allowMedia(w, r, h.playlistVideos(r.Context(), ref, start, playlistBlock)...)
 		}

@@ -6,7 +6,8 @@ import (
 	"net/url"
 )
 
-// NewRelay returns the handler for a volunteer's relay, which has only its status page and the player.
+// NewRelay returns the handler for a volunteer's relay, which has only its status page and
+// the player.
 func NewRelay(log *slog.Logger) (*Handler, error) {
 	files, err := openBundle(dist)
 	if err != nil {

@@ -18,7 +18,7 @@ type Claim struct {
 type FirstAdmin interface {
 	// IsLocal reports whether a request came directly from the local network.
 	IsLocal(*http.Request) bool
-	// Unclaimed returns nil if Claim would be accepted, and auth.ErrClaimed once there is a password.
+	// Unclaimed returns nil if Claim would be accepted, and auth.ErrClaimed once a password is set.
 	Unclaimed(context.Context) error
 	// Claim sets the administrator's first password.
 	Claim(ctx context.Context, password string) error

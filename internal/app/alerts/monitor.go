@@ -139,15 +139,17 @@ func (m *Monitor) runDoctor(ctx context.Context) {
 
 // query is a request for a node's report.
 type query struct {
-	Findings bool `json:"findings,omitempty"` // include the doctor's findings, and refresh them if they are old
-	Recheck  bool `json:"recheck,omitempty"`  // run the doctor now, including its thorough checks
+	// Findings requests the doctor's findings, which are refreshed if they are old.
+	Findings bool `json:"findings,omitempty"`
+	Recheck  bool `json:"recheck,omitempty"` // run the doctor now, including its thorough checks
 }
 
 // report is one node's reply to a query: its problems and the alerts that it knows were sent.
 type report struct {
-	Problems []Problem        `json:"problems"`
-	Checking bool             `json:"checking,omitempty"` // the doctor is running
-	Sent     map[string]int64 `json:"sent,omitempty"`     // seconds since each problem was last sent
+	Problems []Problem `json:"problems"`
+	Checking bool      `json:"checking,omitempty"` // the doctor is running
+	// Sent holds the seconds since each problem was last sent.
+	Sent map[string]int64 `json:"sent,omitempty"`
 }
 
 // cannotSend reports whether the node's last email reached nobody.

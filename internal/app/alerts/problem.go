@@ -46,13 +46,14 @@ type policy struct {
 // policies holds the policy for each kind of problem. A kind without an entry is listed but never
 // emailed.
 var policies = map[Kind]policy{
-	DeadAir:      {sendsEmail: true}, // no delay, because the stream's dead-air setting has its own
-	SourceLost:   {sendsEmail: true, delay: 15 * time.Second},
-	NodeLost:     {sendsEmail: true, delay: time.Minute, localViewOnly: true},
-	NoQuorum:     {sendsEmail: true, delay: time.Minute, localViewOnly: true},
-	DiskLow:      {sendsEmail: true},
-	DiskFull:     {sendsEmail: true},
-	Undervoltage: {sendsEmail: true, holdTime: 10 * time.Minute}, // the sensor reports a dip for only two seconds
+	DeadAir:    {sendsEmail: true}, // no delay, because the stream's dead-air setting has its own
+	SourceLost: {sendsEmail: true, delay: 15 * time.Second},
+	NodeLost:   {sendsEmail: true, delay: time.Minute, localViewOnly: true},
+	NoQuorum:   {sendsEmail: true, delay: time.Minute, localViewOnly: true},
+	DiskLow:    {sendsEmail: true},
+	DiskFull:   {sendsEmail: true},
+	// The sensor reports a voltage dip for only two seconds.
+	Undervoltage: {sendsEmail: true, holdTime: 10 * time.Minute},
 }
 
 // Problem is something that needs attention.

@@ -70,7 +70,8 @@ func (s *Service) lockedBy(key string) string {
 	switch {
 	case key == https.name:
 		return cmp.Or(s.node.Fixed, httpsLockedBy(base))
-	case key == "webtransport" && base.MoQ.MaxConnections == 0: // this setting keeps the WebTransport port closed
+	case key == "webtransport" && base.MoQ.MaxConnections == 0:
+		// This setting keeps the WebTransport port closed.
 		key = "moq.max_connections"
 	}
 	return cmp.Or(s.node.Fixed, base.LockedBy(key))
@@ -149,7 +150,8 @@ func (s *Service) check(next settings) error {
 	if _, isPort := next.Ports[p.Key]; isPort {
 		return invalid(p.Key, codePortInUse, p.Text)
 	}
-	return invalid("publicUrl", codeDomainRequired, p.String()) // the only other key that can fail is tls.hosts
+	// The only other key that can fail is tls.hosts.
+	return invalid("publicUrl", codeDomainRequired, p.String())
 }
 
 // isOrigin reports whether a URL consists of a scheme, a host and perhaps a port. The configuration

@@ -44,7 +44,8 @@ type Service struct {
 	node     Node
 	deadline time.Time // for confirming the change on trial
 
-	sem        chan struct{} // locks the fields below; not a mutex, because it is held during disk writes
+	// sem locks the fields below. It is not a mutex, because it is held during disk writes.
+	sem        chan struct{}
 	store      *Store
 	restarting bool
 }

@@ -52,7 +52,8 @@ var listeners = append([]listener{https}, protocols...)
 
 // settings are an administrator's choices.
 type settings struct {
-	Ports        map[string]int `json:"ports,omitempty"`       // the port of each enabled listener, by name
+	// Ports holds the port of each enabled listener, by name.
+	Ports        map[string]int `json:"ports,omitempty"`
 	Certificate  string         `json:"certificate,omitempty"` // httpsLocal or httpsPublic
 	Email        string         `json:"email,omitempty"`
 	PublicURL    string         `json:"publicUrl,omitempty"`

@@ -82,7 +82,8 @@ func (p *Push) subscribe(ctx context.Context, send sendFunc, catalog <-chan []by
 			for i, match := range mainTrack.FindAllSubmatch(text, -1) {
 				err = errors.Join(err, track(1+i, string(match[1])))
 			}
-			// The player measures the round-trip time at the start, and later only during an outage.
+			// The player measures the round-trip time at the start, and later only during
+			// an outage.
 			err = errors.Join(err, send([]byte("\x06\x17\x09live.hang\x0ccatalog.json"), true))
 		case <-ctx.Done():
 			err = ctx.Err()
@@ -145,7 +146,8 @@ func (p *Push) readWebSocket(ctx context.Context, subscribe func(sendFunc)) erro
 		return err
 	}
 	context.AfterFunc(ctx, func() { _ = ws.Close() })
-	parameters := []byte("\xffQS0\r\n\r\n\x28") // QMux transport parameters that grant unlimited credit
+	// These QMux transport parameters grant unlimited credit.
+	parameters := []byte("\xffQS0\r\n\r\n\x28")
 	for _, id := range []byte{4, 5, 7, 9} {
 		parameters = quicvarint.Append(append(parameters, id, 8), 1<<50)
 	}
@@ -172,8 +174,9 @@ func (p *Push) readWebSocket(ctx context.Context, subscribe func(sendFunc)) erro
 func (p *Push) readWebTransport(ctx context.Context, subscribe func(sendFunc), running *sync.WaitGroup) error {
 	t := webtransport.Transport{
 		ApplicationProtocols: []string{"moq-lite-05"},
-		TLSClientConfig:      &tls.Config{InsecureSkipVerify: true}, // a node makes its own certificate for an IP address
-		QUICConfig:           &quic.Config{EnableDatagrams: true, EnableStreamResetPartialDelivery: true},
+		// A node creates its own certificate for an IP address.
+		TLSClientConfig: &tls.Config{InsecureSkipVerify: true},
+		QUICConfig:      &quic.Config{EnableDatagrams: true, EnableStreamResetPartialDelivery: true},
 	}
 	defer t.Close()                            //nolint:errcheck // the measurement is over
 	_, session, err := t.Dial(ctx, p.URL, nil) //nolint:bodyclose // the body is the session

@@ -40,7 +40,8 @@ func (routes Routes) get(c *api.Call, _, _ *api.None) (audienceReply, error) {
 	if err != nil && !errors.Is(err, catalog.ErrNotFound) {
 		return reply, err
 	}
-	if session.UUID == "" && len(c.Video.Recordings) > 0 { // the replay's stream and sessions were deleted
+	if session.UUID == "" && len(c.Video.Recordings) > 0 {
+		// The replay's stream and sessions were deleted.
 		session.UUID = c.Video.Recordings[0].Session
 	}
 	counts, err := routes.Recorder.Counts(c.Context(), session.UUID)

@@ -135,7 +135,8 @@ func (r *Recorder) flush(ctx context.Context, now time.Time) {
 	batches := maps.Clone(r.unsaved)
 	r.mu.Unlock()
 	for session, b := range batches { // only this goroutine modifies a batch
-		if wait := b.nextSave.Sub(now); wait > 0 && wait <= saveInterval { // a longer wait means the clock was set back
+		// A wait longer than saveInterval means that the clock was set back.
+		if wait := b.nextSave.Sub(now); wait > 0 && wait <= saveInterval {
 			continue
 		}
 		lastSaved, err := r.save(ctx, session, b.counts)

@@ -13,7 +13,8 @@ type Config struct {
 	Media   time.Duration `yaml:"media"`   // tokens in links to non-public media
 }
 
-// DefaultConfig has PeerTube's defaults (config/default.yaml, oauth2.token_lifetime, and VIDEO_TOKEN).
+// DefaultConfig has PeerTube's defaults (config/default.yaml, oauth2.token_lifetime,
+// and VIDEO_TOKEN).
 func DefaultConfig() Config {
 	return Config{Access: 24 * time.Hour, Refresh: 14 * 24 * time.Hour, Media: 8 * time.Hour}
 }

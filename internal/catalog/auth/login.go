@@ -135,8 +135,8 @@ func (a *Auth) ChangePassword(ctx context.Context, accessToken, currentPassword,
 	return u, nil
 }
 
-// Reissue creates a session without checking credentials. The caller must have authenticated u in the
-// same request.
+// Reissue creates a session without checking credentials. The caller must have authenticated u in
+// the same request.
 func (a *Auth) Reissue(ctx context.Context, u catalog.User) (Pair, error) { return a.issue(ctx, u) }
 
 // issue creates and stores a login.

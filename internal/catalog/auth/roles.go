@@ -24,7 +24,8 @@ func CanWatch(u catalog.User, v *catalog.Video) Access {
 	if CanEdit(u, v) {
 		return Open
 	}
-	if v.State == catalog.Processing || v.State == catalog.ProcessingFailed { // hidden until playable
+	if v.State == catalog.Processing || v.State == catalog.ProcessingFailed {
+		// The video is hidden until it is playable.
 		if u.ID == 0 {
 			return NeedsLogIn
 		}

@@ -94,7 +94,8 @@ func (s *Store) Put(ctx context.Context, slot Slot, image io.Reader) (Image, err
 	for i, b := range bodies {
 		cmd.Files = append(cmd.Files, file{fits[i].Width, b})
 	}
-	if slot.OwnerType == Channel && slot.Kind == Avatar { // it is also the channel's podcast artwork
+	if slot.OwnerType == Channel && slot.Kind == Avatar {
+		// A channel's avatar is also its podcast artwork.
 		artwork, err := poster.Artwork(&original)
 		if err != nil {
 			return Image{}, err

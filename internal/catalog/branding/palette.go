@@ -20,7 +20,8 @@ var (
 	black = color.RGBA{0, 0, 0, 0xff}
 	white = color.RGBA{0xff, 0xff, 0xff, 0xff}
 
-	// The value of --raised in the UI's base.css: the background with the least contrast in each theme.
+	// The value of --raised in the UI's base.css: the background with the least contrast in
+	// each theme.
 	lightBackground = color.RGBA{0xe9, 0xf1, 0xf2, 0xff}
 	darkBackground  = color.RGBA{0x12, 0x30, 0x3a, 0xff}
 )

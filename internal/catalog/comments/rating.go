@@ -152,7 +152,8 @@ func (s *Store) Tallies(ctx context.Context, videos ...string) (map[string]Tally
 // Count returns the number of comments on all videos, including held ones, and how many of them are
 // by local accounts.
 func (s *Store) Count(ctx context.Context) (all, local int, err error) {
-	err = s.reader.Read(ctx, func(q state.Querier) error { // anyone can request this, so it reads only indexes
+	// Anyone can request these counts, so the query reads only indexes.
+	err = s.reader.Read(ctx, func(q state.Querier) error {
 		return q.QueryRowContext(ctx, `SELECT n, n - (SELECT count(*) FROM remark WHERE host <> '')
 			FROM (SELECT (SELECT count(*) FROM remark) - (SELECT count(*) FROM remark WHERE state = 2) AS n)`).Scan(&all, &local)
 	})

@@ -83,8 +83,8 @@ func (l *Library) lookup(uuid string) (*entry, error) {
 	if fresh && cached != nil {
 		return cached, nil
 	}
-	// Every state change invalidates the cache for all viewers at once, so they share one query. The
-	// index is in the key so that no request gets a result older than the state it has seen.
+	// Every state change invalidates the cache for all viewers at once, so they share one query.
+	// The index is in the key so that no request gets a result older than the state it has seen.
 	loaded, err, _ := l.loads.Do(uuid+"@"+strconv.FormatUint(index, 10), func() (any, error) {
 		return l.load(uuid, index)
 	})

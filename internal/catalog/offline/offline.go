@@ -73,7 +73,8 @@ func (s *Store) Pending() bool { return !s.pending.Load().empty() }
 
 func (c *changes) empty() bool { return len(c.Logins)+len(c.Releases) == 0 }
 
-// update applies a change and saves it. If the disk is full, the change lasts until the next restart.
+// update applies a change and saves it. If the disk is full, the change lasts until the
+// next restart.
 func (s *Store) update(change func(*changes)) {
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()

@@ -35,7 +35,8 @@ func (c *changes) releaseIndex(video string) int {
 
 // Event is like Catalog.Event, and includes an uncommitted Go live or return to rehearsal.
 func (s *Store) Event(ctx context.Context, uuid string) (catalog.Event, error) {
-	pending := s.pending.Load() // load first, because Commit updates the catalog before it drops a release
+	// Load this first, because Commit updates the catalog before it drops a release.
+	pending := s.pending.Load()
 	event, err := s.Catalog.Event(ctx, uuid)
 	i := pending.releaseIndex(uuid)
 	if err != nil || i < 0 {

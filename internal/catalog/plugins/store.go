@@ -149,7 +149,8 @@ func (s *Store) Data(ctx context.Context, name string, video int64) (json.RawMes
 	return data, err
 }
 
-// SetData replaces an enabled plugin's data for a video. The data must be valid JSON; null deletes it.
+// SetData replaces an enabled plugin's data for a video. The data must be valid JSON; null
+// deletes it.
 func (s *Store) SetData(ctx context.Context, name string, video int64, data json.RawMessage) error {
 	c := setData{Name: name, Video: video}
 	if string(data) != "null" {

@@ -96,7 +96,8 @@ func (s *Store) Set(ctx context.Context, channel int64, settings Settings) error
 		return err
 	}
 	var command state.Command = setV2{channel, settings.Category, settings.Subcategory, settings.AudioOnly, settings.OwnerEmail}
-	if settings.OwnerEmail == "" && old.OwnerEmail == "" { // the older command also works during a rolling upgrade
+	if settings.OwnerEmail == "" && old.OwnerEmail == "" {
+		// The older command also works during a rolling upgrade.
 		command = set{channel, settings.Category, settings.Subcategory, settings.AudioOnly}
 	}
 	_, err = s.proposer.Propose(ctx, command)

@@ -49,12 +49,14 @@ type Watcher struct {
 	log      *slog.Logger
 	clockSet chan struct{}
 
-	lastCluster, lastSystem clock.Reading // the cluster's time and the system clock at the last check
-	earliest                clock.Reading // lower bound on the true time; an earlier clock must be confirmed
-	unconfirmedSince        time.Time     // start of the dates that no time server has confirmed, or zero
-	rewindUntil             time.Time     // end of the current rewindWindow
-	leading                 bool          // this node is the leader and has caught up with the log
-	pending                 []shift       // steps that are not committed yet
+	lastCluster, lastSystem clock.Reading // cluster time and system clock at the last check
+	// earliest is a lower bound on the true time. An earlier clock must be confirmed.
+	earliest clock.Reading
+	// unconfirmedSince is the start of the dates that no time server has confirmed, or zero.
+	unconfirmedSince time.Time
+	rewindUntil      time.Time // end of the current rewindWindow
+	leading          bool      // this node is the leader and has caught up with the log
+	pending          []shift   // steps that are not committed yet
 }
 
 // New returns a Watcher that corrects the dates written from now on. The earliest argument is a
@@ -100,7 +102,8 @@ func (w *Watcher) check(ctx context.Context) {
 	wasLeading := w.leading
 	w.leading = w.cluster.Leads() && (wasLeading || w.cluster.Consistent(ctx) == nil)
 	clusterNow, systemNow := clock.Read(w.cluster.Now), clock.Read(w.clock.Now)
-	_, confirmed := w.clock.Confirmed() // call this last, so that it accounts for any step in the readings
+	// Call Confirmed last, so that it accounts for any step in the readings.
+	_, confirmed := w.clock.Confirmed()
 	if step := clusterNow.StepSince(w.lastCluster); step != 0 {
 		w.noteStep(clusterNow, step, wasLeading && w.leading)
 	}
@@ -147,7 +150,8 @@ func (w *Watcher) noteStep(now clock.Reading, step time.Duration, leading bool) 
 	}
 }
 
-// rewind moves the cluster's time back to the system's, along with all dates that lie in the future.
+// rewind moves the cluster's time back to the system's, along with all dates that lie in
+// the future.
 func (w *Watcher) rewind(ctx context.Context, system clock.Reading, offset time.Duration) {
 	from := system.Wall.Add(clock.Tolerance)
 	if !w.unconfirmedSince.IsZero() && w.unconfirmedSince.Before(from) {

@@ -14,8 +14,8 @@ var (
 	ligatures = strings.NewReplacer("ß", "ss", "æ", "ae", "œ", "oe", "ø", "o", "ł", "l", "đ", "d", "'", "", "’", "")
 )
 
-// Normalize returns a name as it is stored: in lower case, without accents, and with hyphens between
-// its words. It reports whether the result is valid.
+// Normalize returns a name as it is stored: in lower case, without accents, and with hyphens
+// between its words. It reports whether the result is valid.
 func Normalize(name string) (string, bool) {
 	plain := strings.Map(func(r rune) rune {
 		switch {

@@ -52,9 +52,9 @@ type actor struct {
 	broadcastUUID  string        // UUID of the current or last broadcast
 	startedAt      time.Time     // when the broadcast started
 	recording      Recording     // nil if not recording
-	runLimiter     windowLimiter // limits discontinuities; kept here so that reconnecting does not reset it
+	runLimiter     windowLimiter // limits discontinuities; kept here to survive reconnections
 	timer          *time.Timer   // for the grace period, the duration limit or endedRetention
-	delivered      mediaTally    // media delivered by the sessions that have ended; see Lives.MediaDeficit
+	delivered      mediaTally    // media delivered by ended sessions; see Lives.MediaDeficit
 	stopped        bool          // the node is shutting down
 	dropped        bool          // the actor was removed from Lives and must not be used
 	sourceLost     bool          // the last source disappeared without a clean stop
@@ -195,7 +195,8 @@ func (a *actor) publish(ctx context.Context, settings *Live, r Request) (*Sessio
 	a.broadcastUUID, a.startedAt = open.Session, open.Start
 	a.uncommitted, a.standingIn, a.takenOver = uncommitted, false, false
 	a.hadNoMedia = startPosition.PartTarget == 0 // the stream's first chunk sets the part target
-	if !r.Fallback {                             // a fallback must not clear the encoder's health findings
+	// A fallback must not clear the encoder's health findings.
+	if !r.Fallback {
 		a.vitals.Connected(now, lowerLimit(settings.Limits.BitRate, r.MaxBitRate))
 	}
 	a.setState(Running)
@@ -301,7 +302,8 @@ func (a *actor) dropPreviousBroadcast(ctx context.Context, stream *live.Stream, 
 func (a *actor) startRecording(ctx context.Context, open *OpenBroadcast, stream *live.Stream) {
 	a.mu.Lock()
 	isRecording := a.recording != nil
-	limitEpoch(a.recording, math.MaxUint64) // remove the limit: the ingest node ends its own recording
+	// Remove the limit, because the ingest node ends its own recording.
+	limitEpoch(a.recording, math.MaxUint64)
 	a.mu.Unlock()
 	if isRecording || !open.Live.Record || a.lives.Recorder == nil {
 		return

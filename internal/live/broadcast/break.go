@@ -74,7 +74,8 @@ func (a *actor) extendBreak(reason string) bool {
 		remaining = max(timeout, resumeTimeout) - time.Since(a.pausedAt)
 	}
 	if err != nil {
-		remaining = absencePollInterval // check again later, because ending a broadcast cannot be undone
+		// Check again later, because ending a broadcast cannot be undone.
+		remaining = absencePollInterval
 	}
 	if limit := a.settings.Limits.Duration; limit > 0 {
 		remaining = min(remaining, time.Until(a.startedAt.Add(limit)))

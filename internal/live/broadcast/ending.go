@@ -155,7 +155,8 @@ func (a *actor) commitEnd(ctx context.Context, broadcastUUID string, at time.Tim
 			uncommitted := a.uncommitted
 			a.mu.Unlock()
 			if uncommitted {
-				return cmp.Or(a.journalEnd(outcome), err) // its recording will be merged into the other node's broadcast
+				// This broadcast's recording will be merged into the other node's broadcast.
+				return cmp.Or(a.journalEnd(outcome), err)
 			}
 			return err
 		}
@@ -215,7 +216,8 @@ func (a *actor) finishOrRecover(ctx context.Context, broadcastUUID string) (*Rec
 	switch {
 	case r != nil:
 		return r.Finish(ctx)
-	case isRecorded && a.lives.Recorder != nil: // only if needed, because Recover waits for offline nodes
+	case isRecorded && a.lives.Recorder != nil:
+		// Call Recover only if needed, because it waits for offline nodes.
 		return a.lives.Recorder.Recover(ctx, broadcastUUID)
 	}
 	return nil, nil

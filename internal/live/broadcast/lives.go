@@ -27,15 +27,16 @@ type Options struct {
 	Recorder  Recorder // nil disables recording
 	Log       *slog.Logger
 	Metrics   prometheus.Registerer
-	// HasFallback reports whether a stream has a fallback, which keeps its broadcast open. May be nil.
+	// HasFallback reports whether a stream has a fallback, which keeps its broadcast open. May
+	// be nil.
 	HasFallback func(media.LiveID) bool
 	// BreakTimeout returns how long a stream's broadcast stays open without an encoder, even after
 	// a clean stop. If it returns 0, only Config.Grace applies. May be nil.
 	BreakTimeout func(context.Context, media.LiveID) (time.Duration, error)
 	// Rollovers splits long recordings into replays. May be nil.
 	Rollovers Rollovers
-	// OnAir is called when a broadcast or rehearsal begins or resumes, before its first chunk. It must
-	// not block. May be nil.
+	// OnAir is called when a broadcast or rehearsal begins or resumes, before its first chunk. It
+	// must not block. May be nil.
 	OnAir func(Status)
 
 	// Cluster is nil on a standalone node.
@@ -283,7 +284,8 @@ func (l *Lives) End(ctx context.Context, id media.LiveID) error {
 	}()
 	select {
 	case err := <-done:
-		if errors.Is(err, ErrSuperseded) || errors.Is(err, ErrNotRunning) { // another node may have just taken over
+		if errors.Is(err, ErrSuperseded) || errors.Is(err, ErrNotRunning) {
+			// Another node may have just taken over.
 			if node := l.responsibleNode(ctx, id); node != "" {
 				return RemoteNodeError{node}
 			}

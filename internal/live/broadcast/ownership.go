@@ -113,7 +113,8 @@ func (a *actor) checkMayEnd(ctx context.Context, reason string) error {
 	if err != nil {
 		a.mu.Lock()
 		if !a.stopped {
-			a.scheduleEnd(minTakeoverWait, reasonLost) // retry, unless the watcher releases the stream first
+			// Retry, unless the watcher releases the stream first.
+			a.scheduleEnd(minTakeoverWait, reasonLost)
 		}
 		a.mu.Unlock()
 		if errors.Is(err, errOwnerAlive) || errors.Is(err, ErrSuperseded) {
@@ -251,7 +252,8 @@ func (a *actor) switchBroadcast(ctx context.Context, target *OpenBroadcast, prev
 		a.stopRecording(ctx) // an ended broadcast's recording is already finished
 	}
 	a.mu.Lock()
-	neverCommitted := a.uncommitted && !ended // an ended broadcast was committed, even if this node did not notice
+	// An ended broadcast was committed, even if this node did not notice.
+	neverCommitted := a.uncommitted && !ended
 	entry := journalEntry{OpenBroadcast: OpenBroadcast{Session: previousUUID, Live: a.settings, Start: a.startedAt}, Epoch: a.epoch, Over: true, Into: target.Session}
 	a.mu.Unlock()
 	if neverCommitted {

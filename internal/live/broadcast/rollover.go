@@ -134,7 +134,8 @@ func (a *actor) rollOverIfDue(ctx context.Context) error {
 	// Roll over only a running broadcast whose start and claim are both committed.
 	settled := a.recording == recording && a.state == Running && !a.stopped && !a.takenOver && !a.uncommitted && a.epoch.P == 0
 	a.mu.Unlock()
-	if !settled || a.isPaused() { // a pause refers to the session UUID, so a rollover would cancel the pause
+	// A pause refers to the session UUID, so a rollover would cancel the pause.
+	if !settled || a.isPaused() {
 		return nil
 	}
 	err := a.checkOwnership(ctx)
@@ -232,7 +233,8 @@ func (a *actor) commitRollover(ctx context.Context, r *splitRecording) error {
 	a.mu.Unlock()
 	a.lives.rolloverCount.Inc()
 	a.lives.Log.Info("recording rolled over", "live", settings.Name, "length", r.split.Recorded.Duration.Round(time.Second))
-	if open.Live.Record != settings.Record || open.Live.Keep != settings.Keep { // the owner's quota ran out, or has room again
+	if open.Live.Record != settings.Record || open.Live.Keep != settings.Keep {
+		// The owner's quota ran out, or has room again.
 		a.stopRecording(ctx)
 		a.startRecording(ctx, &open, stream)
 	}

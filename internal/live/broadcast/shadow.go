@@ -47,7 +47,8 @@ func (l *Lives) shadowStream(ctx context.Context, open *OpenBroadcast, owner str
 	l.mu.Lock()
 	previous, isRecording := *shadow, shadow.recording != nil && shadow.session == open.Session && shadow.stream == stream
 	if isRecording && epoch > 0 {
-		limitEpoch(shadow.recording, epoch) // under the lock, so that the limit cannot be set after a handover
+		// Set the limit under the lock, so that it cannot be set after a handover.
+		limitEpoch(shadow.recording, epoch)
 	}
 	l.mu.Unlock()
 	if isRecording {
@@ -179,7 +180,8 @@ func (l *Lives) finishShadow(ctx context.Context, shadow *shadowState) {
 	if shadow.recording == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, minTakeoverWait) // the watcher must not wait for a hung disk
+	// The watcher must not wait for a hung disk.
+	ctx, cancel := context.WithTimeout(ctx, minTakeoverWait)
 	defer cancel()
 	if _, err := shadow.recording.Finish(ctx); err != nil {
 		l.Log.Error("failed to finalize recording; keeping partial recording", "session", shadow.session, "error", err)

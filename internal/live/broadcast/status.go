@@ -31,7 +31,8 @@ type Status struct {
 	// DiskFree is how many more bytes the ingest node can record, or nil if that is unknown. It is
 	// set only by remote.Controller.Inspect.
 	DiskFree *int64
-	// FromRehearsal reports that the encoder continues from its rehearsal. It is set only for OnAir.
+	// FromRehearsal reports that the encoder continues from its rehearsal. It is set only
+	// for OnAir.
 	FromRehearsal bool
 }
 

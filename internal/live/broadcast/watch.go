@@ -376,7 +376,8 @@ func (a *actor) reopen(ctx context.Context) error {
 		}
 		if open[i].Live.ID == a.id {
 			if r := a.uncommittedRollover(&open[i]); r != nil {
-				return a.commitRollover(ctx, r) // the first attempt to commit the rollover succeeded after all
+				// The first attempt to commit the rollover succeeded after all.
+				return a.commitRollover(ctx, r)
 			}
 			return a.switchBroadcast(ctx, &open[i], local.Session)
 		}

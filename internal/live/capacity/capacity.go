@@ -1,6 +1,7 @@
 // Package capacity keeps a node within its memory and uplink budgets. It shortens live windows and
 // refuses new viewers and streams. It never interrupts viewers, but disconnects the newest encoders
-// if their measured bit rates do not fit. It also limits WHEP and WebTransport to a share of the CPU.
+// if their measured bit rates do not fit. It also limits WHEP and WebTransport to a share of
+// the CPU.
 package capacity
 
 import (
@@ -60,7 +61,7 @@ type Limiter struct {
 	o           Options
 	refused     *prometheus.CounterVec
 	warnLimiter rate.Sometimes
-	firstSeen   map[media.LiveID]time.Time // when each running stream was first seen; belongs to Run
+	firstSeen   map[media.LiveID]time.Time // when each running stream was first seen; owned by Run
 
 	mu         sync.Mutex
 	status     Status

@@ -18,7 +18,8 @@ const (
 	// stays available for a while after it has left the playlist. This limit does not apply once
 	// the buffers exceed streamsPercent of the budget.
 	windowStep = time.Second
-	// startTimeout is how long memory stays reserved for an admitted stream that has not started yet.
+	// startTimeout is how long memory stays reserved for an admitted stream that has not
+	// started yet.
 	startTimeout = 10 * time.Second
 )
 
@@ -63,7 +64,8 @@ func (l *Limiter) streamSize(u live.Usage, window time.Duration) int64 {
 	cfg := l.o.Window
 	secondsAtByteLimit := float64(cfg.Bytes) * 8 / float64(u.MainBitRate)
 	seconds := max(cmp.Or(u.Floor, cfg.Floor).Seconds(), min(window.Seconds(), secondsAtByteLimit))
-	return int64(float64(u.BitRate) / 8 * (seconds + live.TargetDuration.Seconds())) // plus the open segment
+	// The extra target duration accounts for the open segment.
+	return int64(float64(u.BitRate) / 8 * (seconds + live.TargetDuration.Seconds()))
 }
 
 // fitWindow returns the longest window at which the streams fit in windowsPercent of the budget,

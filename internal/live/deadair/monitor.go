@@ -1,7 +1,8 @@
 // Package deadair detects streams that have no source, or whose source sends only silence.
 //
 // Audio is not decoded continuously. A working stream costs one short sample every 30 seconds, and
-// more audio is decoded only if that sample is silent. MP3 that is clearly loud is not decoded at all.
+// more audio is decoded only if that sample is silent. MP3 that is clearly loud is not decoded
+// at all.
 package deadair
 
 import (

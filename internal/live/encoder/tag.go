@@ -9,7 +9,8 @@ import (
 // Type is the type of an FLV tag.
 type Type = rtmp.Type
 
-// The types of tags, which are also RTMP message types (Adobe Flash Video File Format 10.1, section E.4.1).
+// The types of tags, which are also RTMP message types (Adobe Flash Video File Format 10.1,
+// section E.4.1).
 const (
 	Audio  = rtmp.Audio
 	Video  = rtmp.Video
@@ -43,7 +44,8 @@ func (t Tag) IsHeader() bool {
 	case Script:
 		return true
 	case Video:
-		if len(t.Data) > 0 && t.Data[0]>>4&exHeader != 0 { // packet types 0, 4 and 5 (Enhanced RTMP v2)
+		if len(t.Data) > 0 && t.Data[0]>>4&exHeader != 0 {
+			// Check for packet types 0, 4 and 5 (Enhanced RTMP v2).
 			kind := t.enhancedKind(6)
 			return kind == 0 || kind == 4 || kind == 5
 		}

@@ -29,8 +29,8 @@ type Spec[T any] struct {
 	// function returns.
 	OnIngestNode bool
 	Node         func(T) string
-	// Split, if set, divides a setting into named parts. Each part is a separate job, which restarts
-	// only when that part changes. An empty result means that nothing runs.
+	// Split, if set, divides a setting into named parts. Each part is a separate job, which
+	// restarts only when that part changes. An empty result means that nothing runs.
 	Split func(T) map[string]T
 	// Run does the job's work until ctx ends or the work fails. If it returns before ctx ends, it
 	// is called again after a delay. Its error is logged and shown to the stream's owner, so it
@@ -186,7 +186,7 @@ func (s *Supervisor) reconcile(ctx context.Context, wg *sync.WaitGroup, plans []
 		streamconfig.Entry
 	}
 	wanted := map[jobID]placed{}
-	isPlaced := map[jobID]bool{} // whether the job is placed on some node, not necessarily this node
+	isPlaced := map[jobID]bool{} // whether the job is placed on this or any other node
 	for _, p := range plans {
 		node := s.nodeOf(p)
 		local := node == s.cluster.Self() && (p.placement != onAnyNode || time.Since(s.lastQuorum) < quorumTimeout)

@@ -100,7 +100,8 @@ func (s *Store) distribute(ctx context.Context, updates []update) {
 }
 
 func (s *Store) send(ctx context.Context, node string, u update) {
-	if err := service.Call(ctx, s.opts.Open, node, u, nil); err != nil { // expected if the node runs an older release
+	if err := service.Call(ctx, s.opts.Open, node, u, nil); err != nil {
+		// A failure is expected if the node runs an older release.
 		s.opts.Log.Debug("failed to send titles", "node", node, "error", err)
 	}
 }

@@ -46,18 +46,21 @@ const (
 	BitRateCollapsed    = "bit_rate_collapsed"
 	EncoderReconnecting = "encoder_reconnecting" // count: lost connections in the last 5 min
 	BFrames             = "b_frames"             // seconds: reordering delay
-	PixelFormat         = "pixel_format"         // depth: bits per sample; Format is the chroma subsampling
-	OpenGOP             = "open_gop"             // none
-	CodecH265           = "codec_h265"           // none
-	CodecAV1            = "codec_av1"            // none
-	CodecOpus           = "codec_opus"           // none
-	CodecMP3            = "codec_mp3"            // none
-	FrameRateLow        = "frame_rate_low"       // seconds: between frames
-	VideoUnreadable     = "video_unreadable"     // none
-	AudioUnreadable     = "audio_unreadable"     // none
-	TrackMisaligned     = "track_misaligned"     // none
-	AudioMissing        = "audio_missing"        // video: 1 if there is video without the announced audio
-	AudioMismatch       = "audio_mismatch"       // type: the RTP payload type; Format is the announced codec
+	// PixelFormat has the key depth, in bits per sample. Format is the chroma subsampling.
+	PixelFormat     = "pixel_format"
+	OpenGOP         = "open_gop"         // none
+	CodecH265       = "codec_h265"       // none
+	CodecAV1        = "codec_av1"        // none
+	CodecOpus       = "codec_opus"       // none
+	CodecMP3        = "codec_mp3"        // none
+	FrameRateLow    = "frame_rate_low"   // seconds: between frames
+	VideoUnreadable = "video_unreadable" // none
+	AudioUnreadable = "audio_unreadable" // none
+	TrackMisaligned = "track_misaligned" // none
+	// AudioMissing has the key video, which is 1 if there is video without the announced audio.
+	AudioMissing = "audio_missing"
+	// AudioMismatch has the key type, the RTP payload type. Format is the announced codec.
+	AudioMismatch = "audio_mismatch"
 )
 
 // Finding is a problem or observation to show to the stream's owner.

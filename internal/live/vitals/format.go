@@ -30,8 +30,8 @@ type Announcement struct {
 	Mismatch     Mismatch
 }
 
-// Mismatch describes audio that arrives in an unusable format other than the announced one. The zero
-// value means that there is none.
+// Mismatch describes audio that arrives in an unusable format other than the announced one. The
+// zero value means that there is none.
 type Mismatch struct {
 	Format      string // the announced codec
 	PayloadType int    // payload type of the RTP packets

@@ -20,7 +20,8 @@ type Sample struct {
 type Report struct {
 	Connected bool      // an encoder is connected
 	Findings  []Finding // sorted by severity, worst first, then by Since
-	History   []Problem `json:",omitempty"` // this broadcast's problems, one per code; must not be modified
+	// History lists this broadcast's problems, one per code. It must not be modified.
+	History []Problem `json:",omitempty"`
 	// Samples has one entry per second for up to 5 min, oldest first. It includes the seconds in
 	// which no encoder was connected.
 	Samples   []Sample

@@ -70,8 +70,9 @@ func (s *secondRing) sum(n int64) (t totals) {
 type totals struct {
 	bytes, audioBytes                                                        int64
 	frames, audioFrames, silentFrames, missingFrames, irregular, nonMultiple int
-	lossySeconds                                                             int // seconds with missing frames
-	reorderMillis                                                            int // the maximum
+	// lossySeconds counts the seconds with missing frames.
+	lossySeconds  int
+	reorderMillis int // the maximum
 }
 
 // maxLead returns the maximum lead of the n seconds that begin at the given second, or noLead if

@@ -92,7 +92,8 @@ func (d *decoder) value(depth int) (any, error) {
 	case markerObject:
 		return d.object(depth)
 	case markerECMAArray:
-		if _, err := d.take(4); err != nil { // the count is only a hint; the end marker ends the array
+		// Skip the count, which is only a hint. The end marker ends the array.
+		if _, err := d.take(4); err != nil {
 			return nil, err
 		}
 		return d.object(depth)

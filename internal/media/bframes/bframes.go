@@ -22,9 +22,12 @@ func IsPadded(c media.Codec) bool {
 // track's timescale. It returns 0 if there is none.
 func FrameOffset(chunk []byte) int64 {
 	const (
-		boxHeader  = 8
-		trunSize   = boxHeader + 20 // a trun box with one size and one offset, at the end of the moof
-		trunOffset = 0x000800       // flag: composition offsets are present (ISO/IEC 14496-12, section 8.8.8)
+		boxHeader = 8
+		// trunSize is the size of a trun box with one size and one offset, at the end of the moof.
+		trunSize = boxHeader + 20
+		// trunOffset is the flag that composition offsets are present (ISO/IEC 14496-12,
+		// section 8.8.8).
+		trunOffset = 0x000800
 	)
 	if len(chunk) < boxHeader {
 		return 0

@@ -89,8 +89,9 @@ var (
 	mojibake = regexp.MustCompile(strings.Join([]string{
 		`[^\P{Ll}ßµ][^\P{Lu}A-Z]`, // a non-ASCII capital inside a word
 		`[^\P{Latin}A-Za-z]{5}`,   // a run of accented letters
-		`\pL[¢-©¬¯±³¶¸¹¼-¾×÷†‡ˆ˜‰‚„]\pL|[¢¤¦¨¬¯±¶¸³¹ˆ˜]\pL|\pL[¤¦¨©¬¯±¶¸ˆ˜]`, // a symbol as a letter
-		`[A-Za-z][\p{Cyrillic}\p{Greek}\p{Hebrew}\p{Arabic}]`,                // a change of script
+		// This pattern matches a symbol used as a letter.
+		`\pL[¢-©¬¯±³¶¸¹¼-¾×÷†‡ˆ˜‰‚„]\pL|[¢¤¦¨¬¯±¶¸³¹ˆ˜]\pL|\pL[¤¦¨©¬¯±¶¸ˆ˜]`,
+		`[A-Za-z][\p{Cyrillic}\p{Greek}\p{Hebrew}\p{Arabic}]`, // a change of script
 		`Ã[\x{a0}-¿]|â€`, // UTF-8 read as Windows-1252
 	}, "|"))
 )

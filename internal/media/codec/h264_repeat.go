@@ -13,7 +13,9 @@ type H264Repeater struct {
 	ppsID    uint32
 	frameNum uint32 // frame_num of the last reference frame in decoding order
 
-	sourceNum, sourceOrder uint32 // frame_num and order count of the last reference frame in presentation order
+	// sourceNum and sourceOrder are the frame_num and order count of the last reference frame in
+	// presentation order.
+	sourceNum, sourceOrder uint32
 	order                  uint32 // highest pic_order_cnt_lsb so far, allowing for wraparound
 
 	frame []byte // cached result of Frame

@@ -134,14 +134,16 @@ func (c *H265) encodeHVCC() []byte {
 		v, _ := sps.next()
 		b = append(b, v)
 	}
-	layers := (c.info.MaxSubLayersMinus1+1)&7<<3 | 3 // numTemporalLayers, and NAL unit lengths of 4 bytes
+	// This byte holds numTemporalLayers, and declares NAL unit lengths of 4 bytes.
+	layers := (c.info.MaxSubLayersMinus1+1)&7<<3 | 3
 	if c.info.TemporalIDNestingFlag {
 		layers |= 4
 	}
 	b = append(b, 0xf0, 0, 0xfc, 0xfc|byte(c.info.ChromaFormatIdc), 0xf8|byte(c.info.BitDepthLumaMinus8),
 		0xf8|byte(c.info.BitDepthChromaMinus8), 0, 0, layers, byte(len(c.sets)))
 	for i, list := range c.sets {
-		b = append(b, 0x80|byte(h265.NALUType_VPS_NUT)+byte(i), 0, byte(len(list))) // array_completeness
+		// The top bit is array_completeness.
+		b = append(b, 0x80|byte(h265.NALUType_VPS_NUT)+byte(i), 0, byte(len(list)))
 		for _, nal := range list {
 			b = append(binary.BigEndian.AppendUint16(b, uint16(len(nal))), nal...)
 		}

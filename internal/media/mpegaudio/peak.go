@@ -9,7 +9,8 @@ var (
 		0, 1, 2, 2, 0, 3, 3, 4, 4, 4, 6, 6, 6, 8, 0, 8,
 		16, 17, 19, 23, 31, 79, 271, 1039, 16, 31, 47, 79, 143, 271, 527, 2063,
 	}
-	// scaleFactorBits is slen1, the size of the scale factors of bands 0 to 10, by scalefac_compress.
+	// scaleFactorBits is slen1, the size of the scale factors of bands 0 to 10, by
+	// scalefac_compress.
 	scaleFactorBits = [16]int{0, 0, 0, 0, 3, 1, 1, 1, 2, 2, 2, 3, 3, 3, 4, 4}
 )
 
@@ -29,7 +30,8 @@ func MinPeak(frame []byte) float64 {
 			return pair >> (16 - at%8 - bits) & (1<<bits - 1)
 		}
 		bigValues, gain, compress, shortBlocks := field(12, 9), field(gainOffset, 8), field(29, 4), field(33, 1)
-		table, lastBand, coarseScale := field(34, 5), field(49, 4), field(57, 1) // the table and last band are those of region 0
+		// The table and the last band are those of region 0.
+		table, lastBand, coarseScale := field(34, 5), field(49, 4), field(57, 1)
 		if bigValues == 0 || shortBlocks == 1 || lastBand > lastLowBand {
 			continue
 		}

@@ -68,7 +68,8 @@ func decode(b []byte) (image.Image, error) {
 	case bytes.HasPrefix(b, []byte("\x89PNG")):
 		decodeConfig, decodeImage, orient = png.DecodeConfig, png.Decode, upright
 	case bytes.HasPrefix(b, []byte("GIF8")):
-		decodeConfig, decodeImage, orient = gif.DecodeConfig, gif.Decode, upright // first frame only
+		// Only the first frame is decoded.
+		decodeConfig, decodeImage, orient = gif.DecodeConfig, gif.Decode, upright
 	case bytes.HasPrefix(b, []byte("RIFF")):
 		decodeConfig, decodeImage, orient = webpConfig, webp.Decode, upright
 	}

@@ -22,7 +22,7 @@ func orientation(b []byte) exifOrientation {
 		return upright
 	}
 	for b = b[2:]; len(b) >= 4 && b[0] == 0xff && b[1] != sos; {
-		n := int(binary.BigEndian.Uint16(b[2:])) // length of the segment, its own two bytes included
+		n := int(binary.BigEndian.Uint16(b[2:])) // segment length, including these two bytes
 		if n < 2 || len(b) < 2+n {
 			break
 		}

@@ -29,8 +29,8 @@ const (
 	maxPPMBytes = 64 + 3*maxSide*maxSide
 )
 
-// decoderLock serializes ffmpeg runs. It is separate from renderLock so that requests never wait for
-// a low-priority process.
+// decoderLock serializes ffmpeg runs. It is separate from renderLock so that requests never wait
+// for a low-priority process.
 var decoderLock = make(chan struct{}, 1)
 
 // FromSegment creates thumbnails from the first frame of a fragmented MP4 segment that starts with

@@ -26,7 +26,8 @@ type Set struct {
 // jpegQuality is the JPEG quality. At 90, files are a third larger with no visible gain.
 const jpegQuality = 80
 
-// renderLock serializes decoding and scaling, because an 8-megapixel image briefly needs up to 100 MB.
+// renderLock serializes decoding and scaling, because an 8-megapixel image briefly needs up to
+// 100 MB.
 var renderLock = make(chan struct{}, 1)
 
 // scaleToPreview scales src to the preview size.

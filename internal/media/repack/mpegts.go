@@ -19,8 +19,8 @@ const (
 	pesTarget = 4 << 10
 )
 
-// MPEGTS converts a segment with one MP3 track to MPEG-TS. sampleRate is also the track's timescale.
-// The result starts with the program tables, in two packets.
+// MPEGTS converts a segment with one MP3 track to MPEG-TS. sampleRate is also the track's
+// timescale. The result starts with the program tables, in two packets.
 //
 // Continuity counters start at 0 in every segment, and each PID's first packet announces the
 // restart with discontinuity_indicator. A segment therefore does not depend on earlier segments.

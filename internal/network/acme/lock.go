@@ -138,7 +138,8 @@ func (l *locker) awaitRelease(ctx context.Context, name string) {
 			return
 		}
 	}
-	_, _ = l.proposer.Propose(ctx, releaseLock{name, owner}) // after a failure, Lock calls awaitRelease again
+	// After a failure, Lock calls awaitRelease again.
+	_, _ = l.proposer.Propose(ctx, releaseLock{name, owner})
 }
 
 // renew extends a lease until ctx ends. It returns errLockLost if another node holds the lock, or

@@ -42,7 +42,8 @@ type Manager struct {
 	certConfig *certmagic.Config
 	issuer     *certmagic.ACMEIssuer
 
-	lastFailure atomic.Pointer[error] // the error of the last failed attempt to obtain a certificate
+	// lastFailure is the error of the last failed attempt to obtain a certificate.
+	lastFailure atomic.Pointer[error]
 }
 
 // New returns a manager, which makes no requests until Run. The state machine behind p must have
@@ -125,7 +126,8 @@ func (m *Manager) obtainWithRetry(ctx context.Context, host string) {
 // obtain puts a current certificate into the cache. Despite their names, certmagic's Async methods
 // block; unlike the Sync methods, they never prompt on the terminal.
 func (m *Manager) obtain(ctx context.Context, host string) error {
-	if err := m.certConfig.ObtainCertAsync(ctx, host); err != nil { // does nothing if a certificate is stored
+	// ObtainCertAsync does nothing if a certificate is stored.
+	if err := m.certConfig.ObtainCertAsync(ctx, host); err != nil {
 		return err
 	}
 	old, err := m.certConfig.CacheManagedCertificate(ctx, host)

@@ -44,8 +44,9 @@ type fastPath struct {
 // directRoute is a Direct with the paths that it answers.
 type directRoute struct {
 	Direct
-	prefix   string
-	counters [600]atomic.Pointer[prometheus.Counter] // cached request counters for GET, indexed by status code
+	prefix string
+	// counters caches the request counters for GET, indexed by status code.
+	counters [600]atomic.Pointer[prometheus.Counter]
 }
 
 func newFastPath(ctx context.Context, o Options, m *middleware) *fastPath {

@@ -26,7 +26,8 @@ type HTTP3Acceptor struct {
 	server  atomic.Pointer[Server]     // must be stored before the tls field
 }
 
-// NewHTTP3Acceptor returns an acceptor of at most limit connections. It rejects them until Run is called.
+// NewHTTP3Acceptor returns an acceptor of at most limit connections. It rejects them until Run
+// is called.
 func NewHTTP3Acceptor(limit int, m *listen.Metrics) *HTTP3Acceptor {
 	return &HTTP3Acceptor{limiter: m.Places("http3", min(limit, maxHTTP3Conns), min(limit, maxHTTP3PerAddress))}
 }

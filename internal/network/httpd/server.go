@@ -190,7 +190,8 @@ func (s *Server) Shutdown(ctx context.Context) error {
 // connections in advance, and net/http's Shutdown would wait five seconds for them.
 func (s *Server) trackConnState(c net.Conn, state http.ConnState) {
 	if state == http.StateHijacked {
-		activityOf(c).AddBusy(1) // never evict it: WebSockets and radio listeners have their own limits
+		// Never evict a hijacked connection: WebSockets and radio listeners have their own limits.
+		activityOf(c).AddBusy(1)
 	}
 	s.mu.Lock()
 	drop := state == http.StateNew && s.stopping

@@ -15,14 +15,16 @@ func unusableAddrs() map[netip.Addr]bool {
 	for _, i := range interfaces {
 		down[i.Index] = i.Flags&net.FlagRunning == 0
 	}
-	dump, _ := syscall.NetlinkRIB(syscall.RTM_GETADDR, syscall.AF_UNSPEC) // on failure, all are kept
+	// If this request fails, all addresses are kept.
+	dump, _ := syscall.NetlinkRIB(syscall.RTM_GETADDR, syscall.AF_UNSPEC)
 	messages, _ := syscall.ParseNetlinkMessage(dump)
 	unusable := map[netip.Addr]bool{}
 	for _, m := range messages {
 		if m.Header.Type != syscall.RTM_NEWADDR || len(m.Data) < syscall.SizeofIfAddrmsg {
 			continue
 		}
-		flags, index := m.Data[2], int(binary.NativeEndian.Uint32(m.Data[4:])) // fields of struct ifaddrmsg
+		// These are fields of struct ifaddrmsg.
+		flags, index := m.Data[2], int(binary.NativeEndian.Uint32(m.Data[4:]))
 		if flags&syscall.IFA_F_DEPRECATED == 0 && !down[index] {
 			continue
 		}

@@ -29,7 +29,8 @@ func SavePorts(dataDir string, listeners map[string]net.Addr) error {
 func TakePorts(dataDir string) (ports map[string]uint16) {
 	path := filepath.Join(dataDir, portsFile)
 	if text, err := os.ReadFile(path); err == nil {
-		_, _ = json.Unmarshal(text, &ports), os.Remove(path) // errors do not matter, because the ports are only a preference
+		// Errors do not matter, because the ports are only a preference.
+		_, _ = json.Unmarshal(text, &ports), os.Remove(path)
 	}
 	return ports
 }

@@ -53,7 +53,8 @@ func (l *TCP) bindSamePort(fd int, addr netip.AddrPort) (err error) {
 	}
 	controlErr := raw.Control(func(listener uintptr) {
 		err = errors.Join(
-			unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1), // needed because accepted connections also use the port
+			// SO_REUSEADDR is needed because accepted connections also use the port.
+			unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1),
 			unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEPORT, 1),
 			unix.SetsockoptInt(int(listener), unix.SOL_SOCKET, unix.SO_REUSEPORT, 1),
 			unix.Bind(fd, sockaddr(addr)),

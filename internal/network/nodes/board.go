@@ -16,8 +16,8 @@ import (
 // Heartbeats carry the changes.
 const SampleInterval = time.Second
 
-// systemSampleEvery is the number of samples that share one reading of /proc and /sys. Linux updates
-// the load average only every five seconds.
+// systemSampleEvery is the number of samples that share one reading of /proc and /sys. Linux
+// updates the load average only every five seconds.
 const systemSampleEvery = 5
 
 // Member is a cluster node as recorded in the replicated state.
@@ -94,7 +94,7 @@ type Options struct {
 	URL     string // base URL for viewers, until the replicated state has one
 	// Ports where this node listens; 0 for none.
 	RTMPPort, HTTPPort, HTTPSPort uint16
-	HTTPAddr                      netip.Addr // the address that HTTP is bound to; zero for all addresses
+	HTTPAddr                      netip.Addr // HTTP's bind address; zero for all addresses
 	Started                       time.Time
 
 	// Disk reports the space for recordings. low means that recording is suspended. May be nil.

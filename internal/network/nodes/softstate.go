@@ -106,9 +106,13 @@ const (
 	// after fieldHeld: node count, node UUIDs, then (stream index, node index) pairs
 	fieldSources       = 12
 	fieldRemoteViewers = 13 // per video: UUID, viewers, Unix seconds or 0
-	fieldDelivery      = 15 // per stream: index in fieldHeld, then the fields of Delivery; 14 is retired
-	fieldPlayers       = 16 // like fieldDelivery, for Icecast and RTSP
-	fieldConnectivity  = 30 // uplink, ingest, count, then per neighbor: key, 2 × RTT steps + 1 if behind NAT
+	// fieldDelivery holds, per stream, the index in fieldHeld and then the fields of Delivery.
+	// Field 14 is retired.
+	fieldDelivery = 15
+	fieldPlayers  = 16 // like fieldDelivery, for Icecast and RTSP
+	// fieldConnectivity holds uplink, ingest and count, then per neighbor: key, 2 × RTT steps + 1
+	// if behind NAT.
+	fieldConnectivity = 30
 )
 
 const (

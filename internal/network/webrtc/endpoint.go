@@ -163,7 +163,8 @@ func (e *Endpoint) publicCandidates(ctx context.Context) (all []sdp.Attribute) {
 	defer cancel()
 	for _, a := range e.cfg.Advertise {
 		host, port, _ := splitAddress(a, e.port)
-		ips, _ := net.DefaultResolver.LookupNetIP(ctx, "ip", host) // other candidates may still work
+		// If the lookup fails, other candidates may still work.
+		ips, _ := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 		for _, ip := range ips {
 			at := fmt.Sprint(ip.Unmap(), " ", port)
 			all = append(all,

@@ -68,7 +68,8 @@ type Store struct {
 // Open opens the store in a data directory. It creates the subdirectories, completes deletions that
 // a crash interrupted, and measures the recordings.
 func Open(dataDir string, cfg Config, log *slog.Logger, reg prometheus.Registerer) (*Store, error) {
-	cache, _ := simplelru.NewLRU[string, *recording.Recording](maxCachedRecordings, nil) // fails only if the size is not positive
+	// NewLRU fails only if the size is not positive.
+	cache, _ := simplelru.NewLRU[string, *recording.Recording](maxCachedRecordings, nil)
 	s := &Store{
 		recordingsDir: filepath.Join(dataDir, "recordings"), postersDir: filepath.Join(dataDir, "posters"),
 		cfg: cfg, log: log, now: time.Now, statfs: statfs,

@@ -132,7 +132,8 @@ func (e *entry) inRange() bool {
 	const maxValue = math.MaxInt64 / 4
 	within := func(n, limit int64) bool { return n >= 0 && n <= limit }
 	timesOK := e.Duration >= 0 && e.Duration <= time.Hour && abs(e.Start) <= maxValue && abs(e.minDTS) <= maxValue && abs(e.maxEnd) <= maxValue && e.minDTS <= e.maxEnd
-	offsetOK := within(e.Offset, maxValue) && within(e.Size, math.MaxInt32) // a sidx reference has 31 bits
+	// The size must fit in the 31 bits of a sidx reference.
+	offsetOK := within(e.Offset, maxValue) && within(e.Size, math.MaxInt32)
 	countsOK := within(e.counts.chunks, min(maxChunks, e.Size/minChunk)) && within(e.counts.samples, maxSamples) && e.counts.samples >= e.counts.chunks &&
 		within(e.counts.keyframes, e.counts.chunks) && within(e.counts.payloadBytes, e.Size-e.counts.chunks*minChunk) && (e.counts.chunks == 0) == (e.Size == 0)
 	priorOK := within(e.priorCounts.payloadBytes, e.Offset) && within(e.priorCounts.samples, e.Offset) && within(e.priorCounts.chunks, e.priorCounts.samples) &&

@@ -68,7 +68,8 @@ func (r *Recording) Formats() (all []Format) {
 		if i < 0 {
 			all = append(all, f)
 		} else {
-			all[i] = Format{max(all[i].Video, f.Video), max(all[i].Audio, f.Audio)} // max picks the non-empty codec
+			// For each track, max picks the non-empty codec.
+			all[i] = Format{max(all[i].Video, f.Video), max(all[i].Audio, f.Audio)}
 		}
 	}
 	return all

@@ -47,7 +47,8 @@ type fragment struct {
 	// Defaults for sample fields that trun omits.
 	defaultDuration, defaultSize, defaultFlags, firstFlags uint32
 	trunFields                                             uint32 // flags of trun
-	sampleTable                                            []byte // trun's per-sample fields; aliases the input
+	// sampleTable holds trun's per-sample fields. It aliases the input.
+	sampleTable []byte
 }
 
 // fragmentSample is one sample of a fragment.

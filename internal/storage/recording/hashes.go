@@ -101,7 +101,7 @@ type Hasher struct {
 // hashState, which is garbage-collected when no Hasher uses it.
 type hashState struct {
 	cached   func() map[digest]digest // reads the HashCache file once
-	computed sync.Map                 // cache key to hash, for hashes computed after the file was read
+	computed sync.Map                 // hashes computed after the file was read, by cache key
 	flights  singleflight.Group
 }
 

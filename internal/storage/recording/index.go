@@ -63,7 +63,8 @@ func (x *index) updateCount() error {
 		return nil
 	}
 	if _, err := x.readEntry(x.entryCount - 1); errors.Is(err, ErrDamaged) {
-		x.entryCount-- // the last entry is still being written; other damage is reported when it is read
+		// The last entry is still being written. Other damage is reported when it is read.
+		x.entryCount--
 	} else if err != nil {
 		return err
 	}

@@ -37,7 +37,8 @@ type downloadPiece struct {
 	mappings     []trackMapping // one per track
 	paramSets    []byte         // parameter sets to insert before each keyframe
 
-	offset        int64         // of the first segment in bytes, from the start of the download's media
+	// offset is the position of the first segment, in bytes from the start of the download's media.
+	offset        int64
 	size          int64         // bytes that the segments take up in the download
 	firstSequence int64         // sequence number of the first fragment
 	shift         time.Duration // added to decode times

@@ -34,7 +34,8 @@ func OpenPieceWriter(staging string, p *Piece) (*PieceWriter, error) {
 	pw := &PieceWriter{piece: p, staging: staging, file: f}
 	info, err := f.Stat()
 	if err == nil {
-		if pw.receivedBytes = info.Size(); pw.receivedBytes > p.Bytes() { // left over from a different piece
+		if pw.receivedBytes = info.Size(); pw.receivedBytes > p.Bytes() {
+			// The file is left over from a different piece.
 			pw.receivedBytes = 0
 			err = f.Truncate(0)
 		}

@@ -22,10 +22,11 @@ type Recording struct {
 	dir    string
 	remote RemoteMedia // nil if the media is in dir
 
-	parent        *Recording // the whole recording if this is a section; a section's runs never change
+	// parent is the whole recording if this is a section. A section's runs never change.
+	parent        *Recording
 	section       Section
 	shift         time.Duration // see Shift
-	unshiftedFrom media.Epoch   // shift does not apply from this epoch on; zero if it applies to all
+	unshiftedFrom media.Epoch   // first epoch without shift; zero if shift applies to all
 
 	mu         sync.Mutex
 	headers    map[string]Run // cached headers, by name

@@ -205,8 +205,10 @@ func (w *Writer) findValidPrefix(s *scanner, count int, mediaSize int64) error {
 // Segment durations for recovered media, whose original boundaries are unknown. They approximate
 // the rules of segmenter/cutter.
 const (
-	keyframeCutAfter = 1900 * time.Millisecond // after this duration, a keyframe starts a new segment
-	forcedCutAfter   = 2400 * time.Millisecond // after this duration, any frame starts a new segment
+	// keyframeCutAfter is the duration after which a keyframe starts a new segment.
+	keyframeCutAfter = 1900 * time.Millisecond
+	// forcedCutAfter is the duration after which any frame starts a new segment.
+	forcedCutAfter = 2400 * time.Millisecond
 )
 
 // recover groups the complete chunks after the last entry into segments and indexes them.

@@ -83,22 +83,25 @@ type archive struct {
 	cancel         context.CancelFunc
 
 	// Only RunArchive's goroutine uses these fields.
-	bucketChecked     bool            // Bucket.Check has succeeded
-	lastAudit         time.Time       // zero while another node is responsible for audits and deletions
-	deletedUpTo       int64           // deletions are done up to this time, in Unix milliseconds
-	deletedAtCursor   map[string]bool // finished deletions that a query from deletedUpTo may return again
-	deletionsIndex    uint64          // the Raft index when deletions were last applied
+	bucketChecked bool      // Bucket.Check has succeeded
+	lastAudit     time.Time // zero while another node handles audits and deletions
+	deletedUpTo   int64     // deletions are done up to this time, in Unix milliseconds
+	// deletedAtCursor holds the finished deletions that a query from deletedUpTo may return again.
+	deletedAtCursor   map[string]bool
+	deletionsIndex    uint64 // the Raft index when deletions were last applied
 	lastPass          passInputs
 	retries           map[string]retryState
 	pendingThumbnails map[thumbnail]bool
-	rejectedAt        map[string]time.Time  // when the bucket last failed to store a recording, by session
-	uploaded          map[string]runOutline // runs uploaded before their manifest, by object name
-	versionsWarning   sync.Once
+	// rejectedAt holds, by session, when the bucket last failed to store a recording.
+	rejectedAt      map[string]time.Time
+	uploaded        map[string]runOutline // runs uploaded before their manifest, by object name
+	versionsWarning sync.Once
 
 	mu      sync.Mutex
 	backoff [numOperations]backoff
-	opened  *simplelru.LRU[string, *bucketRecording] // recordings played from the bucket, by session
-	blocks  *simplelru.LRU[blockID, *cachedBlock]
+	// opened holds the recordings played from the bucket, by session.
+	opened *simplelru.LRU[string, *bucketRecording]
+	blocks *simplelru.LRU[blockID, *cachedBlock]
 }
 
 func newArchive(o Options) *archive {

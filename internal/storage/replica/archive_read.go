@@ -108,7 +108,8 @@ func (a *archive) open(session string, replicaUpdatedAt time.Time) (*recording.R
 	}
 	a.mu.Unlock()
 	if evicted != "" {
-		_ = os.RemoveAll(filepath.Join(a.indexDir, evicted)) // this interrupts running reads of the evicted recording
+		// This interrupts running reads of the evicted recording.
+		_ = os.RemoveAll(filepath.Join(a.indexDir, evicted))
 	}
 	if mustLoad {
 		ctx, cancel := context.WithTimeout(a.ctx, bucketOpenTimeout)

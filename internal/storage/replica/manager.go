@@ -121,13 +121,15 @@ type Manager struct {
 	fetchSlots chan struct{} // semaphore for thumbnail fetches
 
 	// Only Run's goroutine uses these fields.
-	lastPass             passInputs
-	deletedUpTo          int64                    // deletions are done up to this time, in Unix milliseconds
-	lastAlive            map[string]time.Time     // when each node was last alive
-	underReplicatedSince map[string]time.Time     // since when each recording has had too few replicas
-	compared             map[replicaKey]time.Time // Replica.At of each remote replica already compared
-	repaired             map[string]bool          // recordings repaired since startup
-	failing              bool                     // the last pass failed and was logged
+	lastPass    passInputs
+	deletedUpTo int64                // deletions are done up to this time, in Unix ms
+	lastAlive   map[string]time.Time // when each node was last alive
+	// underReplicatedSince holds the time since which each recording has had too few replicas.
+	underReplicatedSince map[string]time.Time
+	// compared holds the Replica.At of each remote replica that was already compared.
+	compared map[replicaKey]time.Time
+	repaired map[string]bool // recordings repaired since startup
+	failing  bool            // the last pass failed and was logged
 
 	knownComplete *lru.Cache[string, struct{}] // cached negative results of lacksSegments
 

@@ -57,8 +57,10 @@ type step struct {
 	missingReplicas int      // number of replicas below the target
 	bytes           int64    // size of the largest replica
 	preferredNodes  []string // actionFetch: nodes that rank before this one
-	sourceNodes     []string // actionSync, actionFetch: registered holders, best first, the bucket last
-	keep            []string // actionRemove: holders whose replicas remain
+	// sourceNodes lists the registered holders for actionSync and actionFetch, best first and the
+	// bucket last.
+	sourceNodes []string
+	keep        []string // actionRemove: holders whose replicas remain
 }
 
 // plan chooses this node's next step. It is deterministic, so nodes with the same knowledge agree.

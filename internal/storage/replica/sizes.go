@@ -14,10 +14,12 @@ import (
 // recordings.
 const bucketSizeInterval = 5 * time.Second
 
-// FileSizes holds the lengths in bytes of a recording's MP4 downloads, or zeros if they are unknown.
+// FileSizes holds the lengths in bytes of a recording's MP4 downloads, or zeros if they
+// are unknown.
 type FileSizes struct {
-	Main  int64 `json:"main"`
-	Audio int64 `json:"audio"` // size of the audio-only download; 0 unless the main download has video
+	Main int64 `json:"main"`
+	// Audio is the size of the audio-only download. It is 0 unless the main download has video.
+	Audio int64 `json:"audio"`
 	// Qualities are the downloads in other resolutions.
 	Qualities []recording.Quality `json:"qualities,omitempty"`
 	// MP3 reports that the recording has MP3 without video.
@@ -76,7 +78,8 @@ func (m *Movies) remoteSizes(session string, section recording.Section) FileSize
 		return m.bucketSizes(ctx, session)
 	}
 	holders := m.manager.Holders([]string{session})
-	if len(holders) == 0 && len(m.manager.cachedReplicas(session)) == 0 { // a new replay has no registered replicas yet
+	if len(holders) == 0 && len(m.manager.cachedReplicas(session)) == 0 {
+		// A new replay has no registered replicas yet.
 		if node, _, ok := m.manager.Best(ctx, session); ok {
 			holders = []string{node}
 		}

@@ -17,7 +17,8 @@ func detectFormat(head []byte) string {
 		return ""
 	}
 	switch string(head[4:8]) {
-	case "ftyp", "moov", "mdat", "wide", "free", "skip": // MP4, M4A, and MOV, which may begin with any box
+	case "ftyp", "moov", "mdat", "wide", "free", "skip":
+		// These boxes indicate MP4, M4A or MOV. A MOV file may begin with any box.
 		if size := binary.BigEndian.Uint32(head); size == 1 || size >= 8 {
 			return "mov"
 		}
@@ -69,7 +70,8 @@ func detectFileFormat(f *os.File) (string, error) {
 	switch {
 	case format != "":
 		return format, nil
-	case offset > 0 && !isADTS: // an ID3 tag was found, but the audio follows junk or has not arrived yet
+	case offset > 0 && !isADTS:
+		// An ID3 tag was found, but the audio follows junk or has not arrived yet.
 		return "mp3", nil
 	}
 	return "", ErrFormat

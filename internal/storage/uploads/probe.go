@@ -53,7 +53,9 @@ type probeResult struct {
 		Flags  string `json:"flags"`
 	} `json:"packets"` // only the first packets of the file
 
-	hidden map[int]int // packets hidden by edit lists, by stream index; nil until countHidden has run
+	// hidden counts the packets hidden by edit lists, by stream index. It is nil until countHidden
+	// has run.
+	hidden map[int]int
 
 	asMP3        bool // store an audio file as MP3
 	transcodeAll bool // transcode all streams

@@ -210,7 +210,8 @@ func (u *Uploads) process(ctx context.Context, f *file, l lane) error {
 		u.discard(f)
 		u.OnReady(video)
 		return nil
-	case v.State == catalog.ProcessingFailed: // other nodes marked it as failed while this node was offline
+	case v.State == catalog.ProcessingFailed:
+		// Other nodes marked the upload as failed while this node was offline.
 		if err := u.Catalog.RetryUpload(ctx, video); err != nil {
 			return err
 		}

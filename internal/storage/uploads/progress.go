@@ -93,7 +93,8 @@ func (u *Uploads) Again(ctx context.Context, video string) error {
 	if err := u.Catalog.RetryUpload(ctx, video); err != nil {
 		return err
 	}
-	f, meta, err := u.findFailed(video, true) // if the file has just been removed, failLost marks the upload as failed
+	// If the file has just been removed, failLost marks the upload as failed.
+	f, meta, err := u.findFailed(video, true)
 	if err != nil {
 		return err
 	}

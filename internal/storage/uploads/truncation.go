@@ -115,8 +115,10 @@ func (r *probeResult) checkDuration(format string, got time.Duration) error {
 		return nil
 	}
 	var want time.Duration
-	switch hasVideo := r.defaultStream("video") != nil; { // without video, gaps in the audio are removed
-	case format == "flac", format == "mov" && hasVideo && audio.Frames != "": // fragmented MP4 has no frame count
+	// Without video, gaps in the audio are removed, so the result may be shorter than declared.
+	switch hasVideo := r.defaultStream("video") != nil; {
+	case format == "flac", format == "mov" && hasVideo && audio.Frames != "":
+		// Fragmented MP4 has no frame count, so it does not match this case.
 		want = parseProbeTime(audio.Duration)
 	case format == "matroska" && hasVideo:
 		want = parseProbeTime(audio.Tags.Duration) - parseProbeTime(audio.Start)

@@ -80,7 +80,8 @@ func (a *Ages) Update(dates map[string]time.Time) error {
 	a.dirty = a.dirty || len(entries) != len(a.entries)
 	a.entries = entries
 	if isFirstUpdate {
-		return a.write() // write even an empty file, so that the next process does not trust the dates
+		// Write even an empty file, so that the next process does not trust the dates.
+		return a.write()
 	}
 	if !a.dirty || time.Since(a.savedAt) < a.saveInterval {
 		return nil

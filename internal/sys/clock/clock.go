@@ -29,9 +29,11 @@ type Clock struct {
 	// unknown.
 	Synchronized func() *bool
 
-	mu          sync.Mutex
-	last        Reading
-	syncedSince time.Time // start of the current period of synchronization without a step; zero if unsynchronized
+	mu   sync.Mutex
+	last Reading
+	// syncedSince is the start of the current period of synchronization without a step. It is zero
+	// if the clock is not synchronized.
+	syncedSince time.Time
 }
 
 // Now returns the wall time.

@@ -151,7 +151,8 @@ func probe(ctx context.Context, box *sandbox.Sandbox, e Encoder) error {
 func frameTypes(stream []byte) string {
 	var types []byte
 	for nal := range bytes.SplitSeq(stream, []byte{0, 0, 1}) {
-		if len(nal) < 2 || nal[1]&0x80 == 0 { // skip all but a frame's first slice (first_mb_in_slice is 0)
+		// Skip all but a frame's first slice, whose first_mb_in_slice is 0.
+		if len(nal) < 2 || nal[1]&0x80 == 0 {
 			continue
 		}
 		switch h264.NALUType(nal[0] & 31) {

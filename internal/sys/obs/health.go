@@ -105,7 +105,8 @@ func ProbeReady(ctx context.Context, addr net.TCPAddr, ignore ...string) error {
 		return nil
 	}
 	var report Report
-	_ = json.NewDecoder(res.Body).Decode(&report) // if the body is invalid, the status code is reported instead
+	// If the body is invalid, the status code is reported instead.
+	_ = json.NewDecoder(res.Body).Decode(&report)
 	for _, name := range slices.Sorted(maps.Keys(report.Components)) {
 		if c := report.Components[name]; !c.OK && !slices.Contains(ignore, name) {
 			return fmt.Errorf("%s: %s", name, c.Reason)

@@ -9,7 +9,8 @@ const networkCapabilities = 1<<unix.CAP_NET_ADMIN | 1<<unix.CAP_NET_RAW
 // capabilities. It also drops the network capabilities, because a child that keeps running as root
 // would otherwise retain them. The thread must already have no_new_privs set.
 func dropInheritedCapabilities() error {
-	_ = unix.Prctl(unix.PR_CAP_AMBIENT, unix.PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0) // absent before Linux 4.3
+	// Ambient capabilities do not exist before Linux 4.3, so the error is ignored.
+	_ = unix.Prctl(unix.PR_CAP_AMBIENT, unix.PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0)
 	header := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}
 	var sets [2]unix.CapUserData
 	if unix.Capget(&header, &sets[0]) != nil || sets[0].Permitted&networkCapabilities == 0 {

@@ -20,7 +20,8 @@ func driverFiles(devices []string) (paths []string) {
 		paths = append(paths, "/etc/alsa", "/etc/asound.conf", "/var/lib/alsa/conf.d")
 	}
 	if uses("/dev/dri/") {
-		paths = append(paths, "/sys/dev/char", "/sys/devices", "/sys/bus/pci") // libdrm identifies the GPU here
+		// libdrm identifies the GPU through these directories.
+		paths = append(paths, "/sys/dev/char", "/sys/devices", "/sys/bus/pci")
 	}
 	return paths
 }

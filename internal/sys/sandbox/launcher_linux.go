@@ -93,6 +93,7 @@ func dropPrivileges(groups []int) error {
 	var none [2]unix.CapUserData
 	return errors.Join(
 		unix.Capset(&unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, &none[0]),
-		unix.Prctl(unix.PR_SET_PDEATHSIG, uintptr(unix.SIGKILL), 0, 0, 0), // changing user resets it
+		// Changing the user resets the parent-death signal.
+		unix.Prctl(unix.PR_SET_PDEATHSIG, uintptr(unix.SIGKILL), 0, 0, 0),
 	)
 }

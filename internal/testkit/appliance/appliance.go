@@ -41,7 +41,7 @@ type Helper struct {
 // Start runs a helper until the test ends. It returns once the helper responds to requests.
 func Start(tb testing.TB) *Helper {
 	tb.Helper()
-	root, err := os.MkdirTemp("", "board") // tb.TempDir can exceed the length limit of a socket path
+	root, err := os.MkdirTemp("", "board") // tb.TempDir can be too long for a socket path
 	if err != nil {
 		tb.Fatal(err)
 	}

@@ -23,11 +23,13 @@ import (
 
 // Look describes the device and the user preferences that a page emulates.
 type Look struct {
-	Width, Height int    // in CSS pixels; 0 for 1280 by 800
-	Phone         bool   // touch input, two device pixels per CSS pixel
-	Dark          bool   // prefers-color-scheme: dark
-	Animated      bool   // no preference for reduced motion; animations are costly to draw in software
-	Language      string // Accept-Language and navigator.language; "" for "en"
+	Width, Height int  // in CSS pixels; 0 for 1280 by 800
+	Phone         bool // touch input, two device pixels per CSS pixel
+	Dark          bool // prefers-color-scheme: dark
+	// Animated turns off the preference for reduced motion. Animations are costly to draw
+	// in software.
+	Animated bool
+	Language string // Accept-Language and navigator.language; "" for "en"
 }
 
 // Page is one tab, with storage of its own. On an error, its methods fail the test that opened it.
@@ -74,7 +76,8 @@ func (l Look) apply(ctx context.Context, t *chromedp.Target) (none chromedp.Void
 		scale = 2
 	}
 	version, err := chromedp.CallBrowser(ctx, browser.GetVersion, cdp.Empty{})
-	if l.Phone && err == nil { // disabling touch would also reset the mouse that blink-settings declares
+	// Never disable touch, because that would also reset the mouse that blink-settings declares.
+	if l.Phone && err == nil {
 		err = call(ctx, t, emulation.SetTouchEmulationEnabled, emulation.SetTouchEmulationEnabledParams{Enabled: true})
 	}
 	return none, errors.Join(

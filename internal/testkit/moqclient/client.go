@@ -91,7 +91,8 @@ func (c *Client) Groups(track string) (groups [][][]byte) {
 // Frames returns the complete frames received for a track.
 func (c *Client) Frames(track string) [][]byte { return slices.Concat(c.Groups(track)...) }
 
-// Tracks returns the names and init segments of the "video" or "audio" tracks in the latest catalog.
+// Tracks returns the names and init segments of the "video" or "audio" tracks in the
+// latest catalog.
 func (c *Client) Tracks(kind string) map[string][]byte {
 	var catalog map[string]struct {
 		Renditions map[string]struct{ Container struct{ Init []byte } }

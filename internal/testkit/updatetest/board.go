@@ -33,8 +33,8 @@ type Board struct {
 	Dir    string // the helper's persistent directory
 	// TrialTimeout and TrialSettle are passed to update.Options. They default to an hour and zero.
 	TrialTimeout, TrialSettle time.Duration
-	// Intercept, if set, runs before each command, such as "rauc status mark-good" or "rauc install".
-	// It can block the command or make it fail.
+	// Intercept, if set, runs before each command, such as "rauc status mark-good" or "rauc
+	// install". It can block the command or make it fail.
 	Intercept func(ctx context.Context, command string) error
 	// OldScript makes the boot loader keep no copy of its state, as on cards of release 9f09750f.
 	OldScript bool

@@ -10,7 +10,8 @@ import (
 // that starts with a licence comment. That licence applies to all the code that Shoal links from
 // the module.
 var licenceHeaders = map[string]string{
-	"github.com/benburkert/openpgp": "aes/keywrap/keywrap.go", // BSD-2-Clause; gosrt imports only this package
+	// The licence is BSD-2-Clause. gosrt imports only this package.
+	"github.com/benburkert/openpgp": "aes/keywrap/keywrap.go",
 }
 
 // headerLicence returns the licence comment from the source file that licenceHeaders names for a

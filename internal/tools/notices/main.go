@@ -87,7 +87,8 @@ func modules(root string) ([]licensedModule, error) {
 	if err != nil {
 		return nil, fmt.Errorf("list the binary's packages: %w: %s", err, stderr.String())
 	}
-	packageDirs := map[string]map[string]bool{} // by module: the directories of its linked packages, and their parents
+	// packageDirs holds, by module, the directories of its linked packages and their parents.
+	packageDirs := map[string]map[string]bool{}
 	moduleDirs := map[string]string{}
 	for dec := json.NewDecoder(bytes.NewReader(out)); ; {
 		var p listedPackage

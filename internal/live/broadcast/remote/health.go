@@ -80,7 +80,8 @@ func (ctl *Controller) latestRejections(ctx context.Context, id media.LiveID, fi
 	all := make([]health, len(peers), len(peers)+1)
 	var wg sync.WaitGroup
 	for i, node := range peers {
-		wg.Go(func() { all[i], _ = ctl.fetchHealth(ctx, node, id) }) // a node that does not respond is ignored
+		// A node that does not respond is ignored.
+		wg.Go(func() { all[i], _ = ctl.fetchHealth(ctx, node, id) })
 	}
 	wg.Wait()
 	lastActivity := func(h health) (last time.Time) {
