@@ -57,7 +57,8 @@ func (c Capacity) AdmitCostly(r Request) (release func(), ok bool) {
 	if c.ReserveCPU == nil {
 		return func() {}, true
 	}
-	return c.ReserveCPU(r.Transport == "") // only Shoal's player, which can fall back, omits Transport
+	// Only Shoal's player, which can fall back, omits Transport.
+	return c.ReserveCPU(r.Transport == "")
 }
 
 // CountSent records n bytes of outgoing media.

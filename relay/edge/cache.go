@@ -13,7 +13,9 @@ const (
 	// MaxCacheSize is the size of the cache on a node with enough memory, in bytes.
 	MaxCacheSize = 128 << 20
 
-	entryOverhead = 4 << 10 // bytes added to each entry's size; this also bounds the number of cached failures
+	// entryOverhead is the number of bytes added to each entry's size. It also bounds the number of
+	// cached failures.
+	entryOverhead = 4 << 10
 	sweepInterval = time.Minute
 )
 
@@ -64,8 +66,9 @@ type entry struct {
 	expires  time.Time
 	lastUsed time.Time // when it was last requested
 	readers  int
-	size     int64        // bytes; counts against the limits until the entry is removed and has no readers
-	element  *lru.Element // nil once removed
+	// size is in bytes. It counts against the limits until the entry is removed and has no readers.
+	size    int64
+	element *lru.Element // nil once removed
 }
 
 func (e *entry) isLoaded() bool {
@@ -125,7 +128,8 @@ func (s *store) startLoad(key cacheKey, reservedBytes int64, load func(e *entry,
 		expired = e.object
 		e.remove()
 	}
-	e := &entry{done: make(chan struct{}), store: s, key: key, readers: 1} // the fetch holds a reference
+	// The fetch holds a reference, so it counts as the first reader.
+	e := &entry{done: make(chan struct{}), store: s, key: key, readers: 1}
 	e.element, s.entries[key] = s.order.PushFront(e), e
 	e.resize(reservedBytes)
 	s.tasks.Go(func() {

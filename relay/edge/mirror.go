@@ -85,7 +85,8 @@ func (r request) mediaPlaylists() ([]string, *failure) {
 // TTL limits how often they are fetched from the origin.
 func (r request) awaitListing(name string) *failure {
 	for !r.isListed(name) {
-		complete := r.refreshPlaylists() == nil && !r.video.Live // a recording's playlists do not grow
+		// A recording's playlists do not grow.
+		complete := r.refreshPlaylists() == nil && !r.video.Live
 		if r.isListed(name) {
 			break
 		}
@@ -157,7 +158,8 @@ func (e *Edge) acquire(v *video, b block) (*entry, *failure) {
 	}
 	load, reservedBytes := e.loadPlaylist, int64(0)
 	if isMedia(b.Name) {
-		load, reservedBytes = e.loadMedia, v.blockSize() // reserving memory limits the concurrent fetches from a slow host
+		// Reserving memory limits the concurrent fetches from a slow host.
+		load, reservedBytes = e.loadMedia, v.blockSize()
 	}
 	started, f := e.startLoad(v.key(b), reservedBytes, func(*entry, object) object { return load(v, b) })
 	if f == errOverloaded {

@@ -144,7 +144,8 @@ func (p *Proxy) ServePeer(_ string, stream net.Conn) {
 	<-e.done
 	reply := peerReply{Object: e.object}
 	p.mu.Lock()
-	reply.Object.TTL = max(0, time.Until(e.expires)) // the other node's copy expires together with this entry
+	// The other node's copy expires together with this entry.
+	reply.Object.TTL = max(0, time.Until(e.expires))
 	p.mu.Unlock()
 	if e.Version != request.Have {
 		reply.Length = len(e.data)

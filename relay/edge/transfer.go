@@ -33,7 +33,8 @@ type transfer struct {
 func (t *transfer) serve(r *http.Request, size int64) *failure {
 	defer t.release()
 	if strings.Contains(r.Header.Get("Range"), ",") {
-		r.Header.Del("Range") // players do not use multipart ranges, and RFC 9110 lets us ignore them
+		// Players do not use multipart ranges, and RFC 9110 lets a server ignore them.
+		r.Header.Del("Range")
 	}
 	t.position = io.NewSectionReader(nil, 0, size)
 	http.ServeContent(t, r, "", time.Time{}, t.position)

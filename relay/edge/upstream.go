@@ -30,7 +30,8 @@ const (
 	// A removed file is served for at most fetchTimeout + mediaTTL, plus viewerMaxAge in browsers.
 	mediaTTL     = 20 * time.Second
 	viewerMaxAge = "10"
-	textTTL      = 500 * time.Millisecond // PeerTube's player retries a missing hash at this interval
+	// textTTL matches the interval at which PeerTube's player retries a missing hash.
+	textTTL = 500 * time.Millisecond
 	// Failures are cached, so that clients cannot cause unlimited requests to the origin.
 	failureTTL = time.Second
 	// blockTTL is the lifetime of the blocks after block 0. It can be long, because those blocks

@@ -40,8 +40,8 @@ type Member struct {
 // RTT returns the round-trip time between two members, or false if parent cannot feed child.
 type RTT func(parent, child int) (time.Duration, bool)
 
-// Slots returns how many copies of a stream fit into an uplink, up to MaxChildren. Both rates are in
-// bit/s, and zero stands for no limit.
+// Slots returns how many copies of a stream fit into an uplink, up to MaxChildren. Both rates are
+// in bit/s, and zero stands for no limit.
 func Slots(uplink, stream int64) int {
 	if uplink <= 0 || stream <= 0 {
 		return MaxChildren

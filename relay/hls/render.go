@@ -33,7 +33,9 @@ func (form playlistForm) isMaster() bool { return form >= masterForm }
 // times larger.
 type playlistCache struct {
 	version uint64 // the window's version
-	first   uint64 // number of the window's oldest segment; the gate can raise it without a new version
+	// first is the number of the window's oldest segment. The gate can raise it without a
+	// new version.
+	first uint64
 
 	mu    sync.Mutex // held while rendering, so that each text is rendered once
 	texts [numForms][2]atomic.Pointer[renderedPlaylist]
@@ -125,7 +127,9 @@ func (rd *renderer) render(s *live.Stream, w *live.Window, form playlistForm, r 
 			}
 			rendition, ok := w.Last().Init.Rendition(r)
 			if !ok {
-				rendition.ID = r // an alternate (a lower quality), which shares the main rendition's part target
+				// This is an alternate (a lower quality), which shares the main rendition's
+				// part target.
+				rendition.ID = r
 			}
 			return variantURI(w.Last().Init, rendition)
 		}))

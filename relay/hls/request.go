@@ -46,9 +46,11 @@ type target struct {
 	token     string // the viewer's access token; empty for a public stream
 
 	// For media files.
-	name        m3u8.Name
-	derived     m3u8.Derived // the requested file: either the file in the name field, or a file generated from it
-	rangeHeader string       // the Range header
+	name m3u8.Name
+	// derived is the requested file: either the file in the name field, or a file generated
+	// from it.
+	derived     m3u8.Derived
+	rangeHeader string // the Range header
 
 	// For playlists.
 	form playlistForm

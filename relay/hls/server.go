@@ -255,7 +255,8 @@ func (s *Server) playlist(t *target, r *streamState, stream *live.Stream, w *liv
 		return noMediaYet.answer(t.kind), !w.Ended
 	}
 	if t.rewind && s.archive != nil {
-		return archiveFallback(noFile, t), false // the archive adds the segments that are no longer in memory
+		// The archive adds the segments that are no longer in memory.
+		return archiveFallback(noFile, t), false
 	}
 	if t.token != "" {
 		return s.renderer.answerWithToken(t, text), false

@@ -50,7 +50,7 @@ func (s *Server) Steer(pathways func() []Pathway) { s.renderer.steer.pathways = 
 // Steering produces steered playlists and steering manifests. It is safe for concurrent use.
 type Steering struct {
 	pathways     func() []Pathway // nil if steering is off
-	busyRequests atomic.Uint32    // counts requests from busy pathways, to move one in steerAwayRatio
+	busyRequests atomic.Uint32    // counts requests from busy pathways; one in steerAwayRatio moves
 
 	mu               sync.Mutex
 	livePathwayCache [2]*pathwayList // cached pathways of live streams, for HTTP and HTTPS
@@ -209,7 +209,8 @@ func (st *Steering) manifest(show *Show, pathway string) ([]byte, bool) {
 	}
 	order := st.rank(candidates, pathway)
 	reload := show.File
-	if best := &order[0]; !candidates[0].Up && !best.Own { // move manifest reloads off this node too
+	if best := &order[0]; !candidates[0].Up && !best.Own {
+		// Move manifest reloads off this node too.
 		reload = strings.TrimRight(best.URL, "/") + Prefix + string(show.ID) + "/" + show.File
 	}
 	if show.Token != "" {

@@ -17,8 +17,9 @@ type streamState struct {
 	stream       weak.Pointer[live.Stream]
 	heldRequests atomic.Int64 // number of held requests
 
-	mu     sync.Mutex
-	caches map[media.RenditionID]*playlistCache // per rendition, the cache for the newest window requested so far
+	mu sync.Mutex
+	// caches holds, per rendition, the cache for the newest window requested so far.
+	caches map[media.RenditionID]*playlistCache
 }
 
 // cacheFor returns the playlist cache for a window, creating it if necessary. It returns nil if a

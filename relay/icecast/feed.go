@@ -154,7 +154,8 @@ func (f *feed) updateConverter(c audioChunk) error {
 	if err == nil {
 		f.converter, err = startConverter(f.server, c.codec, f.format)
 	}
-	if err != nil && source.Codec != f.format.Codec { // most decoders can handle a new sample rate without conversion
+	// Most decoders can handle a new sample rate without conversion.
+	if err != nil && source.Codec != f.format.Codec {
 		return fmt.Errorf("%w, but %w", errNoConverter, err)
 	}
 	return nil

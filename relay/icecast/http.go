@@ -54,7 +54,8 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) serveStream(w http.ResponseWriter, r *http.Request) error {
-	// Players and directories append "/;" or "/;stream.mp3", which makes SHOUTcast servers send audio.
+	// Players and directories append "/;" or "/;stream.mp3", which makes SHOUTcast servers
+	// send audio.
 	file, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, Prefix), ";")
 	name, audioFormat, documentFormat := stations.SplitMount(file)
 	id, err := media.ParseLiveID(name)
@@ -104,7 +105,8 @@ func (s *Server) serveTitles(w http.ResponseWriter, r *http.Request, station Sta
 	id := station.ID
 	current, recent := s.opts.Titles.Get(id)
 	if !s.opts.Titles.OnAir(id) {
-		current, recent = "", nil // the stream's privacy may have changed since the titles were stored
+		// The stream's privacy may have changed since the titles were stored.
+		current, recent = "", nil
 	}
 	plainURL := listenURL(r, station)
 	if s.opts.PlainPort != 0 && plainURL.Scheme == "https" {
@@ -154,7 +156,8 @@ func writeError(w http.ResponseWriter, err error) {
 	case errors.Is(err, errNoAudio), errors.Is(err, errNoConverter):
 		status = http.StatusConflict
 	case errors.Is(err, errConversion):
-		status, err = http.StatusServiceUnavailable, errConversion // ffmpeg's messages are for the log
+		// Drop ffmpeg's messages, which are meant for the log.
+		status, err = http.StatusServiceUnavailable, errConversion
 	case errors.Is(err, errFull), errors.Is(err, errStopping), errors.Is(err, relay.ErrUnavailable):
 		w.Header().Set("Retry-After", "10")
 		status = http.StatusServiceUnavailable

@@ -159,7 +159,8 @@ func (l *listener) serveConn(conn net.Conn, head []byte) {
 	}
 	var deadlineSetAt time.Time
 	write := func(bufs *net.Buffers) (int64, error) {
-		if now := time.Now(); now.Sub(deadlineSetAt) > maxLag/6 { // moving a deadline costs a timer update
+		// Move the deadline only occasionally, because each move costs a timer update.
+		if now := time.Now(); now.Sub(deadlineSetAt) > maxLag/6 {
 			deadlineSetAt = now
 			_ = conn.SetWriteDeadline(now.Add(maxLag))
 		}

@@ -42,13 +42,15 @@ func (rs Recordings) Video(uuid string) (vod.Video, bool) {
 // Live implements vod.Library.
 func (rs Recordings) Live(uuid string) (vod.Live, bool) {
 	status, ok := rs.Lives.Get(media.LiveID(uuid))
-	isRemote := ok && status.Node != "" && status.Node != rs.Self // the ingest node does the recording
+	// The ingest node does the recording, and it may be another node.
+	isRemote := ok && status.Node != "" && status.Node != rs.Self
 	if !ok || !status.Recording.On && !(isRemote && status.Record) {
 		return vod.Live{}, false
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
-	continuation, _ := rs.Catalog.Continuation(ctx, status.Session) // on an error, rewinding stops at the last rollover
+	// On an error, rewinding stops at the last rollover.
+	continuation, _ := rs.Catalog.Continuation(ctx, status.Session)
 	l := vod.Live{Session: status.Session, Previous: continuation.Previous}
 	if settings, err := rs.Catalog.Settings(ctx); err == nil {
 		l.Back = settings.Replays.DVR // the length of the rewind window

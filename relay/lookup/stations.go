@@ -28,7 +28,8 @@ func (st Stations) Describe(id media.LiveID) icecast.Station {
 	if v, ok := st.Library.Video(string(id)); ok {
 		s.Name, s.Description = v.Name, v.Description
 		if st.Store != nil && v.Privacy == catalog.Public {
-			if stream, _ := st.Store.Get(context.Background(), id); stream.Station != nil { // otherwise URLs use the UUID
+			// Without a station name, URLs use the UUID.
+			if stream, _ := st.Store.Get(context.Background(), id); stream.Station != nil {
 				s.Mount = stream.Station.Name
 			}
 		}
@@ -58,7 +59,8 @@ func (st Stations) Public() (all []icecast.Station) {
 		}
 		s := st.Describe(id)
 		s.Started, s.Audience = running.Started, st.Viewers(string(id))
-		if stream, ok := st.Lives.Hub.Stream(id); ok { // unlike relay.Source, this lookup does not keep the node relaying the stream
+		// Unlike relay.Source, this lookup does not keep the node relaying the stream.
+		if stream, ok := st.Lives.Hub.Stream(id); ok {
 			s.Init = stream.Info().Init
 		}
 		all = append(all, s)

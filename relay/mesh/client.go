@@ -35,7 +35,7 @@ type client struct {
 	// The remaining fields are owned by the swarm's goroutine.
 	push      wire.Push // the parts that the peer wants over its socket
 	id        wire.PeerID
-	maySignal map[wire.PeerID]bool // per neighbor; false once an SDP has been relayed to that neighbor
+	maySignal map[wire.PeerID]bool // per neighbor; false once an SDP has been relayed to it
 	// creditedBytes stops a peer from overstating how much it received from other peers. It counts
 	// the bytes announced before the peer joined, plus the bytes accepted from its reports so far.
 	// A new report is capped at feed.announcedBytes minus creditedBytes.
@@ -72,7 +72,8 @@ func (c *client) measureRTT(conn *websocket.Conn) {
 	var sentAt time.Time
 	ping := func() {
 		sentAt = time.Now()
-		_ = conn.WriteControl(websocket.PingMessage, nil, sentAt.Add(writeTimeout)) // read notices a broken connection
+		// The error is ignored, because reading detects a broken connection.
+		_ = conn.WriteControl(websocket.PingMessage, nil, sentAt.Add(writeTimeout))
 	}
 	samples, shortest := 0, idleTimeout
 	conn.SetPongHandler(func(string) error {

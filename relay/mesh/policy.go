@@ -46,7 +46,7 @@ type location struct {
 	onLAN         bool
 	isRelay       bool   // the peer is a relay instead of a viewer
 	network       string // only peers of the same network are linked
-	exclusionKey  string // peers with the same non-empty key are never linked; see tree.Planner.Join
+	exclusionKey  string // peers sharing a non-empty key are never linked; see tree.Planner.Join
 	nearbyNetwork string // peers prefer parents with the same value; see tree.Planner.SetNetwork
 }
 

@@ -108,7 +108,8 @@ func (s *lineSocket) read(deadline time.Time) ([]byte, error) {
 	var line rpc.Line
 	err := s.lines.Receive(&line)
 	if errors.Is(err, rpc.ErrTooLarge) {
-		return make([]byte, wire.MaxRequest+1), nil // an oversized message, which the parser rejects
+		// Return an oversized message, which the parser rejects.
+		return make([]byte, wire.MaxRequest+1), nil
 	}
 	return []byte(line), err
 }

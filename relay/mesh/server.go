@@ -82,7 +82,9 @@ func New(o Options) *Server {
 		opts: o, metrics: newMetrics(o.Metrics), swarms: map[swarmKey]*swarm{},
 		upgrader: websocket.Upgrader{
 			Subprotocols: []string{wire.Subprotocol}, ReadBufferSize: 512, WriteBufferPool: &sync.Pool{},
-			CheckOrigin: func(*http.Request) bool { return true }, // only public media, and no cookies
+			// Any origin may connect, because the mesh carries only public media and uses
+			// no cookies.
+			CheckOrigin: func(*http.Request) bool { return true },
 		},
 	}
 }

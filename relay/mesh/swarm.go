@@ -32,7 +32,7 @@ type swarm struct {
 	lastID     wire.PeerID
 	clients    map[wire.PeerID]*client
 	planners   map[string]*tree.Planner // by network
-	savedBytes int64                    // bytes that peers received from each other in this rateInterval
+	savedBytes int64                    // bytes that peers got from each other in this rateInterval
 }
 
 func newSwarm(s *Server, key swarmKey) *swarm {
@@ -76,7 +76,8 @@ func (sw *swarm) run() {
 // refresh publishes the newest window, or stops the swarm if the stream may no longer be shared.
 func (sw *swarm) refresh() {
 	source, id := sw.server.opts.Source, sw.stream.ID()
-	current, _ := source.Lives.Stream(id) // the lookup also keeps this node relaying a stream from another node
+	// The lookup also keeps this node relaying a stream from another node.
+	current, _ := source.Lives.Stream(id)
 	switch window := relay.AdmittedWindow(source.Gate, sw.stream, sw.rendition); {
 	case !sw.server.isPublic(id) || sw.server.opts.Scope() != sw.scope:
 		sw.stop(closeError(websocket.CloseNormalClosure, "privacy or sharing settings changed"))

@@ -107,7 +107,8 @@ func (b *broadcast) subscribe(rendition media.RenditionID) *relay.Subscription {
 				s.authorize()
 			}
 		}
-		b.public.Store(public) // stored last, so that no other track passes a chunk before the checks end
+		// Store this last, so that no other track passes a chunk before the checks end.
+		b.public.Store(public)
 		return nil
 	})
 }
@@ -173,7 +174,8 @@ func (b *broadcast) addCatalogs(ctx context.Context, t *track) {
 		listed   []listing
 		previous []byte
 	)
-	alternatesTick := retry.Tick(checkInterval) // poll, because no event signals that an alternate has started or ended
+	// Poll, because no event signals that an alternate has started or ended.
+	alternatesTick := retry.Tick(checkInterval)
 	for {
 		init, changed := b.timeline.current()
 		if tracks := listTracks(b.stream, init); !slices.Equal(tracks, listed) {
@@ -209,7 +211,7 @@ func (b *broadcast) addMedia(ctx context.Context, t *track) {
 		groupStart     time.Duration
 		previousMicros int64 // timestamp of the group's previous frame, in microseconds
 		offset         time.Duration
-		onTimeline     = true // false while an alternate is at a point that the timeline does not cover
+		onTimeline     = true // false while the timeline does not cover an alternate's position
 	)
 	for {
 		item, err := sub.Next(ctx)

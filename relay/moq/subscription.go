@@ -29,7 +29,8 @@ func (s *subscription) abort() {
 	s.resetGroup()
 }
 
-// send passes the track's new frames to the transport, and reports whether the subscription continues.
+// send passes the track's new frames to the transport, and reports whether the
+// subscription continues.
 func (s *subscription) send(w *writer) bool {
 	limit := maxBatchBytes
 	if s.track.key.kind == media.Video {
@@ -78,7 +79,8 @@ func (s *subscription) openGroup(w *writer) error {
 		return err
 	}
 	s.group.Store(&group)
-	if err := s.ctx.Err(); err != nil { // a concurrent abort may have run before the group was stored
+	// A concurrent abort may have run before the group was stored.
+	if err := s.ctx.Err(); err != nil {
 		return err
 	}
 	w.buffers = append(w.buffers, groupHeader(s.id, s.sequence))

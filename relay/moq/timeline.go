@@ -109,7 +109,8 @@ func shifted(c *media.Chunk, offset time.Duration) []byte {
 		return c.Data
 	}
 	data := bytes.Clone(c.Data)
-	// The segmenter writes one 64-bit tfdt box (ISO/IEC 14496-12, section 8.8.12) before any samples.
+	// The segmenter writes one 64-bit tfdt box (ISO/IEC 14496-12, section 8.8.12) before
+	// any samples.
 	if _, field, _ := bytes.Cut(data, []byte("\x00\x00\x00\x14tfdt\x01\x00\x00\x00")); len(field) >= 8 {
 		binary.BigEndian.PutUint64(field, uint64(c.DTS+offset.Milliseconds()*int64(c.Timescale)/1000))
 	}

@@ -22,9 +22,12 @@ import (
 const socketBufferSize, maxUnsentBytes = 192 << 10, 64 << 10
 
 var upgrader = websocket.Upgrader{
-	ReadBufferSize: 256, WriteBufferPool: &sync.Pool{}, // the pool stays empty: qmux writes to the socket itself
-	CheckOrigin: func(*http.Request) bool { return true },                // access needs a token, not a cookie
-	Error:       func(http.ResponseWriter, *http.Request, int, error) {}, // Accept sends the response
+	// The pool stays empty, because qmux writes to the socket itself.
+	ReadBufferSize: 256, WriteBufferPool: &sync.Pool{},
+	// Any origin may connect, because access needs a token, not a cookie.
+	CheckOrigin: func(*http.Request) bool { return true },
+	// Accept sends the error response.
+	Error: func(http.ResponseWriter, *http.Request, int, error) {},
 }
 
 // ServeHTTP accepts a session over WebSocket and returns once it is connected.

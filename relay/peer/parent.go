@@ -140,7 +140,8 @@ func (d *digestResolver) readSource(conn *upstreamConn) {
 			}
 			_ = conn.w.frame(digestsFrame, nil, request) // sent with the acknowledgement
 			err = conn.sendAck()
-		} else if err == nil && (!digestsRequested || conn.receivedBytes-ackedBytes > minWindowBytes/4) { // digests need few acknowledgements
+		} else if err == nil && (!digestsRequested || conn.receivedBytes-ackedBytes > minWindowBytes/4) {
+			// Digests need few acknowledgements, so they are acknowledged less often than chunks.
 			previousAckAt := conn.ackedAt
 			if err = conn.sendAck(); conn.ackedAt != previousAckAt {
 				ackedBytes = conn.receivedBytes
@@ -189,7 +190,8 @@ func (d *digestResolver) next() (kind byte, body []byte, err error) {
 	if current, ok := d.parents.Parent(d.live); ok && current.ID == feed.id && !d.allowFault(feed.id) {
 		d.parents.Failed(feed.id, err)
 	}
-	return 0, nil, fmt.Errorf("parent %s: %s", feed.id, err.Error()) // not wrapped: the source has not timed out
+	// The error is not wrapped, because the source has not timed out.
+	return 0, nil, fmt.Errorf("parent %s: %s", feed.id, err.Error())
 }
 
 // readParents waits for a parent that has the stream, and collects its chunks.

@@ -39,7 +39,7 @@ type upstreamConn struct {
 	w             *writer
 	receivedBytes uint64 // total frame bytes received
 	ackedAt       time.Time
-	timeout       time.Duration   // if set, the connection is to a parent, and this replaces readTimeout
+	timeout       time.Duration   // set for a connection to a parent; replaces readTimeout
 	resolver      *digestResolver // if set, the resolver reads and acknowledges the frames
 }
 

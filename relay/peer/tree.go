@@ -90,7 +90,8 @@ func (g graph) members(standby string) []fanout.Member {
 		if behindNAT[i] {
 			m.Network = cmp.Or(v.Site, g.privateNetwork(i, behindNAT))
 		} else if v.Connectivity != nil && (i == 0 || !v.Draining) {
-			m.Slots = fanout.Slots(v.Uplink/2, bitRate) // half of the uplink is reserved for the node's own viewers
+			// Half of the uplink is reserved for the node's own viewers.
+			m.Slots = fanout.Slots(v.Uplink/2, bitRate)
 		}
 		if v.Connectivity == nil {
 			m.Spare = 0

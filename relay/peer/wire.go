@@ -35,7 +35,7 @@ const (
 	partFrame      byte = 'P' // a part's number, and how many chunks follow
 	heartbeatFrame byte = 'L' // heartbeat; before a snapshot, carries its groups
 	ackFrame       byte = 'A' // total bytes received
-	digestsFrame   byte = 'D' // request for digests instead of chunks; a non-empty body disables batching
+	digestsFrame   byte = 'D' // requests digests, not chunks; a non-empty body disables batching
 	digestFrame    byte = 'H' // the digest of a chunk frame's body
 )
 

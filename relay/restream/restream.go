@@ -33,7 +33,8 @@ const (
 	maxLag        = 5 * time.Second
 	maxQueueBytes = 8 << 20
 	// Some servers check the key and the codecs only after they have received media. A target is
-	// reported as active after confirmDelay, and a disconnect within earlyPeriod counts as a refusal.
+	// reported as active after confirmDelay, and a disconnect within earlyPeriod counts as
+	// a refusal.
 	confirmDelay = 3 * time.Second
 	earlyPeriod  = 15 * time.Second
 	// A target is reported as slow for slowPeriod after it has skipped media.

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// maxTrackLag is how far one track may arrive behind the other and still be sent on time. ffmpeg
-	// collects up to 0.7 s of AAC in one RTP packet.
+	// maxTrackLag is how far one track may arrive behind the other and still be sent on time.
+	// ffmpeg collects up to 0.7 s of AAC in one RTP packet.
 	maxTrackLag = 750 * time.Millisecond
 	// jitterMargin is how much media is buffered in addition to the lag between the tracks.
 	jitterMargin = 50 * time.Millisecond
@@ -45,7 +45,7 @@ type pacer struct {
 
 	// The following durations are on the stream's clock, and are reset at each restart.
 	firstStart, newestStart time.Duration // start of the first and of the newest chunk
-	position                time.Duration // the playback position; chunks that start by this time are due
+	position                time.Duration // playback position; chunks that start by then are due
 	lag                     time.Duration // the largest lag of any chunk behind the newest chunk
 	advancedAt              time.Time     // when position was updated
 }

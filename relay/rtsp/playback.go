@@ -198,7 +198,8 @@ func (p *Playback) report(s *gortsplib.ServerSession, tracks []*track, at time.D
 		// A report that does not fit in the queue is dropped, and the next report replaces it.
 		_ = s.WritePacketRTCP(t.media, &rtcp.CompoundPacket{
 			&rtcp.SenderReport{SSRC: t.ssrc, NTPTime: ntp, RTPTime: t.timestamp(at), PacketCount: t.packets, OctetCount: t.octets},
-			rtcp.NewCNAMESourceDescription(t.ssrc, "shoal"), // GStreamer aligns only tracks with the same name
+			// GStreamer aligns only tracks with the same name.
+			rtcp.NewCNAMESourceDescription(t.ssrc, "shoal"),
 		})
 	}
 }

@@ -30,7 +30,7 @@ type cacheKey struct {
 type contentVersion struct {
 	sessions string // the sessions that it lists
 	segments uint64 // segment count; for a rewind playlist, the last segment number
-	bytes    int64  // total size of a replay; it changes when a segment is replaced by a better copy
+	bytes    int64  // a replay's total size; changes when a better copy replaces a segment
 	ended    bool
 	first    [2]uint64 // for rewind playlists; see relay.FirstSegment
 	breaks   [3]uint64 // for classic playlists; see live.Breaks.Version

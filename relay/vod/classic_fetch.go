@@ -32,7 +32,8 @@ func (s *Server) classicText(ex *exchange, res *resource, state *classicState, k
 	if cached := s.cache.cached(key, state.version); cached != nil {
 		return cached, nil
 	}
-	_, _, state.Live, _ = s.rewindableStream(res, media.Main) // zero if the stream cannot be rewound
+	// state.Live is zero if the stream cannot be rewound.
+	_, _, state.Live, _ = s.rewindableStream(res, media.Main)
 	state.Back = min(max(state.Back, hls.RecentHashes/2), m3u8.MaxRewind)
 	remoteSession := s.remoteRewindSession(res)
 	if remoteSession == "" {
@@ -60,7 +61,8 @@ func (s *Server) fetchText(ex *exchange, session, etag string) (plain []byte, ok
 			}
 		}
 	}()
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ex.r.Context()), fetchTimeout) // other viewers share this fetch
+	// Other viewers share this fetch, so it must outlive the request.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ex.r.Context()), fetchTimeout)
 	defer cancel()
 	r := &http.Request{
 		Method: http.MethodGet, Host: ex.r.Host, URL: &url.URL{Path: ex.r.URL.Path, RawQuery: m3u8.RewindQuery},

@@ -137,7 +137,9 @@ func (s *Server) serveRewind(ex *exchange, res *resource) error {
 	version.first[0], version.first[1] = relay.FirstSegment(s.gate, stream.ID())
 	text, err := s.cache.getOrRender(cacheKey{res.kind, res.uuid, string(res.rendition)}, version, func() ([]byte, error) {
 		p := s.rewindPlaylist(stream, w, rewind)
-		p.MP4Only = true // Shoal's player switches between this and the low-latency playlists, which use MP4
+		// Shoal's player switches between this playlist and the low-latency playlists, which
+		// use MP4.
+		p.MP4Only = true
 		return m3u8.AppendPartless(make([]byte, 0, 512+len(p.Segments)*120), p), nil
 	})
 	if err != nil {

@@ -125,7 +125,8 @@ func (s *Server) serveSegment(ex *exchange, res *resource) error {
 		if res.name.Filler == 0 || s.hasFiller(res) {
 			return s.serveDerived(ex, res, rec)
 		}
-		remoteSessions = append(remoteSessions, source.session) // the ingest node may know of the break
+		// The ingest node may know of the break.
+		remoteSessions = append(remoteSessions, source.session)
 	}
 	if len(sources) == 0 && !withheld {
 		// The stream is not in this node's memory, but another node may be recording it.

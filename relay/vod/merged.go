@@ -103,7 +103,8 @@ func isUndecodable(rec *sessionRecording, seg *recording.RunSegment) bool {
 		return false
 	}
 	index := int(seg.Number - seg.Run.First)
-	following, _ := rec.Segments(*seg.Run, index, index+m3u8.MaxMerged) // the caller reports a damaged index
+	// The caller reports a damaged index.
+	following, _ := rec.Segments(*seg.Run, index, index+m3u8.MaxMerged)
 	return slices.ContainsFunc(following, func(g recording.Segment) bool { return g.Independent })
 }
 

@@ -37,7 +37,8 @@ func (s *Server) rewindPlaylist(stream *live.Stream, w *live.Window, rewind Live
 		if m == nil || oldest.Sequence == 0 {
 			break
 		}
-		g.Sequence, g.InitIndex = oldest.Sequence-1, m.Init.Index // alternates number their own inits
+		// Alternates number their own init segments.
+		g.Sequence, g.InitIndex = oldest.Sequence-1, m.Init.Index
 		oldest = live.MergedSegment{Group: g, Segment: m}
 		merged = append(merged, oldest)
 	}

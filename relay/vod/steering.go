@@ -46,7 +46,8 @@ func (s *Server) steeringInfo(ex *exchange, res *resource, manifestFile string, 
 // hasBestCopy reports whether this node has the most complete known copy of all the recordings.
 func (s *Server) hasBestCopy(sessions []string) bool {
 	for _, session := range sessions {
-		if _, err := s.open(session); err != nil || s.cluster.Better(session) { // another node has more
+		if _, err := s.open(session); err != nil || s.cluster.Better(session) {
+			// This node cannot open the recording, or another node has more of it.
 			return false
 		}
 	}

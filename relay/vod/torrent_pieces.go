@@ -42,8 +42,9 @@ func (f fileVersion) pieces() int { return int((f.size + f.pieceLength() - 1) / 
 // and then pauses for as long as the hashing took. All requests together therefore use at most half
 // of one core and half of the disk's time. An interrupted request's progress is kept.
 type pieceHasher struct {
-	sums     *lru.Cache[fileVersion, string] // concatenated hashes of a file's first pieces
-	pauseEnd chan time.Time                  // holds the end time of the pause; empty while a piece is being hashed
+	sums *lru.Cache[fileVersion, string] // concatenated hashes of a file's first pieces
+	// pauseEnd holds the end time of the pause. It is empty while a piece is being hashed.
+	pauseEnd chan time.Time
 }
 
 func newPieceHasher() *pieceHasher {

@@ -34,7 +34,8 @@ var (
 
 var childConfig = &quic.Config{
 	HandshakeIdleTimeout: 3 * time.Second, MaxIdleTimeout: 6 * time.Second, MaxIncomingStreams: 64, MaxIncomingUniStreams: -1,
-	InitialStreamReceiveWindow: 16 << 10, MaxStreamReceiveWindow: 16 << 10, // children send only requests and acknowledgements
+	// The windows are small, because children send only requests and acknowledgements.
+	InitialStreamReceiveWindow: 16 << 10, MaxStreamReceiveWindow: 16 << 10,
 	InitialConnectionReceiveWindow: 64 << 10, MaxConnectionReceiveWindow: 64 << 10,
 }
 

@@ -136,7 +136,8 @@ func (r *Relay) connect(ctx context.Context, config *tls.Config, target link.Pee
 	r.tasks.Go(func() { r.acceptSwarms(n) })
 	r.tasks.Go(func() {
 		for range retry.Poll(conn.Context(), link.ReportInterval) {
-			_ = n.control.Send(r.report(n)) // after a failure, readDirectives fails too and cleans up
+			// After a failure, readDirectives fails too and cleans up.
+			_ = n.control.Send(r.report(n))
 		}
 	})
 	r.tasks.Go(func() {

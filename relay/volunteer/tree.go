@@ -154,7 +154,8 @@ func (r *Relay) maintainTree(ctx context.Context) {
 func (r *Relay) punchHole(child link.Peer) {
 	for _, address := range child.Addresses {
 		if to, err := netip.ParseAddrPort(address); err == nil {
-			_, _ = r.transport.WriteTo([]byte{0}, net.UDPAddrFromAddrPort(to)) // it is sent again shortly
+			// The error is ignored, because the packet is sent again shortly.
+			_, _ = r.transport.WriteTo([]byte{0}, net.UDPAddrFromAddrPort(to))
 		}
 	}
 }

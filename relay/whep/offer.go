@@ -28,8 +28,8 @@ var opusCapability = pion.RTPCodecCapability{
 	RTCPFeedback: []pion.RTCPFeedback{{Type: "nack"}},
 }
 
-// h264Profiles are Constrained Baseline, Baseline, Main, High and Constrained High. Receivers decode
-// by the parameter sets in the stream, whichever profile was negotiated.
+// h264Profiles are Constrained Baseline, Baseline, Main, High and Constrained High. Receivers
+// decode by the parameter sets in the stream, whichever profile was negotiated.
 var h264Profiles = []string{"42e01f", "42001f", "4d001f", "64001f", "640c1f"}
 
 // h264Capability describes H.264 with the given profile. It offers no picture loss indication

@@ -95,7 +95,8 @@ func New(o Options) (*Server, error) {
 		opts: o, api: o.Endpoint.API(codecs), metrics: newMetrics(o.Metrics, func(n int) { o.Source.Capacity.CountSent(n) }),
 		sessions: map[string]*session{}, feeds: map[*live.Stream]*feed{},
 	}
-	s.audioFailures, _ = simplelru.NewLRU[media.LiveID, time.Time](maxAudioFailures, nil) // the size is valid
+	// NewLRU cannot fail, because the size is valid.
+	s.audioFailures, _ = simplelru.NewLRU[media.LiveID, time.Time](maxAudioFailures, nil)
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s, nil
 }

@@ -65,7 +65,8 @@ func newTrack(pc *pion.PeerConnection, kind media.Kind, m *metrics) (*track, err
 	return &track{
 		local: local, sender: sender, metrics: m, ssrc: uint32(sender.GetParameters().Encodings[0].SSRC),
 		clockRate: int64(capability.ClockRate), baseTimestamp: rand.Uint32(), history: make([]packet, historySize), credit: historySize,
-		sequence: rand.N[uint16](1 << 15), // SRTP fails if the numbers wrap before a packet has arrived
+		// Start in the lower half: SRTP fails if the numbers wrap before a packet has arrived.
+		sequence: rand.N[uint16](1 << 15),
 	}, nil
 }
 

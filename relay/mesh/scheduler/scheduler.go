@@ -26,7 +26,8 @@ const (
 	// whole subtree.
 	fetchDelay = 850 * time.Millisecond
 	hopDelay   = 125 * time.Millisecond
-	pullLead   = 400 * time.Millisecond // neighbors are asked for a part this long before it is fetched from the node
+	// pullLead is how long before a part is fetched from the node that neighbors are asked for it.
+	pullLead   = 400 * time.Millisecond
 	pushGrace  = 300 * time.Millisecond // a parent may push this long after the fetch time
 	maxStrikes = 3                      // consecutive parts that a parent may fail to push
 

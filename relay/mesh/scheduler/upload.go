@@ -25,9 +25,10 @@ const (
 // upload measures how many children the uplink can serve, from the time that parts take to be
 // acknowledged. The number grows while transfers are prompt and shrinks when they queue.
 type upload struct {
-	allowed              bool
-	slots, maxSlots      int           // the slots to offer, and their maximum; see wire.MaxSlots
-	samples, lateSamples int           // transfers since the last adjustment, and how many of them were late
+	allowed         bool
+	slots, maxSlots int // the slots to offer, and their maximum; see wire.MaxSlots
+	// samples counts the transfers since the last adjustment, and lateSamples the late ones.
+	samples, lateSamples int
 	lateIntervals        int           // consecutive report intervals with too many late transfers
 	isRelay              bool          // the peer is a relay; see Scheduler.LimitSlots
 	pulls                int           // Pulls received in this report interval

@@ -165,7 +165,8 @@ func (vs *vacancies) improve(now time.Duration, v *vertex) {
 		return
 	}
 	if !parent.hasRoom() {
-		parent.nonUploadingChild().detach() // non-uploaders choose last, so this pass finds it a new parent
+		// Non-uploaders choose last, so this pass finds the detached child a new parent.
+		parent.nonUploadingChild().detach()
 	}
 	v.detach()
 	v.parent, v.moveAt, parent.children = parent, now+moveInterval, append(parent.children, v)

@@ -56,7 +56,7 @@ type member struct {
 // drop records that a link to another peer was closed.
 type drop struct {
 	at, ttl         time.Duration
-	expired         bool // the TTL has passed; the record is kept only to lengthen the next drop's TTL
+	expired         bool // the TTL has passed; kept only to lengthen the next drop's TTL
 	lostParent      bool // the other peer was this peer's parent
 	reportedByChild bool // the other peer was a child, and reported the drop
 }

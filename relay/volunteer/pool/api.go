@@ -90,7 +90,8 @@ func (p *Pool) Status(ctx context.Context) (Status, error) {
 	views := make([]map[string]RelayStatus, len(peers))
 	var calls sync.WaitGroup
 	for i, node := range peers {
-		calls.Go(func() { _ = statusCall.Call(ctx, p.opts.Open, node, struct{}{}, &views[i]) }) // skip unreachable nodes
+		// Unreachable nodes are skipped.
+		calls.Go(func() { _ = statusCall.Call(ctx, p.opts.Open, node, struct{}{}, &views[i]) })
 	}
 	calls.Wait()
 	views = append(views, p.view())

@@ -28,7 +28,8 @@ import (
 	"shoal/relay/volunteer/link"
 )
 
-// reviewInterval is how often revocations, streams and swarms are checked while a relay is connected.
+// reviewInterval is how often revocations, streams and swarms are checked while a relay
+// is connected.
 const reviewInterval = 250 * time.Millisecond
 
 // Mesh is the node's viewer mesh. mesh.Server implements it.
