@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"errors"
 	"net/http"
 	"slices"
 	"strconv"
@@ -187,8 +188,10 @@ func (a *API) getPlaylistVideos(c *call, q *page, _ *None) (shape.Page[shape.Pla
 	for i := range elements {
 		v, err := a.catalog.Video(c.Context(), strconv.FormatInt(elements[i].Video, 10))
 		switch {
+		case err != nil && !errors.Is(err, catalog.ErrNotFound):
+			return empty, err
 		case err != nil || auth.CanWatch(c.Caller(), &v) != auth.Open:
-			// An error means that the video has just been deleted.
+			// A video that is not found has just been deleted.
 			kinds[i] = elementPrivate
 		case slices.Contains(muted.Accounts, v.Channel.Account.Name) || v.Remote != nil && slices.Contains(muted.Hosts, strings.ToLower(v.Remote.Host)):
 			kinds[i] = elementUnavailable
