@@ -18,7 +18,7 @@ const serviceName = "cluster"
 
 // Request types, sent as the first byte.
 const (
-	requestPropose   byte = 'p' // followed by a stamp and a log entry
+	requestPropose   byte = 'p' // followed by a stamp (nonce and term) and a log entry
 	requestIndex     byte = 'i' // requests the index for a linearizable read
 	requestServer    byte = 's' // followed by a membership operation (1 byte) and a node ID
 	requestDiskSpace byte = 'r' // asks whether the node could accept proposals as the leader

@@ -8,7 +8,8 @@
 //   - The number of voters is odd and at most five. Two voters would both be needed for quorum, so
 //     a cluster goes from one to three when two more nodes have been healthy for a while.
 //   - An unreachable voter is replaced when another node is healthy, but never just removed.
-//   - A witness or a draining node transfers leadership to another voter.
+//   - A draining node transfers leadership to another voter. So does a witness, which is a node
+//     that votes but handles no media.
 //
 // The autopilot also migrates the replicated state to newer schema and command-set versions once
 // all members support them (see cluster/state). It never adds a non-member. It also never forces a

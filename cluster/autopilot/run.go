@@ -9,7 +9,8 @@ import (
 )
 
 const (
-	// Patience is the promotion delay: how long a node must be healthy before it becomes a voter.
+	// Patience is the usual replaceAfter for New: how long a node must be healthy before it
+	// becomes a voter, and how long a voter must be unreachable before it is replaced.
 	Patience = 30 * time.Second
 	// stepInterval is the interval at which the leader plans a step or retries a failed step.
 	stepInterval = time.Second

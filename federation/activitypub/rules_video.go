@@ -38,7 +38,7 @@ func (r Rules) Video(o *Video, sourceURL string) error {
 	v.require(o.Language == nil || o.Language.ID != "", "language")
 	v.require(r.hasChannel(o), "attributedTo (must include a Group on the same host)")
 	o.Icon = slices.DeleteFunc(r.validImages(o.Icon), func(p Image) bool { return p.Width <= 0 || p.Height <= 0 })
-	// Local videos use JPEG icons, the only type that PeerTube 6 accepts.
+	// Any image type is accepted here. Local videos use JPEG, because PeerTube 6 accepts no other.
 	v.require(len(o.Icon) > 0, "icon (must include an image with its dimensions)")
 	if err := v.err(o); err != nil {
 		return err

@@ -75,7 +75,8 @@ func (c *Cards) playlistCard(ctx context.Context, ref string) (*playlistCard, er
 	return card, err
 }
 
-// Playlist returns the elements for the head of a playlist's page, or "" if it is not shared.
+// Playlist returns the elements for the head of a playlist's page, or "" if the playlist is unknown
+// or this link does not give access to it.
 func (c *Cards) Playlist(r *http.Request, ref string) string {
 	p, err := c.playlistCard(r.Context(), ref)
 	if err != nil {

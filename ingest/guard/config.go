@@ -4,8 +4,8 @@ import "time"
 
 // Config holds the configurable limits of a connection. The other limits are constants.
 type Config struct {
-	// PublishTimeout is the maximum time between New and Accept, including the handshake. Receiving
-	// data does not extend it.
+	// PublishTimeout is the maximum time from New until Accept authorizes the publisher, including
+	// the handshake. Receiving data does not extend it.
 	PublishTimeout time.Duration
 	// IdleTimeout is how long an accepted encoder may send no media. The timeout is extended while
 	// an incomplete message keeps arriving at minRate or faster.

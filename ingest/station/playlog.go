@@ -113,9 +113,9 @@ func (l *PlayLog) enqueue(f func(context.Context)) {
 	}
 }
 
-// Run processes and saves the entries until ctx ends. The listeners function returns a stream's
-// audience on all nodes.
-func (l *PlayLog) Run(ctx context.Context, listeners func(video string) int) error {
+// Run processes and saves the entries until ctx ends. The listeners function returns the number
+// of a stream's listeners on all nodes.
+func (l *PlayLog) Run(ctx context.Context, listeners func(liveID string) int) error {
 	l.listeners = listeners
 	for {
 		select {

@@ -27,16 +27,16 @@ type Broadcasts interface {
 type Options struct {
 	Store      *stations.Store
 	Catalog    *catalog.Catalog
-	Lives      *broadcast.Lives
-	Broadcasts Broadcasts
+	Lives      *broadcast.Lives // the broadcasts on this node
+	Broadcasts Broadcasts       // the broadcasts on all nodes
 	PlayLog    *PlayLog
 	// Fallback configures the player for both fallbacks and schedules. New sets its fields
 	// Scheduled, OnProgram and Station.
 	Fallback fallback.Options
 	// Title returns a stream's current title.
 	Title func(media.LiveID) string
-	// Listeners returns a stream's audience on all nodes.
-	Listeners func(video string) int
+	// Listeners returns the number of a stream's listeners on all nodes.
+	Listeners func(liveID string) int
 	// Now returns the cluster's time.
 	Now func() time.Time
 }

@@ -24,7 +24,7 @@ import (
 	"shoal/relay/whep"
 )
 
-// mountAPI builds the REST API and registers its routes.
+// mountAPI builds the REST API and registers its routes. rest.Options documents the fields.
 func (n *features) mountAPI() (*rest.API, error) {
 	o := rest.Options{
 		Version: n.opts.Version, Source: n.opts.SourceURL, PublicURL: n.cfg.PublicURL, Log: n.log,
@@ -35,7 +35,7 @@ func (n *features) mountAPI() (*rest.API, error) {
 		Posters: n.gallery, Storage: clusterStore{n.store, n.replicas}, Uploads: n.uploads, Trims: n.trims,
 		Downloads: federation.Downloads{Movies: replica.NewMovies(n.replicas)},
 
-		Node: nodeStatus{n.cluster, n.started}, Isolated: n.cluster.Isolated, Nodes: n.statusBoard, Ways: ingestRoutes(n.statusBoard),
+		Node: nodeStatus{n.cluster, n.started}, Isolated: n.cluster.Isolated, Nodes: n.statusBoard, Ways: nodeAddresses(n.statusBoard),
 		FloatingIP: n.floating.Held, Hosts: listen.Hosts,
 
 		Lives: n.controller, Jobs: n.jobs, CaptureDevices: n.capture.Devices,
@@ -62,9 +62,9 @@ func (n *features) mountAPI() (*rest.API, error) {
 		o.Updates = rollout.API{Service: n.updates}
 	}
 	n.federation.ConfigureAPI(&o)
-	board := machine.Machine{Helper: n.helper, Streams: n.runningStreams, OnClockSet: n.dates.ClockSet}
-	if o.Board = board; n.helper != nil {
-		o.BoardControl = board
+	hardware := machine.Machine{Helper: n.helper, Streams: n.runningStreams, OnClockSet: n.dates.ClockSet}
+	if o.Board = hardware; n.helper != nil {
+		o.BoardControl = hardware
 	}
 	api, err := rest.New(o)
 	if err != nil {
@@ -74,12 +74,12 @@ func (n *features) mountAPI() (*rest.API, error) {
 	for _, prefix := range rest.Prefixes {
 		n.mux.Handle(prefix, api)
 	}
-	// Forward the requests that concern another node's board, or an upload on another node.
-	boardHandler := machine.Forward(api, n.proxy, n.agent.ID(), n.agent.Knows)
-	n.mux.Handle(appliance.BoardPath, boardHandler)
-	n.mux.Handle(appliance.BoardPath+"/", boardHandler)
+	// Forward the requests that concern another node's hardware, or an upload on another node.
+	machineHandler := machine.Forward(api, n.proxy, n.agent.ID(), n.agent.Knows)
+	n.mux.Handle(appliance.BoardPath, machineHandler)
+	n.mux.Handle(appliance.BoardPath+"/", machineHandler)
 	uploadHandler := n.uploads.ForwardToOwner(api, n.proxy, n.agent.Knows)
-	for _, path := range []string{rest.ResumablePath, rest.MakingPath} {
+	for _, path := range []string{rest.ResumablePath, rest.MakingPath} { // upload, transcoding
 		n.mux.Handle(path, uploadHandler)
 		n.mux.Handle(path+"/{$}", uploadHandler)
 	}
@@ -111,8 +111,9 @@ func (n nodeStatus) Status() rest.NodeStatus {
 	return out
 }
 
-// ingestRoutes returns a function that lists the nodes to which encoders can connect.
-func ingestRoutes(board *nodes.Board) func() []rest.Way {
+// nodeAddresses returns a function that lists the encoder and viewer addresses of the nodes that
+// are alive and not draining.
+func nodeAddresses(board *nodes.Board) func() []rest.Way {
 	return func() []rest.Way {
 		var all []rest.Way
 		for _, route := range board.Routes() {

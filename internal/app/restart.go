@@ -8,14 +8,14 @@ import (
 	"shoal/internal/network/listen"
 )
 
-// Some changes, such as network settings or a join, take effect only when the node is built again.
-// They use a restart within the process:
+// Some changes, such as network settings or joining a cluster, take effect only when the node is
+// built again. They use a restart within the process:
 //
 //  1. The feature prepares the change in the data directory, and calls requestRestart. An HTTP
 //     request that triggers the restart still gets its reply.
 //  2. Run stops the node in order and returns ErrRestart. Its caller calls New again, which
 //     completes the change. If the power fails first, the next start completes it.
-//  3. The page waits until GET /api/v1/shoal/boot changes; see ui/api/restart.ts.
+//  3. The web UI waits until GET /api/v1/shoal/boot changes; see ui/api/restart.ts.
 
 // requestRestart makes Run return ErrRestart.
 func (n *core) requestRestart() {

@@ -17,7 +17,7 @@ import (
 type LogoRoutes struct{ Source *Source }
 
 type logoReply struct {
-	Path  string `json:"path" doc:"Of a PNG file. Empty if there is no logo."`
+	Path  string `json:"path" doc:"URL path of the logo's PNG file. Empty if there is no logo."`
 	Plate string `json:"plate" doc:"The background that it is shown on: light, dark, or empty for none."`
 }
 

@@ -1,4 +1,5 @@
-// Package mpegaudio finds MP3 and ADTS (AAC) frames in a byte stream.
+// Package mpegaudio finds MP3 and ADTS (AAC) frames in a byte stream. It also estimates and changes
+// the level of MP3 frames without decoding them.
 package mpegaudio
 
 import "bytes"

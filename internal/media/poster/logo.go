@@ -11,11 +11,11 @@ import (
 	"golang.org/x/image/draw"
 )
 
-// The largest size of a logo and the size of its icon, in pixels.
-const (
-	logoWidth, logoHeight = 640, 256
-	IconSize              = 256
-)
+// The largest size of a logo, in pixels.
+const logoWidth, logoHeight = 640, 256
+
+// IconSize is the width and height of a logo's icon, in pixels.
+const IconSize = 256
 
 // maxLogoBytes is the size above which a logo is stored with fewer colours.
 const maxLogoBytes = 96 << 10

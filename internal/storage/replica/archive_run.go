@@ -22,8 +22,8 @@ const auditInterval = 24 * time.Hour
 
 // RunArchive maintains the bucket's replicas until ctx ends. It uploads the complete local
 // recordings that are assigned to this node. One node of the cluster also audits the bucket and
-// removes deleted recordings from it. It is separate from Run, so that a slow bucket does not delay
-// replication between nodes.
+// removes deleted recordings from it. RunArchive is separate from Run, so that a slow bucket does
+// not delay replication between nodes.
 func (m *Manager) RunArchive(ctx context.Context) error {
 	a := m.archive
 	if a == nil {

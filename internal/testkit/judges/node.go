@@ -78,7 +78,7 @@ type Results struct {
 }
 
 // ErrNotInstalled reports that the Node.js parsers are not installed.
-var ErrNotInstalled = errors.New("the judges are not installed: run npm ci in internal/testkit/judges (make test does)")
+var ErrNotInstalled = errors.New("the parsers are not installed: run make deps")
 
 // Parse runs all parsers on the given playlists and MP4 files in one Node.js process.
 func Parse(ctx context.Context, playlists []Playlist, movies []FragmentedMP4) (*Results, error) {
@@ -97,22 +97,22 @@ func Parse(ctx context.Context, playlists []Playlist, movies []FragmentedMP4) (*
 		Movies    []FragmentedMP4 `json:"movies"`
 	}{playlists, movies})
 	if err != nil {
-		return nil, fmt.Errorf("write the judges' question: %w", err)
+		return nil, fmt.Errorf("encode parser input: %w", err)
 	}
 	cmd := exec.CommandContext(ctx, "node", filepath.Join(dir, "judge.mjs"))
 	cmd.Env = append(os.Environ(), "NODE_EXTRA_CA_CERTS=") // loading them doubles the start-up time
 	cmd.Stdin = bytes.NewReader(request)
-	var stdout, complaint bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &stdout, &complaint
+	var stdout, stderr bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	if err := cmd.Run(); err != nil {
-		return nil, fmt.Errorf("ask the judges (Node.js is needed): %w: %s", err, complaint.Bytes())
+		return nil, fmt.Errorf("run parsers (Node.js is required): %w: %s", err, stderr.Bytes())
 	}
 	var v Results
 	if err := json.Unmarshal(stdout.Bytes(), &v); err != nil {
-		return nil, fmt.Errorf("read the judges' answer: %w", err)
+		return nil, fmt.Errorf("decode parser output: %w", err)
 	}
 	if len(v.HLSParser) != len(playlists) || len(v.M3U8Parser) != len(playlists) || len(v.MP4Box) != len(movies) {
-		return nil, fmt.Errorf("the judges did not answer everything: %s", stdout.Bytes())
+		return nil, fmt.Errorf("parser output is incomplete: %s", stdout.Bytes())
 	}
 	return &v, nil
 }

@@ -35,8 +35,9 @@ const checkBits = 4
 // withChecksum appends a checksum to a frame number, so that misread frames can be discarded.
 func withChecksum(n int) int { return n<<checkBits | (n^n>>4^n>>8)&(1<<checkBits-1) }
 
-// Clip uses ffmpeg to create a clip with H.264 video, without B-frames, and AAC audio. Any further
-// arguments are passed to ffmpeg as output options.
+// Clip uses ffmpeg to create a clip with H.264 video, without B-frames, and AAC audio. The rate
+// is in frames per second, and keyframeDistance in frames. Any further arguments are passed
+// to ffmpeg as output options.
 func Clip(tb testing.TB, length time.Duration, rate, keyframeDistance int, options ...string) *encoder.Clip {
 	tb.Helper()
 	frames := int(length.Seconds() * float64(rate))
