@@ -411,8 +411,8 @@ func (r *rendition) mergeSegments(incoming []*media.Segment) []*media.Segment {
 	return merged
 }
 
-// dropConflicting drops all segments up to the last segment whose number this node has listed for a
-// different epoch.
+// dropConflicting drops all segments up to the last segment whose number this node has listed with
+// a different epoch or discontinuity sequence number.
 func (r *rendition) dropConflicting(all []*media.Segment) []*media.Segment {
 	if r.window == nil {
 		return all
@@ -420,7 +420,10 @@ func (r *rendition) dropConflicting(all []*media.Segment) []*media.Segment {
 	first, last := r.window.First().Number, r.window.Last().Number
 	for i := len(all) - 1; i >= 0; i-- {
 		n := all[i].Number
-		if n >= first && n <= last && r.window.Segments[n-first].Init.Epoch != all[i].Init.Epoch {
+		if n < first || n > last {
+			continue
+		}
+		if listed := r.window.Segments[n-first]; listed.Init.Epoch != all[i].Init.Epoch || listed.DiscontinuitySequence != all[i].DiscontinuitySequence {
 			return all[i+1:]
 		}
 	}
