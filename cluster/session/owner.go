@@ -16,6 +16,15 @@ import (
 // that is only restarting still has most of the stream.
 const shadowGrace = 5 * time.Second
 
+const (
+	// leadCheckInterval is the interval at which a stream's owner asks the other nodes for their
+	// positions.
+	leadCheckInterval = 10 * time.Second
+	// maxPeerLead is the number of segments by which another node may be ahead of the owner. That
+	// node's playlist stalls until the owner catches up, which is quicker than a new claim.
+	maxPeerLead = 5
+)
+
 // rowCache caches claim rows until the state's index changes.
 type rowCache struct {
 	index    uint64
@@ -123,11 +132,15 @@ func (s *Store) chooseShadow(live media.LiveID, row *claimRow) string {
 }
 
 // Tend assigns a new shadow (standby node) to a stream that this node owns. It does so only if the
-// stream has no shadow, or if the shadow is draining or has been unreachable for shadowGrace.
+// stream has no shadow, or if the shadow is draining or has been unreachable for shadowGrace. It
+// returns broadcast.ErrPeerAhead if another node has listed much higher sequence numbers.
 func (s *Store) Tend(ctx context.Context, live media.LiveID) error {
 	row, err := s.cachedClaim(ctx, live)
 	if err != nil || row.owner != s.self {
 		return err
+	}
+	if s.isPeerAhead(ctx, live) {
+		return broadcast.ErrPeerAhead
 	}
 	nodes := s.shadowCandidates()
 	if slices.Contains(nodes, row.shadow) || len(nodes) == 0 || s.waitForShadow(live, row.shadow) {
@@ -135,6 +148,24 @@ func (s *Store) Tend(ctx context.Context, live media.LiveID) error {
 	}
 	_, err = s.proposer.Propose(ctx, setShadow{Live: live, Epoch: row.Epoch, Shadow: s.chooseShadow(live, &row)})
 	return err
+}
+
+// isPeerAhead reports whether another node is more than maxPeerLead segments ahead of this node. It
+// asks only once per leadCheckInterval, and otherwise returns false.
+func (s *Store) isPeerAhead(ctx context.Context, live media.LiveID) bool {
+	s.mu.Lock()
+	held := s.held[live]
+	due := held != nil && time.Since(held.leadCheckedAt) >= leadCheckInterval
+	if due {
+		held.leadCheckedAt = time.Now()
+	}
+	s.mu.Unlock()
+	if !due {
+		return false
+	}
+	peers := s.queryAll(ctx, query{Live: live})
+	_, local, _ := s.localPosition(live)
+	return peers.position.Segment > local.Segment+maxPeerLead
 }
 
 // waitForShadow reports whether to keep waiting for an unreachable shadow.

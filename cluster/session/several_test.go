@@ -261,6 +261,40 @@ func TestWhoeverSettlesLastIsSentAway(t *testing.T) {
 	})
 }
 
+// TestOwnerSkipsAheadOfReturningNode checks that a node's playlist resumes soon after a partition
+// in which it listed higher sequence numbers than the node that keeps the stream.
+func TestOwnerSkipsAheadOfReturningNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, time.Minute, "a", "b", "c")
+		first := w.must("a")
+		time.Sleep(10 * time.Second)
+		w.split([]string{"a"}, []string{"b", "c"})
+		first.leave(broadcast.Lost)
+		w.must("a") // starts after the reserved numbers
+		kept := w.must("b")
+		time.Sleep(20 * time.Second)
+		ahead, epoch := w.reached("a"), w.owner("b").Epoch.N
+		if behind := w.reached("b"); ahead < behind+reservationSize/2 {
+			t.Fatalf("a lists %d and b lists %d, want a far ahead", ahead, behind)
+		}
+		w.split()
+		w.node("a").Hold(w.live.LiveID())
+		time.Sleep(leadCheckInterval + 5*time.Second)
+		for _, n := range w.nodes {
+			if got := w.reached(n.id); got <= ahead && n.holding(w.live.LiveID()) {
+				t.Errorf("%s lists %d, want more than %d", n.id, got, ahead)
+			}
+		}
+		time.Sleep(time.Minute)
+		if got := w.owner("b"); got.Node != "b" || got.Epoch.N != epoch+1 || !kept.on() {
+			t.Errorf("owner %+v, encoder connected: %v; want b in epoch %d", got, kept.on(), epoch+1)
+		}
+		if open, over, _ := w.ends("c"); open != 1 || over != 0 {
+			t.Errorf("%d open and %d ended broadcasts, want 1 and 0", open, over)
+		}
+	})
+}
+
 // TestAnEndThatCouldNotBeWritten has a node end a broadcast that goes on elsewhere meanwhile.
 func TestAnEndThatCouldNotBeWritten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -43,6 +43,7 @@ type world struct {
 	// in processes before if no other node has cut since: what a node that nobody heard has cut on its own nobody knows when it is
 	// killed.
 	top, made map[string]uint64
+	unheard   map[string]bool        // no other node received the last chunk that this node has cut
 	epochs    map[media.Epoch]string // who has cut in each
 	last      string                 // who has cut last
 	taped     map[string]bool        // broadcasts of which something was recorded
@@ -117,7 +118,7 @@ func (r *replica) Propose(_ context.Context, c state.Command) (any, error) {
 func newWorld(t *testing.T, grace time.Duration, ids ...string) *world {
 	w := &world{
 		t: t, group: map[string]int{}, down: map[string]bool{}, top: map[string]uint64{}, made: map[string]uint64{}, epochs: map[media.Epoch]string{},
-		taped: map[string]bool{}, parts: map[string]string{},
+		unheard: map[string]bool{}, taped: map[string]bool{}, parts: map[string]string{},
 	}
 	for _, id := range ids {
 		w.nodes = append(w.nodes, &node{id: id, world: w, dir: t.TempDir(), state: newReplica(t)})
@@ -174,7 +175,7 @@ func (n *node) start(grace time.Duration) {
 	}
 	w.mu.Lock()
 	w.down[n.id], w.top[n.id] = false, 0
-	if w.last != n.id {
+	if w.last != n.id || w.unheard[n.id] {
 		w.made[n.id] = 0
 	}
 	w.mu.Unlock()
@@ -436,7 +437,7 @@ func (s *scissors) Unit(u media.Unit) error {
 		s.at.Segment++
 	}
 	s.n.cut(c.Segment)
-	s.n.listed(c.Segment)
+	s.n.listed()
 	s.relay(c)
 	return nil
 }
@@ -464,6 +465,7 @@ func (s *scissors) relay(c *media.Chunk) {
 			s.followers[o].open = false
 		}
 	}
+	w.unheard[s.n.id] = len(to) == 0
 	w.mu.Unlock()
 	for _, o := range to {
 		s.feed(o, *c)
@@ -494,14 +496,19 @@ func (s *scissors) feed(o *node, c media.Chunk) {
 		return
 	}
 	f.seq++
-	o.listed(c.Segment)
+	o.listed()
 }
 
 // listed holds that the numbers that a node lists never go back.
-func (n *node) listed(number uint64) {
+func (n *node) listed() {
 	w := n.world
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	s, ok := n.hub.Stream(w.live.LiveID())
+	if !ok || s.Window(media.Main) == nil {
+		return
+	}
+	number := s.Window(media.Main).Last().Number
 	if number < w.top[n.id] {
 		w.t.Errorf("node %s lists %d after %d", n.id, number, w.top[n.id])
 	}

@@ -1,7 +1,8 @@
 // Package session manages claims on live streams. It is the only source of epochs, and it tracks
-// each stream's sequence numbers across restarts, so that no media sequence number or file name is
-// ever reused. Claims are in the replicated state. A Store holds the claims that its own node has
-// made, and asks other nodes for the positions of their streams.
+// each stream's sequence numbers across restarts, so that no file name is ever reused. A sequence
+// number recurs, in a new epoch, only if no reachable node knows that it was used. Claims are in
+// the replicated state. A Store holds the claims that its own node has made, and asks other nodes
+// for the positions of their streams.
 //
 // Run reserves more sequence numbers as streams use them up. A claim briefly starts a goroutine for
 // each node that it queries. The package does not touch media or authorize encoders (see
@@ -92,7 +93,8 @@ type heldClaim struct {
 	// reservedBelow is the end of the reservation: lower sequence numbers are reserved in the state
 	// or the provisional file.
 	reservedBelow uint64
-	nonce         string // identifies a claim that may not be committed yet; otherwise ""
+	nonce         string    // identifies a claim that may not be committed yet; otherwise ""
+	leadCheckedAt time.Time // when isPeerAhead last asked the other nodes
 }
 
 // New returns a Store with no claims. The registry behind o.Proposer must include the commands of

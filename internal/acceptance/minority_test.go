@@ -169,9 +169,13 @@ func TestWithoutAMajority(t *testing.T) {
 	a.whole("stage", 1, 1)
 	a.right(here)
 
-	// Another encoder sends the same live to the others meanwhile.
+	// Another encoder sends the same live to the others meanwhile. The isolated node continues
+	// after the reserved sequence numbers, far ahead of the others.
+	cam, one := a.feeds(0, "hall"), a.watch(0, "hall")
+	a.sees("it is on the air before the partition", 2, true, one)
 	a.alone(0)
-	lost, one := a.feeds(0, "hall"), a.watch(0, "hall")
+	lost := a.feeds(0, "hall")
+	cam.stop()
 	kept, two := a.feeds(1, "hall"), a.watch(1, "hall")
 	a.sees("it is seen without a majority", 3, false, one)
 	a.sees("it is seen with one", 4, true, two)

@@ -26,7 +26,6 @@ func (s *Session) switchEpoch(pending *epochSwitch) error {
 	}
 	s.epoch = pending.epoch
 	s.cutter = s.actor.lives.NewCutter(s.actor.id, pending.epoch, maxPosition(s.stream.Position(), pending.position), output{s})
-	s.actor.lives.Log.Info("provisional stream confirmed by quorum", "live", s.Name(), "epoch", pending.epoch.String())
 	return nil
 }
 

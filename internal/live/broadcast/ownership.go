@@ -196,13 +196,44 @@ func (a *actor) settleEpoch(ctx context.Context, c Cluster) error {
 	if err != nil {
 		return err
 	}
+	a.lives.Log.Info("provisional stream confirmed by quorum", "live", settings.Name, "epoch", e.String())
+	a.adoptEpoch(e, at)
+	return nil
+}
+
+// skipAhead claims the stream again, which starts it above the sequence numbers of all reachable
+// nodes. A node never lists a lower number than before, so the playlist of a node that is ahead
+// would otherwise stall until the stream got there, which can take hours.
+func (a *actor) skipAhead(ctx context.Context, c Cluster) error {
+	if err := a.lockTransition(ctx); err != nil {
+		return err
+	}
+	defer a.unlockTransition()
+	owner, err := c.Owner(ctx, a.id)
+	if err != nil || owner.Node != c.Self() || !a.isOpen() || !a.hasSession() {
+		return err
+	}
+	e, at, err := c.Take(ctx, a.id, Terms{Last: &owner.Epoch, May: requireNoEncoders})
+	if errors.Is(err, errOwnerAlive) {
+		return nil // the other node has yet to yield the stream or take it over
+	}
+	if err != nil {
+		return err
+	}
+	a.lives.Log.Info("skipping past another node's sequence numbers", "live", a.liveName(), "epoch", e.String())
+	a.adoptEpoch(e, at)
+	return nil
+}
+
+// adoptEpoch makes the encoder's session continue in a newly claimed epoch at its next keyframe.
+// The caller must hold a.transition.
+func (a *actor) adoptEpoch(e media.Epoch, at media.Position) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.epoch = e
 	if a.session != nil {
 		a.session.pendingSwitch.Store(&epochSwitch{e, at, time.Now()})
 	}
-	return nil
 }
 
 // commitOpen commits the start of a broadcast that began without quorum. It returns ErrSuperseded

@@ -293,14 +293,23 @@ func (a *actor) reconcile(ctx context.Context, c Cluster, openSessions map[strin
 		if !a.trySetBusy() {
 			return
 		}
-		a.lives.goBackground(func(ctx context.Context) {
-			defer a.clearBusy()
-			ctx, cancel := context.WithTimeout(ctx, minTakeoverWait)
-			defer cancel()
-			if err := c.Tend(ctx, a.id); err != nil && !isQuorumError(err) { // assigns a shadow
-				a.lives.Log.Warn("failed to assign backup node for stream", "error", err)
-			}
-		})
+		a.lives.goBackground(func(ctx context.Context) { a.checkPeers(ctx, c) })
+	}
+}
+
+// checkPeers keeps a shadow assigned to a stream that this node owns, and skips ahead if another
+// node requires it.
+func (a *actor) checkPeers(ctx context.Context, c Cluster) {
+	defer a.clearBusy()
+	ctx, cancel := context.WithTimeout(ctx, minTakeoverWait)
+	defer cancel()
+	switch err := c.Tend(ctx, a.id); {
+	case errors.Is(err, ErrPeerAhead):
+		if err := a.skipAhead(ctx, c); err != nil {
+			a.lives.Log.Warn("failed to skip past another node's sequence numbers; will retry", "live", a.liveName(), "error", err)
+		}
+	case err != nil && !isQuorumError(err):
+		a.lives.Log.Warn("failed to assign backup node for stream", "error", err)
 	}
 }
 
