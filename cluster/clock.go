@@ -43,7 +43,7 @@ func (c *stateClock) now(systemTime, stateTime time.Time) time.Time {
 
 // Now returns the current time. That is normally the system time. If the system clock is behind the
 // last change to the replicated state, Now extrapolates from the time of that change instead. A
-// board without a real-time clock boots in 1970, but signatures and expiry times must still be
+// computer without a real-time clock boots in 1970, but signatures and expiry times must still be
 // correct.
 func (n *Node) Now() time.Time {
 	if n.wallClock != nil {
@@ -52,6 +52,6 @@ func (n *Node) Now() time.Time {
 	return n.clock.now(time.Now(), n.machine.Time())
 }
 
-// StoredTime returns the time of the last change to the replicated state before the node was
+// LastChangeAtOpen returns the time of the last change to the replicated state before the node was
 // opened. It returns the zero time if the state was empty.
 func (n *Node) StoredTime() time.Time { return n.storedTime }

@@ -103,13 +103,14 @@ func (n *Node) Raise(ctx context.Context, others ...state.Versions) error {
 	return nil
 }
 
-// Versions returns the active versions, as far as this node has applied them. The caller must not
-// modify the result.
+// Versions returns the active versions, as far as this node has applied them. These are the
+// command-set and schema versions that the replicated state uses. The caller must not modify the
+// result.
 func (n *Node) Versions() state.Versions { return n.machine.Versions() }
 
-// Can returns the highest command-set and schema versions that this node supports. While
-// Config.HoldVersions reports true, the result is limited to the active versions. An empty state is
-// exempt from that limit, because it is unusable until it is migrated.
+// Can returns the highest command-set and schema versions that this node supports (see
+// state.Versions). While Config.HoldVersions reports true, the result is limited to the active
+// versions. An empty state is exempt from that limit, because it is unusable until it is migrated.
 func (n *Node) Can() state.Versions {
 	supported, active := n.reg.Versions(), n.Versions()
 	if n.holdVersions != nil && n.holdVersions() && len(active.Schemas) > 0 {

@@ -148,7 +148,7 @@ func (n *Node) AddNonvoter(ctx context.Context, id string) error {
 	return n.requestMembershipChange(ctx, opAdd, id)
 }
 
-// Promote makes a node a voter.
+// Promote makes a node a voter. Unlike the forced promotion of Config.Promote, it needs a quorum.
 func (n *Node) Promote(ctx context.Context, id string) error {
 	return n.requestMembershipChange(ctx, opPromote, id)
 }

@@ -20,12 +20,12 @@ const (
 
 var errDiskStalled = errors.New("disk is not responding")
 
-// waitForDiskKey is the context key that WaitForDisk sets.
+// waitForDiskKey is the context key that WithoutDiskTimeout sets.
 type waitForDiskKey struct{}
 
-// WaitForDisk returns a context that lifts the time limit for slow disk writes. It affects only
-// proposals on a node that is the only voter. It is meant for work that cannot be skipped, such as
-// the first start.
+// WithoutDiskTimeout returns a context that lifts the time limit for slow disk writes. It affects
+// only proposals on a node that is the only voter. It is meant for work that cannot be skipped,
+// such as the first start.
 func WaitForDisk(ctx context.Context) context.Context {
 	return context.WithValue(ctx, waitForDiskKey{}, true)
 }

@@ -62,7 +62,7 @@ func (s *Service) recordDomain(ctx context.Context, isProvisional bool) error {
 }
 
 // ConfirmDomain records the instance's domain once it is no longer provisional (see
-// Options.OnTrial). If that fails, the domain is recorded at the next start.
+// Options.URLIsProvisional). If that fails, the domain is recorded at the next start.
 func (s *Service) ConfirmDomain(ctx context.Context) {
 	if !s.enabled() || !s.o.OnTrial || s.Suspended() {
 		return

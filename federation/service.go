@@ -2,10 +2,11 @@
 // and runs the components in its subpackages.
 //
 // Exported names in the subpackages must stay compatible, so they keep some older terms. Facts is
-// the catalog or the replicated state. At builds and parses the instance's URLs (see
-// activitypub.Addresses). Faces are avatars and banners, and Remarks are comments and ratings. A
-// Letter is an activity queued for one inbox, and a Teller builds the activities that announce a
-// change. News is the change log. Elsewhere means on a remote instance.
+// the catalog or the replicated state, except that activitypub's types ending in Facts are inputs
+// for building objects. At builds and parses the instance's URLs (see activitypub.Addresses). Faces
+// are avatars and banners, and Remarks are comments and ratings. A Letter is an activity queued for
+// one inbox, and a Teller builds the activities that announce a change. News is the change log.
+// Elsewhere means on a remote instance.
 package federation
 
 import (
@@ -70,8 +71,8 @@ type Options struct {
 	// BaseURL is the instance's public https URL. If it is empty, the Service contacts no remote
 	// instance and provides only local comments, subscriptions, playlists and moderation.
 	BaseURL string
-	// OnTrial means that BaseURL is provisional and may still be reverted. Other nodes adopt the
-	// recorded domain, so a provisional domain is not recorded until ConfirmDomain is called.
+	// URLIsProvisional means that BaseURL may still be reverted. Other nodes adopt the recorded
+	// domain, so a provisional domain is not recorded until ConfirmDomain is called.
 	OnTrial bool
 	Version string
 	Roots   *x509.CertPool // nil for the system's roots
@@ -100,7 +101,7 @@ type Options struct {
 	Qualities func(*catalog.Video) []links.Quality
 	// IsMP3 reports whether a video's audio is MP3.
 	IsMP3 func(*catalog.Video) bool
-	// NotEpisodes returns the IDs of the videos to leave out of a channel's podcast feed.
+	// PodcastExclusions returns the IDs of the videos to leave out of a channel's podcast feed.
 	NotEpisodes func(ctx context.Context, channel int64) ([]int64, error)
 
 	// NewEdge creates the server for mirrored videos, which is mounted at EdgePrefix.

@@ -48,12 +48,13 @@ func (s *Service) Status(ctx context.Context, withHash bool) (control.Status, er
 	return status, err
 }
 
-// Revoke implements control.Node.
+// Revoke removes stolen nodes and replaces the secrets that they held. It implements control.Node.
 func (s *Service) Revoke(ctx context.Context, req control.Revoke) (control.Revoked, error) {
 	return s.Revoker.Revoke(ctx, req)
 }
 
-// PromoteAlone implements control.Node.
+// PromoteAlone forces this node to become the only voter (see agent.Agent.PromoteAlone). It
+// implements control.Node.
 func (s *Service) PromoteAlone(context.Context) error {
 	if err := s.Agent.PromoteAlone(); err != nil {
 		return err
@@ -86,7 +87,7 @@ func (s *Service) Drain(ctx context.Context, id string, draining bool) error {
 	return s.Broadcasts.Drain(ctx, id)
 }
 
-// Password implements control.Node.
+// Password resets a user's password. It implements control.Node.
 func (s *Service) Password(ctx context.Context, p control.Password) (control.Password, error) {
 	generated, err := s.Auth.ResetPassword(ctx, p.User, p.Password)
 	return control.Password{User: p.User, Password: generated}, err

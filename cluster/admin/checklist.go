@@ -6,8 +6,9 @@ import (
 	"shoal/internal/network/control"
 )
 
-// Names of the optional items in the checklist that follows a revocation. Each item applies only to
-// some instances; see Revoker.Uses.
+// Names of the optional items in the checklist that follows a revocation. The checklist lists the
+// stolen secrets that the operator must replace manually. Each item applies only to some instances;
+// see Revoker.Uses.
 const (
 	ItemRelays     = "relays"
 	ItemPresenters = "presenters"

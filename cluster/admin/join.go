@@ -27,7 +27,8 @@ func (s *Service) Join(ctx context.Context, req control.Join) error {
 	return nil
 }
 
-// Pair implements control.Node.
+// Pair returns a pairing code with which a member of another cluster can add this node (see
+// agent.Agent.AwaitPairing). It implements control.Node.
 func (s *Service) Pair(ctx context.Context, discard bool) (control.Pairing, error) {
 	return s.AwaitPairing(ctx, func(ctx context.Context) error {
 		hasData, err := s.hasData(ctx)

@@ -40,7 +40,8 @@ type Revoker struct {
 	// ReplaceSecrets replaces the secrets in the replicated state. It leaves out the cluster's CA
 	// and the cluster secret, which Agent.Rotate replaces.
 	ReplaceSecrets func(ctx context.Context, keepStreamKeys bool) error
-	// Uses reports whether a conditional item of the checklist applies to this instance.
+	// Uses reports whether an optional checklist item, such as ItemRelays, applies to this
+	// instance.
 	Uses    func(ctx context.Context, item string) bool
 	Restart func()
 	Log     *slog.Logger
@@ -84,7 +85,7 @@ func (r *Revoker) Load() error {
 	return nil
 }
 
-// Revoke implements control.Node.
+// Revoke removes stolen nodes and replaces the secrets that they held. It implements control.Node.
 func (r *Revoker) Revoke(ctx context.Context, req control.Revoke) (control.Revoked, error) {
 	job, err := r.plan(ctx, req)
 	if err != nil {

@@ -1,7 +1,10 @@
 // Package agent manages a node's membership of a cluster. It opens the replicated state and the
 // node-to-node transport, renews certificates, and implements join, promote, drain and remove.
 //
-// A node with clustering disabled has an agent too, with no socket and no peers.
+// A node with clustering disabled (a standalone node) has an agent too, with no socket and no
+// peers. A media node serves encoders and viewers, and a witness only votes. A draining node
+// accepts no new streams. An instance is the service that users see, whether one node or a cluster
+// runs it.
 package agent
 
 import (
@@ -150,7 +153,7 @@ func (a *Agent) Close() (err error) {
 // ID returns the node's ID.
 func (a *Agent) ID() string { return a.id }
 
-// Node returns the replicated state.
+// Node returns the Raft node, which reads and changes the replicated state.
 func (a *Agent) Node() *cluster.Node { return a.node }
 
 // Standalone reports whether clustering is disabled.
@@ -166,8 +169,8 @@ func (a *Agent) Credentials() (c join.Credentials) {
 }
 
 // Now returns the current time, but never a time before the last change to the replicated state or
-// before the node's certificate was issued. These lower bounds are needed because a board without a
-// real-time clock can boot with the date set to 1970.
+// before the node's certificate was issued. These lower bounds are needed because a computer
+// without a real-time clock can boot with the date set to 1970.
 func (a *Agent) Now() time.Time {
 	now := a.node.Now()
 	if !a.Standalone() {

@@ -68,7 +68,8 @@ func (a *Agent) SitePeers() []string {
 	})
 }
 
-// Available returns the IDs of the reachable nodes that accept new streams.
+// Available returns the IDs of the reachable nodes that accept new streams, which may include this
+// node.
 func (a *Agent) Available() []string {
 	ids := slices.DeleteFunc(a.Nodes(), func(id string) bool { return !a.Alive(id) })
 	if !a.RefusesEncoders() {
@@ -88,8 +89,8 @@ func (a *Agent) MediaNode(id string) (members.Node, bool) {
 	return members.Node{}, false
 }
 
-// Knows reports whether a node is a cluster member. Unlike IsMember, it reads the replicated state
-// instead of a cached list. It returns true if the read fails.
+// MayBeMember reports whether a node is a cluster member. Unlike IsMember, it reads the replicated
+// state instead of a cached list. It returns true if the read fails.
 func (a *Agent) Knows(ctx context.Context, id string) bool {
 	all, err := a.Members(ctx)
 	return err != nil || slices.ContainsFunc(all, func(n members.Node) bool { return n.ID == id })

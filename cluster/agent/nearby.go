@@ -9,8 +9,8 @@ import (
 	"shoal/cluster/discover"
 )
 
-// Nearby is an instance that has announced itself on the local network. Announcements are not
-// authenticated.
+// NearbyInstance is an instance that has announced itself on the local network. Announcements are
+// not authenticated.
 type Nearby struct {
 	Name string
 	URL  string // HTTP URL of one of the instance's nodes
@@ -20,7 +20,7 @@ type Nearby struct {
 // function is called for each mDNS response.
 func (a *Agent) AnnounceSite(site func() discover.Site) { a.site.Store(&site) }
 
-// Nearby lists the other instances on the local networks.
+// NearbyInstances lists the other instances on the local networks.
 func (a *Agent) Nearby(ctx context.Context) (all []Nearby) {
 	seen := map[string]bool{}
 	for _, f := range a.findNearby(ctx) {

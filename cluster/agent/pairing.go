@@ -193,7 +193,8 @@ func (a *Agent) addAt(ctx context.Context, address string, code join.Code, role 
 	return matched, err
 }
 
-// WithPort validates a node's address as users type it, and adds the default port if it has none.
+// NormalizeAddress validates a node's address as users type it, and adds the default port if it has
+// none.
 func WithPort(address string) (string, error) {
 	address = strings.TrimSpace(address)
 	host, port, err := net.SplitHostPort(address)

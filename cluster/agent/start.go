@@ -68,7 +68,7 @@ func (a *Agent) enforceStateTimeout(ctx context.Context, cancel func()) {
 	}
 }
 
-// StartActivity describes the current startup activity of AwaitState, for display to the operator.
+// StartupStatus describes what AwaitState is currently waiting for, for display to the operator.
 func (a *Agent) StartActivity() string {
 	switch s := a.node.Status(); {
 	case s.DiskFull:
@@ -97,8 +97,8 @@ func RetryCommit(ctx context.Context, step func(context.Context) error) error {
 	}
 }
 
-// MigrateAlone runs the migrations that a single node skipped at its start. In a cluster the leader
-// runs them once every node has announced its versions.
+// MigrateIfAlone runs the migrations that a single node skipped at its start. In a cluster the
+// leader runs them once every node has announced its versions.
 func (a *Agent) MigrateAlone(ctx context.Context) error {
 	if a.Several() {
 		return nil
@@ -110,7 +110,8 @@ func (a *Agent) MigrateAlone(ctx context.Context) error {
 	return err
 }
 
-// CheckReady is the readiness check of the replicated state.
+// CheckReady is the readiness check of the replicated state. It returns an error if the node has
+// failed, its disk is full or stalled, or the cluster has no quorum or no leader.
 func (a *Agent) CheckReady(context.Context) error {
 	switch s := a.node.Status(); {
 	case s.Err != nil:

@@ -16,8 +16,8 @@ const maxVoters = 5
 type Member struct {
 	ID       string
 	Name     string
-	Witness  bool
-	Draining bool
+	Witness  bool // the node votes but handles no media
+	Draining bool // the node accepts no new streams
 	// Healthy is how long the node has been continuously reachable, or 0 if it is unreachable. The
 	// local node is always reachable.
 	Healthy time.Duration

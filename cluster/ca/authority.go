@@ -128,7 +128,7 @@ func RequestKey(csr []byte) ([]byte, error) {
 // ignores the rest of the request. It fails if the request's signature is invalid or the key is not
 // ECDSA P-256.
 //
-// The certificate is valid from the start of the CA's validity, not from now, so that a board whose
+// The certificate is valid from the start of the CA's validity, not from now, so that a node whose
 // clock is behind accepts recently renewed certificates.
 func (a *Authority) Issue(csr []byte, node string, now time.Time) (der []byte, err error) {
 	request, err := x509.ParseCertificateRequest(csr)

@@ -38,7 +38,8 @@ type Node struct {
 	Site *func() Site
 }
 
-// Site describes an instance that new nodes can join. The zero Site is not announced.
+// Site describes an instance that new nodes can join. It is unrelated to members.Node.Site, which
+// names a local network. The zero Site is not announced.
 type Site struct {
 	Name     string
 	HTTPPort int

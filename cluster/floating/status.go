@@ -14,7 +14,8 @@ func (k *Keeper) Setting() Setting {
 	return k.setting
 }
 
-// Status returns the holder and the nodes' reports as of the last call to step, at most 1 s ago.
+// Status returns the holder and the nodes' reports as of the latest election round, at most 1 s
+// ago.
 func (k *Keeper) Status() Status {
 	k.mu.Lock()
 	defer k.mu.Unlock()

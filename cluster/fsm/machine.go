@@ -28,7 +28,7 @@ type Options struct {
 	// program has locked the database. It is called with nil when writes succeed again. It must
 	// return quickly and must not call the Machine.
 	Full func(error)
-	// Verified makes Open skip its verification, because the file is a new copy of a database that
+	// SkipVerify makes Open skip its verification. It is meant for a new copy of a database that
 	// has already been verified.
 	Verified bool
 }

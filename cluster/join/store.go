@@ -104,8 +104,8 @@ func Open(dir string) (*Store, error) {
 	if creds.next, err = readSuccessor(dir); err != nil {
 		return nil, s.damagedError(successorFile, err)
 	}
-	// Save writes ca.pem first, so if that file holds the successor's CA, a Switch was interrupted.
-	// In that case, use the successor's credentials.
+	// Save writes ca.pem first, so if that file holds the successor's CA, a SwitchAuthority was
+	// interrupted. In that case, use the successor's credentials.
 	creds.adoptSuccessor(creds.Authority)
 	if err := s.activate(*creds); err != nil {
 		return nil, s.damagedError("node.pem", err)
@@ -236,9 +236,9 @@ func (s *Store) Roots() *x509.CertPool {
 	return s.roots
 }
 
-// Now implements transport.Credentials. It returns the system time, but no earlier than minTime or
-// the start of the node's certificate. It ignores other nodes' clocks, so that a single clock that
-// is far ahead cannot make every node reject all certificates.
+// Now implements transport.Credentials. It returns the system time, but no earlier than a built-in
+// date (minTime) or the start of the node's certificate. It ignores other nodes' clocks, so that a
+// single clock that is far ahead cannot make every node reject all certificates.
 func (s *Store) Now() time.Time {
 	now := s.now()
 	if now.Before(minTime) {

@@ -12,8 +12,8 @@ import (
 	"shoal/internal/sys/atomicfile"
 )
 
-// successorFile holds the successor credentials. It is deleted only after Switch has rewritten the
-// other credential files.
+// successorFile holds the successor credentials. It is deleted only after SwitchAuthority has
+// rewritten the other credential files.
 const successorFile = "next.json"
 
 // successor is a node's credentials from a CA that may replace the current CA. Leaf certifies the
@@ -47,10 +47,10 @@ func (c *Credentials) adoptSuccessor(authority []byte) bool {
 	return true
 }
 
-// Switch completes a replacement of the CA. The argument is the DER certificate of the new CA. If
-// the node has stored credentials from that CA, Switch starts using only those credentials. It
-// reports whether the node's CA changed. The change takes effect even if it cannot be written to
-// disk; another call retries the write.
+// SwitchAuthority completes a replacement of the CA. The argument is the DER certificate of the new
+// CA. If the node has stored credentials from that CA, SwitchAuthority starts using only those
+// credentials. It reports whether the node's CA changed. The change takes effect even if it cannot
+// be written to disk; another call retries the write.
 func (s *Store) Switch(authority []byte) (changed bool, err error) {
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()
@@ -83,8 +83,8 @@ func (s *Store) activate(c Credentials) error {
 
 // setSuccessor stores credentials from a new CA, and starts trusting and presenting them alongside
 // the current credentials. The committed function returns the CA in the replicated state.
-// setSuccessor returns members.ErrRotated in two cases: the stored successor has been committed but
-// the node has not switched to it yet, or a newer rotation has superseded next.
+// setSuccessor returns members.ErrRotationConflict in two cases: the stored successor has been
+// committed but the node has not switched to it yet, or a newer rotation has superseded next.
 func (s *Store) setSuccessor(next successor, committed func() (members.Authority, error)) error {
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()

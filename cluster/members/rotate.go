@@ -7,7 +7,8 @@ import (
 	"shoal/cluster/state"
 )
 
-// ErrRotated means that the CA or the members have changed since a replacement of the CA began.
+// ErrRotationConflict means that the CA or the members have changed since a replacement of the CA
+// began.
 var ErrRotated = &state.Refusal{Code: "cluster", Text: "The cluster changed while its certificate authority was being replaced. Try again."}
 
 // RegisterRotation adds the command of ReplaceAuthority to reg.
@@ -41,7 +42,7 @@ func (r replaceAuthority) Apply(tx *state.Tx) (any, error) {
 // ReplaceAuthority stores a CA and revokes all join tokens. The caller passes the sealed key that
 // it expects to replace, which must equal the stored Authority.Sealed. The list of node IDs must
 // include every member, because an unlisted member would be locked out. If either condition fails,
-// ReplaceAuthority returns ErrRotated.
+// ReplaceAuthority returns ErrRotationConflict.
 func (m *Members) ReplaceAuthority(ctx context.Context, oldSealed, certificate, sealed []byte, memberIDs []string) error {
 	_, err := m.proposer.Propose(ctx, replaceAuthority{oldSealed, certificate, sealed, memberIDs})
 	return err

@@ -57,8 +57,8 @@ func (s *Store) cachedClaim(ctx context.Context, live media.LiveID) (claimRow, e
 	return row, nil
 }
 
-// Owner returns a stream's owner, shadow and epoch from the local state. Like the other exported
-// methods in this file, it implements broadcast.Cluster.
+// Owner returns a stream's owner, shadow and epoch from the local state. It implements
+// broadcast.Cluster.
 func (s *Store) Owner(ctx context.Context, live media.LiveID) (broadcast.Owner, error) {
 	r, err := s.cachedClaim(ctx, live)
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 // Row is a row of a query's result.
 type Row interface{ Scan(dst ...any) error }
 
-// Column scans a row of one column.
+// ScanColumn scans a row that has one column. It can be the scan function of List or One.
 func Column[T any](r Row) (v T, err error) {
 	err = r.Scan(&v)
 	return v, err

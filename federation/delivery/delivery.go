@@ -100,7 +100,7 @@ type Options struct {
 type Delivery struct {
 	o        Options
 	metrics  *metrics
-	contacts *lru.Cache[string, time.Time] // when Contacted last retried each host
+	contacts *lru.Cache[string, time.Time] // when RetryOnContact last retried each host
 }
 
 // New returns a Delivery. Register must have been called on the registry behind o.Proposer.

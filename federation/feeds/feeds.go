@@ -69,7 +69,8 @@ type Options struct {
 	FaceFile func(ctx context.Context, name string, kind avatars.Kind, width int) ([]byte, error)
 	// Podcast returns a channel's podcast settings. If it is nil, the defaults apply.
 	Podcast func(ctx context.Context, channel int64) (podcasts.Settings, error)
-	// NotEpisodes returns the IDs of the videos to leave out of a channel's podcast. It may be nil.
+	// PodcastExclusions returns the IDs of the videos to leave out of a channel's podcast. It may
+	// be nil.
 	NotEpisodes func(ctx context.Context, channel int64) ([]int64, error)
 	// Size returns the length in bytes of a replay's file, or 0 if it is unknown. It is used if
 	// Sizes is nil.

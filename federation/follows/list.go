@@ -33,7 +33,7 @@ type Filter struct {
 	Quiet  *bool  // matches Follow.Quiet; nil for all
 	Search string // substring of the remote "name@host"
 
-	Start int
+	Start int  // number of follows to skip
 	Count int  // 1 to 100; 0 means the default of 15
 	Old   bool // oldest first instead of newest first
 }

@@ -7,7 +7,7 @@ import (
 	"shoal/cluster/state"
 )
 
-// Mirrored is a video with its mirrors.
+// MirroredVideo is a video with its mirrors.
 type Mirrored struct {
 	ID         int64
 	UUID, Name string

@@ -11,7 +11,7 @@ import (
 type Message struct {
 	ID        int64
 	Writer    string // the author's name
-	Moderator bool
+	Moderator bool   // written by a moderator, not by the reporter
 	Text      string
 	Created   time.Time
 }

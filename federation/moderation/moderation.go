@@ -171,8 +171,8 @@ func queryMany[T any](ctx context.Context, q state.Querier, scan func(scanner) (
 
 // Part selects a page of a list.
 type Part struct {
-	Start int
-	Count int // at most maxCount, which is also the default
+	Start int // number of items to skip
+	Count int // at most 100 (maxCount), which is also the default
 }
 
 const maxCount = 100

@@ -53,9 +53,9 @@ type Report struct {
 	Activity   string // ID of the Flag; "" for a local report
 	Text       string
 	Categories []string
-	About      Subject // the reported content
-	Start      int64   // start of the reported part, in seconds; -1 for none
-	Until      int64
+	About      Subject   // the reported content
+	Start      int64     // start of the reported part, in seconds; -1 for none
+	Until      int64     // end of the reported part, in seconds; -1 for none
 	Note       string    // internal note by the moderators
 	Passed     time.Time // when it was forwarded to the subject's instance, or zero
 	Messages   int       // number of messages

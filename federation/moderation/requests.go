@@ -17,11 +17,11 @@ const (
 type Request struct {
 	ID       int64
 	State    State
-	Name     string
-	Display  string
+	Name     string // the requested username
+	Display  string // display name
 	Email    string
 	Password string `json:"-"` // the password's hash; "" once the request is decided
-	Text     string
+	Text     string // the applicant's reason for registering
 	Answer   string // the moderator's response
 	Created  time.Time
 	Updated  time.Time
