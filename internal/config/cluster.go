@@ -16,7 +16,7 @@ type Cluster struct {
 	Listen string `yaml:"listen"` // UDP host:port; "" disables clustering
 	Name   string `yaml:"name"`   // display name; "" for the hostname
 	Site   string `yaml:"site"`   // name of the node's LAN; each stream is sent to a site only once
-	Timing string `yaml:"timing"` // lan, wifi or wan
+	Timing string `yaml:"timing"` // heartbeat and election timeouts: lan, wifi or wan
 	// Advertise lists the host:port addresses at which other nodes reach this one. If it is empty,
 	// the machine's addresses are used.
 	Advertise []string `yaml:"advertise"`

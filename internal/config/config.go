@@ -41,8 +41,8 @@ type Config struct {
 	WebTransport string `yaml:"webtransport"`
 	// Icecast is host:port, or "" for off.
 	Icecast string `yaml:"icecast"`
-	// RTSP is host:port, or "" for off. RTP uses the UDP port with the same number, and RTCP uses
-	// the next UDP port.
+	// RTSP is host:port, or "" for off. RTP uses the UDP port with the same number, rounded up to
+	// an even number, and RTCP uses the next UDP port.
 	RTSP string `yaml:"rtsp"`
 	// PublicURL is the instance's public base URL. If it is "", each request's host is used.
 	PublicURL string `yaml:"public_url"`
@@ -52,12 +52,12 @@ type Config struct {
 
 	TLS        listen.TLSConfig `yaml:"tls"`
 	Listen     Listen           `yaml:"listen"`
-	Limits     budget.Config    `yaml:"limits"`
+	Limits     budget.Config    `yaml:"limits"` // memory and uplink budgets
 	Log        obs.LogConfig    `yaml:"log"`
 	Metrics    Metrics          `yaml:"metrics"`
 	Ingest     rtmp.Config      `yaml:"ingest"`
-	Broadcast  broadcast.Config `yaml:"broadcast"`
-	Live       live.Config      `yaml:"live"`
+	Broadcast  broadcast.Config `yaml:"broadcast"` // encoder reconnect and takeover timeouts
+	Live       live.Config      `yaml:"live"`      // in-memory buffer of each stream
 	HLS        hls.Config       `yaml:"hls"`
 	ICE        webrtc.Config    `yaml:"ice"`
 	WHEP       whep.Config      `yaml:"whep"`
@@ -70,7 +70,7 @@ type Config struct {
 	Cluster    Cluster          `yaml:"cluster"`
 	Federation Federation       `yaml:"federation"`
 	Appliance  Appliance        `yaml:"appliance"`
-	Lives      []Live           `yaml:"lives"`
+	Lives      []Live           `yaml:"lives"` // streams declared in the configuration
 
 	RTSPPlayback rtsp.Config `yaml:"rtsp_playback"`
 
@@ -100,7 +100,7 @@ type Listen struct {
 	Proxies        []netip.Prefix `yaml:"proxies"`         // trusted to set X-Forwarded-For
 }
 
-// Metrics restricts access to /metrics.
+// Metrics restricts access to /metrics to clients in the Allow networks.
 type Metrics struct {
 	Allow []netip.Prefix `yaml:"allow"`
 }

@@ -14,19 +14,20 @@ import (
 // fediverse, and must be an https URL with a hostname.
 type Federation struct {
 	Enabled bool `yaml:"enabled"`
-	// Private lists internal networks in which other instances may be reached, even without TLS.
+	// PrivateNetworks lists internal networks in which other instances may be reached, even without
+	// TLS.
 	Private []netip.Prefix `yaml:"private"`
-	// Roots is a PEM file of CAs for verifying other instances; "" means the system's CAs.
+	// RootCAFile is a PEM file of CAs for verifying other instances; "" means the system's CAs.
 	Roots string `yaml:"roots"`
 }
 
-// Validate checks that Roots can be loaded.
+// Validate checks that RootCAFile can be loaded.
 func (f Federation) Validate() error {
 	_, err := f.Pool()
 	return err
 }
 
-// Pool loads Roots. It returns nil for the system's CAs.
+// CertPool loads RootCAFile. It returns nil for the system's CAs.
 func (f Federation) Pool() (*x509.CertPool, error) {
 	if f.Roots == "" {
 		return nil, nil
@@ -43,8 +44,8 @@ func (f Federation) Pool() (*x509.CertPool, error) {
 }
 
 // FederationURL returns the instance's base URL for federation, or "" if it does not federate. The
-// URL must use https. Its host must be a domain name, unless Federation.Private allows an IP
-// address or a single-label name.
+// URL must use https. Its host must be a domain name, unless Federation.PrivateNetworks allows an
+// IP address or a single-label name.
 func (c *Config) FederationURL() string {
 	u, err := url.Parse(c.PublicURL)
 	if !c.Federation.Enabled || err != nil || u.Scheme != "https" {

@@ -36,8 +36,8 @@ func (c *Config) LockedBy(path string) string {
 	return ""
 }
 
-// Installed returns the value that the installer gave a key, or "" if the installer did not set the
-// key or the operator has changed the value.
+// InstallerValue returns the value that the installer gave a key, or "" if the installer did not
+// set the key or the operator has changed the value.
 func (c *Config) Installed(path string) string {
 	if text, ok := c.installed[path]; ok && c.value(path) == text {
 		return text

@@ -13,7 +13,7 @@ type S3 struct {
 	PathStyle bool   `yaml:"path_style"` // put the bucket in the URL's path instead of its host
 }
 
-// Objects returns the client configuration, which includes the plain secret key.
+// ClientConfig returns the client configuration, which includes the plain secret key.
 func (s S3) Objects() objects.Config {
 	return objects.Config{
 		Endpoint: s.Endpoint, Bucket: s.Bucket, Region: s.Region, AccessKey: s.AccessKey, SecretKey: string(s.SecretKey),

@@ -23,7 +23,7 @@ const (
 	alternateStartTimeout = time.Second
 )
 
-// ErrDropped means that an alternate has been dropped or replaced, or cannot be added.
+// ErrAlternateInactive means that an alternate has been dropped or replaced, or cannot be added.
 var ErrDropped = errors.New("rendition is not active")
 
 // alternate is the state of a child stream.

@@ -118,8 +118,8 @@ func FillersSince(counts media.Omitted, elapsed time.Duration) uint64 {
 	return counts.Fillers + fillersListedAfter(counts.Away+elapsed+listingDelay/2) - fillersListedAfter(counts.Away)
 }
 
-// FillersOnReturn returns the stream's total number of fillers if the encoder reconnects now. It is
-// the value for media.Init.Fillers.
+// FillersOnReconnect returns the stream's total number of fillers if the encoder reconnects now. It
+// is the value for media.Init.Fillers.
 func (s *Stream) FillersOnReturn() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -12,8 +12,8 @@ type Config struct {
 	Window time.Duration `yaml:"window"`
 	// Bytes is the size of media to keep. Whichever of Window and Bytes is reached first applies.
 	Bytes int `yaml:"bytes"`
-	// Floor is the duration that is kept even if it exceeds Bytes, so that a lagging player can
-	// still fetch the segments that were listed.
+	// Floor is the minimum duration to keep, so that a lagging player can still fetch the segments
+	// that were listed. It overrides Bytes, up to four times that size.
 	Floor time.Duration `yaml:"floor"`
 	// Listed is the duration of media that playlists list. It is less than Window, because a
 	// segment must stay available after it leaves the playlist (RFC 8216, section 6.2.2). Playlists

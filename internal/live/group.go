@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	// MaxGroup is the most segments in a Group: about 21 s, which covers x264's default keyframe
-	// interval down to 12 fps. If a group is full before the next keyframe arrives, each further
-	// segment forms a separate group.
+	// MaxGroupSegments is the maximum number of segments in a Group: about 21 s, which covers
+	// x264's default keyframe interval down to 12 fps. If a group is full before the next keyframe
+	// arrives, each further segment forms a separate group.
 	MaxGroup = 9
 
 	// A group stays in the playlist for listedTargets target durations, and in memory for
@@ -21,14 +21,14 @@ const (
 	keptTargets   = 7
 )
 
-// Group is the sequence of segments from one keyframe of the main rendition to the next. Playlists
-// without parts list it as one segment in every rendition, because their players can only start or
-// seek at a segment boundary.
+// Group is the sequence of segments from one keyframe of the main rendition to the next. Classic
+// playlists, which have no parts, list it as one segment in every rendition, because their players
+// can only start or seek at a segment boundary.
 type Group struct {
-	Sequence   uint64 // media sequence number in those playlists
+	Sequence   uint64 // media sequence number in classic playlists
 	Epoch      media.Epoch
 	First      uint64 // number of its first segment
-	Count      uint32 // number of segments, from 1 to MaxGroup
+	Count      uint32 // number of segments, from 1 to MaxGroupSegments
 	Extensible bool   // the group may grow until the next keyframe; see IsExtensible
 	// Target is the EXT-X-TARGETDURATION that a playlist needs to list this group and the recent
 	// groups.
@@ -135,7 +135,7 @@ func (w *Window) Merged() []MergedSegment {
 	return all
 }
 
-// Classic returns the merged segments that the classic playlist lists.
+// Classic returns the merged segments that the classic (not low-latency) playlist lists.
 func (w *Window) Classic() []MergedSegment {
 	all := w.Merged()
 	var durationAfter time.Duration

@@ -28,7 +28,8 @@ const (
 
 // Errors that end a Reader.
 var (
-	// ErrBehind means that the reader stalled for too long.
+	// ErrReaderStalled means that an event has been queued for more than 10 s, or that the queue is
+	// full.
 	ErrBehind = errors.New("reader stalled for too long")
 	// ErrSkipped means that the stream jumped to a later position (see Stream.Skip). The consumer
 	// must subscribe again.
@@ -38,7 +39,8 @@ var (
 )
 
 // Event is one change to a stream. Exactly one of Init, Chunk, Interrupted, Ended and Seed is set.
-// Applying the events in order to another stream gives it the same windows.
+// Epoch is set only with Interrupted or Ended. Applying the events in order to another stream gives
+// it the same windows.
 type Event struct {
 	Init  *media.Init  // from Begin
 	Chunk *media.Chunk // from Append; has no bytes (see media.Chunk.Elsewhere) if the reader lagged

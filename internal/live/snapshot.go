@@ -49,15 +49,16 @@ type RenditionSnapshot struct {
 	Listening time.Duration // total duration of the media counted in Bytes
 }
 
-// Cursor is a position in a stream: an epoch, an init and the number of the next chunk within the
-// epoch.
+// Cursor is the point from which Subscribe resumes a stream's events: an epoch, the index of an
+// init and the number of the next chunk within the epoch.
 type Cursor struct {
 	Epoch media.Epoch
 	Init  uint32
 	Chunk uint64
 }
 
-// Cursor returns the stream's position, or false if the current epoch has no init yet.
+// Cursor returns the point that the stream's events have reached, or false if the current epoch has
+// no init yet.
 func (s *Stream) Cursor() (Cursor, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -152,8 +153,8 @@ func (s *Stream) chunksSince(cursor *Cursor) ([]*media.Chunk, bool) {
 
 // Seed brings the stream up to date with another stream's snapshot. It keeps the bytes that it
 // already has, and does not change segments that it has listed. Parts without bytes are Absent.
-// Seed returns ErrEpoch if the stream has seen a higher epoch, and does nothing if the snapshot is
-// not ahead.
+// Seed returns ErrStaleEpoch if the stream has seen a higher epoch, and does nothing if the
+// snapshot is not ahead.
 //
 // Listed numbers never decrease. If the snapshot's epoch reuses segment numbers that were listed
 // here, its segments are not listed until their numbers exceed the listed numbers. Begin behaves in

@@ -13,10 +13,10 @@ import (
 
 // Errors returned to a Stream's writer.
 var (
-	// ErrEpoch means that the stream has seen a higher epoch than the writer's, so the writer must
-	// stop.
+	// ErrStaleEpoch means that the stream has seen a higher epoch than the writer's, so the writer
+	// must stop.
 	ErrEpoch = errors.New("a newer epoch owns the stream")
-	// ErrOrder means that an init or chunk does not follow the previous one.
+	// ErrOutOfOrder means that an init or chunk does not follow the previous one.
 	ErrOrder = errors.New("out of order")
 	// ErrTooLarge means that a segment exceeds Config.Bytes, because the encoder's timestamps
 	// barely advance.
@@ -169,8 +169,8 @@ func (s *Stream) Skip(at media.Position) {
 }
 
 // Begin starts a run of chunks, for a new epoch or after a discontinuity, and closes any open
-// segment. It returns ErrEpoch if a higher epoch has begun, and ErrOrder if the init would reuse
-// segment numbers of its own epoch.
+// segment. It returns ErrStaleEpoch if a higher epoch has begun, and ErrOutOfOrder if the init
+// would reuse segment numbers of its own epoch.
 //
 // A new epoch can reuse segment numbers if its ingest node had seen fewer segments than this node.
 // In that case the new segments are not listed, and the windows stay unchanged, until the segment
@@ -245,9 +245,9 @@ func (s *Stream) begin(init *media.Init) error {
 	return nil
 }
 
-// Append adds the next chunk, which the caller must not modify afterwards. It returns ErrEpoch if a
-// higher epoch has begun, ErrOrder if the chunk does not follow the previous one, and ErrTooLarge
-// if its segment would exceed Config.Bytes.
+// Append adds the next chunk, which the caller must not modify afterwards. It returns ErrStaleEpoch
+// if a higher epoch has begun, ErrOutOfOrder if the chunk does not follow the previous one, and
+// ErrTooLarge if its segment would exceed Config.Bytes.
 func (s *Stream) Append(c *media.Chunk) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

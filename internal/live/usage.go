@@ -17,7 +17,7 @@ type Usage struct {
 	// bit/s.
 	BitRate, MainBitRate int64
 	// Floor is the minimum duration of the window. Long keyframe intervals raise it above
-	// Config.Floor.
+	// Config.Floor, and very high bit rates lower it.
 	Floor time.Duration
 }
 

@@ -58,7 +58,8 @@ type queuedItem struct {
 	at time.Time
 }
 
-// Watch subscribes a viewer. The caller must close it.
+// Watch returns a Viewer, which delivers playable chunks. The caller must close it. To copy the
+// stream's complete state, use Subscribe.
 func (s *Stream) Watch(o ViewerOptions) *Viewer {
 	o.Rendition = cmp.Or(o.Rendition, media.Main)
 	o.MaxLag = cmp.Or(o.MaxLag, defaultViewerLag)

@@ -78,7 +78,8 @@ func (r *Recorder) Run(ctx context.Context) error {
 	return nil
 }
 
-// Counts returns a broadcast's history, including the counts that are not saved yet.
+// Counts returns the viewer counts of the broadcast with the given catalog.Session ID, including
+// the counts that are not saved yet.
 func (r *Recorder) Counts(ctx context.Context, session string) (Counts, error) {
 	unsaved := r.pending(session) // read first, or a concurrent save could hide counts
 	counts, err := loadCounts(ctx, r.opts.Reader, session, 0)

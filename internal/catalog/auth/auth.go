@@ -87,8 +87,8 @@ func newMetrics(reg prometheus.Registerer) metrics {
 }
 
 // Hash returns a password's hash in the PHC string format that the catalog stores. It returns
-// *ErrThrottled if too many hashes are pending, and ErrPassword if the password is empty or longer
-// than 1,024 bytes.
+// *ThrottledError if too many hashes are pending, and ErrPasswordLength if the password is empty or
+// longer than 1,024 bytes.
 func (a *Auth) Hash(ctx context.Context, password string) (string, error) {
 	all, err := a.HashAll(ctx, []string{password})
 	if err != nil {
@@ -116,7 +116,7 @@ func (a *Auth) HashAll(ctx context.Context, passwords []string) ([]string, error
 }
 
 // Verify reports whether a password matches one of the hashes. It takes the same time even if the
-// list of hashes is empty. It returns *ErrThrottled if too many hashes are pending.
+// list of hashes is empty. It returns *ThrottledError if too many hashes are pending.
 func (a *Auth) Verify(ctx context.Context, password string, hashes ...string) (bool, error) {
 	if len(password) > maxPasswordBytes { // cannot match, but must take the usual time
 		password, hashes = password[:maxPasswordBytes], nil

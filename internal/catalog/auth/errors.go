@@ -17,17 +17,17 @@ var (
 	ErrInvalidCredentials = &state.Refusal{Code: "invalid_grant", Text: "Incorrect username or password. If you forgot your password, ask an administrator to reset it."}
 	// ErrBlocked is returned only after the password or token has been verified.
 	ErrBlocked = catalog.ErrBlocked
-	// ErrToken means that an access or refresh token is unknown, revoked or expired.
+	// ErrInvalidToken means that an access or refresh token is unknown, revoked or expired.
 	ErrToken = &state.Refusal{Code: "invalid_token", Text: "Your session has expired. Log in again."}
-	// ErrMediaToken means that a media token is invalid for the video or has expired.
+	// ErrInvalidMediaToken means that a media token is invalid for the video or has expired.
 	ErrMediaToken = &state.Refusal{Code: "invalid_media_token", Text: "The link to this video has expired. Reload the page."}
 	// ErrVideoPassword means that a password matches none of a video's passwords.
 	ErrVideoPassword = &state.Refusal{Code: "incorrect_video_password", Text: "Incorrect video password."}
-	// ErrPassword means that a new password is not acceptable.
+	// ErrPasswordLength means that a new password is too short, too long or not valid UTF-8.
 	ErrPassword = &state.Refusal{Code: "password", Text: "The password must be 6 to 255 characters long."}
 )
 
-// ErrThrottled means that the client must wait before trying again.
+// ThrottledError means that the client must wait before trying again.
 type ErrThrottled struct {
 	RetryAfter time.Duration // at least a second
 }

@@ -35,8 +35,8 @@ func newHasher(durationMetric prometheus.Histogram) *hasher {
 	return &hasher{slots: make(chan struct{}, maxConcurrent), durationMetric: durationMetric}
 }
 
-// hash waits for a free slot and computes a hash. It returns *ErrThrottled if the queue is full, or
-// the context's error if ctx ends first. A hash that has started always finishes.
+// hash waits for a free slot and computes a hash. It returns *ThrottledError if the queue is full,
+// or the context's error if ctx ends first. A hash that has started always finishes.
 func (h *hasher) hash(ctx context.Context, p argonParams, password string, salt []byte, size int) ([]byte, error) {
 	if !h.acquire() {
 		return nil, &ErrThrottled{busyRetryDelay}

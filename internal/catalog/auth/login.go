@@ -11,7 +11,8 @@ import (
 	"shoal/internal/catalog"
 )
 
-// Pair holds the two secret tokens of a login. They are given only to the client that logged in.
+// TokenPair holds the two secret tokens of a login. They are given only to the client that logged
+// in.
 type Pair struct {
 	Access, Refresh       string
 	AccessTTL, RefreshTTL time.Duration
@@ -19,7 +20,7 @@ type Pair struct {
 }
 
 // LogIn checks a username or email address and a password, and issues tokens. It can return
-// ErrInvalidCredentials, ErrBlocked, *ErrThrottled or a catalog error.
+// ErrInvalidCredentials, ErrBlocked, *ThrottledError or a catalog error.
 func (a *Auth) LogIn(ctx context.Context, name, password string, clientAddr netip.Addr) (Pair, error) {
 	u, err := a.authenticate(ctx, name, password, clientAddr)
 	if err != nil {
@@ -74,8 +75,8 @@ func (a *Auth) recordResult(kind string, err error) error {
 }
 
 // Refresh exchanges a refresh token for new tokens, and invalidates the old pair immediately. It
-// returns ErrToken if the token is unknown, already used or expired, and ErrBlocked if the user is
-// blocked.
+// returns ErrInvalidToken if the token is unknown, already used or expired, and ErrBlocked if the
+// user is blocked.
 func (a *Auth) Refresh(ctx context.Context, refreshToken string) (Pair, error) {
 	oldDigest, ok := digestOf(refreshToken)
 	if !ok {
@@ -109,8 +110,8 @@ func (a *Auth) LogOut(ctx context.Context, accessToken string) error {
 
 // ChangePassword sets a new password for the user identified by accessToken, and ends the user's
 // other logins. The other updates in the UserChange are applied in the same Raft command.
-// ChangePassword can return ErrInvalidCredentials if currentPassword is wrong, ErrPassword if
-// nextPassword is not acceptable, or *ErrThrottled.
+// ChangePassword can return ErrInvalidCredentials if currentPassword is wrong, ErrPasswordLength if
+// nextPassword is not acceptable, or *ThrottledError.
 func (a *Auth) ChangePassword(ctx context.Context, accessToken, currentPassword, nextPassword string, clientAddr netip.Addr, change catalog.UserChange) (catalog.User, error) {
 	u, err := a.Check(ctx, accessToken)
 	if err != nil {
@@ -135,8 +136,8 @@ func (a *Auth) ChangePassword(ctx context.Context, accessToken, currentPassword,
 	return u, nil
 }
 
-// Reissue creates a session without checking credentials. The caller must have authenticated u in
-// the same request.
+// Reissue issues the tokens of a new login without checking credentials. The caller must have
+// authenticated u in the same request.
 func (a *Auth) Reissue(ctx context.Context, u catalog.User) (Pair, error) { return a.issue(ctx, u) }
 
 // issue creates and stores a login.

@@ -25,7 +25,7 @@ const (
 )
 
 // ErrMediaTokenExpired means that a token has expired but is otherwise valid. It wraps
-// ErrMediaToken.
+// ErrInvalidMediaToken.
 var ErrMediaTokenExpired = fmt.Errorf("%w", ErrMediaToken)
 
 // mediaToken is a decoded token.
@@ -70,8 +70,9 @@ func (a *Auth) issueMediaToken(ctx context.Context, v *catalog.Video, userID int
 	return t.encode(), time.Unix(t.expires, 0).UTC(), nil
 }
 
-// CheckMediaToken returns nil if a token grants access to a video's media, ErrMediaToken if it does
-// not, or an error from the catalog. Its lookups are cached until the replicated state changes.
+// CheckMediaToken returns nil if a token grants access to a video's media, ErrInvalidMediaToken if
+// it does not (wrapped in ErrMediaTokenExpired if it has expired), or an error from the catalog.
+// Its lookups are cached until the replicated state changes.
 func (a *Auth) CheckMediaToken(ctx context.Context, v *catalog.Video, token string) error {
 	t, ok := parseMediaToken(token)
 	if !ok {

@@ -103,7 +103,7 @@ func randomBytes(n int) []byte {
 	return b
 }
 
-// CheckPassword returns ErrPassword if a password is not acceptable for a user.
+// CheckPassword returns ErrPasswordLength if a password is not acceptable for a user.
 func CheckPassword(password string) error {
 	if n := utf8.RuneCountInString(password); n < minUserPassword || n > maxUserPassword || !utf8.ValidString(password) {
 		return ErrPassword

@@ -19,10 +19,10 @@ const (
 	refreshPath = "/api/v1/shoal/session"
 )
 
-// FromRequest returns a request's access token, or "" if there is none. It reads the Authorization
-// header (RFC 6750, section 2.1). If that header is absent, it reads the web UI's cookie. To
-// prevent cross-site request forgery, the cookie is accepted for methods other than GET and HEAD
-// only if the request is same-origin.
+// AccessTokenFromRequest returns a request's access token, or "" if there is none. It reads the
+// Authorization header (RFC 6750, section 2.1). If that header is absent, it reads the web UI's
+// cookie. To prevent cross-site request forgery, the cookie is accepted for methods other than GET
+// and HEAD only if the request is same-origin.
 func FromRequest(r *http.Request) string {
 	if h := r.Header.Get("Authorization"); h != "" {
 		if scheme, token, ok := strings.Cut(h, " "); ok && strings.EqualFold(scheme, "Bearer") {
@@ -33,8 +33,8 @@ func FromRequest(r *http.Request) string {
 	return fromCookie(r, accessCookie)
 }
 
-// RefreshFromRequest returns the refresh token from the web UI's cookie, under the same rule as
-// FromRequest.
+// RefreshTokenFromRequest returns the refresh token from the web UI's cookie, under the same rule
+// as AccessTokenFromRequest.
 func RefreshFromRequest(r *http.Request) string { return fromCookie(r, refreshCookie) }
 
 // fromCookie returns the value of a cookie or, over plain HTTP, of its copy (see plainSuffix). It

@@ -14,7 +14,7 @@ const (
 	Open          Access = iota // nothing
 	NeedsPassword               // one of the video's passwords
 	NeedsLogIn                  // a login
-	Closed                      // a different user's login
+	Closed                      // a different user's login; this user may not watch
 )
 
 // CanWatch returns what a user needs in order to watch a video. A result of Open does not mean that
@@ -48,7 +48,7 @@ func CanWatch(u catalog.User, v *catalog.Video) Access {
 	return Closed
 }
 
-// NeedsToken reports whether a video's media requires a media token.
+// NeedsToken reports whether a video's media requires a media token (see Auth.MediaToken).
 func NeedsToken(v *catalog.Video) bool {
 	return v.Privacy != catalog.Public && v.Privacy != catalog.Unlisted && v.Privacy != catalog.RemotePublic
 }
@@ -64,8 +64,8 @@ func CanEdit(u catalog.User, v *catalog.Video) bool {
 	return v.Privacy != catalog.RemotePublic && (Owns(u, v) || CanModerate(u))
 }
 
-// CanHoldKey reports whether a user may see and change a stream's key, which allows publishing as
-// its owner.
+// CanManageStreamKey reports whether a user may see and change a stream's key, which allows
+// publishing as its owner.
 func CanHoldKey(u catalog.User, v *catalog.Video) bool {
 	return v.Privacy != catalog.RemotePublic && (Owns(u, v) || CanAdminister(u))
 }

@@ -60,7 +60,7 @@ func (a *Auth) EnsureRoot(ctx context.Context, password string) (generated strin
 
 // ResetPassword sets a user's password on behalf of the machine's operator, and ends all of the
 // user's logins. If password is empty, ResetPassword generates and returns one, which must be
-// changed at the next login. It can return catalog.ErrNotFound or ErrPassword.
+// changed at the next login. It can return catalog.ErrNotFound or ErrPasswordLength.
 func (a *Auth) ResetPassword(ctx context.Context, name, password string) (generated string, err error) {
 	u, _, err := a.cat.UserByName(ctx, name)
 	if errors.Is(err, catalog.ErrNotFound) {

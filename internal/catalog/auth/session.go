@@ -55,8 +55,8 @@ func (s *sessionCache) put(index uint64, d digest, t catalog.Token) {
 // Check calls it before it rejects an unknown token. It must be set before first use.
 func (a *Auth) CatchUpWith(wait func(context.Context)) { a.catchUp = wait }
 
-// Check returns the user who owns an access token. It returns ErrToken if the token is unknown or
-// expired, and ErrBlocked if the user is blocked.
+// Check authenticates an access token and returns its user. It returns ErrInvalidToken if the token
+// is unknown or expired, and ErrBlocked if the user is blocked.
 func (a *Auth) Check(ctx context.Context, accessToken string) (catalog.User, error) {
 	d, ok := digestOf(accessToken)
 	if !ok {

@@ -16,7 +16,7 @@ import (
 const accessKeyLength = 22
 
 // Unlock checks a video's password or access key (see AccessKey). It returns nil, ErrVideoPassword
-// or *ErrThrottled.
+// or *ThrottledError.
 func (a *Auth) Unlock(ctx context.Context, v *catalog.Video, password string, clientAddr netip.Addr) error {
 	hashes, err := a.cat.PasswordHashes(ctx, v.UUID)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 )
 
 // Register adds the catalog's tables and those of the other given packages, without their commands.
-// It also adds the Rows command.
+// It also adds the SQLCommand command.
 func Register(reg *state.Registry, others ...func(*state.Registry)) {
 	whole := state.NewRegistry()
 	for _, register := range append([]func(*state.Registry){catalog.Register}, others...) {
@@ -25,7 +25,7 @@ func Register(reg *state.Registry, others ...func(*state.Registry)) {
 	reg.Add(Rows{})
 }
 
-// Rows is a command that executes SQL.
+// SQLCommand is a command that executes SQL.
 type Rows struct{ SQL string }
 
 // Kind implements state.Command.
@@ -34,7 +34,7 @@ func (Rows) Kind() string { return "catalogtest.rows/1" }
 // Apply implements state.Command.
 func (r Rows) Apply(tx *state.Tx) (any, error) { return tx.Exec(r.SQL) }
 
-// Person returns a command that creates a user, an account with the same name and a channel
+// User returns a command that creates a user, an account with the same name and a channel
 // NAME_channel, all with the given ID.
 func Person(id int64, name string) Rows {
 	return Rows{fmt.Sprintf(`
@@ -43,7 +43,7 @@ INSERT INTO account (id, name, display, description, user_id, created, updated) 
 INSERT INTO channel (id, name, display, description, support, account_id, created, updated) VALUES (%[1]d, '%[2]s_channel', '%[2]s', '', '', %[1]d, 0, 0);`, id, name)}
 }
 
-// Video returns a command that creates a public video owned by a Person.
+// Video returns a command that creates a public video owned by the User with the ID person.
 func Video(id int64, uuid string, person int64) Rows {
 	return Rows{fmt.Sprintf(`
 INSERT INTO video (id, uuid, channel_id, account_id, privacy, state, is_live, nsfw, created, updated, published, original, duration, views, category,

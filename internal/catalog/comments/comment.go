@@ -28,8 +28,9 @@ type NewComment struct {
 }
 
 // Put stores a comment. If a remote comment already exists, its author can update the text and the
-// stored activity, but a deleted comment stays deleted. Put can return ErrInvalid, ErrVideo,
-// ErrFull, ErrUndone, or ErrNotFound if the parent comment does not exist.
+// stored activity, but a deleted comment stays deleted. Put can return ErrInvalid,
+// ErrVideoNotFound, ErrFull, ErrAlreadyDeleted, or ErrNotFound if the parent comment does not
+// exist.
 func (s *Store) Put(ctx context.Context, n NewComment) (Comment, error) {
 	cmd := putComment{
 		Video: n.Video, ReplyTo: n.ReplyTo, Who: n.Author.key(), Host: n.Author.host(), Name: n.Author.Name, Display: truncate(n.Author.Display, maxDisplay),
@@ -179,8 +180,8 @@ func (p putComment) storeActivity(tx *state.Tx, id int64) error {
 	return err
 }
 
-// checkLimits returns ErrVideo if the video does not exist, and ErrFull if a comment limit has been
-// reached.
+// checkLimits returns ErrVideoNotFound if the video does not exist, and ErrFull if a comment limit
+// has been reached.
 func (p putComment) checkLimits(tx *state.Tx) error {
 	ctx := context.Background()
 	exists, err := state.Value[bool](ctx, tx, "comments and ratings", `SELECT EXISTS (SELECT 1 FROM video WHERE uuid = ?)`, p.Video)

@@ -75,7 +75,8 @@ func (s *Store) Thread(ctx context.Context, video string, thread int64, viewer V
 	return all, err
 }
 
-// Filter selects the comments to list.
+// Filter selects the comments to list. Empty and nil fields match every comment. Start is the
+// number of matches to skip.
 type Filter struct {
 	Owner       string // name of the account that owns the video
 	Video       string // UUID
@@ -91,7 +92,7 @@ type Filter struct {
 	Count       int // 1 to 100; 0 means the default of 15
 }
 
-// Listed is a comment with details of its video.
+// ListItem is a comment with details of its video.
 type Listed struct {
 	Comment
 	VideoID   int64

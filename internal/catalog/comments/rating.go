@@ -9,10 +9,10 @@ import (
 	"shoal/cluster/state"
 )
 
-// Value is a like, a dislike or neither.
+// RatingValue is a like, a dislike or neither.
 type Value int
 
-// The values.
+// The rating values.
 const (
 	Dislike Value = -1
 	None    Value = 0
@@ -25,11 +25,11 @@ type Rating struct {
 	Value Value
 }
 
-// Change holds a rating before and after an update.
+// RatingChange holds a rating before and after an update.
 type Change struct{ Before, After Rating }
 
-// Rate sets an author's rating of a video, replacing any earlier one. It can return ErrVideo or
-// ErrFull.
+// Rate sets an author's rating of a video, replacing any earlier one. It can return ErrInvalid,
+// ErrVideoNotFound or ErrFull.
 func (s *Store) Rate(ctx context.Context, video string, author Author, v Value) (Change, error) {
 	return s.RateBy(ctx, video, author, v, "")
 }

@@ -10,7 +10,8 @@ import (
 	"shoal/cluster/state"
 )
 
-// MaxText is the maximum length of a comment, in characters. Longer remote comments are truncated.
+// MaxTextLength is the maximum length of a comment, in characters. Longer remote comments are
+// truncated.
 const MaxText = 3000
 
 // Limits. Remote comments are stored on every node, in rows of typically 400 bytes and at most
@@ -56,7 +57,7 @@ var (
 	ErrNotFound = &state.Refusal{Code: "comment_not_found", Text: "Comment not found. Reload the page."}
 	ErrInvalid  = &state.Refusal{Code: "comment_invalid", Text: fmt.Sprintf("A comment must be 1 to %d characters long.", MaxText)}
 	ErrFull     = &state.Refusal{Code: "comments_full", Text: "The comment limit has been reached. Delete some comments first."}
-	// ErrUndone rejects a comment whose deletion arrived first.
+	// ErrAlreadyDeleted rejects a comment whose deletion arrived first.
 	ErrUndone = &state.Refusal{Code: "comment_undone", Text: "This comment has already been deleted."}
 	ErrVideo  = &state.Refusal{Code: "comment_video", Text: "This video no longer exists."}
 )
@@ -149,7 +150,7 @@ func New(p state.Proposer, r state.Reader) *Store {
 }
 
 // Sanitize normalizes a comment's text. It removes control characters, surrounding space and
-// repeated blank lines, and truncates the text to MaxText.
+// repeated blank lines, and truncates the text to MaxTextLength.
 func Sanitize(text string) string {
 	text = strings.Map(func(r rune) rune {
 		if r != '\n' && r != '\t' && unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) {

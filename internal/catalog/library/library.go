@@ -179,8 +179,8 @@ func (l *Library) AdmitEpoch(id media.LiveID, epoch media.Epoch, ended bool) boo
 	return err == nil && e.cutoff.Allows(epoch, ended)
 }
 
-// FirstSegment returns the lowest media sequence numbers that a stream may serve (see
-// catalog.Cutoff.FirstSegment).
+// FirstSegment returns the lowest media sequence numbers that a stream may serve from memory and
+// from its recordings (see catalog.Cutoff.FirstSegment).
 func (l *Library) FirstSegment(id media.LiveID) (buffered, recorded uint64) {
 	e, err := l.lookup(string(id))
 	if err != nil {

@@ -68,7 +68,7 @@ func Open(c *catalog.Catalog, path string, log *slog.Logger) *Store {
 // Index is like Catalog.Index, and also grows with each local change.
 func (s *Store) Index() uint64 { return s.Catalog.Index() + s.pending.Load().updateCount }
 
-// Pending reports whether Commit has work to do.
+// Pending reports whether any changes are waiting for Commit.
 func (s *Store) Pending() bool { return !s.pending.Load().empty() }
 
 func (c *changes) empty() bool { return len(c.Logins)+len(c.Releases) == 0 }

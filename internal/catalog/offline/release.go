@@ -69,8 +69,9 @@ func (s *Store) applies(ctx context.Context, r release, event catalog.Event) (bo
 	return v.Access == r.Access && auth.CanHoldKey(u, &v), nil
 }
 
-// SetReleased goes live or returns to rehearsal on behalf of a user whose permission the caller has
-// checked. It does nothing if the stream has rehearsals turned off. Without quorum, it affects
+// SetReleased sets catalog.Event.Released: true is Go live, and false returns the stream to
+// rehearsal, in which its media is private. It acts on behalf of a user whose permission the caller
+// has checked. It does nothing if the stream has rehearsals turned off. Without quorum, it affects
 // encoders on this node only.
 func (s *Store) SetReleased(ctx context.Context, v *catalog.Video, user int64, released bool) error {
 	event, err := s.Catalog.Event(ctx, v.UUID)

@@ -65,8 +65,8 @@ func (c create) Apply(tx *state.Tx) (any, error) {
 	return id, err
 }
 
-// checkChannel returns ErrChannel for a public playlist without a channel, or for a channel of
-// another account.
+// checkChannel returns ErrChannelRequired for a public playlist without a channel, or for a channel
+// of another account.
 func checkChannel(tx *state.Tx, account, channel int64, privacy catalog.Privacy) error {
 	var ownsChannel bool
 	if err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM channel WHERE id = ? AND account_id = ?)`, channel, account).Scan(&ownsChannel); err != nil {

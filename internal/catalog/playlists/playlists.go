@@ -59,8 +59,8 @@ func New(p state.Proposer, r state.Reader) *Playlists {
 	return &Playlists{state.TableProposer(p, r, "playlist"), state.TableReader(r, "playlist")}
 }
 
-// Create creates a playlist and returns it with its ID and UUID set. It can return ErrChannel or
-// ErrFull.
+// Create creates a playlist and returns it with its ID and UUID set. It can return
+// ErrChannelRequired or ErrFull.
 func (p *Playlists) Create(ctx context.Context, list Playlist) (Playlist, error) {
 	list.UUID = uuid.NewString()
 	id, err := state.Do[int64](ctx, p.proposer, create{list.UUID, list.Account, list.Channel, sanitizeName(list.Name), sanitizeDescription(list.Description), list.Privacy})
@@ -80,7 +80,7 @@ type Change struct {
 	Privacy     *catalog.Privacy
 }
 
-// Change updates a playlist. It can return ErrNotFound, ErrWatchLater or ErrChannel.
+// Change updates a playlist. It can return ErrNotFound, ErrWatchLater or ErrChannelRequired.
 func (p *Playlists) Change(ctx context.Context, id int64, c Change) error {
 	if c.Name != nil {
 		name := sanitizeName(*c.Name)
@@ -150,7 +150,8 @@ func (p *Playlists) Get(ctx context.Context, ref string) (Playlist, error) {
 	})
 }
 
-// Filter selects the playlists to list.
+// Filter selects the playlists to list. Start is the number of matches to skip, and Count is the
+// page size, which has no default.
 type Filter struct {
 	Account, Channel int64  // catalog IDs; 0 for all
 	Hidden           bool   // include non-public playlists
@@ -222,7 +223,8 @@ func (p *Playlists) Videos(ctx context.Context, playlist int64, start, count int
 	return all, err
 }
 
-// Occurrence is a playlist element that refers to a given video.
+// Occurrence is a playlist element that refers to a given video. Element is the element's ID, and
+// Start and Stop are its times in seconds.
 type Occurrence struct {
 	Playlist    Playlist // only ID, UUID and Name are set
 	Element     int64

@@ -29,8 +29,8 @@ var (
 	colorPattern   = regexp.MustCompile(`^#[0-9a-fA-F]{6}$`)
 )
 
-// Manifest is a plugin's plugin.json. Unknown fields are ignored, so that later versions can add
-// fields.
+// Manifest is a plugin's plugin.json. API is the version of the plugin API that the plugin needs
+// (see APIVersion). Unknown fields are ignored, so that later versions can add fields.
 type Manifest struct {
 	Name        string    `json:"name"`
 	Version     string    `json:"version"`

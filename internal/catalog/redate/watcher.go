@@ -70,8 +70,8 @@ func New(c Cluster, system *clock.Clock, earliest time.Time, log *slog.Logger) *
 	return w
 }
 
-// ClockSet reports that an admin has set the system clock, which allows the Watcher to move the
-// cluster's time back.
+// NotifyClockSet reports that an admin has set the system clock, which allows the Watcher to move
+// the cluster's time back.
 func (w *Watcher) ClockSet() {
 	select {
 	case w.clockSet <- struct{}{}:

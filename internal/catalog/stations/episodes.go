@@ -27,9 +27,9 @@ func (s *Store) Episode(ctx context.Context, session string) (name string, ok bo
 	return names[0], true, err
 }
 
-// BetweenShows returns the IDs of a channel's replays that were recorded between scheduled shows.
-// It omits replays that no longer have their default name, because a replay that the owner has
-// renamed counts as an episode.
+// ReplaysBetweenShows returns the IDs of a channel's replays that were recorded between scheduled
+// shows. It omits replays that no longer have their default name, because a replay that the owner
+// has renamed counts as an episode.
 func (s *Store) BetweenShows(ctx context.Context, channel int64) ([]int64, error) {
 	return state.Get(ctx, state.TableReader(s.reader, "episode"), func(q state.Querier) ([]int64, error) {
 		return state.List(ctx, q, "replays between shows", state.Column[int64], `SELECT v.id

@@ -23,7 +23,8 @@ var (
 )
 
 // SplitMount splits a mount point into a name and its suffixes, such as "live", "mp3" and "m3u" for
-// "/live.mp3.m3u". The suffixes are in lower case, and may be empty.
+// "/live.mp3.m3u". The audio suffix is mp3, aac, ogg or opus, and the document suffix is m3u, pls
+// or json. The suffixes are in lower case, and may be empty.
 func SplitMount(mount string) (name, audio, document string) {
 	mount = strings.Trim(mount, "/")
 	m := suffixes.FindStringSubmatch(mount)

@@ -26,7 +26,8 @@ type Schedule struct {
 }
 
 // Consent records the privacy settings under which the owner agreed to broadcast non-public videos.
-// It mirrors Consent in ingest/fallback, and covers all playlists of a schedule.
+// It mirrors Consent in ingest/fallback, and covers all playlists of a schedule. For the playlists
+// whose UUIDs are in Playlists, it also covers videos that are added later.
 type Consent struct {
 	Videos map[string]catalog.Privacy `json:"videos"` // each video's privacy
 	Stream catalog.Privacy            `json:"stream"` // the stream's privacy

@@ -2,8 +2,8 @@
 // name, presenters and a weekly schedule.
 //
 // The name, presenters and schedule are stored as stream settings (see package streamconfig). The
-// play log, episodes and loudness of uploads are stored in this package's own tables. Package
-// ingest/station uses this data to run the broadcast.
+// play log, episodes (recordings of scheduled shows) and loudness of uploads are stored in this
+// package's own tables. Package ingest/station uses this data to run the broadcast.
 package stations
 
 import (
@@ -43,7 +43,7 @@ func (s *Settings) Format() mpegaudio.Format {
 	return mpegaudio.Format{Codec: mpegaudio.MP3, SampleRate: 44100, Channels: 2}
 }
 
-// Stream holds a stream's settings. It is shared and must not be modified.
+// Stream holds a live stream's radio settings. It is shared and must not be modified.
 type Stream struct {
 	Station    *Settings // nil unless the stream is a station
 	Schedule   *Schedule // nil if it has none

@@ -51,7 +51,7 @@ func New(p state.Proposer, r state.Reader) *Subscriptions {
 }
 
 // Subscribe subscribes a user to a channel. An existing subscription is not an error. It can return
-// ErrChannel, ErrFull or ErrInstanceFull.
+// ErrChannelNotFound, ErrFull or ErrInstanceFull.
 func (s *Subscriptions) Subscribe(ctx context.Context, user int64, c Channel) error {
 	if !c.valid() {
 		return ErrChannel
