@@ -20,8 +20,8 @@ type Filter struct {
 	Read  *bool  // nil for both read and unread
 	Kinds []Kind // empty for all
 	Old   bool   // oldest first instead of newest first
-	Start int
-	Count int
+	Start int    // number of matches to skip
+	Count int    // page size
 }
 
 // List returns a page of a user's notifications and the total number of matches.

@@ -43,9 +43,9 @@ var Kinds = []Kind{
 
 // Reader identifies the user whose notifications are read.
 type Reader struct {
-	User      int64
-	Name      string
-	Moderates bool // the user is a moderator or admin
+	User      int64  // user ID
+	Name      string // username
+	Moderates bool   // the user is a moderator or admin
 }
 
 // Notice is a notification.

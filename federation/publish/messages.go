@@ -26,8 +26,9 @@ type Message struct {
 // the receiving inbox's position in the log. The messages reflect the current state, not the state
 // when the entry was written. They are safe to resend, because an entry's activity IDs are stable.
 //
-// A subject that the inbox does not know is announced, and the recipient fetches it. A known
-// subject gets an Update with the whole object, or a Delete.
+// The subject of an entry is a video, a playlist or an actor. A video that the inbox does not know
+// gets Announces, which make the recipient fetch it, and a Create. A known subject gets an Update
+// with the whole object, or a Delete.
 //
 // Tell waits up to 0.5 s for the change to reach all nodes. If no other change is pending, it waits
 // up to 3 s for an actor or playlist to stop changing.

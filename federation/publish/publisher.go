@@ -14,7 +14,8 @@ import (
 	"shoal/internal/catalog/playlists"
 )
 
-// Facts is the read-only catalog interface that a Publisher uses. catalog.Catalog implements it.
+// Facts is the part of the catalog that a Publisher uses. Only Secret writes to it. catalog.Catalog
+// implements it.
 type Facts interface {
 	Video(ctx context.Context, ref string) (catalog.Video, error)
 	Account(ctx context.Context, name string) (catalog.Account, error)
@@ -65,8 +66,8 @@ type Publisher struct {
 	FileSizes func(*catalog.Video) (main, audio int64)
 	// Qualities returns a replay's files in other resolutions. It may be nil.
 	Qualities func(*catalog.Video) []links.Quality
-	// IsMP3 reports whether a replay is audio-only MP3. It also reports true for an audio-only
-	// replay that cannot be read right now. It may be nil.
+	// IsMP3 reports whether a replay's audio is MP3. It also reports true for an audio-only replay
+	// that cannot be read right now. It may be nil.
 	IsMP3 func(*catalog.Video) bool
 
 	build     activitypub.Builder

@@ -47,5 +47,5 @@ var ErrClaimed = auth.ErrClaimed
 // ErrClockSynchronized is [appliance.ErrClockSynchronized].
 var ErrClockSynchronized = appliance.ErrClockSynchronized
 
-// Invalid calls [api.Invalid].
+// Invalid returns the error for an invalid field of a request. It calls [api.Invalid].
 func Invalid(field, text string) error { return api.Invalid(field, text) }

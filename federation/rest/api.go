@@ -80,7 +80,8 @@ func New(o Options) (*API, error) {
 	return a, nil
 }
 
-// Mount adds the routes of features. It must be called before the API serves requests.
+// Mount adds the routes of features. AnySetting is api.Routes, so a feature need not be a setting.
+// It must be called before the API serves requests.
 func (a *API) Mount(settings ...AnySetting) { a.server.Mount(settings...) }
 
 // ServeHTTP answers a request.

@@ -21,8 +21,9 @@ type Listeners struct {
 	LocalCA bool
 }
 
-// UseListeners lets the API choose suitable origins: an origin that viewers' phones can open, and
-// an HTTPS origin for pages that use the camera. It must be called before the first request.
+// UseListeners sets the addresses of the node's web servers. The API derives two origins from them:
+// an origin that viewers' phones can open, and an HTTPS origin for pages that use the camera. It
+// must be called before the first request.
 func (a *API) UseListeners(l Listeners) { a.listeners = l }
 
 // guestOrigin returns the origin for the links and QR codes that viewers ("guests") open on their

@@ -47,9 +47,9 @@ type Options struct {
 	Remarks   Remarks
 	Faces     *avatars.Store
 	Playlists *playlists.Playlists
-	Podcasts  *podcasts.Store
-	Trims     *trim.Store // may be nil
-	Plugins   *plugins.Store
+	Podcasts  *podcasts.Store // channels' podcast settings
+	Trims     *trim.Store     // trim points of recordings; may be nil
+	Plugins   *plugins.Store  // web UI plugins and themes
 	Webhooks  *webhooks.Store
 	// Offline lets users go live while the node is cut off from the cluster's quorum. Isolated
 	// reports whether the node is currently cut off. Both may be nil.

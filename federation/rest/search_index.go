@@ -17,7 +17,7 @@ import (
 )
 
 // SearchIndex searches the fediverse through an external index, such as Sepia Search.
-// *search.Service implements it.
+// *search.Service provides IndexURL and Search, and *assets.Assets provides Picture.
 type SearchIndex interface {
 	// IndexURL returns the URL of the index, or "" if fediverse search is off. The origin argument
 	// is the URL of this instance.

@@ -28,8 +28,8 @@ func (s *Service) Operations() []api.Operation {
 		}))
 }
 
-// SiteOf returns the argument for Service.Handler. The returned function looks up this instance's
-// name and the origin of a request.
+// SiteResolver returns a function that looks up this instance's name and the origin of a request.
+// Pass that function to Service.Handler.
 func SiteOf(c *catalog.Catalog, originOf func(*http.Request) (string, error)) func(*http.Request) (Site, error) {
 	return func(r *http.Request) (Site, error) {
 		origin, err := originOf(r)

@@ -1,5 +1,6 @@
 // Package search lets an instance search the fediverse. The instance either queries a remote index
-// that has SepiaSearch's API, or builds and serves its own index.
+// that has the API of SepiaSearch (PeerTube's global search engine), or builds and serves its own
+// index.
 //
 // One node of a cluster crawls and stores the index, and the others forward their requests to it.
 // Remote instances are therefore crawled once, and every node returns the same results. While the

@@ -8,7 +8,7 @@ import (
 	"shoal/internal/api"
 )
 
-// SettingName is the name of Settings in siteconfig.
+// SettingName is the key under which siteconfig.Store holds Settings.
 const SettingName = "search"
 
 // The values of Settings.Mode.

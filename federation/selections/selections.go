@@ -63,8 +63,8 @@ type Shelf interface {
 // Options configures a Selections.
 type Options struct {
 	At     activitypub.Addresses // this instance's URLs
-	Rules  activitypub.Rules
-	World  World // fetches remote objects
+	Rules  activitypub.Rules     // validates fetched objects
+	World  World                 // fetches remote objects
 	Videos Videos
 	Shelf  Shelf // stores remote playlists
 	Log    *slog.Logger

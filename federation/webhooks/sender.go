@@ -18,6 +18,7 @@ const (
 
 // Cluster is this node's view of the cluster. cluster.Node implements it.
 type Cluster interface {
+	// Leads reports whether this node believes that it is the leader.
 	Leads() bool
 	// Consistent waits until this node has applied every acknowledged command.
 	Consistent(context.Context) error

@@ -80,8 +80,8 @@ type Webhook struct {
 type Delivery struct {
 	ID       int64
 	Event    string
-	At       time.Time // may be zero before the first attempt
-	State    string
+	At       time.Time // when the event occurred; may be zero before the first attempt
+	State    string    // Pending, Delivered or Failed
 	Attempts int
 	Next     time.Time // zero unless a retry is scheduled
 	Status   int       // HTTP status of the last attempt, or 0

@@ -1,6 +1,6 @@
-// Package board reads the health of the machine: temperature, power, throttling, storage writes and
-// the clock. Reading needs no privileges. Service holds the operations that need root, and runs in
-// shoal-helper.
+// Package board reads the health of the machine, typically a single-board computer: temperature,
+// power, throttling, storage writes and the clock. Reading needs no privileges. Service holds the
+// operations that need root, and runs in shoal-helper, the appliance's root process.
 package board
 
 import (
@@ -38,7 +38,8 @@ func Read(root fs.FS) Status {
 	return s
 }
 
-// Undervoltage reads only Status.Undervoltage.
+// Undervoltage reports whether the supply voltage is too low, as in Status.Undervoltage, without
+// reading the other sensors. It returns nil if the machine has no such sensor.
 func Undervoltage(root fs.FS) *bool {
 	for _, sensor := range glob(root, "sys/class/hwmon/*") {
 		if readAttribute(root, sensor, "name") == "rpi_volt" {

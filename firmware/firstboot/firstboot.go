@@ -1,6 +1,7 @@
 // Package firstboot performs the initial setup of an appliance. It applies the admin password and
 // the join token from the setup file on the SD card. If the card has neither, the first visitor
-// from the local network may choose the password, which is called claiming the appliance.
+// from the local network may choose the password, which is called claiming the appliance. The
+// admin's username is root.
 package firstboot
 
 import (
@@ -67,7 +68,8 @@ type Service struct {
 	passwordPending atomic.Bool // the card's password has not been applied yet
 }
 
-// New returns a Service that is not ready until Run has heard from the helper.
+// New returns a Service that is not ready until Run has fetched the card's values from
+// shoal-helper, the appliance's root process.
 func New(o Options) *Service {
 	return &Service{opts: o, createdAt: time.Now(), fetched: make(chan struct{}), claiming: make(chan struct{}, 1)}
 }

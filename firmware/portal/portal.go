@@ -1,4 +1,4 @@
-// Package portal makes the board's access point a captive portal.
+// Package portal makes the board's Wi-Fi access point a captive portal.
 //
 // The helper's DNS server resolves every external host name to RedirectAddress, and the node
 // redirects every HTTP request for that address to its own pages. This catches the connectivity

@@ -13,7 +13,9 @@ import (
 var invitationPattern = regexp.MustCompile(`(?i)^SHOALRELAY1-[A-Z2-7]{64,}$`)
 
 // RelayTask makes the board a relay for another instance, changes the relay's settings, or stops
-// relaying. A field with a zero value leaves its setting unchanged.
+// relaying. A relay is a volunteer's machine that forwards that instance's streams to viewers.
+// Invitation is the secret token that the instance's admin has issued for the relay. A field with a
+// zero value leaves its setting unchanged.
 type RelayTask struct {
 	Invitation  string `json:"invitation,omitempty"`
 	UploadLimit int64  `json:"uploadLimit,omitempty"` // bit/s
@@ -47,7 +49,7 @@ func (s *setup) setRelay(key, value string) error {
 	return nil
 }
 
-// RunRelay applies the relay task, if there is one, and reports whether the node must restart.
+// RunRelayTask applies the relay task, if there is one, and reports whether the node must restart.
 func (r TaskRunner) RunRelay(ctx context.Context, tasks Tasks) (changed bool) {
 	return tasks.Relay != nil && r.Relay != nil && r.run(ctx, taskRelay, func() error { return r.Relay.Apply(ctx, *tasks.Relay) })
 }

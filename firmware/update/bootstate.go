@@ -27,7 +27,8 @@ const (
 	badSlot  = "0" // BOOT_x_LEFT of a slot that must not boot
 )
 
-// ErrWrongSlot is returned by New after it has requested a reboot into the other slot.
+// ErrWrongSlot is returned by New if the boot state was unreadable and the board did not start the
+// last committed slot. New has then requested a reboot into that slot.
 var ErrWrongSlot = errors.New("the boot state was unreadable and the wrong slot started; rebooting")
 
 // bootState holds assignments such as "BOOT_ORDER=B A". It is nil for a damaged sector.

@@ -51,8 +51,8 @@ func Errorf(code, format string, args ...any) *helper.Error {
 // Bundle describes a bundle whose signature has been verified.
 type Bundle struct {
 	Version string `json:"version"`
-	Board   string `json:"board"`
-	Size    int64  `json:"size"`
+	Board   string `json:"board"` // the board type that the bundle is built for
+	Size    int64  `json:"size"`  // bytes
 	SHA256  string `json:"sha256"`
 }
 
@@ -91,10 +91,10 @@ type Attempt struct {
 
 // Status describes a board's running slot and its updates.
 type Status struct {
-	Board   string `json:"board"`
+	Board   string `json:"board"` // board type, as in Bundle.Board
 	Version string `json:"version"`
-	Slot    string `json:"slot"`
-	// Trial is true until the running slot is marked good. The previous slot must be able to open
+	Slot    string `json:"slot"` // the running slot: "A" or "B"
+	// Trial is true until the running slot is committed. The previous slot must be able to open
 	// everything that is written during the trial.
 	Trial  bool     `json:"trial"`
 	Bundle *Bundle  `json:"bundle,omitempty"` // stored and ready to install

@@ -23,14 +23,15 @@ type (
 	Ref              = schema.Ref
 )
 
-// Decode calls [schema.Decode].
+// Decode fills dst from the result of FromJSON or FromValues, and validates it. It calls
+// [schema.Decode].
 func Decode(tree, dst any, mode Mode) error { return schema.Decode(tree, dst, mode) }
 
-// FromJSON calls [schema.FromJSON].
+// FromJSON parses JSON into the input of Decode. It calls [schema.FromJSON].
 func FromJSON(data []byte) (any, error) { return schema.FromJSON(data) }
 
-// FromValues calls [schema.FromValues].
+// FromValues converts a query or form to the input of Decode. It calls [schema.FromValues].
 func FromValues(values url.Values) (any, error) { return schema.FromValues(values) }
 
-// Name calls [schema.Name].
+// Name returns a struct's name in the OpenAPI document. It calls [schema.Name].
 func Name(t reflect.Type) string { return schema.Name(t) }

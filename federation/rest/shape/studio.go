@@ -3,7 +3,8 @@ package shape
 import "time"
 
 // Studio is the status, health and settings of a stream, as shown to users who can manage it.
-// Declared is true for a stream defined in the configuration file.
+// Declared is true for a stream defined in the configuration file. Takeover is the policy for a
+// second encoder; see LiveChange.
 type Studio struct {
 	Live          Live            `json:"live"`
 	RTMPURL       string          `json:"rtmpUrl"`
@@ -71,7 +72,7 @@ type StudioRecording struct {
 	FreeBytes  *int64 `json:"freeBytes,omitempty" doc:"How much more the ingest node can record; absent if unknown."`
 }
 
-// StudioSample measures one second of the incoming stream.
+// StudioSample measures one second of the incoming stream. BitRate is in bit/s.
 type StudioSample struct {
 	T       int64 `json:"t" doc:"Unix time in milliseconds."`
 	BitRate int   `json:"bitRate"`

@@ -35,7 +35,9 @@ type Lives struct {
 }
 
 // Live is a video as the web UI's player shows it. Despite the name, it can be a live stream, a
-// replay or an upload.
+// replay or an upload. Alias is the short name in links to a stream from the configuration file.
+// Permanent is true for a stream that can be broadcast repeatedly. ClassicURL is the
+// regular-latency HLS playlist, and VODURL is the playlist of a replay or an upload.
 type Live struct {
 	UUID         string     `json:"uuid" format:"uuid"`
 	ShortUUID    string     `json:"shortUUID"`
@@ -134,7 +136,8 @@ type LogIn struct {
 	Password string `json:"password" rule:"required,min=1,max=255"`
 }
 
-// Me is the current user.
+// Me is the current user. MustChange is true if the user must change a password that someone else
+// set.
 type Me struct {
 	ID         int64       `json:"id"`
 	Username   string      `json:"username"`
@@ -172,7 +175,7 @@ type Password struct {
 	New     string `json:"new" rule:"required,min=6,max=255"`
 }
 
-// SetUp is the request that completes the initial setup.
+// SetUp is the request that completes the initial setup. Short is the instance's short description.
 type SetUp struct {
 	InstanceName string        `json:"instanceName" rule:"required,line,min=1,max=50"`
 	Short        string        `json:"short" rule:"line,max=250"`

@@ -67,8 +67,7 @@ type search struct {
 }
 
 // Search returns a page of the items that contain all words of a query. The order depends only on
-// the query and the index. The cost is bounded, because only a limited set of candidates is ranked
-// (see collect).
+// the query and the index. The cost is bounded, because only a limited set of candidates is ranked.
 func (x *Index) Search(ctx context.Context, kind sepia.Kind, q *sepia.Query, scope Scope) (sepia.Page, error) {
 	page := sepia.Page{Data: []json.RawMessage{}}
 	if !ValidSort(q.Sort) {

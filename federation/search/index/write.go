@@ -163,7 +163,8 @@ func (b *batch) put(e Entry, pass int64) {
 		b.instance, b.kind, key, row.item, row.document, pass, e.Incomplete, row.jsonHash, row.termsHash)
 }
 
-// Put adds or updates items, and records that the given pass has listed them.
+// Put adds or updates items, and records that the given pass has listed them. A pass is one
+// complete crawl of an instance; see Progress.Pass.
 func (x *Index) Put(ctx context.Context, instance int64, kind sepia.Kind, pass int64, entries []Entry) error {
 	return x.update(ctx, instance, kind, func(b *batch) {
 		for _, e := range entries {

@@ -25,7 +25,7 @@ const (
 	Pending      = "pending"
 	Updated      = "updated"
 	NotAppliance = "not_appliance" // also a Node.Status
-	OtherBoard   = "other_board"
+	OtherBoard   = "other_board"   // the bundle is for another board type
 	UpToDate     = "up_to_date"
 )
 
@@ -45,8 +45,8 @@ type Plan struct {
 
 // Step is one node's part of a Plan.
 type Step struct {
-	Node  string        `json:"node"`
-	Name  string        `json:"name"`
+	Node  string        `json:"node"` // node ID
+	Name  string        `json:"name"` // node name
 	State string        `json:"state"`
 	Error *helper.Error `json:"error,omitempty"`
 }

@@ -40,8 +40,8 @@ const (
 
 // Values of Node.Waiting.
 const (
-	WaitStream  = "stream"
-	WaitOffline = "node_offline"
+	WaitStream  = "stream"       // a stream is live, and the rollout is not forced
+	WaitOffline = "node_offline" // a node of the cluster is offline
 )
 
 // callTimeout limits a call to a helper or another node that transfers no bundle.
@@ -60,13 +60,13 @@ type Member struct{ ID, Name string }
 
 // Options configures a Service.
 type Options struct {
-	Self   string
+	Self   string         // this node's ID
 	Helper *helper.Client // nil if this node is not an appliance
-	URL    string         // URL of the bundle to download; may be empty
+	URL    string         // bundle download URL, with {board} for the board type; may be empty
 	State  State
 	// Members lists all nodes, including this one.
 	Members func(context.Context) ([]Member, error)
-	Alive   func(node string) bool
+	Alive   func(node string) bool // reports whether a node is online
 	// Open connects to Handle on another node.
 	Open func(ctx context.Context, node string) (net.Conn, error)
 	// ErrNoService is the error that a connection from Open returns if the other node is too old to
@@ -82,16 +82,16 @@ type Options struct {
 type Node struct {
 	Member   `json:"-"`
 	Status   string        `json:"status"`
-	System   update.Status `json:"system"` // zero unless Status is Ready
-	URL      string        `json:"url"`
+	System   update.Status `json:"system"`  // zero unless Status is Ready
+	URL      string        `json:"url"`     // where the node downloads bundles; may be empty
 	Waiting  string        `json:"waiting"` // why the node's step is paused, or empty
 	Transfer *Transfer     `json:"transfer,omitempty"`
 }
 
 // Overview is the update status of the cluster.
 type Overview struct {
-	Self      string
-	Streaming bool
+	Self      string // this node's ID
+	Streaming bool   // whether any node has a broadcast
 	Nodes     []Node
 	Plan      *Plan // the latest rollout, or nil
 }

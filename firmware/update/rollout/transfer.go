@@ -24,10 +24,10 @@ const (
 // Transfer describes the active transfer of a bundle to a node's helper, or the last transfer if it
 // failed.
 type Transfer struct {
-	Source   string        `json:"source"`
+	Source   string        `json:"source"` // FromUpload, FromURL or FromNode
 	Active   bool          `json:"active"`
-	Received int64         `json:"received"`
-	Size     int64         `json:"size"` // 0 until it is known
+	Received int64         `json:"received"` // bytes
+	Size     int64         `json:"size"`     // 0 until it is known
 	Error    *helper.Error `json:"error,omitempty"`
 }
 
