@@ -37,7 +37,8 @@ type Capacity struct {
 }
 
 // Admit returns ErrFull if there is no room for a viewer with the given URL query. An output calls
-// it once, when a viewer that has access starts to watch.
+// it once, when a viewer that has access starts to watch. A query with the "resume" parameter,
+// which marks a viewer who is already watching, is always admitted.
 func (c Capacity) Admit(query string, bitRate int64) error {
 	if c.Reserve == nil {
 		return nil
@@ -51,8 +52,8 @@ func (c Capacity) Admit(query string, bitRate int64) error {
 // AdmitLive calls Admit with the bit rate of a stream's main quality.
 func (c Capacity) AdmitLive(query string, s *live.Stream) error { return c.Admit(query, BitRate(s)) }
 
-// AdmitCostly reserves CPU for a WHEP or WebTransport session. The caller must call the returned
-// function when the session ends.
+// AdmitCPUIntensive reserves CPU for a WHEP or WebTransport session. The caller must call the
+// returned function when the session ends.
 func (c Capacity) AdmitCostly(r Request) (release func(), ok bool) {
 	if c.ReserveCPU == nil {
 		return func() {}, true

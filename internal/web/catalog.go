@@ -10,8 +10,8 @@ import (
 // Catalog implements Pages with the catalog.
 type Catalog struct{ *catalog.Catalog }
 
-// MediaOf returns the URLs from which a remote video may load media. They include the video's own
-// URL, because its playlist may not be known yet.
+// RemoteMediaURLs returns the URLs from which a remote video may load media. They include the
+// video's own URL, because its playlist may not be known yet.
 func (c Catalog) MediaOf(ctx context.Context, ref string) []string {
 	v, err := c.Video(ctx, ref)
 	if err != nil || v.Remote == nil {

@@ -12,10 +12,10 @@ import (
 	"github.com/klauspost/compress/gzip"
 )
 
-// DescribeWith sets the function that supplies a page's metadata for clients that run no scripts.
+// UseMetadata sets the function that supplies a page's metadata for clients that run no scripts.
 // The function returns HTML elements for the page's head, title first, or "" to keep the default.
 // It must escape user content. It is called for every request of such a page, so it must be cheap.
-// Call DescribeWith before the first request.
+// Call UseMetadata before the first request.
 func (h *Handler) DescribeWith(head func(r *http.Request, kind Kind, ref string) string) {
 	h.describeHead = head
 }

@@ -38,9 +38,10 @@ func (h *Handler) AllowMediaFrom(urls func() []string) { h.mediaOrigins = urls }
 // those nodes' URLs for the page's request. It must be called before the first request.
 func (h *Handler) AllowServers(urls func(*http.Request) []string) { h.servers = urls }
 
-// AllowMediaOf lets a remote video's page, and no other, load media from the origins of the
-// returned URLs. The function must return no URLs for a local video. It is called for every request
-// of a video's page, so it must be cheap. Call AllowMediaOf before the first request.
+// AllowRemoteMedia lets the pages that play a remote video, and no others, load media from the
+// origins of the returned URLs. The function must return no URLs for a local video. It is called
+// for every request of such a page, so it must be cheap. Call AllowRemoteMedia before the first
+// request.
 func (h *Handler) AllowMediaOf(urls func(ctx context.Context, ref string) []string) {
 	h.remoteOrigins = urls
 }

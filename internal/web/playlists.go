@@ -14,8 +14,9 @@ const Playlist Kind = "playlist"
 // constant "block" in ui/embed/sequence.ts.
 const playlistBlock = 100
 
-// ListPlaylistsWith sets the function that returns references to some videos of a playlist,
-// starting at an index. It must be called before the first request.
+// UsePlaylistVideos sets the function that returns references to some videos of a playlist,
+// starting at an index. The page of an embedded playlist may load those videos' media (see
+// AllowRemoteMedia). UsePlaylistVideos must be called before the first request.
 func (h *Handler) ListPlaylistsWith(videos func(ctx context.Context, ref string, start, count int) []string) {
 	h.playlistVideos = videos
 }

@@ -39,14 +39,14 @@ type Handler struct {
 	pages        Pages
 	log          *slog.Logger
 	mediaOrigins func() []string // nil for none: see AllowMediaFrom
-	// remoteOrigins may be nil: see AllowMediaOf.
+	// remoteOrigins may be nil: see AllowRemoteMedia.
 	remoteOrigins func(ctx context.Context, ref string) []string
 	// webTransport may be nil: see AllowWebTransport.
 	webTransport func(*http.Request) string
 	servers      func(*http.Request) []string // may be nil
-	// describeHead may be nil: see DescribeWith.
+	// describeHead may be nil: see UseMetadata.
 	describeHead func(r *http.Request, kind Kind, ref string) string
-	// playlistVideos may be nil: see ListPlaylistsWith.
+	// playlistVideos may be nil: see UsePlaylistVideos.
 	playlistVideos func(ctx context.Context, ref string, start, count int) []string
 	// brand and origin are nil or both set: see UseBrand.
 	brand  func(context.Context) Brand

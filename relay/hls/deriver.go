@@ -32,7 +32,7 @@ type Original struct {
 	Read        func() ([]byte, error)
 }
 
-// Originals looks up a complete segment by its name.
+// OriginalLookup looks up a complete segment by its name.
 type Originals func(m3u8.Name) (Original, bool)
 
 // OriginalOf describes a segment of rendition r that is in memory.

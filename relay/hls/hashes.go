@@ -22,7 +22,7 @@ const HashFile = "segments-sha256.json"
 // if an entry is missing.
 const hashTimeout = 2 * time.Second
 
-// RecentHashes is the minimum span of media, counted back from the live edge, that a hash list
+// MinHashListSpan is the minimum span of media, counted back from the live edge, that a hash list
 // covers when it includes fillers and rewind (DVR) segments. A player at the live edge needs no
 // older hashes.
 const RecentHashes = time.Minute

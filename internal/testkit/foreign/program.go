@@ -42,7 +42,7 @@ func FreeAddress(tb testing.TB) string {
 	return l.Addr().String()
 }
 
-// Listens returns a function that reports whether address accepts TCP connections.
+// ListeningProbe returns a function that reports whether address accepts TCP connections.
 func Listens(address string) func() bool {
 	return func() bool {
 		conn, err := net.Dial("tcp", address)

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// Grows checks that a set of lines only ever grows. It compares the lines with a file in the
+// AppendOnly checks that a set of lines only ever grows. It compares the lines with a file in the
 // package's testdata, which lists things that must stay for compatibility. A recorded line that is
 // no longer present fails the test, even with -update. A new line fails the test until -update has
 // recorded it. Order and duplicates do not matter.

@@ -18,7 +18,7 @@ type fetcher struct {
 	client  *client
 	base    string // URL of the playlist
 	stats   Stats  // counts of the fetched files
-	pauses  bool   // see Options.Pauses
+	pauses  bool   // see Options.AllowStalls
 	inits   map[string]*initSegment
 
 	// The position in the stream, and what has been fetched of the current segment.

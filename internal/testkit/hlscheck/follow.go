@@ -17,16 +17,16 @@ type Options struct {
 	// Client sends the requests; nil means a new one. Its transport must have DisableCompression
 	// set.
 	Client *http.Client
-	// For is how long to follow, unless the stream ends first; 0 means a minute.
+	// Duration is how long to follow, unless the stream ends first; 0 means a minute.
 	For time.Duration
 	// Closing Stop ends the validation early. Unlike cancellation, it lets the final checks run.
 	Stop <-chan struct{}
 	// Tolerance is how late a response may be; 0 means 50 ms. Raise it on a busy machine.
 	Tolerance time.Duration
-	// Pauses allows the encoder to stall, so that parts may be late and blocking requests may time
-	// out.
+	// AllowStalls allows the encoder to stall, so that parts may be late and blocking requests may
+	// time out.
 	Pauses bool
-	// Changes allows the stream's tracks, and so its multivariant playlist, to change.
+	// AllowTrackChanges allows the stream's tracks, and so its multivariant playlist, to change.
 	Changes bool
 }
 

@@ -32,6 +32,9 @@ type Report struct {
 
 // Stats counts the playlists and files of one rendition that were checked.
 type Stats struct {
+	// Playlists counts the playlist responses that were checked, and Deltas the delta updates
+	// (EXT-X-SKIP). DeltasCompared counts the delta updates that were compared with the full
+	// playlist.
 	Playlists, Deltas, DeltasCompared int
 	Segments, Parts                   int // that were fetched and checked
 	Bytes                             int64

@@ -29,23 +29,23 @@ type FragmentedMP4 struct {
 
 // PlaylistResult is one parser's result for a playlist.
 type PlaylistResult struct {
-	// Complaints lists the parser's errors. If there are any, the other fields are meaningless.
+	// If the parser reports Errors, the other fields are meaningless.
 	Complaints []string `json:"complaints"`
 
 	Variants int `json:"variants"` // 0 unless it is a multivariant playlist
 
-	Segments        int     `json:"segments"` // includes a segment that is still open
-	Parts           int     `json:"parts"`    // preload hints not included
-	PartTarget      float64 `json:"partTarget"`
-	Target          int     `json:"target"`
+	Segments        int     `json:"segments"`   // includes a segment that is still open
+	Parts           int     `json:"parts"`      // preload hints not included
+	PartTarget      float64 `json:"partTarget"` // in seconds
+	Target          int     `json:"target"`     // EXT-X-TARGETDURATION, in seconds
 	LowLatency      bool    `json:"lowLatency"` // it has low-latency server control
 	Discontinuities int     `json:"discontinuities"`
 	Ended           bool    `json:"ended"`
 
-	// SetAside reports that hls-parser rejected the playlist because more than three segments have
-	// parts, and that the playlist was parsed again without the older parts. The rejection is a
-	// false alarm. The specification limits the listed parts by time, so short segments can exceed
-	// that count.
+	// PartLimitIgnored reports that hls-parser rejected the playlist because more than three
+	// segments have parts, and that the playlist was parsed again without the older parts. The
+	// rejection is a false alarm. The specification limits the listed parts by time, so short
+	// segments can exceed that count.
 	SetAside bool `json:"setAside"`
 }
 
@@ -63,7 +63,7 @@ type Track struct {
 	Timescale uint32 `json:"timescale"`
 	Width     int    `json:"width"` // of video
 	Height    int    `json:"height"`
-	Rate      int    `json:"rate"`  // of audio, per second
+	Rate      int    `json:"rate"`  // of audio, in Hz
 	First     int64  `json:"first"` // decode time of the first sample, in the timescale
 	Samples   int    `json:"samples"`
 	Sync      int    `json:"sync"`     // samples that a decoder may start at

@@ -107,7 +107,7 @@ func (c *Client) Tracks(kind string) map[string][]byte {
 	return tracks
 }
 
-// Reason returns why the session was closed, or "" while it is open.
+// CloseReason returns why the session was closed, or "" while it is open.
 func (c *Client) Reason() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -24,7 +24,7 @@ type Network struct {
 
 	mu         sync.Mutex
 	hosts      []*Host
-	byAddr     map[[4]byte]*Host // by Host.Outside
+	byAddr     map[[4]byte]*Host // by Host.ExternalAddr
 	directions map[[2]int]*direction
 	queue      queue
 	sequence   uint64
@@ -57,7 +57,7 @@ func New(tb testing.TB, seed uint64) *Network {
 func (n *Network) Host(tb testing.TB, name string) *Host { return n.add(tb, name, false) }
 
 // NAT adds a machine behind its own NAT router, which admits only replies. Other hosts see it at
-// Host.Outside, with translated ports. Only UDP and TCP pass, not ICMP errors.
+// Host.ExternalAddr, with translated ports. Only UDP and TCP pass, not ICMP errors.
 func (n *Network) NAT(tb testing.TB, name string) *Host { return n.add(tb, name, true) }
 
 func (n *Network) add(tb testing.TB, name string, behindNAT bool) *Host {
@@ -93,7 +93,7 @@ func (n *Network) Set(from, to *Host, r Rule) {
 	n.direction(from, to).rule = r
 }
 
-// Between applies a rule to both directions.
+// SetBetween applies a rule to both directions.
 func (n *Network) Between(a, b *Host, r Rule) {
 	n.Set(a, b, r)
 	n.Set(b, a, r)
@@ -147,7 +147,7 @@ func (n *Network) Traffic(from, to *Host) Traffic {
 	return n.direction(from, to).traffic
 }
 
-// Refused returns the number of packets that all NATs have dropped.
+// NATDrops returns the number of packets that all NATs have dropped.
 func (n *Network) Refused() int64 {
 	n.mu.Lock()
 	defer n.mu.Unlock()

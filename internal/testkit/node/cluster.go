@@ -35,7 +35,7 @@ func (n *Node) ClusterStatus(ctx context.Context) (control.Status, error) {
 	return control.Dial(n.Data).Status(ctx, true)
 }
 
-// Joins makes the node join the other node's cluster through the CLI, and waits until the node
+// Join makes the node join the other node's cluster through the CLI, and waits until the node
 // listens again.
 func (n *Node) Joins(ctx context.Context, other *Node, role string) {
 	n.tb.Helper()

@@ -45,9 +45,9 @@ type Options struct {
 
 // Node is one running "shoal serve".
 type Node struct {
-	HTTP, RTMP string // host:port
-	Cluster    string // host:port, UDP
-	Data       string
+	HTTP, RTMP string        // host:port
+	Cluster    string        // host:port, UDP
+	Data       string        // data directory
 	Listening  time.Duration // time from process start until the addresses file appeared
 
 	tb          testing.TB
@@ -72,8 +72,8 @@ func Start(tb testing.TB, o Options) *Node {
 	return n
 }
 
-// Refused starts a node that is expected to fail, waits for it to exit and returns its output. It
-// fails the test if the node keeps running or exits successfully.
+// StartExpectingFailure starts a node that is expected to fail, waits for it to exit and returns
+// its output. It fails the test if the node keeps running or exits successfully.
 func Refused(tb testing.TB, o Options) (output string) {
 	tb.Helper()
 	n := launch(tb, o)
@@ -252,7 +252,7 @@ func (n *Node) checkNoPanics() {
 // URL returns the URL of a path on the node.
 func (n *Node) URL(path string) string { return "http://" + n.HTTP + path }
 
-// Publish returns a stream's RTMP URL, including its key.
+// PublishURL returns a stream's RTMP URL, including its key.
 func (n *Node) Publish(name string) string { return n.Server() + "/" + n.Key(name) }
 
 // Server returns the RTMP URL without a key.

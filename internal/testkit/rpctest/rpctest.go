@@ -39,8 +39,8 @@ func Peer(t testing.TB, service, request, reply string) func(ctx context.Context
 	}
 }
 
-// Ask sends a request to a handler, as if from a node named "old". It fails the test unless the
-// handler writes exactly the given reply.
+// CheckHandler sends a request to a handler, as if from a node named "old". It fails the test
+// unless the handler writes exactly the given reply.
 func Ask(t testing.TB, handler func(node string, c net.Conn), request, reply string) {
 	t.Helper()
 	s := &stream{in: strings.NewReader(request)}

@@ -42,10 +42,10 @@ const thumbnailPath, jpegMagic = "/film.jpg", "\xff\xd8\xff"
 // requestTimeout is longer than PeerTube's, to allow for a busy machine.
 const requestTimeout = 30 * time.Second
 
-// Heard is an activity that the instance has received, with a valid signature.
+// ReceivedActivity is an activity that the instance has received, with a valid signature.
 type Heard struct {
 	*activitypub.Activity
-	Inbox string // path
+	Inbox string // URL path of the inbox that received it
 	At    time.Time
 	Video *activitypub.Video // the video that it concerns, as of that time, or nil
 }
@@ -117,7 +117,7 @@ func Roots(tb testing.TB) string {
 	return path
 }
 
-// Heard lists the received activities with the given type and object. "" matches any.
+// Heard returns the received activities with the given type and object. "" matches any.
 func (t *Tube) Heard(kind, object string) (all []Heard) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -148,8 +148,8 @@ func (t *Tube) Faults() []string {
 // SignMode selects the way in which a request is signed.
 type SignMode int
 
-// Signing modes. Proper is a valid signature, and Forged uses the wrong key. Late is dated too far
-// in the past, and Early too far in the future.
+// Signing modes. Valid is a valid signature, and Forged uses the wrong key. PastDated is dated too
+// far in the past, and FutureDated too far in the future.
 const (
 	Proper SignMode = iota
 	Forged

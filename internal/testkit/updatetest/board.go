@@ -31,12 +31,15 @@ import (
 type Board struct {
 	Socket string // path of the helper's socket
 	Dir    string // the helper's persistent directory
-	// TrialTimeout and TrialSettle are passed to update.Options. They default to an hour and zero.
+	// TrialTimeout and TrialSettle are passed to update.Options. A trial boot is committed once the
+	// node has been healthy for TrialSettle, and is rolled back after TrialTimeout. TrialTimeout
+	// defaults to an hour.
 	TrialTimeout, TrialSettle time.Duration
 	// Intercept, if set, runs before each command, such as "rauc status mark-good" or "rauc
 	// install". It can block the command or make it fail.
 	Intercept func(ctx context.Context, command string) error
-	// OldScript makes the boot loader keep no copy of its state, as on cards of release 9f09750f.
+	// NoBootStateCopy makes the boot loader keep no copy of its state, as on cards of release
+	// 9f09750f.
 	OldScript bool
 	// Reboots receives a value when the helper requests a reboot. The test then calls Boot.
 	Reboots chan struct{}

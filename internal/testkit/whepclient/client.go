@@ -27,7 +27,7 @@ import (
 type Options struct {
 	NoAudio, NoVideo bool
 	Token            string // sent as a bearer token
-	Discard          bool   // count packets without keeping them
+	Discard          bool   // count the bytes without keeping the packets
 }
 
 // StatusError is a refusal by the server.
@@ -41,8 +41,8 @@ func (e *StatusError) Error() string { return fmt.Sprintf("status %d: %s", e.Sta
 // Client is one session.
 type Client struct {
 	Video, Audio Track
-	Answer       string
-	Location     string
+	Answer       string // the server's SDP answer
+	Location     string // the Location header, which identifies the session
 
 	pc *webrtc.PeerConnection
 }
@@ -130,7 +130,7 @@ func (c *Client) Close() { _ = c.pc.GracefulClose() }
 
 // Track records what has arrived on one track.
 type Track struct {
-	Bytes atomic.Int64
+	Bytes atomic.Int64 // total size of the RTP packets, including their headers
 
 	mu        sync.Mutex
 	packets   []*rtp.Packet

@@ -10,7 +10,8 @@ func (p *Planner) SetRelay(id wire.PeerID) {
 	}
 }
 
-// Unserved returns how many copies of the stream the node sends to viewers who could have a parent.
+// CopiesFromNode returns how many copies of the stream the node sends to viewers who could have a
+// parent.
 func (p *Planner) Unserved() int {
 	roots := 0
 	for _, m := range p.members {

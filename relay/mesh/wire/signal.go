@@ -21,7 +21,7 @@ const (
 	MaxRequest  = 8 << 10        // bytes
 )
 
-// MaxRelaySlots replaces MaxSlots for a relay.
+// MaxRelaySlots replaces MaxSlots for a relay, which is a volunteer's server with a fast uplink.
 const MaxRelaySlots = 64 * Trees
 
 // PeerID identifies a peer within its swarm. Zero stands for the node.

@@ -11,8 +11,8 @@ import (
 	"shoal/internal/network/rpc"
 )
 
-// QUIC error codes for closing a connection. CodeBye is a normal close, CodeRevoked means that the
-// invitation was revoked, and CodeProtocol reports a protocol violation.
+// QUIC error codes for closing a connection. CodeNoError is a normal close, CodeRevoked means that
+// the invitation was revoked, and CodeProtocol reports a protocol violation.
 const (
 	CodeBye      quic.ApplicationErrorCode = 0
 	CodeRevoked  quic.ApplicationErrorCode = 1

@@ -28,7 +28,7 @@ const (
 
 var encoding = base32.StdEncoding.WithPadding(base32.NoPadding)
 
-// ErrImpostor means that the other side does not have the expected key.
+// ErrKeyMismatch means that the other side does not have the expected key.
 var ErrImpostor = errors.New("the server is not the one that issued the invitation")
 
 // Secret is the seed of a relay's key, or of the key that a cluster's nodes present to relays.

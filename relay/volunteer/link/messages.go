@@ -21,12 +21,12 @@ const (
 
 	MaxReport    = 8 << 10   // bytes
 	MaxDirective = 512 << 10 // bytes
-	MaxNodes     = 64
-	MaxStreams   = 256
-	MaxSwarms    = 8  // swarms that a relay may be in at once
-	MaxPlaces    = 32 // entries in Report.Places
-	MaxFailed    = 32 // entries in Report.Failed
-	MaxChildren  = 8  // children per relay and stream; each level of a tree adds latency
+	MaxNodes     = 64        // entries in Directive.Nodes
+	MaxStreams   = 256       // entries in Directive.Streams
+	MaxSwarms    = 8         // swarms that a relay may be in at once
+	MaxPlaces    = 32        // entries in Report.Places
+	MaxFailed    = 32        // entries in Report.Failed
+	MaxChildren  = 8         // children per relay and stream; each level of a tree adds latency
 
 	MinUploadLimit int64 = 1e6 // bit/s
 	MaxUploadLimit int64 = 1e10
@@ -58,11 +58,11 @@ type Place struct {
 
 // Usage counts a relay's viewers and traffic. The byte counts are totals since the relay started.
 type Usage struct {
-	Swarms        int   `json:"swarms"`
-	RemoteViewers int   `json:"remoteViewers"`
-	LocalViewers  int   `json:"localViewers"`
-	RemoteBytes   int64 `json:"remoteBytes"`
-	LocalBytes    int64 `json:"localBytes"`
+	Swarms        int   `json:"swarms"`        // swarms that the relay is in
+	RemoteViewers int   `json:"remoteViewers"` // served through the viewer mesh
+	LocalViewers  int   `json:"localViewers"`  // watching at the relay's own address
+	RemoteBytes   int64 `json:"remoteBytes"`   // sent to mesh viewers and child relays
+	LocalBytes    int64 `json:"localBytes"`    // sent by the relay's HTTP server
 }
 
 // Directive holds a node's instructions for a relay. It is sent on the control stream whenever it
