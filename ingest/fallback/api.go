@@ -36,12 +36,13 @@ type Options struct {
 
 	// The other fields are optional.
 
-	// Scheduled reports whether a stream has a schedule. The schedule's job then plays the fallback
-	// too.
+	// HasSchedule reports whether a stream has a schedule. The schedule's job then plays the
+	// fallback too.
 	Scheduled func(context.Context, media.LiveID) bool
 	// OnProgram is called when a video starts, with the name of its Program.
 	OnProgram func(id media.LiveID, name, title string)
-	// Station and Deficit work like the Player fields of the same names, but also take a stream ID.
+	// Station and MediaDeficit work like the Player fields of the same names, but also take a
+	// stream ID.
 	Station func(ctx context.Context, id media.LiveID, video int64) (mpegaudio.Format, float64)
 	Deficit func(media.LiveID) time.Duration
 }

@@ -60,8 +60,8 @@ type Player struct {
 	// Station returns a radio station's format, and the gain in dB that evens out a video's
 	// loudness. The format is zero for other streams.
 	Station func(ctx context.Context, video int64) (mpegaudio.Format, float64)
-	// Deficit returns how much audio listeners have missed while sources changed. When the fallback
-	// starts, it sends that much extra audio in advance to refill the listeners' buffers.
+	// MediaDeficit returns how much audio listeners have missed while sources changed. When the
+	// fallback starts, it sends that much extra audio in advance to refill the listeners' buffers.
 	Deficit func() time.Duration
 	Log     *slog.Logger
 

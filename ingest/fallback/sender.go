@@ -29,7 +29,7 @@ var errNoTracks = errors.New("the video has no usable track")
 // clock.
 type sender struct {
 	open      func() (ingest.Session, error)
-	deficit   func() time.Duration // see Player.Deficit; may be nil
+	deficit   func() time.Duration // see Player.MediaDeficit; may be nil
 	audioOnly bool
 	format    audioFormat // target format of the conversion; used only if audioOnly
 	gain      float64     // in dB; applied here to MP3, and to other formats during conversion

@@ -8,7 +8,7 @@ type Config struct {
 	// the handshake. Receiving data does not extend it.
 	PublishTimeout time.Duration
 	// IdleTimeout is how long an accepted encoder may send no media. The timeout is extended while
-	// an incomplete message keeps arriving at minRate or faster.
+	// an incomplete message keeps arriving at 16 KiB/s (minRate) or faster.
 	IdleTimeout time.Duration
 	// Tick is the read batching interval, or 0 for no batching. An accepted encoder's socket is
 	// read at multiples of this interval, so that all of a node's encoders are read in one wake-up.

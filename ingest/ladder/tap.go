@@ -56,7 +56,8 @@ type frameQueue struct {
 	lastDTS    int64 // DTS of the last one
 }
 
-// Begin ends the current videoRun, and starts a new one if b has video.
+// Begin starts a new run of continuous media (see normalize.Sink). It ends the video of the
+// previous run. The rungs get no frames from the new run unless b has video.
 func (t *Tap) Begin(b media.Begin) {
 	var next *videoRun
 	if i := slices.IndexFunc(b.Tracks, func(t media.Track) bool { return t.Codec.Kind() == media.Video }); i >= 0 {

@@ -68,7 +68,7 @@ type Peer struct {
 	network     netip.Prefix
 	admittedAt  time.Time
 	disconnect  func()
-	deadline    *time.Timer // nil after AdmitUntimed
+	deadline    *time.Timer // nil after AdmitWithoutTimeout
 	releaseOnce sync.Once
 }
 
@@ -92,7 +92,7 @@ func (l *Limiter) Admit(remote netip.AddrPort, disconnect func()) (*Peer, error)
 	return p, nil
 }
 
-// AdmitUntimed is like Admit, for a listener that enforces the publish timeout itself.
+// AdmitWithoutTimeout is like Admit, for a listener that enforces the publish timeout itself.
 func (l *Limiter) AdmitUntimed(remote netip.AddrPort, disconnect func()) (*Peer, error) {
 	remote = netip.AddrPortFrom(remote.Addr().Unmap(), remote.Port())
 	p := &Peer{

@@ -39,7 +39,7 @@ const (
 var commonRates = []int{8000, 11025, 16000, 22050, 32000, 44100, 48000, videoClockRate}
 
 // detector is a track's state for detecting the payload type, codec and clock rate that a sender
-// really uses; see Track.TrustPackets.
+// really uses; see Track.EnableFormatDetection.
 type detector struct {
 	declared format.Format   // the format that was chosen from the SDP
 	offered  []format.Format // all formats that the SDP lists for the track
@@ -87,10 +87,10 @@ func (a *speedAverage) confirms(c *clock, at time.Time, speed float64) bool {
 
 func withinTolerance(a, b float64) bool { return math.Abs(a/b-1) <= rateTolerance }
 
-// TrustPackets makes the track believe its packets when they contradict the declared format. This
-// covers the payload type, the video codec, the audio clock rate and the use of marker bits. It is
-// needed because cameras often declare these wrongly. The argument lists all formats that the
-// sender offers for the track. Call it before the first packet.
+// EnableFormatDetection makes the track detect its format from the packets, overriding the declared
+// format. This covers the payload type, the video codec, the audio clock rate and the use of marker
+// bits. It is needed because cameras often declare these wrongly. The argument lists all formats
+// that the sender offers for the track. Call it before the first packet.
 func (t *Track) TrustPackets(offered []format.Format) {
 	t.detector = &detector{declared: t.format, offered: offered, payloadType: t.format.PayloadType()}
 }

@@ -45,7 +45,8 @@ type Selection struct {
 	Format format.Format
 }
 
-// InvalidAAC is the encoding name that stands in for AAC whose parameters cannot be read.
+// InvalidAACEncoding is a placeholder SDP encoding name. rtsp.RepairSDP gives it to an AAC track
+// whose parameters cannot be parsed, so that Select can report the problem.
 const InvalidAAC = "invalid-aac"
 
 // Select picks the first supported format of each of the given kinds. It skips everything else,

@@ -67,7 +67,7 @@ type Track struct {
 	receiver     *Receiver
 	kind         media.Kind
 	format       format.Format
-	detector     *detector // nil without TrustPackets
+	detector     *detector // nil without EnableFormatDetection
 	layer        *layer    // nil without simulcast
 	reorder      reorderer
 	depacketizer depacketizer

@@ -38,7 +38,7 @@ type layer struct {
 
 // AddLayer adds a simulcast layer with the format of the video track. The video track becomes a
 // layer too. The order of the layers does not matter. Call AddLayer before the first packet, and do
-// not combine it with TrustPackets.
+// not combine it with EnableFormatDetection.
 func (r *Receiver) AddLayer() (*Track, error) {
 	s := &r.sync
 	if s.video == nil {

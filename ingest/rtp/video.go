@@ -39,8 +39,8 @@ type videoSyntax interface {
 
 // videoDepacketizer assembles frames from packets. A frame ends at the marker bit or, because some
 // cameras never set it, when the timestamp changes. Other cameras set the marker bit on every
-// slice. With Track.TrustPackets, the bit therefore ends frames only after a whole keyframe has
-// arrived with no marker between its slices.
+// slice. With Track.EnableFormatDetection, the bit therefore ends frames only after a whole
+// keyframe has arrived with no marker between its slices.
 type videoDepacketizer struct {
 	track  *Track
 	syntax videoSyntax

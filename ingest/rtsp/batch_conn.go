@@ -22,7 +22,7 @@ func sleepUntilNextRead() {
 	time.Sleep(readInterval - time.Duration(time.Now().UnixNano())%readInterval)
 }
 
-// BatchConn is a connection that can be switched to one large read per readInterval.
+// BatchConn is a connection that can be switched to one large read every 35 ms (readInterval).
 type BatchConn struct {
 	net.Conn
 

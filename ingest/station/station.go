@@ -31,7 +31,7 @@ type Options struct {
 	Broadcasts Broadcasts       // the broadcasts on all nodes
 	PlayLog    *PlayLog
 	// Fallback configures the player for both fallbacks and schedules. New sets its fields
-	// Scheduled, OnProgram and Station.
+	// HasSchedule, OnProgram and Station.
 	Fallback fallback.Options
 	// Title returns a stream's current title.
 	Title func(media.LiveID) string
@@ -74,10 +74,10 @@ func (s *Service) Format(ctx context.Context, id media.LiveID) mpegaudio.Format 
 	return mpegaudio.Format{}
 }
 
-// StreamOf returns the stream that a password identifies, for setting its title. The password is a
-// stream key or a presenter's password; any other value gives broadcast.ErrUnknownKey. For a
-// presenter who is not on the air, StreamOf returns "", so that the presenter's software does not
-// announce tracks that are only being prepared.
+// StreamByPassword returns the stream that a password identifies, for setting its title. The
+// password is a stream key or a presenter's password; any other value gives
+// broadcast.ErrUnknownKey. For a presenter who is not on the air, StreamByPassword returns "", so
+// that the presenter's software does not announce tracks that are only being prepared.
 func (s *Service) StreamOf(ctx context.Context, password string) (media.LiveID, error) {
 	presenter, key, err := s.opts.Store.Login(ctx, password)
 	if presenter == "" {

@@ -77,7 +77,7 @@ func (c *Call) Caller() catalog.User {
 	return *c.User
 }
 
-// NotFound converts catalog.ErrNotFound to a 404 with the given text.
+// ConvertNotFound converts catalog.ErrNotFound to a 404 with the given text.
 func NotFound(err error, text string) error {
 	if errors.Is(err, catalog.ErrNotFound) {
 		return Errorf(http.StatusNotFound, text)
@@ -141,7 +141,7 @@ func (c *Call) CheckVideo(v *catalog.Video, ref string) error {
 	return Errorf(http.StatusForbidden, "You don't have permission to view this video.")
 }
 
-// RequestToken returns the request's unverified media token, or "".
+// UnverifiedMediaToken returns the request's unverified media token, or "".
 func (c *Call) RequestToken() string { return c.Request.URL.Query().Get(media.TokenKey) }
 
 // MediaToken returns a media token for a video that the caller may see. A caller who was admitted

@@ -40,8 +40,8 @@ func (c *Call) ReadQuery(dst any) error {
 	return DecodeError(err, "query")
 }
 
-// DecodeError converts validation errors to an Error, and returns other errors unchanged. The
-// location argument is "body" or "query".
+// ConvertDecodeError converts validation errors to an Error, and returns other errors unchanged.
+// The location argument is "body" or "query".
 func DecodeError(err error, location string) error {
 	var fields schema.FieldErrors
 	if errors.As(err, &fields) {
@@ -98,7 +98,7 @@ func (c *Call) setReadDeadline(at time.Time) {
 	_ = http.NewResponseController(c.Writer).SetReadDeadline(at)
 }
 
-// UnsupportedType returns the 415 error for a body of the wrong content type.
+// UnsupportedMediaType returns the 415 error for a body of the wrong content type.
 func (c *Call) UnsupportedType() error {
 	return Errorf(http.StatusUnsupportedMediaType, "Content-Type must be %s.", strings.Join(c.Op.BodyTypes, " or "))
 }
@@ -154,8 +154,8 @@ func ReadAtMost(r io.Reader, limit int64) ([]byte, error) {
 	return data, nil
 }
 
-// ReadError converts an error from reading a body to an Error. A timeout becomes 408, so that the
-// client may retry. A size limit error is returned unchanged.
+// ConvertReadError converts an error from reading a body to an Error. A timeout becomes 408, so
+// that the client may retry. A size limit error is returned unchanged.
 func ReadError(err error) error {
 	if tooLarge := (*http.MaxBytesError)(nil); errors.As(err, &tooLarge) {
 		return err

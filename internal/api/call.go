@@ -41,7 +41,8 @@ type Call struct {
 	State                  any    // see Options.NewState
 }
 
-// Grant is the media token that gives the caller access to a video that is not public.
+// Grant is the media token that gives the caller access to a video that is not public. A media
+// token is an expiring credential for one video, which clients send in the URL's query.
 type Grant struct {
 	Token   string // "" for none
 	Expires time.Time

@@ -28,9 +28,9 @@ type Error struct {
 	Code       string // machine-readable; may be ""
 	Detail     string // message for the user, including what to do next
 	Fields     schema.FieldErrors
-	Location   string // where the invalid Fields are: "body" or "query"
-	RetryAfter time.Duration
-	Cause      error // for the log
+	Location   string        // where the invalid Fields are: "body" or "query"
+	RetryAfter time.Duration // sent as the Retry-After header if positive
+	Cause      error         // for the log
 }
 
 // Error returns the text for the log, which includes the cause.

@@ -13,7 +13,7 @@ import (
 	"shoal/internal/media"
 )
 
-// Describe returns the OpenAPI 3.1 document for ops. The output is deterministic.
+// OpenAPIDocument returns the OpenAPI 3.1 document for ops. The output is deterministic.
 func Describe(ops []Operation, version string) ([]byte, error) {
 	gen := schema.Generator{RefPrefix: "#/components/schemas/"}
 	problem := gen.Reply(reflect.TypeFor[Problem]())

@@ -41,7 +41,7 @@ const (
 // imageTypes are the accepted types of a raw image body.
 var imageTypes = []string{TypeJPEG, TypePNG, TypeWebP, TypeGIF}
 
-// Body size limits, in bytes.
+// Size limits for request bodies, in bytes. "Text" is the JSON or the form fields other than files.
 const (
 	MaxText          = 1 << 20
 	MaxAnonymousText = 64 << 10 // for operations that need no login
@@ -76,10 +76,10 @@ type Operation struct {
 	Cache string
 
 	Query, Body, Reply reflect.Type // nil for none
-	BodyTypes          []string
-	ReplyType          string
-	Status             int
-	AltStatus          int // a second successful status, without a body; 0 for none
+	BodyTypes          []string     // accepted content types; set by Handle and HandleJSON
+	ReplyType          string       // content type; Handle defaults to TypeJSON
+	Status             int          // on success; Handle defaults to 200, or 204 without a reply
+	AltStatus          int          // a second successful status, without a body; 0 for none
 
 	// Run is the handler. Handle and HandleJSON set it.
 	Run func(*Call) error
@@ -99,7 +99,7 @@ type None struct{}
 // Raw is a reply that is sent as it is, without JSON encoding.
 type Raw struct {
 	Data  []byte
-	Cache string
+	Cache string // Cache-Control value
 	Type  string // content type; "" means the operation's ReplyType
 }
 
@@ -203,7 +203,7 @@ func OptionalTime(t time.Time) *time.Time {
 	return &t
 }
 
-// NotNil replaces a nil slice with an empty slice, so that a reply has [] instead of null.
+// EmptyIfNil replaces a nil slice with an empty slice, so that a reply has [] instead of null.
 func NotNil[T any](list []T) []T {
 	if list == nil {
 		return []T{}

@@ -22,8 +22,8 @@ import (
 // RelayOptions holds what a relay needs besides the configuration.
 type RelayOptions struct {
 	Settings volunteer.RelaySettings
-	// Stored means that the settings come from the data directory, where the relay's page and an
-	// appliance's setup file can change them. Otherwise the relay does not use the directory.
+	// UseDataDir means that the settings come from the data directory, where the relay's page and
+	// an appliance's setup file can change them. Otherwise the relay does not use the directory.
 	Stored  bool
 	Version string
 	Log     *slog.Logger

@@ -13,8 +13,8 @@ import (
 
 // Caption limits.
 const (
-	// MaxCaption is the maximum size of a compressed caption file, in bytes. Every node stores it,
-	// and it must pass through the Raft log.
+	// MaxCaptionBytes is the maximum size of a compressed caption file, in bytes. Every node stores
+	// it, and it must pass through the Raft log.
 	MaxCaption = 256 << 10
 	// maxCaptions limits the caption languages per video.
 	maxCaptions = 30

@@ -84,10 +84,11 @@ END;`
 
 // News is an entry in the change log for remote instances. Each video that is or was Public has one
 // entry, which gets a new Seq on every change. To catch up, a follower therefore needs only the
-// entries whose Seq is greater than the last Seq that it received.
+// entries whose Seq is greater than the last Seq that it received. Accounts and channels can have
+// entries too; see IsActor.
 type News struct {
 	Seq   int64  // starts at 1 and increases with each change
-	Video string // UUID
+	Video string // UUID, or an internal key if IsActor is true
 	// Since is the Seq at which the video became public. A follower that has not reached this Seq
 	// does not know the video. If the video was withdrawn and later made public again, Since is the
 	// Seq at which it became public again. If the video is currently gone, Since equals First,

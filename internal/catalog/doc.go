@@ -5,9 +5,10 @@
 // The catalog holds no media (see internal/storage/blob) and checks no passwords (see
 // internal/catalog/auth). Callers are responsible for authorization.
 //
-// A "live" is a live stream, and a "session" is one of its broadcasts. In method and table names,
-// "elsewhere" means on a remote instance, and "news" is the change log from which remote instances
-// are notified (see News).
+// A "live" is a live stream, and a "session" is one of its broadcasts, or one part of a broadcast
+// that was split into several replays (see Rollover). In method and table names, "elsewhere" means
+// on a remote instance, and "news" is the change log from which remote instances are notified (see
+// News).
 //
 // Each unexported type with Kind and Apply methods is a Raft command (see state.Command), and the
 // Catalog method next to it validates the input and proposes it. A schema version is applied only

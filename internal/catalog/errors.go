@@ -12,8 +12,8 @@ import (
 var (
 	ErrNotFound = &state.Refusal{Code: "not_found", Text: "The requested item was not found."}
 	ErrInvalid  = &state.Refusal{Code: "invalid", Text: "Invalid value."}
-	// ErrNameUsed rejects the name of a deleted account or channel, because remote instances would
-	// mistake the name's new owner for its previous owner.
+	// ErrNameRetired rejects the name of a deleted account or channel, because remote instances
+	// would mistake the name's new owner for its previous owner.
 	ErrNameUsed    = &state.Refusal{Code: "name_used", Text: "This name belonged to a deleted account or channel. Choose another name or ask an administrator."}
 	ErrNameTaken   = &state.Refusal{Code: "name_taken", Text: "An account or channel with this name already exists. Choose another name."}
 	ErrEmailTaken  = &state.Refusal{Code: "email_taken", Text: "This email address is already in use. Enter another one or leave it empty."}

@@ -151,7 +151,7 @@ func ignoreNotFound(err error) error {
 	return err
 }
 
-// HasEvents reports whether every node supports events.
+// HasEvents reports whether every node supports the settings in Event.
 func (c *Catalog) HasEvents(ctx context.Context) (bool, error) {
 	return state.Get(ctx, c.reader, func(q state.Querier) (bool, error) { return hasEvents(ctx, q) })
 }
@@ -188,7 +188,8 @@ func (e EventChange) Validate() error {
 	return nil
 }
 
-// ValidStart reports whether t can be a start time. JSON and iCalendar need a four-digit year.
+// ValidStartTime reports whether t can be a scheduled start time (see Event.Schedules). JSON and
+// iCalendar need a four-digit year.
 func ValidStart(t time.Time) bool { return t.UnixMilli() > 0 && t.UTC().Year() < 9999 }
 
 // UpdateEvent changes a stream's Event. It returns ErrInvalid, ErrNotFound, or state.ErrNotYet

@@ -83,7 +83,7 @@ type Muted struct {
 	Hosts    []string // remote hosts, in lower case
 }
 
-// Span is an inclusive time range. A zero time leaves that end open.
+// TimeRange is an inclusive time range. A zero time leaves that end open.
 type Span struct{ From, Until time.Time }
 
 // videoSort describes a sort key.

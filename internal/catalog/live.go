@@ -39,7 +39,7 @@ type NewLive struct {
 	Key           string // generated if empty
 	Permanent     bool
 	SaveReplay    bool
-	ReplayPrivacy Privacy // 0 for FollowStream
+	ReplayPrivacy Privacy // 0 for InheritPrivacy
 	Latency       Latency // 0 for DefaultLatency
 	Takeover      Takeover
 
@@ -52,7 +52,7 @@ type NewLive struct {
 type LiveChange struct {
 	Permanent     *bool
 	SaveReplay    *bool
-	ReplayPrivacy *Privacy // may be FollowStream
+	ReplayPrivacy *Privacy // may be InheritPrivacy
 	Latency       *Latency
 	Takeover      *Takeover
 	Event         *EventChange

@@ -7,13 +7,14 @@ import (
 	"shoal/cluster/state"
 )
 
-// FollowStream is the replay privacy setting that gives a replay the privacy and passwords that its
-// stream has when the broadcast ends.
+// InheritPrivacy is the replay privacy setting that gives a replay the privacy and passwords that
+// its stream has when the broadcast ends.
 const FollowStream Privacy = 0
 
 // MorePublicThan reports whether p admits any viewer that the other setting excludes. From most to
-// least public, the order is Public, then Unlisted, then Internal and Protected, then Private.
-// Internal and Protected admit different viewers, so each is more public than the other.
+// least public, the order is Public, then Unlisted, then Internal and PasswordProtected, then
+// Private. Internal and PasswordProtected admit different viewers, so each is more public than the
+// other.
 func (p Privacy) MorePublicThan(other Privacy) bool {
 	switch {
 	case p == other, p == Private, other == Public:
@@ -26,7 +27,8 @@ func (p Privacy) MorePublicThan(other Privacy) bool {
 
 // ReplayMorePublic reports whether v is a stream whose next replay will be more public than v.
 func (v *Video) ReplayMorePublic() bool {
-	// A Protected replay shares the stream's passwords, or is Private if the stream has none.
+	// A PasswordProtected replay shares the stream's passwords, or is Private if the stream has
+	// none.
 	l := v.Live
 	return l != nil && l.SaveReplay && l.ReplayPrivacy != Protected && l.ReplayPrivacy.MorePublicThan(v.Privacy)
 }

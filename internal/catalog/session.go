@@ -319,8 +319,8 @@ func (e endSession) publishReplay(tx *state.Tx, v *Video, s Session) {
 	}
 }
 
-// replayPasswords returns the stream's password hashes if its replay is Protected. If there are
-// none, it makes the replay Private, so that it is not exposed.
+// replayPasswords returns the stream's password hashes if its replay is PasswordProtected. If there
+// are none, it makes the replay Private, so that it is not exposed.
 func replayPasswords(tx *state.Tx, replay *Video, streamID int64) ([]string, error) {
 	if replay.Privacy != Protected {
 		return nil, nil

@@ -9,7 +9,7 @@ import (
 	"github.com/google/uuid"
 )
 
-// ErrShortUUID means that a string is not a short UUID.
+// ErrInvalidShortUUID means that a string is not a short UUID.
 var ErrShortUUID = errors.New("not a short UUID such as gmm9Yb95Vh3tckPU6ZMY5H")
 
 // base58Alphabet is Flickr's base 58, as used by the npm module short-uuid.
@@ -37,7 +37,7 @@ func ShortUUID(id string) string {
 	return string(text[:])
 }
 
-// ParseShortUUID converts a short UUID to canonical form, or returns ErrShortUUID.
+// ParseShortUUID converts a short UUID to canonical form, or returns ErrInvalidShortUUID.
 func ParseShortUUID(text string) (string, error) {
 	if len(text) != shortUUIDLength {
 		return "", ErrShortUUID

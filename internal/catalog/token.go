@@ -41,7 +41,8 @@ func issueCommand(n NewToken) issueToken {
 	return issueToken{n.UserID, n.AccessHash, n.RefreshHash, state.Millis(n.AccessExpires), state.Millis(n.RefreshExpires)}
 }
 
-// Issue stores a login. It can return ErrNotFound for an unknown user, or ErrBlocked.
+// Issue stores a new login session (see Token). It can return ErrNotFound for an unknown user, or
+// ErrBlocked.
 func (c *Catalog) Issue(ctx context.Context, n NewToken) error {
 	_, err := c.proposer.Propose(ctx, issueCommand(n))
 	return err

@@ -185,8 +185,8 @@ type Live struct {
 	// Declared means that the stream is defined in a configuration file and is changed only there.
 	Declared bool
 	// ReplayExplicit is true if the owner chose ReplayPrivacy, and false if the replay inherits the
-	// stream's privacy (see FollowStream). It is omitted from JSON, because the encoded results of
-	// Raft commands must stay the same as in earlier releases.
+	// stream's privacy (see InheritPrivacy). It is omitted from JSON, because the encoded results
+	// of Raft commands must stay the same as in earlier releases.
 	ReplayExplicit bool `json:"-"`
 }
 
@@ -222,7 +222,8 @@ type Recording struct {
 }
 
 // Session is one broadcast of a stream, from the first encoder connection to the end. PeerTube
-// calls it a live session.
+// calls it a live session. A rollover splits a long broadcast into consecutive sessions, each with
+// its own recording (see Catalog.RollOver).
 type Session struct {
 	ID            int64
 	UUID          string
@@ -281,7 +282,7 @@ type LiveLimits struct {
 
 // ReplayLimits limits replays and rewind.
 type ReplayLimits struct {
-	Allowed  bool
+	Allowed  bool          // streams may save replays
 	MaxBytes int64         // total size, or Unlimited; the oldest replays are deleted to fit
 	MaxAge   time.Duration // of a replay; 0 for no limit
 	DVR      time.Duration // rewind window of live streams

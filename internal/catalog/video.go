@@ -29,7 +29,7 @@ type VideoChange struct {
 	Aspect      *int64     // see Video.Aspect
 	Poster      *int64     // thumbnail version; see Video.Poster
 	// PasswordHashes replace the video's passwords. They are kept only while the privacy
-	// is Protected.
+	// is PasswordProtected.
 	PasswordHashes *[]string
 }
 
@@ -168,7 +168,7 @@ func (u updateVideo) applyPasswords(tx *state.Tx, v *Video) (changed bool, err e
 	return true, writePasswords(tx, v.ID, want)
 }
 
-// noPasswordMessage is the error text for a Protected video without a password.
+// noPasswordMessage is the error text for a PasswordProtected video without a password.
 const noPasswordMessage = "A password-protected video needs at least one password. Enter one or choose another privacy setting."
 
 // writePasswords replaces a video's passwords.

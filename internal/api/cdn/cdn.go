@@ -54,8 +54,8 @@ func New(store *siteconfig.Store) *CDN {
 	return &CDN{siteconfig.Cached[Setting](store, settingName)}
 }
 
-// Reachable returns the proxy's origin, or "" if there is no proxy or the client that sent r cannot
-// reach it.
+// ReachableURL returns the proxy's URL (Setting.URL), or "" if there is no proxy or the client that
+// sent r cannot reach it.
 func (c *CDN) Reachable(r *http.Request) string {
 	if s, _ := c.setting(r.Context()); s != nil {
 		return nodes.ViewerOf(r).URL(&nodes.Route{URL: s.URL})

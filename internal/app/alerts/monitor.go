@@ -35,7 +35,7 @@ type Options struct {
 	Doctor func(ctx context.Context, thorough bool) []Problem
 	// Peers returns the IDs of the other nodes that are connected.
 	Peers func() []string
-	Open  rpc.Open
+	Open  rpc.Open // connects to another node
 
 	// Setting returns nil if email is off.
 	Setting func(context.Context) (*Setting, error)

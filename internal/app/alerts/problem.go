@@ -19,16 +19,16 @@ type Kind string
 
 // The kinds of problems.
 const (
-	DeadAir      Kind = "dead_air" // a live stream is silent
-	SourceLost   Kind = "source_lost"
-	NodeLost     Kind = "node_lost"
+	DeadAir      Kind = "dead_air"    // a live stream is silent
+	SourceLost   Kind = "source_lost" // a live stream has lost its source
+	NodeLost     Kind = "node_lost"   // another node is unreachable
 	NoQuorum     Kind = "no_quorum"
-	DiskLow      Kind = "disk_low"
-	DiskFull     Kind = "disk_full"
+	DiskLow      Kind = "disk_low"  // free space is close to the reserve
+	DiskFull     Kind = "disk_full" // the media store or the database is out of space
 	Undervoltage Kind = "undervoltage"
-	NodeFull     Kind = "node_full"
-	NodeError    Kind = "node_error"
-	NetworkError Kind = "network_error"
+	NodeFull     Kind = "node_full"     // the node has no capacity for more viewers
+	NodeError    Kind = "node_error"    // the node's replicated state has failed
+	NetworkError Kind = "network_error" // some network settings failed to start
 	EmailFailed  Kind = "email_failed"
 	Check        Kind = "check" // a finding of shoal doctor
 )

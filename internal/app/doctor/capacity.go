@@ -15,9 +15,9 @@ import (
 	"shoal/internal/sys/retry"
 )
 
-// Capacity measures how many viewers this machine's CPU can serve over WebSocket, the transport
-// that players use when a node is busy. Capacity starts a temporary node on loopback and doubles
-// the audience until playback suffers or the machine is busy.
+// CapacityTest measures how many viewers this machine's CPU can serve over WebSocket, the transport
+// that players use when a node is busy. CapacityTest starts a temporary node on loopback and
+// doubles the audience until playback suffers or the machine is busy.
 type Capacity struct {
 	Program    string        // path of the shoal binary
 	MaxViewers int           // the largest audience to try

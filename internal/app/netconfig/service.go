@@ -19,7 +19,7 @@ type Node struct {
 	ID     string
 	Boot   string         // differs after each restart
 	Config *config.Config // the active configuration
-	// Fixed, if not empty, locks all settings. Its text is shown as the source of the lock.
+	// LockedBy, if not empty, locks all settings. Its text is shown as the source of the lock.
 	Fixed string
 	// Port returns the port of a listener, or 0 if it is off.
 	Port func(listener string) uint16
@@ -30,9 +30,10 @@ type Node struct {
 	Certificate func() error
 	// Domain returns the host by which remote instances know this one, or "".
 	Domain func(context.Context) (string, error)
-	// Suspended means that followers know the instance by another domain.
+	// FederationSuspended means that federation is paused, because followers know the instance by
+	// another domain.
 	Suspended bool
-	// Confirmed is called after an administrator has confirmed the settings.
+	// OnConfirmed is called after an administrator has confirmed the settings.
 	Confirmed func(context.Context)
 	// ClientID returns the instance's public OAuth client ID, which distinguishes this instance
 	// from other servers.

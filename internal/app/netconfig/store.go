@@ -80,8 +80,8 @@ func Open(base *config.Config, log *slog.Logger) *Store {
 	return s
 }
 
-// Saved returns the base configuration with the node's confirmed settings added. It only reads the
-// file, so it may be called while the node is running.
+// ConfirmedConfig returns the base configuration with the node's confirmed settings added. It only
+// reads the file, so it may be called while the node is running.
 func Saved(base *config.Config) *config.Config {
 	f, _ := readSettings(base)
 	cfg, _ := f.Settings.applyValid(base)

@@ -50,7 +50,7 @@ func parseMemory(status []byte) (m Memory) {
 	return m
 }
 
-// ReadWritten returns the bytes that a process has written to storage. It counts dirtied 4 KiB
+// ReadBytesWritten returns the bytes that a process has written to storage. It counts dirtied 4 KiB
 // pages and excludes the file system's journal. The error wraps fs.ErrNotExist if the process has
 // exited.
 func ReadWritten(pid int) (int64, error) {
@@ -130,11 +130,11 @@ func parseBusy(stat []byte) (sum time.Duration) {
 
 // Usage is the resource usage of a process and its descendants over a period.
 type Usage struct {
-	Wall     time.Duration
-	CPU      time.Duration
-	RSSPeak  int64 // bytes
-	AnonPeak int64 // bytes
-	AnonMean int64 // bytes
+	Wall     time.Duration // length of the period
+	CPU      time.Duration // user and system time
+	RSSPeak  int64         // bytes
+	AnonPeak int64         // bytes; see Memory.Anon
+	AnonMean int64         // bytes
 	// OwnAnonPeak is AnonPeak without the descendants.
 	OwnAnonPeak int64
 	// OtherCPU is the CPU use, in cores, of everything but the sampled process and this one.

@@ -19,13 +19,14 @@ type Counters struct {
 	PlaylistBytes atomic.Int64 // the playlists' share of Bytes
 	Errors        atomic.Int64 // requests that failed or had a status other than 200
 	Skips         atomic.Int64 // times that a viewer fell behind the oldest listed segment
-	Stalls        atomic.Int64
+	Stalls        atomic.Int64 // times that a simulated player ran out of media
 	Stalled       atomic.Int64 // total duration of the stalls, in nanoseconds
 
-	// Frame is the time from sending a frame until a viewer with Options.ReadMarks has received the
-	// timestamp mark embedded in that frame. It measures video, or audio if there is no video.
+	// FrameLatency is the time from sending a frame until a viewer with Options.ReadMarks has
+	// received the timestamp mark embedded in that frame. It measures video, or audio if there is
+	// no video.
 	Frame stats.Histogram
-	// Player is the simulated player's latency, including stalls. Each viewer with
+	// PlayerLatency is the simulated player's latency, including stalls. Each viewer with
 	// Options.ReadMarks adds one value when it ends. It is recorded even after Off.
 	Player stats.Histogram
 	// PartFetch and PlaylistFetch are the times of whole requests; the time for a playlist includes
@@ -64,7 +65,7 @@ func (c *Counters) recordError(err error) {
 	}
 }
 
-// Causes returns the error counts by innermost message.
+// ErrorCauses returns the error counts by innermost message.
 func (c *Counters) Causes() map[string]int {
 	c.mu.Lock()
 	defer c.mu.Unlock()

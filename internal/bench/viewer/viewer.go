@@ -69,7 +69,7 @@ type mark struct {
 	age  time.Duration
 }
 
-// New returns a viewer whose requests fail once ctx ends. An error wraps wire.ErrLoopback.
+// New returns a viewer whose requests fail once ctx ends. An error wraps wire.ErrNotLoopback.
 func New(ctx context.Context, opt Options, c *Counters) (*Viewer, error) {
 	client, err := wire.New(ctx, opt.Addr)
 	if err != nil {
@@ -311,8 +311,8 @@ func (v *Viewer) fetch(uri string) error {
 	return nil
 }
 
-// Await polls a stream's playlists until media is listed, and returns the time at which it first
-// saw media. An error wraps ctx's error or wire.ErrLoopback.
+// WaitForMedia polls a stream's playlists until media is listed, and returns the time at which it
+// first saw media. An error wraps ctx's error or wire.ErrNotLoopback.
 func Await(ctx context.Context, addr, playlist string) (time.Time, error) {
 	v, err := New(ctx, Options{Addr: addr, Playlist: playlist}, &Counters{})
 	if err != nil {

@@ -42,7 +42,7 @@ type Client struct {
 }
 
 // New returns a client that connects on first use. addr must be a loopback host:port, or the error
-// wraps ErrLoopback. Once ctx ends, current and future requests fail immediately.
+// wraps ErrNotLoopback. Once ctx ends, current and future requests fail immediately.
 func New(ctx context.Context, addr string) (*Client, error) {
 	if err := checkLoopback(addr); err != nil {
 		return nil, err
