@@ -38,13 +38,14 @@ type Position struct {
 // Omitted counts the segments and discontinuities that classic (not low-latency) HLS playlists have
 // left out. The sequence numbers of those playlists are lower than the stream's own numbers by
 // these counts. The counts are not persisted, because starting again from zero only makes those
-// numbers skip ahead.
+// numbers skip ahead. Omitted also counts filler segments, which raise the sequence numbers of the
+// playlists that list them.
 type Omitted struct {
 	// Segments counts the segments that were merged into the previous segment.
 	Segments uint64 `json:"segments,omitempty"`
 	// Discontinuities counts the discontinuities where the media continued seamlessly.
 	Discontinuities uint64 `json:"discontinuities,omitempty"`
-	// Fillers counts the filler segments that those playlists have added during breaks; see
+	// Fillers counts the filler segments that playlists have added during breaks; see
 	// Init.Fillers. Losing this count would make the media sequence number decrease.
 	Fillers uint64 `json:"fillers,omitempty"`
 	// Away is how long the encoder has been disconnected. It is set only during a break that gets

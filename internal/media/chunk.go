@@ -44,8 +44,8 @@ func (c *Chunk) Start() time.Duration { return Ticks(c.DTS, c.Timescale) }
 // Length is the duration of the chunk.
 func (c *Chunk) Length() time.Duration { return Ticks(c.Duration, c.Timescale) }
 
-// Ticks converts n ticks of a timescale to a duration, truncated to nanoseconds. It does not
-// overflow below 2^63/10^9 seconds.
+// TicksToDuration converts n ticks of a timescale to a duration, truncated to nanoseconds. It does
+// not overflow below 2^63/10^9 seconds.
 func Ticks(n int64, timescale uint32) time.Duration {
 	ticksPerSecond := int64(timescale)
 	if ticksPerSecond == 0 {

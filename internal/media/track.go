@@ -44,7 +44,7 @@ type Codec interface {
 	Silence() []byte
 }
 
-// Access is a parsed access unit: one video frame or one audio frame.
+// ParsedUnit is the result of Codec.Access for one access unit: a video frame or an audio frame.
 type Access struct {
 	// Payload is the sample data, without parameter sets and delimiters. It may alias the input.
 	Payload []byte

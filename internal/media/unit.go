@@ -8,8 +8,8 @@ type Unit struct {
 	DTS      int64  // decode time in the track's timescale; unwrapped and never decreasing
 	PTS      int64  // presentation time in the track's timescale, on the same clock
 	Duration int64  // declared or predicted, in the track's timescale; the segmenter sets its own
-	Key      bool   // see Access.Key
-	Recovery bool   // see Access.Recovery
+	Key      bool   // see ParsedUnit.Key
+	Recovery bool   // see ParsedUnit.Recovery
 	Repeat   bool   // inserted by the server to show the previous frame again
 	Payload  []byte // in the codec's MP4 sample format; immutable once emitted
 	// Arrival is when the unit's last byte was received. It determines EXT-X-PROGRAM-DATE-TIME, but

@@ -16,7 +16,7 @@ import (
 // See Audience.Address.
 type Address uint64
 
-// Sign is a viewer heartbeat (a sign of life), which a player sends every HeartbeatInterval.
+// Heartbeat reports that a viewer is still watching. A player sends one every HeartbeatInterval.
 type Sign struct {
 	Video    string        // UUID; the caller has checked that the video exists
 	Duration time.Duration // length of the video; 0 for a live stream
@@ -62,8 +62,8 @@ func New(cfg Config, reg prometheus.Registerer) *Audience {
 	return a
 }
 
-// Address hashes an IP address for use in a heartbeat (Sign.From). An IPv6 address is reduced to
-// its /64 prefix, because one viewer may control the whole prefix.
+// Address hashes an IP address for use in a heartbeat (Heartbeat.From). An IPv6 address is reduced
+// to its /64 prefix, because one viewer may control the whole prefix.
 func (a *Audience) Address(ip netip.Addr) Address {
 	ip = ip.Unmap().WithZone("")
 	if ip.Is6() {

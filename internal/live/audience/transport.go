@@ -9,7 +9,7 @@ import (
 // Transport is how a viewer receives a stream.
 type Transport uint8
 
-// The transports.
+// The transports. Mesh is peer-to-peer delivery between viewers.
 const (
 	HLS Transport = iota
 	WHEP

@@ -35,16 +35,16 @@ type Cluster interface {
 	Dead(ctx context.Context, node string) bool
 	// Take claims a stream. It is like Claimer.Claim, but first asks the other nodes for the
 	// stream's position. It returns within two seconds. It returns ErrSuperseded if another node
-	// claimed the stream first. It can also return the error from Terms.May or any error of
-	// state.Proposer.
+	// claimed the stream first. It can also return the error from ClaimConditions.May or any error
+	// of state.Proposer.
 	Take(context.Context, media.LiveID, Terms) (media.Epoch, media.Position, error)
 	// Provisional claims a stream without quorum, using an epoch and a position that are higher
 	// than any that this node has seen.
 	Provisional(context.Context, media.LiveID) (media.Epoch, media.Position, error)
 	// Settle replaces this node's provisional claim with a committed claim. The function argument
-	// is a veto, like Terms.May. If another node has taken over the stream in the meantime, Settle
-	// returns ErrSuperseded and the provisional epoch becomes invalid. Other errors are the same as
-	// for Take, and the caller can retry after them.
+	// is a veto, like ClaimConditions.May. If another node has taken over the stream in the
+	// meantime, Settle returns ErrSuperseded and the provisional epoch becomes invalid. Other
+	// errors are the same as for Take, and the caller can retry after them.
 	Settle(context.Context, media.LiveID, func([]Encoder) error) (media.Epoch, media.Position, error)
 	// Tend assigns a shadow (backup node) to a stream that this node owns, unless the stream
 	// already has a reachable shadow. It writes to the replicated state only if the shadow changes.
@@ -52,7 +52,7 @@ type Cluster interface {
 	Tend(context.Context, media.LiveID) error
 }
 
-// Terms are the conditions of a claim.
+// ClaimConditions must hold for Cluster.Take to claim a stream.
 type Terms struct {
 	// Last, if set, is the epoch that the caller expects the latest claim to have. If the latest
 	// claim has another epoch, the new claim fails with ErrSuperseded.
@@ -120,8 +120,8 @@ func limitEpoch(r Recording, n uint64) {
 	}
 }
 
-// Catcher is a Recorder that can backfill a recording. If it began to record a broadcast late, it
-// fetches the missing start from another node.
+// Backfiller is a Recorder that can backfill a recording. If it began to record a broadcast late,
+// it fetches the missing start from another node.
 type Catcher interface {
 	// Catch backfills a running recording. It fetches all segments below the given media sequence
 	// number from another node that is also recording the broadcast. The caller retries after an

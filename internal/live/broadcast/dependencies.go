@@ -148,7 +148,7 @@ type Cutter interface {
 	Close() error
 }
 
-// Output receives a Cutter's inits and chunks.
+// Output receives a Cutter's results: a media.Init at the start of each run, then the run's chunks.
 type Output interface {
 	Begin(*media.Init) error
 	Append(*media.Chunk) error

@@ -35,7 +35,8 @@ func (l *Lives) Shed(id media.LiveID) bool {
 	return true
 }
 
-// RecordingNodes returns the nodes that are recording a running broadcast.
+// RecordingNodes returns the IDs of the nodes that record an open broadcast: its owner and its
+// shadow. Either is "" if there is none (see Status.Node and Status.Shadow).
 func (l *Lives) RecordingNodes(session string) []string {
 	for _, s := range l.Running() {
 		if s.Session == session {

@@ -21,7 +21,7 @@ const (
 	goLiveTimeout = 5 * time.Second
 )
 
-// Feed is one encoder's connection. It forwards media to a Session. If the session belongs to a
+// Feed forwards one encoder's media to its current Session. If the session belongs to a
 // rehearsal, the feed moves to a session of the public stream at the first keyframe after the owner
 // presses "Go live", without the encoder noticing. While the broadcast is paused, the feed moves
 // back to the rehearsal. A Feed has the same concurrency rules as a Session.
@@ -54,7 +54,7 @@ func (l *Lives) Connect(ctx context.Context, r Request) (*Feed, error) {
 	return f, nil
 }
 
-// Unit accepts the next unit.
+// Unit accepts the next audio or video frame.
 func (f *Feed) Unit(u media.Unit) error {
 	if s := f.session.Load(); !s.flushing && s.closedErr() == nil {
 		if err := f.moveIfDue(s, &u); err != nil {

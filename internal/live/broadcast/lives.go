@@ -53,9 +53,9 @@ type Options struct {
 	// HasMemory reports whether the node has memory to start a new broadcast or to resume a
 	// broadcast that Shed has interrupted. May be nil.
 	HasMemory func(media.LiveID) bool
-	// CanFill reports whether every node supports filler segments (see live.FillerDuration). While
-	// it returns false, no fillers are inserted during breaks, because nodes would number the
-	// following segments differently. A nil CanFill counts as true.
+	// SupportsFillers reports whether every node supports filler segments (see
+	// live.FillerDuration). While it returns false, no fillers are inserted during breaks, because
+	// nodes would number the following segments differently. A nil SupportsFillers counts as true.
 	CanFill func() bool
 	// Shadows fetches the streams for which this node is the shadow (backup node). May be nil.
 	Shadows Shadows

@@ -9,7 +9,7 @@ import (
 
 // LostSources lists the streams whose source disappeared from this node without a clean stop, and
 // has not returned to any node. If the broadcast has ended because of the loss, the stream stays in
-// the list for the duration of endedRetention.
+// the list for two minutes (endedRetention).
 func (l *Lives) LostSources() (ids []media.LiveID) {
 	l.mu.Lock()
 	actors := slices.Collect(maps.Values(l.actors))

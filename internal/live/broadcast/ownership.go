@@ -135,7 +135,7 @@ func (a *actor) checkMayEnd(ctx context.Context, reason string) error {
 // take over.
 var errOwnerAlive = errors.New("the node that owns the stream is still reachable")
 
-// requireNoEncoders is a Terms.May that fails if any other node has an encoder.
+// requireNoEncoders is a ClaimConditions.May that fails if any other node has an encoder.
 func requireNoEncoders(others []Encoder) error {
 	if len(others) > 0 {
 		return errOwnerAlive

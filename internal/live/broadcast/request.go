@@ -5,7 +5,10 @@
 // The register (see Register) is the persistent record of streams and broadcasts. A shadow is the
 // backup node that receives and records a stream in case its ingest node fails. A fallback is
 // stored video that plays while a stream has no encoder. A rehearsal is a private stream that
-// carries an encoder's media before the owner chooses Go live.
+// carries an encoder's media before the owner chooses Go live. A break is a period in which a
+// broadcast stays open without a source, because the encoder is absent or the owner has paused the
+// broadcast. A rollover ends a long recording as a replay and continues the broadcast under a new
+// UUID.
 //
 // The type Session is one encoder's connection. In fields and parameters of type string, a session
 // is the UUID of a broadcast, as in the catalog. Identifiers call a stream a "live".
@@ -14,13 +17,14 @@
 // broadcast ends. After a restart, a broadcast that was left open also gets an actor. When a
 // broadcast ends, a goroutine finishes the recording and updates the register.
 //
-// In a cluster, the node with the latest claim owns the stream. Run watches the claims. It
-// disconnects an encoder whose stream another node has claimed, and shadows the streams that are
-// assigned to this node. If an owner is lost, the shadow waits for the encoder and ends the
-// broadcast if the encoder does not return. Without a reachable shadow, the reachable node with the
-// lowest ID takes that role. Handing a stream over, committing a provisional claim, reopening a
-// broadcast and completing a recording each run on their own goroutine. Close waits for all
-// goroutines.
+// In a cluster, a node claims a stream when it accepts the stream's source, and each claim starts a
+// new media.Epoch. The node with the latest claim owns the stream and is called its ingest node.
+// Run watches the claims. It disconnects an encoder whose stream another node has claimed, and
+// shadows the streams that are assigned to this node. If an owner is lost, the shadow waits for the
+// encoder and ends the broadcast if the encoder does not return. Without a reachable shadow, the
+// reachable node with the lowest ID takes that role. Handing a stream over, committing a
+// provisional claim, reopening a broadcast and completing a recording each run on their own
+// goroutine. Close waits for all goroutines.
 //
 // A broadcast that starts or ends without quorum is journaled in a file until it can be committed,
 // possibly after a restart. If the stream was live on another node at the same time, or is live
@@ -55,7 +59,8 @@ var (
 	ErrStopping   = errors.New("the server is shutting down")
 )
 
-// Refusal is any other reason for rejecting a Request, such as a limit or an ended stream.
+// Refusal is an error that rejects a Request for a reason that has no sentinel error, such as a
+// limit or an ended stream.
 type Refusal struct {
 	Reason string // for metrics, such as "limit_lives", "ended", "disabled" or "draining"
 	Text   string // safe to show to the sender

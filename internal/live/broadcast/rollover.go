@@ -49,7 +49,8 @@ type Split struct {
 	Recorded Recorded // the recording of Session, up to the split
 }
 
-// Rollovers is the part of the register that rolls sessions over. It is safe for concurrent use.
+// Rollovers is the part of the register that splits a long broadcast into several replays. It is
+// safe for concurrent use.
 type Rollovers interface {
 	// Policy returns a stream's rollover policy. It is called for every segment.
 	Policy(context.Context, media.LiveID) (RolloverPolicy, error)

@@ -19,13 +19,13 @@ var ErrExpelled = errors.New("the encoder session has ended")
 // ErrBitRate means that the encoder exceeded the stream's bit rate limit.
 var ErrBitRate = errors.New("the bit rate exceeds this instance's limit: lower it in the encoder")
 
-// ErrTooManyRuns means that the encoder's media has too many discontinuities.
+// ErrTooManyDiscontinuities means that the encoder's media has too many discontinuities.
 var ErrTooManyRuns = errors.New("the encoder's timestamps or settings change too often: restart it and send only one stream with this stream key")
 
-// Departure is the reason why an encoder disconnected.
+// DisconnectReason is the reason why an encoder disconnected.
 type Departure uint8
 
-// The departures.
+// The reasons for a disconnect.
 const (
 	Goodbye  Departure = iota + 1 // a clean stop, such as RTMP's FCUnpublish or deleteStream
 	Lost                          // the connection broke or timed out
@@ -130,7 +130,7 @@ func (s *Session) Begin(b media.Begin) error {
 	return nil
 }
 
-// Unit accepts the next unit.
+// Unit accepts the next audio or video frame.
 func (s *Session) Unit(u media.Unit) error {
 	if err := s.closedErr(); err != nil && !s.flushing {
 		return err

@@ -47,7 +47,7 @@ func UplinkBudget(configured int64, settings *siteconfig.Store) func(context.Con
 type Routes struct {
 	Limiter          *Limiter
 	NodeName         func() string // returns "" outside a cluster
-	UplinkConfigured bool
+	UplinkConfigured bool          // the node's configuration overrides the instance's setting
 }
 
 // Operations implements api.Routes.

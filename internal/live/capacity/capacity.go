@@ -1,7 +1,7 @@
 // Package capacity keeps a node within its memory and uplink budgets. It shortens live windows and
 // refuses new viewers and streams. It never interrupts viewers, but disconnects the newest encoders
-// if their measured bit rates do not fit. It also limits WHEP and WebTransport to a share of
-// the CPU.
+// if their measured bit rates do not fit. It also limits WHEP and WebTransport to a share of the
+// CPU. A live window is the recent media of a rendition that the node holds in memory.
 package capacity
 
 import (
@@ -38,7 +38,7 @@ type Options struct {
 	Shed func(media.LiveID) bool
 
 	Hub     *live.Hub
-	Window  live.Config
+	Window  live.Config // the configured size limits of a live window
 	Log     *slog.Logger
 	Metrics prometheus.Registerer
 }
@@ -129,7 +129,7 @@ func (l *Limiter) Status() Status {
 	return s
 }
 
-// Fits reports whether AdmitViewer would admit a viewer now.
+// CanAdmitViewer reports whether AdmitViewer would admit a viewer now. It reserves nothing.
 func (l *Limiter) Fits(bitRate int64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -48,15 +48,17 @@ type Selector struct {
 	}
 	// AudioOnly reports whether a stream's broadcast is known to have no video.
 	AudioOnly func(media.LiveID) bool
-	// ImpliedBy names another setting that turns detection on by default.
+	// ImpliedBy is the name of another per-stream setting. A stream that has that setting but no
+	// dead air setting is monitored with the default threshold.
 	ImpliedBy string
 
 	index   uint64 // state index at which configs was read
 	configs map[media.LiveID]setting
 }
 
-// List returns this node's broadcasts that are audio-only or have a setting. On the Raft leader, it
-// also returns the streams that should always be on the air but have no broadcast on any node.
+// List returns this node's broadcasts that have detection turned on, which is the default for
+// audio-only broadcasts (see also ImpliedBy). On the Raft leader, it also returns the streams that
+// should always be on the air but have no broadcast on any node.
 func (sel *Selector) List(ctx context.Context) (all []Stream, err error) {
 	if err := sel.refresh(ctx); err != nil {
 		return nil, err

@@ -9,8 +9,9 @@ import (
 	"shoal/internal/media/mpegaudio"
 )
 
-// loudPeak is the mpegaudio.MinPeak above which audio is certainly not silence. It is in dBFS, and
-// far above the silence threshold, because MP3 encodes an inaudible DC offset as a low frequency.
+// loudPeak is the mpegaudio.PeakLowerBound above which audio is certainly not silence. It is in
+// dBFS, and far above the silence threshold, because MP3 encodes an inaudible DC offset as a low
+// frequency.
 const loudPeak = -30
 
 // sinceLoudMP3 finds the last segment that has a loud MP3 frame, and returns the total duration of

@@ -27,7 +27,8 @@ type Publisher struct {
 }
 
 // Run publishes until the source or ctx ends, then disconnects and returns nil. It returns a
-// *rtmp.Refused if the server rejects the stream, and otherwise errors from Dial or the network.
+// *rtmp.RefusedError if the server rejects the stream, and otherwise errors from Dial or the
+// network.
 //
 // A packet is never sent before it is due, measured on the monotonic clock from the first packet.
 // After a delay, late packets are sent at once, so the stream does not drift.

@@ -55,8 +55,8 @@ func StartAt(ms int64) Transform {
 	})
 }
 
-// Jump adds ms, which may be negative, to the timestamps of all packets from the given time onward.
-// Their send times do not change.
+// JumpTimestamps adds ms, which may be negative, to the timestamps of all packets from the given
+// time onward. Their send times do not change.
 func Jump(at time.Duration, ms int64) Transform {
 	return stateless(func(p *Packet) bool {
 		if p.Due >= at {
@@ -71,8 +71,8 @@ func Drop(t Type, interval Interval) Transform {
 	return stateless(func(p *Packet) bool { return p.Type != t || !p.IsFrame() || !interval.Contains(p.Due) })
 }
 
-// Late makes a track start only at time d. It drops the track's earlier frames and delays its
-// sequence header. The metadata still announces the track.
+// StartTrackLate makes a track start only at time d. It drops the track's earlier frames and delays
+// its sequence header. The metadata still announces the track.
 func Late(t Type, d time.Duration) Transform {
 	return func(src iter.Seq[Packet]) iter.Seq[Packet] {
 		return func(yield func(Packet) bool) {
@@ -101,8 +101,8 @@ func Late(t Type, d time.Duration) Transform {
 	}
 }
 
-// Keep lowers the frame rate by keeping n of every m video frames, plus all keyframes. The result
-// does not decode correctly, so it is only for testing timing.
+// ReduceFrameRate lowers the frame rate by keeping n of every m video frames, plus all keyframes.
+// The result does not decode correctly, so it is only for testing timing.
 func Keep(n, m int, interval Interval) Transform {
 	return stateful(func() func(*Packet) bool {
 		i := -1
@@ -116,8 +116,8 @@ func Keep(n, m int, interval Interval) Transform {
 	})
 }
 
-// Thin simulates a variable frame rate by dropping each video frame other than a keyframe with the
-// given probability. The same seed drops the same frames.
+// DropRandomFrames simulates a variable frame rate by dropping each video frame other than a
+// keyframe with the given probability. The same seed drops the same frames.
 func Thin(probability float64, seed uint64, interval Interval) Transform {
 	return stateful(func() func(*Packet) bool {
 		random := rand.New(rand.NewPCG(seed, 0))
@@ -161,8 +161,8 @@ func Freeze(at, length time.Duration, mode ResumeMode) Transform {
 	})
 }
 
-// Lag delays sending one track's frames without changing their timestamps, which simulates bad
-// interleaving.
+// DelayTrack delays sending one track's frames without changing their timestamps, which simulates
+// bad interleaving.
 func Lag(t Type, delay time.Duration) Transform {
 	return func(src iter.Seq[Packet]) iter.Seq[Packet] {
 		return func(yield func(Packet) bool) {
@@ -196,8 +196,8 @@ func Lag(t Type, delay time.Duration) Transform {
 	}
 }
 
-// Empty inserts an empty tag after every nth frame of type t, as some encoders do to keep the
-// connection alive.
+// InsertEmptyTags inserts an empty tag after every nth frame of type t, as some encoders do to keep
+// the connection alive.
 func Empty(t Type, n int) Transform {
 	return func(src iter.Seq[Packet]) iter.Seq[Packet] {
 		return func(yield func(Packet) bool) {

@@ -45,11 +45,11 @@ type Status struct {
 	State  State     `json:"state"`
 	Since  time.Time `json:"since"`
 	Node   string    `json:"node"`   // display name; empty on a standalone node
-	Reason string    `json:"reason"` // see Fail
+	Reason string    `json:"reason"` // see NewError
 	Error  string    `json:"error"`
 }
 
-// failure is an error with a reason; see Fail.
+// failure is an error with a reason; see NewError.
 type failure struct {
 	error
 	reason string
@@ -57,11 +57,11 @@ type failure struct {
 
 func (f failure) Unwrap() error { return f.error }
 
-// Fail attaches a reason such as "unauthorized" to a job's error. The web UI shows each reason as a
-// translated message.
+// NewError wraps a job's error with a reason code such as "unauthorized". The web UI shows each
+// reason as a translated message.
 func Fail(reason string, err error) error { return failure{err, reason} }
 
-// WithReason is like Fail, but looks up the reason in a map from reasons to sentinel errors. It
+// WithReason is like NewError, but looks up the reason in a map from reasons to sentinel errors. It
 // uses the reason whose sentinel matches err. If no sentinel matches, it returns err unchanged.
 func WithReason(err error, reasons map[string]error) error {
 	for reason, sentinel := range reasons {

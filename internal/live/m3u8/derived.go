@@ -21,7 +21,7 @@ func UsesTS(r media.RenditionID, codecs string) bool {
 	return r == media.Main && codecs == "mp4a.40.34"
 }
 
-// Derived is the name of a file in a playlist without parts. The file is either the stored file
+// DerivedName is the name of a file in a playlist without parts. The file is either the stored file
 // that Name identifies, or a file that is generated from that segment:
 //
 //	main-7-123.ts      segment 123 as MPEG-TS
@@ -57,7 +57,7 @@ func (d Derived) Append(dst []byte) []byte {
 // String returns the file name.
 func (d Derived) String() string { return string(d.Append(nil)) }
 
-// ParseDerived is the inverse of Derived.Append, and accepts no other spelling.
+// ParseDerivedName is the inverse of DerivedName.Append, and accepts no other spelling.
 func ParseDerived(s string) (d Derived, ok bool) {
 	if d.Name, ok = ParseName(s); ok {
 		return d, true

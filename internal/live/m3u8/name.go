@@ -35,7 +35,7 @@ type Name struct {
 	Part      uint32 // a part's number in its segment, or a MergedFile's segment count
 }
 
-// MaxMerged is the most segments in a MergedFile: about a minute.
+// MaxMergedSegments is the maximum number of segments in a MergedFile: about a minute.
 const MaxMerged = 25
 
 // SegmentName returns the name of count consecutive segments as one file.

@@ -18,7 +18,7 @@ const RewindQuery = "rewind=1"
 // whole playlist every two seconds.
 const MaxRewind = 2 * time.Hour
 
-// HasRewind reports whether a raw query contains RewindQuery.
+// HasRewindQuery reports whether a raw query contains RewindQuery.
 func HasRewind(query string) bool { return hasPair(query, RewindQuery) }
 
 func hasPair(query, want string) bool {

@@ -7,15 +7,15 @@ import (
 
 // Pathway is one of several servers that offer the same variants (the draft, section 7).
 type Pathway struct {
-	ID   string // must satisfy IsPathway
+	ID   string // must satisfy IsPathwayID
 	Base string // prefix for the variants' URIs; "" for the playlist's own server
 }
 
 // MaxPathwayLength is the maximum length of a pathway ID in bytes.
 const MaxPathwayLength = 64
 
-// IsPathway reports whether s is a valid pathway ID: letters, digits, dots, dashes and underscores
-// (the draft, section 4.4.6.6).
+// IsPathwayID reports whether s is a valid pathway ID: letters, digits, dots, dashes and
+// underscores (the draft, section 4.4.6.6).
 func IsPathway(s string) bool {
 	for i := range len(s) {
 		if c := s[i]; !isAlphanumeric(c) && c != '-' && c != '.' && c != '_' {
@@ -99,7 +99,7 @@ type SteeringManifest struct {
 	Priority []string
 }
 
-// AppendManifest appends a steering manifest.
+// AppendSteeringManifest appends a steering manifest.
 func AppendManifest(dst []byte, m *SteeringManifest) []byte {
 	dst = append(dst, `{"VERSION":1,"TTL":`...)
 	dst = strconv.AppendInt(dst, int64(m.TTL), 10)

@@ -38,7 +38,7 @@ const (
 	MirrorSuffix = extension
 )
 
-// HasMirror reports whether a raw query contains MirrorQuery.
+// HasMirrorQuery reports whether a raw query contains MirrorQuery.
 func HasMirror(query string) bool { return hasPair(query, MirrorQuery) }
 
 // TrimMirrorSuffix returns a file name or path without the suffix that MirrorQuery adds.

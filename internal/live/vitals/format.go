@@ -24,7 +24,8 @@ type formatState struct {
 	openGOPUntil, unreadableVideoUntil, unreadableAudioUntil, misalignedUntil time.Duration
 }
 
-// Announcement is what an encoder says that it sends.
+// Announcement lists the kinds of tracks that an encoder has declared, and any mismatch with the
+// audio that arrives.
 type Announcement struct {
 	Video, Audio bool
 	Mismatch     Mismatch

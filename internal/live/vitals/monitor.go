@@ -83,8 +83,8 @@ func (m *Monitor) Connected(at time.Time, bitRateLimit int64) {
 	m.connectedAt, m.rejection = m.now, Finding{}
 }
 
-// Departed records that the encoder has gone. The boolean argument is false only if the connection
-// was lost, which suggests a bad network.
+// Disconnected records the end of the encoder's connection. The boolean argument is false only if
+// the connection was lost, which suggests a bad network.
 func (m *Monitor) Departed(at time.Time, cleanStop bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

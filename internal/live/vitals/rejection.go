@@ -45,7 +45,7 @@ type Rejection struct {
 }
 
 // Reject records a rejection, which is reported until the next encoder is accepted. For a
-// connected encoder, call it before Departed.
+// connected encoder, call it before Disconnected.
 func (m *Monitor) Reject(r Rejection, at time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -18,8 +18,8 @@ func IsPadded(c media.Codec) bool {
 	return ok
 }
 
-// FrameOffset returns the composition offset of a video chunk as segmenter/cmaf writes it, in the
-// track's timescale. It returns 0 if there is none.
+// CompositionOffset returns the composition offset of a video chunk as segmenter/cmaf writes it, in
+// the track's timescale. It returns 0 if there is none.
 func FrameOffset(chunk []byte) int64 {
 	const (
 		boxHeader = 8

@@ -50,8 +50,8 @@ func Convert(text []byte, lang string) ([]byte, error) {
 	return vtt, nil
 }
 
-// Clean is like Convert, but skips invalid cues. It is for remote files, which the user cannot
-// correct.
+// ConvertLenient is like Convert, but skips invalid cues. It is for remote files, which the user
+// cannot correct.
 func Clean(text []byte) ([]byte, error) {
 	vtt, err := convert(text, "en")
 	if vtt == nil {
@@ -87,7 +87,7 @@ func formatTimestamp(d time.Duration) string {
 	return fmt.Sprintf("%02d:%02d:%02d.%03d", ms/3600000, ms/60000%60, ms/1000%60, ms%1000)
 }
 
-// Pack compresses captions, which are stored on every node.
+// Compress compresses captions, which are stored on every node.
 func Pack(text []byte) ([]byte, error) {
 	var out bytes.Buffer
 	w, err := flate.NewWriter(&out, flate.BestCompression)
@@ -101,7 +101,8 @@ func Pack(text []byte) ([]byte, error) {
 	return out.Bytes(), nil
 }
 
-// Unpack reverses Pack. It fails if the result is larger than Convert and Clean can produce.
+// Decompress reverses Compress. It fails if the result is larger than Convert and ConvertLenient
+// can produce.
 func Unpack(packed []byte) ([]byte, error) {
 	text, err := io.ReadAll(io.LimitReader(flate.NewReader(bytes.NewReader(packed)), maxOutput+1))
 	if err == nil && len(text) > maxOutput {

@@ -14,11 +14,11 @@ var (
 	scaleFactorBits = [16]int{0, 0, 0, 0, 3, 1, 1, 1, 2, 2, 2, 3, 3, 3, 4, 4}
 )
 
-// MinPeak returns a lower bound, in dBFS, for the loudest low frequency of an MP3 frame, without
-// decoding it. The bound holds if the encoder chose no larger Huffman table than it needed. It
-// reads only the side information (ISO/IEC 11172-3, sections 2.4.1.7 and 2.4.3.4), and assumes the
-// largest scale factors that the side information allows. It returns -Inf if it cannot compute a
-// bound, for example if the data is not a whole MPEG-1 Layer III frame.
+// PeakLowerBound returns a lower bound, in dBFS, for the loudest low frequency of an MP3 frame,
+// without decoding it. The bound holds if the encoder chose no larger Huffman table than it needed.
+// It reads only the side information (ISO/IEC 11172-3, sections 2.4.1.7 and 2.4.3.4), and assumes
+// the largest scale factors that the side information allows. It returns -Inf if it cannot compute
+// a bound, for example if the data is not a whole MPEG-1 Layer III frame.
 func MinPeak(frame []byte) float64 {
 	const unityGain, lastLowBand = 210, 10
 	side, granules := sideInfo(frame)

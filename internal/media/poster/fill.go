@@ -10,7 +10,7 @@ import (
 	"golang.org/x/image/draw"
 )
 
-// Fit is the target size of an image.
+// OutputSize gives the dimensions and the file size limit of an image that Fill creates.
 type Fit struct {
 	Width, Height int // pixels
 	MaxBytes      int // maximum file size in bytes
@@ -20,9 +20,10 @@ type Fit struct {
 // even for an image of random noise.
 var jpegQualities = []int{jpegQuality, 60, 40, 20, 5, 1}
 
-// Fill scales and center-crops an image to one JPEG per Fit. Transparent areas become white,
+// Fill scales and center-crops an image to one JPEG per OutputSize. Transparent areas become white,
 // because most logos are designed for a white background. Each result is derived from the previous
-// result, so the largest Fit must come first. Formats, limits and errors are those of FromImage.
+// result, so the largest OutputSize must come first. Formats, limits and errors are those of
+// FromImage.
 func Fill(r io.Reader, fits ...Fit) ([][]byte, error) {
 	return withImage(r, func(src image.Image) (all [][]byte, err error) {
 		all = make([][]byte, len(fits))

@@ -63,8 +63,8 @@ func LogoIcon(logo *image.NRGBA, background color.Color) *image.NRGBA {
 	return dst
 }
 
-// LogoPNG encodes a logo. If the file exceeds maxLogoBytes, as a photograph may, the colour depth
-// is reduced, to no fewer than five bits per channel.
+// LogoPNG encodes a logo. If the file exceeds 96 KiB (maxLogoBytes), as a photograph may, the
+// colour depth is reduced, to no fewer than five bits per channel.
 func LogoPNG(img *image.NRGBA) ([]byte, error) {
 	img = &image.NRGBA{Pix: bytes.Clone(img.Pix), Stride: img.Stride, Rect: img.Rect}
 	for mask := byte(0xfe); ; mask <<= 1 {

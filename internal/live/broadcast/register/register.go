@@ -60,7 +60,8 @@ type Register struct {
 	discard func(session string)
 }
 
-// New returns a Register. discard must not block.
+// New returns a Register. It calls discard with the broadcast's UUID for each recording that
+// produces no replay; discard must not block.
 func New(c Catalog, discard func(session string)) *Register {
 	return &Register{catalog: c, discard: discard}
 }

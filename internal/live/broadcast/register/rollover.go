@@ -28,7 +28,7 @@ type RolloverCatalog interface {
 	Session(ctx context.Context, uuid string) (catalog.Session, error)
 }
 
-// Rollovers implements broadcast.Rollovers.
+// Rollovers splits a long broadcast into several replays. It implements broadcast.Rollovers.
 type Rollovers struct {
 	Register *Register
 	Catalog  RolloverCatalog

@@ -32,8 +32,8 @@ type Client struct {
 	err       error         // why reading ended; set before done is closed
 }
 
-// Dial connects to a server and starts publishing. The error wraps ErrURL, ErrProtocol, a *Refused
-// or a network error.
+// Dial connects to a server and starts publishing. The error wraps ErrURL, ErrProtocol, a
+// *RefusedError or a network error.
 func Dial(ctx context.Context, address string, opt Options) (*Client, error) {
 	target, err := ParseURL(address)
 	if err != nil {
@@ -310,7 +310,7 @@ func (c *Client) writeMessage(m message) error {
 // Done returns a channel that is closed when the server ends the connection or sends an error.
 func (c *Client) Done() <-chan struct{} { return c.done }
 
-// Err returns nil until Done is closed, and then io.EOF, a *Refused or a network error.
+// Err returns nil until Done is closed, and then io.EOF, a *RefusedError or a network error.
 func (c *Client) Err() error {
 	select {
 	case <-c.done:

@@ -51,7 +51,7 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// Refused is a server's rejection of a command.
+// RefusedError is a server's rejection of a command.
 type Refused struct {
 	Command     string // "connect", "createStream" or "publish"
 	Code        string // such as "NetStream.Publish.BadName"; may be empty
