@@ -80,7 +80,8 @@ func New(cfg Config, p state.Proposer, r state.Reader, log *slog.Logger) (*Manag
 	m.issuer = certmagic.NewACMEIssuer(m.certConfig, certmagic.ACMEIssuer{
 		CA: cfg.Directory, Email: cfg.Email, Agreed: true, TrustedRoots: roots, Logger: zlog,
 		// The node already listens on these ports. certmagic finds them in use and opens no
-		// listeners of its own. The Challenges and TLS methods answer the challenges instead.
+		// listeners of its own. The HTTPChallengeHandler and TLSConfig methods answer the
+		// challenges instead.
 		AltHTTPPort: cfg.HTTPPort, AltTLSALPNPort: cfg.HTTPSPort,
 	})
 	m.certConfig.Issuers = []certmagic.Issuer{m.issuer}
@@ -155,7 +156,8 @@ func (m *Manager) Ready(context.Context) error {
 	return nil
 }
 
-// Problem is like Ready, but returns the certificate authority's last error if there is one.
+// Diagnose is like Ready, but on failure it returns the certificate authority's last error if there
+// is one.
 func (m *Manager) Problem() error {
 	err := m.Ready(context.Background())
 	if failure := m.lastFailure.Load(); err != nil && failure != nil {
@@ -164,7 +166,7 @@ func (m *Manager) Problem() error {
 	return err
 }
 
-// recordFailure saves the error of a failed attempt for Problem. It uses certmagic's events,
+// recordFailure saves the error of a failed attempt for Diagnose. It uses certmagic's events,
 // because certmagic retries without returning the error.
 func (m *Manager) recordFailure(_ context.Context, event string, data map[string]any) error {
 	if err, ok := data["error"].(error); ok && event == "cert_failed" {
@@ -173,7 +175,8 @@ func (m *Manager) recordFailure(_ context.Context, event string, data map[string
 	return nil
 }
 
-// TLS returns a listener configuration that also answers the tls-alpn-01 challenge (RFC 8737).
+// TLSConfig returns a listener configuration that also answers the tls-alpn-01 challenge (RFC
+// 8737).
 func (m *Manager) TLS() *tls.Config {
 	c := m.certConfig.TLSConfig()
 	c.MinVersion = tls.VersionTLS12
@@ -186,8 +189,8 @@ func (m *Manager) HasCertificate(name string) bool {
 	return slices.ContainsFunc(m.cache.AllMatchingCertificates(name), func(c certmagic.Certificate) bool { return !c.Expired() })
 }
 
-// Challenges answers http-01 challenges (RFC 8555, section 8.3) for a certificate that any node has
-// requested, and passes other requests to h.
+// HTTPChallengeHandler answers http-01 challenges (RFC 8555, section 8.3) for a certificate that
+// any node has requested, and passes other requests to h.
 func (m *Manager) Challenges(h http.Handler) http.Handler { return m.issuer.HTTPChallengeHandler(h) }
 
 // Close stops the manager's goroutines.

@@ -54,7 +54,7 @@ type Token struct {
 	Addresses []string  `json:"addresses"` // host:port addresses to join through
 }
 
-// Join is a request to join a cluster.
+// JoinRequest is a request to join a cluster.
 type Join struct {
 	Token     string   `json:"token"`
 	Addresses []string `json:"addresses"` // host:port; empty for discovery
@@ -69,14 +69,14 @@ type Pairing struct {
 	Addresses []string  `json:"addresses"` // the offering node's addresses, as host:port
 }
 
-// Add is a request to add a node that has a pairing code.
+// AddRequest is a request to add a node that has a pairing code.
 type Add struct {
 	Code    string `json:"code"`
 	Address string `json:"address"` // host with an optional port; empty for discovery
 	Role    string `json:"role"`    // "media", "witness" or "" for media
 }
 
-// Revoke is a request to remove stolen nodes and replace the cluster's secrets.
+// RevokeRequest is a request to remove stolen nodes and replace the cluster's secrets.
 type Revoke struct {
 	Nodes []string `json:"nodes"` // IDs; may be empty
 	// Force also removes the nodes that cannot get new credentials now.
@@ -84,7 +84,7 @@ type Revoke struct {
 	KeepStreamKeys bool `json:"keep_stream_keys"`
 }
 
-// Revoked is the result of a revocation.
+// RevokeResult is the result of a revocation.
 type Revoked struct {
 	Pending   bool            `json:"pending"` // the revocation is still in progress
 	Removed   []string        `json:"removed"` // names of the removed nodes
@@ -104,11 +104,13 @@ type Password struct {
 	Password string `json:"password"`
 }
 
-// Status is a cluster as one of its nodes sees it.
+// Status is a cluster as one of its nodes sees it. Generation increases when the cluster is formed
+// again by a restore or by PromoteAlone, so that nodes of the old cluster are rejected. The command
+// set is the set of Raft log commands that nodes can apply.
 type Status struct {
 	Node       string   `json:"node"`
 	Leader     string   `json:"leader"` // "" while there is none
-	Quorum     bool     `json:"quorum"`
+	Quorum     bool     `json:"quorum"` // this node is in contact with a majority
 	Term       uint64   `json:"term"`
 	Applied    uint64   `json:"applied"`        // index of the last applied Raft log entry
 	Hash       string   `json:"hash,omitempty"` // checksum of the state, if requested
@@ -124,7 +126,7 @@ type Status struct {
 // FloatingIP is the state of the cluster's shared address.
 type FloatingIP struct {
 	Address  string              `json:"address"`
-	Name     string              `json:"name"`
+	Name     string              `json:"name"`   // its mDNS name
 	Holder   string              `json:"holder"` // the node's name; "" if no node holds it
 	Problems []FloatingIPProblem `json:"problems,omitempty"`
 }
@@ -136,7 +138,8 @@ type FloatingIPProblem struct {
 	Text string `json:"text"`
 }
 
-// Member is a node of the cluster.
+// Member is a node of the cluster. Its Role is "media", or "witness" for a node that votes but
+// stores no media.
 type Member struct {
 	ID       string   `json:"id"`
 	Name     string   `json:"name"`

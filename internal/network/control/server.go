@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// File is the socket's name in the data folder.
+// SocketName is the socket's name in the data directory.
 const File = "shoal.sock"
 
 // maxRequestBytes bounds what the command line sends, in bytes.

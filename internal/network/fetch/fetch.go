@@ -21,9 +21,10 @@ import (
 )
 
 const (
-	// Limit is the default maximum response size in bytes.
+	// DefaultLimit is the default maximum response size in bytes.
 	Limit = 1 << 20
-	// Timeout is the default time limit for a request, including redirects and the response body.
+	// DefaultTimeout is the default time limit for a request, including redirects and the response
+	// body.
 	Timeout = 10 * time.Second
 
 	maxRedirects   = 3
@@ -127,8 +128,8 @@ type Request struct {
 	ContentType string
 	Body        []byte
 	Range       string        // such as "bytes=0-99", or ""; the server may ignore it
-	Limit       int64         // maximum response size in bytes; 0 means the constant Limit
-	Timeout     time.Duration // for the whole request; 0 means the constant Timeout
+	Limit       int64         // maximum response size in bytes; 0 means DefaultLimit
+	Timeout     time.Duration // for the whole request; 0 means DefaultTimeout
 	// NoRedirects disables redirects.
 	NoRedirects bool
 	// Sign, if not nil, signs the request. It is called again after each redirect.

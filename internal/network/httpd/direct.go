@@ -30,7 +30,7 @@ type Head struct {
 	Range          string // empty if the request has an If-Range header
 }
 
-// Raw is a response in wire format.
+// RawResponse is a response in wire format.
 type Raw struct {
 	Status int
 	// Fields holds the header lines, each ending in CRLF. It must include Content-Length. The

@@ -51,8 +51,8 @@ func (a *HTTP3Acceptor) Serve(conn *quic.Conn) {
 	a.server.Load().ServeQUIC(conn)
 }
 
-// Run accepts connections until ctx ends. The Server is responsible for closing the accepted
-// connections.
+// Run enables the acceptor until ctx ends: handshakes use c, and Serve passes connections to s. The
+// Server is responsible for closing the accepted connections.
 func (a *HTTP3Acceptor) Run(ctx context.Context, s *Server, c *tls.Config) error {
 	a.server.Store(s)
 	a.tls.Store(HTTP3TLS(c))

@@ -60,10 +60,11 @@ type Options struct {
 	// and whenever the fast path declines a request.
 	Direct       Direct
 	DirectPrefix string
-	// MoreDirect holds further handlers like Direct, by path prefix. The prefixes must not overlap.
+	// DirectByPrefix holds further handlers like Direct, by path prefix. The prefixes must not
+	// overlap.
 	MoreDirect map[string]Direct
 
-	// Sent, if set, counts the bytes of response bodies while they are written.
+	// BytesSent, if set, counts the bytes of response bodies while they are written.
 	Sent *atomic.Int64
 
 	// HTTP3Port, if set, is the UDP port for HTTP/3, which is advertised to TLS clients.

@@ -28,7 +28,7 @@ const (
 	clockSkew    = time.Hour // how far the clock of a viewer's device may be behind
 )
 
-// AuthorityFile is the path, within the data directory, of the local CA certificate that viewers'
+// CAFile is the path, within the data directory, of the local CA certificate that viewers'
 // devices must trust.
 const AuthorityFile = "tls/ca.pem"
 
@@ -39,7 +39,7 @@ var (
 	caExpiry    = caNotBefore.AddDate(20, 0, 0)
 )
 
-// Shared is a function that gets or creates a cluster-wide secret. It returns the value that is
+// SharedSecretFunc gets or creates a cluster-wide secret. It returns the value that is
 // stored under name. If there is none, it stores and returns its second argument.
 type Shared func(name, created string) (string, error)
 

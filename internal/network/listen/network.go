@@ -6,8 +6,8 @@ import "net/netip"
 // a whole /64, and one site a /48.
 const MachineBits, SiteBits = 64, 48
 
-// Network returns the prefix that counts as one client: a whole IPv4 address, or the first ipv6Bits
-// bits of an IPv6 address. It returns the zero Prefix for an invalid address.
+// ClientPrefix returns the prefix that counts as one client: a whole IPv4 address, or the first
+// ipv6Bits bits of an IPv6 address. It returns the zero Prefix for an invalid address.
 func Network(ip netip.Addr, ipv6Bits int) netip.Prefix {
 	ip = ip.Unmap().WithZone("")
 	bits := 32

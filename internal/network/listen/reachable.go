@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// Reachable returns the host:port addresses at which other machines can reach a socket. For a
+// ReachableAddrs returns the host:port addresses at which other machines can reach a socket. For a
 // wildcard IP, these are up to eight of the machine's addresses.
 func Reachable(ip net.IP, port int) (all []string) {
 	if ip != nil && !ip.IsUnspecified() {

@@ -62,7 +62,7 @@ func HostOf(addr net.Addr) netip.Addr {
 	return netip.Addr{}
 }
 
-// Places is a connection limiter with metrics. It is for connections that have no TCP listener,
+// ConnLimiter limits and counts open connections. It is for connections that have no TCP listener,
 // such as HTTP/3 connections on a shared UDP socket.
 type Places struct {
 	slots SlotCounter
@@ -71,8 +71,8 @@ type Places struct {
 	accepted, refused prometheus.Counter
 }
 
-// Places returns a connection limiter that allows maxTotal connections, and maxPerClient for each
-// IPv4 address or IPv6 /64. Its metrics use name as the listener label.
+// NewConnLimiter returns a connection limiter that allows maxTotal connections, and maxPerClient
+// for each IPv4 address or IPv6 /64. Its metrics use name as the listener label.
 func (m *Metrics) Places(name string, maxTotal, maxPerClient int) *Places {
 	return &Places{
 		slots: SlotCounter{MaxTotal: maxTotal, MaxPerClient: maxPerClient},

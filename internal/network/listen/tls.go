@@ -67,8 +67,8 @@ func (c TLSConfig) Enabled() bool { return c.LocalCA || c.ACME || c.Cert != "" }
 
 // ServerTLS returns a listener configuration for TLS 1.2 or later that prefers HTTP/2. Certificate
 // files are reloaded when they change. Local CA certificates are reissued at half their lifetime or
-// when the machine's addresses change. The first argument is the node's data directory. The Shared
-// function is used only for the local CA. For ACME, use internal/network/acme instead.
+// when the machine's addresses change. The first argument is the node's data directory. The
+// SharedSecretFunc is used only for the local CA. For ACME, use internal/network/acme instead.
 func (c TLSConfig) ServerTLS(dataDir string, shared Shared, log *slog.Logger) (*tls.Config, error) {
 	return c.ServerTLSWithAliases(dataDir, shared, nil, log)
 }

@@ -34,13 +34,15 @@ type Member struct {
 	Joined    time.Time
 }
 
-// Node roles.
+// Node roles. A media node ingests, stores and serves streams. A witness only votes in Raft.
 const (
 	Media   = "media"
 	Witness = "witness"
 )
 
-// Quorum is the status of the Raft cluster.
+// Quorum is the status of the Raft cluster. Generation increases when the cluster is formed again
+// by a restore or a forced promotion. The command set is the set of Raft log commands that nodes
+// can apply.
 type Quorum struct {
 	Leader     string // ID; "" while there is none
 	Reached    bool   // this node is in contact with a majority

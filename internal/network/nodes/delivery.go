@@ -8,7 +8,7 @@ import (
 
 // Delivery counts a stream's viewers by protocol, except those who use plain HLS.
 type Delivery struct {
-	WHEP, Mesh   int // viewers
+	WHEP, Mesh   int // viewers over WebRTC (WHEP), and in the peer-to-peer mesh
 	SavedBitrate int // bit/s that viewers receive from each other
 
 	WebTransport, WebSocket int // viewers

@@ -14,12 +14,12 @@ import (
 	"unicode/utf8"
 )
 
-// MaxSoft is the maximum size of an encoded SoftState in bytes. Heartbeats carry it.
+// MaxSoftStateSize is the maximum size of an encoded SoftState in bytes. Heartbeats carry it.
 const MaxSoft = 8 << 10
 
-// MaxHeld limits the streams in a SoftState. The streams that the node ingests have priority,
-// followed by the streams with the most viewers. An entry takes at most 22 bytes plus 3 for its
-// upstream node, which leaves room in MaxSoft for the other fields.
+// MaxHeldStreams limits the streams in a SoftState. The streams that the node ingests have
+// priority, followed by the streams with the most viewers. An entry takes at most 22 bytes plus 3
+// for its upstream node, which leaves room in MaxSoftStateSize for the other fields.
 const MaxHeld = 300
 
 // maxSources limits the upstream nodes in a SoftState. A node is unlikely to have more.
@@ -28,7 +28,7 @@ const maxSources = 16
 // maxVersionBytes is the maximum length of a version string in bytes.
 const maxVersionBytes = 64
 
-// ErrSoft reports that a node's status cannot be decoded.
+// ErrInvalidSoftState reports that a node's status cannot be decoded.
 var ErrSoft = errors.New("cannot decode node status: the nodes may be running incompatible versions")
 
 // SoftState is a node's soft state: the status that it reports in heartbeats, at most twice a
@@ -50,7 +50,7 @@ type SoftState struct {
 	HTTPAddr netip.Addr
 	// Viewers is this node's viewer count over all streams and replays.
 	Viewers int
-	// Held lists up to MaxHeld streams in this node's memory.
+	// Held lists up to MaxHeldStreams streams in this node's memory.
 	Held []HeldStream
 	// Told lists the remote viewer counts, which other instances have reported to this node. The
 	// encoding omits the counts that do not fit.
@@ -72,7 +72,7 @@ type HeldStream struct {
 	Delivery Delivery
 }
 
-// Told is a remote viewer count: the number of a video's viewers that remote instances have
+// RemoteViewerCount is the number of a video's viewers that remote instances have
 // reported to this node.
 type Told struct {
 	Video   string // its UUID, in the canonical form
@@ -130,8 +130,8 @@ const (
 	maxSeconds = 1 << 36 // Unix time in the year 4147
 )
 
-// Append appends the encoding of s, at most MaxSoft bytes, to dst. Values are rounded, so that
-// small fluctuations do not cause the status to be resent.
+// Append appends the encoding of s, at most MaxSoftStateSize bytes, to dst. Values are rounded, so
+// that small fluctuations do not cause the status to be resent.
 func (s *SoftState) Append(dst []byte) []byte {
 	e := encoder{dst: append(dst, softVersion)}
 	e.numbers(fieldLoad, clamp(math.Round(s.Load*100), maxLoad))
@@ -210,7 +210,7 @@ func (e *encoder) space(number uint64, s Space) {
 }
 
 // held writes the streams in the node's memory, and returns those that it wrote. It keeps the
-// MaxHeld streams with the highest priority, and omits streams with an invalid UUID.
+// MaxHeldStreams streams with the highest priority, and omits streams with an invalid UUID.
 func (e *encoder) held(all []HeldStream) (written []HeldStream) {
 	all = slices.DeleteFunc(slices.Clone(all), func(h HeldStream) bool { _, ok := parseUUID(h.Live); return !ok })
 	if len(all) > MaxHeld {
@@ -290,8 +290,8 @@ func streamFlags(h HeldStream) (b byte) {
 	return b
 }
 
-// ParseSoft decodes the output of Append from this or a later release. The data comes from another
-// node, so all values are range-checked. It returns ErrSoft for invalid input.
+// ParseSoftState decodes the output of Append from this or a later release. The data comes from
+// another node, so all values are range-checked. It returns ErrInvalidSoftState for invalid input.
 func ParseSoft(b []byte) (s SoftState, err error) {
 	s.Temperature = math.NaN()
 	if len(b) == 0 || len(b) > MaxSoft || b[0] != softVersion {

@@ -95,8 +95,8 @@ func onLink(r *http.Request, from netip.Addr) bool {
 	return ok && from.Is6() && netip.PrefixFrom(from, 64).Contains(local.AddrPort().Addr())
 }
 
-// IsNear reports whether the viewer and the server at origin are both on the Internet or both on a
-// private network.
+// InSameScope reports whether the viewer and the server at origin are both on the Internet or both
+// on a private network.
 func (v Viewer) IsNear(origin string) bool {
 	u, err := url.Parse(origin)
 	return err == nil && (v.scope == publicScope) == (scopeOfHost(u.Hostname()) == publicScope)

@@ -33,7 +33,7 @@ const (
 	posterExt     = ".jpg"
 )
 
-// ErrPoster means that the arguments of PutPoster are invalid.
+// ErrInvalidPoster means that the arguments of PutPoster are invalid.
 var ErrPoster = errors.New("invalid thumbnail: expected a JPEG of at most 4 MiB, in thumbnail or preview size, with a version of at least 1")
 
 func (s PosterSize) valid() bool { return s == Thumbnail || s == Preview }
@@ -57,7 +57,7 @@ func parsePoster(name string) (version int64, size PosterSize, ok bool) {
 }
 
 // PutPoster stores a video's thumbnail and deletes all but the two newest versions. It returns
-// ErrPoster or ErrName for invalid arguments.
+// ErrInvalidPoster or ErrInvalidID for invalid arguments.
 func (s *Store) PutPoster(video string, version int64, size PosterSize, jpeg []byte) error {
 	if err := checkUUID(video); err != nil {
 		return err
@@ -101,7 +101,7 @@ func dropPosters(dir string) error {
 }
 
 // Poster returns the path of a thumbnail. It returns ErrNotFound if the file does not exist, and
-// ErrName if video is not a UUID.
+// ErrInvalidID if video is not a UUID.
 func (s *Store) Poster(video string, version int64, size PosterSize) (string, error) {
 	if err := checkUUID(video); err != nil {
 		return "", err

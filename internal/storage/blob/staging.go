@@ -34,7 +34,7 @@ func (s *Store) Create(session string, write func(dir string) error) error {
 
 // StagingDir returns the path of a recording's staging directory, which may not exist yet. Missing
 // segments from other nodes are received there. The directory survives a restart, so that transfers
-// can resume. StagingDir returns ErrName if session is not a UUID.
+// can resume. StagingDir returns ErrInvalidID if session is not a UUID.
 func (s *Store) StagingDir(session string) (string, error) {
 	if err := checkUUID(session); err != nil {
 		return "", err

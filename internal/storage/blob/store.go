@@ -21,7 +21,7 @@ import (
 
 // Errors of a Store.
 var (
-	// ErrName means that a session or video ID is not a canonical UUID.
+	// ErrInvalidID means that a session or video ID is not a canonical UUID.
 	ErrName = errors.New("not a canonical UUID")
 	// ErrNotFound means that this node has no such recording or thumbnail.
 	ErrNotFound = errors.New("file not found on this node")
@@ -124,7 +124,7 @@ func (s *Store) registerMetrics(reg prometheus.Registerer) error {
 	)
 }
 
-// checkUUID returns ErrName unless id is a canonical UUID, which is safe to use in a path.
+// checkUUID returns ErrInvalidID unless id is a canonical UUID, which is safe to use in a path.
 func checkUUID(id string) error {
 	if got, err := media.ParseLiveID(id); err != nil || string(got) != id {
 		return fmt.Errorf("%q: %w", id, ErrName)
@@ -133,7 +133,7 @@ func checkUUID(id string) error {
 }
 
 // Recording returns the directory of a session's recording, whether or not it exists. It returns
-// ErrName if session is not a UUID.
+// ErrInvalidID if session is not a UUID.
 func (s *Store) Recording(session string) (string, error) {
 	if err := checkUUID(session); err != nil {
 		return "", err

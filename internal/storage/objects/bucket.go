@@ -41,7 +41,7 @@ type Bucket struct {
 // Open returns a Bucket and registers its metrics with reg. It makes no request; see Check.
 func Open(cfg Config, reg prometheus.Registerer) (*Bucket, error) {
 	if err := cfg.Validate(); err != nil {
-		return nil, fmt.Errorf("open S3 bucket: s3.%w", err) // err starts with a key of the s3 section
+		return nil, fmt.Errorf("open S3 bucket: s3.%w", err) // err starts with an s3 section key
 	}
 	endpoint, err := url.Parse(cfg.Endpoint)
 	if err != nil {

@@ -25,7 +25,7 @@ const (
 // the main rendition's segment numbers and timeline, but may lack any of the segments.
 func IsAlternate(id media.RenditionID) bool { return id != media.Main && id != media.AudioOnly }
 
-// Quality describes an alternate that can be downloaded.
+// Quality describes an additional video quality (see IsAlternate) that can be downloaded.
 type Quality struct {
 	Width  int   `json:"width"`
 	Height int   `json:"height"`

@@ -11,6 +11,7 @@
 // its media, and a Piece is a range of segments to copy from another replica. In this package,
 // "download" means the single MP4 file that Recording.MP4 generates from all runs of a rendition.
 //
+// A rendition is one version of the stream, such as the main one, audio only or a lower resolution.
 // A segment consists of chunks, each of which is one moof and mdat pair. An epoch is a number that
 // increases whenever a node claims the stream. Files are treated as untrusted input, so
 // inconsistent contents cause errors. Package segmenter/recorder decides what is recorded, and

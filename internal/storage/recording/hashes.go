@@ -22,10 +22,10 @@ import (
 	"shoal/internal/media/repack"
 )
 
-// HashCache is the name of a cache file in a recording's directory. Players use SHA-256 hashes to
-// verify segments from peers. The index has the hash of each stored segment, but some segments are
-// served in another form: merged, retimed or converted to MPEG-TS. This file caches the hashes of
-// those forms. It may be missing or damaged.
+// HashCacheFile is the name of a cache file in a recording's directory. Players use SHA-256 hashes
+// to verify segments from peers. The index has the hash of each stored segment, but some segments
+// are served in another form: merged, retimed or converted to MPEG-TS. This file caches the hashes
+// of those forms. It may be missing or damaged.
 //
 // Each record consists of a key, the hash, and a CRC-32C of both. The key is derived from the
 // stored segments' hashes and from the transformation (see Merged.cacheKey), so a record never goes
@@ -36,8 +36,8 @@ const hashRecordSize = 2*sha256.Size + crc32.Size
 
 type digest = [sha256.Size]byte
 
-// cacheKey returns the HashCache key for m as it is served. When m is served, shift is subtracted
-// from its decode times, and the media is converted to MPEG-TS if Run.UsesTS is true.
+// cacheKey returns the HashCacheFile key for m as it is served. When m is served, shift is
+// subtracted from its decode times, and the media is converted to MPEG-TS if Run.UsesTS is true.
 func (m Merged) cacheKey(shift time.Duration) digest {
 	var b []byte
 	if ts := m[0].Run.UsesTS(); ts || shift != 0 {
@@ -49,7 +49,7 @@ func (m Merged) cacheKey(shift time.Duration) digest {
 	return sha256.Sum256(b)
 }
 
-// cacheHash appends a record to the HashCache file. If the write fails, the hash is computed again
+// cacheHash appends a record to HashCacheFile. If the write fails, the hash is computed again
 // when it is next needed.
 func cacheHash(dir string, key, sum digest) {
 	f, err := os.OpenFile(filepath.Join(dir, HashCache), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o640)
@@ -60,13 +60,13 @@ func cacheHash(dir string, key, sum digest) {
 	_, _ = f.Write(hashRecord(key, sum))
 }
 
-// hashRecord encodes a record of HashCache.
+// hashRecord encodes a record of HashCacheFile.
 func hashRecord(key, sum digest) []byte {
 	b := append(key[:], sum[:]...)
 	return binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 
-// shrinkHashCache drops the older records from a HashCache file that has grown beyond the needs of
+// shrinkHashCache drops the older records from a HashCacheFile that has grown beyond the needs of
 // any rewind (DVR) playlist. A recording that exists only for rewinding can run for months.
 func shrinkHashCache(dir string) {
 	const limit = 1 << 20 // in bytes; the half that is kept covers four hours of 2 s segments
@@ -100,7 +100,7 @@ type Hasher struct {
 // hashState holds the hashes in memory. All Hashers of a recording and of its sections share one
 // hashState, which is garbage-collected when no Hasher uses it.
 type hashState struct {
-	cached   func() map[digest]digest // reads the HashCache file once
+	cached   func() map[digest]digest // reads HashCacheFile once
 	computed sync.Map                 // hashes computed after the file was read, by cache key
 	flights  singleflight.Group
 }
@@ -160,7 +160,7 @@ func hashOf(run *Run, media io.Reader) (digest, error) {
 	return digest(state.Sum(nil)), err
 }
 
-// runningHash fills the HashCache file while a run is being written, so that no viewer has to wait
+// runningHash fills HashCacheFile while a run is being written, so that no viewer has to wait
 // for a hash to be computed. It hashes the segments of the current keyframe interval as they
 // arrive.
 type runningHash struct {
@@ -198,7 +198,7 @@ func (h *runningHash) flush() {
 	h.segments = h.segments[:0]
 }
 
-// FillHashCache computes the hashes that the HashCache file lacks, and returns the file's contents.
+// FillHashCache computes the hashes that HashCacheFile lacks, and returns the file's contents.
 // It skips unreadable segments, and stops computing when ctx ends.
 func (r *Recording) FillHashCache(ctx context.Context) []byte {
 	h := r.Hasher()

@@ -11,8 +11,8 @@ import (
 	"shoal/internal/media"
 )
 
-// MaxListing is the maximum size of an encoded Listing in bytes. That is enough for about 200,000
-// segments.
+// MaxListingSize is the maximum size of an encoded Listing in bytes. That is enough for about
+// 200,000 segments.
 const MaxListing = 32 << 20
 
 // Listing is a run's index without its media. Another node uses it to find out which segments are

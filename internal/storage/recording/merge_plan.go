@@ -42,7 +42,7 @@ type Cut struct {
 	N   int
 }
 
-// Merge lists the changes that complete one replica from another.
+// MergePlan lists the changes that complete one replica from another.
 type Merge struct {
 	Pieces []Piece
 	Cuts   []Cut // applied after the pieces have been added

@@ -305,14 +305,14 @@ func (r *Recording) ExtentOf(run Run) (Extent, error) {
 // Duration returns a rendition's duration, which equals the duration of its MP4 download.
 func (r *Recording) Duration(id media.RenditionID) time.Duration { return r.Extent(id).Duration }
 
-// Bytes returns the total size of the recording's files.
+// Bytes returns the total size of the recording's files, except HashCacheFile.
 func (r *Recording) Bytes() int64 {
 	n, _ := Size(r.dir)
 	return n
 }
 
-// Size returns the total size in bytes of the files in dir, or 0 if dir does not exist. HashCache
-// is not counted, so that replicas have the same size.
+// Size returns the total size in bytes of the files in dir, or 0 if dir does not exist.
+// HashCacheFile is not counted, so that replicas have the same size.
 func Size(dir string) (int64, error) {
 	files, err := os.ReadDir(dir)
 	if err != nil {

@@ -16,8 +16,8 @@ import (
 	"shoal/internal/storage/objects"
 )
 
-// Archive identifies the S3 bucket wherever a node ID is expected, such as in Replica.Node. No node
-// has this ID. In this package, "archive" always means the bucket.
+// ArchiveNodeID identifies the S3 bucket wherever a node ID is expected, such as in Replica.Node.
+// No node has this ID. In this package, "archive" always means the bucket.
 const Archive = "s3"
 
 // Bucket is an object store for recordings, such as objects.Bucket. Errors for missing objects must

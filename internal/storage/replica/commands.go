@@ -14,8 +14,8 @@ import (
 var (
 	// ErrGone means that the recording was deleted, so its replica must not be kept.
 	ErrGone = &state.Refusal{Code: "copy_gone", Text: "This recording was deleted."}
-	// ErrNeeded means that a replica cannot be removed, because another replica was lost in the
-	// meantime.
+	// ErrTooFewReplicas means that a replica cannot be removed, because another replica was lost in
+	// the meantime.
 	ErrNeeded = &state.Refusal{Code: "copy_needed", Text: "This replica cannot be removed because the recording has too few others."}
 )
 
@@ -83,8 +83,8 @@ type dropReplica struct {
 	Session string `json:"session"`
 	Node    string `json:"node"`
 	// Keep lists the holders whose replicas must still be complete. If any of those replicas is
-	// missing or incomplete, the result is ErrNeeded. Keep is empty if this replica is already
-	// lost.
+	// missing or incomplete, the result is ErrTooFewReplicas. Keep is empty if this replica is
+	// already lost.
 	Keep []string `json:"keep,omitempty"`
 }
 

@@ -26,7 +26,7 @@ const (
 	maxClip = 16 << 20
 )
 
-// Movies provides the sizes of recordings' MP4 downloads ("movies"), and short clips from which
+// MediaInfo provides the sizes of recordings' MP4 downloads, and short clips from which
 // thumbnails are captured. The recordings may be stored on any node. It is safe for concurrent use.
 type Movies struct {
 	manager     *Manager
@@ -36,7 +36,7 @@ type Movies struct {
 	sizes map[string]cachedSizes // by session
 }
 
-// NewMovies returns a Movies that reads recordings through the given Manager.
+// NewMediaInfo returns a MediaInfo that reads recordings through the given Manager.
 func NewMovies(manager *Manager) *Movies {
 	return &Movies{manager: manager, sizes: map[string]cachedSizes{}, bucketReads: rate.NewLimiter(rate.Every(bucketSizeInterval), 1)}
 }

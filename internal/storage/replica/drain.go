@@ -14,7 +14,8 @@ import (
 	"shoal/internal/sys/retry"
 )
 
-// ErrAlone means that no other node can take over a draining node's recordings and thumbnails.
+// ErrNoOtherNode means that no other node can take over a draining node's recordings and
+// thumbnails.
 var ErrAlone = errors.New("no other node can store the recordings and thumbnails: add a node that stores media, then drain this one")
 
 // drainPollInterval is Drain's polling interval.
@@ -33,7 +34,7 @@ type Remaining struct {
 // recordings. If progress is not nil, Drain calls it periodically with the remaining work.
 //
 // Drain waits for recordings that are being written, but ignores finished recordings that belong to
-// no video. It returns ErrAlone if no node can take over, or the context's error.
+// no video. It returns ErrNoOtherNode if no node can take over, or the context's error.
 func (m *Manager) Drain(ctx context.Context, progress func(Remaining)) error {
 	replicated, offered := map[string]bool{}, map[thumbnail]bool{}
 	var remaining Remaining

@@ -32,7 +32,7 @@ type File struct {
 // OfflineError reports recordings whose complete replicas are all unreachable.
 type OfflineError struct {
 	Recordings int
-	Nodes      []string // the unreachable holders: node IDs, or Archive for the bucket
+	Nodes      []string // the unreachable holders: node IDs, or ArchiveNodeID for the bucket
 }
 
 func (e *OfflineError) Error() string {

@@ -86,8 +86,8 @@ type Options struct {
 	Network   Network
 	Forwarder Forwarder // if nil, requests are not proxied
 	Sections  Sections  // may be nil if nothing is trimmed
-	// Bucket, if set, stores a replica of every recording. Indexes is a directory that caches the
-	// indexes of recordings played from the bucket. New empties that directory.
+	// Bucket, if set, stores a replica of every recording. IndexCacheDir is a directory that caches
+	// the indexes of recordings played from the bucket. New empties that directory.
 	Bucket  Bucket
 	Indexes string
 	Log     *slog.Logger

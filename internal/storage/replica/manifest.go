@@ -26,7 +26,7 @@ type manifest struct {
 	Session string        `json:"session"`
 	Block   int64         `json:"block"`
 	Runs    []manifestRun `json:"runs"`
-	// Hashes is the contents of the recording.HashCache file. Without it, a node would have to
+	// Hashes is the contents of recording.HashCacheFile. Without it, a node would have to
 	// download all media to compute the segment hashes.
 	Hashes []byte `json:"hashes,omitempty"`
 }

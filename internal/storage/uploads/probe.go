@@ -59,8 +59,8 @@ type probeResult struct {
 
 	asMP3        bool // store an audio file as MP3
 	transcodeAll bool // transcode all streams
-	// padUntil is 0 unless a conversion has failed with an UnevenError. The last frame is then
-	// repeated until this time.
+	// padUntil is 0 unless a conversion has failed with a DiscontinuityError. The last frame is
+	// then repeated until this time.
 	padUntil time.Duration
 }
 

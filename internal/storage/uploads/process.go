@@ -359,8 +359,8 @@ func (u *Uploads) assignLane(ctx context.Context, f *file) error {
 	return nil
 }
 
-// UnevenError is returned by Options.Record if the media's timestamps jump or a frame lasts too
-// long. Players would stall on such media.
+// DiscontinuityError is returned by Options.Record if the media's timestamps jump or a frame lasts
+// too long. Players would stall on such media.
 type UnevenError struct {
 	End time.Duration // where the media ends
 }

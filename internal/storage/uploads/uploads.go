@@ -77,7 +77,7 @@ type Options struct {
 	Sandbox *sandbox.Sandbox // for ffmpeg
 	// Record converts an FLV stream with H.264 and AAC to a recording in dir, as if the stream came
 	// from an encoder. It calls the last argument with the media time reached so far. It returns
-	// *UnevenError if the media's timestamps are not continuous.
+	// *DiscontinuityError if the media's timestamps are not continuous.
 	Record func(ctx context.Context, flv io.Reader, dir string, at func(time.Duration)) (recording.Summary, error)
 	// Alive reports whether another node is reachable. NameOf returns a node's display name.
 	Alive  func(node string) bool
@@ -141,8 +141,8 @@ type file struct {
 
 // Metadata is an upload's metadata, which is stored next to its file.
 type Metadata struct {
-	User  int64
-	Size  int64
+	User  int64 // ID of the uploading user
+	Size  int64 // of the complete file, in bytes
 	Video catalog.NewUpload
 	// Whole is set once the file is complete and its video is in the catalog.
 	Whole bool

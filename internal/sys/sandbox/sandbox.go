@@ -71,9 +71,9 @@ func (p protection) String() string {
 	return strings.Join(s, ", ")
 }
 
-// Path returns the path at which a program can open ExtraFiles[n]. If the node runs as root, the
-// program runs as another user, so the file must be world-readable. The permissions of its
-// directory do not matter. The file must not be deleted or renamed while the program starts.
+// Path returns the path at which a program can open exec.Cmd.ExtraFiles[n]. If the node runs as
+// root, the program runs as another user, so the file must be world-readable. The permissions of
+// its directory do not matter. The file must not be deleted or renamed while the program starts.
 func Path(n int) string { return "/proc/self/fd/" + strconv.Itoa(3+n) }
 
 // Process is a running program.

@@ -109,7 +109,7 @@ func (h *Helper) run(_ context.Context, name string, args ...string) ([]byte, er
 	return nil, nil
 }
 
-// Ran returns the recorded command lines that begin with prefix.
+// Commands returns the recorded command lines that begin with prefix.
 func (h *Helper) Ran(prefix string) []string {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -47,7 +47,7 @@ func Start(tb testing.TB, flags ...string) *Browser {
 	return start(tb, testenv.Program(tb, "chromium"), flags)
 }
 
-// StartLight is like Start, but uses as little CPU as possible, for tests that play many videos.
+// StartLowCPU is like Start, but uses as little CPU as possible, for tests that play many videos.
 func StartLight(tb testing.TB, flags ...string) *Browser {
 	tb.Helper()
 	return start(tb, headlessShell(tb), slices.Concat(lightFlags, flags))

@@ -27,7 +27,7 @@ var firefoxPreferences = []string{
 
 // Firefox runs a headless Firefox until the test ends and returns its only tab. It accepts any
 // certificate and resolves only localhost and shoal.test, both to loopback. Preferences have the
-// form "name=JSON value". The page does not support Press or Requests, and its Complaints method
+// form "name=JSON value". The page does not support Press or Requests, and its Errors method
 // lists only exceptions and console errors. Only the soak suite installs Firefox.
 func Firefox(tb testing.TB, preferences ...string) *Page {
 	tb.Helper()

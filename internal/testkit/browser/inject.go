@@ -8,8 +8,8 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// OnEveryPage runs a script before the page's own scripts in each document that the tab loads from
-// now on. It works in Chromium only.
+// AddInitScript runs a script before the page's own scripts in each document that the tab loads
+// from now on. It works in Chromium only.
 func (p *Page) OnEveryPage(script string) {
 	p.tb.Helper()
 	p.do("inject a script", func(ctx context.Context, t *chromedp.Target) (none chromedp.Void, err error) {

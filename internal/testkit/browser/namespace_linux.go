@@ -11,7 +11,8 @@ import (
 	"shoal/internal/testkit/testenv"
 )
 
-// StartIn is like StartLight, but runs Chromium in the network namespace at the given path.
+// StartInNamespace is like StartLowCPU, but runs Chromium in the network namespace at the given
+// path.
 func StartIn(tb testing.TB, namespace string, flags ...string) *Browser {
 	tb.Helper()
 	nsenter := testenv.Program(tb, "nsenter")

@@ -21,7 +21,7 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// Look describes the device and the user preferences that a page emulates.
+// Emulation describes the device and the user preferences that a page emulates.
 type Look struct {
 	Width, Height int  // in CSS pixels; 0 for 1280 by 800
 	Phone         bool // touch input, two device pixels per CSS pixel
@@ -249,7 +249,7 @@ func (p *Page) Screenshot() []byte {
 	return shot
 }
 
-// Complaints lists the page's errors so far: exceptions, console and log errors (including
+// Errors lists the page's errors so far: exceptions, console and log errors (including
 // Content-Security-Policy violations) and failed requests.
 func (p *Page) Complaints() []string {
 	p.mu.Lock()

@@ -1,7 +1,7 @@
-// Package paint measures how old a frame is when a page displays it. It generates clips in which
-// each frame shows its number as black and white blocks. A script reads the number back from the
-// playing video element, using requestVideoFrameCallback. The result depends only on what is on
-// screen, not on the stream's timestamps.
+// Package paint measures the latency of video frames up to the moment when a page displays them. It
+// generates clips in which each frame shows its number as black and white blocks. A script reads
+// the number back from the playing video element, using requestVideoFrameCallback. The result
+// depends only on what is on screen, not on the stream's timestamps.
 package paint
 
 import (
@@ -137,7 +137,7 @@ type Frame struct {
 	At     time.Time // when it was expected on the screen
 }
 
-// Seen holds the frames that a page has displayed since Watch was called.
+// Playback holds the frames that a page has displayed since Watch was called.
 type Seen struct {
 	Frames     []Frame
 	Unreadable int // frames whose number was unreadable
@@ -165,7 +165,7 @@ func Read(p *browser.Page) Seen {
 	return s
 }
 
-// Delays returns the sorted latencies of the frames, given their send times by number.
+// Latencies returns the sorted latencies of the frames, given their send times by number.
 func (s Seen) Delays(sent map[int]time.Time) []time.Duration {
 	var delays []time.Duration
 	for _, f := range s.Frames {
